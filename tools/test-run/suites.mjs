@@ -47,6 +47,7 @@ export function listSuites(root) {
       command: ["node", "tools/test-run/mutation.mjs", area],
     })),
     { name: "differential", command: [...differential, "--seeds", "100"] },
+    { name: "differential-slow", command: [...differential, "--seed", "1001", "--seeds", "20"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
     ...[24, 26].map((version) => ({
       name: `node-${version}`,

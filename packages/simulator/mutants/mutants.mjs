@@ -195,8 +195,8 @@ export const mutants = [
   mutant(
     "held token not woken",
     `${ring}/token-timing.ts`,
-    "  if (core.hold.early) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);\n",
-    "  if (core.hold.early) return;\n",
+    "  if (!core.hold.needsRequest) return;\n",
+    "  if (core.hold.isEarly || !core.hold.needsRequest) return;\n",
   ),
   mutant(
     "token sequence not counted",
@@ -495,8 +495,8 @@ export const mutants = [
   mutant(
     "failures: a visit fills a slow line",
     `${ring}/congestion-window.ts`,
-    "timeoutMs === 0 ? allowed : Math.min(allowed, this.#packets)",
-    "allowed",
+    "startsSlowly ? INITIAL_BYTES : Infinity",
+    "Infinity",
   ),
   mutant(
     "failures: a member that does not answer is excluded without warning",
@@ -544,9 +544,9 @@ export const mutants = [
   ),
   mutant(
     "differential: the token is held early on long lines",
-    `${ring}/token-visit.ts`,
-    "    isRotationShort(core) &&\n",
-    "",
+    `${ring}/token-hold.ts`,
+    "rtt.smoothedMs(1) < HOP_MAX_MS",
+    "true",
   ),
   mutant(
     "differential: the choice of links ignores delay",

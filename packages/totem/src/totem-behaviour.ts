@@ -82,7 +82,8 @@ export interface TotemBehaviour {
   readonly measureRotation: boolean;
   /**
    * A missing packet is requested after `max_network_delay` at the latest, and is sent with extra copies of its
-   * fragments if it is lost again and again. C counts `miss_count_const` visits, however long they take (spec totem 10.8).
+   * fragments if it is lost again and again. A node sends less when rotations take long. C counts visits and packets,
+   * however long they take (spec totem 10.8).
    */
   readonly repairEarly: boolean;
   /** Nodes are probed when the token is overdue, and excluded when they have failed (spec totem 13.6). */

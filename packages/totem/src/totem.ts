@@ -5,6 +5,9 @@ import type { TotemConfig } from "./ring/totem-config.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "./totem-behaviour.ts";
 import { type TotemObservation, TotemView } from "./totem-observation.ts";
 
+/** After a longer rotation a pause adds few messages, and on a busy host it costs a wait for the processor. */
+const SHORT_ROTATION_MS = 5;
+
 /** The options of a `Totem`. */
 export interface TotemOptions {
   /** Longest packet that the transport takes. Default: the configured netmtu. */
@@ -42,11 +45,12 @@ export class Totem extends Ring {
     return this.groups.counters;
   }
 
-  /** Whether several messages are queued, which suggests that more will follow, and a visit has room for more. */
+  /** Whether several messages were queued in a short rotation, so more will follow soon, and a visit has room for more. */
   get couldSendMore(): boolean {
-    return (
-      this.groups.queuedMessages > 1 && this.groups.backlogPackets() < this.core.config.maxMessagesPackets
-    );
+    const { config, environment, savedToken } = this.core;
+    if (this.groups.queuedMessages <= 1 || environment.now() - savedToken.passedMs > SHORT_ROTATION_MS)
+      return false;
+    return this.groups.backlogPackets() < config.maxMessagesPackets;
   }
 
   /** Whether every member has all of this node's multicasts. False while any are queued or being recovered. */

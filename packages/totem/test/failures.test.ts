@@ -153,7 +153,7 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
   /** Kills node 3 of a busy ring, and gives node 1 the evidence. */
   function killed(evidence: "refused" | "restarted", settings: TotemSettings = {}) {
     const ring = ringOf([settings, settings, settings]);
-    ring.delayOf(1);
+    for (let i = 0; i < 20; i++) ring.delayOf(1);
     ring.network.run(5);
     ring.nodes[2]!.crash();
     ring.network.run(20);
@@ -274,7 +274,8 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
   it("apply the longest failure timeout", () => {
     const ring = withTimeouts(800, 800, 2000);
     expect(silenceMs(ring)).toBeGreaterThan(1600);
-    expect(ring.nodes[0]!.reasons.at(-1)!.cause.text).toContain("node 3 did not answer");
+    const causes = ring.nodes.slice(0, 2).map(({ reasons }) => reasons.at(-1)!.cause.text);
+    expect(causes).toContainEqual(expect.stringContaining("node 3 did not answer"));
     expect(warnings(ring.nodes[0]!.logs)[0]).toContain("800 ms on this node and 2000 ms on node 3");
   });
 

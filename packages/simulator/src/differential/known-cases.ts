@@ -50,7 +50,7 @@ function longLine(nodes: number[][], line: Omit<Line, "between">, bytesPerSecond
 /** The random cases in which an earlier version did worse than C. */
 export const KNOWN_SEEDS = [5, 37, 114, 151, 201, 305, 578, 766];
 
-/** The cases in which an earlier version did worse than C, by their titles. */
+/** The cases in which an earlier version did worse than C, or an excluded node is quorate for long, by their titles. */
 export const KNOWN_CASES = {
   "two sites meet again, one path 2 s later than the others": sitesMeet(1, 5),
   "the same over udpu": sitesMeet(0, 2),
@@ -77,6 +77,16 @@ export const KNOWN_CASES = {
       { kind: "reject", from: [1, 2], to: [3], link: null, dropsOutput: true, atMs: FAULT_MS, forMs: 1e9 },
     ],
     seconds: 10,
+  },
+  "a node is no longer heard just as another leaves": {
+    nodeCount: 5,
+    faults: [
+      { kind: "cut", from: [1], to: [2, 3, 4, 5], atMs: FAULT_MS, forMs: 1e9 },
+      { kind: "leave", node: 5, atMs: FAULT_MS + 34, forMs: 2000 },
+    ],
+    seconds: 18,
+    senders: [2],
+    sendIntervalMs: 700,
   },
   "the fast link stops losing packets, and the other has a round trip of 200 ms": {
     profile: { links: 2, delayMs: 0.5 },

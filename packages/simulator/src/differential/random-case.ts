@@ -5,15 +5,23 @@ import { SeededRandom } from "../runtime/seeded-random.ts";
 
 /** The faults begin within this time. */
 const FAULTS_WITHIN_MS = 6000;
-/** How long a case goes on after its last fault has ended. */
+/** How long a case goes on after its last fault has ended. With 16 nodes the timeouts need twice as long. */
 const AFTERMATH_MS = 12_000;
 /** The most that the programs send together, in bytes a second. */
 const LOAD_MAX = 500_000;
+/** From this seed on, processors have a limited speed, and a quarter of the rings have 16 nodes. */
+const FIRST_SLOW_SEED = 1001;
+/** The part of a slow processor's time that the programs' datagrams may take. */
+const PROCESSOR_PART = 0.3;
+const DATAGRAM_BYTES = 1400;
 
 /** Draws a network, a load and faults. The nodes have Corosync's default settings. */
 export function randomCase(seed: number): Scenario {
   const random = new SeededRandom(Math.imul(seed, 0x9e3779b1));
-  const ids = Array.from({ length: random.pick([2, 3, 3, 3, 4, 4, 5, 6]) }, (_, i) => i + 1);
+  const isSlow = seed >= FIRST_SLOW_SEED;
+  const packetMs = isSlow ? random.pick([0.1, 0.3, 1, 3]) : 0;
+  const nodeCount = isSlow && random.chance(0.25) ? 16 : random.pick([2, 3, 3, 3, 4, 4, 5, 6]);
+  const ids = Array.from({ length: nodeCount }, (_, i) => i + 1);
   const links = random.pick([0, 1, 1, 1, 2]);
   const sites = drawSites(random, ids, links);
   const faults = Array.from({ length: random.pick([0, 1, 1, 1, 2, 3]) }, () =>
@@ -24,15 +32,19 @@ export function randomCase(seed: number): Scenario {
   const sendIntervalMs = random.pick([20, 20, 100, 500]);
   // Every message crosses a line once for each node behind it. A load that no ring can carry would show nothing.
   const megabits = Math.min(...sites.lines.map((line) => line.megabitsPerSecond ?? Infinity));
-  const bytesPerSecond = Math.min(LOAD_MAX, (megabits * 125_000) / (2 * ids.length));
+  const bytesPerSecond = Math.min(
+    LOAD_MAX,
+    (megabits * 125_000) / (2 * ids.length),
+    (PROCESSOR_PART * 1000 * DATAGRAM_BYTES) / packetMs,
+  );
   const bytesMax = Math.floor((bytesPerSecond * sendIntervalMs) / (1000 * senders.length));
   return {
     seed,
-    nodeCount: ids.length,
-    profile: { links, delayMs: 0.5, clockSkew: random.pick([0, 0, 0.02]) },
+    nodeCount,
+    profile: { links, delayMs: 0.5, packetMs, clockSkew: random.pick([0, 0, 0.02]) },
     sites,
     faults,
-    seconds: Math.ceil((endMs - FAULT_MS + AFTERMATH_MS) / 1000),
+    seconds: Math.ceil((endMs - FAULT_MS + AFTERMATH_MS * (nodeCount === 16 ? 2 : 1)) / 1000),
     senders,
     receivers: ids.filter((id) => !senders.includes(id)),
     sendIntervalMs,

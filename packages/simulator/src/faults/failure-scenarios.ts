@@ -80,7 +80,8 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       faults: [kill(9)],
       seconds: 1,
       sendIntervalMs: 50,
-      stallMaxMs: 250,
+      // A node that is alive could take the token for held during two intervals.
+      stallMaxMs: 250 + 2 * 50,
     },
     {
       title: "a daemon is killed, and only one survivor is ours",
@@ -181,6 +182,26 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       sameRingForMs: WHOLE_RUN,
       stallMaxMs: 400,
     })),
+    ...[1, 4].flatMap((node) =>
+      [-500, 10, 2000].map((laterMs) => ({
+        title: `node ${node} is cut off, and ${laterMs} ms later another daemon is killed and restarts at once`,
+        nodeCount: 4,
+        profile: { trustPortUnreachable: 0 },
+        faults: [cutOff(node), { ...kill(2, laterMs), forMs: 300 }],
+        seconds: 12,
+        senders: [3],
+        sendIntervalMs: 700,
+        bothQuorateMaxMs: 4300,
+      })),
+    ),
+    {
+      title: "a representative is cut off while it holds the token, and then has a message",
+      profile: { trustPortUnreachable: 0 },
+      faults: [{ ...cutOff(1), atMs: FAULT_MS + 1 }],
+      seconds: 9,
+      sendIntervalMs: 5300,
+      bothQuorateMaxMs: 20,
+    },
     {
       title: "a node pauses for less than the failure timeout",
       profile: SILENCE,
@@ -323,6 +344,17 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
 
 /** In the simulator, the link with the higher number is preferred. */
 const ON_LINKS: readonly FailureScenario[] = [
+  {
+    title: "knet: 16 slow nodes are offered far more than they can carry",
+    nodeCount: 16,
+    profile: { links: 1, tokenTimeoutMs: 1000, packetMs: 1 },
+    faults: [],
+    seconds: 2,
+    senders: Array.from({ length: 16 }, (_, i) => i + 1),
+    sendIntervalMs: 100,
+    messageBytes: 20_000,
+    sameRingForMs: WHOLE_RUN,
+  },
   ...[ALL, [1], [2], [3]].map((nodes) => ({
     title: `knet: the preferred link of ${nodes.length > 1 ? "all nodes" : `node ${nodes}`} is cut`,
     profile: { links: 2 },

@@ -1,3 +1,5 @@
+import { totemConfig } from "@corosync/totem";
+import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Sites } from "../network/sites.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
@@ -12,6 +14,8 @@ export const FAULT_MS = 15_000;
 const JOIN_MS = 10_000;
 /** The interval at which the nodes' quorum is compared. */
 const SAMPLE_MS = 10;
+/** What the bound on an excluded node's quorum allows for the drift of clocks, and for forming its ring. */
+const BOUND_ALLOWANCE = 1.1;
 
 /** A cluster with Corosync's default timeouts, in which programs watch what faults do to their messages. */
 export interface Scenario {
@@ -75,6 +79,15 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
     ...(reader && { reader }),
   });
   if (violation !== null) throw violation;
+  const { nodeId, ms } = observer.longestExcluded;
+  // A node that hears others but is not heard can lose two commit tokens before its consensus timeout, with C too.
+  const { tokenTimeoutMs, consensusMs } = totemConfig(nodeCount);
+  const boundMs = 2 * tokenTimeoutMs + consensusMs;
+  if (ms > BOUND_ALLOWANCE * boundMs)
+    throw new Violation(
+      "F6",
+      `node ${nodeId} is quorate for ${ms} ms after its exclusion, but the bound is ${boundMs} ms`,
+    );
   return observer.outcome;
 }
 
@@ -98,6 +111,9 @@ class Observer implements Workload {
     tokens: 0,
     tokenRetransmissions: 0,
   } satisfies ScenarioOutcome;
+  /** The longest time for which one node was quorate after an exclusion, and that time so far for each such node. */
+  longestExcluded = { nodeId: 0, ms: 0 };
+  #excludedMs = new Map<number, number>();
   readonly #programs = new Map<number, Program>();
   readonly #delaysMs: number[] = [];
   #pids = 0;
@@ -161,8 +177,13 @@ class Observer implements Workload {
     );
     const excludes = ({ executive: { quorum } }: SimulatedNode, other: SimulatedNode): boolean =>
       quorum.ringId.sequence > other.executive.quorum.ringId.sequence && !quorum.view.includes(other.nodeId);
-    if (quorate.some((one) => quorate.some((other) => excludes(one, other))))
-      this.outcome.bothQuorateMs += SAMPLE_MS;
+    const excluded = quorate.filter((other) => quorate.some((one) => excludes(one, other)));
+    if (excluded.length > 0) this.outcome.bothQuorateMs += SAMPLE_MS;
+    this.#excludedMs = new Map(
+      excluded.map(({ nodeId }) => [nodeId, (this.#excludedMs.get(nodeId) ?? 0) + SAMPLE_MS]),
+    );
+    for (const [nodeId, ms] of this.#excludedMs)
+      if (ms > this.longestExcluded.ms) this.longestExcluded = { nodeId, ms };
     context.scheduler.queue.after(SAMPLE_MS, () => this.#sampleQuorum());
   }
 

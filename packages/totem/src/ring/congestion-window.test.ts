@@ -3,25 +3,36 @@ import { CongestionWindow } from "./congestion-window.ts";
 
 const TIMEOUT_MS = 800;
 
-/** Returns the packets of each visit on a path with a rotation of 150 ms, plus `packetMs` for each packet. */
-function visits(window: CongestionWindow, packetMs: number, count: number, nowMs = 0): number[] {
+/** Returns the packets of each visit on a path with a rotation of 100 ms, plus `packetMs` for each packet. */
+function visits(
+  window: CongestionWindow,
+  packetMs: number,
+  count: number,
+  nowMs = 0,
+  startsSlowly = true,
+): number[] {
   return Array.from({ length: count }, () => {
-    const packets = window.limit(17, TIMEOUT_MS, nowMs);
-    window.sent(packets, nowMs);
-    window.returned(150 + packets * packetMs, TIMEOUT_MS);
+    const packets = Math.min(17, window.open(startsSlowly, TIMEOUT_MS, nowMs) / 65_536);
+    window.sent(packets * 65_536, nowMs);
+    window.returned(100 + packets * packetMs, TIMEOUT_MS, nowMs);
     return packets;
   });
 }
 
 function idleWindow(): CongestionWindow {
-  const window = new CongestionWindow(65_000);
-  window.returned(150, TIMEOUT_MS);
+  const window = new CongestionWindow();
+  window.returned(100, TIMEOUT_MS, 0);
   return window;
 }
 
 describe("the congestion window (spec totem 10.8)", () => {
-  it("limits nothing without a failure timeout", () => {
-    expect(idleWindow().limit(17, 0, 0)).toBe(17);
+  it("limits nothing without a failure timeout, until a rotation takes long", () => {
+    expect(visits(idleWindow(), 0.5, 2, 0, false)).toEqual([17, 17]);
+    expect(visits(idleWindow(), 40, 4, 0, false)).toEqual([17, 8.5, 4.25, 4.25]);
+  });
+
+  it("shrinks to parts of a packet, but not below 4 KiB", () => {
+    expect(visits(idleWindow(), 1e6, 6).map((packets) => packets * 64)).toEqual([64, 32, 16, 8, 4, 4]);
   });
 
   it("opens fully on a fast line, however long it is", () => {

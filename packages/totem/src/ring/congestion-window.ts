@@ -1,48 +1,51 @@
-/** The window at first, and after a pause: one packet of knet. */
+/** The window at first, with a failure timeout: one packet of knet. */
 const INITIAL_BYTES = 65_536;
-/** The part of the failure timeout for which packets may wait in the network's queues. */
+const LEAST_BYTES = 4096;
+/** The part of the timeout by which packets may prolong a rotation, in the network's queues and in the members. */
 const QUEUE_PART = 1 / 4;
 
 /**
- * Limits the new packets of a visit while a failure timeout is in effect (spec totem 10.8). A visit may send a megabyte,
- * which fills a slow line for longer than that timeout. Probes and tokens would wait behind it, and the node at its end
- * would be excluded.
+ * Limits the new bytes of a visit, so that load does not make a rotation outlast the failure timeout or the token
+ * timeout (spec totem 10.8). A visit may send a megabyte, which a slow line or a slow processor takes seconds for.
  *
- * The window begins with a slow start, as in RFC 9002, section 7.3, but it follows delay and not loss: a window that is
- * halved for each loss carries less than C does on a long line with random loss.
+ * It follows delay and not loss: a window that is halved for each loss carries less than C does on a long line with
+ * random loss. A failure timeout is so short that the window has to begin with a slow start (RFC 9002, section 7.3).
  */
 export class CongestionWindow {
-  readonly #initialPackets: number;
-  #packets: number;
-  /** The packets of the last visit, and when a visit last used the whole window. */
-  #sentPackets = 0;
-  #usedMs = 0;
+  #bytes = 0;
+  /** The bytes of the last visit, and when the window was last used up or reduced. */
+  #sentBytes = 0;
+  #usedMs = Number.NEGATIVE_INFINITY;
   /** The time of a rotation without this node's packets. */
   #baseMs = 0;
 
-  constructor(packetBytes: number) {
-    this.#packets = this.#initialPackets = Math.max(1, Math.floor(INITIAL_BYTES / packetBytes));
-  }
-
-  /** How many of the `allowed` packets to send. @param timeoutMs the failure timeout, or 0 */
-  limit(allowed: number, timeoutMs: number, nowMs: number): number {
+  /** Begins a visit, and returns the window in bytes. */
+  open(startsSlowly: boolean, timeoutMs: number, nowMs: number): number {
     // A window that is not in use says nothing about the path as it is now.
-    if (nowMs - this.#usedMs >= timeoutMs) this.#packets = this.#initialPackets;
-    return timeoutMs === 0 ? allowed : Math.min(allowed, this.#packets);
+    if (nowMs - this.#usedMs >= timeoutMs) this.#bytes = startsSlowly ? INITIAL_BYTES : Infinity;
+    this.#sentBytes = 0;
+    return this.#bytes;
   }
 
-  sent(packets: number, nowMs: number): void {
-    this.#sentPackets = packets;
-    if (packets === this.#packets) this.#usedMs = nowMs;
+  sent(bytes: number, nowMs: number): void {
+    this.#sentBytes += bytes;
+    if (this.#isUsed) this.#usedMs = nowMs;
   }
 
-  /** @param rotationMs the time since the last visit, or null if the token may have been held on the way */
-  returned(rotationMs: number | null, timeoutMs: number): void {
-    if (rotationMs === null) return;
-    if (this.#sentPackets === 0 || rotationMs < this.#baseMs) this.#baseMs = rotationMs;
-    const queueMs = rotationMs - this.#baseMs;
+  /** Packets are not always full, so half counts. */
+  get #isUsed(): boolean {
+    return 2 * this.#sentBytes >= this.#bytes;
+  }
+
+  /** @param rotationMs how long this node has waited for the token, not counting a hold */
+  returned(rotationMs: number, timeoutMs: number, nowMs: number): void {
     const limitMs = QUEUE_PART * timeoutMs;
-    if (queueMs > limitMs) this.#packets = Math.max(this.#initialPackets, this.#packets >> 1);
-    else if (2 * queueMs < limitMs && this.#sentPackets === this.#packets) this.#packets *= 2;
+    if (this.#sentBytes === 0 || rotationMs < this.#baseMs) this.#baseMs = Math.min(rotationMs, limitMs / 2);
+    const queueMs = rotationMs - this.#baseMs;
+    if (queueMs > limitMs) {
+      // Backlogs grow while a rotation lasts, so even a node that has sent little would prolong the next one.
+      this.#bytes = Math.max(LEAST_BYTES, this.#sentBytes >> 1);
+      this.#usedMs = nowMs;
+    } else if (2 * queueMs < limitMs && this.#isUsed) this.#bytes *= 2;
   }
 }

@@ -81,6 +81,7 @@ function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): voi
   if (seq !== core.messages.highDelivered)
     invariantViolated(`packet ${seq} is delivered as packet ${core.messages.highDelivered}`);
   const nodeId = view.getUint32(offset + NODE_ID_AT, true);
+  core.messages.lastSender = nodeId;
   payload.pointAt(bytes, view, offset + Mcast.payloadAt, length - Mcast.payloadAt);
   const fault = core.upper.receive(nodeId, payload);
   if (fault === null) return;

@@ -120,12 +120,12 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     expect([detector.timeoutMs, detector.declaredTimeouts, detector.unanswering(5000)]).toEqual([
       T,
       null,
-      [],
+      [4],
     ]);
     expect([2, 4].map((nodeId) => detector.isSilent(nodeId, 5000))).toEqual([false, true]);
     for (const nodeId of [3, 4]) detector.reported(nodeId, 600, NOBODY, 0);
     expect(Object.fromEntries(detector.declaredTimeouts!)).toEqual({ 2: 500, 3: 600, 4: 600 });
-    expect(detector.unanswering(5000)).toEqual([2, 3]);
+    expect(detector.unanswering(5000)).toEqual([2, 3, 4]);
   });
 
   it("is a candidate's own if that is longer, unless the members have none", () => {
@@ -386,10 +386,10 @@ describe("a silent node (spec totem 13.6)", () => {
     expect([detector.isSilent(9, 600), probing().isSilent(2, 9000)]).toEqual([false, false]);
   });
 
-  it("is told from a member that is heard, but does not answer", () => {
-    const detector = probing(T, [member(2), candidate(3)]);
+  it("is told from a member, or a candidate of ours, that is heard but does not answer", () => {
+    const detector = probing(T, [member(2), candidate(3), { ...candidate(4), answersProbes: null }]);
     detector.heard(2, 1290);
-    expect([1299, 1300].map((ms) => detector.unanswering(ms))).toEqual([[], [2]]);
+    expect([1299, 1300].map((ms) => detector.unanswering(ms))).toEqual([[], [2, 3]]);
     expect(probing().unanswering(9000)).toEqual([]);
   });
 });

@@ -298,12 +298,11 @@ export class FailureDetector {
     return dissenters.length > 0 ? [] : suspects.map((record) => this.#failureOf(record, nowMs)!);
   }
 
-  /** Returns the members that have not answered this node for the failure timeout, whatever the others say. */
+  /** Returns the members, and the candidates of ours, that have not answered this node for the failure timeout. */
   unanswering(nowMs: number): readonly number[] {
     return this.#watched
-      .filter(
-        (record) => record.isMember && nowMs - record.unansweredSinceMs >= (this.#timeoutOf(record) || NEVER),
-      )
+      .filter((record) => record.isMember || record.answersProbes)
+      .filter((record) => nowMs - record.unansweredSinceMs >= (this.#timeoutOf(record) || NEVER))
       .map(({ nodeId }) => nodeId);
   }
 

@@ -3,7 +3,7 @@ import { invariantViolated } from "@corosync/codec";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import { Timer } from "./deadlines.ts";
-import { watchNodes } from "./liveness.ts";
+import { GATHER_PART, watchNodes } from "./liveness.ts";
 import { addAll, ascending, isSubset, sameNodes, without } from "./node-set.ts";
 import {
   candidatesToExclude,
@@ -26,7 +26,7 @@ import { noteJoinDuringHold } from "./token-timing.ts";
 /** Enters GATHER (spec totem 6.1). */
 export function enterGather(core: RingCore, reason: GatherReason, by: number): void {
   const { deadlines, config, nowMs, gather } = core;
-  core.hold.early = false;
+  core.hold.isEarly = false;
   addAll(gather.processors, [core.nodeId]);
   if (core.state !== "gather") gather.enteredMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
@@ -151,7 +151,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       processJoin(core, join);
       return;
     case "commit":
-      if (!core.newMembers.includes(join.systemFrom) || older) return;
+      if (!core.newMembers.includes(join.systemFrom) || (older && !ignoresCommitToken(core, join))) return;
       processJoin(core, join);
       core.transitions.gather(GatherReason.joinInCommit);
       return;
@@ -162,6 +162,15 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       core.transitions.gather(GatherReason.joinInRecovery);
       return;
   }
+}
+
+/**
+ * Whether a new member has gone on gathering for another ring, and is not merely slow to store the ring sequence. Only a
+ * failure timeout says how late a join can be; without one, the token timeout ends COMMIT.
+ */
+function ignoresCommitToken({ detector, newMembers, nowMs, savedToken }: RingCore, join: Join): boolean {
+  const isCurrent = nowMs - savedToken.passedMs >= (GATHER_PART * detector.timeoutMs || Infinity);
+  return isCurrent && !sameNodes(without(join.processors, join.failed), newMembers);
 }
 
 /**
@@ -184,11 +193,19 @@ function refuse(core: RingCore, nodeId: number): void {
 /**
  * Whether other members may not have installed this node's ring yet. They would bring their failed lists into the next
  * GATHER. A node that was just excluded would then be excluded again, start over, and end that ring in the same way.
+ * A node that is alone first lets its services synchronize, or it would keep its old quorum through the next GATHER.
  */
-function isBeingInstalled({ behaviour, members, rotation }: RingCore): boolean {
-  return (
-    behaviour.awaitInstallation && members.length > 1 && rotation.tokenSeq === rotation.installedTokenSeq
-  );
+function isBeingInstalled({
+  behaviour,
+  members,
+  rotation,
+  waitingTransAck,
+  nowMs,
+  config,
+}: RingCore): boolean {
+  if (!behaviour.awaitInstallation) return false;
+  if (members.length > 1) return rotation.tokenSeq === rotation.installedTokenSeq;
+  return waitingTransAck && nowMs - rotation.installedMs < config.mergeMs;
 }
 
 /** Whether the sender of a join has since been heard in a ring that it installed after sending it. */

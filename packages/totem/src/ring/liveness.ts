@@ -7,14 +7,14 @@ import { addAll, without } from "./node-set.ts";
 import { isOurNode, noteSilent } from "./partial-partition.ts";
 import { failureCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
+import { expectReleasedToken, sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
 
 /** Connects the failure detector to the ring: sends and answers probes, and excludes failed nodes (spec totem 13.6). */
 
 /** Token timeouts that differ by more than this factor are logged. Adding a node changes them by less. */
 const TOKEN_MISMATCH_FACTOR = 1.25;
 /** The part of the failure timeout in which a join reaches a node by way of another. It is the longest round trip. */
-const GATHER_PART = 1 / 4;
+export const GATHER_PART = 1 / 4;
 
 /** Updates the detector with the nodes that this one is in a ring with, or wants to be. */
 export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
@@ -88,6 +88,8 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   logFailureTimeout(core);
   if (probe.tokenOverdue || core.detector.isTokenOverdue(core.nowMs)) logTokenMismatch(core, probe);
   if (probe.isAnswer || !probe.tokenOverdue) return;
+  // This node may be needed as a witness, so it must not go on taking the token for held.
+  expectReleasedToken(core);
   if (core.hold.isHolding) sendTokenAgain(core);
   else tokenMissed(core);
 }

@@ -6,7 +6,11 @@ import type { RingCore } from "./ring-core.ts";
 /** Gives mcasts their sequence numbers, which define the total order, and sends them (spec totem 10.4). */
 
 /** Packs, numbers and sends new packets (spec totem 10.4). */
-export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: number, allowed: number): number {
+export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: number, room: number): number {
+  const window = core.congestion.open(core.detector.timeoutMs > 0, core.silenceLimitMs, core.nowMs);
+  // A message of a synchronization should not be split, because the rest of it may be left in its queue.
+  const limitBytes = core.waitingTransAck ? core.netMtuBytes : Math.min(window, core.netMtuBytes);
+  const allowed = Math.min(room, Math.floor(window / limitBytes) || 1);
   if (allowed === 0 || !store.ensure((tokenSeq + allowed) >>> 0)) return 0;
   const { batch, upper, messages, nodeId, ringId } = core;
   const { slab, view } = store;
@@ -16,8 +20,9 @@ export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: numbe
   while (batch.count < allowed) {
     const seq = (tokenSeq + batch.count + 1) >>> 0;
     const at = store.slotOffset(seq);
-    const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, core.netMtuBytes);
+    const payloadBytes = upper.nextPacket(slab, view, at + Mcast.payloadAt, limitBytes);
     if (payloadBytes === 0) break;
+    core.congestion.sent(payloadBytes, core.nowMs);
     writeMcastHeader(view, at, Encapsulated.normal, nodeId, seq, messages.thisSeqno, ringId);
     messages.thisSeqno = (messages.thisSeqno + 1) | 0;
     store.occupy(seq, Mcast.payloadAt + payloadBytes);

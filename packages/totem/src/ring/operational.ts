@@ -54,12 +54,13 @@ export function enterOperational(core: RingCore): void {
   messages.highSeqReceived = recoveredHigh;
   recoveryBecomesRegular(core);
   core.rotation.lastAru = messages.origin;
-  core.rotation.activeMs = core.nowMs;
+  core.hold.noteActivity(Number.POSITIVE_INFINITY);
   core.rotation.installedTokenSeq = core.rotation.tokenSeq;
+  core.rotation.installedMs = core.nowMs;
   logMembership(core, joined, left);
   core.log("notice", reasonLine(reason));
   logOneWayLinks(core);
-  core.hold.early =
+  core.hold.isEarly =
     core.behaviour.holdEarly &&
     core.config.seqnoUnchangedConst === DEFAULT_SEQNO_UNCHANGED_CONST &&
     hasNoCMember(core);

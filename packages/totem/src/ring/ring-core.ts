@@ -12,7 +12,6 @@ import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import {
   FlowState,
   GatherState,
-  HoldState,
   MessageState,
   type OldRing,
   Reachability,
@@ -22,6 +21,7 @@ import {
   SavedToken,
 } from "./ring-state.ts";
 import { RttEstimator } from "./rtt-estimator.ts";
+import { TokenHold } from "./token-hold.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
 /** The state of a node in the membership protocol (spec totem section 4). */
@@ -93,10 +93,10 @@ export class RingCore {
   readonly messages: MessageState;
   readonly rotation: RotationState;
   readonly savedToken = new SavedToken();
-  readonly hold = new HoldState();
+  readonly hold: TokenHold = new TokenHold(this);
   readonly flow = new FlowState();
   repair: RepairState;
-  readonly congestion: CongestionWindow;
+  readonly congestion = new CongestionWindow();
   readonly reachability = new Reachability();
   readonly rtt = new RttEstimator();
   readonly detector: FailureDetector;
@@ -129,7 +129,6 @@ export class RingCore {
     this.messages = new MessageState((packetBytes + 7) & ~7, origin);
     this.rotation = new RotationState(origin);
     this.repair = new RepairState(origin);
-    this.congestion = new CongestionWindow(packetBytes);
     this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));
@@ -214,6 +213,10 @@ export class RingCore {
     this.batch = packetBatch(config);
   }
 
+  get silenceLimitMs(): number {
+    return Math.min(this.config.tokenTimeoutMs, this.detector.timeoutMs || Number.POSITIVE_INFINITY);
+  }
+
   get isRepresentative(): boolean {
     return this.ringId.representative === this.nodeId;
   }
@@ -262,7 +265,7 @@ export class RingCore {
   /** Sends the saved token to the successor; false when that is not a configured member. */
   sendSavedToken(): boolean {
     const { target, bytes, length } = this.savedToken;
-    this.hold.isHolding = false;
+    this.hold.released();
     return this.environment.sendToken(target, bytes, length);
   }
 }

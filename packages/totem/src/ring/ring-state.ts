@@ -85,6 +85,8 @@ export class MessageState {
   highSeqReceived: number;
   highDelivered: number;
   lastReleased: number;
+  /** The sender of the packet `highDelivered`. */
+  lastSender = 0;
   /** The last packet that this node has multicast, until every member has it. */
   unsafeSeq: number | null = null;
   thisSeqno: number;
@@ -126,16 +128,15 @@ export class RotationState {
   tokenSeq: number;
   lastAru: number;
   lastSeq = 0;
-  /** token.token_seq at the visit in which this node installed the ring. */
+  /** token.token_seq and the time at the visit in which this node installed the ring. */
   installedTokenSeq = 0;
+  installedMs = 0;
   /** token.seq as this node last sent it. */
   lastSentSeq: number;
   lastReceivedMs = 0;
   /** Consecutive visits at which token.aru was stuck, and at which token.seq was unchanged. */
   aruCount = 0;
   seqUnchanged = 0;
-  /** When the token last showed a new message, or a member that lacks one. */
-  activeMs = 0;
   /** The first message that this node lacked at the last visit, and since when the token has asked for it. */
   unansweredSeq = 0;
   unansweredSinceMs = 0;
@@ -168,22 +169,6 @@ export class SavedToken {
     this.bytes.set(packet);
     this.length = packet.length;
   }
-}
-
-/** The hold of an idle ring's token (spec totem 10.2). */
-export class HoldState {
-  /** Whether the ring is so idle that the representative holds the token (my_token_held). */
-  tokenHeld = false;
-  /** Whether an idle token is held early, which requires that no member is a C node. */
-  early = false;
-  /** Whether this node holds the saved token and has not sent a copy of it yet. */
-  isHolding = false;
-  /** Whether the representative may hold the token before it comes back, and whether a member has asked for it. */
-  mayBeHeld = false;
-  isRequested = false;
-  /** How long the token had been held when a C member last gave up on it, and the longest hold that follows. */
-  abandonedMs = 0;
-  limitMs = Number.POSITIVE_INFINITY;
 }
 
 /** The repair of lost packets in the current ring (spec totem 10.8). */

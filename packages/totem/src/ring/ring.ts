@@ -28,7 +28,7 @@ import { GatherReason, type MembershipState, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
-import { expectReleasedToken, pathChanged, sendHoldCancel } from "./token-timing.ts";
+import { expectReleasedToken, pathChanged, requestToken, tokenMissed } from "./token-timing.ts";
 import { receiveOrfToken, releaseToken } from "./token-visit.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
@@ -94,8 +94,7 @@ export class Ring {
 
   /** How long this node may be silent before the others start to exclude it, in milliseconds. */
   get silenceLimitMs(): number {
-    const { config, detector } = this.core;
-    return Math.min(config.tokenTimeoutMs, detector.timeoutMs || Number.POSITIVE_INFINITY);
+    return this.core.silenceLimitMs;
   }
 
   /** Largest totempg packet, in bytes. */
@@ -295,25 +294,25 @@ export class Ring {
     const { core } = this;
     if (!sameRing(ringId, core.ringId)) return;
     core.rotation.seqUnchanged = 0;
-    expectReleasedToken(core);
-    // If the token is already circulating, there is no need to resend it.
-    if (core.hold.early && !core.hold.isHolding) return;
-    if (core.isRepresentative && core.state !== "gather" && core.savedToken.length > 0) releaseToken(core);
+    // In C a member asks for the token even if another has just done so.
+    if (core.behaviour.measureRotation) expectReleasedToken(core);
+    // If the token is already circulating, there is no need to resend it, unless it has been lost.
+    if (core.hold.isEarly && !core.hold.isHolding) tokenMissed(core);
+    else if (core.isRepresentative && core.state !== "gather" && core.savedToken.length > 0)
+      releaseToken(core);
   }
 
   /** Whether the ring is idle and the representative holds its token. */
   get tokenHeld(): boolean {
-    return this.core.hold.tokenHeld;
+    return this.core.hold.needsRequest;
   }
 
   /** Requests the token if it is held, because this node has something to send (spec totem 10.2). */
   wakeHeldToken(): void {
     const { core } = this;
-    if (!core.hold.tokenHeld || !core.started) return;
+    if (!core.hold.needsRequest || !core.started) return;
     core.nowMs = core.environment.now();
-    core.hold.tokenHeld = false;
-    sendHoldCancel(core);
-    expectReleasedToken(core);
+    requestToken(core);
   }
 
   /** Reports that the service layer has synchronized (spec totem section 9, end). */

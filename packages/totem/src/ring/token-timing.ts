@@ -4,74 +4,43 @@ import { Timer } from "./deadlines.ts";
 import { sameNodes } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
 
-/** How long the token is held, when it is expected back, and when it is sent again (spec totem 10.2, 10.7). */
+/** When the token is expected back, when it is sent again, and how it is asked for (spec totem 10.2, 10.7). */
 
-/** The shortest early hold, which is also the delay that a lost hold cancel causes in C. */
-const EARLY_HOLD_MS = 10;
-/** With a failure timeout, the idle token goes round this often within it, because it shows who is alive. */
-const ROTATIONS_PER_FAILURE_TIMEOUT = 5;
 /** By how many rotations the members' counts of idle rotations can differ. */
 const IDLE_COUNT_SKEW = 2;
-
-/** How long the representative holds the token. @param isComplete whether all members have all messages */
-export function holdMs(core: RingCore, isComplete: boolean): number {
-  const { config, rotation, detector } = core;
-  const idleRotations = rotation.seqUnchanged - config.seqnoUnchangedConst;
-  const aliveMs = detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT || config.holdMs;
-  const longestMs = Math.min(config.holdMs, aliveMs, core.hold.limitMs);
-  if (idleRotations <= 0) return Math.min(longestMs, earlyHoldMs(core));
-  // A missing message is requested once in each rotation, so the hold grows slowly while one is missing.
-  return isComplete || !core.behaviour.measureRotation ? longestMs : Math.min(longestMs, idleRotations);
-}
-
-/**
- * The early hold grows with the time for which the ring has been idle. A failure is noticed only after the hold, so a
- * ring that was just in use needs a short one, but every rotation costs all members processor time.
- */
-function earlyHoldMs({ nowMs, rotation }: RingCore): number {
-  return Math.max(EARLY_HOLD_MS, (nowMs - rotation.activeMs) / 2);
-}
-
-/**
- * Whether an early hold is worth its cost. A message has to wait for the hold cancel and then for the token, which on
- * long lines takes longer than a token that keeps going round. A slow rotation also costs little processor time.
- */
-export function isRotationShort({ rtt, newMembers }: RingCore): boolean {
-  return rtt.smoothedMs(newMembers.length) < EARLY_HOLD_MS;
-}
-
-/** How long a member waits for the token of an idle ring before it sends its copy again. */
-function idleWaitMs({ config, detector }: RingCore): number {
-  const aliveMs = detector.timeoutMs / (ROTATIONS_PER_FAILURE_TIMEOUT - 1);
-  return Math.min(config.tokenRetransmitMs, aliveMs || config.tokenRetransmitMs);
-}
+/** A hold so short that a suspect still sends its own probes while it is being verified. */
+const VERIFIED_HOLD_MS = 40;
 
 /** Records that the token has come back, which ends a rotation. */
 export function tokenReturned(core: RingCore): void {
-  const { nowMs, newMembers } = core;
+  const { nowMs, newMembers, hold } = core;
   const { passedMs } = core.savedToken;
-  const rotationMs = core.hold.mayBeHeld ? null : nowMs - passedMs;
+  const isRunning = core.state === "operational";
+  const rotationMs = isRunning && hold.mayBeHeld ? null : nowMs - passedMs;
   if (newMembers.length > 1) core.rtt.returned(rotationMs, newMembers.length);
-  core.congestion.returned(rotationMs, core.detector.timeoutMs);
+  const waitedMs = rotationMs ?? (hold.state === "requested" ? nowMs - hold.requestedMs : null);
+  if (isRunning && waitedMs !== null && core.behaviour.repairEarly)
+    core.congestion.returned(waitedMs, core.silenceLimitMs, nowMs);
   core.detector.tokenReturned(passedMs, nowMs);
 }
 
 /** Starts to wait for the saved token, which was just sent for the first time or is held by this node. */
 export function awaitToken(core: RingCore): void {
   const { nowMs, config, hold, savedToken } = core;
-  const { seqUnchanged } = core.rotation;
   const isRunning = core.state === "operational";
-  const mayBeHeld = isRunning && (core.isRepresentative ? hold.isHolding : hold.tokenHeld);
-  const isIdle = seqUnchanged >= config.seqnoUnchangedConst;
-  const heldMs = !mayBeHeld ? 0 : Math.min(idleWaitMs(core), isIdle ? Infinity : earlyHoldMs(core));
-  const seemsIdle = isRunning && seqUnchanged >= config.seqnoUnchangedConst - IDLE_COUNT_SKEW;
+  const heldMs = isRunning && hold.mayBeHeld && hold.state !== "requested" ? hold.waitMs : 0;
   savedToken.passedMs = savedToken.sentMs = nowMs;
-  hold.mayBeHeld = mayBeHeld;
-  hold.isRequested = false;
   armRetransmit(core, heldMs);
   const ptoMs = Math.min(core.rtt.timeoutMs(core.newMembers.length), config.tokenRetransmitMs);
-  // The detector's grace period covers the shortest hold.
-  const idleMs = seemsIdle ? idleWaitMs(core) : Math.max(0, heldMs - EARLY_HOLD_MS);
+  // Other members may take the token for held although this one does not.
+  const seemsIdle = core.rotation.seqUnchanged >= config.seqnoUnchangedConst - IDLE_COUNT_SKEW;
+  const idleMs = !isRunning
+    ? 0
+    : seemsIdle
+      ? hold.longestWaitMs
+      : hold.isEarly
+        ? hold.waitMs - VERIFIED_HOLD_MS
+        : 0;
   core.detector.tokenPassed(nowMs + heldMs, nowMs + idleMs, ptoMs);
   core.armProbe();
 }
@@ -103,8 +72,10 @@ export function retransmitTimerExpired(core: RingCore): void {
   if (!core.hold.isHolding && core.behaviour.measureRotation) {
     core.rtt.timedOut();
     core.environment.checkLinks?.(core.savedToken.target);
-    // The token may still be held, because the hold cancel was lost.
-    if (core.hold.isRequested) sendHoldCancel(core);
+    // Either a hold cancel was lost, or the token was, by a member that takes it for held. Only the representative
+    // knows that it is not held, and tells the others.
+    if (core.isRepresentative && core.hold.isEarly) sendHoldCancel(core, true);
+    else if (core.hold.state === "requested" && core.state === "operational") sendHoldCancel(core);
   }
   sendTokenAgain(core);
   armRetransmit(core);
@@ -126,36 +97,36 @@ export function pathChanged(core: RingCore, nodeId: number): void {
 }
 
 /** Asks the representative to release the token. */
-export function sendHoldCancel(core: RingCore): void {
+export function sendHoldCancel(core: RingCore, toAll = !core.hold.isEarly): void {
   core.counters.token_hold_cancel_tx++;
   const cancel = encodeHoldCancel(core.nodeId, core.ringId);
-  if (core.hold.early) core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
-  else core.environment.multicastControl(cancel);
+  if (toAll) core.environment.multicastControl(cancel);
+  else core.environment.sendToken(core.ringId.representative, cancel, cancel.length);
+}
+
+/** Asks for the token if it may be held, because this node has something to do. */
+export function requestToken(core: RingCore): void {
+  if (!core.hold.needsRequest) return;
+  sendHoldCancel(core);
+  expectReleasedToken(core);
 }
 
 /** Expects the token within a rotation from now, because a member has asked the representative for it. */
 export function expectReleasedToken(core: RingCore): void {
-  if (core.state !== "operational" || core.isRepresentative || !core.behaviour.measureRotation) return;
-  if (!core.hold.mayBeHeld || core.hold.isRequested) return;
-  core.hold.isRequested = true;
+  const wasIdle = core.hold.state === "idle";
+  core.hold.requested();
+  if (!wasIdle || core.state !== "operational" || core.isRepresentative) return;
+  if (!core.behaviour.measureRotation) return;
   armRetransmit(core);
   core.detector.tokenNeeded(core.nowMs);
   core.armProbe();
 }
 
-/**
- * Shortens the hold if a C member has twice given up on the token after about the same time while this node held it.
- * Its token timeout is then shorter than this node's hold. Our nodes ask for the token before they give up.
- */
+/** Handles the join of a member of the running ring, which may be a C node that has given up on a held token. */
 export function noteJoinDuringHold(core: RingCore, { systemFrom, processors, failed, unlisted }: Join): void {
-  const { hold } = core;
   const isTokenLoss = unlisted === null && failed.length === 0 && sameNodes(processors, core.members);
-  if (!hold.isHolding || !isTokenLoss || !core.behaviour.measureRotation) return;
-  const heldMs = core.nowMs - core.rotation.lastReceivedMs;
-  const isRepeat = Math.abs(heldMs - hold.abandonedMs) < heldMs / 10;
-  hold.abandonedMs = heldMs;
-  if (!isRepeat || heldMs <= 2 * EARLY_HOLD_MS) return;
-  hold.limitMs = Math.max(EARLY_HOLD_MS, heldMs / 5);
+  const heldMs = isTokenLoss && core.behaviour.measureRotation ? core.hold.abandoned() : 0;
+  if (heldMs === 0) return;
   core.log(
     "warning",
     `Node ${systemFrom} gives up on the token after about ${Math.round(heldMs)} ms, but the token timeout of this node is ${core.config.tokenTimeoutMs} ms. Set the same totem.token on all nodes.`,

@@ -13,17 +13,8 @@ import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, isHeldByNobody, requestMissing } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
-import {
-  armRetransmit,
-  awaitToken,
-  holdMs,
-  isRotationShort,
-  sendTokenAgain,
-  tokenReturned,
-} from "./token-timing.ts";
+import { armRetransmit, awaitToken, requestToken, sendTokenAgain, tokenReturned } from "./token-timing.ts";
 
-/** The idle rotations after which a ring of only our nodes holds the token. C waits for `seqnoUnchangedConst`. */
-const EARLY_HOLD_ROTATIONS = 1;
 /** The rotations for which the token's aru must not advance to indicate a loss. A packet that is merely late takes one. */
 const LOSS_ROTATIONS = 2;
 
@@ -37,9 +28,12 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   if (core.state === "commit" || core.state === "gather") return null;
   const { messages, rotation } = core;
   const { judgeAcceptedTokensOnly } = core.behaviour;
-  if (!judgeAcceptedTokensOnly) judgeToken(core, packet);
+  if (!judgeAcceptedTokensOnly) {
+    judgeToken(core, packet);
+    core.hold.judgeAnyToken();
+  }
   if (!isRingIdAt(packet.view, packet.offset + OrfToken.ringIdAt, core.ringId)) {
-    if (!judgeAcceptedTokensOnly) armHeartbeat(core, !(core.isRepresentative && core.hold.tokenHeld));
+    if (!judgeAcceptedTokensOnly) armHeartbeat(core, !(core.isRepresentative && core.hold.needsRequest));
     return null;
   }
   if (sequenceAtMost(packet.u32(OrfToken.tokenSeqAt), rotation.tokenSeq)) return null;
@@ -55,6 +49,9 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   if (judgeAcceptedTokensOnly) judgeToken(core, packet);
 
   tokenReturned(core);
+  // A visit that is resumed after a hold does not restart these, or a representative that is cut off would notice last.
+  rotation.lastReceivedMs = core.nowMs;
+  core.armTokenTimers();
   visit(core, adoptToken(core, packet));
   return null;
 }
@@ -68,7 +65,6 @@ export function releaseToken(core: RingCore): void {
   // Once a copy of the token has been sent, it must not change.
   const isUnsent = core.state === "operational" && hold.isHolding && core.flow.transmitCount === 0;
   if (core.behaviour.sendFromHeldToken && isUnsent && core.upper.backlogPackets() > 0) {
-    hold.tokenHeld = false;
     savedToken.view.setUint32(OrfToken.tokenSeqAt, core.rotation.tokenSeq, true);
     visit(core, savedToken.view);
   } else {
@@ -88,12 +84,7 @@ function visit(core: RingCore, token: DataView): void {
 
   repairFlowControl(core, token);
   const sent = sendPackets(core, token);
-  if (
-    core.config.cancelTokenHoldOnRetransmit &&
-    (sent.retransmitted > 0 || token.getInt32(OrfToken.rtrEntriesAt, true) > 0)
-  ) {
-    hold.tokenHeld = false;
-  }
+  const isRepairing = sent.retransmitted > 0 || token.getInt32(OrfToken.rtrEntriesAt, true) > 0;
   updateFlowControl(core, token, sent.retransmitted + sent.fresh);
   updateAru(core, token, lastAru);
   if (hasFailedToReceive(core, token)) return;
@@ -104,14 +95,17 @@ function visit(core: RingCore, token: DataView): void {
   rotation.tokenSeq = token.getUint32(OrfToken.tokenSeqAt, true);
   token.setUint32(OrfToken.tokenSeqAt, (rotation.tokenSeq + 1) >>> 0, true);
   const installs = core.state === "recovery" && recoveryTokenVisit(core, token);
-  if (core.isRepresentative && mayHoldEarly(core, token)) hold.tokenHeld = true;
-  const forward = !(core.isRepresentative && hold.tokenHeld);
+  hold.visited(token, isRepairing && core.config.cancelTokenHoldOnRetransmit);
+  const forward = !hold.isHolding;
   passToken(core, token, forward);
   // Install after sending the token, so that members install in parallel. C installs first, one member at a time.
   if (installs) core.transitions.operational();
   if (core.state === "operational") deliverReceived(core);
   armAfterVisit(core, token, forward);
   for (let i = core.tokenSent.length - 1; i >= 0; i--) core.tokenSent[i]!();
+  // Work that is not done gets as many visits as in C before the token is held.
+  if (core.tokenSent.length > 0 && rotation.seqUnchanged < core.config.seqnoUnchangedConst)
+    requestToken(core);
 }
 
 /** Copies the token to the buffer in which it is updated, sent and kept for retransmission. */
@@ -120,42 +114,21 @@ function adoptToken(core: RingCore, packet: ByteSpan): DataView {
   return core.savedToken.view;
 }
 
-/** Steps 2, 4 and 5. */
+/** Counts rotations without a message, and frees messages (steps 2, 4 and 5). */
 function judgeToken(core: RingCore, packet: ByteSpan): void {
-  const seq = packet.u32(OrfToken.seqAt);
-  const aru = packet.u32(OrfToken.aruAt);
-  if (seq !== core.rotation.lastSeq || aru !== seq) core.rotation.activeMs = core.nowMs;
-  core.hold.tokenHeld = judgeIdle(core, seq);
-  if (core.state === "operational") freeMessages(core, aru);
-}
-
-/** Counts rotations without a message; true when the ring is idle enough to hold the token (steps 2 and 4). */
-function judgeIdle(core: RingCore, tokenSeq: number): boolean {
   const { deadlines, config, rotation } = core;
-  if (tokenSeq === rotation.lastSeq) {
+  const seq = packet.u32(OrfToken.seqAt);
+  if (seq === rotation.lastSeq) {
     if (!deadlines.isArmed(Timer.merge)) deadlines.arm(Timer.merge, core.nowMs + config.mergeMs);
     rotation.seqUnchanged++;
   } else {
     deadlines.cancel(Timer.merge);
     deadlines.cancel(Timer.hold);
     rotation.seqUnchanged = 0;
+    core.hold.noteActivity((seq - rotation.lastSeq) >>> 0);
   }
-  rotation.lastSeq = tokenSeq;
-  if (core.isRepresentative) return rotation.seqUnchanged > config.seqnoUnchangedConst;
-  return rotation.seqUnchanged >= (core.hold.early ? EARLY_HOLD_ROTATIONS : config.seqnoUnchangedConst);
-}
-
-/** Whether the representative has seen that all members have all messages, and none has anything to send. */
-function mayHoldEarly(core: RingCore, token: DataView): boolean {
-  return (
-    core.hold.early &&
-    isRotationShort(core) &&
-    core.rotation.seqUnchanged > EARLY_HOLD_ROTATIONS &&
-    token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true) &&
-    token.getUint32(OrfToken.fccAt, true) === 0 &&
-    token.getUint32(OrfToken.backlogAt, true) === 0 &&
-    token.getInt32(OrfToken.rtrEntriesAt, true) === 0
-  );
+  rotation.lastSeq = seq;
+  if (core.state === "operational") freeMessages(core, packet.u32(OrfToken.aruAt));
 }
 
 /** The packets that a visit sent, reused from visit to visit. */
@@ -174,13 +147,9 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
   sent.retransmitted = answerRequests(core, token, store, limit);
   requestMissing(core, token, store, tokenSeq);
   const allowed = guardWindow(core, tokenSeq, limit - sent.retransmitted);
-  if (recovering) {
-    sent.fresh = multicastRecovered(core, tokenSeq, allowed);
-  } else {
-    const { congestion, detector, nowMs } = core;
-    sent.fresh = multicastNew(core, store, tokenSeq, congestion.limit(allowed, detector.timeoutMs, nowMs));
-    congestion.sent(sent.fresh, nowMs);
-  }
+  sent.fresh = recovering
+    ? multicastRecovered(core, tokenSeq, allowed)
+    : multicastNew(core, store, tokenSeq, allowed);
   if (sent.retransmitted + sent.fresh > limit)
     invariantViolated(`${sent.retransmitted} old and ${sent.fresh} new packets sent, but ${limit} allowed`);
   token.setUint32(OrfToken.seqAt, (tokenSeq + sent.fresh) >>> 0, true);
@@ -246,7 +215,6 @@ function passToken(core: RingCore, token: DataView, forward: boolean): void {
   writeHeader(token, 0, PacketType.orfToken, 0, core.nodeId);
   core.savedToken.length = orfTokenLength(token, 0);
   core.rotation.lastSentSeq = token.getUint32(OrfToken.seqAt, true);
-  core.hold.isHolding = !forward;
   if (!forward) return;
   core.sendSavedToken();
   core.tokenTimes.sent(core.environment.now());
@@ -255,12 +223,10 @@ function passToken(core: RingCore, token: DataView, forward: boolean): void {
 /** Steps 19 and 21. */
 function armAfterVisit(core: RingCore, token: DataView, forward: boolean): void {
   const { deadlines, nowMs } = core;
-  core.rotation.lastReceivedMs = nowMs;
-  core.armTokenTimers();
   awaitToken(core);
   if (!forward) {
     const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
-    deadlines.arm(Timer.hold, nowMs + holdMs(core, isComplete));
+    deadlines.arm(Timer.hold, nowMs + core.hold.durationMs(!isComplete && core.behaviour.measureRotation));
   }
   armHeartbeat(core, forward);
 }

@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
+import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { decodeCommitToken } from "../../src/wire/commit-token.ts";
 import { PacketType } from "../../src/wire/header.ts";
 import { commitToken, join, mcast } from "./scripted-packets.ts";
@@ -93,5 +94,21 @@ describe("a received commit token (spec totem 7.3)", () => {
     expect(ring.tokens).toEqual([]);
     ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 6));
     expect(ring.tokens).toHaveLength(1);
+  });
+});
+
+describe("COMMIT with a failure timeout (spec totem 13.6)", () => {
+  const stateAfter = (ms: number, processors: number[], failureTimeoutMs = 800) => {
+    const ring = ringIn("commit", { behaviour: TOTEM_BEHAVIOUR, settings: { failureTimeoutMs } });
+    ring.nowMs += ms;
+    return ring.receive(join(2, processors, [], 1)).ring.state;
+  };
+
+  it("ends after a quarter of it if a member still gathers for another ring", () => {
+    expect([199, 200].map((ms) => stateAfter(ms, [1, 2, 3, 4]))).toEqual(["commit", "gather"]);
+  });
+
+  it("goes on while a member waits for the commit token, and without a failure timeout", () => {
+    expect([stateAfter(700, [1, 2, 3]), stateAfter(700, [1, 2, 3, 4], 0)]).toEqual(["commit", "commit"]);
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { join, mcast } from "./scripted-packets.ts";
-import { ringIn, type ScriptedRing } from "./scripted-ring.ts";
+import { ringIn, ScriptedRing } from "./scripted-ring.ts";
 
 const OLD_RING = { representative: 1, sequence: 5 };
 
@@ -94,4 +95,15 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
     const left = installedAfter((r) => r.receive(join(1, [2, 3], [1], 5, true)));
     expect(left.logs.some((line) => line.includes("Failed to receive the leave message"))).toBe(false);
   });
+});
+
+it("a node that is alone ignores other rings until it has synchronized, for at most `merge` (spec totem 6.6)", () => {
+  const stateAfter = (prepare: (ring: ScriptedRing) => unknown) => {
+    const ring = new ScriptedRing({ behaviour: TOTEM_BEHAVIOUR }).start(0).agree([1]).recover().install();
+    prepare(ring);
+    return ring.receive(join(2, [2], [], 1)).ring.state;
+  };
+  expect(stateAfter((ring) => ring.pass(199))).toBe("operational");
+  expect(stateAfter((ring) => ring.pass(200))).toBe("gather");
+  expect(stateAfter(({ ring }) => ring.acknowledgeTransition())).toBe("gather");
 });

@@ -136,29 +136,59 @@ describe("hold and cancel (spec totem 10.2)", () => {
 describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
   const ours = (nodeId: number) => ringIn("operational", { nodeId, behaviour: TOTEM_BEHAVIOUR });
 
-  it("begins after the second idle rotation, for 10 ms, and is `hold` after the 31st", () => {
-    const ring = ours(1)
-      .receive(mcast(3, RING, 1, "x"))
+  /** The token has brought a message of `sender`, which all members have. */
+  const afterMessage = (nodeId: number, sender: number) =>
+    ours(nodeId)
+      .receive(mcast(sender, RING, 1, "x"))
       .token({ seq: 1 })
-      .token()
       .forget();
-    expect(ring.token().tokens).toHaveLength(0);
-    expect(ring.pass(9).tokens).toHaveLength(0);
-    expect(ring.pass(1).tokens).toHaveLength(1);
-    for (let visit = 0; visit < 30; visit++) ring.token();
-    expect(ring.forget().pass(684).tokens).toHaveLength(0);
+
+  it("begins after one whole rotation without a message, for at least 10 ms", () => {
+    const ring = afterMessage(1, 3);
+    expect(ring.token().pass(9).tokens).toHaveLength(0);
     expect(ring.pass(1).tokens).toHaveLength(1);
   });
 
-  it("lasts for half of the time since the last message", () => {
-    const ring = ours(1)
-      .receive(mcast(3, RING, 1, "x"))
-      .token({ seq: 1 })
-      .token()
-      .pass(200)
-      .forget();
-    expect(ring.token().pass(99).tokens).toHaveLength(0);
-    expect(ring.pass(1).tokens).toHaveLength(1);
+  it("is expected by exactly the members that see that rotation", () => {
+    expect([1, 2, 3].map((sender) => afterMessage(2, sender).ring.tokenHeld)).toEqual([false, true, true]);
+  });
+
+  it("lasts for two intervals between messages, then doubles up to `hold`", () => {
+    const ring = ours(1);
+    for (let seq = 1; seq <= 30; seq++) {
+      ring.nowMs += 20;
+      ring
+        .receive(encodeHoldCancel(3, RING))
+        .receive(mcast(3, RING, seq, "x"))
+        .token({ seq })
+        .token();
+    }
+    const holdsMs = Array.from({ length: 6 }, () => {
+      const startMs = ring.forget().nowMs;
+      while (ring.tokens.length === 0) ring.wakeNext();
+      return Math.round(ring.token().nowMs - startMs);
+    });
+    expect(holdsMs).toEqual([40, 80, 160, 320, 640, 685]);
+  });
+
+  it("is skipped once when the hold cancel has overtaken the token", () => {
+    const ring = afterMessage(1, 3).receive(encodeHoldCancel(2, RING));
+    expect(ring.token().token().tokens).toHaveLength(1);
+  });
+
+  it("is cancelled after each visit while work waits for the token, for 30 rotations", () => {
+    const ring = afterMessage(2, 1);
+    ring.ring.onTokenSent(() => undefined);
+    for (let visit = 0; visit < 40; visit++) ring.token({ seq: 1 });
+    expect(ring.ofType(PacketType.holdCancel)).toHaveLength(29);
+  });
+
+  it("does not postpone the token timeout of a representative that sends from the held token", () => {
+    const ring = afterMessage(1, 3).pass(800).token().pass(400);
+    ring.waiting.push("news");
+    ring.receive(encodeHoldCancel(1, RING));
+    expect(ring.mcasts).toHaveLength(1);
+    expect(ring.pass(3650 - 400).ring.state).toBe("gather");
   });
 
   it.each([{ aru: 0, aruAddr: 3 }, { fcc: 1 }, { backlog: 1 }])(
@@ -178,7 +208,7 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
       .forget();
     other.ring.wakeHeldToken();
     expect(other.sent.map(({ to }) => to)).toEqual([1]);
-    const representative = ours(1).token().token().token().forget();
+    const representative = afterMessage(1, 3).token().forget();
     representative.waiting.push("news");
     representative.ring.wakeHeldToken();
     representative.receive(representative.sent.splice(0)[0]!.bytes);

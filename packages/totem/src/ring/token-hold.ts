@@ -1,0 +1,170 @@
+import { OrfToken } from "../wire/orf-token.ts";
+import type { FlowState, MessageState, RotationState } from "./ring-state.ts";
+import type { RttEstimator } from "./rtt-estimator.ts";
+import type { TotemConfig } from "./totem-config.ts";
+
+/** The shortest early hold, which is also the delay that a lost hold cancel causes in C. */
+const HOLD_MIN_MS = 10;
+/** With a failure timeout, the idle token goes round this often within it, because it shows who is alive. */
+const ROTATIONS_PER_FAILURE_TIMEOUT = 5;
+/** How much longer than the hold a member waits for the token. Its clock and its view of the load differ a little. */
+const WAIT_FACTOR = 1.25;
+/** The weight of the earlier packets in the mean time of recent packets, which is then about two intervals ago. */
+const EARLIER_WEIGHT = 2 / 3;
+/** On lines with more delay per hop, the way of a hold cancel costs more than the idle rotations do. */
+const HOP_MAX_MS = 3;
+
+/**
+ * What a member knows of the token since its last visit:
+ *
+ * - `circulating`: it comes back after one rotation.
+ * - `idle`: the representative may hold it, so a member with something to send has to ask for it.
+ * - `requested`: it was idle, but a member has asked for it. A representative passes it on when it arrives.
+ * - `holding`: this node is the representative, and has not sent a copy of it yet.
+ * - `releasing`: the same, but this node has asked for it, and releases it in the next turn of the event loop.
+ */
+type HoldState = "circulating" | "idle" | "requested" | "holding" | "releasing";
+
+/** What the hold reads of its ring member. */
+interface Member {
+  readonly nodeId: number;
+  readonly nowMs: number;
+  readonly isRepresentative: boolean;
+  readonly config: TotemConfig;
+  readonly rotation: RotationState;
+  readonly flow: FlowState;
+  readonly messages: MessageState;
+  readonly rtt: RttEstimator;
+  readonly detector: { readonly timeoutMs: number };
+}
+
+/**
+ * Decides when the representative holds the token of an idle ring, and for how long (spec totem 10.2).
+ *
+ * In C that takes 31 idle rotations. A ring of our nodes holds it early, after one whole rotation in which nothing was
+ * sent and nobody lacked anything. Each member sees that rotation, so it knows when it has to ask for the token.
+ */
+export class TokenHold {
+  #state: HoldState = "circulating";
+  /** Whether the token is held early, which requires that no member is a C node. */
+  isEarly = false;
+  /** When the state last became `requested` or `releasing`. */
+  requestedMs = 0;
+  /** The moving average of the times of recent packets. */
+  #activeMs = 0;
+  /** How long the token had been held when a C member last gave up on it, and the longest hold that follows. */
+  #abandonedMs = 0;
+  limitMs = Number.POSITIVE_INFINITY;
+
+  constructor(readonly core: Member) {}
+
+  get state(): HoldState {
+    return this.#state;
+  }
+
+  get isHolding(): boolean {
+    return this.#state === "holding" || this.#state === "releasing";
+  }
+
+  /** Whether a node that wants the token has to ask for it (my_token_held). */
+  get needsRequest(): boolean {
+    return this.#state === "idle" || this.#state === "holding";
+  }
+
+  /** Whether the time until the token is back may include a hold. */
+  get mayBeHeld(): boolean {
+    return this.core.isRepresentative ? this.isHolding : this.#state !== "circulating";
+  }
+
+  /** Records that the token counts this many new packets. */
+  noteActivity(packets: number): void {
+    this.#activeMs += (this.core.nowMs - this.#activeMs) * (1 - EARLIER_WEIGHT ** packets);
+  }
+
+  /** Decides at the end of a visit. @param isRepairing whether `cancel_token_hold_on_retransmit` applies */
+  visited(token: DataView, isRepairing: boolean): void {
+    const { isRepresentative, flow, rotation, messages, nodeId, rtt } = this.core;
+    // Unless their sender comes before this node, new packets are from the last rotation, and not from this one.
+    const isQuiet =
+      this.isEarly &&
+      flow.transmitCount + flow.currentBacklog === 0 &&
+      (rotation.seqUnchanged > 0 || messages.lastSender >= nodeId) &&
+      token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true) &&
+      token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
+    const isLongIdle = this.#isLongIdle && !isRepairing;
+    const holdsEarly =
+      isQuiet &&
+      this.#state === "idle" &&
+      rotation.seqUnchanged > 0 &&
+      token.getUint32(OrfToken.fccAt, true) + token.getUint32(OrfToken.backlogAt, true) === 0 &&
+      rtt.smoothedMs(1) < HOP_MAX_MS;
+    if (isRepresentative && (isLongIdle || holdsEarly)) this.#state = "holding";
+    else this.#state = isQuiet || isLongIdle ? "idle" : "circulating";
+  }
+
+  /** C also judges a token that it does not accept (spec totem Q11). */
+  judgeAnyToken(): void {
+    if (!this.isHolding) this.#state = this.#isLongIdle ? "idle" : "circulating";
+  }
+
+  /** Records that a member has asked for the token. */
+  requested(): void {
+    if (!this.needsRequest) return;
+    this.#state = this.#state === "idle" ? "requested" : "releasing";
+    this.requestedMs = this.core.nowMs;
+  }
+
+  /** Records that this node has sent the saved token. */
+  released(): void {
+    if (this.isHolding) this.#state = this.#state === "holding" ? "idle" : "circulating";
+  }
+
+  get #isLongIdle(): boolean {
+    const { rotation, config, isRepresentative } = this.core;
+    return rotation.seqUnchanged >= config.seqnoUnchangedConst + (isRepresentative ? 1 : 0);
+  }
+
+  /**
+   * An early hold lasts for about two of the recent intervals between packets, so the next message usually ends it,
+   * and then doubles. A failure shows only after the hold, so a ring that is in frequent use needs a short one.
+   */
+  get #earlyMs(): number {
+    return this.#isLongIdle ? Infinity : Math.max(HOLD_MIN_MS, this.core.nowMs - this.#activeMs);
+  }
+
+  /** How long the representative holds the token. @param isLacking whether a member lacks a message */
+  durationMs(isLacking: boolean): number {
+    const { config, rotation, detector } = this.core;
+    const aliveMs = detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT || config.holdMs;
+    const longestMs = Math.min(config.holdMs, aliveMs, this.limitMs, this.#earlyMs);
+    // A missing message is requested once in each rotation, so the hold grows slowly while one is missing.
+    return Math.min(longestMs, isLacking ? rotation.seqUnchanged - config.seqnoUnchangedConst : Infinity);
+  }
+
+  /** How long a member waits for the token of a ring that has long been idle. */
+  get longestWaitMs(): number {
+    const { config, detector } = this.core;
+    const aliveMs = (WAIT_FACTOR * detector.timeoutMs) / ROTATIONS_PER_FAILURE_TIMEOUT;
+    return Math.min(config.tokenRetransmitMs, aliveMs || config.tokenRetransmitMs);
+  }
+
+  /** How long a member waits for a token that is held now. */
+  get waitMs(): number {
+    return Math.min(this.longestWaitMs, WAIT_FACTOR * this.#earlyMs);
+  }
+
+  /**
+   * Shortens the hold if a C member has twice given up on the token after about the same time while this node held it.
+   * Its token timeout is then shorter than this node's hold. Our nodes ask for the token before they give up.
+   * @returns that time, or 0
+   */
+  abandoned(): number {
+    if (!this.isHolding) return 0;
+    const heldMs = this.core.nowMs - this.core.rotation.lastReceivedMs;
+    const isRepeat = Math.abs(heldMs - this.#abandonedMs) < heldMs / 10;
+    this.#abandonedMs = heldMs;
+    if (!isRepeat || heldMs <= 2 * HOLD_MIN_MS) return 0;
+    this.limitMs = Math.max(HOLD_MIN_MS, heldMs / 5);
+    return heldMs;
+  }
+}
