@@ -3,10 +3,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
+import { loadChart, stallChart } from "./charts.mjs";
 import { deadLinks } from "./dead-links.mjs";
 import { type Item, sidebar } from "./navigation.mjs";
 import { listDocuments, pageOf, stagePages } from "./pages.mjs";
-import { stallChart } from "./stall-chart.mjs";
 
 const root = fileURLToPath(new URL("../../", import.meta.url));
 const read = (path: string) => readFileSync(join(root, path), "utf8");
@@ -70,10 +70,11 @@ it("finds dead files and anchors, also on pages to which nothing links", () => {
   expect(deadLinks(folder)).toEqual([...dead, "gone.png"].map((link) => ({ page: "/api/page.html", link })));
 });
 
-it("has a chart of the stalls that shows the measured table; vitest -u draws it again", async () => {
-  await expect(stallChart(read("docs/performance-appendix.md"))).toMatchFileSnapshot(
-    join(root, "docs/stalls.svg"),
-  );
+it.each([
+  ["docs/stalls.svg", stallChart],
+  ["docs/load.svg", loadChart],
+])("%s shows the measured table; vitest -u draws it again", async (path, chart) => {
+  await expect(chart(read("docs/performance-appendix.md"))).toMatchFileSnapshot(join(root, path));
 });
 
 it.each([

@@ -3,6 +3,7 @@ import { Command } from "@commander-js/extra-typings";
 import { runProgram } from "@corosync/lab";
 import { cClientsCommand } from "./commands/c-clients.ts";
 import { faultsCommand } from "./commands/faults.ts";
+import { loadCommand } from "./commands/load.ts";
 import { ringCommand } from "./commands/ring.ts";
 import { serviceCommand } from "./commands/service.ts";
 import { startupCommand } from "./commands/startup.ts";
@@ -13,6 +14,7 @@ const program = new Command("npm run bench --")
   .description("Benchmarks. `help <command>` lists the options of one; docs/performance.md has results.")
   .addCommand(throughputCommand, { isDefault: true })
   .addCommand(serviceCommand)
+  .addCommand(loadCommand)
   .addCommand(faultsCommand)
   .addCommand(ringCommand)
   .addCommand(cClientsCommand)

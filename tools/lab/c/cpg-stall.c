@@ -1,9 +1,10 @@
 /*
- * cpg-stall INTERVAL_MS BYTES
+ * cpg-stall INTERVAL_MS BYTES [random]
  *
  * Prints "ready" when its first message has come back, and multicasts one in each interval until its input ends.
- * Then it prints the longest time in which none of its messages came back, and their median delay, in milliseconds:
- *   stall 151.2 median 0.4
+ * With "random", the interval is the mean. Then it prints the longest time in which none of its messages came back and
+ * their median delay, in milliseconds, and how many messages of all senders it got in a second:
+ *   stall 151.2 median 0.4 rate 200.0
  */
 #include <poll.h>
 #include <stdio.h>
@@ -20,6 +21,8 @@
 static unsigned int self;
 static double delays[MAX_DELAYS];
 static size_t count;
+static size_t received;
+static double ready_ms;
 static double last_ms;
 static double stall_ms;
 
@@ -47,11 +50,14 @@ static void deliver(cpg_handle_t handle, const struct cpg_name *name, uint32_t n
 	double sent_ms;
 
 	(void)handle, (void)name, (void)length;
+	received++;
 	if (nodeid != self || pid != (uint32_t)getpid()) {
 		return;
 	}
 	note_gap();
 	if (count == 0) {
+		received = 0;
+		ready_ms = last_ms;
 		printf("ready\n");
 		fflush(stdout);
 	}
@@ -80,14 +86,15 @@ int main(int argc, char **argv)
 	cpg_callbacks_t callbacks = { .cpg_deliver_fn = deliver };
 	struct cpg_name group = { .length = 9, .value = "cpg_stall" };
 	struct pollfd events[2] = { { .events = POLLIN }, { .fd = STDIN_FILENO, .events = POLLIN } };
-	int interval_ms = argc == 3 ? atoi(argv[1]) : 0;
-	struct iovec iovec = { .iov_base = message, .iov_len = argc == 3 ? (size_t)atoi(argv[2]) : 0 };
+	double interval_ms = argc >= 3 ? atof(argv[1]) : 0;
+	int is_random = argc > 3 && strcmp(argv[3], "random") == 0;
+	struct iovec iovec = { .iov_base = message, .iov_len = argc >= 3 ? (size_t)atoi(argv[2]) : 0 };
 	cpg_handle_t handle;
 	cs_error_t error;
 	double due_ms = 0;
 
 	if (interval_ms <= 0 || iovec.iov_len < sizeof(double) || iovec.iov_len > MAX_BYTES) {
-		fprintf(stderr, "usage: cpg-stall INTERVAL_MS BYTES\n");
+		fprintf(stderr, "usage: cpg-stall INTERVAL_MS BYTES [random]\n");
 		return 2;
 	}
 	check("cpg_initialize", cpg_initialize(&handle, &callbacks));
@@ -97,13 +104,14 @@ int main(int argc, char **argv)
 	check("cpg_join", error);
 	check("cpg_local_get", cpg_local_get(handle, &self));
 	check("cpg_fd_get", cpg_fd_get(handle, &events[0].fd));
+	srand48(self * 7919L);
 	while (events[1].revents == 0) {
 		double now = now_ms();
 
 		if (now >= due_ms) {
 			memcpy(message, &now, sizeof(now));
 			check("cpg_mcast_joined", cpg_mcast_joined(handle, CPG_TYPE_AGREED, &iovec, 1));
-			due_ms = now + interval_ms;
+			due_ms = now + (is_random ? 2 * drand48() : 1) * interval_ms;
 		}
 		if (poll(events, 2, (int)(due_ms - now + 0.999)) > 0 && events[0].revents != 0) {
 			check("cpg_dispatch", cpg_dispatch(handle, CS_DISPATCH_ALL));
@@ -111,6 +119,7 @@ int main(int argc, char **argv)
 	}
 	note_gap();
 	qsort(delays, count, sizeof(double), ascending);
-	printf("stall %.1f median %.2f\n", stall_ms, delays[count / 2]);
+	printf("stall %.1f median %.2f rate %.1f\n", stall_ms, delays[count / 2],
+		(double)received * 1e3 / (last_ms - ready_ms));
 	return 0;
 }

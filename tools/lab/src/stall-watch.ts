@@ -8,6 +8,8 @@ export interface Stall {
   readonly stallMs: number;
   /** The median time from sending a message to getting it back. */
   readonly medianMs: number;
+  /** The messages of all senders that it got in a second. NaN if the program does not count them. */
+  readonly perSecond: number;
 }
 
 /** Ends a measurement, and returns the worst values of all its programs. */
@@ -18,8 +20,9 @@ export async function watchStall(
   hosts: readonly Host[],
   intervalMs = 10,
   messageBytes = 8,
+  pace: "even" | "random" = "even",
 ): Promise<EndStallWatch> {
-  const command = [await compileCProgram("cpg-stall"), String(intervalMs), String(messageBytes)];
+  const command = [await compileCProgram("cpg-stall"), String(intervalMs), String(messageBytes), pace];
   return await stallOf(hosts.map((host) => host.spawn(command, `cpg-stall on host ${host.number}`)));
 }
 
@@ -29,7 +32,11 @@ export async function stallOf(programs: readonly LabProcess[]): Promise<EndStall
   return async () => {
     for (const program of programs) program.endInput();
     const lines = await Promise.all(programs.map((program) => program.waitForLog(/^stall /)));
-    const worst = (field: number) => Math.max(...lines.map((line) => Number(line.split(" ")[field])));
-    return { stallMs: worst(1), medianMs: worst(3) };
+    const values = (field: number) => lines.map((line) => Number(line.split(" ")[field]));
+    return {
+      stallMs: Math.max(...values(1)),
+      medianMs: Math.max(...values(3)),
+      perSecond: Math.min(...values(5)),
+    };
   };
 }

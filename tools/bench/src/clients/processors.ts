@@ -12,9 +12,9 @@ export function usableProcessors(status = readFileSync("/proc/self/status", "utf
   });
 }
 
-/** Pins all threads of a process to one processor. */
-export function keepOnProcessor(pid: number, processor: number): void {
-  execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", String(processor), String(pid)]);
+/** Pins all threads of a process to these processors. */
+export function keepOnProcessors(pid: number, processors: readonly number[]): void {
+  execFileSync("taskset", ["--all-tasks", "--cpu-list", "--pid", processors.join(), String(pid)]);
 }
 
 /** Starts a low-priority busy loop on a processor. It takes only a few percent from other processes there. */

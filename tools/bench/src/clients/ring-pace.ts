@@ -2,7 +2,7 @@ import { resolve } from "node:path";
 import { createLab, type Lab } from "@corosync/lab";
 import { inTurns } from "../bench-command.ts";
 import { median } from "../sample-table.ts";
-import { keepBusy, keepOnProcessor, usableProcessors } from "./processors.ts";
+import { keepBusy, keepOnProcessors, usableProcessors } from "./processors.ts";
 
 /** The loads that clients-bench.ts makes. */
 export type ClientLoad = "churn" | "readers" | "stalled" | "groups";
@@ -53,7 +53,7 @@ export async function measurePace(rounds: number, seconds: number): Promise<Ring
 function shareProcessors(lab: Lab): void {
   const processors = usableProcessors();
   for (const host of lab.hosts)
-    keepOnProcessor(host.node.pid, host === lab.host(1) ? processors[0]! : processors.at(-1)!);
+    keepOnProcessors(host.node.pid, [host === lab.host(1) ? processors[0]! : processors.at(-1)!]);
   for (const processor of processors) keepBusy(processor, lab.host(1));
 }
 
