@@ -25,7 +25,6 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          # The .deb and the .rpm carry this Node.
           node-version: 24
           package-manager-cache: false
       - run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends rpm

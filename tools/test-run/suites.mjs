@@ -51,7 +51,13 @@ export function listSuites(root) {
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
     ...[24, 26].map((version) => ({
       name: `node-${version}`,
-      command: [...withoutLong, ...vitestOnNode(version), ...unit, join(root, "packages/")],
+      command: [
+        ...withoutLong,
+        ...vitestOnNode(version),
+        ...unit,
+        join(root, "packages/"),
+        join(root, "apps/"),
+      ],
     })),
     { name: "interop-all", command: ["env", "COROSYNC_INTEROP_ALL=1", ...interop], needsLab: true },
     ...scenarios(root),

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { lstatSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { copyrightText } from "./copyright.ts";
+import { NODE_VERSION } from "./node-runtime.ts";
 import {
   DOCUMENT_FOLDER,
   gzip,
@@ -66,7 +67,7 @@ function layOutControl(
     MAINTAINER,
     SIZE: String(Math.ceil(totalBytes(stage) / 1024)),
     LIBRARIES: runtime.debianDependencies.join(", "),
-    NODE: runtime.version,
+    NODE: NODE_VERSION,
   });
   stageFile(stage, "DEBIAN/control", control);
   for (const script of ["postinst", "prerm", "postrm"])

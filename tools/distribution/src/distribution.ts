@@ -31,7 +31,7 @@ export interface Distribution {
 }
 
 /**
- * Builds the packages that administrators install. The .deb and the .rpm carry the Node that runs this function.
+ * Builds the packages that administrators install. The .deb and the .rpm carry the pinned release of Node.
  * @throws if the workspace is not built or packing fails
  */
 export async function makeDistribution({
@@ -51,7 +51,7 @@ export async function makeDistribution({
     const [tarball] = packFolders([npmPackage.folder], out);
     if (!debian && !rpm) return { tarball: tarball!, debianPackage: null, rpmPackage: null };
     const koffi = packageClosure(join(root, "packages/native"), ["koffi"], true);
-    const runtime = nodeRuntime(process.execPath);
+    const runtime = nodeRuntime(root);
     const options = { root, npmPackage, koffi, runtime, manPages, destination: out, epoch, compress };
     return {
       tarball: tarball!,

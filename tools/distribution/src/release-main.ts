@@ -21,7 +21,7 @@ function run(file: string, ...args: string[]): void {
   if (status !== 0) command.error(`node ${program} failed`);
 }
 
-const bill = billOfMaterials(root, process.versions.node);
+const bill = billOfMaterials(root);
 const { version } = bill.metadata.component;
 if (tag !== undefined && tag !== `v${version}`)
   command.error(`The tag is ${tag}, but the packages have version ${version}. Correct one of them.`);

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { copyFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { copyrightText } from "./copyright.ts";
+import { NODE_VERSION } from "./node-runtime.ts";
 import {
   layOutSystemFiles,
   MAINTAINER,
@@ -20,7 +21,7 @@ import {
  * @throws when rpmbuild is missing or fails
  */
 export function buildRpmPackage(options: SystemPackageOptions, work: string): string {
-  const { root, npmPackage, koffi, runtime, destination, epoch, compress } = options;
+  const { root, npmPackage, koffi, destination, epoch, compress } = options;
   const stage = join(work, "stage");
   layOutSystemFiles(options, stage, "usr/lib/systemd/system");
   const packages = [...npmPackage.packages, ...koffi];
@@ -35,7 +36,7 @@ export function buildRpmPackage(options: SystemPackageOptions, work: string): st
     VERSION: npmPackage.version.replaceAll("-", "~"),
     LICENCES: [...new Set(packages.flatMap(({ manifest }) => manifest.license ?? []))].sort().join(" AND "),
     MAINTAINER,
-    NODE: runtime.version,
+    NODE: NODE_VERSION,
     DATE: `${weekday} ${month} ${day} ${year}`,
   };
   writeFileSync(spec, template("rpm/package.spec", values));

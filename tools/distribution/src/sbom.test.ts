@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { billOfMaterials } from "./sbom.ts";
 
 it("lists what runs, with Node, and none of the developers' tools", () => {
-  const { components } = billOfMaterials(fileURLToPath(new URL("../../..", import.meta.url)), "24.11.0");
+  const { components } = billOfMaterials(fileURLToPath(new URL("../../..", import.meta.url)));
   const names = components.map(({ name }) => name);
   expect(names).toEqual(
     expect.arrayContaining(["@corosync/embedded", "pino", "sonic-boom", "koffi", "node"]),

@@ -1,5 +1,6 @@
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { NODE_VERSION, nodeDigest } from "./node-runtime.ts";
 import { packageClosure, readManifest } from "./package-closure.ts";
 
 /**
@@ -8,9 +9,8 @@ import { packageClosure, readManifest } from "./package-closure.ts";
  * needs at run time and another for its tests.
  *
  * @param root the root folder of the workspace
- * @param nodeVersion such as `24.11.0`
  */
-export function billOfMaterials(root: string, nodeVersion: string) {
+export function billOfMaterials(root: string) {
   const libraries = readdirSync(join(root, "packages"))
     .map((name) => join(root, "packages", name))
     .filter((folder) => existsSync(join(folder, "package.json")))
@@ -26,8 +26,10 @@ export function billOfMaterials(root: string, nodeVersion: string) {
   const node = {
     type: "platform",
     name: "node",
-    version: nodeVersion,
-    cpe: `cpe:2.3:a:nodejs:node.js:${nodeVersion}:*:*:*:*:*:*:*`,
+    version: NODE_VERSION,
+    cpe: `cpe:2.3:a:nodejs:node.js:${NODE_VERSION}:*:*:*:*:*:*:*`,
+    hashes: [{ alg: "SHA-256", content: nodeDigest() }],
+    licenses: [{ expression: "MIT" }],
   };
   return {
     bomFormat: "CycloneDX",

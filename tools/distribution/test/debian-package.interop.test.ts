@@ -1,4 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process";
+import { createHash } from "node:crypto";
 import {
   existsSync,
   lstatSync,
@@ -14,8 +15,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { PACKAGE_NAME } from "../src/index.ts";
-import { nodeRuntime } from "../src/node-runtime.ts";
-import { buildDistribution } from "./build-distribution.ts";
+import { debianDependenciesOf, NODE_VERSION } from "../src/node-runtime.ts";
+import { billOfMaterials } from "../src/sbom.ts";
+import { buildDistribution, root } from "./build-distribution.ts";
 import { expectLintianAccepts } from "./lintian.ts";
 import { unpackedProgram } from "./unpacked-program.ts";
 
@@ -90,8 +92,23 @@ describe("the Debian package", () => {
       expect(unpackedProgram(system, `usr/sbin/${name}`)[0], name).toBe(join(system, RUNTIME, "node"));
   });
 
+  it("carries the pinned LTS release, which the bill of materials names, whichever Node builds it", () => {
+    const node = join(system, RUNTIME, "node");
+    const report = "JSON.stringify([process.versions.node, typeof process.release.lts])";
+    expect(JSON.parse(execFileSync(node, ["-p", report], { encoding: "utf8" }))).toEqual([
+      NODE_VERSION,
+      "string",
+    ]);
+    expect(billOfMaterials(root).components.find(({ name }) => name === "node")).toMatchObject({
+      version: NODE_VERSION,
+      hashes: [{ content: createHash("sha256").update(readFileSync(node)).digest("hex") }],
+    });
+  });
+
   it("is not made with a runtime that needs the libraries of this distribution", () => {
-    expect(() => nodeRuntime("/usr/bin/dpkg-deb")).toThrow(/needs lib\S+, which other hosts may lack/);
+    expect(() => debianDependenciesOf("/usr/bin/dpkg-deb")).toThrow(
+      /needs lib\S+, which other hosts may lack/,
+    );
   });
 
   it("has programs that run from where they are installed", () => {

@@ -4,11 +4,13 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { debootstrap, LabProcess } from "@corosync/lab-process";
+import { NODE_VERSION, nodeRuntime } from "../../src/node-runtime.ts";
 import { packageClosure, readManifest } from "../../src/package-closure.ts";
 import { root } from "../build-distribution.ts";
 
-/** The image that the Dockerfiles start from. */
-const BASE_IMAGE = "node:22-slim";
+/** The images that the Dockerfiles start from. */
+const DAEMON_IMAGE = `node:${NODE_VERSION}-slim`;
+const CHAT_IMAGE = "node:22-slim";
 
 /** @returns the output @throws with the output */
 async function run([file, ...args]: readonly string[], options = {}): Promise<string> {
@@ -64,15 +66,15 @@ export class DockerEngine {
   }
 
   /**
-   * Stands in for the official image: a minimal Debian with this machine's Node and npm, and the user `node`. npm is
-   * offline there, with a cache of all that the builds install.
+   * Stands in for the official images: a minimal Debian with the pinned Node, this machine's npm and the user `node`.
+   * npm is offline there, with a cache of all that the builds install.
    * @param project the folder of a program whose dependencies the builds install, too
    */
   async importBaseImage(project: string): Promise<void> {
     const image = join(this.folder, "image");
     await debootstrap(image, "bookworm", ["libstdc++6", "libatomic1"]);
     await run(["chroot", image, "useradd", "--uid", "1000", "--create-home", "node"]);
-    cpSync(process.execPath, join(image, "usr/local/bin/node"));
+    cpSync(nodeRuntime(root).program, join(image, "usr/local/bin/node"));
     const npm = dirname(dirname(realpathSync((await run(["sh", "-c", "command -v npm"])).trim())));
     cpSync(npm, join(image, "usr/local/lib/node_modules/npm"), { recursive: true, verbatimSymlinks: true });
     await run(["ln", "-s", "../lib/node_modules/npm/bin/npm-cli.js", join(image, "usr/local/bin/npm")]);
@@ -84,9 +86,10 @@ export class DockerEngine {
       "-c",
       'tar -cC "$0" . | docker import -c "ENV PATH=$2" - "$1"',
       image,
-      BASE_IMAGE,
+      DAEMON_IMAGE,
       "/usr/local/bin:/usr/bin:/bin",
     ]);
+    await this.run(["docker", "tag", DAEMON_IMAGE, CHAT_IMAGE]);
     rmSync(image, { recursive: true });
   }
 
