@@ -33,7 +33,7 @@ afterEach(() => {
 });
 
 const EXAMPLE = readFileSync(
-  new URL("../../../tools/distribution/files/deployment/corosync.conf", import.meta.url),
+  new URL("../../../tools/distribution/files/deployment/corosync.conf.example", import.meta.url),
   "utf8",
 );
 

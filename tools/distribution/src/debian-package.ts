@@ -31,8 +31,9 @@ export function buildDebianPackage(options: SystemPackageOptions, stage: string)
   const architecture = execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim();
   layOutSystemFiles(options, stage, "lib/systemd/system");
   // The installation copies this example where there is no file. If the package owned corosync.conf, dpkg would ask
-  // whether to replace one that an administrator wrote for Debian's `corosync`.
-  stageFile(stage, `${PROGRAM_FOLDER}/corosync.conf`, template("deployment/corosync.conf"));
+  // whether to replace one that an administrator wrote for Debian's `corosync`. The example has another name because
+  // crm_report takes the first corosync.conf that it finds.
+  stageFile(stage, `${PROGRAM_FOLDER}/corosync.conf.example`, template("deployment/corosync.conf.example"));
   stageFile(stage, `usr/share/lintian/overrides/${PACKAGE_NAME}`, template("debian/lintian-overrides"));
   layOutDocuments(options, stage);
   layOutControl(options, architecture, stage);
@@ -70,8 +71,8 @@ function layOutControl(
     NODE: NODE_VERSION,
   });
   stageFile(stage, "DEBIAN/control", control);
-  for (const script of ["postinst", "prerm", "postrm"])
-    stageFile(stage, `DEBIAN/${script}`, template(`debian/${script}`));
+  for (const name of ["preinst", "postinst", "prerm", "postrm", "triggers"])
+    stageFile(stage, `DEBIAN/${name}`, template(`debian/${name}`));
   stageFile(stage, "DEBIAN/conffiles", `/${LOGROTATE_RULE}\n`);
 }
 

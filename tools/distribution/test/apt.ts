@@ -1,10 +1,13 @@
 import { readFileSync } from "node:fs";
 import type { MachineCopy } from "./machine-copy.ts";
 
-/** Installs a package with apt, non-interactively. The machine has no network for recommended packages. */
-export function install(machine: MachineCopy, file: string): void {
+/**
+ * Installs a package with apt, non-interactively. The machine has no network for recommended packages.
+ * @returns what apt prints
+ */
+export function install(machine: MachineCopy, file: string): string {
   machine.run(["sh", "-c", 'cat >"$1"', "write", "/tmp/package.deb"], readFileSync(file));
-  machine.run([
+  return machine.run([
     "env",
     "DEBIAN_FRONTEND=noninteractive",
     "apt-get",

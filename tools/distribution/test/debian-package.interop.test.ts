@@ -83,6 +83,11 @@ describe("the Debian package", () => {
       expect(statSync(join(system, path)).mode & 0o7777, path).toBe(0o644);
   });
 
+  it("installs one file named corosync.conf, since crm_report takes the first that it finds", () => {
+    const files = readdirSync(system, { recursive: true, encoding: "utf8" });
+    expect(files.filter((path) => path.endsWith("/corosync.conf"))).toEqual(["etc/corosync/corosync.conf"]);
+  });
+
   it("carries Node with its licence, and depends on none", () => {
     expect(readFileSync(join(system, RUNTIME, "LICENSE"), "utf8")).toMatch(/^Node\.js is licensed/);
     expect(execFileSync("dpkg-deb", ["--field", file, "Depends"], { encoding: "utf8" })).not.toContain(

@@ -88,7 +88,7 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
   });
 
   it("accepts the bundled example configuration", () => {
-    const example = join(prefix, "lib/node_modules/corosync/deployment/corosync.conf");
+    const example = join(prefix, "lib/node_modules/corosync/deployment/corosync.conf.example");
     const own = join(folder, "example.conf");
     const text = readFileSync(example, "utf8").replaceAll("/var/log/corosync", folder);
     writeFileSync(own, `${text}system {\n\tstate_dir: ${folder}\n}\n`);

@@ -1,4 +1,6 @@
-import { rmSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { readdirSync, rmSync } from "node:fs";
+import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
@@ -33,4 +35,47 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
 
   machine.run(["systemctl", "stop", "corosync"]);
   expect(machine.run(["systemctl", "show", "--property=Result", "corosync"])).toBe("Result=success\n");
+});
+
+it("the daemon runs after each change between Debian's corosync and this package, and after a purge of the other", {
+  timeout: 600_000,
+}, async () => {
+  const { folder, debianPackage } = await buildDistribution(true);
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  execFileSync("apt-get", ["download", "corosync"], { cwd: folder, stdio: "pipe" });
+  const original = join(folder, readdirSync(folder).find((name) => name.startsWith("corosync_"))!);
+  const machine = await MachineCopy.startWithSystemd("alpha");
+  onTestFinished(() => machine.end());
+  const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
+  await expect.poll(() => sh("systemctl is-active multi-user.target"), WAIT).toBe("active");
+  sh("systemctl enable corosync; echo '# Edited' >>/etc/corosync/corosync.conf");
+  const pid = () => sh("systemctl show -P MainPID corosync");
+  const expectRunning = (program: string) => {
+    expect(sh(`readlink /proc/${pid()}/exe || true`)).toBe(program);
+    expect(sh("systemctl is-enabled corosync; tail -1 /etc/corosync/corosync.conf")).toBe(
+      "enabled\n# Edited",
+    );
+  };
+  const ours = "/usr/lib/corosync-js/runtime/node";
+
+  expect(install(machine, debianPackage!)).toContain("Start it with: systemctl start dlm");
+  expectRunning(ours);
+  install(machine, original);
+  expectRunning("/usr/sbin/corosync");
+  install(machine, debianPackage!);
+  expectRunning(ours);
+
+  const before = pid();
+  sh("dpkg --purge corosync; corosync-cmapctl -s runtime.force_gather str yes");
+  await expect.poll(() => sh("ls /var/lib/corosync"), WAIT).toContain("ringid_1");
+  expect(pid()).toBe(before);
+  sh("systemctl restart corosync");
+  expectRunning(ours);
+
+  // An upgrade leaves a daemon stopped and disabled.
+  sh("systemctl disable --now corosync; dpkg --install /tmp/package.deb");
+  expect([pid(), sh("systemctl is-enabled corosync || true")]).toEqual(["0", "disabled"]);
+  sh("systemctl enable corosync; dpkg --force-depends --purge corosync-js");
+  expect(sh("find /etc/systemd /var/lib/systemd -name 'corosync[.]*' -o -name 'corosync-js*'")).toBe("");
+  expect(sh("dpkg-divert --list '*corosync*'")).toBe("");
 });

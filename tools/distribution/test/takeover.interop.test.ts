@@ -60,6 +60,20 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
     expect(machine.run(["cat", "/etc/corosync/corosync.conf"])).toBe(CONFIGURATION);
   });
 
+  it("keeps the node's settings, its folders and the start at boot when Debian's corosync is purged", () => {
+    machine.run(["dpkg", "--purge", "corosync"]);
+    expect(machine.run(["cat", "/etc/corosync/corosync.conf"])).toBe(CONFIGURATION);
+    const atBoot = "/etc/systemd/system/multi-user.target.wants/corosync.service";
+    const kept = [atBoot, "/etc/default/corosync", "/var/lib/corosync", "/var/log/corosync"];
+    expect(
+      machine
+        .run(["ls", "-d", ...kept])
+        .trim()
+        .split("\n")
+        .sort(),
+    ).toEqual(kept.sort());
+  });
+
   it("serves C programs without anything else being installed", () => {
     machine.run(["corosync"]);
     expect(machine.run([C_CMAPCTL, "-g", "totem.cluster_name"])).toBe(
