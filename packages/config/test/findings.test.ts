@@ -113,7 +113,7 @@ sytem {
       "error 2:12+1: This totem parser can only parse version 2 configurations. -> version: 2",
       "error 9:9+1: The token hold timeout parameter (5 ms) may not be less than (14 ms). -> 14",
       "error 19:13+1: Nodeid 1 appears twice in corosync.conf -> 2",
-      "warning 8:3+8: totem.rrp_mode has no effect",
+      "warning 8:3+8: totem.rrp_mode has no effect on the ring, but dlm_controld 4.2 chooses TCP or SCTP by it",
       "warning 30:3+8: unknown section in sytem.sched_rr",
       'warning 7:12+3: totem.secauth must be one of on, off, but is "yes"',
       "warning 4:3+4: unknown key totem.tokn -> token",

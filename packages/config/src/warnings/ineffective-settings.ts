@@ -80,6 +80,13 @@ function ofValue(map: ReadonlyConfigMap, key: string): Problem | null {
       "libqb clients are served only over shared memory. Pacemaker requires that with C Corosync too.";
     return { at: "value", message: "socket has no effect: shared memory is used", reason };
   }
+  if (key === "totem.rrp_mode") {
+    const message = "has no effect on the ring, but dlm_controld 4.2 chooses TCP or SCTP by it";
+    const reason =
+      "Unless dlm.conf sets protocol, DLM uses TCP for none and SCTP for any other value, and all nodes must use the " +
+      "same. Without DLM, remove the key. For redundant links, use transport knet.";
+    return { at: "key", message, reason };
+  }
   const subsystem = SUBSYSTEM.exec(key)?.[1];
   if (subsystem === undefined || OWN_SUBSYSTEMS.includes(subsystem)) return null;
   // It may be the subsystem of a service that is loaded.

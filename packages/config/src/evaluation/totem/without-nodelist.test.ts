@@ -141,7 +141,7 @@ describe("a file of 2.x without nodelist", () => {
     expect(found?.unusedKeyWarnings).toEqual([
       "compatibility (corosync.conf:12) has no effect: compatibility with 1.x",
       "service.name (corosync.conf:14) has no effect: loading of the services of 1.x, which are always loaded",
-      "totem.rrp_mode (corosync.conf:4) has no effect: redundant rings of 2.x: use transport knet",
+      "totem.rrp_mode (corosync.conf:4) has no effect on the ring, but dlm_controld 4.2 chooses TCP or SCTP by it",
     ]);
   });
 });
