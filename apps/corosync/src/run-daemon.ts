@@ -150,7 +150,8 @@ class Daemon {
     native: Native | null,
   ): Promise<void> {
     enterStateDirectory(settings.file.system.stateDirectory);
-    const directory = new StateDirectory(settings.file.system.stateDirectory, this.#logs.log);
+    // Purging the package of C Corosync removes the directory under the running daemon.
+    const directory = new StateDirectory(settings.file.system.stateDirectory, this.#logs.log, "create");
     this.#crash.stateDirectory = directory;
     const pidFile =
       native === null

@@ -70,3 +70,15 @@ it("ends with 21 when the disk is full while it runs", { timeout: START_MS }, as
   );
   expect(stderr).not.toMatch(/\b(emerg|alert)\b/);
 });
+
+it("creates the state directory again if it is removed while it runs", { timeout: START_MS }, async () => {
+  const second = configureSecondNode();
+  const daemon = new DaemonProcess(["-f", ...sandbox.args]);
+  cleanups.push(() => daemon.kill("SIGKILL").then(() => undefined));
+  await daemon.logged(READY);
+  rmSync(sandbox.stateDirectory, { recursive: true });
+  await joinAsSecondNode(second);
+  await daemon.logged("Members joined: 2");
+  expect(daemon.errors.text).toContain(`${sandbox.stateDirectory} was removed, and has been created again.`);
+  expect(readFileSync(ringIdPath).readBigUInt64LE()).toBeGreaterThan(0);
+});

@@ -2,9 +2,9 @@ import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { access, constants, statfs } from "node:fs/promises";
 import { networkInterfaces, uptime } from "node:os";
-import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/codec/internal";
+import { setRunningTimeout } from "@corosync/ipc/internal";
 import type { DirectoryFault, HostEvidence, HostInterface } from "./evidence.ts";
 
 const LIMIT_MS = 3000;
@@ -23,7 +23,10 @@ export async function readHost(directories: readonly Omit<DirectoryFault, "fault
 
 /** Returns the result of a call to a file system, or `late` if that does not answer. */
 export function unlessStalled<T>(call: Promise<T>, late: T): Promise<T> {
-  return Promise.race([call, sleep(LIMIT_MS, late, { ref: false })]);
+  return new Promise((resolve, reject) => {
+    const cancel = setRunningTimeout(() => resolve(late), LIMIT_MS);
+    call.then(resolve, reject).finally(cancel);
+  });
 }
 
 /** Returns a program's output, or null if the program is missing, fails or times out. */

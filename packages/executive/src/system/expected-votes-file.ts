@@ -69,7 +69,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
       this.#next = null;
       try {
         const bytes = new Uint8Array(new Uint32Array([value]).buffer);
-        await this.#directory.watch(this.#path, replaceFile(this.#path, bytes, FILE_MODE));
+        await this.#directory.write(this.#path, () => replaceFile(this.#path, bytes, FILE_MODE));
       } catch {
         this.#warn("Unable to update ev_tracking_barrier on disk data!!!");
       }

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { Icmap } from "@corosync/icmap";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { describeMount, StateDirectory } from "./state-directory.ts";
@@ -20,6 +21,19 @@ it("publishes the oldest of the writes that have taken more than a second", asyn
   expect(published).toEqual([undefined, "first", "second", undefined]);
   expect([...map.keys("runtime.")]).toEqual([]);
   expect(lines).toHaveLength(4);
+});
+
+it("does not blame the disk for time in which the thread did not run", async () => {
+  const lines: string[] = [];
+  const directory = new StateDirectory("/nonexistent", (_subsystem, _level, text) => lines.push(text));
+  // Like a write to a fast disk, this needs a few turns of the event loop.
+  const write = async () => {
+    await nextTurn();
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+    for (let turn = 0; turn < 5; turn++) await nextTurn();
+  };
+  await directory.watch("file", write());
+  expect(lines).toEqual([]);
 });
 
 it.each([

@@ -1,9 +1,11 @@
-import { readFileSync, realpathSync } from "node:fs";
+import { readFileSync, realpathSync, statSync } from "node:fs";
+import { mkdir } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Icmap } from "@corosync/icmap";
+import { setRunningTimeout } from "@corosync/ipc/internal";
 import type { ExecutiveLog } from "../rare-log.ts";
 
-/** A write that takes longer than this counts as stalled, in milliseconds. */
+/** A write that takes longer than this while the thread runs counts as stalled, in milliseconds. */
 const STALLED_AFTER_MS = 1_000;
 /** The interval at which the warning about a stalled write is repeated, in milliseconds. */
 const WARNING_INTERVAL_MS = 60_000;
@@ -27,15 +29,20 @@ export class StateDirectory {
   readonly #realPath: string | null;
   /** The stalled writes, oldest first. */
   readonly #stalled = new Set<Write>();
+  /** The permissions with which the directory is made again, or null if it is not. */
+  readonly #mode: number | null;
   #pending = 0;
   #map: Icmap | null = null;
 
+  /** @param ifRemoved what `write` does when the directory is gone */
   constructor(
     readonly path: string,
     log: ExecutiveLog,
+    ifRemoved: "fail" | "create" = "fail",
   ) {
     this.#log = log;
     this.#realPath = orNull(() => realpathSync(path));
+    this.#mode = ifRemoved === "create" ? orNull(() => statSync(path).mode & 0o7777) : null;
   }
 
   /** Whether a write has been outstanding for more than a second. */
@@ -54,6 +61,25 @@ export class StateDirectory {
     this.#publish();
   }
 
+  /** Like `watch`, for a file that the node needs. If the directory is made again, so is the attempt. */
+  write(path: string, attempt: () => Promise<void>): Promise<void> {
+    const written = attempt().catch(async (error: unknown) => {
+      if (this.#mode === null || this.#realPath === null) throw error;
+      // Another write may have made the directory already, so only the second attempt decides.
+      await mkdir(this.#realPath, this.#mode).then(
+        () =>
+          this.#log(
+            "MAIN",
+            "warning",
+            `The state directory ${this.path} was removed, and has been created again.`,
+          ),
+        () => undefined,
+      );
+      await attempt();
+    });
+    return this.watch(path, written);
+  }
+
   /** Returns the result of a write to the file `path`. If it stalls, the log and the map say so. */
   async watch<T>(path: string, result: Promise<T>): Promise<T> {
     const write = { path, sinceMs: Date.now() };
@@ -70,12 +96,14 @@ export class StateDirectory {
       this.#stalled.add(write);
       this.#publish();
     };
-    let timer = setTimeout(warn, STALLED_AFTER_MS).unref();
+    let timer: NodeJS.Timeout | undefined;
+    const cancel = setRunningTimeout(warn, STALLED_AFTER_MS);
     this.#pending++;
     try {
       return await result;
     } finally {
       this.#pending--;
+      cancel();
       clearTimeout(timer);
       if (this.#stalled.delete(write)) {
         this.#log("MAIN", "notice", `The stalled write to ${path} has ended after ${elapsed()}.`);
@@ -114,7 +142,7 @@ function unescapeOctal(field: string): string {
   return field.replace(/\\([0-7]{3})/g, (_, code: string) => String.fromCharCode(Number.parseInt(code, 8)));
 }
 
-function orNull(read: () => string): string | null {
+function orNull<T>(read: () => T): T | null {
   try {
     return read();
   } catch {

@@ -31,7 +31,7 @@ export function systemPlatform(
       const file = new RingIdFile(stateDirectory.path, nodeId, durable);
       return {
         load: () => file.load(),
-        store: (sequence) => stateDirectory.watch(file.path, file.store(sequence)),
+        store: (sequence) => stateDirectory.write(file.path, () => file.store(sequence)),
       };
     },
     expectedVotes: new ExpectedVotesFile(stateDirectory, (text) => log("VOTEQ", "warning", text)),
