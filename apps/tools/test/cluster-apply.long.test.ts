@@ -76,6 +76,15 @@ describe("corosync-cluster with a daemon", () => {
       code: "declined",
     });
     expect([read(), output[0]]).toEqual([old, expect.stringContaining("+# New\n")]);
+    // A change of the links is planned again when the user has answered, and a new hazard prevents it.
+    let next = old.replace("udpu", "knet");
+    const confirm = async () => {
+      next = old.replace(/provider.*/, "");
+      return true;
+    };
+    await expect(changeConfiguration(context.cluster, { edit: () => next, confirm })).rejects.toThrow(
+      "Without quorum.provider",
+    );
     await apply(file, { ...FLAGS, yes: false }, asking(true));
     await apply(file, { ...FLAGS, json: true }, context);
     checkLine("corosync-cluster", output.at(-1)!);

@@ -20,21 +20,21 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
   const host = (number: number) => cluster().lab.host(number);
   const files = () => new Set(ALL.map((number) => etc(host(number), "corosync.conf")));
 
-  function apply(edit: (text: string) => string): Promise<string> {
+  function apply(edit: (text: string) => string, ...options: string[]): Promise<string> {
     host(1).writeEtc("new.conf", edit(etc(host(1), "corosync.conf")));
     const command = [...toolCommand("ts", "corosync-cluster"), "apply", "/etc/corosync/new.conf", "--yes"];
-    return host(1).run(command, { timeoutMs: 90_000 });
+    return host(1).run([...command, ...options], { timeoutMs: 90_000 });
   }
 
-  it("rolls back the removal of the only link that works", async () => {
+  it("refuses the removal of the only link that works, and rolls it back if it is forced", async () => {
     const { lab } = cluster();
     await lab.addLink(1);
     for (const number of ALL) await host(number).loseFrom(`${lab.identity.address(0)}/24`);
     await cluster().startAll();
     const old = files();
-    await expect(apply((text) => text.replace(/ *ring1_addr.*\n/g, ""))).rejects.toThrow(
-      "The nodes keep the old file",
-    );
+    const edit = (text: string) => text.replace(/ *ring1_addr.*\n/g, "");
+    await expect(apply(edit)).rejects.toThrow("No working link would remain");
+    await expect(apply(edit, "--force")).rejects.toThrow("The nodes keep the old file");
     for (const number of ALL)
       await cluster()
         .node(number)

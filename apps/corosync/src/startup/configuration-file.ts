@@ -217,6 +217,7 @@ export class ConfigurationFile implements ConfigurationStore {
 
   async #check(text: string, hasKey: boolean): Promise<FileCheck> {
     const host = this.#host!;
+    const connectedLinks = host.connectedLinks();
     const check: FileCheck = {
       error: await this.#writeFault(hasKey),
       warnings: [],
@@ -225,6 +226,7 @@ export class ConfigurationFile implements ConfigurationStore {
       nodeIds: null,
       diskDigest: await this.#diskDigest(),
       dependents: host.dependents(),
+      ...(connectedLinks !== null && { connectedLinks }),
       ...(this.#key.publicKey !== undefined && { publicKey: this.#key.publicKey }),
     };
     // A mistyped name must not reach all nodes, although a daemon would start with it.

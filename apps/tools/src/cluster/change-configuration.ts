@@ -24,6 +24,7 @@ import {
   planChange,
 } from "./change-plan.ts";
 import { configVersion, withConfigVersion } from "./edit-configuration.ts";
+import { changesLinks } from "./link-plan.ts";
 import { parseText } from "./setting-changes.ts";
 
 /** How long the ring must hold with the new file. A change of the nodelist does not touch the members' links. */
@@ -161,7 +162,9 @@ class Change {
     const obstacles = options.rotatesKey ? obstaclesToNewKey(plan) : [];
     if (obstacles.length > 0)
       throw new ChangeError("refused", ["Nothing was changed.", ...obstacles].join("\n"));
-    await this.#review(plan, checked);
+    const review = await this.#review(plan, checked);
+    // The daemons notice other changes while the user reads the plan, but not the failure of a link.
+    if (review === "asked" && changesLinks(plan.changes)) return await this.attempt();
     if (options.dryRun) return result;
 
     const holdMs = changesOnlyNodes(plan.changes) ? NODELIST_HOLD_MS : HOLD_MS;
@@ -234,10 +237,10 @@ class Change {
     }
   }
 
-  /** @throws ChangeError unless the change may be made */
-  async #review(plan: ChangePlan, checked: RolloutOutcome): Promise<void> {
+  /** Returns whether the user was asked just now. @throws ChangeError unless the change may be made */
+  async #review(plan: ChangePlan, checked: RolloutOutcome): Promise<"asked" | "agreed"> {
     const { show, confirm, force, dryRun } = this.#options;
-    if (JSON.stringify(plan) === this.#agreed) return;
+    if (JSON.stringify(plan) === this.#agreed) return "agreed";
     show?.(plan);
     if (checked.result === "refused") throw refusal(checked, plan);
     if (plan.hazards.length > 0 && !force) {
@@ -245,10 +248,11 @@ class Change {
       throw new ChangeError("refused", lines.join("\n"));
     }
     const askedMs = performance.now();
-    if (!dryRun && confirm !== undefined && !(await confirm()))
-      throw new ChangeError("declined", "Nothing was changed.");
+    const asks = !dryRun && confirm !== undefined;
+    if (asks && !(await confirm())) throw new ChangeError("declined", "Nothing was changed.");
     this.deadlineMs += performance.now() - askedMs;
     this.#agreed = JSON.stringify(plan);
+    return asks ? "asked" : "agreed";
   }
 
   /** The members that cannot take the file, unless their `config_version` shows that they have it. */

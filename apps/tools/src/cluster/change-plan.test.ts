@@ -43,6 +43,8 @@ interface Circumstances {
   readonly options?: Partial<PlanInput>;
   /** The members on which a quorum device with one vote casts it. */
   readonly casting?: readonly number[];
+  /** Each as the node that sees it down, the other node, and the number of the link. */
+  readonly deadLinks?: readonly (readonly [number, number, number])[];
   /** Whether the present file was written by hand. */
   readonly isByHand?: boolean;
 }
@@ -68,6 +70,12 @@ function plan(old: string, edit: (text: string) => string, circumstances: Circum
     quorate,
     device: { registered: casting?.includes(nodeId) ?? false, castsVote: casting?.includes(nodeId) ?? false },
   });
+  const connectedLinks = (from: number) => {
+    const isUp = (to: number, link: number) =>
+      !circumstances.deadLinks?.some((dead) => dead.join() === [from, to, link].join());
+    const links = [0, 1].filter((link) => old.includes(`ring${link}_addr`));
+    return Object.fromEntries(members.map((to) => [to, links.filter((link) => isUp(to, link))]));
+  };
   return planChange({
     isOvertaken: false,
     isProxmox: false,
@@ -81,6 +89,7 @@ function plan(old: string, edit: (text: string) => string, circumstances: Circum
       nodeId,
       running: stamp,
       nodeIds: nodeIds.includes(nodeId) ? nodeIds : null,
+      connectedLinks: connectedLinks(nodeId),
       ...vote,
     })),
     situation: {
@@ -284,5 +293,49 @@ describe("the plan of a new key", () => {
     ]);
     const inline = setting("totem", `key: ${"k".repeat(127)}`)(cluster(3));
     expect(obstaclesToNewKey(rotation(inline))).toEqual([expect.stringContaining("Change totem.key")]);
+  });
+});
+
+describe("the plan of a change of links", () => {
+  const TWO_LINKS = cluster(3).replace(/ring0_addr: 192.0.2.(\d)/g, "$&\nring1_addr: 198.51.100.$1");
+  const withoutLink = (link: number) => (text: string) =>
+    text.replace(new RegExp(`.*ring${link}_addr.*\n`, "g"), "");
+  const renumbered = (link: number) => (text: string) => text.replaceAll(`ring${link}_addr`, "ring2_addr");
+  const BETA_GAMMA = "No working link would remain between beta and gamma. Repair link";
+
+  it.each<[string, (text: string) => string, Circumstances, string]>([
+    [
+      "removes the link that two other nodes need",
+      withoutLink(0),
+      { deadLinks: [[2, 3, 1]] },
+      `${BETA_GAMMA} 1`,
+    ],
+    ["does so for a C member", withoutLink(0), { deadLinks: [[3, 2, 1]], cMembers: [2] }, BETA_GAMMA],
+    ["replaces that link by an untried one", renumbered(0), { deadLinks: [[2, 3, 1]] }, BETA_GAMMA],
+    [
+      "turns to udpu while link 0 is dead",
+      setting("totem", "transport: udpu"),
+      { deadLinks: [[2, 3, 0]] },
+      `${BETA_GAMMA} 0`,
+    ],
+    ["replaces all links", (text) => renumbered(1)(withoutLink(0)(text)), {}, "Add the new link first"],
+  ])("has a hazard if it %s", (_, edit, circumstances, hazard) => {
+    expect(plan(TWO_LINKS, edit, circumstances).hazards).toEqual([expect.stringContaining(hazard)]);
+  });
+
+  it.each<[string, (text: string) => string]>([
+    ["removes the dead link", withoutLink(1)],
+    ["removes a node", without("alpha")],
+    ["adds a node", (text) => addNode(text, { name: "delta", addresses: ["192.0.2.4", "198.51.100.4"] })],
+  ])("has none if it %s", (_, edit) => {
+    expect(plan(TWO_LINKS, edit, { deadLinks: [[2, 3, 1]] }).hazards).toEqual([]);
+  });
+
+  it.each<[Circumstances, string]>([
+    [{ cMembers: [2, 3] }, "The links between beta, gamma are not known. Check link 1"],
+    [{ members: [1, 2] }, "gamma can return only over link 1."],
+  ])("warns of the links whose state no node reports: %j", (circumstances, warning) => {
+    const { hazards, warnings } = plan(TWO_LINKS, withoutLink(0), circumstances);
+    expect([hazards, warnings]).toEqual([[], [expect.stringContaining(warning)]]);
   });
 });

@@ -3,6 +3,7 @@ import { type NodeVote, type RolloutState, supersedes } from "@corosync/cfg/inte
 import type { ConfigMap } from "@corosync/config";
 import type { VoteSituation } from "@corosync/votequorum";
 import { configVersion, listNodes, withConfigVersion } from "./edit-configuration.ts";
+import { planLinks } from "./link-plan.ts";
 import { planQuorum, type QuorumPlan } from "./quorum-plan.ts";
 import { isNode, parseText, type SettingChange, settingChanges, textDifference } from "./setting-changes.ts";
 
@@ -125,12 +126,14 @@ export function planChange(input: PlanInput): ChangePlan {
   if (nodes.some((node) => node.state === "refuses")) return plan;
 
   const quorum = planQuorum(situation, next, names, input.areAbsentNodesDown ?? false);
+  const links = planLinks(old, next, state.members, votes, names);
   const hazards = [
     ...overwrittenChanges(input, names(differing)),
+    ...links.hazards,
     ...quorum.hazards,
     ...lostProtections(old, next),
   ];
-  const warnings = [...quorum.warnings, ...restartWarnings(changes)];
+  const warnings = [...links.warnings, ...quorum.warnings, ...restartWarnings(changes)];
   const away = nodes.filter((node) => node.state === "away").map(({ nodeId }) => nodeId);
   if (away.length > 0 && state.stamp.sequence === 0)
     warnings.push(

@@ -1,5 +1,6 @@
 import { CodecError } from "@corosync/codec";
 import * as v from "valibot";
+import { MAX_LINKS } from "../protocol/message-ids.ts";
 import { REASON_CODES, type RolloutReason } from "./reasons.ts";
 
 // The messages of the rollout service. They are rare, so each is a header followed by JSON in UTF-8.
@@ -42,6 +43,8 @@ export interface FileCheck {
   readonly diskDigest: string;
   /** The programs on this node that must be asked before it shuts down, such as Pacemaker. */
   readonly dependents: readonly string[];
+  /** The numbers of the knet links that are connected, by the id of the other node. Other transports have none. */
+  readonly connectedLinks?: Readonly<Record<string, readonly number[]>>;
   /** The key for which a new authkey must be encrypted, if the node can take one. */
   readonly publicKey?: string;
 }
@@ -146,6 +149,12 @@ const check = v.object({
   nodeIds: v.nullable(nodeIds),
   diskDigest: digest,
   dependents: notes,
+  connectedLinks: v.exactOptional(
+    v.pipe(
+      v.record(matching(/^\d{1,10}$/), list(integer(MAX_LINKS - 1), MAX_LINKS)),
+      v.maxEntries(NODES_MAX),
+    ),
+  ),
   publicKey: v.exactOptional(publicKey),
 });
 

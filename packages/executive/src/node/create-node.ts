@@ -19,7 +19,14 @@ import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive, ServiceLoadError } from "../executive.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
-import { interfacesText, isKnet, nodeAddresses, nodeStatus, ringStatus } from "./link-status.ts";
+import {
+  connectedLinks,
+  interfacesText,
+  isKnet,
+  nodeAddresses,
+  nodeStatus,
+  ringStatus,
+} from "./link-status.ts";
 import { MemberNames } from "./member-names.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
 import { serveReports } from "./node-report.ts";
@@ -237,6 +244,7 @@ class RunningNode implements ClusterNode {
     const platform = this.#platform;
     const reloader = this.#reloader;
     if (!platform.rollout || !reloader || !crypto || crypto.protection === "none") return null;
+    const { nodeId: self } = this.#configuration;
     const store = platform.rollout.openStore({
       running: () => reloader.running,
       fingerprint: () => crypto.fingerprint,
@@ -249,8 +257,8 @@ class RunningNode implements ClusterNode {
         cfg.shutdownTrackers.map(
           ({ credentials }) => (credentials && platform.processName(credentials.pid)) || "a program",
         ),
+      connectedLinks: () => connectedLinks(this.ring, self),
     });
-    const { nodeId: self } = this.#configuration;
     return createRolloutEngine(
       {
         store,

@@ -47,6 +47,17 @@ export function ringStatus(
   });
 }
 
+/** Returns the numbers of the connected links by the id of the other node, or null if the transport is not knet. */
+export function connectedLinks(ring: TotemDriver, self: number): Record<string, number[]> | null {
+  if (ring.transport.links === undefined) return null;
+  const numbers = (nodeId: number) =>
+    linksTo(nodeId, ring, self).flatMap(({ enabled, connected }, number) =>
+      enabled && connected ? number : [],
+    );
+  const others = ring.members.filter(({ nodeId }) => nodeId !== self);
+  return Object.fromEntries(others.map(({ nodeId }) => [nodeId, numbers(nodeId)]));
+}
+
 /** knet's links to a node. It has none yet for a host name without an address, which is shown as a link that is down. */
 function linksTo(nodeId: number, ring: TotemDriver, self: number): readonly NodeLinkStatus[] {
   const links = [...(ring.transport.links?.(nodeId) ?? [])];

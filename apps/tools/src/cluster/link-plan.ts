@@ -1,0 +1,87 @@
+import type { NodeVote } from "@corosync/cfg/internal";
+import type { ConfigMap } from "@corosync/config";
+import { nodeKey } from "@corosync/icmap";
+import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
+import type { SettingChange } from "./setting-changes.ts";
+
+/** What a change of the configuration does to the paths between the nodes. */
+export interface LinkPlan {
+  /** The reasons for which the change is made only by force. */
+  readonly hazards: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+/**
+ * Checks that every pair of nodes keeps a link that works, since knet does not route through a third node. A new link
+ * does not count, because nothing has been sent on it yet.
+ * @param members the ids of the ring's members
+ * @param names returns the names of nodes, as one text
+ */
+export function planLinks(
+  old: ConfigMap,
+  next: ConfigMap,
+  members: readonly number[],
+  votes: readonly NodeVote[],
+  names: (nodeIds: readonly number[]) => string,
+): LinkPlan {
+  const [before, after] = [usedLinks(old), usedLinks(next)];
+  const staying = [...before.keys()].filter((id) => after.has(id));
+  const isKept = (link: number) => staying.every((id) => after.get(id)!.includes(link));
+  const links = [...new Set([...before.values()].flat())];
+  if (staying.length < 2 || links.every(isKept)) return { hazards: [], warnings: [] };
+
+  const hazards: string[] = [];
+  const warnings: string[] = [];
+  const reports = new Map(votes.map(({ nodeId, connectedLinks }) => [nodeId, connectedLinks]));
+  /** False if a node sees no kept link to another. A node that reports nothing, as C does, has no say. */
+  const reaches = (from: number, to: number) => {
+    const report = reports.get(from);
+    return report === undefined || (report[to] ?? []).some(isKept);
+  };
+  const present = staying.filter((id) => members.includes(id));
+  const kept = links.filter(isKept);
+  if (kept.length === 0)
+    hazards.push(
+      "None of the present links would remain. Add the new link first, and remove the old one when the new one is connected.",
+    );
+  else {
+    for (const one of present) {
+      const cut = present.filter((other) => other > one && !(reaches(one, other) && reaches(other, one)));
+      if (cut.length > 0)
+        hazards.push(
+          `No working link would remain between ${names([one])} and ${names(cut)}. Repair ${linkNames(kept)} first; see "corosync-cfgtool -s".`,
+        );
+    }
+    const silent = present.filter((id) => reports.get(id) === undefined);
+    if (silent.length > 1)
+      warnings.push(
+        `The links between ${names(silent)} are not known. Check ${linkNames(kept)} there with "corosync-cfgtool -s".`,
+      );
+    const away = staying.filter((id) => !members.includes(id));
+    if (away.length > 0) warnings.push(`${names(away)} can return only over ${linkNames(kept)}.`);
+  }
+  return { hazards, warnings };
+}
+
+/** Whether a change adds or removes a link of the present nodes, or changes the transport. */
+export function changesLinks(changes: readonly SettingChange[]): boolean {
+  return changes.some(({ key }) => /\.ring\d+_addr$|^totem\.transport$/.test(key));
+}
+
+function linkNames(links: readonly number[]): string {
+  return `link ${links.join(" or ")}`;
+}
+
+/** The numbers of each node's links, by node id. After a restart, udp and udpu use link 0 alone. */
+function usedLinks(settings: ConfigMap): ReadonlyMap<number, readonly number[]> {
+  const isKnet = (settings.string("totem.transport") ?? "knet") === "knet";
+  const links = new Map<number, number[]>();
+  for (const key of settings.keysUnder(NODE_PREFIX)) {
+    const { position, name = "" } = parseNodeKey(key) ?? {};
+    const link = /^ring(\d+)_addr$/.exec(name)?.[1];
+    if (position === undefined || link === undefined || (!isKnet && link !== "0")) continue;
+    const nodeId = settings.number(nodeKey(position, "nodeid"), "u32");
+    if (nodeId !== undefined) links.set(nodeId, [...(links.get(nodeId) ?? []), Number(link)]);
+  }
+  return links;
+}

@@ -1,0 +1,98 @@
+import fc from "fast-check";
+import { expect, it } from "vitest";
+import type { ConfigOptions } from "../src/index.ts";
+import { untilLinks } from "./cfgtool.ts";
+import { etc } from "./cluster-command.ts";
+import { withCluster } from "./interop-cluster.ts";
+import { toolCommand } from "./node-tools.ts";
+
+const SEED = Number(process.env["SEED"] ?? Date.now() % 1_000_000);
+const CONFIG: ConfigOptions = {
+  transport: "knet",
+  crypto: { cipher: "aes256", hash: "sha256" },
+  votequorum: true,
+  links: 2,
+  totem: { config_version: 1 },
+};
+
+/** The settings that the edits choose. Link 2 is on a network that carries nothing. */
+const SETTINGS = fc.record({
+  links: fc.subarray([0, 1, 2], { minLength: 1 }),
+  priorities: fc.array(fc.integer({ min: 1, max: 3 }), { minLength: 3, maxLength: 3 }),
+  pingIntervalMs: fc.constantFrom(200, 750),
+  link_mode: fc.constantFrom("passive", "active", "rr"),
+  token: fc.constantFrom(3000, 5000),
+  knet_compression_model: fc.constantFrom("none", "zlib"),
+  crypto_hash: fc.constantFrom("sha256", "sha512"),
+  hasAbsentNode: fc.boolean(),
+});
+
+// The command runs on node 1, which in the last two cases is at neither end of the dead link.
+it.each([
+  { nodes: 2, dead: 1 },
+  { nodes: 3, dead: 0 },
+  { nodes: 3, dead: 1 },
+])(
+  `apply refuses a random edit or keeps the ring, with $nodes nodes and link $dead dead between two (SEED=${SEED})`,
+  { timeout: 600_000 },
+  ({ nodes, dead }) =>
+    withCluster(Array(nodes).fill("ts"), CONFIG, async (cluster) => {
+      const { lab, numbers } = cluster;
+      const address = (host: number, link: number) =>
+        link === 0 ? lab.identity.address(host) : lab.identity.linkAddress(host, link);
+      for (const link of [1, 2]) await lab.addLink(link);
+      for (const host of lab.hosts) await host.loseFrom(`${address(0, 2)}/24`);
+      await lab.host(nodes).loseFrom(address(nodes - 1, dead));
+      await lab.host(nodes - 1).loseFrom(address(nodes, dead));
+      await cluster.startAll();
+      const states = (link: number) => (nodes === 2 && link === dead ? "n1" : "n".padEnd(nodes, "3"));
+      await untilLinks(cluster, 1, `${states(0)} ${states(1)}`);
+
+      const first = lab.host(1);
+      const original = etc(first, "corosync.conf");
+      const rings = () =>
+        numbers.map((number) =>
+          cluster.node(number).log.lines.filter((line) => /A new membership/.test(line)),
+        );
+      const before = rings();
+      expect(before.flat()).not.toEqual([]);
+      const random = fc.sample(SETTINGS, { seed: SEED + nodes + dead, numRuns: 12, unbiased: true });
+      // The first two make sure that both outcomes occur.
+      const edits = [{ ...random[0]!, links: [dead] }, { ...random[0]!, links: [0, 1] }, ...random];
+      for (const edit of edits) {
+        const { links, priorities, pingIntervalMs, hasAbsentNode, ...totem } = edit;
+        const node = (host: number) => [
+          // The hosts have no names of their own, so a node without link 0 finds itself by this address.
+          `node {\nnodeid: ${host}\nname: ${address(host, 1)}`,
+          ...links.map((link) => `ring${link}_addr: ${address(host, link)}`),
+          "}",
+        ];
+        const nodelist = [...numbers, ...(hasAbsentNode ? [9] : [])].flatMap(node);
+        const settings = [
+          ...Object.entries(totem).map(([key, value]) => `${key}: ${value}`),
+          ...links.flatMap((link) => [
+            `interface {\nlinknumber: ${link}\nknet_link_priority: ${priorities[link]}`,
+            `knet_ping_interval: ${pingIntervalMs}\nknet_ping_timeout: 1500\n}`,
+          ]),
+        ];
+        const text = original
+          .replace(/config_version.*/, /config_version.*/.exec(etc(first, "corosync.conf"))![0])
+          .replace(/crypto_hash.*/, settings.join("\n"))
+          .replace(/^nodelist \{.*?^\}/ms, ["nodelist {", ...nodelist, "}"].join("\n"));
+        first.writeEtc("new.conf", text);
+        const command = [
+          ...toolCommand("ts", "corosync-cluster"),
+          "apply",
+          "/etc/corosync/new.conf",
+          "--yes",
+        ];
+        const output = await first.run(command, { timeoutMs: 90_000 }).catch(String);
+        const title = `${JSON.stringify(edit)}\n${output}`;
+        const outcome = links.includes(1 - dead)
+          ? /The cluster runs with|Nothing to change/
+          : /Nothing was changed/;
+        expect(output, title).toMatch(outcome);
+        expect(rings(), title).toEqual(before);
+      }
+    }),
+);
