@@ -6,7 +6,7 @@ import { etc } from "./cluster-command.ts";
 import { withCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
-const SEED = Number(process.env["SEED"] ?? Date.now() % 1_000_000);
+const SEED = Number(process.env["TEST_SEED"]);
 const CONFIG: ConfigOptions = {
   transport: "knet",
   crypto: { cipher: "aes256", hash: "sha256" },
@@ -33,7 +33,7 @@ it.each([
   { nodes: 3, dead: 0 },
   { nodes: 3, dead: 1 },
 ])(
-  `apply refuses a random edit or keeps the ring, with $nodes nodes and link $dead dead between two (SEED=${SEED})`,
+  "apply refuses a random edit or keeps the ring, with $nodes nodes and link $dead dead between two",
   { timeout: 600_000 },
   ({ nodes, dead }) =>
     withCluster(Array(nodes).fill("ts"), CONFIG, async (cluster) => {
