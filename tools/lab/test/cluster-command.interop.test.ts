@@ -70,7 +70,7 @@ describe("corosync-cluster", { timeout: 120_000 }, () => {
 
   it("adds a fourth host, which has systemd and the package's example file", async () => {
     const host = lab.host(4);
-    const example = resolve(import.meta.dirname, "../../distribution/files/deployment/corosync.conf");
+    const example = resolve(import.meta.dirname, "../../distribution/files/deployment/corosync.conf.example");
     host.writeEtc("corosync.conf", readFileSync(example));
     host.writeEtc("systemctl", SYSTEMCTL, 0o755);
     host.writeEtc("token", token(), 0o400);
