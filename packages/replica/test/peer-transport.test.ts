@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, createServer, Socket } from "node:net";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import type { Cluster } from "@corosync/client";
-import { expect, it, vi } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { decodeMessage, type Offer } from "../src/protocol/messages.ts";
 import { ringAddress } from "../src/store/node-list.ts";
 import { PeerTransport } from "../src/store/peer-transport.ts";
@@ -21,9 +22,13 @@ function transports(
   const byGroup: string[] = [];
   const byConnection: string[] = [];
   const warnings: string[] = [];
+  const group = { delivers: true };
   const multicast = async (bytes: Uint8Array) => {
     const message = decodeMessage(bytes);
-    if (message?.kind !== "offer") return void byGroup.push(Buffer.from(bytes).toString("base64"));
+    if (message?.kind !== "offer") {
+      byGroup.push(Buffer.from(bytes).toString("base64"));
+      return void (group.delivers && setImmediate(() => sender.delivered(bytes)));
+    }
     await before(message);
     receiver.receive(1, message, (taken) => byConnection.push(Buffer.from(taken).toString("base64")));
   };
@@ -31,7 +36,7 @@ function transports(
   const receiver = new PeerTransport(2, 0, multicast, (text) => warnings.push(text));
   sender.addresses = new Map([[1, HOST]]);
   receiver.addresses = sender.addresses;
-  return { sender, receiver, byGroup, byConnection, warnings };
+  return { group, sender, receiver, byGroup, byConnection, warnings };
 }
 
 it("sends the first megabyte through the group and the rest on a connection, which only the key opens", async () => {
@@ -71,15 +76,50 @@ it("uses the group, and says why, when the receiver does not connect", async () 
   expect(warnings).toEqual([expect.stringContaining("did not connect to 127.0.0.1 by TCP")]);
 });
 
-it("uses the group, and says why, when the port is taken", async () => {
-  const other = createServer().listen(0, HOST);
-  await once(other, "listening");
-  const { sender, byGroup, warnings } = transports((other.address() as AddressInfo).port);
-  await sender.send(1, MESSAGES);
-  other.close();
-  expect(byGroup).toEqual(ALL);
-  expect(warnings).toEqual([expect.stringContaining("EADDRINUSE")]);
+it("offers a connection again while it uses the group", async () => {
+  let offers = 0;
+  const { sender, receiver, byGroup, byConnection, warnings } = transports(0, async () => {
+    receiver.addresses = ++offers === 1 ? new Map() : sender.addresses;
+  });
+  function* slowly() {
+    yield* MESSAGES.slice(0, 3);
+    const { now } = performance;
+    const clock = vi.spyOn(performance, "now").mockImplementation(() => now.call(performance) + 2000);
+    onTestFinished(() => clock.mockRestore());
+    yield* MESSAGES.slice(3);
+  }
+  await sender.send(1, slowly());
+  await vi.waitFor(() => expect(byConnection).toHaveLength(4));
+  expect([[...byGroup, ...byConnection], warnings.length]).toEqual([ALL, 1]);
 });
+
+it("has one part in the group at a time, and ends the transfer when the engine is lost", async () => {
+  const { group, sender, byGroup } = transports(false);
+  group.delivers = false;
+  const sending = sender.send(1, MESSAGES);
+  await nextTurn();
+  sender.delivered(MESSAGES[0]!);
+  await nextTurn();
+  sender.disconnected();
+  await sending;
+  expect(byGroup).toEqual(ALL.slice(0, 2));
+});
+
+it.for([true, false])(
+  "waits for a port that is taken, or takes another; it is released: %s",
+  async (isReleased) => {
+    const other = createServer().listen(0, HOST);
+    await once(other, "listening");
+    const { port } = other.address() as AddressInfo;
+    const ports: number[] = [];
+    const { sender, warnings } = transports(port, async (offer) => ports.push(offer.port));
+    const sending = sender.send(1, MESSAGES);
+    await (isReleased ? delay(200) : sending);
+    other.close();
+    await sending;
+    expect([ports.map((one) => one === port), warnings]).toEqual([[isReleased], []]);
+  },
+);
 
 it("opens no port when TCP is disabled", async () => {
   const { sender, byGroup, warnings } = transports(false);

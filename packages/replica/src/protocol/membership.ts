@@ -1,7 +1,8 @@
 import type { Report } from "./election.ts";
 import type { GroupMember, Process } from "./host.ts";
 import type { TermEntry } from "./log.ts";
-import { allVotes, type Candidate, isQuorum, nextVoters, type Voters } from "./voters.ts";
+import type { Status } from "./messages.ts";
+import { allVotes, type Candidate, isQuorum, nextVoters, type VoterRequest, type Voters } from "./voters.ts";
 
 /** A member sends at least one message in this time, and counts as silent after twice as long. */
 export const HEARTBEAT_MS = 1000;
@@ -10,6 +11,8 @@ const SILENCE_MS = 2 * HEARTBEAT_MS;
 /** The processes in the group, what each has reported, and what follows from that for the votes. */
 export class ReplicaMembership {
   members: readonly GroupMember[] = [];
+  /** Null if the voters follow the configuration. */
+  request: VoterRequest | null = null;
 
   constructor(
     readonly process: Process,
@@ -67,7 +70,7 @@ export class ReplicaMembership {
   }
 
   /** The voters that the next term should have, or null if those of `term` are right. Call it only while in sync. */
-  wantedVoters({ voters, mode }: TermEntry): Voters | null {
+  wantedVoters({ id: termId, voters, mode }: TermEntry): Voters | null {
     const responsive = this.members.filter(this.isResponsive);
     const statusOf = (id: string) => responsive.find(({ status }) => status!.id === id)?.status;
     const candidates: Candidate[] = responsive
@@ -76,14 +79,19 @@ export class ReplicaMembership {
       .map(({ status, nodeId }) => ({ id: status!.id, nodeId }));
     // Nodes read a new configuration one after the other, so the list changes when a quorum has the same one.
     const agreed = responsive
-      .map(({ status }) => status!.nodes)
-      .find((nodes) => isQuorum(voters, (id) => statusOf(id)?.nodes.join() === nodes.join()));
+      .flatMap(({ status }) => (status!.followsNodes ? [status!.nodes] : []))
+      .find((nodes) => isQuorum(voters, (id) => follows(statusOf(id), nodes)));
+    const requested = this.request?.termId === termId ? this.request.nodes : null;
     return nextVoters(
       voters,
-      agreed ?? voters.current.map(([nodeId]) => nodeId),
+      requested ?? agreed ?? voters.current.map(([nodeId]) => nodeId),
       candidates,
       (id, node) => responsive.some(({ status, nodeId }) => status!.id === id && nodeId === node),
       (id) => statusOf(id)?.isLeaving === true,
     );
   }
+}
+
+function follows(status: Status | null | undefined, nodes: readonly number[]): boolean {
+  return status?.followsNodes === true && status.nodes.join() === nodes.join();
 }

@@ -8,7 +8,10 @@ const FLAG = v.boolean();
 const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const MODE = v.picklist(["memory", "disk"]);
 const VOTES = v.pipe(v.array(v.tuple([COUNT, TEXT])), v.nonEmpty());
-const VOTERS: v.GenericSchema<unknown, Voters> = v.object({ current: VOTES, previous: v.nullable(VOTES) });
+export const VOTERS: v.GenericSchema<unknown, Voters> = v.object({
+  current: VOTES,
+  previous: v.nullable(VOTES),
+});
 const POSITION: v.GenericSchema<Position> = v.object({
   index: COUNT,
   digest: COUNT,
@@ -41,6 +44,8 @@ const STATUS = v.object({
   isLeaving: FLAG,
   /** The nodes that should vote, by this member's configuration. */
   nodes: v.pipe(v.array(COUNT), v.readonly()),
+  /** False if `nodes` counts only for a new epoch, because the voters change by a `VoterRequest`. */
+  followsNodes: FLAG,
   /** False while a state may exist on nodes that are not in the group yet. */
   mayCreate: FLAG,
   /** The highest term that the member has voted for. */

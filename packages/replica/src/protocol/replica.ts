@@ -16,7 +16,7 @@ import { describe, type ReadOnlyCause } from "./read-only-reason.ts";
 import { Reads } from "./reads.ts";
 import { answer, fetchRequest, IncomingTransfer, transferHead } from "./recovery.ts";
 import { SharedClock } from "./shared-clock.ts";
-import { holdsVote, isQuorum, type Voters } from "./voters.ts";
+import { holdsVote, isQuorum, type VoterRequest, type Voters } from "./voters.ts";
 
 /** The interval between calls of `Replica.tick`. */
 export const TICK_MS = 100;
@@ -202,8 +202,13 @@ export class Replica {
     return this.#proposals.withdraw(proposal);
   }
 
-  /** Sets the nodes that should vote, and whether they may create the state. */
-  setNodes(nodes: readonly number[], mayCreate = true): void {
+  /**
+   * Sets the nodes that should vote, and whether they may create the state.
+   * @param request with one, `nodes` counts only for a new epoch. Give one in all calls, or in none.
+   */
+  setNodes(nodes: readonly number[], mayCreate = true, request: VoterRequest | null = null): void {
+    this.#group.request = request && { ...request, nodes: request.nodes && sorted(request.nodes) };
+    if (request?.isForced) this.setRecovering(true);
     if (sorted(nodes).join() === this.#nodes.join() && mayCreate === this.#mayCreate) return;
     this.#nodes = sorted(nodes);
     this.#mayCreate = mayCreate;
@@ -379,6 +384,7 @@ export class Replica {
       mode: this.#options.mode,
       isLeaving: this.#isLeaving,
       nodes: this.#nodes,
+      followsNodes: this.#group.request === null,
       mayCreate: this.#mayCreate,
       knowsOfState: this.#knowsOfState,
       timeMs: this.#clock.isSet

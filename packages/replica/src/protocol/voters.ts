@@ -10,6 +10,15 @@ export interface Voters {
   readonly previous: Votes | null;
 }
 
+/** What an embedded node asks of the voters. It reads the nodes from the state, so they are known only for one term. */
+export interface VoterRequest {
+  readonly termId: number | null;
+  /** The nodes that should vote, or null to keep those of the term. */
+  readonly nodes: readonly number[] | null;
+  /** Whether to go on without a quorum. */
+  readonly isForced: boolean;
+}
+
 /** A member that may be given a vote. */
 export interface Candidate {
   readonly id: string;

@@ -1,4 +1,5 @@
 import type { Cluster } from "@corosync/client";
+import type { VoterRequest } from "../protocol/voters.ts";
 
 const PREFIX = "nodelist.";
 /** A reload changes many keys, so the list is read once the changes have stopped. */
@@ -12,6 +13,8 @@ export interface NodeList {
   readonly voters: readonly number[];
   /** False while a store may exist on nodes that are not in the ring yet, so that none must be created. */
   readonly mayCreate: boolean;
+  /** With this, `voters` counts only when the store is created or recovered. */
+  readonly request?: VoterRequest;
   /** The names of the nodes by id, where users know them by name and not by id. */
   readonly names: ReadonlyMap<number, string>;
 }

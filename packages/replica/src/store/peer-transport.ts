@@ -4,6 +4,8 @@ import type { Receive } from "./tls-connection.ts";
 
 /** A transfer goes through the group up to this size, so that small states need no connection. */
 const GROUP_BYTES = 1024 * 1024;
+/** How long a transfer goes through the group before TCP is offered again. The time doubles with each attempt. */
+const RETRY_MS = 2000;
 
 /** Most members never transfer that much, so Node's TLS is loaded when it is first needed. */
 const loadTls = () => import("./tls-connection.ts");
@@ -20,6 +22,8 @@ export class PeerTransport {
   /** The last connection was made but did not carry its transfer to the end, as happens with a wrong MTU. */
   #wasBroken = false;
   #isClosed = false;
+  /** The parts that the group has not delivered yet. Each transfer has at most one. */
+  readonly #undelivered = new Map<Uint8Array, (isDelivered: boolean) => void>();
 
   /**
    * @param port the TCP port on which this member listens; 0 for any, false for none
@@ -37,17 +41,43 @@ export class PeerTransport {
   async send(transfer: number, messages: Iterable<Uint8Array>): Promise<void> {
     let socket: Socket | null = null;
     let bytes = 0;
+    let retry = { attempts: 0, dueMs: 0 };
     try {
       for (const message of messages) {
-        if (bytes <= GROUP_BYTES && bytes + message.length > GROUP_BYTES) socket = await this.#open(transfer);
-        if (this.#isClosed) return;
         bytes += message.length;
-        await (socket === null ? this.multicast(message) : (await loadTls()).sendFrame(socket, message));
+        if (socket === null && bytes > GROUP_BYTES && performance.now() >= retry.dueMs) {
+          socket = await this.#open(transfer, retry.attempts === 0);
+          retry = { attempts: retry.attempts + 1, dueMs: performance.now() + RETRY_MS * 2 ** retry.attempts };
+        }
+        if (this.#isClosed) return;
+        if (socket !== null) await (await loadTls()).sendFrame(socket, message);
+        else if (!(await this.#sendThroughGroup(message))) return;
       }
     } catch {
       return;
     } finally {
       socket?.end();
+    }
+  }
+
+  /** Takes each message of this member that the group delivers. */
+  delivered(bytes: Uint8Array): void {
+    for (const [message, settle] of this.#undelivered) if (Buffer.compare(message, bytes) === 0) settle(true);
+  }
+
+  /** Ends the transfers that wait for the group. */
+  disconnected(): void {
+    for (const settle of this.#undelivered.values()) settle(false);
+  }
+
+  /** Waits for the delivery, because parts that filled the node's queue would delay its writes, leases and probes. */
+  async #sendThroughGroup(message: Uint8Array): Promise<boolean> {
+    const delivery = new Promise<boolean>((resolve) => this.#undelivered.set(message, resolve));
+    try {
+      await this.multicast(message);
+      return await delivery;
+    } finally {
+      this.#undelivered.delete(message);
     }
   }
 
@@ -76,6 +106,7 @@ export class PeerTransport {
   /** Ends all transfers. */
   close(): void {
     this.#isClosed = true;
+    this.disconnected();
     for (const socket of this.#outgoing) socket.destroy();
     this.#incoming?.destroy();
   }
@@ -86,7 +117,7 @@ export class PeerTransport {
     return (await this.ringAddress(nodeId)) ?? listed;
   }
 
-  async #open(transfer: number): Promise<Socket | null> {
+  async #open(transfer: number, warns: boolean): Promise<Socket | null> {
     const host = await this.#hostOf(this.nodeId);
     if (this.port === false || host === undefined) return null;
     const { acceptPeer, HAS_PRE_SHARED_KEYS } = await loadTls();
@@ -100,9 +131,9 @@ export class PeerTransport {
       return socket.on("close", () => this.#outgoing.delete(socket));
     } catch (error) {
       const { message } = error as Error;
-      this.warn(
-        `is sent to a new member through the ring, which is slower: ${message}. See the option tcpPort.`,
-      );
+      const advice = "TCP is tried again. See the option tcpPort.";
+      if (warns)
+        this.warn(`is sent to a new member through the ring, which is slower: ${message}. ${advice}`);
       return null;
     }
   }

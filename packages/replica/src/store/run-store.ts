@@ -179,7 +179,8 @@ class LinkServer implements StoreGroup, StoreListener {
     if (isSame && !(isTick && (lastTerm === null || `${before.members}` !== `${store.replica.members}`)))
       return [];
     let records = before?.records ?? [];
-    if (this.#hasNewRecords)
+    // The records may have changed in a transaction that has not ended, and must be as new as the term.
+    if (this.#hasNewRecords || isOpen)
       store.guard(() => {
         records = store.state.entriesOf(NODE_MAP);
       });

@@ -138,9 +138,9 @@ export class Store {
 
   setNodeList(nodeList: NodeList): void {
     this.#nodeList = nodeList;
-    const { addresses, voters, mayCreate } = nodeList;
+    const { addresses, voters, mayCreate, request } = nodeList;
     this.#member.transport.addresses = addresses;
-    if (this.settings.nodes === null && voters.length > 0) this.replica.setNodes(voters, mayCreate);
+    if (this.settings.nodes === null && voters.length > 0) this.replica.setNodes(voters, mayCreate, request);
   }
 
   /** Joins the store's group. */
@@ -154,11 +154,15 @@ export class Store {
     const member = this.#member;
     const { replica } = member;
     if (pid !== member.pid || this.stopped.aborted) return;
+    if (event[0] === "message" && event[2] === pid) member.transport.delivered(event[3]);
     if (event[0] === "message") this.#receive(member, event[1], event[2], event[3]);
     else if (event[0] === "membership") replica.membership(event[1]);
     else if (event[0] === "configuration") replica.configuration(event[1], event[2]);
     else if (event[0] === "address") this.#addresses.set(event[1], event[2]);
-    else replica.disconnected();
+    else {
+      replica.disconnected();
+      member.transport.disconnected();
+    }
     if (event[0] === "overflow" && this.#phase === "running") this.group.join(pid);
     this.flushSoon();
   }

@@ -4,7 +4,7 @@
  */
 import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
 import { connectWithPsk, PskListener } from "@corosync/ipc/tls";
 
 export { HAS_PRE_SHARED_KEYS } from "@corosync/ipc/tls";
@@ -22,6 +22,8 @@ export type Receive = (message: Uint8Array) => void;
 const CONNECT_MS = 1500;
 /** A connection that carries nothing for this long is closed. */
 const SILENCE_MS = 10_000;
+/** How long a member waits for its port, which another of its transfers may have, and how often it tries. */
+const [PORT_MS, PORT_RETRY_MS] = [1000, 20];
 const KEY_BYTES = 32;
 const LENGTH_BYTES = 4;
 const READ_BYTES = 64 * 1024;
@@ -30,27 +32,40 @@ const BUFFER_BYTES_MAX = 1024 * 1024;
 
 /**
  * Listens until one member has connected.
- * @param port 0 for any free one
+ * @param wantedPort 0 for any free one
  * @param announce passes the port and the key on to that member
- * @throws the system's error when the port is not free; an Error when time runs out
+ * @throws the system's error when it cannot listen; an Error when time runs out
  */
 export async function acceptPeer(
   host: string,
-  port: number,
+  wantedPort: number,
   announce: (endpoint: Endpoint) => void,
 ): Promise<Socket> {
   const key = randomBytes(KEY_BYTES);
-  const listener = await PskListener.open(host, port, key);
+  const listener = await listen(host, wantedPort, key);
+  const { port } = listener;
   const timer = setTimeout(() => listener.close(), CONNECT_MS).unref();
   try {
-    announce({ port: listener.port, key: key.toString("hex") });
+    announce({ port, key: key.toString("hex") });
     const socket = await listener.accept();
-    if (socket === null) throw new Error(`the receiver did not connect to ${host} by TCP`);
+    if (socket === null) throw new Error(`the receiver did not connect to ${host} by TCP on port ${port}`);
     return guarded(socket).resume();
   } finally {
     clearTimeout(timer);
     listener.close();
   }
+}
+
+/** A port that stays in use belongs to another program. Any other may still be reachable. */
+async function listen(host: string, port: number, key: Buffer): Promise<PskListener> {
+  for (const endMs = performance.now() + PORT_MS; performance.now() < endMs; await delay(PORT_RETRY_MS)) {
+    try {
+      return await PskListener.open(host, port, key);
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
+    }
+  }
+  return await PskListener.open(host, 0, key);
 }
 
 /** Puts the length before a message. */

@@ -44,6 +44,7 @@ export function report(id: string, changes: Partial<Report> = {}): Report {
     mode: "disk",
     isLeaving: false,
     nodes: [1, 2, 3],
+    followsNodes: true,
     mayCreate: true,
     promised: 0,
     knowsOfState: false,
