@@ -7,8 +7,11 @@ import {
   type MetricsRegistry,
   registerMetrics,
 } from "@corosync/client";
-import { CsError } from "@corosync/ipc";
+import { type ClientConnection, CsError } from "@corosync/ipc";
 import { STORE_HOST, type StoreHost, storeOf } from "@corosync/replica/internal";
+import { checkOptions, SIGNAL } from "@corosync/service/internal";
+import { parsePeers } from "./peer-list.ts";
+import { PeersClient } from "./peers-client.ts";
 import { PROBLEM_PREFIX } from "./problems.ts";
 
 /** The cluster, as seen by a node inside this program. `openCluster` returns it. */
@@ -16,9 +19,9 @@ export interface EmbeddedCluster extends Cluster {
   /** The absolute path of the option `stateDirectory`; undefined if the node was opened without that option. */
   readonly stateDirectory: string | undefined;
   /**
-   * Changes the list of all instances; one call on any instance that stays is enough. Resolves when the instances that
-   * it lacks may be stopped, which needs a majority of both lists to be running. It outlasts restarts until the option `peers` changes.
-   * @param options `signal` ends the wait, but not the change
+   * Changes the voters, as `corosync-peers set` does; one call on any instance is enough. It waits for the new voters
+   * to run, and for a majority of both lists. When it resolves, the instances that are not listed may be stopped.
+   * @param options `signal` ends the wait, but not a change that has begun
    * @throws TypeError or RangeError as for the option `peers`; CsError CS_ERR_INTERRUPT when another call replaces the
    *   list first, CS_ERR_NOT_SUPPORTED when the node was opened without `peers`, CS_ERR_LIBRARY when it has stopped; the
    *   signal's reason
@@ -36,7 +39,7 @@ interface NodeParts {
   /** Ends the node, when the cluster is closed or cannot be reached. */
   end(): Promise<unknown>;
   readonly stateDirectory?: string | undefined;
-  readonly setPeers?: EmbeddedCluster["setPeers"];
+  readonly openPeers?: () => Promise<ClientConnection>;
   readonly storeHost?: StoreHost;
 }
 
@@ -83,7 +86,14 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
       return client.connected;
     },
     stateDirectory: node.stateDirectory,
-    setPeers: node.setPeers ?? withoutPeers,
+    setPeers: async (texts, limit = {}) => {
+      checkOptions(limit, { signal: SIGNAL });
+      const names = parsePeers(texts).map(({ name }) => name);
+      const advice = "Open the cluster with the options self and peers.";
+      if (node.openPeers === undefined) throw new CsError("CS_ERR_NOT_SUPPORTED", "setPeers", { advice });
+      const connection = await node.openPeers();
+      await new PeersClient(connection, limit.signal).setVoters(names).finally(() => connection.close());
+    },
     health: (health) => withProblems(client, client.health(health)),
     registerMetrics: (registry) => registerMetrics(client, registry, gauges),
     close,
@@ -91,11 +101,6 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
     ...(node.storeHost && { [STORE_HOST]: node.storeHost }),
   };
   return cluster;
-}
-
-async function withoutPeers(): Promise<never> {
-  const advice = "Open the cluster with the options self and peers.";
-  throw new CsError("CS_ERR_NOT_SUPPORTED", "setPeers", { advice });
 }
 
 /**

@@ -1,14 +1,11 @@
-import { once } from "node:events";
 import { MessageChannel, type Worker } from "node:worker_threads";
 import { CsError } from "@corosync/ipc";
 import { connectPort, startThread } from "@corosync/ipc/internal";
 import { startStoreThread } from "@corosync/replica/internal";
 import { abortable } from "@corosync/service";
-import { checkOptions, SIGNAL } from "@corosync/service/internal";
 import type { Logger } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { notLoaded } from "./load-services.ts";
-import { parsePeers, requireSelf } from "./peer-list.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
 import type { FromThread, ThreadData, ToThread } from "./thread-messages.ts";
 
@@ -101,20 +98,7 @@ export async function connectThread(
         post({ type: "end" });
         return exited;
       },
-      setPeers: async (texts, limit = {}) => {
-        checkOptions(limit, { signal: SIGNAL });
-        const peers = parsePeers(texts);
-        requireSelf(options.self, peers);
-        limit.signal?.throwIfAborted();
-        const { port1, port2 } = new MessageChannel();
-        post({ type: "setPeers", peers, port: port2 });
-        const answering = Promise.race([once(port1, "message"), exited]);
-        const answer = await abortable(answering, limit.signal).finally(() => port1.close());
-        if (answer === undefined) throw ended("setPeers");
-        if (answer[0] === null) return;
-        const advice = `Another call has replaced the list with ${answer[0].join(", ")}.`;
-        throw new CsError("CS_ERR_INTERRUPT", "setPeers", { advice });
-      },
+      openPeers: () => open("peers"),
     },
   );
 }

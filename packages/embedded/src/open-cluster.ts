@@ -14,7 +14,7 @@ import * as v from "valibot";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { checkServices, type ServiceModule, type ServiceOption } from "./load-services.ts";
 import { connectThread } from "./node-thread.ts";
-import { parsePeer, parsePeers, requireSelf } from "./peer-list.ts";
+import { parsePeer, parsePeers } from "./peer-list.ts";
 import type { NodeOptions, NodeOverrides } from "./start-node.ts";
 import { portWaitMs } from "./wait-for-port.ts";
 import { watchLoop } from "./watch-loop.ts";
@@ -24,7 +24,8 @@ export interface PeerOptions {
   /** This instance, spelled as in `peers`. The node listens on its address and UDP port. */
   readonly self: string;
   /**
-   * All instances, this one included. Each is a host name or an address, with an optional UDP port (default 5405):
+   * The instances to contact, and the voters of a new cluster; afterwards only `setPeers` changes those. Each is a
+   * host name or an address, with an optional port (default 5405):
    * `web-0.web`, `10.0.0.1:5406`, `[fd00::1]:5405`. An entry identifies its node, so another spelling is another node.
    */
   readonly peers: readonly string[];
@@ -43,7 +44,7 @@ export interface PeerOptions {
    * volume needs a little more than twice as much. Default: 1 GiB, or as much as the volume allows.
    */
   readonly maxStoreBytes?: number;
-  /** The TCP port on which other instances fetch a store of more than 1 MB; `false` for none. Default: any free one. */
+  /** The TCP port on which other instances fetch a store of more than 1 MB; `false` for none. Default: that of `self`. */
   readonly tcpPort?: number | false;
   /**
    * The length of the lease of this program's locks, in milliseconds. A holder may compute for about two thirds of it,
@@ -63,7 +64,7 @@ export interface PeerOptions {
    * 30 s in a worker of node:cluster or pm2's cluster mode, and otherwise 0.
    */
   readonly waitForPortMs?: number;
-  /** Aborts the wait for the node, which lasts until the name of `self` resolves. */
+  /** Aborts the wait for the node, which may last until the name of `self` resolves. */
   readonly signal?: AbortSignal;
 }
 
@@ -127,20 +128,16 @@ export async function openCluster(
 async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
   const self = parsePeer(options.self, "self");
   const peers = parsePeers(options.peers);
-  requireSelf(self, peers);
   const secret = checkSecrets(options.secret, options.insecure);
   if (typeof options.stateDirectory !== "string" || options.stateDirectory === "")
     throw new TypeError(
       "stateDirectory: is missing. Name a directory that persists when this instance restarts.",
     );
   const stateDirectory = resolve(options.stateDirectory);
-  const { settings = {}, socketDirectory, leaseMs, maxStoreBytes, tcpPort } = options;
+  const { settings = {}, socketDirectory, leaseMs, maxStoreBytes, tcpPort = self.port } = options;
   if (leaseMs !== undefined && !(Number.isInteger(leaseMs) && leaseMs >= 100 && leaseMs <= 9_999_999))
     throw new RangeError(`leaseMs: must be an integer from 100 to 9999999, but is ${leaseMs}.`);
-  const storeOptions = {
-    ...(maxStoreBytes !== undefined && { maxStoreBytes }),
-    ...(tcpPort !== undefined && { tcpPort }),
-  };
+  const storeOptions = { tcpPort, ...(maxStoreBytes !== undefined && { maxStoreBytes }) };
   const store = storeSettings(storeOptions, storeDirectory(stateDirectory));
   const services = checkServices(options.services, "own");
   const waitForPortMs = portWaitMs(options.waitForPortMs);

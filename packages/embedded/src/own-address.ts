@@ -1,11 +1,10 @@
-import { createSocket } from "node:dgram";
 import { lookup } from "node:dns/promises";
-import { once } from "node:events";
 import { isIP } from "node:net";
+import { hostname, networkInterfaces } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { isLoopback } from "@corosync/config/internal";
 import type { Peer } from "./peer-list.ts";
-import type { Problems } from "./problems.ts";
+import { bindError } from "./wait-for-port.ts";
 
 const LOOKUP_INTERVAL_MS = 250;
 /** A name that resolves this late is usual when a container starts, and is not worth a warning. */
@@ -13,30 +12,38 @@ const LOOKUP_WARNING_MS = 2000;
 const MOVE_CHECK_MS = 2000;
 
 /**
- * Returns the address to listen on. For a name, it waits until that resolves to an address of this machine: after a
- * container has moved, its name has no address for a while, or still the old one.
- * @param lookUp returns all addresses of a name
+ * Returns the address to listen on. After a container has moved, its name has no address for a while, or still the old
+ * one. If the name begins with the host's own, and the host has one address, that is taken. Otherwise the name might be
+ * another instance's, so this waits until it resolves to an address of this host.
  */
 export async function ownAddress(
   { host }: Peer,
   peers: readonly Peer[],
-  problems: Pick<Problems, "report" | "end">,
-  lookUp = systemLookup,
+  warn: (text: string) => void,
+  system = { lookup: systemLookup, hostname, networkInterfaces },
 ): Promise<string> {
   if (isIP(host) !== 0) return host;
   // A name may have addresses of both families, as "localhost" has, and all instances must choose the same family.
   const family = peers.map((peer) => isIP(peer.host)).find((one) => one !== 0) ?? 4;
   const rank = (address: string) => (isIP(address) === family ? 0 : 2) + (isLoopback(address) ? 1 : 0);
+  const byRank = (a: string, b: string) => rank(a) - rank(b);
+  const isOwnName = `${host}.`.startsWith(`${system.hostname().toLowerCase()}.`);
+  const entries = Object.values(isOwnName ? system.networkInterfaces() : {}).flatMap((list = []) => list);
+  const local = entries.flatMap(({ address, internal, scopeid }) => (internal || scopeid ? [] : address));
+  const only = local.filter((one) => local.every((other) => other === one || byRank(one, other) < 0));
   let answers: readonly string[] = [];
-  const report = () => problems.report("self", waitingText(host, answers));
+  let warned = "";
   // The warning has its own timer, because a lookup may hang.
-  const timer = setInterval(report, LOOKUP_WARNING_MS);
+  const timer = setInterval(() => {
+    if (warned !== waitingText(host, answers)) warn(waitingText(host, answers));
+    warned = waitingText(host, answers);
+  }, LOOKUP_WARNING_MS);
   for (; ; await delay(LOOKUP_INTERVAL_MS)) {
-    answers = await lookUp(host).catch(() => []);
-    for (const address of answers.toSorted((a, b) => rank(a) - rank(b))) {
+    const limits = only.map(() => delay(LOOKUP_WARNING_MS / 2, []));
+    answers = await Promise.race([system.lookup(host).catch(() => []), ...limits]);
+    for (const address of [...answers.toSorted(byRank), ...only]) {
       if (!(await canBind(address))) continue;
       clearInterval(timer);
-      problems.end("self");
       return address;
     }
   }
@@ -77,19 +84,11 @@ function waitingText(host: string, answers: readonly string[]): string {
   return `self: waiting for the name ${host} to resolve to an address of this machine, instead of ${answers.toSorted().join(", ")}. Check that self names this instance.`;
 }
 
-async function systemLookup(name: string): Promise<readonly string[]> {
+export async function systemLookup(name: string): Promise<readonly string[]> {
   return (await lookup(name, { all: true })).map(({ address }) => address);
 }
 
 /** The list of interfaces would not do: it lacks 127.0.0.2, and has IPv6 addresses that are not usable yet. */
 async function canBind(address: string): Promise<boolean> {
-  const socket = createSocket(isIP(address) === 6 ? "udp6" : "udp4");
-  try {
-    await once(socket.bind({ address, port: 0, exclusive: true }), "listening");
-    return true;
-  } catch {
-    return false;
-  } finally {
-    socket.close();
-  }
+  return (await bindError(address, 0)) === null;
 }

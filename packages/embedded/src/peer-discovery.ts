@@ -1,18 +1,21 @@
 import { isIP } from "node:net";
 import { OpenFailure } from "@corosync/crypto";
 import { openFailureReason } from "@corosync/crypto/internal";
+import type { NodePlatform } from "@corosync/executive/internal";
 import type { Member, TotemDriver } from "@corosync/totem";
-import * as v from "valibot";
-import { PEERS_MAX, type Peer, parsePeer, peerNames } from "./peer-list.ts";
-import { NAME, type Names, readJson } from "./peer-status.ts";
+import { PEERS_MAX, type Peer, parsePeer } from "./peer-list.ts";
+import { ANNOUNCEMENT, type Names, readJson, writeJson } from "./peer-messages.ts";
 import type { Problems } from "./problems.ts";
 
 const ANNOUNCE_MS = 250;
+/** For how long an announced or recorded address is preferred to a lookup, whose answer may be out of date. */
+const ADDRESS_MS = 1000;
 /** What an announcement says is forgotten after this time, and so is a wrong secret. */
 const FORGET_MS = 5000;
-/** The most names that are remembered from announcements. */
-const ANNOUNCED_MAX = 2 * PEERS_MAX;
-const ANNOUNCEMENT = v.object({ from: NAME, isInCluster: v.boolean(), names: v.array(NAME) });
+/** How long the answer of another instance may take once it can resolve this one's name. */
+const ANSWER_MS = 2000;
+/** The longest time between two lookups of an absent member's name. */
+const LOOKUP_MS = 5000;
 const WRONG_KEY = openFailureReason(OpenFailure.InvalidDigest, new Uint8Array(0), 0, 0);
 
 /** What the discovery needs of its node. */
@@ -29,14 +32,15 @@ export interface DiscoveryNode {
 interface Announced {
   namedMs: number;
   /** Its own last announcement. */
-  heard: { readonly atMs: number; readonly address: string; readonly isInCluster: boolean } | null;
+  heard?: { readonly atMs: number; readonly isInCluster: boolean };
+  address?: { readonly atMs: number; readonly text: string };
 }
 
 /**
  * Keeps the ring's member list. A ring can only hold nodes that all list each other, so instances with different lists
- * would form several. Therefore each one announces the names that it knows for as long as one of them is outside its
- * ring, and lists whatever an instance with the secret announces. A node that is listed in this way may join
- * the ring, but does not count towards a majority.
+ * would form several. Therefore each one announces the names and addresses that it knows for as long as one of them is
+ * outside its ring, and lists whatever an instance with the secret announces. A node that is listed in this way may
+ * join the ring, but does not count towards a majority.
  */
 export class PeerDiscovery {
   readonly #announced = new Map<string, Announced>();
@@ -44,39 +48,52 @@ export class PeerDiscovery {
   readonly #refusals = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
   #own: Names = [];
   #isInCluster = false;
+  #answeredMs = Number.POSITIVE_INFINITY;
   #peers: readonly Peer[] = [];
+  #applied = "";
   #node: DiscoveryNode | null = null;
-  #timer: NodeJS.Timeout | undefined;
+  #cancelTimer: () => void = () => undefined;
 
   /** @param address the numeric address of `self` */
   constructor(
     readonly self: Peer,
     readonly address: string,
     readonly problems: Problems,
+    readonly platform: Required<Pick<NodePlatform, "loop" | "lookup">>,
   ) {}
 
-  /** The member list to start with. */
-  initialMembers(names: Names): readonly Member[] {
-    this.#own = names;
+  /** Returns the member list to start with. @param known names, with the addresses that they last had */
+  initialMembers(known: ReadonlyMap<string, string | null>): readonly Member[] {
+    const atMs = this.platform.loop.now();
+    this.#own = [...known.keys()];
+    for (const [name, text] of known)
+      if (text !== null) this.#announced.set(name, { namedMs: atMs, address: { atMs, text } });
     this.#peers = this.#wantedPeers();
     return this.#peers.map((peer) => this.#member(peer));
   }
 
   /** Whether an instance that belongs to a cluster has been heard lately. */
   get hearsCluster(): boolean {
-    return [...this.#announced.values()].some(({ heard }) => heard?.isInCluster);
+    return [...this.#announced.values()].some(
+      ({ heard }) => heard?.isInCluster && this.#isRecent(heard, FORGET_MS),
+    );
+  }
+
+  /** Whether the instances that list this one have had time to find it, and to answer. */
+  get hasWaited(): boolean {
+    return this.platform.loop.now() >= this.#answeredMs;
   }
 
   start(node: DiscoveryNode): void {
     this.#node = node;
     node.ring.channel.on("announcement", (_nodeId, payload, address) => this.#hear(payload, address));
-    this.#timer = setInterval(() => this.#update(), ANNOUNCE_MS).unref();
     this.#update();
+    void this.#awaitOwnName(ANSWER_MS);
   }
 
   stop(): void {
     this.#node = null;
-    clearInterval(this.#timer);
+    this.#cancelTimer();
   }
 
   /** Sets the names that this instance knows by itself, which include the members of its ring. */
@@ -85,27 +102,35 @@ export class PeerDiscovery {
     this.#isInCluster = isInCluster;
   }
 
-  /** Called for each packet that cannot be opened. */
-  refused(address: string, reason: string): void {
-    if (reason === WRONG_KEY) this.#reportSecret(address);
+  async #awaitOwnName(waitMs: number): Promise<void> {
+    const { loop, lookup } = this.platform;
+    if (this.#node === null || this.#isInCluster) return;
+    const answers =
+      isIP(this.self.host) === 0 ? await lookup(this.self.host).catch(() => []) : [this.address];
+    if (answers.some((answer) => answer === this.address)) this.#answeredMs = loop.now() + waitMs;
+    else loop.setTimer(ANNOUNCE_MS, () => void this.#awaitOwnName(ANSWER_MS + LOOKUP_MS));
   }
 
-  #hear(payload: Uint8Array, address: string): void {
+  #isRecent(event: { readonly atMs: number } | undefined, withinMs: number): boolean {
+    return event !== undefined && this.platform.loop.now() - event.atMs < withinMs;
+  }
+
+  #hear(payload: Uint8Array, source: string): void {
     const announcement = readJson(ANNOUNCEMENT, payload);
     if (announcement === null || announcement.from === this.self.name) return;
-    const { from, isInCluster, names } = announcement;
-    const nowMs = performance.now();
-    for (const name of [from, ...names]) {
-      const known = this.#announced.get(name);
-      if (known !== undefined) known.namedMs = nowMs;
-      else if (this.#announced.size < ANNOUNCED_MAX)
-        this.#announced.set(name, { namedMs: nowMs, heard: null });
+    const { from, address, isInCluster, peers } = announcement;
+    const atMs = this.platform.loop.now();
+    // A packet from another address than it names is a replay, or has been translated on its way.
+    for (const [name, text] of [[from, address === source ? address : null] as const, ...peers]) {
+      const known = this.#announced.get(name) ?? { namedMs: atMs };
+      if (this.#announced.size < 2 * PEERS_MAX) this.#announced.set(name, known);
+      known.namedMs = atMs;
+      if (name === from) known.heard = { atMs, isInCluster };
+      const isBest = name === from || !this.#isRecent(known.heard, ADDRESS_MS);
+      if (text !== null && isBest && !this.#isInRing(parsePeer(name, "peers").nodeId))
+        known.address = { atMs, text };
     }
-    const sender = this.#announced.get(from);
-    // Another instance may have announced the sender's name before, but not its address.
-    const hasNewAddress = sender?.heard === null && !this.#own.includes(from);
-    if (sender !== undefined) sender.heard = { atMs: nowMs, address, isInCluster };
-    if (hasNewAddress || this.#wantedPeers().length > this.#peers.length) this.#update(hasNewAddress);
+    this.#update(false);
   }
 
   #wantedPeers(): readonly Peer[] {
@@ -130,71 +155,62 @@ export class PeerDiscovery {
     return this.#node?.ring.totem.members.includes(nodeId) ?? false;
   }
 
+  /** A member without a name is not looked up, and one without an address keeps what it has. */
   #member({ name, nodeId, host, port }: Peer): Member {
-    if (isIP(host) !== 0)
-      return { nodeId, port, addresses: [isIP(host) === isIP(this.address) ? host : null] };
-    // A new instance must learn of the cluster before it begins its own, even if its name resolves late.
-    const sender = this.#own.includes(name) ? null : this.#announced.get(name)?.heard?.address;
-    return {
-      nodeId,
-      port,
-      addresses: [name === this.self.name ? this.address : (sender ?? null)],
-      names: [host],
-    };
+    const usable = (address: string) => [isIP(address) === isIP(this.address) ? address : null];
+    const address = this.#announced.get(name)?.address;
+    if (isIP(host) !== 0) return { nodeId, port, addresses: usable(host) };
+    if (name === this.self.name) return { nodeId, port, addresses: [this.address], names: [host] };
+    if (this.#isRecent(address, ADDRESS_MS)) return { nodeId, port, addresses: usable(address!.text) };
+    return { nodeId, port, addresses: [null], names: [host] };
   }
 
-  #update(hasNewAddress = false): void {
+  #update(isDue = true): void {
     const node = this.#node;
     if (node === null) return;
-    const oldestMs = performance.now() - FORGET_MS;
-    for (const [name, announced] of this.#announced) {
-      if (announced.namedMs < oldestMs) this.#announced.delete(name);
-      else if (announced.heard !== null && announced.heard.atMs < oldestMs) announced.heard = null;
-    }
-    const before = peerNames(this.#peers);
+    if (isDue) this.#cancelTimer = this.platform.loop.setTimer(ANNOUNCE_MS, () => this.#update());
+    for (const [name, { namedMs }] of this.#announced)
+      if (!this.#isRecent({ atMs: namedMs }, FORGET_MS)) this.#announced.delete(name);
     this.#peers = this.#wantedPeers().toSorted((a, b) => a.nodeId - b.nodeId);
-    if (peerNames(this.#peers) === before && !hasNewAddress) this.#announce();
-    else {
-      node.setMemberList(this.#peers.map((peer) => this.#member(peer))).then(
-        () => this.#announce(),
-        ({ message }: Error) => {
-          this.problems.reportFor(FORGET_MS, "members", `peers: the list could not be applied: ${message}`);
-          this.#peers = this.#peers.filter(({ nodeId }) => this.#isInRing(nodeId));
-        },
-      );
-    }
+    const members = this.#peers.map((peer) => this.#member(peer));
+    if (JSON.stringify(members) === this.#applied) return void (isDue && this.#announce());
+    this.#applied = JSON.stringify(members);
+    node.setMemberList(members).then(
+      () => this.#announce(),
+      ({ message }: Error) => {
+        this.problems.reportFor(FORGET_MS, "members", `peers: the list could not be applied: ${message}`);
+        this.#applied = "";
+      },
+    );
   }
 
-  /** Names that only another instance has announced are not passed on, so that they can be forgotten. */
+  /** What only another instance has announced is not passed on, so that it can be forgotten. */
   #announce(): void {
     if (this.#node === null || this.#peers.every(({ nodeId }) => this.#isInRing(nodeId))) return;
-    const { channel } = this.#node.ring;
-    const heard = [...this.#announced].flatMap(([name, announced]) => (announced.heard === null ? [] : name));
-    const encode = (names: Names) =>
-      new TextEncoder().encode(
-        JSON.stringify({ from: this.self.name, isInCluster: this.#isInCluster, names }),
-      );
-    let names: string[] = [];
-    for (const name of new Set([...this.#own, ...heard])) {
-      if (encode([...names, name]).length > channel.payloadBytes) {
-        channel.send(null, "announcement", encode(names));
-        names = [];
-      }
-      names.push(name);
+    const { channel, members } = this.#node.ring;
+    const own = { from: this.self.name, address: this.address, isInCluster: this.#isInCluster };
+    const send = (peers: unknown[]) => channel.send(null, "announcement", writeJson({ ...own, peers }));
+    const peers: unknown[] = [];
+    for (const { name, nodeId } of this.#peers) {
+      const heard = this.#announced.get(name)?.heard;
+      if (name === own.from || !(this.#own.includes(name) || this.#isRecent(heard, FORGET_MS))) continue;
+      const isInContact = this.#isInRing(nodeId) || this.#isRecent(heard, ADDRESS_MS);
+      const entry = [name, members.find((one) => isInContact && one.nodeId === nodeId)?.addresses[0] ?? null];
+      if (writeJson({ ...own, peers: [...peers, entry] }).length > channel.payloadBytes)
+        send(peers.splice(0));
+      peers.push(entry);
     }
-    channel.send(null, "announcement", encode(names));
+    send(peers);
   }
 
-  #peersAt(address: string): readonly Peer[] {
-    const members = this.#node?.ring.members.filter(({ addresses }) => addresses[0] === address) ?? [];
-    return this.#peers.filter((peer) => members.some(({ nodeId }) => nodeId === peer.nodeId));
-  }
-
-  #reportSecret(address: string): void {
+  /** Called for each packet that cannot be opened. */
+  refused(address: string, reason: string): void {
+    if (reason !== WRONG_KEY) return;
     // Instances on one host cannot be told apart, because they do not send from the port that they listen on.
-    const listed = this.#peersAt(address);
+    const members = this.#node?.ring.members.filter(({ addresses }) => addresses[0] === address) ?? [];
+    const listed = this.#peers.filter((peer) => members.some(({ nodeId }) => nodeId === peer.nodeId));
     const id = `secret.${listed[0]?.nodeId ?? "unlisted"}`;
-    const nowMs = performance.now();
+    const nowMs = this.platform.loop.now();
     const known = this.#refusals.get(id);
     const firstMs = known !== undefined && nowMs - known.lastMs < FORGET_MS ? known.firstMs : nowMs;
     this.#refusals.set(id, { firstMs, lastMs: nowMs });

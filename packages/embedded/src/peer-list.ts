@@ -83,15 +83,3 @@ export function parsePeers(texts: unknown): readonly Peer[] {
     );
   return sorted;
 }
-
-/** @throws RangeError when `self` is not among the peers */
-export function requireSelf(self: Peer, peers: readonly Peer[]): void {
-  if (peers.some(({ name }) => name === self.name)) return;
-  throw new RangeError(
-    `peers: the list (${peerNames(peers)}) does not contain self (${self.name}). List every instance, this one included, and spell self as it is spelled there.`,
-  );
-}
-
-export function peerNames(peers: readonly Peer[]): string {
-  return peers.map(({ name }) => name).join(", ");
-}

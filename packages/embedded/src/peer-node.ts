@@ -8,14 +8,15 @@ import type { StoreSettings } from "@corosync/replica/internal";
 import { StoreLink } from "@corosync/replica/internal/link";
 import { CsError, whenAborted } from "@corosync/service";
 import { type Logger, type OpenTransport, type TotemSettings, udpu } from "@corosync/totem";
+import { SYSTEM_LOOP } from "@corosync/totem/internal";
 import type { ServiceOption } from "./load-services.ts";
-import { ownAddress, watchOwnAddress } from "./own-address.ts";
+import { ownAddress, systemLookup, watchOwnAddress } from "./own-address.ts";
 import { PeerDiscovery } from "./peer-discovery.ts";
 import type { Peer } from "./peer-list.ts";
 import { PeerService } from "./peer-service.ts";
 import { Problems } from "./problems.ts";
 import { type StartedNode, startNode } from "./start-node.ts";
-import { openStateDirectory } from "./state-directory.ts";
+import { openStateDirectory, stopReason } from "./state-directory.ts";
 import { waitForPort } from "./wait-for-port.ts";
 
 /** The smallest MTU that IPv6 allows, which also fits VXLAN, WireGuard and other overlay networks. */
@@ -48,21 +49,16 @@ export interface PeerNodeHost {
 
 /** A node that is given by `self` and `peers`. */
 export interface PeerNode extends StartedNode {
-  /** Resolves with null when the list is the cluster's, or with the list of a call that has replaced it. */
-  setPeers(peers: readonly Peer[]): Promise<readonly string[] | null>;
   serveStore(port: MessagePort): void;
 }
 
-const namesOf = (peers: readonly Peer[]) => peers.map(({ name }) => name);
-
 /**
- * Runs a node in this thread, once its own name resolves.
+ * Runs a node in this thread, once it knows its address.
  * @throws Error that names the option whose address, port or directory cannot be used
  */
 export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost): Promise<PeerNode> {
   const { self, peers, secret, stateDirectory, settings } = options;
-  const problems = new Problems(host.warn);
-  const address = await ownAddress(self, peers, problems);
+  const address = await ownAddress(self, peers, host.warn);
   const refuse = (error: Error) => Promise.reject(bindError(self, address, error));
   // This comes first, because the store marks a new directory as belonging to this address and port.
   await waitForPort(address, self.port, options.waitForPortMs, host.warn).catch(refuse);
@@ -70,20 +66,21 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
     void setImmediate(() => starting.then(({ stop }) => stop(error), ignore));
   // The store is read before the ring starts, which would otherwise wait for it.
   const store = new StoreLink(host.store, options.store, (text) => host.warn(text, "ReplicaWarning"));
-  await openStateDirectory(stateDirectory, self, store, fail);
+  await openStateDirectory(stateDirectory, self, store);
   const closeStore = () => {
     store.stop(new CsError("CS_ERR_LIBRARY", "store", { advice: "This node has stopped." }));
     return store.released;
   };
-  const discovery = new PeerDiscovery(self, address, problems);
+  const problems = new Problems(host.warn);
+  const discovery = new PeerDiscovery(self, address, problems, { loop: SYSTEM_LOOP, lookup: systemLookup });
   const service: PeerService = new PeerService({
     self: self.name,
-    option: namesOf(peers),
+    option: peers.map(({ name }) => name),
     problems,
     store,
     discovery,
-    // This may be called during a delivery.
-    requestRing: () => setImmediate(async () => (await starting).node.ring.totem.requestRing()),
+    later: (work) =>
+      setImmediate(() => starting.then(({ node }) => store.stopped.aborted || work(node), ignore)),
   });
   const lockSettings = new Map(
     options.leaseMs === undefined ? [] : [["lease_timeout", `${options.leaseMs}`]],
@@ -111,7 +108,7 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   const starting = startNode(
     {
       nodeId: self.nodeId,
-      members: discovery.initialMembers(service.knownNames),
+      members: discovery.initialMembers(service.knownPeers),
       transport,
       settings: { netMtuBytes: NET_MTU_BYTES, ...settings },
       ringIdDirectory: stateDirectory,
@@ -133,15 +130,11 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   });
   problems.publishIn(started.map);
   discovery.start(started.node);
-  whenAborted(store.stopped, () => fail(store.stopped.reason));
+  whenAborted(store.stopped, () => fail(stopReason(stateDirectory, store)));
   await started.node.executive.serve(host.listen);
   const cluster = await connect({ open: started.open });
   store.join(cluster);
-  return {
-    ...started,
-    setPeers: (next) => service.setPeers(namesOf(next)),
-    serveStore: (port) => store.connect(port, false),
-  };
+  return { ...started, serveStore: (port) => store.connect(port, false) };
 }
 
 function ignore(): void {}

@@ -1,47 +1,47 @@
-import { createHash } from "node:crypto";
-import type { Names } from "./peer-status.ts";
+import type { Names, PeerStatus, PeersState } from "./peer-messages.ts";
 import type { Problem } from "./problems.ts";
-
-/** The lists as one instance sees them. */
-interface Lists {
-  readonly self: string;
-  readonly option: Names;
-  /** The voters, or this instance's list while there is no cluster. */
-  readonly agreed: Names;
-  readonly hasCluster: boolean;
-  /** The list of the last `setPeers`. */
-  readonly requested: Names | null;
-  /** The list that each member of the ring wants. */
-  readonly wishes: ReadonlyMap<string, Names>;
-  /** The voters for which the ring waits. */
-  readonly absent: Names;
-}
 
 const list = (names: Names) => names.join(", ");
 
-/** Describes what is wrong with the lists of a ring's members. @returns the problems by id */
-export function listProblems(lists: Lists): ReadonlyMap<string, Problem> {
-  const { self, option, agreed, hasCluster, requested, wishes, absent } = lists;
+/**
+ * Describes what is wrong with an instance's lists, and returns the problems by id.
+ * @param statuses of the members of the ring
+ * @param node `hasOpened` is false until the store has caught up, and so knows the latest list
+ */
+export function listProblems(
+  { self, voters, members, requested, isOpen }: PeersState,
+  option: Names,
+  statuses: readonly PeerStatus[],
+  { isQuorate, hasOpened }: { readonly isQuorate: boolean; readonly hasOpened: boolean },
+): ReadonlyMap<string, Problem> {
   const problems = new Map<string, Problem>();
-  for (const other of new Set([...wishes.values()].map(list))) {
-    if (other === list(agreed)) continue;
-    if (other === list(requested ?? [])) {
-      problems.set("change", { text: `peers: setPeers waits for most of (${other}) to run.`, isQuiet: true });
-      continue;
-    }
-    const names = [...wishes].flatMap(([name, wish]) => (list(wish) === other ? name : [])).sort();
-    const text = `peers: the lists differ. ${hasCluster ? "The cluster" : "This instance"} has (${list(agreed)}), but ${list(names)} ${names.length === 1 ? "has" : "have"} (${other}). Give all instances the same list: it takes effect when most of both lists run with it. Or call setPeers.`;
-    problems.set(`list.${createHash("sha256").update(other).digest("hex").slice(0, 8)}`, { text });
+  const add = (id: string, text: string, isQuiet = false) =>
+    problems.set(id, { text: `peers: ${text}`, isQuiet });
+  const wanted = requested ?? (voters.length > 0 ? voters : option);
+  const change = 'To change the voters, run "corosync-peers set" or call setPeers.';
+  const other = statuses.find((status) => list(status.option) !== list(option));
+  if (hasOpened && !wanted.includes(self))
+    add(
+      "vote",
+      `this instance is not among the voters (${list(wanted)}), so it runs without a vote. ${change}`,
+    );
+  else if (hasOpened && list(option) !== list(wanted))
+    add(
+      "option",
+      `the option has (${list(option)}), but the voters are (${list(wanted)}). Update it. ${change}`,
+    );
+  else if (other !== undefined && voters.length === 0 && statuses.every(({ term }) => term === null)) {
+    const lists = `this instance has (${list(option)}), but ${other.name} has (${list(other.option)})`;
+    add("lists", `${lists}. Give the instances of a new cluster the same list.`);
   }
-  const wanted = wishes.get(self)!;
-  if (!wanted.includes(self) && !agreed.includes(self)) {
-    const text = `peers: setPeers has removed this instance from the list (${list(agreed)}), so it has no vote. Stop it.`;
-    problems.set("removed", { text });
-  } else if (list(option) !== list(wanted)) {
-    const text = `peers: setPeers has replaced this option with (${list(wanted)}). Update the option to that list.`;
-    problems.set("option", { text, isQuiet: true });
-  }
-  if (absent.length > 0)
-    problems.set("absent", { text: `peers: waiting for ${list(absent.toSorted())}.`, isQuiet: true });
+  const absent = wanted.filter((name) => !members.includes(name));
+  if (!isQuorate && absent.length > 0) add("absent", `waiting for ${list(absent)}.`, true);
+  const copies = statuses.filter(({ name, term }) => term !== null && voters.includes(name));
+  if (isQuorate && !isOpen && copies.length > 0 && 2 * copies.length <= voters.length)
+    add(
+      "lost",
+      'most voters have lost their directories. To go on without them, run "corosync-peers recover".',
+      true,
+    );
   return problems;
 }

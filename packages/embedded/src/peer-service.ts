@@ -1,23 +1,40 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import type { StoreLink } from "@corosync/replica/internal/link";
+import type { ClusterNode } from "@corosync/executive/internal";
+import { allVotes, isMajorityOfNodes, type StoreLink } from "@corosync/replica/internal/link";
 import {
   messageHandler,
+  type RequestResult,
+  requestHandler,
   requestHeader,
+  responseHeader,
+  type ServerConnection,
   type ServiceEngine,
   type ServiceHost,
   type SyncCallbacks,
   type SyncStart,
+  sendResponse,
 } from "@corosync/service";
+import type { PeerDiscovery } from "./peer-discovery.ts";
 import { parsePeer } from "./peer-list.ts";
+import {
+  type Names,
+  PEER_STATUS,
+  PEERS_REQUEST,
+  type PeerStatus,
+  type PeersState,
+  readJson,
+  writeJson,
+} from "./peer-messages.ts";
 import { listProblems } from "./peer-problems.ts";
-import { PeerRecord } from "./peer-record.ts";
-import { isQuorate, type Names, PEER_STATUS, type PeerStatus, readJson } from "./peer-status.ts";
+import {
+  ADDRESS_PREFIX,
+  recordCommand,
+  recordedAddresses,
+  requestedVoters,
+  VOTERS_KEY,
+} from "./peer-record.ts";
 import type { Problems } from "./problems.ts";
 import { publishNodeList } from "./publish-node-list.ts";
-
-/** How long new instances wait for an absent one, which may belong to a cluster, before they begin their own. */
-const FOUNDING_DELAY_MS = 2000;
-const STATUS_MESSAGE = 0;
 
 /** What the service needs of its node. */
 export interface PeerEnvironment {
@@ -25,79 +42,77 @@ export interface PeerEnvironment {
   /** The option `peers`. */
   readonly option: Names;
   readonly problems: Problems;
-  readonly store: StoreLink;
-  readonly discovery: { readonly hearsCluster: boolean; setOwn(names: Names, isInCluster: boolean): void };
-  /** Asks for a new ring, in which the members report their statuses again. */
-  requestRing(): void;
+  readonly store: Pick<StoreLink, "state" | "changed" | "stopped" | "setNodeList" | "propose">;
+  readonly discovery: Pick<PeerDiscovery, "address" | "hearsCluster" | "hasWaited" | "setOwn">;
+  /** Runs work on the node in a later turn, because the service is called during deliveries. */
+  later(work: (node: ClusterNode) => void): void;
 }
 
 const idOf = (name: string) => parsePeer(name, "peers").nodeId;
-const isSameSet = (one: readonly number[], other: readonly number[]) =>
-  one.length === other.length && one.every((id) => other.includes(id));
+
+/** The last term of each epoch. There are several only when clusters that began apart have met. */
+function latestTerms(statuses: Iterable<PeerStatus>) {
+  const terms = [...statuses].flatMap(({ term }) => term ?? []);
+  return terms.filter((one) => !terms.some((other) => other.epoch === one.epoch && other.term > one.term));
+}
 
 /**
- * Connects the node to the voters of its store. It tells the store which voters this instance wants, and the ring whether
- * it has a majority of them. For that, each member sends its status before anything else in a ring.
+ * Whether a ring has a majority of the voters of its members' latest term. A change of the voters is committed on a
+ * majority of the old ones, so a ring with such a majority knows of it.
+ * @param statuses of all members, by node id
+ */
+export function isQuorate(statuses: ReadonlyMap<number, PeerStatus>): boolean {
+  const terms = latestTerms(statuses.values());
+  return terms.length > 0 && terms.every(({ voters }) => isMajorityOfNodes(voters, (id) => statuses.has(id)));
+}
+
+/**
+ * Connects the node to the voters of its store. It tells the store which voters were asked for, and the ring whether it
+ * has a majority of them. For that, each member sends its status before anything else in a ring.
  */
 export class PeerService implements ServiceEngine, SyncCallbacks {
   readonly id = 63;
   readonly name = "corosync_peers";
   readonly description = "corosync peer list service";
   readonly subsystem = "PEERS";
-  readonly ipcName = null;
+  readonly ipcName = "peers";
   readonly unloadPriority = 0;
   readonly needsGrowingRingSequence = true;
-  readonly requests = [];
+  readonly requests = [requestHandler(false, (connection, bytes) => this.#request(connection, bytes))];
   readonly messages = [messageHandler(this, (nodeId, bytes) => this.#receive(nodeId, bytes))];
   readonly sync = this;
   host!: ServiceHost;
-  readonly #environment: PeerEnvironment;
-  readonly #record: PeerRecord;
   readonly #statuses = new Map<number, PeerStatus>();
-  /** The calls of `setPeers` whose lists are in the log. */
-  readonly #calls = new Map<(replacedBy: Names | null) => void, Names>();
+  /** Whether the store has been in sync since the start. */
+  hasOpened = false;
   #ring = 0;
   #members: readonly number[] = [];
   #needsRing = false;
-  /** Whether the others have had time to answer since this node started. */
-  #hasWaited = false;
-  #isRecording = false;
+  #mayCreate = false;
+  #isForced = false;
+  #hasRecordedAddress = false;
+  #published = "";
 
-  constructor(environment: PeerEnvironment) {
-    this.#environment = environment;
-    this.#record = new PeerRecord(environment.store);
-  }
+  constructor(readonly environment: PeerEnvironment) {}
 
   get isQuorate(): boolean {
     return this.#hasAllStatuses && isQuorate(this.#statuses);
   }
 
-  /** The names that the node should list from its start. */
-  get knownNames(): Names {
-    const { self, option } = this.#environment;
-    return [
-      ...new Set([self, ...this.#record.wantedBy(self, option), ...this.#namesOf(this.#status().term)]),
-    ];
-  }
-
-  /** Resolves with null when the list is the store's, or with the list of a call that has replaced it. */
-  setPeers(names: Names): Promise<Names | null> {
-    const { store, option } = this.#environment;
-    return new Promise((resolve) => {
-      store.propose(this.#record.requesting(names, option), true, (isApplied) => {
-        if (isApplied) this.#calls.set(resolve, names);
-        else resolve(this.setPeers(names));
-      });
-    });
+  /** The instances that the node should list, with their recorded addresses. */
+  get knownPeers(): ReadonlyMap<string, string | null> {
+    const { self, option, store } = this.environment;
+    const addresses = recordedAddresses(store.state);
+    const votes = store.state.lastTerm === null ? [] : allVotes(store.state.lastTerm.voters);
+    const voting = [...addresses.keys()].filter((name) => votes.some(([id]) => id === idOf(name)));
+    const members = [...this.#statuses.values()].map(({ name }) => name);
+    const names = [self, ...option, ...voting, ...(requestedVoters(store.state) ?? []), ...members];
+    return new Map(names.sort().map((name) => [name, addresses.get(name) ?? null]));
   }
 
   start(host: ServiceHost): void {
     this.host = host;
-    host.setTimer(FOUNDING_DELAY_MS, () => {
-      this.#hasWaited = true;
-      this.#update();
-    });
-    const { store } = this.#environment;
+    const { store } = this.environment;
     store.changed = () => store.stopped.aborted || this.#update();
     this.#update();
   }
@@ -106,10 +121,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     this.#ring = ringId.sequence;
     this.#members = members;
     this.#statuses.clear();
-    const text = new TextEncoder().encode(JSON.stringify(this.#status()));
-    const message = new Uint8Array(requestHeader.size + text.length);
-    message.set(text, requestHeader.size);
-    this.#needsRing = !this.host.multicast(STATUS_MESSAGE, new ByteSpan(message));
+    this.#needsRing = !this.host.multicast(0, new ByteSpan(writeJson(this.#status(), requestHeader.size)));
   }
 
   process(): boolean {
@@ -121,7 +133,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   abort(): void {}
 
   synchronized(): void {
-    if (this.#needsRing) this.#environment.requestRing();
+    if (this.#needsRing) this.environment.later(({ ring }) => ring.totem.requestRing());
     this.#update();
   }
 
@@ -130,17 +142,26 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   }
 
   #status(): PeerStatus {
-    const { self, option, store } = this.#environment;
+    const { self, option, store } = this.environment;
     const { lastTerm } = store.state;
-    const nodesOf = (votes: readonly (readonly [number, string])[] | null) =>
-      votes?.map(([nodeId]) => nodeId) ?? [];
-    const term = lastTerm && {
-      epoch: lastTerm.epoch,
-      number: lastTerm.term,
-      current: nodesOf(lastTerm.voters.current),
-      previous: nodesOf(lastTerm.voters.previous),
-    };
+    const term = lastTerm && { epoch: lastTerm.epoch, term: lastTerm.term, voters: lastTerm.voters };
     return { ring: this.#ring, name: self, option, term };
+  }
+
+  #state(): PeersState {
+    const { self, store } = this.environment;
+    const { lastTerm, isOpen, members: holders } = store.state;
+    const { current = [], previous = null } = lastTerm?.voters ?? {};
+    const names = new Map([...this.knownPeers.keys()].map((name) => [idOf(name), name]));
+    const hasVotes = current.every(([id, holder]) => !this.#members.includes(id) || holders.includes(holder));
+    return {
+      self,
+      voters: current.map(([id]) => names.get(id) ?? `node ${id}`).sort(),
+      members: this.#hasAllStatuses ? [...this.#statuses.values()].map(({ name }) => name).sort() : [],
+      requested: requestedVoters(store.state),
+      isOpen,
+      isSettled: isOpen && previous === null && hasVotes,
+    };
   }
 
   #receive(nodeId: number, bytes: Uint8Array): void {
@@ -150,95 +171,75 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     if (status.ring === this.#ring && this.#members.includes(nodeId)) this.#statuses.set(nodeId, status);
   }
 
-  /** The names of a term's voters, as far as any list has them. */
-  #namesOf(term: PeerStatus["term"]): Names {
-    const options = [...this.#statuses.values()].flatMap(({ option }) => option);
-    const names = new Set([...this.#environment.option, ...this.#record.names, ...options]);
-    return [...names].filter((name) =>
-      [...(term?.current ?? []), ...(term?.previous ?? [])].includes(idOf(name)),
+  /** A request for other voters is answered when it is in the log, or with CS_ERR_TRY_AGAIN. */
+  #request(connection: ServerConnection, bytes: Uint8Array): RequestResult {
+    const request = readJson(PEERS_REQUEST, bytes.subarray(requestHeader.size));
+    if (request === null) return "CS_ERR_INVALID_PARAM";
+    const { store } = this.environment;
+    const { names, isForced } = request;
+    const { voters, members, isOpen } = this.#state();
+    const response = () => writeJson(this.#state(), responseHeader.size);
+    this.#isForced ||= isForced === true && !isOpen;
+    if (isForced) this.#update();
+    if (names === undefined) return response();
+    // A new voter that does not run, perhaps because its name is misspelt, would count as a failed one.
+    if (!isOpen || names.some((name) => !voters.includes(name) && !members.includes(name)))
+      return "CS_ERR_TRY_AGAIN";
+    store.propose(
+      recordCommand(VOTERS_KEY, { epoch: store.state.lastTerm!.epoch, names }),
+      true,
+      (isApplied) => sendResponse(connection, 0, isApplied ? response() : "CS_ERR_TRY_AGAIN"),
     );
+    return "pending";
   }
 
   #update(): void {
-    const { self, option, store, discovery, problems } = this.#environment;
+    const { self, option, store, discovery, problems, later } = this.environment;
+    const state = this.#state();
     const own = this.#status();
-    const others = [...this.#statuses.values()];
-    const { term } = own;
-    const wanted = this.#record.wantedBy(self, option);
-    const voting = term === null ? wanted : this.#namesOf(term);
-    const agreed = voting.filter((name) => term?.current.includes(idOf(name)) ?? true).sort();
-    const names = [...new Set([self, ...voting, ...others.map(({ name }) => name)])].sort();
-    const peers = [...new Set([...names, ...wanted])].map((name) => parsePeer(name, "peers"));
-    const isNew =
-      this.#hasAllStatuses && !discovery.hearsCluster && others.every((other) => other.term === null);
-    const isComplete = option.every((name) => this.#members.includes(idOf(name)));
+    const statuses = new Map(this.#statuses).set(this.host.nodeId, own);
+    const peers = [...this.knownPeers.keys()].map((name) => parsePeer(name, "peers"));
+    const [latest] = latestTerms(statuses.values());
+    if (own.term === null) {
+      const isNew = this.#hasAllStatuses && latest === undefined && !discovery.hearsCluster;
+      this.#mayCreate =
+        isNew && (discovery.hasWaited || option.every((name) => state.members.includes(name)));
+    }
+    this.hasOpened ||= state.isOpen;
+    this.#isForced &&= !state.isOpen;
+    const voters = latest?.voters.current.map(([nodeId]) => nodeId) ?? option.map(idOf);
+    const nodes = state.isOpen ? (state.requested?.map(idOf) ?? null) : null;
     store.setNodeList({
       addresses: new Map(peers.map(({ nodeId, host }) => [nodeId, host])),
       names: new Map(peers.map(({ nodeId, name }) => [nodeId, name])),
-      voters: wanted.map(idOf),
-      mayCreate: term !== null || (isNew && (isComplete || this.#hasWaited)),
+      // An option that is out of date must not let a minority recover, so it counts only for a new cluster.
+      voters: this.#isForced ? [this.host.nodeId] : voters,
+      mayCreate: this.#mayCreate,
+      request: { termId: store.state.lastTerm?.id ?? null, nodes, isForced: this.#isForced },
     });
-    discovery.setOwn(
-      peers.map(({ name }) => name),
-      term !== null,
-    );
-    if (store.state.isOpen) this.#advance(own);
+    discovery.setOwn([...this.knownPeers.keys()], own.term !== null);
+    if (state.isOpen && state.voters.includes(self) && !this.#hasRecordedAddress) {
+      this.#hasRecordedAddress = true;
+      if (this.knownPeers.get(self) !== discovery.address)
+        store.propose(recordCommand(ADDRESS_PREFIX + self, discovery.address), false, () => undefined);
+    }
     if (this.host.synchronizing && this.#ring !== 0) return;
-    publishNodeList(this.host.map, self, names, agreed);
+    const shown = { ...state, voters: own.term === null ? option : state.voters };
+    const listed = peers.filter(({ name }) => [self, ...shown.voters, ...state.members].includes(name));
+    if (this.#published !== JSON.stringify([listed, shown.voters])) {
+      this.#published = JSON.stringify([listed, shown.voters]);
+      publishNodeList(this.host.map, listed, shown);
+      later(({ votequorum }) => votequorum.readNodeList());
+    }
     if (!this.#hasAllStatuses) return;
     // The quorum of a ring is decided at its start.
     const reported = this.#statuses.get(this.host.nodeId)!.term;
-    const isOutdated = reported !== null && reported.epoch !== term?.epoch;
-    if (isOutdated || isQuorate(new Map(this.#statuses).set(this.host.nodeId, own)) !== this.isQuorate) {
-      if (!this.#needsRing) this.#environment.requestRing();
+    if ((reported !== null && reported.epoch !== own.term?.epoch) || isQuorate(statuses) !== this.isQuorate) {
+      if (!this.#needsRing) later(({ ring }) => ring.totem.requestRing());
       this.#needsRing = true;
     }
-    // An instance that has just started, and has not caught up yet, may not know the cluster's latest list.
-    if (!store.state.isOpen && (this.isQuorate || !this.#hasWaited)) return;
-    const wishes = new Map(
-      others.map((other) => [other.name, this.#record.wantedBy(other.name, other.option)]),
-    );
-    const absent = this.isQuorate ? [] : voting.filter((name) => !wishes.has(name));
-    const { requested } = this.#record;
-    problems.replace(
-      "peers.",
-      listProblems({ self, option, agreed, requested, wishes, absent, hasCluster: term !== null }),
-    );
-  }
-
-  /** Records this instance's option, and ends the calls of `setPeers` whose change is committed. */
-  #advance({ name, option }: PeerStatus): void {
-    const recording = this.#isRecording ? null : this.#record.recording(name, option);
-    if (recording !== null) {
-      this.#isRecording = true;
-      this.#environment.store.propose(recording, false, () => {
-        this.#isRecording = false;
-      });
-    }
-    const { requested } = this.#record;
-    for (const [settle, names] of this.#calls) {
-      const isReplaced = `${requested}` !== `${names}`;
-      if (!isReplaced && !this.#hasMoved(names.map(idOf))) continue;
-      this.#calls.delete(settle);
-      settle(isReplaced ? requested : null);
-    }
-  }
-
-  /** A listed instance that is still catching up has no vote yet, and the others could not do without one of theirs. */
-  #hasMoved(nodes: readonly number[]): boolean {
-    const { lastTerm, isOpen, members } = this.#environment.store.state;
-    if (lastTerm === null) return false;
-    const { current, previous } = lastTerm.voters;
-    const holdsVote = ([nodeId, holder]: (typeof current)[number]) =>
-      !this.#members.includes(nodeId) || members.includes(holder);
-    return (
-      isOpen &&
-      previous === null &&
-      current.every(holdsVote) &&
-      isSameSet(
-        current.map(([nodeId]) => nodeId),
-        nodes,
-      )
-    );
+    // A new instance has no problem until the others have had time to answer.
+    if (own.term !== null || discovery.hasWaited)
+      problems.replace("peers.", listProblems(state, option, [...statuses.values()], this));
   }
 }

@@ -23,16 +23,10 @@ export class Problems {
     for (const [id, text] of this.#texts) map.setString(PROBLEM_PREFIX + id, text);
   }
 
-  /** Lists a problem until `end`, and warns of it unless it is listed with this text already. */
-  report(id: string, text: string): void {
-    if (this.#texts.get(id) !== text) this.warn(text);
-    this.#list(id, text);
-  }
-
   /** Lists a problem that ends unless it is reported again within `forMs`. It warns only when the problem begins. */
   reportFor(forMs: number, id: string, text: string): void {
     if (this.#timers.get(id)?.refresh() === undefined) {
-      this.#timers.set(id, setTimeout(() => this.end(id), forMs).unref());
+      this.#timers.set(id, setTimeout(() => this.#end(id), forMs).unref());
       this.warn(text);
     }
     this.#list(id, text);
@@ -41,7 +35,7 @@ export class Problems {
   /** Replaces the problems whose ids begin with `prefix`. It warns only of those that begin. */
   replace(prefix: string, problems: ReadonlyMap<string, Problem>): void {
     for (const id of this.#texts.keys())
-      if (id.startsWith(prefix) && !problems.has(id.slice(prefix.length))) this.end(id);
+      if (id.startsWith(prefix) && !problems.has(id.slice(prefix.length))) this.#end(id);
     for (const [id, { text, isQuiet }] of problems) {
       if (!isQuiet && !this.#texts.has(prefix + id)) this.warn(text);
       this.#list(prefix + id, text);
@@ -54,7 +48,7 @@ export class Problems {
     this.#map?.setString(PROBLEM_PREFIX + id, text);
   }
 
-  end(id: string): void {
+  #end(id: string): void {
     clearTimeout(this.#timers.get(id));
     this.#timers.delete(id);
     if (this.#texts.delete(id)) this.#map?.delete(PROBLEM_PREFIX + id);

@@ -1,23 +1,13 @@
-import { readdirSync } from "node:fs";
-import { access } from "node:fs/promises";
+import { existsSync, readdirSync } from "node:fs";
 import type { CsError } from "@corosync/ipc";
 import type { StoreLink } from "@corosync/replica/internal/link";
-import { whenAborted } from "@corosync/service";
 import type { Peer } from "./peer-list.ts";
-
-const CHECK_MS = 2000;
 
 /**
  * Opens the node's store in the directory of the option `stateDirectory`. A directory that is refused is not changed.
- * @param emptied called if the store disappears while it runs. An idle instance would not notice that until its restart.
  * @throws Error that names the option and what to do, with the `code` of its cause
  */
-export async function openStateDirectory(
-  path: string,
-  self: Peer,
-  store: StoreLink,
-  emptied: (error: Error) => void,
-): Promise<void> {
+export async function openStateDirectory(path: string, self: Peer, store: StoreLink): Promise<void> {
   try {
     // The store would create a directory that is missing.
     readdirSync(path);
@@ -26,14 +16,13 @@ export async function openStateDirectory(
     store.stop(error as CsError);
     throw refusal(path, error);
   }
-  const check = () =>
-    access(`${store.settings.storage}`).catch(({ code }: NodeJS.ErrnoException) => {
-      const advice = "Restart this instance, and it will fetch the data from the others.";
-      if (code === "ENOENT")
-        emptied(new Error(`stateDirectory: ${path} was emptied or removed while in use. ${advice}`));
-    });
-  const timer = setInterval(check, CHECK_MS).unref();
-  whenAborted(store.stopped, () => clearInterval(timer));
+}
+
+/** Explains why a store has stopped while it ran. */
+export function stopReason(path: string, { settings, stopped }: StoreLink): Error {
+  if (existsSync(`${settings.storage}`)) return stopped.reason;
+  const advice = "Restart this instance, and it will fetch the data from the others.";
+  return new Error(`stateDirectory: ${path} was emptied or removed while in use. ${advice}`);
 }
 
 function refusal(path: string, error: unknown): Error {

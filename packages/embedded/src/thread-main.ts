@@ -41,7 +41,6 @@ function programLogger(queuedLines: Int32Array, subsys = "MAIN"): Logger {
 function serve(node: PeerNode): void {
   program.on("message", async (message: ToThread) => {
     if (message.type === "connect") servers.get(message.service)?.accept(message.port);
-    else if (message.type === "setPeers") message.port.postMessage(await node.setPeers(message.peers));
     else if (message.type === "store") node.serveStore(message.port);
     else {
       await node.leave();

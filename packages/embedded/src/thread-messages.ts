@@ -1,6 +1,5 @@
 import type { MessagePort } from "node:worker_threads";
 import type { Logger } from "@corosync/totem";
-import type { Peer } from "./peer-list.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
 
 /** What the thread of a node starts with. */
@@ -14,8 +13,6 @@ export interface ThreadData {
 
 export type ToThread =
   | { readonly type: "connect"; readonly service: string; readonly port: MessagePort }
-  /** The thread answers on `port` with the result of `PeerNode.setPeers`. */
-  | { readonly type: "setPeers"; readonly peers: readonly Peer[]; readonly port: MessagePort }
   | { readonly type: "store"; readonly port: MessagePort }
   | { readonly type: "end" };
 

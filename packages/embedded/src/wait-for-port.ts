@@ -46,7 +46,7 @@ export async function waitForPort(
   }
 }
 
-async function bindError(address: string, port: number): Promise<NodeJS.ErrnoException | null> {
+export async function bindError(address: string, port: number): Promise<NodeJS.ErrnoException | null> {
   const socket = createSocket(isIPv6(address) ? "udp6" : "udp4");
   try {
     const listening = once(socket, "listening");

@@ -41,6 +41,7 @@ it("does what each command on the page about operations says", { timeout: 120_00
       .get(name)!
       .replaceAll("/run/web", join(cwd, "run0"))
       .replaceAll("/var/lib/web", "state0")
+      .replaceAll("npx corosync-peers", `${process.execPath} ${ROOT}/packages/embedded/bin/corosync-peers.js`)
       .replaceAll("npx corosync-map", `${process.execPath} ${ROOT}/packages/replica/bin/corosync-map.js`);
     blocks.delete(name);
     return (await promisify(execFile)("/bin/sh", ["-ec", script], { cwd })).stdout;
@@ -61,7 +62,7 @@ it("does what each command on the page about operations says", { timeout: 120_00
   emptyDirectories();
   await run("restore");
   await start();
-  expect(await run("recover")).toBe("42\t'paid'\n");
+  expect(await run("recover")).toBe(`${peers.map((name) => `${name} voter present\n`).join("")}42\t'paid'\n`);
   await (await replicatedMap(clusters[1]!, "orders")).set("43", "again");
 
   const tool = "COROSYNC_SOCKET_DIR=/run/web npx corosync-map orders";

@@ -1,3 +1,4 @@
+import type { NetworkInterfaceInfo } from "node:os";
 import { afterEach, expect, it, vi } from "vitest";
 import { ownAddress, watchOwnAddress } from "../src/own-address.ts";
 import { parsePeer } from "../src/peer-list.ts";
@@ -6,29 +7,62 @@ const SELF = parsePeer("web-0", "self");
 /** Reserved for documentation, so no machine has it. */
 const ELSEWHERE = "198.51.100.77";
 
+/** A host with this name and these addresses. Any in 127.0.0.0/8 can be bound. */
+const host = (lookup: () => Promise<readonly string[]>, name = "other", addresses = ["127.0.0.9"]) => ({
+  lookup,
+  hostname: () => name,
+  networkInterfaces: () => ({ eth0: addresses.map((address) => ({ address }) as NetworkInterfaceInfo) }),
+});
+
 afterEach(() => void vi.useRealTimers());
 
 it("prefers IPv4 when a name has both families, and skips addresses of other machines", async () => {
-  const problems = { report: vi.fn(), end: vi.fn() };
-  expect(await ownAddress(SELF, [SELF], problems, async () => ["::1", ELSEWHERE, "127.0.0.1"])).toBe(
-    "127.0.0.1",
-  );
+  const warn = vi.fn();
+  expect(
+    await ownAddress(
+      SELF,
+      [SELF],
+      warn,
+      host(async () => ["::1", ELSEWHERE, "127.0.0.1"]),
+    ),
+  ).toBe("127.0.0.1");
+});
+
+it("takes the only address of a host that has its name, unless the name has another of this host", async () => {
+  const warn = vi.fn();
+  const pod = parsePeer("web-0.web", "self");
+  const find = (answers: Promise<string[]>[], name = "web-0", addresses?: string[]) =>
+    ownAddress(
+      pod,
+      [pod],
+      warn,
+      host(() => answers.shift()!, name, addresses),
+    );
+  const [stale, right] = [Promise.resolve([ELSEWHERE]), Promise.resolve(["127.0.0.1"])];
+  const found = await Promise.all([
+    find([stale]),
+    find([new Promise(() => undefined)]),
+    find([stale], "web-0", ["fd00::9", "127.0.0.9"]),
+    find([right]),
+    find([stale, right], "web"),
+    find([stale, right], "web-0", ["127.0.0.8", "127.0.0.9"]),
+  ]);
+  expect(found).toEqual([...Array(3).fill("127.0.0.9"), ...Array(3).fill("127.0.0.1")]);
 });
 
 it("waits while the lookup hangs or the name still has the old address, and says so", async () => {
   vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
   const answers = [[ELSEWHERE], ["127.0.0.1"]];
-  const problems = { report: vi.fn(), end: vi.fn() };
+  const warn = vi.fn();
   const lookUp = async () => {
     vi.advanceTimersByTime(2000);
     return answers.shift()!;
   };
-  expect(await ownAddress(SELF, [SELF], problems, lookUp)).toBe("127.0.0.1");
-  expect(problems.report.mock.calls).toEqual([
-    ["self", "self: waiting for the name web-0 to resolve."],
-    ["self", expect.stringContaining(`of this machine, instead of ${ELSEWHERE}`)],
+  expect(await ownAddress(SELF, [SELF], warn, host(lookUp))).toBe("127.0.0.1");
+  expect(warn.mock.calls).toEqual([
+    ["self: waiting for the name web-0 to resolve."],
+    [expect.stringContaining(`of this machine, instead of ${ELSEWHERE}`)],
   ]);
-  expect(problems.end).toHaveBeenCalledOnce();
   expect(vi.getTimerCount()).toBe(0);
 });
 

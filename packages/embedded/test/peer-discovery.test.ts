@@ -1,23 +1,68 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Member } from "@corosync/totem";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, vi } from "vitest";
 import { PeerDiscovery } from "../src/peer-discovery.ts";
 import { parsePeer } from "../src/peer-list.ts";
+import { writeJson } from "../src/peer-messages.ts";
 import { Problems } from "../src/problems.ts";
 
-it("answers a new instance whose name does not resolve, also if another has announced it first", () => {
-  const self = parsePeer("10.0.0.1", "self");
-  const discovery = new PeerDiscovery(self, self.host, new Problems(vi.fn()));
-  const members = discovery.initialMembers([self.name]);
-  const setMemberList = vi.fn(async (_members: readonly Member[]) => undefined);
-  const channel = { on: vi.fn(), send: vi.fn(), payloadBytes: 1200 };
-  discovery.start({ ring: { members, totem: { members: [self.nodeId] }, channel }, setMemberList });
-  onTestFinished(() => discovery.stop());
+const [SELF, TWO, THREE] = ["web-1:5405", "web-2:5405", "web-3:5405"] as const;
+const idOf = (name: string) => parsePeer(name, "peers").nodeId;
 
-  const names = ["web-2:5405", "web-3:5405"];
-  for (const [at, from] of names.entries()) {
-    const announcement = Buffer.from(JSON.stringify({ from, isInCluster: false, names }));
-    channel.on.mock.lastCall![1](0, announcement, `10.0.0.${at + 2}`);
-  }
-  const addresses = setMemberList.mock.lastCall![0].map((member) => member.addresses[0]);
-  expect(addresses.sort()).toEqual(["10.0.0.1", "10.0.0.2", "10.0.0.3"]);
+function discover(inRing: readonly string[] = [SELF]) {
+  const loop = { now: () => 0, schedule: vi.fn(), setTimer: () => vi.fn(), random: () => 0 };
+  const platform = { loop, lookup: async () => [] };
+  const discovery = new PeerDiscovery(parsePeer(SELF, "self"), "10.0.0.1", new Problems(vi.fn()), platform);
+  const channel = { on: vi.fn(), send: vi.fn(), payloadBytes: 1200 };
+  const members = discovery.initialMembers(new Map([[SELF, null]]));
+  const ring = { members, totem: { members: inRing.map(idOf) }, channel };
+  discovery.start({
+    ring,
+    setMemberList: async (next: readonly Member[]) => Object.assign(ring, { members: next }),
+  });
+  return (source: string, from: string, address: string, peers: unknown[] = []) => {
+    channel.on.mock.lastCall![1](0, writeJson({ from, address, isInCluster: false, peers }), source);
+    return [TWO, THREE].map((name) => ring.members.find(({ nodeId }) => nodeId === idOf(name))?.addresses[0]);
+  };
+}
+
+it("takes the addresses that are announced, and prefers an instance's own word", () => {
+  const hear = discover();
+  expect(hear("10.0.0.2", TWO, "10.0.0.2", [[THREE, "10.0.0.3"]])).toEqual(["10.0.0.2", "10.0.0.3"]);
+  expect(hear("10.0.0.13", THREE, "10.0.0.13", [[TWO, "10.0.0.12"]])).toEqual(["10.0.0.2", "10.0.0.13"]);
+});
+
+it("takes no address from a packet that comes from elsewhere, nor for a member of its ring", () => {
+  expect(discover()("10.0.0.99", TWO, "10.0.0.2")).toEqual([null, undefined]);
+  expect(discover([SELF, TWO])("10.0.0.12", TWO, "10.0.0.12")).toEqual([null, undefined]);
+});
+
+it("has waited only when the others have had time to look up its name, which resolves late", async () => {
+  const timers: (() => void)[] = [];
+  const state = { nowMs: 0, answers: ["10.0.0.99"] };
+  const setTimer = (_ms: number, task: () => void) => {
+    timers.push(task);
+    return vi.fn();
+  };
+  const loop = { now: () => state.nowMs, schedule: vi.fn(), setTimer, random: () => 0 };
+  const platform = { loop, lookup: async () => state.answers };
+  const discovery = new PeerDiscovery(parsePeer(SELF, "self"), "10.0.0.1", new Problems(vi.fn()), platform);
+  const channel = { on: vi.fn(), send: vi.fn(), payloadBytes: 1200 };
+  discovery.start({
+    ring: { members: [], totem: { members: [] }, channel },
+    setMemberList: async () => undefined,
+  });
+  const hasWaitedAt = async (nowMs: number) => {
+    state.nowMs = nowMs;
+    for (const task of timers.splice(0)) task();
+    await nextTurn();
+    return discovery.hasWaited;
+  };
+  expect(await hasWaitedAt(20_000)).toBe(false);
+  state.answers = ["10.0.0.1"];
+  expect([await hasWaitedAt(30_000), await hasWaitedAt(36_000), await hasWaitedAt(37_000)]).toEqual([
+    false,
+    false,
+    true,
+  ]);
 });

@@ -11,6 +11,7 @@ import { describe, expect, it, type TestContext, vi } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
 import { parsePeer, parsePeers } from "../src/peer-list.ts";
 import { startPeerNode } from "../src/peer-node.ts";
+import { PeersClient } from "../src/peers-client.ts";
 
 const until = (check: () => unknown) => vi.waitFor(check, { timeout: 40_000, interval: 20 });
 
@@ -47,13 +48,19 @@ function network({ onTestFinished }: TestContext) {
     );
     const cluster = await connectNode(
       { open: (service) => transports.get(service)!.connect() },
-      { end: started.leave, stateDirectory, storeHost: { settings: store, connect: started.serveStore } },
+      {
+        end: started.leave,
+        openPeers: () => started.open("peers"),
+        stateDirectory,
+        storeHost: { settings: store, connect: started.serveStore },
+      },
     );
     closers.push(cluster.close);
     const { ring, executive } = started.node;
     return {
       ...started,
       cluster,
+      setPeers: (next: typeof peers) => cluster.setPeers(next.map(({ name }) => name)),
       warnings,
       stateDirectory,
       problems: () => [...started.map.keys("runtime.problems.")].map((key) => started.map.string(key)),
@@ -86,8 +93,13 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     for (const node of side) await node.reaches(3, false);
     for (const node of [b, c, ...side]) node.block();
     await b.reaches(5, true);
-    const differ = expect.stringMatching(/^peers: the lists differ\. .* Give all instances the same/);
-    await until(() => expect(b.warnings).toEqual([differ]));
+    const differs = expect.stringMatching(
+      /^peers: the option has .*, but the voters are .*corosync-peers set/,
+    );
+    const hasNoVote = expect.stringContaining("so it runs without a vote");
+    await until(() =>
+      expect(side.map(({ warnings }) => warnings)).toEqual([[differs], [hasNoVote], [hasNoVote]]),
+    );
   });
 
   it("join a cluster that does not list them, although they are a majority of their own list", async (context) => {
@@ -96,7 +108,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const [b] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
     await b.reaches(3, true);
     expect((await replicatedMap(b.cluster, "any")).replicated.voters).toEqual([list(1)[0]!.nodeId]);
-    expect(await a.setPeers(list(1, 2, 3))).toBeNull();
+    await a.setPeers(list(1, 2, 3));
     await until(() => expect(b.problems()).toEqual([]));
     await a.cluster.close();
     await b.reaches(2, true);
@@ -133,94 +145,56 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     context.expect([lock.held, performance.now() - restartedMs >= 2200]).toEqual([false, true]);
   });
 
-  it("move their other stores, too, before setPeers resolves", async (context) => {
-    const { list, start } = network(context);
-    const nodes = await Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));
-    const [map] = await Promise.all(
-      nodes.map(({ cluster }) => replicatedMap(cluster, "m", { store: "shop" })),
-    );
-    await nodes[0]!.setPeers(list(1));
-    nodes[0]!.block(2, 3);
-    await map!.set("key", 1);
-    expect(map!.replicated.voters).toHaveLength(1);
-  });
-
-  it("wait in setPeers for a store that the caller lacks yet, but not for one with nodes of its own", async (context) => {
-    const { list, start } = network(context);
-    const a = await start(1);
-    const open = ({ cluster }: typeof a) => replicatedMap(cluster, "m", { store: "shop" });
-    const map = await open(a);
-    await map.set("paid", "old");
-    await map.close();
-    const b = await start(2, list(1, 2));
-    const opening = open(b);
-    await replicatedMap(b.cluster, "m", { store: "own", nodes: [list(2)[0]!.nodeId] });
-    const changing = b.setPeers(list(1, 2));
-    expect(await Promise.race([changing, delay(3000, "waits")])).toBe("waits");
-    await open(a);
-    await changing;
-    expect(await (await opening).read("paid")).toBe("old");
-  });
-
-  it("do not create another store again that was closed while one grew to three", async (context) => {
-    const { list, start } = network(context);
-    const open = ({ cluster }: typeof a, options = {}) =>
-      replicatedMap(cluster, "m", { store: "shop", ...options });
-    const a = await start(1);
-    for (const store of ["shop", "dispensable"]) {
-      await using map = await open(a, { store });
-      await map.set("paid", "old");
-    }
-    const added = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
-    await a.setPeers(list(1, 2, 3));
-    expect(a.warnings.at(-1)).toMatch(/^peers: setPeers has not waited for .*"shop", "dispensable"/);
-    const waits = (node: typeof a) =>
-      context.expect(open(node, { waitMs: 3000 })).rejects.toThrow("waiting for a peer that has the store");
-    await Promise.all(added.map(waits));
-    const [map] = await Promise.all([...added, a].map((node) => open(node)));
-    expect(await map!.read("paid")).toBe("old");
-    await Promise.all(added.map((node) => open(node, { store: "dispensable", recover: true })));
-  });
-
-  it("grow to three by restarts after setPeers has left one of them", async (context) => {
-    const { list, start } = network(context);
-    const startAll = () => Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));
-    const first = await startAll();
-    await first[0]!.setPeers(list(1));
-    for (const { cluster } of first) await cluster.close();
-    const alone = await start(1);
-    await (await replicatedMap(alone.cluster, "m")).set("key", 1);
-    await alone.cluster.close();
-    const [a, b, c] = await startAll();
-    const [map] = await Promise.all([b!, c!].map(({ cluster }) => replicatedMap(cluster, "m")));
-    await until(() => expect([map!.replicated.voters.length, b!.problems()]).toEqual([3, []]));
-    expect(await map!.increment("key")).toBe(2);
-    await until(() => expect(a!.problems()).toEqual([]));
-  });
-
-  it("do not warn that the lists differ while setPeers waits for the new instances", async (context) => {
+  it("wait in setPeers for a new voter to run, and change nothing if the wait is given up", async (context) => {
     const { list, name, start } = network(context);
     const a = await start(1);
-    await a.reaches(1, true);
-    void a.setPeers(list(1, 2));
-    await until(() => expect(a.problems().join()).toContain("setPeers has replaced this option"));
-    expect(a.warnings).toEqual([]);
-    expect(a.problems().join()).toContain(`waits for most of (${name(1)}, ${name(2)}) to run`);
+    const map = await replicatedMap(a.cluster, "m");
+    const signal = AbortSignal.timeout(500);
+    await context
+      .expect(a.cluster.setPeers([name(1), name(2), name(3)], { signal }))
+      .rejects.toThrow("timeout");
+    const b = await start(2, list(1));
+    await (await replicatedMap(b.cluster, "m")).set("key", 1);
+    expect([map.replicated.voters.length, a.warnings]).toEqual([1, []]);
+    const changing = b.setPeers(list(1, 2, 3));
+    await start(3, list(1));
+    await changing;
+    await until(() => expect(map.replicated.voters).toHaveLength(3));
   });
 
-  it("replace an instance that the new one does not list, and let it return", async (context) => {
+  it("replace an instance, tell it so, and let it return without a vote", async (context) => {
     const { list, start } = network(context);
     const [a, , c] = await Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));
     await a!.reaches(3, true);
     const d = await start(4, list(1, 2, 4));
     await d.reaches(4, true);
-    const overtaken = a!.setPeers(list(1, 2));
-    expect(await a!.setPeers(list(1, 2, 4))).toBeNull();
-    expect(await overtaken).toEqual(list(1, 2, 4).map(({ name }) => name));
-    await until(() => expect(c!.warnings.at(-1)).toMatch(/^peers: setPeers has removed this instance/));
+    await c!.setPeers(list(1, 2, 4));
+    await until(() => expect(c!.warnings).toEqual([expect.stringContaining("so it runs without a vote")]));
     await c!.cluster.close();
-    await until(() => expect(a!.node.ring.members).toHaveLength(3));
-    await (await start(3, list(1, 2, 3))).reaches(4, true);
+    await d.reaches(3, true);
+    const again = await start(3, list(1, 2, 3));
+    const { replicated } = await replicatedMap(again.cluster, "m");
+    expect(replicated.voters.toSorted()).toEqual(
+      list(1, 2, 4)
+        .map(({ nodeId }) => nodeId)
+        .sort(),
+    );
+  });
+
+  it("do not let a minority recover by an option that is out of date, but by force", async (context) => {
+    const { list, name, start } = network(context);
+    const nodes = await Promise.all([1, 2, 3].map((at) => start(at, list(1))));
+    const a = nodes[0]!;
+    await a.setPeers(list(1, 2, 3));
+    const map = await replicatedMap(a.cluster, "m");
+    await map.set("key", "kept");
+    for (const { cluster } of nodes.slice(1)) await cluster.close();
+    await a.reaches(1, false);
+    await context.expect(map.replicated.recover({ waitMs: 1000 })).rejects.toThrow();
+    const client = new PeersClient(await a.open("peers"));
+    expect(await client.ask({ isForced: true }, ({ isOpen }) => isOpen)).toMatchObject({ voters: [name(1)] });
+    await a.reaches(1, true);
+    expect(await map.read("key")).toBe("kept");
   });
 
   it.for([false, true])(
@@ -238,7 +212,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
         nodes.flatMap(({ warnings }) => warnings).filter((text) => text.includes("has stopped"));
       if (hasWrites)
         return void (await until(() => expect(stopped()[0]).toMatch(/CS_ERR_EXIST.* left unchanged/)));
-      await until(() => expect([map.get("key"), map.replicated.voters.length]).toEqual(["first", 3]));
+      await until(() => expect([map.get("key"), map.replicated.voters.length]).toEqual(["first", 1]));
       await b.reaches(3, true);
       expect(stopped()).toEqual([]);
     },
@@ -300,8 +274,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const [a, b] = await Promise.all([start(1, list(1, 2)), start(2, list(1, 2))]);
     await a.reaches(2, true);
     await (await replicatedMap(a.cluster, "m")).set("key", 1);
-    rmSync(join(b.stateDirectory, "store-default", "log"));
-    void a.setPeers(list(1));
+    rmSync(join(b.stateDirectory, "store-default", "store.db"));
+    a.setPeers(list(1)).catch(() => undefined);
     await until(() => expect(b.warnings).toEqual([expect.stringMatching(/has stopped: storage /)]));
     await a.reaches(1, false);
     await delay(2500);

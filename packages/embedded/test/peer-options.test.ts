@@ -32,7 +32,6 @@ it("gives each spelling of a peer one name, and an id that stays the same in all
 
 it.for<[Record<string, unknown>, RegExp]>([
   [{ self: undefined }, /^self: undefined is not a host name/],
-  [{ self: "c" }, /^peers: the list \(a:5405, b:5405\) does not contain self \(c:5405\)/],
   [{ peers: "a,b" }, /^peers: must be an array/],
   [{ peers: ["a", "http://b"] }, /^peers: "http:\/\/b" is not a host name/],
   [{ peers: ["a", "b:70000"] }, /^peers: "b:70000" is not/],
@@ -78,7 +77,7 @@ describe("the state directory", () => {
   let path: string;
   const open = async (self = "a:1", at = path) => {
     const store = new StoreLink(startStoreThread().ring, storeSettings({}, storeDirectory(at)), ignore);
-    await openStateDirectory(at, parsePeer(self, "self"), store, ignore);
+    await openStateDirectory(at, parsePeer(self, "self"), store);
     return () => {
       store.stop(new CsError("CS_ERR_BAD_HANDLE", "test"));
       return store.released;

@@ -51,7 +51,10 @@ export const embedded = {
     "embedded",
     "peer-service",
   )),
-  ...(await part<typeof import("../../../packages/embedded/dist/peer-status.js")>("embedded", "peer-status")),
+  ...(await part<typeof import("../../../packages/embedded/dist/peer-messages.js")>(
+    "embedded",
+    "peer-messages",
+  )),
   ...(await part<typeof import("../../../packages/embedded/dist/problems.js")>("embedded", "problems")),
 };
 export const { FrameReader } = await part<

@@ -14,7 +14,6 @@ const PATIENTLY = { timeout: 60_000, interval: 50 };
 interface Instance {
   readonly cluster: EmbeddedCluster;
   readonly stopped: AbortController;
-  /** One map on disk, and one in memory. */
   readonly maps: Promise<readonly ReplicatedMap<boolean>[]>;
   readonly working: Promise<unknown>;
 }
@@ -45,22 +44,19 @@ export class PeerInstances implements AsyncDisposable {
     const stateDirectory = join(this.#directory, `${at}`);
     mkdirSync(stateDirectory, { recursive: true });
     const peers = this.list(count);
-    const cluster = await openCluster({ self: peers[at]!, peers, secret: SECRET, stateDirectory });
+    const cluster = await openCluster({
+      self: this.list(at + 1)[at]!,
+      peers,
+      secret: SECRET,
+      stateDirectory,
+    });
     const stopped = new AbortController();
     const { signal } = stopped;
-    const maps = Promise.all([
-      replicatedMap<boolean>(cluster, "disk", { signal }),
-      replicatedMap<boolean>(cluster, "memory", { signal, store: "memory", storage: false }),
-    ]);
+    const maps = Promise.all([replicatedMap<boolean>(cluster, "disk", { signal })]);
     const working = Promise.all([this.#write(maps, signal), this.#lead(cluster, signal)]).catch((error) => {
       if (!signal.aborted) this.faults.push(`instance ${at}: ${error.message}`);
     });
     this.#running.set(at, { cluster, stopped, maps, working });
-  }
-
-  /** Waits until an instance has the maps, as a deployment waits for a readiness probe. */
-  async ready(at: number): Promise<void> {
-    await this.#running.get(at)!.maps;
   }
 
   async stop(at: number): Promise<void> {

@@ -30,13 +30,14 @@ export class ConfigurationWatch {
     readonly state: VoteState,
     readonly sender: RingSender,
     readonly restateExpectedVotes: boolean,
+    tracksNodeList: boolean,
   ) {
     const { map } = state.host;
     for (const key of READ_ONLY) map.setReadOnly(`quorum.${key}`, false);
     const all = { add: true, modify: true, delete: true, prefix: true };
     const changed = ({ key }: { readonly key: string }) => this.#changed(key);
     this.#ends = [
-      map.track("nodelist.", all, changed),
+      ...(tracksNodeList ? [map.track("nodelist.", all, changed)] : []),
       map.track("quorum.", all, changed),
       map.track(RELOADING, { add: true, modify: true }, changed),
     ];
@@ -56,11 +57,11 @@ export class ConfigurationWatch {
       this.sender.reconfigure(RECONFIGURE.cancelWaitForAll, this.state.us.id, 0);
       return;
     }
-    this.#readAgain(this.restateExpectedVotes && key === RELOADING);
+    this.readAgain(this.restateExpectedVotes && key === RELOADING);
   }
 
   /** @param restates whether to announce the expected votes even if they have not changed */
-  #readAgain(restates: boolean): void {
+  readAgain(restates: boolean): void {
     const { us } = this.state;
     const { votes, expectedVotes } = us;
     readConfiguration(this.state, "runtime");

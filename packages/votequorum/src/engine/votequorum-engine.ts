@@ -24,7 +24,8 @@ export interface VotequorumEngineOptions {
   readonly onConfigurationFault?: (fault: QuorumConfigurationFault) => void;
   /**
    * Says whether the ring is quorate, in place of the count of votes. The answer must be the same on all members, and
-   * stay so from votequorum's round of the synchronization until the ring changes.
+   * stay so from votequorum's round of the synchronization until the ring changes. With this option, the node list is
+   * read again only by `readNodeList`.
    */
   readonly isQuorate?: (() => boolean) | undefined;
 }
@@ -45,6 +46,8 @@ export interface VotequorumView {
 export interface VotequorumServiceEngine extends ServiceEngine {
   /** The current state, or null before the engine has started. */
   readonly view: VotequorumView | null;
+  /** Reads the votes from the node list in the map, after an owner with the option `isQuorate` has changed it. */
+  readNodeList(): void;
 }
 
 /**
@@ -99,10 +102,15 @@ class VotequorumEngine implements VotequorumServiceEngine {
     this.requests = new ClientRequests({ state, notifications, sender, device }).handlers();
     const parts = { state, decision, notifications, device, synchronization, behaviour };
     this.messages = new Deliveries(parts).handlers();
-    const watch = new ConfigurationWatch(state, sender, behaviour.restateExpectedVotes);
+    const tracksNodeList = this.#options.isQuorate === undefined;
+    const watch = new ConfigurationWatch(state, sender, behaviour.restateExpectedVotes, tracksNodeList);
     this.#parts = { state, notifications, sender, device, watch };
     // The first message of the first ring, before any synchronization.
     sender.ownNodeInfo();
+  }
+
+  readNodeList(): void {
+    this.#parts?.watch.readAgain(true);
   }
 
   /** With allow_downscale, announces that this node is leaving, so that the others stop expecting its votes. */

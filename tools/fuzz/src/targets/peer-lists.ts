@@ -17,7 +17,8 @@ const SELF = PEERS[0]!;
 const THREE = NAMES.slice(0, 3);
 const LONGEST = Array.from({ length: embedded.PEERS_MAX }, (_, at) => `${"w".repeat(100)}-${10 + at}:5405`);
 const IDS = PEERS.map(({ nodeId }) => nodeId);
-const TERM = { epoch: 1, number: 1, current: IDS.slice(0, 3), previous: [] };
+const VOTES = IDS.map((nodeId) => [nodeId, `${nodeId}`]);
+const TERM = { epoch: 1, term: 1, voters: { current: VOTES.slice(0, 3), previous: null } };
 const RING = 8;
 const PACKET_BYTES = 1200;
 
@@ -25,7 +26,13 @@ const PACKET_BYTES = 1200;
 const VALUES: readonly unknown[] = [
   ...[null, true, -1, 0, 0.5, 2, RING, 2 ** 32, 1e300, "", "0.0.0.0:1", [], {}],
   ...[...NAMES, NAMES, NAMES.slice(0, 1), NAMES.slice(1), NAMES.toReversed(), THREE, LONGEST],
-  ...[IDS, IDS.slice(1), TERM, { ...TERM, number: 2, current: IDS, previous: TERM.current }],
+  ...[
+    "10.0.0.2",
+    "fd00::3",
+    VOTES,
+    TERM,
+    { ...TERM, term: 2, voters: { current: VOTES, previous: VOTES.slice(1) } },
+  ],
 ];
 
 const json = (value: unknown) => new TextEncoder().encode(JSON.stringify(value));
@@ -61,7 +68,15 @@ function mutate(input: Uint8Array, other: Uint8Array, random: SeededRandom): Uin
 }
 
 const announcement = (from: number, names: readonly string[]) =>
-  packetStep(json({ from: NAMES[from], isInCluster: true, names }), from);
+  packetStep(
+    json({
+      from: NAMES[from],
+      address: `10.0.0.${from + 1}`,
+      isInCluster: true,
+      peers: names.map((name) => [name, "10.0.0.9"]),
+    }),
+    from,
+  );
 
 /** The flags of a packet choose the address that it comes from. */
 const announcementTarget: Target = {
@@ -70,7 +85,12 @@ const announcementTarget: Target = {
   seeds: [encodeSteps(0, [announcement(1, NAMES), announcement(3, NAMES), announcement(2, LONGEST)])],
   mutate,
   run: (input) => {
-    const discovery = new PeerDiscovery(SELF, SELF.host, new Problems(() => undefined));
+    const ignore = () => undefined;
+    const loop = { now: () => 0, schedule: ignore, setTimer: () => ignore, random: () => 0 };
+    const discovery = new PeerDiscovery(SELF, SELF.host, new Problems(ignore), {
+      loop,
+      lookup: async () => [],
+    });
     let hear: (nodeId: number, payload: Uint8Array, address: string) => void = () => undefined;
     const channel = {
       payloadBytes: PACKET_BYTES,
@@ -81,7 +101,7 @@ const announcementTarget: Target = {
         check(length <= PACKET_BYTES, `sends ${length} bytes`),
     };
     const ring = {
-      members: discovery.initialMembers(NAMES.slice(0, 2)),
+      members: discovery.initialMembers(new Map(NAMES.slice(0, 2).map((name) => [name, null]))),
       totem: { members: [SELF.nodeId] },
       channel,
     };
@@ -123,15 +143,15 @@ const wholeRing = (fields: object) => [
 
 /**
  * The set-up byte says whether the node has voters. The steps are a status of the node that the flags choose, time, a
- * ring of the nodes in a bit mask (`events`), the end of its synchronization (`acknowledge`), and `setPeers` (`send`).
+ * ring of the nodes in a bit mask (`events`), and the end of its synchronization (`acknowledge`).
  */
 const statusTarget: Target = {
   name: "peer-status",
-  covers: ["peer-service", "peer-status", "peer-problems", "publish-node-list"].map(
+  covers: ["peer-service", "peer-messages", "peer-problems", "publish-node-list"].map(
     (file) => `packages/embedded/dist/${file}.js`,
   ),
   seeds: [
-    encodeSteps(0, [...wholeRing({}), step(StepKind.send, 0b1111), ...wholeRing({})]),
+    encodeSteps(0, [...wholeRing({}), ...wholeRing({})]),
     encodeSteps(1, [...wholeRing({ term: TERM, option: NAMES }), step(StepKind.time, 255)]),
     encodeSteps(1, [
       step(StepKind.events, 0b11),
@@ -141,8 +161,7 @@ const statusTarget: Target = {
   ],
   mutate,
   run: (input) => {
-    const voters = { current: TERM.current.map((nodeId) => [nodeId, `${nodeId}`]), previous: null };
-    const lastTerm = (input[0] ?? 0) % 2 === 0 ? null : { epoch: 1, term: 1, voters };
+    const lastTerm = (input[0] ?? 0) % 2 === 0 ? null : TERM;
     const state = { lastTerm, isOpen: lastTerm !== null, members: [], records: [] };
     const ignore = () => undefined;
     const store = {
@@ -160,14 +179,16 @@ const statusTarget: Target = {
         problems,
         store,
         discovery: {
+          address: SELF.host,
           hearsCluster: false,
+          hasWaited: true,
           setOwn: (names) =>
             check(
               names.every((name) => isValid(embedded.NAME, name)),
               "a bad name",
             ),
         },
-        requestRing: () => undefined,
+        later: ignore,
       }),
     );
     const peersIn = (mask: number) => PEERS.filter((_, at) => ((mask | 1) >> at) % 2 === 1);
@@ -177,7 +198,6 @@ const statusTarget: Target = {
         const message = Buffer.concat([new Uint8Array(requestHeader.size), packet]);
         node.receive(PEERS[1 + (flags % 3)]!.nodeId, 0, message);
       } else if (kind === StepKind.time) node.pass(value * 100);
-      else if (kind === StepKind.send) void service.setPeers(peersIn(value).map(({ name }) => name));
       else if (kind === StepKind.events) {
         members = peersIn(value);
         node.synchronizing = true;

@@ -65,7 +65,7 @@ function connectError(
   // Node's own error contains the padded socket name, which is mostly NUL bytes.
   const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
   const notListening = code === "ECONNREFUSED" || code === "ENOENT";
-  const advice = `Nothing is listening on ${address}. Start the daemon with "systemctl start corosync" or "corosync -f"; if it is running, it does not provide this service. To reach the cluster of "npm start", set COROSYNC_SOCKET_DIR to the directory that it printed.`;
+  const advice = `Nothing is listening on ${address}. Start the daemon with "systemctl start corosync" or "corosync -f"; if it is running, it does not provide this service. A program with an embedded node, or "npm start", needs no daemon: set COROSYNC_SOCKET_DIR to the option socketDirectory of the running program, or to the directory that "npm start" printed.`;
   return new CsError(csErrorOfErrno(code), operation, {
     cause,
     advice: notListening ? advice : `Cannot connect to ${address} (${code}).`,

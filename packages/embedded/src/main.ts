@@ -1,0 +1,53 @@
+/** The command `corosync-peers`. */
+import { connectStream, serviceAddress } from "@corosync/ipc";
+import { Argument, Command } from "commander";
+import { parsePeers } from "./peer-list.ts";
+import { PeersClient } from "./peers-client.ts";
+
+const HELP = `
+Commands:
+  list         prints the voters and the other instances
+  set NAME...  makes these instances the voters; new ones must run. When it ends, the others may be stopped
+  recover      goes on without a lost majority, and without the writes that only it had. The voters that run stay
+
+Each command prints the list. COROSYNC_SOCKET_DIR must name the option socketDirectory of a running instance.`;
+
+async function main(): Promise<void> {
+  const program = new Command("corosync-peers")
+    .addArgument(new Argument("<command>").choices(["list", "set", "recover"]))
+    .argument("[name...]", "as in the option peers, separated by spaces or commas")
+    .option("--wait <ms>", "gives up after this time", "60000")
+    .addHelpText("after", HELP)
+    .parse();
+  const [verb, ...args] = program.args;
+  if (args.length > 0 !== (verb === "set")) program.error(`error: wrong number of arguments for '${verb}'`);
+  const directory = process.env["COROSYNC_SOCKET_DIR"];
+  if (!directory) throw new Error("set COROSYNC_SOCKET_DIR to the option socketDirectory of an instance");
+  const signal = AbortSignal.timeout(Number(program.opts()["wait"]));
+  const address = serviceAddress("peers", directory);
+  const connection = await connectStream({ address, operation: "connect to peers" });
+  const client = new PeersClient(connection, signal);
+  try {
+    const { self, voters, members, isOpen } = await client.ask({}, (state) => state.members.length > 0);
+    if (verb === "set") await client.setVoters(parsePeers(args.join().split(",")).map(({ name }) => name));
+    else if (verb === "recover") {
+      if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
+      if (voters.length === 0) throw new Error("this instance has no data; use one that has");
+      await client.ask({ isForced: true }, (state) => state.isOpen);
+      await client.setVoters(members.filter((name) => name === self || voters.includes(name)));
+    }
+  } catch (error) {
+    if (!signal.aborted) throw error;
+    throw new Error("timed out waiting for a majority, or for the new voters. The change may still happen");
+  } finally {
+    const { voters, members } = await new PeersClient(connection).ask({}).finally(() => connection.close());
+    const role = (name: string) => (voters.includes(name) ? "voter" : "non-voter");
+    for (const name of new Set([...voters, ...members].sort()))
+      console.log(name, role(name), members.includes(name) ? "present" : "absent");
+  }
+}
+
+await main().catch((error: Error) => {
+  console.error(`corosync-peers: ${error.message}`);
+  process.exitCode = 1;
+});

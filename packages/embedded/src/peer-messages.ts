@@ -1,0 +1,75 @@
+/** What the instances tell each other and their clients. All of it is JSON. */
+import { isIP } from "node:net";
+import { VOTERS, type Voters } from "@corosync/replica/internal/link";
+import * as v from "valibot";
+import { PEERS_MAX, parsePeer } from "./peer-list.ts";
+
+/** Names of peers, sorted. */
+export type Names = readonly string[];
+
+/** Returns the value of a JSON text, or null if it does not have that schema. */
+export function readJson<Value>(schema: v.GenericSchema<unknown, Value>, bytes: Uint8Array): Value | null {
+  const json = v.pipe(v.string(), v.parseJson(), schema);
+  const { success, output } = v.safeParse(json, new TextDecoder().decode(bytes), { abortEarly: true });
+  return success ? output : null;
+}
+
+/** Returns a value as JSON, after room for a header. */
+export function writeJson(value: unknown, headerBytes = 0): Uint8Array {
+  return Buffer.concat([new Uint8Array(headerBytes), Buffer.from(JSON.stringify(value))]);
+}
+
+export const NAME = v.custom<string>((value) => {
+  try {
+    return parsePeer(value, "peers").name === value;
+  } catch {
+    return false;
+  }
+});
+
+export const NAMES: v.GenericSchema<unknown, Names> = v.pipe(
+  v.array(NAME),
+  v.nonEmpty(),
+  v.maxLength(PEERS_MAX),
+  v.checkItems((name, at, names) => at === 0 || names[at - 1]! < name),
+);
+
+export const ADDRESS = v.custom<string>((text) => typeof text === "string" && isIP(text) !== 0);
+export const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+/** Sent beside the ring. A name has an address if the sender is in contact with it. */
+export const ANNOUNCEMENT = v.object({
+  from: NAME,
+  address: ADDRESS,
+  isInCluster: v.boolean(),
+  peers: v.array(v.tuple([NAME, v.nullable(ADDRESS)])),
+});
+
+/** What each member reports at the start of a ring: its option `peers`, and the last term of its store. */
+export const PEER_STATUS = v.object({
+  ring: COUNT,
+  name: NAME,
+  option: NAMES,
+  term: v.nullable(
+    v.object({ epoch: COUNT, term: COUNT, voters: VOTERS as v.GenericSchema<unknown, Voters> }),
+  ),
+});
+export type PeerStatus = v.InferOutput<typeof PEER_STATUS>;
+
+/** A client's request. It may ask for other voters, or to go on without a majority. */
+export const PEERS_REQUEST = v.object({ names: v.optional(NAMES), isForced: v.optional(v.boolean()) });
+export type PeersRequest = v.InferOutput<typeof PEERS_REQUEST>;
+
+/** The answer to each request. */
+export interface PeersState {
+  readonly self: string;
+  readonly voters: Names;
+  /** The members of the ring; none while it is changing. */
+  readonly members: Names;
+  /** The last list that was asked for. */
+  readonly requested: Names | null;
+  /** Whether the store has a majority. */
+  readonly isOpen: boolean;
+  /** Whether `voters` is committed, and each of them that is in the ring has caught up. */
+  readonly isSettled: boolean;
+}

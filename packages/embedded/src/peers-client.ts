@@ -1,0 +1,41 @@
+import { setTimeout as delay } from "node:timers/promises";
+import { ask, type ClientConnection, CsError, requestHeader, responseHeader } from "@corosync/service";
+import { writeRequestHeader } from "@corosync/service/internal";
+import { type Names, type PeersRequest, type PeersState, writeJson } from "./peer-messages.ts";
+
+const POLL_MS = 25;
+
+/** The client of a node's peer service. Nothing else may use its connection. */
+export class PeersClient {
+  constructor(
+    readonly connection: ClientConnection,
+    readonly signal?: AbortSignal,
+    readonly sleep: (ms: number) => Promise<void> = delay,
+  ) {}
+
+  /** Repeats a request until it is accepted, and its answer satisfies `isDone`. */
+  async ask(request: PeersRequest, isDone = (_state: PeersState) => true): Promise<PeersState> {
+    const bytes = writeJson(request, requestHeader.size);
+    writeRequestHeader(bytes, 0);
+    for (; ; await this.sleep(POLL_MS)) {
+      this.signal?.throwIfAborted();
+      try {
+        const response = await ask(this.connection, bytes, "setPeers", this.signal);
+        const state = JSON.parse(new TextDecoder().decode(response.subarray(responseHeader.size)));
+        if (isDone(state)) return state;
+      } catch (error) {
+        if ((error as CsError).code !== "CS_ERR_TRY_AGAIN") throw error;
+      }
+    }
+  }
+
+  /** Does the work of `EmbeddedCluster.setPeers`. */
+  async setVoters(names: Names): Promise<void> {
+    await this.ask({ names });
+    await this.ask({}, ({ voters, requested, isSettled }) => {
+      if (`${requested}` === `${names}`) return isSettled && `${voters}` === `${names}`;
+      const advice = `Another change has replaced the list with ${(requested ?? voters).join(", ")}.`;
+      throw new CsError("CS_ERR_INTERRUPT", "setPeers", { advice });
+    });
+  }
+}
