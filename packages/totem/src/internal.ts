@@ -10,3 +10,4 @@ export { RingIdFileError } from "./ring-id-file.ts";
 export { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemBehaviour } from "./totem-behaviour.ts";
 export type { TotemObservation, TotemSizes } from "./totem-observation.ts";
 export { KnetTransport } from "./transport/knet.ts";
+export { decodeOutOfBand } from "./wire/out-of-band.ts";

@@ -71,18 +71,22 @@ class OrderedState implements Application {
   }
 }
 
+type ReplicaNode = Pick<SimulatedNode, "nodeId" | "alive" | "nowMs" | "open">;
+
 /** The environment of the processes that hold replicas. */
-export interface ReplicaContext {
+export interface ReplicaContext<Node extends ReplicaNode = SimulatedNode> {
   readonly nodeIds: readonly number[];
   readonly mode: Mode;
   wallClockMs(nodeId: number): number;
   failed(error: unknown): void;
   /** Runs `work` after a delay, and after any pause of the node, unless the process has died by then. */
-  later(process: ReplicaProcess, work: () => void): void;
+  later(process: ReplicaProcess<Node>, work: () => void): void;
+  /** Called after each transaction. */
+  flushed?(): void;
 }
 
 /** A process that shares a map with others of its kind. It dies with its node. */
-export class ReplicaProcess implements ReplicaHost, ReplicaView {
+export class ReplicaProcess<Node extends ReplicaNode = SimulatedNode> implements ReplicaHost, ReplicaView {
   readonly replica: Replica;
   readonly groupName = "replica";
   /** The number of writes already compared, and the order and epoch that they belong to. */
@@ -102,9 +106,9 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
   readonly #reads: { readonly round: number; readonly done: () => void }[] = [];
 
   constructor(
-    readonly node: SimulatedNode,
+    readonly node: Node,
     readonly pid: number,
-    readonly context: ReplicaContext,
+    readonly context: ReplicaContext<Node>,
     readonly chance: SeededRandom,
     disk: SimulatedDisk | null,
   ) {
@@ -147,7 +151,11 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
 
   /** The serialized values of the map. */
   get values(): ReadonlyMap<string, string> {
-    return new Map(this.#state.store.entriesOf(MAP).map(([key, value]) => [key, value]));
+    return new Map(this.entriesOf(MAP).map(([key, value]) => [key, value]));
+  }
+
+  entriesOf(map: string) {
+    return this.#state.store.entriesOf(map);
   }
 
   async join(): Promise<void> {
@@ -253,6 +261,7 @@ export class ReplicaProcess implements ReplicaHost, ReplicaView {
     tables.deleteObsolete();
     tables.save();
     this.#storage.commit();
+    this.context.flushed?.();
     while (this.#reads.length > 0 && this.#reads[0]!.round <= this.replica.servedRead)
       this.#check(this.#reads.shift()!.done);
   }
