@@ -10,5 +10,6 @@ FROM node:22-slim
 COPY --from=build /app /app
 RUN install -d -o node -g node /var/lib/chat
 USER 1000:1000
-ENV NODE_ENV=production STATE_DIRECTORY=/var/lib/chat
+ENV NODE_ENV=production STATE_DIRECTORY=/var/lib/chat COROSYNC_SOCKET_DIR=/var/lib/chat/sockets
+ENV PATH=/app/node_modules/.bin:$PATH
 CMD ["node", "/app/server.mjs"]

@@ -10,6 +10,7 @@ spec:
   selector: { app: chat }
   ports:
     - { name: cluster, port: 5405, protocol: UDP }
+    - { name: transfer, port: 5405, protocol: TCP }
 ---
 apiVersion: v1
 kind: Service
@@ -26,6 +27,7 @@ metadata:
   name: chat
 spec:
   serviceName: chat-peers
+  # Before you lower this, change the voters; see README.md.
   replicas: 3
   # The default starts the second pod when the first is ready, and one instance of three never is.
   podManagementPolicy: Parallel
@@ -48,6 +50,7 @@ spec:
           ports:
             - { name: http, containerPort: 8080 }
             - { name: cluster, containerPort: 5405, protocol: UDP }
+            - { name: transfer, containerPort: 5405, protocol: TCP }
           env:
             - name: POD_NAME
               valueFrom:
@@ -58,7 +61,6 @@ spec:
             - { name: STORE_MIB, value: "256" }
           envFrom:
             - secretRef: { name: chat }
-          # The pod's own name may take as long to resolve as the cluster's DNS caches a negative answer.
           startupProbe:
             httpGet: { path: /live, port: http }
             periodSeconds: 2

@@ -27,6 +27,7 @@ const cluster = await openCluster({
   peers: PEERS?.split(","),
   secret: CLUSTER_SECRET?.split(","), // "new,old" while it is changed
   stateDirectory: STATE_DIRECTORY,
+  socketDirectory: process.env.COROSYNC_SOCKET_DIR, // for corosync-peers and corosync-map
   maxStoreBytes: STORE_MIB * 2 ** 20, // of a new store; each volume needs a little more than twice that
 });
 

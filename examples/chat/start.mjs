@@ -29,7 +29,13 @@ async function supervise(own) {
   mkdirSync(STATE_DIRECTORY);
   while (!stopping.signal.aborted) {
     const instance = spawn(process.execPath, [fileURLToPath(new URL("server.mjs", import.meta.url))], {
-      env: { ...shared, SELF, STATE_DIRECTORY, PORT: `${own}` },
+      env: {
+        ...shared,
+        SELF,
+        STATE_DIRECTORY,
+        COROSYNC_SOCKET_DIR: join(STATE_DIRECTORY, "sockets"),
+        PORT: `${own}`,
+      },
       stdio: ["ignore", "inherit", "inherit"],
     });
     const stop = () => instance.kill();

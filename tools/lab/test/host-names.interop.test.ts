@@ -1,8 +1,9 @@
-import { readFileSync, writeFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { describe, expect, it } from "vitest";
-import { createLab, type Lab, type LabProcess } from "../src/index.ts";
+import { createLab, type LabProcess } from "../src/index.ts";
 import { cfgtool, reloadFrom, untilLinks } from "./cfgtool.ts";
+import { Names } from "./host-names.ts";
 import { withCluster } from "./interop-cluster.ts";
 
 const INSTANCE = resolve(import.meta.dirname, "../dist/named-instance.js");
@@ -10,48 +11,13 @@ const ALL = [1, 2, 3];
 
 const nameOf = (host: number) => `web-${host}.web`;
 
-/** The hosts' addresses, and a hosts file for each, so that they can learn of a change at different times. */
-class Names {
-  readonly addresses: Map<number, string>;
-
-  private constructor(readonly lab: Lab) {
-    this.addresses = new Map(lab.hosts.map(({ number, address }) => [number, address]));
-  }
-
-  /** At first no name resolves. */
-  static async mount(lab: Lab): Promise<Names> {
-    const names = new Names(lab);
-    names.publish([]);
-    await Promise.all(
-      lab.hosts.map((host) => host.run(["mount", "--bind", "/etc/corosync/hosts", "/etc/hosts"])),
-    );
-    return names;
-  }
-
-  /** Makes exactly the names of these hosts resolve, to their present addresses. */
-  publish(hosts: readonly number[], at: readonly number[] = ALL): void {
-    const text = hosts.map((host) => `${this.addresses.get(host)} ${nameOf(host)}\n`).join("");
-    // The file is rewritten in place, because a mount does not follow a replaced file.
-    for (const host of at) writeFileSync(join(this.lab.host(host).directory, "etc", "hosts"), text);
-  }
-
-  /** Gives a host the address that ends in `last`, and returns it. Its name does not follow yet. */
-  async move(host: number, last: number): Promise<string> {
-    const address = this.lab.identity.address(last);
-    await this.lab.host(host).run(["ip", "address", "del", `${this.addresses.get(host)}/24`, "dev", "eth0"]);
-    await this.lab.host(host).run(["ip", "address", "add", `${address}/24`, "dev", "eth0"]);
-    this.addresses.set(host, address);
-    return address;
-  }
-}
-
 describe.concurrent("nodes that are listed by host name", () => {
   it.each(["udpu", "knet"] as const)(
     "start with late names, follow new addresses and reload, over %s",
     (transport) =>
       withCluster(["ts", "ts", "ts"], { transport, tokenTimeoutMs: 1000 }, async (cluster) => {
         const { lab } = cluster;
-        const names = await Names.mount(lab);
+        const names = await Names.mount(lab, nameOf);
         for (const host of lab.hosts) {
           const text = readFileSync(join(host.directory, "etc", "corosync.conf"), "utf8");
           host.writeEtc(
@@ -106,7 +72,7 @@ describe.concurrent("nodes that are listed by host name", () => {
 describe("embedded nodes that are listed by host name", () => {
   it("keep a replicated map while they are restarted as the pods of a StatefulSet are", async () => {
     await using lab = await createLab();
-    const names = await Names.mount(lab);
+    const names = await Names.mount(lab, nameOf);
     const all: LabProcess[] = [];
     const running = new Map<number, LabProcess>();
     const keys: string[] = [];
