@@ -19,5 +19,6 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+          fetch-depth: 0 # the suite "upgrade" builds an earlier commit
       - run: .ci/prepare-container
       - run: .ci/run nightly

@@ -1,5 +1,13 @@
 // For the other packages of this project. Any release may change these.
 export { abortable, abortableOpening, whenAborted } from "./abortable.ts";
+export {
+  FORMATS,
+  type Formats,
+  STAMP_BYTES,
+  unreadableFormat,
+  withStamp,
+  writeStamp,
+} from "./format-version.ts";
 export { InvariantError } from "./invariant.ts";
 export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
 export { LogLimiter, type PeerError } from "./log-limiter.ts";

@@ -2,6 +2,7 @@ import { ByteSpan, CodecError } from "@corosync/codec";
 import type { ClusterNode } from "@corosync/executive/internal";
 import { allVotes, isMajorityOfNodes, type StoreLink } from "@corosync/replica/internal/link";
 import {
+  FORMATS,
   messageHandler,
   type RequestResult,
   requestHandler,
@@ -77,6 +78,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   readonly subsystem = "PEERS";
   readonly ipcName = "peers";
   readonly unloadPriority = 0;
+  readonly formats = FORMATS;
   readonly needsGrowingRingSequence = true;
   readonly requests = [requestHandler(false, (connection, bytes) => this.#request(connection, bytes))];
   readonly messages = [messageHandler(this, (nodeId, bytes) => this.#receive(nodeId, bytes))];

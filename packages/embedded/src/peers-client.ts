@@ -1,5 +1,13 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { ask, type ClientConnection, CsError, requestHeader, responseHeader } from "@corosync/service";
+import {
+  ask,
+  type ClientConnection,
+  CsError,
+  FORMATS,
+  requestHeader,
+  responseHeader,
+  stampRequest,
+} from "@corosync/service";
 import { writeRequestHeader } from "@corosync/service/internal";
 import { type Names, type PeersRequest, type PeersState, writeJson } from "./peer-messages.ts";
 
@@ -15,7 +23,7 @@ export class PeersClient {
 
   /** Repeats a request until it is accepted, and its answer satisfies `isDone`. */
   async ask(request: PeersRequest, isDone = (_state: PeersState) => true): Promise<PeersState> {
-    const bytes = writeJson(request, requestHeader.size);
+    const bytes = stampRequest(writeJson(request, requestHeader.size), FORMATS);
     writeRequestHeader(bytes, 0);
     for (; ; await this.sleep(POLL_MS)) {
       this.signal?.throwIfAborted();

@@ -1,6 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
+import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
 import { messageId, requestHeader, type ServiceEngine } from "@corosync/service";
+import { STAMP_AT } from "@corosync/service/internal";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { ServiceKeys } from "./map-keys.ts";
 import type { RareLog } from "./rare-log.ts";
@@ -60,6 +62,8 @@ export class MessageRouter {
       throw new RangeError(`message of ${size} bytes exceeds ${this.totem.maxMessageBytes}`);
     header.setI32(0, messageId(service, fn));
     header.setI32(8, size);
+    const formats = this.#engines[service]?.formats;
+    if (formats !== undefined) writeStamp(header.bytes, header.offset + STAMP_AT, formats);
     if (!this.#group.multicast(header, payload)) return false;
     this.#sent++;
     this.#keys[service]?.sent[fn]?.increment();
@@ -78,6 +82,14 @@ export class MessageRouter {
     const engine = this.#engines[id >>> 16];
     if (engine === null || engine === undefined) {
       this.#logAbsent(nodeId, id >>> 16);
+      return;
+    }
+    const unreadable =
+      engine.formats && unreadableFormat(message.bytes[message.offset + STAMP_AT], engine.formats);
+    if (unreadable) {
+      const text = `A message of node ${nodeId} for the service ${engine.name} ${unreadable}.`;
+      this.rareLog.write(engine.subsystem, "error", `format ${nodeId}`, text);
+      engine.messageUnreadable?.(nodeId, text);
       return;
     }
     const handler = engine.messages[id & 0xffff];

@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
 import type {
   ConnectionHandler,
   PeerCredentials,
@@ -6,8 +7,8 @@ import type {
   ServerConnection,
   TransportServer,
 } from "@corosync/ipc";
-import type { ServiceEngine } from "@corosync/service";
-import { answer } from "@corosync/service/internal";
+import { responseHeader, type ServiceEngine } from "@corosync/service";
+import { answer, reserveResponse, STAMP_AT } from "@corosync/service/internal";
 
 /** Observes the clients of all services, for statistics. */
 export interface ClientObserver {
@@ -63,6 +64,13 @@ export class ServiceEndpoint implements ConnectionHandler {
   }
 
   request(connection: ServerConnection, request: ByteSpan): RequestOutcome {
+    const { formats } = this.engine;
+    if (formats && unreadableFormat(request.bytes[request.offset + STAMP_AT], formats)) {
+      // The stamp tells a newer client which format to use instead.
+      const { bytes, offset } = reserveResponse(connection, 0, "CS_ERR_VERSION", responseHeader.size);
+      writeStamp(bytes, offset + STAMP_AT, formats);
+      return "done";
+    }
     const handler = this.engine.requests[request.i32(0)];
     if (handler === undefined || this.#closed) {
       refuse(connection);

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestResult, ServerConnection, ServiceEngine, ServiceHost } from "@corosync/service";
-import { messageHandler, Outbox, requestHandler } from "@corosync/service";
+import { FORMATS, messageHandler, Outbox, requestHandler } from "@corosync/service";
 import { LeaseTable } from "./lock-leases.ts";
 import { Session } from "./lock-session.ts";
 import { LockTable } from "./lock-table.ts";
@@ -17,6 +17,7 @@ export class LockEngine implements ServiceEngine {
   readonly subsystem = "LOCK";
   readonly ipcName = "lock";
   readonly unloadPriority = 0;
+  readonly formats = FORMATS;
   readonly needsGrowingRingSequence = true;
   readonly sync = new LockTable(this, (claim, event) => {
     const session = claim.nodeId === this.host.nodeId ? this.#sessions.get(claim.client) : undefined;

@@ -1,6 +1,7 @@
 // The requests, answers, events and ring messages of the lock service. Requests and ring messages have a header of 16
 // bytes, answers and events one of 24. A lock's name follows the fields, in up to 255 bytes of UTF-8.
 import { CodecError, type Field, i32, type Struct, struct, u32, u64, u64Bits } from "@corosync/codec";
+import { FORMATS, stampRequest } from "@corosync/service";
 
 /** The limit on claims in a ring, far above normal use. A claim beyond it is lost at once. */
 export const CLAIMS_MAX = 100_000;
@@ -121,7 +122,7 @@ const requestHeader = struct("request header", 16, { id: [0, i32], size: [8, i32
 /** Writes the header of a request. The service host replaces it in all other messages. */
 function withHeader(id: number, bytes: Uint8Array): Uint8Array {
   requestHeader.encodeInto({ id, size: bytes.length }, bytes);
-  return bytes;
+  return stampRequest(bytes, FORMATS);
 }
 
 function unnamed<T>(id: number, layout: Struct<T>): Format<T> {

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
+import type { Formats, LogLevel } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
@@ -63,6 +63,11 @@ export interface ServiceEngine {
    * starts from a sequence that follows its clock.
    */
   readonly needsGrowingRingSequence?: boolean;
+  /**
+   * The versions of its formats that the service has, unless they are C's. The host then stamps its messages, and keeps
+   * those in other formats from it. Its client must call `stampRequest`; other requests get CS_ERR_VERSION.
+   */
+  readonly formats?: Formats;
   readonly requests: readonly RequestHandler[];
   readonly messages: readonly MessageHandler[];
   readonly sync: SyncCallbacks | null;
@@ -80,6 +85,8 @@ export interface ServiceEngine {
   connectionClosed?(connection: ServerConnection): void;
   /** Called when the ring has changed, before the synchronization starts. */
   configurationChanged?(change: ConfigurationChange): void;
+  /** The host has logged and dropped a message that is in none of `formats`. `reason` is a sentence. */
+  messageUnreadable?(nodeId: number, reason: string): void;
   /** The synchronization of all services is complete; normal multicasts flow again. */
   synchronized?(): void;
 }

@@ -1,5 +1,5 @@
-export type { LogLevel } from "@corosync/codec/internal";
-export { abortable, whenAborted } from "@corosync/codec/internal";
+export type { Formats, LogLevel } from "@corosync/codec/internal";
+export { abortable, FORMATS, whenAborted } from "@corosync/codec/internal";
 export type { ClientConnection, ServerConnection } from "@corosync/ipc";
 export { CsError } from "@corosync/ipc";
 export type { CsErrorName } from "@corosync/ipc/internal";
@@ -49,7 +49,7 @@ export type {
   SyncStart,
 } from "./engine.ts";
 export { messageHandler, type RequestResult, requestHandler, sendEvent, sendResponse } from "./handlers.ts";
-export { messageId, requestHeader, responseHeader } from "./message-header.ts";
+export { messageId, requestHeader, responseHeader, stampRequest } from "./message-header.ts";
 export { multicastAll, Outbox, type OutgoingMessage } from "./outbox.ts";
 export { QuorumState } from "./quorum-state.ts";
 export type { ServiceClient, ServicePackage, ServiceSettings } from "./service-package.ts";

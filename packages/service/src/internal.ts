@@ -21,6 +21,6 @@ export { createEngineOf } from "./create-engine.ts";
 export type { DefinedEngine } from "./defined/defined-engine.ts";
 export { partsOf, type ReplicatedState } from "./defined/replicated-state.ts";
 export { writeSlices } from "./defined/state-slices.ts";
-export { responseError, writeRequestHeader } from "./message-header.ts";
+export { responseError, STAMP_AT, writeRequestHeader } from "./message-header.ts";
 export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader } from "./responses.ts";
 export { VALUES } from "./serializer.ts";

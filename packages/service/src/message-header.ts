@@ -1,4 +1,5 @@
 import { CodecError, i32, struct } from "@corosync/codec";
+import { type Formats, writeStamp } from "@corosync/codec/internal";
 
 /** Header of requests and of messages on the ring, 16 bytes (spec services-cpg-sam 1.3). */
 export const requestHeader = struct("request header", 16, { id: [0, i32], size: [8, i32] });
@@ -9,6 +10,15 @@ export const responseHeader = struct("response header", 24, {
   size: [8, i32],
   error: [16, i32],
 });
+
+/** The header's padding after the id holds the stamp of a service that has `formats`. */
+export const STAMP_AT = 4;
+
+/** Says in the header of a request in which of the service's `formats` it is written. Returns the request. */
+export function stampRequest(request: Uint8Array, formats: Formats): Uint8Array {
+  writeStamp(request, STAMP_AT, formats);
+  return request;
+}
 
 /** Fills in the id and size of an encoded request. */
 export function writeRequestHeader(request: Uint8Array, id: number): void {

@@ -6,6 +6,7 @@ import { totemConfig } from "./ring/totem-config.ts";
 import { createMemoryNetwork } from "./transport/memory-network.ts";
 import { PacketType } from "./wire/header.ts";
 import { encodeMergeDetect } from "./wire/merge-detect.ts";
+import { encodeOutOfBand } from "./wire/out-of-band.ts";
 
 const MEMBERS = [{ nodeId: 1, addresses: ["127.0.0.1"] }];
 
@@ -49,6 +50,19 @@ it("logs the address of another node with this node's id, and ignores its packet
   expect(passed).toHaveLength(1);
   expect(malformed.mock.calls).toEqual([
     ["192.0.2.9", "the sender has the same node id as this node (1); node ids must be unique"],
+  ]);
+});
+
+it("drops a message beside the ring that is in a newer format, and says so", async () => {
+  const { driver } = await watched();
+  const malformed = vi.spyOn(driver.totem, "malformed");
+  const payloads: number[][] = [];
+  driver.channel.on("announcement", (_nodeId, payload) => payloads.push([...payload]));
+  for (const format of [1, 2])
+    driver.receive(new ByteSpan(encodeOutOfBand(2, Uint8Array.of(format, 2, 5, format))), "192.0.2.9");
+  expect(payloads).toEqual([[1]]);
+  expect(malformed.mock.calls).toEqual([
+    ["192.0.2.9", expect.stringContaining("has format 2, which is from a newer release")],
   ]);
 });
 

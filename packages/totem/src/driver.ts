@@ -1,6 +1,13 @@
 import { randomInt } from "node:crypto";
 import { ByteSpan } from "@corosync/codec";
-import { type LogLevel, LogLimiter, type PeerError } from "@corosync/codec/internal";
+import {
+  type LogLevel,
+  LogLimiter,
+  type PeerError,
+  STAMP_BYTES,
+  unreadableFormat,
+  withStamp,
+} from "@corosync/codec/internal";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
@@ -175,13 +182,13 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     const { packetBytes } = transport;
     this.totem = new Totem(nodeId, config, this, { packetBytes, transitions, behaviour });
     this.channel = new OutOfBandChannel({
-      datagramBytes: packetBytes - OUT_OF_BAND_BYTES,
+      datagramBytes: packetBytes - OUT_OF_BAND_BYTES - STAMP_BYTES,
       now: () => loop.now(),
       setTimer: (delayMs, task) => loop.setTimer(delayMs, task),
       random: (limit) => loop.random(limit),
       isPeer: (id) => id !== nodeId && this.#listed.some((member) => member.nodeId === id),
       send: (to, datagram) => {
-        const packet = encodeOutOfBand(nodeId, datagram);
+        const packet = encodeOutOfBand(nodeId, withStamp(datagram));
         if (to === null) transport.multicastControl(packet);
         else transport.sendToken(to, packet, packet.length);
       },
@@ -255,7 +262,9 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     }
     const outOfBand = decodeOutOfBand(packet);
     if (outOfBand !== null) {
-      this.channel.receive(outOfBand.sender, outOfBand.payload, from);
+      const unreadable = unreadableFormat(outOfBand.payload[0]);
+      if (unreadable !== null) this.refused(from, `a message beside the ring ${unreadable}`);
+      else this.channel.receive(outOfBand.sender, outOfBand.payload.subarray(STAMP_BYTES), from);
       return;
     }
     if (this.#options.discoverMembers) this.#discover(packet, from);

@@ -40,6 +40,17 @@ it.each([0, 1000, 1001, blobBytesMax("configuration")])("fetches %d bytes over a
   expect(Buffer.compare(fetch(1)!, blob)).toBe(0);
 });
 
+it("reads the recorded datagrams of format 1", () => {
+  const { channels } = network();
+  const [echoes, done] = [vi.fn(), vi.fn()];
+  channels[0]!.on("echo", (_nodeId, payload) => echoes([...payload]));
+  channels[0]!.fetch(2, "report", done);
+  for (const hex of ["012a000000", "0607000000000001006f6b"])
+    channels[0]!.receive(2, Buffer.from(hex, "hex"), "");
+  expect(echoes).toHaveBeenCalledWith([42, 0, 0, 0]);
+  expect(done).toHaveBeenCalledWith(new TextEncoder().encode("ok"));
+});
+
 it("gives up a blob that is too long after 5 s", () => {
   const { channels, fetch } = network();
   channels[1]!.serve("configuration", (done) => done(new Uint8Array(blobBytesMax("configuration") + 1)));

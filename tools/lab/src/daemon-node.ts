@@ -14,6 +14,8 @@ export interface DaemonOptions {
   readonly args?: readonly string[];
   /** A folder to chroot the C daemon into, in order to run another release. Default none. */
   readonly root?: string;
+  /** Another built checkout, whose daemon runs instead of this one's. Ignored for C. */
+  readonly checkout?: string;
 }
 
 /** The full path of Debian's C daemon. Under npm, a search of PATH would find ours first. */
@@ -23,11 +25,8 @@ const CONFIG_FILE = "/etc/corosync/corosync.conf";
 const DEFAULT_WAIT_MS = 20_000;
 
 /** The program that is our daemon; it must have been built. COROSYNC_LAB_DAEMON names another build. */
-function tsDaemonFile(): string {
-  return (
-    process.env["COROSYNC_LAB_DAEMON"] ??
-    resolve(import.meta.dirname, "../../../apps/corosync/bin/corosync.js")
-  );
+function tsDaemonFile(checkout = resolve(import.meta.dirname, "../../..")): string {
+  return process.env["COROSYNC_LAB_DAEMON"] ?? resolve(checkout, "apps/corosync/bin/corosync.js");
 }
 
 export function daemonCommand(kind: DaemonKind, options: DaemonOptions): string[] {
@@ -36,7 +35,7 @@ export function daemonCommand(kind: DaemonKind, options: DaemonOptions): string[
   const { nodeArgs, realTimePriority } = options;
   const node = nodeArgs === undefined ? [] : [process.execPath, ...nodeArgs];
   const scheduler = realTimePriority === undefined ? [] : ["chrt", "--rr", String(realTimePriority)];
-  return [...scheduler, ...node, tsDaemonFile(), ...args];
+  return [...scheduler, ...node, tsDaemonFile(options.checkout), ...args];
 }
 
 /** Wraps a command in `chroot` if a root folder is given. */

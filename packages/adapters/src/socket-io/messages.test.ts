@@ -15,6 +15,14 @@ it("keeps JSON values and bytes under any key", () => {
   );
 });
 
+it("reads and writes a recorded message of format 1", () => {
+  const text =
+    '[{"namespace":"/","command":{"kind":"emit","data":["file",null]}},[[["command","data","1"],2]]]';
+  const recorded = Buffer.concat([Buffer.of(1, 1, text.length, 0, 0, 0), Buffer.from(text), Buffer.of(7, 8)]);
+  expect(decodeMessage(recorded)).toEqual(emit("file", Buffer.of(7, 8)));
+  expect(encodeMessage(emit("file", Buffer.of(7, 8)))).toEqual(recorded);
+});
+
 it("refuses a message that is cut short or too long, and never throws for a changed byte", () => {
   const bytes = encodeMessage(emit("event", { file: Buffer.from("abc") }));
   expect(decodeMessage(Buffer.concat([bytes, Buffer.alloc(1)]))).toBeNull();
@@ -27,7 +35,7 @@ it("refuses a message that is cut short or too long, and never throws for a chan
 it("puts an attachment only where the message has left room for it", () => {
   const decode = (path: string[]) => {
     const text = Buffer.from(JSON.stringify([emit("event", null), [[path, 0]]]));
-    return decodeMessage(Buffer.concat([Buffer.from([text.length, 0, 0, 0]), text]));
+    return decodeMessage(Buffer.concat([Buffer.from([1, 1, text.length, 0, 0, 0]), text]));
   };
   expect(decode(["command", "data", "1"])).toEqual(emit("event", Buffer.alloc(0)));
   for (const path of [[], ["command", "data", "0"], ["command", "other"], ["__proto__", "__proto__"]])

@@ -1,8 +1,9 @@
 /**
- * The messages between Socket.IO servers. On the wire each is: the length of a JSON text (u32, little-endian), that
+ * The messages between Socket.IO servers. On the wire each is: a stamp, the length of a JSON text (u32, little-endian), that
  * text, and the attachments. The text holds the message without its binary values, and for each of those its path and
  * its length. So other servers get what a client would, and no user's data can be mistaken for a placeholder.
  */
+import { STAMP_BYTES, writeStamp } from "@corosync/codec/internal";
 import * as v from "valibot";
 
 /** The sockets that a message is about. */
@@ -77,6 +78,8 @@ const MESSAGE = v.union([
   v.object({ response: v.object({ kind: v.picklist(["result", "error", "absent", "ack"]) }) }),
 ]);
 
+const TEXT_AT = STAMP_BYTES + 4;
+
 type Attachment = readonly [path: readonly string[], length: number];
 
 /** @throws what `JSON.stringify` throws; RangeError for a value that contains itself */
@@ -105,8 +108,9 @@ export function encodeMessage(message: Message): Buffer {
     return Object.fromEntries(Object.entries(value).map(([key, item]) => [key, child(key, item)]));
   };
   const text = Buffer.from(JSON.stringify([detach(message), attachments]));
-  const header = Buffer.alloc(4);
-  header.writeUInt32LE(text.length);
+  const header = Buffer.alloc(TEXT_AT);
+  writeStamp(header, 0);
+  header.writeUInt32LE(text.length, STAMP_BYTES);
   return Buffer.concat([header, text, ...parts]);
 }
 
@@ -114,8 +118,8 @@ export function encodeMessage(message: Message): Buffer {
 export function decodeMessage(bytes: Uint8Array): Message | null {
   try {
     const buffer = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
-    let offset = 4 + buffer.readUInt32LE();
-    const [message, attachments] = JSON.parse(buffer.toString("utf8", 4, offset));
+    let offset = TEXT_AT + buffer.readUInt32LE(STAMP_BYTES);
+    const [message, attachments] = JSON.parse(buffer.toString("utf8", TEXT_AT, offset));
     for (const [path, length] of attachments as Attachment[]) {
       let parent = null;
       let value = message;

@@ -1,7 +1,7 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Cluster, type CpgGroup, type CpgMember, CsError } from "@corosync/client";
-import { LogLimiter } from "@corosync/codec/internal";
+import { LogLimiter, unreadableFormat } from "@corosync/codec/internal";
 import { History } from "./history.ts";
 import { type Command, decodeMessage, encodeMessage, type Message, type Response } from "./messages.ts";
 
@@ -182,8 +182,10 @@ export class ServerGroup {
 
   #receive(member: CpgMember, bytes: Uint8Array): void {
     const sender = idOf(member);
-    const message = decodeMessage(bytes);
-    if (message === null) this.warn(`ignores an invalid message from process ${sender}`);
+    const unreadable = unreadableFormat(bytes[0]);
+    const message = unreadable === null ? decodeMessage(bytes) : null;
+    if (message === null)
+      this.warn(`ignores a message from process ${sender}: it ${unreadable ?? "is invalid"}`);
     else if (!("response" in message)) {
       const { namespace, command, request, sequence } = message;
       if (sequence !== undefined)

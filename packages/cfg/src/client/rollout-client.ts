@@ -1,10 +1,12 @@
 import {
   ask,
   CsError,
+  FORMATS,
   requestHeader,
   responseHeader,
   type ServiceClient,
   type ServiceConnector,
+  stampRequest,
 } from "@corosync/service";
 import { encodeBareRequest, writeRequestHeader } from "@corosync/service/internal";
 import {
@@ -35,7 +37,8 @@ export class RolloutClient {
    */
   async state(signal?: AbortSignal): Promise<RolloutState> {
     const connection = await this.#connector.shared(signal);
-    const response = await ask(connection, encodeBareRequest(REQUEST_ID.state), "rollout state", signal);
+    const request = stampRequest(encodeBareRequest(REQUEST_ID.state), FORMATS);
+    const response = await ask(connection, request, "rollout state", signal);
     return decodeJson(responseHeader.size, response, STATE);
   }
 
@@ -46,7 +49,7 @@ export class RolloutClient {
   async propose(proposal: Proposal, signal?: AbortSignal): Promise<RolloutOutcome> {
     const operation = "rollout of corosync.conf";
     if (proposal.text.length > FILE_LENGTH_MAX) throw new CsError("CS_ERR_TOO_BIG", operation);
-    const request = encodeJson(requestHeader.size, proposal);
+    const request = stampRequest(encodeJson(requestHeader.size, proposal), FORMATS);
     writeRequestHeader(request, REQUEST_ID.propose);
     const response = await ask(await this.#connector.shared(signal), request, operation, signal);
     return decodeJson(responseHeader.size, response, OUTCOME);

@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import {
+  FORMATS,
   messageHandler,
   Outbox,
   type RequestResult,
@@ -59,6 +60,7 @@ class RolloutEngine implements RolloutServiceEngine {
   readonly subsystem = "CFG";
   readonly ipcName = "rollout";
   readonly unloadPriority = 1;
+  readonly formats = FORMATS;
   readonly requests = [
     requestHandler(false, (connection) => this.#admit(connection) ?? this.#state()),
     requestHandler(true, (connection, bytes) => this.#admit(connection) ?? this.#propose(connection, bytes)),

@@ -172,18 +172,22 @@ function beginEpoch(input: ElectionInput, base: Report, mode: Mode): Plan | Bloc
   return { base, entry, quorumOf: voters, electors: candidates.map(({ id }) => id) };
 }
 
-function termEntry(
-  { reports }: ElectionInput,
-  base: Report,
-  epoch: number,
-  mode: Mode,
-  voters: Voters,
-): TermEntry {
+function termEntry(input: ElectionInput, base: Report, epoch: number, mode: Mode, voters: Voters): TermEntry {
+  const { reports } = input;
   const term = Math.max(...reports.map((report) => Math.max(report.promised, termOf(report)))) + 1;
   const founders = reports.filter((report) => report === base || report.mode !== null);
   const limitBytes = base.lastTerm?.limitBytes ?? Math.min(...founders.map((report) => report.limitBytes));
   const timeMs = startTimeMs(reports, base);
-  return { kind: "term", term, id: base.nonce, epoch, mode, voters, limitBytes, timeMs };
+  const format = formatOf(input, base, voters);
+  return { kind: "term", term, id: base.nonce, epoch, mode, voters, limitBytes, format, timeMs };
+}
+
+/** The format rises only when no member would be left behind, so a voter that is away holds it back. */
+function formatOf({ reports, isComplete }: ElectionInput, base: Report, voters: Voters): number {
+  const format = base.lastTerm?.format ?? base.formats.oldest;
+  if (!isComplete || !allVotes(voters).every(([, id]) => reports.some((report) => report.id === id)))
+    return format;
+  return Math.max(base.lastTerm?.format ?? 0, Math.min(...reports.map(({ formats }) => formats.newest)));
 }
 
 /** Wall clocks count only when no member has the shared time. The lower median ignores a minority that is ahead. */

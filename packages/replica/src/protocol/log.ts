@@ -16,6 +16,8 @@ export interface TermEntry {
   readonly voters: Voters;
   /** The size limit with which the state was created. Only a command to the state can change its limit. */
   readonly limitBytes: number;
+  /** The format of the term's messages and commands. It never falls. */
+  readonly format: number;
   readonly timeMs: number;
 }
 

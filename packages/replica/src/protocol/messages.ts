@@ -27,6 +27,7 @@ const TERM = v.object({
   mode: MODE,
   voters: VOTERS,
   limitBytes: COUNT,
+  format: COUNT,
   timeMs: COUNT,
 });
 
@@ -39,6 +40,7 @@ const STATUS = v.object({
   /** A new random number in each status, from which a term takes its id. */
   nonce: COUNT,
   limitBytes: COUNT,
+  formats: v.object({ oldest: COUNT, newest: COUNT }),
   /** Null for a learner, which never votes and does not count as a copy. */
   mode: v.nullable(MODE),
   isLeaving: FLAG,

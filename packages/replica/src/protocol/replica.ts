@@ -1,4 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
+import { FORMATS, type Formats, unreadableFormat } from "@corosync/codec/internal";
 import { CsError } from "@corosync/service";
 import { Availability } from "./availability.ts";
 import { Progress } from "./commit.ts";
@@ -37,6 +38,8 @@ export interface ReplicaOptions {
   readonly limitBytes: number;
   /** How much of the log is kept for members that were away. One that has missed more gets a snapshot. */
   readonly keptBytes: number;
+  /** Default: those of this release. */
+  readonly formats?: Formats;
 }
 
 /**
@@ -381,6 +384,7 @@ export class Replica {
       session,
       nonce: this.#host.random(),
       limitBytes: this.#options.limitBytes,
+      formats: this.#options.formats ?? FORMATS,
       mode: this.#options.mode,
       isLeaving: this.#isLeaving,
       nodes: this.#nodes,
@@ -425,7 +429,9 @@ export class Replica {
     const { requestedVoters, isForced } = phase;
     phase.result = elect({ reports, isComplete, ringNodes: this.#ringNodes, requestedVoters, isForced });
     const entry = planOf(phase)?.entry;
-    const { mode } = this.#options;
+    const { mode, formats } = this.#options;
+    const unreadable = entry && unreadableFormat(entry.format, formats);
+    if (unreadable) throw new CsError("CS_ERR_VERSION", "replica", { advice: `The store ${unreadable}.` });
     if (entry === undefined) this.#report();
     else if (mode !== null && mode !== entry.mode) {
       const advice = `The store is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}. Give all members a directory or none, or pass learner: true.`;

@@ -8,13 +8,13 @@
  * the log grows, so it also reveals a backup that was written over the existing files.
  */
 
+import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
 import type { Entry, LogPrefix } from "../protocol/log.ts";
 import { decodeEntry, encodeEntry } from "../protocol/messages.ts";
 import type { Persistence, RecordHead } from "../protocol/persistence.ts";
 import { checksumOf, DamageError, type Database } from "./database.ts";
 import { DATABASE, type Directory, type FileIdentity, refusal } from "./directory.ts";
 
-const FORMAT = 3;
 const SCHEMA = "CREATE TABLE IF NOT EXISTS store.log (id INTEGER PRIMARY KEY, entry BLOB, checksum INTEGER)";
 /** The stamp is about this much older than the last write at most. Replacing it costs two syncs. */
 const STAMP_MS = 1000;
@@ -56,10 +56,10 @@ export class LogStorage {
     readonly host: StorageHost,
   ) {
     database.define(SCHEMA);
-    const own = { format: FORMAT, owner: host.owner };
+    const own = { format: FORMATS.oldest, owner: host.owner };
     const { format, owner } = database.record<typeof own>("owner") ?? own;
-    if (format !== FORMAT)
-      throw refusal(directory.path, `it has format ${format}, but this program reads ${FORMAT}`);
+    const unreadable = unreadableFormat(format);
+    if (unreadable !== null) throw refusal(directory.path, `it ${unreadable}`);
     if (owner !== own.owner) throw refusal(directory.path, `it belongs to ${owner}, not to ${own.owner}`);
     const saved = readLog(database);
     // A stamp is written only once the first record is durable.

@@ -1,6 +1,7 @@
 /** Checks a database before its member votes. A damaged file can end the process that reads it, so another one does. */
 import { fork } from "node:child_process";
 import { once } from "node:events";
+import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
 import { DamageError, Database } from "../storage/database.ts";
 import { readLog } from "../storage/log-storage.ts";
 import { openSqlite } from "../storage/sqlite.ts";
@@ -16,6 +17,11 @@ export function checkDatabase(file: string): void {
     if (connection.get("SELECT 1 FROM store.sqlite_master") === undefined) return;
     const database = new Database(connection);
     for (const [name] of connection.all<[Buffer]>("SELECT name FROM records")) database.record(`${name}`);
+    // Another format is not damage, although its tables would fail the checks.
+    const unreadable = unreadableFormat(
+      database.record<{ format: number }>("owner")?.format ?? FORMATS.oldest,
+    );
+    if (unreadable !== null) throw Object.assign(new Error(`the database ${unreadable}`), { code: "FORMAT" });
     readLog(database);
     checkTables(database);
   } finally {
@@ -30,7 +36,7 @@ export function answerCheck(file: string): void {
     checkDatabase(file);
   } catch (error) {
     const { code = "", message } = error as NodeJS.ErrnoException;
-    const isOther = error instanceof DamageError || /CANTOPEN|READONLY|BUSY|FULL|IOERR/.test(code);
+    const isOther = error instanceof DamageError || /^FORMAT$|CANTOPEN|READONLY|BUSY|FULL|IOERR/.test(code);
     answer = isOther ? message : new DamageError(message).message;
   }
   process.send!({ answer }, () => process.exit());

@@ -1,4 +1,5 @@
 /** The state machine of a store: maps of keys and values, with expiry, a size limit and eviction. */
+import { CsError } from "@corosync/service";
 import { VALUES } from "@corosync/service/internal";
 import * as v from "valibot";
 import type { Application } from "../protocol/copy.ts";
@@ -124,6 +125,11 @@ export class StoreState implements Application {
     const [first, ...values] = splitFields(command) ?? [];
     const head = parseHead(first, values.length);
     if (head === null) return "malformed";
+    if (typeof head === "string") {
+      // Skipping it would make this copy differ from those that have applied it.
+      const advice = `The log has the command "${head.slice(0, 40)}", which this release does not know. Upgrade this member.`;
+      throw new CsError("CS_ERR_VERSION", "replica", { advice });
+    }
     const [name, operation, { isCache = false, lock } = {}] = head;
     this.#nowMs = timeMs;
     this.#limitBytes = this.tables.totals.limitBytes ?? limitBytes;
@@ -341,13 +347,14 @@ function* mapLazily<Item, Result>(items: Iterable<Item>, convert: (item: Item) =
   for (const item of items) yield convert(item);
 }
 
-/** Returns null unless the head is valid, and has as many values as it needs. */
-function parseHead(field: Buffer | undefined, valueCount: number): CommandHead | null {
+/** Returns null unless the head is valid, and has as many values as it needs; or its verb, if that is unknown. */
+function parseHead(field: Buffer | undefined, valueCount: number): CommandHead | string | null {
   try {
     const head = JSON.parse(`${field}`) as CommandHead;
     const [name, [verb, args], context] = head;
     if (typeof name !== "string" || name === LOCKS_MAP || !v.is(CONTEXT, context)) return null;
-    if (!Object.hasOwn(ARGUMENTS, verb) || !v.is(ARGUMENTS[verb], args)) return null;
+    if (!Object.hasOwn(ARGUMENTS, verb)) return typeof verb === "string" && Array.isArray(args) ? verb : null;
+    if (!v.is(ARGUMENTS[verb], args)) return null;
     const [, operation] = head;
     const needed =
       operation[0] === "update"

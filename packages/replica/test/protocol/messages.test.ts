@@ -36,6 +36,11 @@ const MESSAGES: readonly Message[] = [
   { kind: "recover", view: "a" },
 ];
 
+it("writes the recorded messages of format 1, which must not be recorded again", async () => {
+  const lines = MESSAGES.map((message) => `${message.kind} ${encodeMessage(message).toString("base64")}\n`);
+  await expect(lines.join("")).toMatchFileSnapshot("../format-1/messages.txt");
+});
+
 it.each(MESSAGES)("reads a message of the kind $kind as it was written", (message) => {
   expect(decodeMessage(encodeMessage(message))).toEqual(message);
 });

@@ -20,7 +20,14 @@ export function voters(current: string, previous?: string): Voters {
 }
 
 export function term(number: number, changes: Partial<TermEntry> = {}): TermEntry {
-  const rest = { epoch: 7, mode: "disk", voters: voters("abc"), limitBytes: 1000, timeMs: 0 } as const;
+  const rest = {
+    epoch: 7,
+    mode: "disk",
+    voters: voters("abc"),
+    limitBytes: 1000,
+    format: 1,
+    timeMs: 0,
+  } as const;
   return { kind: "term", term: number, id: 100 + number, ...rest, ...changes };
 }
 
@@ -41,6 +48,7 @@ export function report(id: string, changes: Partial<Report> = {}): Report {
     session: nodeOf(id),
     nonce: 1000 + nodeOf(id),
     limitBytes: 1000,
+    formats: { oldest: 1, newest: 1 },
     mode: "disk",
     isLeaving: false,
     nodes: [1, 2, 3],

@@ -24,6 +24,7 @@ export class Member {
   hasSlowDisk = false;
   skewMs = 0;
   readonly host: ReplicaHost;
+  readonly options: { -readonly [Key in keyof ReplicaOptions]: ReplicaOptions[Key] };
 
   constructor(
     readonly group: SteppedGroup,
@@ -55,7 +56,8 @@ export class Member {
       limitBytes: 1000,
       keptBytes: 2 ** 20,
     };
-    this.replica = new Replica(this.application, this, this.host, { ...defaults, ...options });
+    this.options = { ...defaults, ...options };
+    this.replica = new Replica(this.application, this, this.host, this.options);
   }
 
   get reason(): string | undefined {

@@ -1,4 +1,4 @@
-import { abortable } from "@corosync/codec/internal";
+import { abortable, FORMATS } from "@corosync/codec/internal";
 import { type ClientConnection, CsError } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
@@ -11,7 +11,7 @@ import {
   type ThrownError,
   VERSION_AT,
 } from "../defined/protocol.ts";
-import { responseError, responseHeader, writeRequestHeader } from "../message-header.ts";
+import { responseError, responseHeader, stampRequest, writeRequestHeader } from "../message-header.ts";
 import { VALUES } from "../serializer.ts";
 import { EVENT_BYTES } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
@@ -229,7 +229,7 @@ function encodeCall(id: number, version: number, text: string, operation: string
   span.setU32(VERSION_AT, version);
   const request = span.subarray();
   writeRequestHeader(request, id);
-  return request;
+  return stampRequest(request, FORMATS);
 }
 
 /** @throws ServiceError or CsError, unless the response reports success */

@@ -1,4 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
+import { FORMATS } from "@corosync/codec/internal";
 import { type Icmap, nodeKey } from "@corosync/icmap";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { CsErrorName } from "@corosync/ipc/internal";
@@ -71,6 +72,7 @@ export class DefinedEngine implements ServiceEngine {
   readonly description: string;
   readonly subsystem: string;
   readonly unloadPriority = 0;
+  readonly formats = FORMATS;
   /** Called after each change of the state. The simulator compares the nodes with it. */
   onChange: ((replicated: ReplicatedState, cause: string) => void) | null = null;
   readonly requests: readonly RequestHandler[] = Object.values(REQUEST).map((id) => ({
@@ -86,7 +88,7 @@ export class DefinedEngine implements ServiceEngine {
   readonly sync: SyncCallbacks = {
     init: ({ members, ringId }) => {
       const { name } = this;
-      const own = { format: 1, name, release: this.#release, incarnation: this.#incarnation } as const;
+      const own = { name, release: this.#release, incarnation: this.#incarnation } as const;
       this.#ring = ringId;
       this.#exchange = new StateExchange(
         this.#host,
@@ -154,6 +156,10 @@ export class DefinedEngine implements ServiceEngine {
   synchronized(): void {
     this.#noteQuorum();
     this.#send();
+  }
+
+  messageUnreadable(nodeId: number, reason: string): void {
+    this.#exchange?.fail(nodeId, reason);
   }
 
   connectionClosed(connection: ServerConnection): void {

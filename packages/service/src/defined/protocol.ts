@@ -29,7 +29,6 @@ const partSchema = v.object({
 });
 
 export const announcementSchema = v.object({
-  format: v.literal(1),
   name: v.string(),
   /** Nodes run the same code if this text is the same. */
   release: v.string(),

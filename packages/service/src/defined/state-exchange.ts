@@ -103,9 +103,14 @@ export class StateExchange {
       else if (fn === MESSAGE.failure) this.#failure ??= `Node ${nodeId} cannot send its state. ${text}`;
       else if (this.#failure === null) this.#read(nodeId, fn, text);
     } catch (error) {
-      this.#failure ??= `The state of node ${nodeId} cannot be read: ${describeThrown(error).message}`;
-      this.#hear(nodeId, null);
+      this.fail(nodeId, `The state of node ${nodeId} cannot be read: ${describeThrown(error).message}`);
     }
+  }
+
+  /** A member runs the service, but cannot be understood. */
+  fail(nodeId: number, reason: string): void {
+    this.#failure ??= reason;
+    this.#hear(nodeId, null);
   }
 
   /** A member has sent all that it will send. If that was nothing, it does not run the service. */

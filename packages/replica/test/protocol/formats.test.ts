@@ -1,0 +1,77 @@
+import { expect, it } from "vitest";
+import { joinFields } from "../../src/protocol/fields.ts";
+import { Database } from "../../src/storage/database.ts";
+import { openSqlite } from "../../src/storage/sqlite.ts";
+import { StoreState } from "../../src/store/store-state.ts";
+import { type Member, threeMembers } from "./stepped-group.ts";
+
+const PRESENT = { oldest: 1, newest: 1 };
+const NEXT = { oldest: 1, newest: 2 };
+
+function upgrading() {
+  const { group, write } = threeMembers("disk", { formats: { ...PRESENT } });
+  write("x");
+  /** Restarts a member with its log, as another release. */
+  const restart = (member: Member, formats: typeof NEXT) => {
+    group.remove(member);
+    member.options.formats = formats;
+    group.run();
+    group.join(member);
+    group.pass(1000);
+  };
+  const formats = () => group.members.map(({ replica }) => replica.lastTerm!.format);
+  return { group, members: [...group.members] as [Member, Member, Member], restart, formats };
+}
+
+it("the format rises when the last voter has it, and not while that one is away", () => {
+  const {
+    group,
+    members: [a, b, c],
+    restart,
+    formats,
+  } = upgrading();
+  group.remove(c);
+  restart(a, NEXT);
+  restart(b, NEXT);
+  expect(formats()).toEqual([1, 1]);
+  group.join(c);
+  group.pass(1000);
+  expect(formats()).toEqual([1, 1, 1]);
+  restart(c, NEXT);
+  expect(formats()).toEqual([2, 2, 2]);
+  expect(group.members.flatMap(({ errors }) => errors)).toEqual([]);
+});
+
+it("a member that lacks the store's format stops, and the others go on", () => {
+  const {
+    group,
+    members: [a, b, c],
+    restart,
+  } = upgrading();
+  for (const member of [a, b, c]) restart(member, NEXT);
+  restart(c, PRESENT);
+  expect(c.errors.map(({ message }) => message)).toEqual([
+    "replica: CS_ERR_VERSION. The store has format 2, which is from a newer release. This release reads format 1; upgrade this one.",
+  ]);
+  group.remove(c);
+  a.propose("y");
+  group.pass(1000);
+  expect([b.application.items, c.application.items]).toEqual([["x", "y"], ["x"]]);
+});
+
+it("a release that has dropped the store's format stays out", () => {
+  const {
+    members: [a, b],
+    restart,
+  } = upgrading();
+  restart(a, { oldest: 2, newest: 2 });
+  expect(a.errors[0]?.message).toContain("The store has format 1, which is from an older release.");
+  expect(b.errors).toEqual([]);
+});
+
+it("a command of a later release is not skipped", () => {
+  const state = new StoreState(new Database(openSqlite(null)));
+  expect(() => state.apply(joinFields(['["map",["append",["key"]]]']), 0, 2 ** 20)).toThrow(
+    'The log has the command "append"',
+  );
+});
