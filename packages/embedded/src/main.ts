@@ -27,27 +27,23 @@ async function main(): Promise<void> {
   const address = serviceAddress("peers", directory);
   const connection = await connectStream({ address, operation: "connect to peers" });
   const client = new PeersClient(connection, signal);
-  try {
-    const { self, voters, members, isOpen } = await client.ask({}, (state) => state.members.length > 0);
-    if (verb === "set") await client.setVoters(parsePeers(args.join().split(",")).map(({ name }) => name));
-    else if (verb === "recover") {
-      if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
-      if (voters.length === 0) throw new Error("this instance has no data; use one that has");
-      await client.ask({ isForced: true }, (state) => state.isOpen);
-      await client.setVoters(members.filter((name) => name === self || voters.includes(name)));
-    }
-  } catch (error) {
-    if (!signal.aborted) throw error;
-    throw new Error("timed out waiting for a majority, or for the new voters. The change may still happen");
-  } finally {
-    const { voters, members } = await new PeersClient(connection).ask({}).finally(() => connection.close());
-    const role = (name: string) => (voters.includes(name) ? "voter" : "non-voter");
-    for (const name of new Set([...voters, ...members].sort()))
-      console.log(name, role(name), members.includes(name) ? "present" : "absent");
+  const { self, voters, members, isOpen } = await client.ask({}, (state) => state.members.length > 0);
+  if (verb === "set") await client.setVoters(parsePeers(args.join().split(",")).map(({ name }) => name));
+  else if (verb === "recover") {
+    if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
+    if (voters.length === 0) throw new Error("this instance has no data; use one that has");
+    await client.ask({ isForced: true }, (state) => state.isOpen);
+    await client.setVoters(members.filter((name) => name === self || voters.includes(name)));
   }
+  const now = await client.ask({}, (state) => state.members.length > 0);
+  const role = (name: string) => (now.voters.includes(name) ? "voter" : "non-voter");
+  for (const name of new Set([...now.voters, ...now.members].sort()))
+    console.log(name, role(name), now.members.includes(name) ? "present" : "absent");
+  await connection.close();
 }
 
-await main().catch((error: Error) => {
-  console.error(`corosync-peers: ${error.message}`);
-  process.exitCode = 1;
+const TIMED_OUT = 'timed out waiting for a majority, or for the new voters. It may still happen; see "list"';
+await main().catch(({ name, message }: Error) => {
+  console.error(`corosync-peers: ${name === "TimeoutError" ? TIMED_OUT : message}`);
+  process.exit(1);
 });

@@ -19,7 +19,7 @@ export function writeJson(value: unknown, headerBytes = 0): Uint8Array {
   return Buffer.concat([new Uint8Array(headerBytes), Buffer.from(JSON.stringify(value))]);
 }
 
-export const NAME = v.custom<string>((value) => {
+const NAME = v.custom<string>((value) => {
   try {
     return parsePeer(value, "peers").name === value;
   } catch {

@@ -1,4 +1,5 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
+import { isLoopback } from "@corosync/config/internal";
 import type { ClusterNode } from "@corosync/executive/internal";
 import { allVotes, isMajorityOfNodes, type StoreLink } from "@corosync/replica/internal/link";
 import {
@@ -204,8 +205,10 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const [latest] = latestTerms(statuses.values());
     if (own.term === null) {
       const isNew = this.#hasAllStatuses && latest === undefined && !discovery.hearsCluster;
-      this.#mayCreate =
-        isNew && (discovery.hasWaited || option.every((name) => state.members.includes(name)));
+      // A list of one is always complete, also when its instance has lost its directory and the cluster has grown.
+      const mayHurry = option.length > 1 || isLoopback(discovery.address);
+      const isComplete = mayHurry && option.every((name) => state.members.includes(name));
+      this.#mayCreate = isNew && (discovery.hasWaited || isComplete);
     }
     this.hasOpened ||= state.isOpen;
     this.#isForced &&= !state.isOpen;

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { Volume } from "../src/peers/pod.ts";
 import { podNames, StatefulSet } from "../src/peers/stateful-set.ts";
 
 const SEED = 1;
@@ -70,6 +71,13 @@ describe("peers under a StatefulSet", { timeout: 60_000 }, () => {
     set.template.peers = podNames(3);
     await set.scale(3);
     await set.setVoters(3);
+    await set.checkSettled();
+  });
+
+  it("found no second cluster when the first loses its volume, and still has a list of one", async () => {
+    const set = await started(1);
+    await resize(set, 3);
+    await set.replace(0, new Volume());
     await set.checkSettled();
   });
 

@@ -107,7 +107,7 @@ export class ChatPods implements AsyncDisposable {
     return Number((await answer.finally(() => this.#requests.delete(answer))).split(" ")[1]);
   }
 
-  /** Creates accounts and probes the ready pods for as long as `work` takes. */
+  /** Writes through the ready pods, and probes them, for as long as `work` takes. A logout is one write. */
   async underLoad(work: () => Promise<unknown>) {
     const seen = { requests: 0, failed: 0, unready: 0, longestMs: 0 };
     let isDone = false;
@@ -115,12 +115,12 @@ export class ChatPods implements AsyncDisposable {
       for (; !isDone; await delay(100)) {
         const pod = [...this.endpoints][seen.requests++ % this.endpoints.size]!;
         const startMs = performance.now();
-        const [login, ready] = await Promise.all([
-          this.request(pod, "login", { name: `user ${this.#lastId}`, password: "any" }),
+        const [write, ready] = await Promise.all([
+          this.request(pod, "logout", {}),
           this.request(pod, "ready"),
         ]);
         seen.longestMs = Math.max(seen.longestMs, Math.round(performance.now() - startMs));
-        seen.failed += Number(login !== 204);
+        seen.failed += Number(write !== 204);
         seen.unready += Number(ready !== 200);
       }
     };

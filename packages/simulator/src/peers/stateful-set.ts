@@ -75,13 +75,20 @@ export class StatefulSet implements PodContext {
 
   /** Replaces the pods from the last to the first, each when the one before is ready. */
   async rollOut(): Promise<void> {
-    for (let at = this.pods.length - 1; at >= 0; at--) {
-      this.log("operator", `replaces pod ${at}`);
-      await this.#await(this.#stop(this.pods[at]!), READY_MS, "a pod does not stop");
-      await this.pass(this.random.below(2000));
-      await this.#start(at);
-      await this.#awaitReady([this.pods[at]!], READY_MS);
-    }
+    for (let at = this.pods.length - 1; at >= 0; at--) await this.replace(at);
+  }
+
+  /** @param volume an empty one, if the pod's own is lost. The pod then knows no address, and depends on DNS. */
+  async replace(at: number, volume?: Volume): Promise<void> {
+    this.log("operator", `replaces pod ${at}`);
+    await this.#await(this.#stop(this.pods[at]!), READY_MS, "a pod does not stop");
+    await this.pass(this.random.below(2000));
+    if (volume !== undefined) this.volumes[at] = volume;
+    await this.#start(at);
+    await this.#awaitReady(
+      [this.pods[at]!],
+      volume === undefined ? READY_MS : this.dnsCacheMs + 3 * READY_MS,
+    );
   }
 
   /** Makes the first `count` pods the voters, by a command in any pod. */

@@ -184,7 +184,7 @@ const statusTarget: Target = {
           hasWaited: true,
           setOwn: (names) =>
             check(
-              names.every((name) => isValid(embedded.NAME, name)),
+              names.every((name) => isValid(embedded.NAMES, [name])),
               "a bad name",
             ),
         },
