@@ -28,8 +28,12 @@ async function main(): Promise<void> {
   const connection = await connectStream({ address, operation: "connect to peers" });
   const client = new PeersClient(connection, signal);
   const { self, voters, members, isOpen } = await client.ask({}, (state) => state.members.length > 0);
-  if (verb === "set") await client.setVoters(parsePeers(args.join().split(",")).map(({ name }) => name));
-  else if (verb === "recover") {
+  if (verb === "set") {
+    const names = parsePeers(args.join().split(",")).map(({ name }) => name);
+    const absent = names.filter((name) => !voters.includes(name) && !members.includes(name));
+    if (absent.length > 0) console.error(`corosync-peers: waiting for ${absent.join(", ")} to run`);
+    await client.setVoters(names);
+  } else if (verb === "recover") {
     if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
     if (voters.length === 0) throw new Error("this instance has no data; use one that has");
     await client.ask({ isForced: true }, (state) => state.isOpen);
