@@ -135,12 +135,11 @@ export class PeerDiscovery {
 
   #wantedPeers(): readonly Peer[] {
     const names = new Set([this.self.name, ...this.#own, ...this.#announced.keys()]);
-    const listed = new Map(this.#peers.map((peer) => [peer.name, peer]));
     // A member is kept even before its status has said who it is.
     for (const { name, nodeId } of this.#peers) if (this.#isInRing(nodeId)) names.add(name);
     const peers = new Map<number, Peer>();
     for (const name of names) {
-      const peer = listed.get(name) ?? parsePeer(name, "peers");
+      const peer = parsePeer(name, "peers");
       const other = peers.get(peer.nodeId);
       if (other === undefined) peers.set(peer.nodeId, peer);
       else {
