@@ -18,6 +18,8 @@ const FILL_BYTES = 2_000_000;
 
 const textOf = (bytes: number) => randomBytes(bytes / 2).toString("hex");
 const times = (count: number, each: () => Promise<void>) => Promise.all(Array.from({ length: count }, each));
+const callOnce = (store: SharedStore, call: "set" | "read", key: string, value: string) =>
+  call === "set" ? store.set(key, value) : store.read(key);
 /** Two thirds of the keys of a fill begin with "old". */
 const filledKey = (i: number) => `${i % 3 === 0 ? "new" : "old"}:${i}`;
 
@@ -34,7 +36,7 @@ export async function callRate(
   let count = 0;
   await times(callers, async () => {
     while (performance.now() < startMs + seconds * 1000)
-      await store[call](`key${count++ % KEY_COUNT}`, value);
+      await callOnce(store, call, `key${count++ % KEY_COUNT}`, value);
   });
   return (count * 1000) / (performance.now() - startMs);
 }
@@ -45,7 +47,7 @@ export async function callSteadily(store: SharedStore, call: "set" | "read", unt
   const tookMs: number[] = [];
   while (!until.aborted) {
     const startMs = performance.now();
-    await store[call](`key${tookMs.length % KEY_COUNT}`, value);
+    await callOnce(store, call, `key${tookMs.length % KEY_COUNT}`, value);
     tookMs.push(performance.now() - startMs);
     await pause(STEADY_MS);
   }
