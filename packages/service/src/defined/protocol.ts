@@ -12,7 +12,7 @@ export const RING_AT = 16;
 /** Where the text of a request or a message begins. */
 export const TEXT_AT = 20;
 /** The longest request, response, event or message, with its header. */
-export const MAX_BYTES = 1024 * 1024;
+const MAX_BYTES = 1024 * 1024;
 
 const u32 = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(0xffff_ffff));
 
