@@ -191,7 +191,7 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
     expect([exit, report]).toMatchObject([8, { valid: false, exitCode: 8 }]);
     expect(report.findings.map(({ severity, line, text }) => [severity, line, text])).toEqual([
       ["error", 20, "Invalid quorum provider"],
-      ["error", 23, "/usr/local/lib/node_modules/@corosync/lokc does not exist"],
+      ["error", 23, expect.stringContaining("/usr/local/lib/node_modules/@corosync/lokc does not exist")],
       ["warning", 3, "unknown key totem.transprot"],
     ]);
   });

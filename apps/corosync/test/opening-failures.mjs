@@ -86,12 +86,8 @@ function ringFailures(open) {
     ...(open === createRing
       ? [["short secret", /^secret: has 1/, () => node({ secret: "x" })]]
       : [
-          ["service that throws", /reason/, () => node({ services: [failingEngine()] })],
-          [
-            "service given twice",
-            /16/,
-            () => node({ services: [1, 2].map(() => lock.createEngine(new Map())) }),
-          ],
+          ["service that throws", /reason/, () => node({ services: [{ createEngine: failingEngine }] })],
+          ["service given twice", /16/, () => node({ services: [lock, lock] })],
           ["file as socket directory", /^socketDirectory/, () => node({ socketDirectory: FILE })],
           [
             "socket path too long",
@@ -111,7 +107,7 @@ function failingEngine() {
 }
 
 /** The failures share a directory, so each of them also shows that the earlier ones have not spoilt it. */
-function peerFailures() {
+async function peerFailures() {
   const stateDirectory = mkdtempSync(join(folder, "state-"));
   const peer = (options, self = `${address}:${PORT}`) =>
     openCluster({ self, peers: [self], secret: SECRET, stateDirectory, ...options });
@@ -120,6 +116,8 @@ function peerFailures() {
     const first = await peer(options, `${address}:${PORT + 1}`);
     return peer(options).finally(() => first.close());
   };
+  // From its first use, SQLite's binding keeps one pair of sockets for the whole process.
+  await (await peer({ stateDirectory: mkdtempSync(join(folder, "first-")) })).close();
   return [
     ["port in use", /^self: UDP port/, () => peer({}, `${address}:${TAKEN}`)],
     ["address of another host", /^self: /, () => peer({}, FOREIGN_ADDRESS)],

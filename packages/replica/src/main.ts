@@ -120,7 +120,7 @@ async function main(): Promise<number> {
   const command = COMMANDS[verb]!;
   if (args.length < command.counts[0] || args.length > command.counts[1])
     program.error(`error: wrong number of arguments for '${verb}'`);
-  // This program does not compute, so the store needs no thread of its own.
+  // This program does not compute, so its own connection can serve the store.
   await using cluster = Object.assign(await connect(), { connectOptions: null });
   const map = await replicatedMap(cluster, name, {
     learner: true,

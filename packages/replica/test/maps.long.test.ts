@@ -323,7 +323,8 @@ describe("a replicated map", () => {
           resolve(`${error?.code ?? 0} ${out}${err}`);
         execFile(process.execPath, [program, ...commandLine.split(" ")], { env }, done).stdin!.end(input);
       });
-    expect(await run("--wait 500 map list")).toMatch(/^2 corosync-map: .*no program has the state/);
+    // The wait includes the start of the store's thread.
+    expect(await run("map list")).toMatch(/^2 corosync-map: .*no program has the state/);
     const [one] = await twoMaps<unknown>();
     await one.set("date", new Date(0), { ttlMs: 600_000 });
     expect(await run("--json map set list [1]")).toBe("0 ");

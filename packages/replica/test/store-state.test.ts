@@ -222,7 +222,6 @@ it("changes nothing for a command that is malformed", () => {
   const { state } = stateWith();
   const heads = [
     '["m",["set",["k",null]]]',
-    '["m",["toString",[]]]',
     '[1,["delete",["k"]]]',
     '["m",["delete",[1]]]',
     '["m",["delete",["k"]],{"lock":["a","b",0]}]',

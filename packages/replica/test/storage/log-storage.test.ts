@@ -216,5 +216,5 @@ it("refuses a database of another owner or format", async () => {
     /CS_ERR_INVALID_PARAM.*it belongs to the store of node 1, not to another/,
   );
   member.database.setRecord("owner", { format: 4 });
-  expect(() => open(disk)).toThrow("it has format 4, but this program reads 3");
+  expect(() => open(disk)).toThrow("it has format 4, which is from a newer release");
 });
