@@ -63,7 +63,7 @@ describe("the store and the job queue on three nodes", () => {
     await shows(one!, "This node reads and writes.");
     await three!.getByLabel("Job").fill("lost");
     await three!.keyboard.press("Enter");
-    await shows(three!, /The command was not applied/);
+    await shows(three!, /The write was not applied/);
     await one!.getByLabel("Job").fill("meanwhile");
     await one!.keyboard.press("Enter");
     await shows(one!, "meanwhile");

@@ -66,7 +66,7 @@ async function call(): Promise<void> {
   const key = `${Math.floor(Math.random() * KEYS)}`;
   const startMs = nowMs();
   if (Math.random() < 0.6) {
-    const value = await map.read(key, OPTIONS).catch(() => null);
+    const value = await map.read(key, { waitMs: OPTIONS.waitMs }).catch(() => null);
     if (value !== null) print(`read ${key} ${value ?? "-"} ${startMs} ${nowMs()}`);
     return;
   }
