@@ -65,13 +65,18 @@ export class ServiceEndpoint implements ConnectionHandler {
 
   request(connection: ServerConnection, request: ByteSpan): RequestOutcome {
     const { formats } = this.engine;
-    if (formats && unreadableFormat(request.bytes[request.offset + STAMP_AT], formats)) {
+    const handler = this.engine.requests[request.i32(0)];
+    if (handler && formats && unreadableFormat(request.bytes[request.offset + STAMP_AT], formats)) {
       // The stamp tells a newer client which format to use instead.
-      const { bytes, offset } = reserveResponse(connection, 0, "CS_ERR_VERSION", responseHeader.size);
+      const { bytes, offset } = reserveResponse(
+        connection,
+        request.i32(0),
+        "CS_ERR_VERSION",
+        responseHeader.size,
+      );
       writeStamp(bytes, offset + STAMP_AT, formats);
       return "done";
     }
-    const handler = this.engine.requests[request.i32(0)];
     if (handler === undefined || this.#closed) {
       refuse(connection);
       return "done";
