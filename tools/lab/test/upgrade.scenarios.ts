@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { createLab, type Host, type LabProcess } from "../src/index.ts";
 
 /** The oldest commit from which a rolling upgrade is promised; see docs/upgrades.md. */
-const PINNED_COMMIT = "HEAD";
+const PINNED_COMMIT = "3a72d721737da0a187470f9f7f1ef6dab246a501";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");
 const WAIT = { timeout: 60_000 };
