@@ -32,7 +32,10 @@ function openPeer(self: string, peers: string[], services: NonNullable<PeerOptio
 describe("the option services", () => {
   it("gives a state of 10 MB to an instance that joins, without a further ring", async () => {
     const peers = await freePeers(2);
-    await using first = await openPeer(peers[0]!, peers, [{ service: MODULE, settings: { title: "first" } }]);
+    const services = [{ service: MODULE, settings: { title: "first" } }];
+    await using first = await openPeer(peers[0]!, peers.slice(0, 1), services);
+    // A cluster forms a ring of its own to become quorate when it is founded, so that must be over.
+    await expect.poll(async () => (await first.health()).ready, { timeout: 30_000 }).toBe(true);
     const ledger = first.service(service);
     for (let step = 0; step < 10; step++) await ledger.open(10_000);
     const rings = (await first.membershipHistory())!.length;
@@ -41,6 +44,7 @@ describe("the option services", () => {
     const summary = () => second.service(service).summary();
     await expect.poll(summary, { timeout: 50_000 }).toEqual({ title: "first", size: 100_000 });
     expect(await second.service(service).open(1)).toBe(100_001);
+    await expect.poll(async () => (await second.health()).ready, { timeout: 30_000 }).toBe(true);
     expect((await first.membershipHistory())!.length).toBe(rings + 1);
   });
 
