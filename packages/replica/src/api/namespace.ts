@@ -169,7 +169,11 @@ export class Namespace implements Replication, StoreUser {
     const aborter = new AbortController();
     const limit = { signal: aborter.signal, waitMs: Number.POSITIVE_INFINITY };
     const waiting = () => `${this.name} is waiting: ${this.readOnlyReason?.message ?? "no answer yet"}`;
-    const warning = setTimeout(() => process.emitWarning(waiting(), "ReplicaWarning"), WARNING_MS);
+    // The error at the end of a short wait gives the same reason.
+    const warning =
+      waitMs !== undefined && waitMs <= 2 * WARNING_MS
+        ? undefined
+        : setTimeout(() => process.emitWarning(waiting(), "ReplicaWarning"), WARNING_MS);
     let forget: (() => void) | null = null;
     try {
       forget = onLimit(
