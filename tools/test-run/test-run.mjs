@@ -36,17 +36,23 @@ if (await step("build", ["turbo", "run", "build"])) {
 console.log(summary(runs));
 process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
 
-/** The interop tests mostly wait for timeouts, so all that only computes runs meanwhile, on one processor. */
+/** The interop tests mostly wait for timeouts, so the simulations run meanwhile, on one processor. */
 async function everything() {
   await unit();
-  await interop(async () => {
-    await checks(["api-docs"], WHEN_IDLE);
-    await step("unused code", ["knip", "--no-config-hints"], WHEN_IDLE);
-    await vitest("simulations", [UNIT, "--project=simulator", ".long.test.ts", "--maxWorkers=1"], WHEN_IDLE);
-    // The fuzzer prints its random seed, and how to replay what it finds.
-    const fuzzer = ["node", "tools/fuzz/dist/main.js", "--seconds", "60"];
-    if (await step("fuzzing", fuzzer, WHEN_IDLE)) runs.push({ passed: 1, failures: [], skipped: 0 });
-  });
+  const simulations = [UNIT, "--project=simulator", ".long.test.ts", "--maxWorkers=1"];
+  await Promise.all([
+    interop().then(fuzz),
+    vitest("simulations", simulations, WHEN_IDLE).then(async () => {
+      await checks(["api-docs"], WHEN_IDLE);
+      await step("unused code", ["knip", "--no-config-hints"], WHEN_IDLE);
+    }),
+  ]);
+}
+
+/** The fuzzer prints its random seed, and how to replay what it finds. */
+async function fuzz() {
+  const fuzzer = ["node", "tools/fuzz/dist/main.js", "--seconds", "60"];
+  if (await step("fuzzing", fuzzer, WHEN_IDLE)) runs.push({ passed: 1, failures: [], skipped: 0 });
 }
 
 /** @param {string[]} more tasks of turbo @param {RunOptions} options */
@@ -63,18 +69,11 @@ async function unit() {
   await vitest("unit tests and long tests", [UNIT, workers], { env: { TESTS_LEFT_OUT: SIMULATIONS } });
 }
 
-/**
- * Runs the tests with C Corosync and Debian's tools. Most create their own hosts.
- *
- * @param {() => Promise<void>} meanwhile runs beside them
- */
-async function interop(meanwhile) {
+/** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */
+async function interop() {
   const reason = whyNoInterop(await interopLacks(root), namespaceFault);
-  if (reason !== undefined) {
-    fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
-    return meanwhile();
-  }
-  await Promise.all([vitest("interop tests", [INTEROP]), meanwhile()]);
+  if (reason === undefined) await vitest("interop tests", [INTEROP]);
+  else fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
 }
 
 /**
