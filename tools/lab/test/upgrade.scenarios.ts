@@ -16,7 +16,11 @@ const pinned = join(folder, "pinned");
 
 beforeAll(() => {
   mkdirSync(pinned);
-  const input = execFileSync("git", ["archive", PINNED_COMMIT], { cwd: PRESENT, maxBuffer: 2 ** 30 });
+  // The daemon refuses to load a service from files that a group may write, which is the default of `git archive`.
+  const input = execFileSync("git", ["-c", "tar.umask=022", "archive", PINNED_COMMIT], {
+    cwd: PRESENT,
+    maxBuffer: 2 ** 30,
+  });
   execFileSync("tar", ["-x"], { cwd: pinned, input });
   execFileSync("npm", ["ci", "--prefix", pinned]);
   execFileSync("npm", ["run", "compile", "--prefix", pinned]);
