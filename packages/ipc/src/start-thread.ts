@@ -12,6 +12,9 @@ export interface ThreadModule {
   readonly bundledName: string;
 }
 
+/** V8 sizes the young generation by the machine's memory, fills it under load, and keeps it. Ours holds little that lives. */
+const resourceLimits = { maxYoungGenerationSizeMb: 12 };
+
 /** @throws Error when the program was bundled without the thread's module */
 export function startThread(
   thread: ThreadModule,
@@ -23,7 +26,7 @@ export function startThread(
   const bundled = join(dirname(own), `${bundledName}${extname(own) || ".js"}`);
   const file = [bundled, installed].find((each) => each && existsSync(each));
   // By default a worker inherits the program's flags and NODE_OPTIONS, and so runs its loaders and agents again.
-  if (file) return new Worker(file, { workerData, transferList, execArgv: [], env: {} });
+  if (file) return new Worker(file, { workerData, transferList, execArgv: [], env: {}, resourceLimits });
   throw new Error(
     `This program is bundled, and the module of the thread of ${packageName} is missing: ${bundled}. Bundle it as a further entry point, as in "esbuild app.js ${bundledName}=${packageName}/thread --bundle --platform=node --outdir=dist", and deploy its file too. In Next.js, add the @corosync packages to serverExternalPackages.`,
   );
