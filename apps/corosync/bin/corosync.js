@@ -1,5 +1,6 @@
-#!/usr/bin/env -S node --single-threaded-gc
-// The daemon runs at real-time priority, and V8's own threads at a lower one. This option makes V8 collect garbage on
-// the main thread. Without it, the main thread would spin until the other threads have done their part, which never
-// happens if it leaves them no CPU. V8 reads the option only at startup.
+#!/usr/bin/env -S node --single-threaded
+// The daemon runs at a high priority, and V8's own threads at a lower one, so they get no processor when the daemon is
+// busy. This option, which V8 reads only at startup, makes it collect garbage and compile on the main thread. Without
+// it, the main thread would spin until the other threads have done their part of a collection, and would run
+// unoptimized code for minutes.
 import "../dist/main.js";

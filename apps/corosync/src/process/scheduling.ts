@@ -45,9 +45,9 @@ export function applyScheduling(scheduling: Scheduling, calls: SchedulingCalls, 
   }
 }
 
-/** Whether V8 was started with the option to collect garbage without other threads, as `bin/corosync.js` has it. */
+/** Whether V8 was started with the option to work without other threads, as `bin/corosync.js` has it. */
 export function othersMayWait(): boolean {
-  return process.execArgv.includes("--single-threaded-gc");
+  return process.execArgv.includes("--single-threaded");
 }
 
 /**
