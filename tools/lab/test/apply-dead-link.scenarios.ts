@@ -75,8 +75,9 @@ it.each([
             `knet_ping_interval: ${pingIntervalMs}\nknet_ping_timeout: 1500\n}`,
           ]),
         ];
+        const present = etc(first, "corosync.conf");
         const text = original
-          .replace(/config_version.*/, /config_version.*/.exec(etc(first, "corosync.conf"))![0])
+          .replace(/config_version.*/, /config_version.*/.exec(present)![0])
           .replace(/crypto_hash.*/, settings.join("\n"))
           .replace(/^nodelist \{.*?^\}/ms, ["nodelist {", ...nodelist, "}"].join("\n"));
         first.writeEtc("new.conf", text);
@@ -88,9 +89,17 @@ it.each([
         ];
         const output = await first.run(command, { timeoutMs: 90_000 }).catch(String);
         const title = `${JSON.stringify(edit)}\n${output}`;
-        const outcome = links.includes(1 - dead)
-          ? /The cluster runs with|Nothing to change/
-          : /Nothing was changed/;
+        const removesLink = [0, 1, 2].some(
+          (link) => present.includes(`ring${link}_addr`) && !links.includes(link),
+        );
+        const cutsOffAbsentNode =
+          hasAbsentNode &&
+          present.includes("nodeid: 9") &&
+          (removesLink || !present.includes(totem.crypto_hash));
+        const outcome =
+          links.includes(1 - dead) && !cutsOffAbsentNode
+            ? /The cluster runs with|Nothing to change/
+            : /Nothing was changed/;
         expect(output, title).toMatch(outcome);
         expect(rings(), title).toEqual(before);
       }

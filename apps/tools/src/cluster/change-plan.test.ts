@@ -331,11 +331,44 @@ describe("the plan of a change of links", () => {
     expect(plan(TWO_LINKS, edit, { deadLinks: [[2, 3, 1]] }).hazards).toEqual([]);
   });
 
-  it.each<[Circumstances, string]>([
-    [{ cMembers: [2, 3] }, "The links between beta, gamma are not known. Check link 1"],
-    [{ members: [1, 2] }, "gamma can return only over link 1."],
-  ])("warns of the links whose state no node reports: %j", (circumstances, warning) => {
-    const { hazards, warnings } = plan(TWO_LINKS, withoutLink(0), circumstances);
+  it("warns of the links whose state no node reports", () => {
+    const { hazards, warnings } = plan(TWO_LINKS, withoutLink(0), { cMembers: [2, 3] });
+    const warning = "The links between beta, gamma are not known. Check link 1";
     expect([hazards, warnings]).toEqual([[], [expect.stringContaining(warning)]]);
+  });
+});
+
+describe("the plan of a change while a node is away", () => {
+  const totem = (line: string, text = cluster(3)) => setting("totem", line)(text);
+  const SECURE = totem("secauth: on");
+  const withLink = (text: string) =>
+    text.replace(/ring0_addr: 192.0.2.(\d)/g, "$&\nring1_addr: 198.51.100.$1");
+  const withKey = (letter: string) => totem(`key: ${letter.repeat(127)}`, SECURE);
+  const CRYPTO = "gamma is away, and cannot return with another cipher, hash or key.";
+
+  it.each([
+    ["changes the hash", SECURE, totem("crypto_hash: sha512", SECURE), CRYPTO],
+    ["changes the cipher", SECURE, totem("crypto_cipher: none", SECURE), CRYPTO],
+    ["names another key file", SECURE, totem("keyfile: /etc/other", SECURE), CRYPTO],
+    ["changes totem.key", withKey("a"), withKey("b"), CRYPTO],
+    [
+      "removes a link",
+      withLink(SECURE),
+      withLink(SECURE).replace(/.*ring0_addr.*\n/g, ""),
+      "gamma is away, and cannot return unless its own file has link 1 and that works.",
+    ],
+  ])("has a hazard, and does not promise the file, if it %s", (_, old, text, hazard) => {
+    const planned = plan(old, () => text, { members: [1, 2] });
+    expect(planned.hazards).toEqual([`${hazard} Start it first, or copy the new file to it afterwards.`]);
+    expect(planText(planned, true)).not.toContain("gets the file");
+    expect(plan(old, () => text).hazards).toEqual([]);
+  });
+
+  it.each([
+    ["spells out what secauth means", totem("crypto_cipher: aes256\ncrypto_hash: sha256")],
+    ["adds a link", withLink(SECURE)],
+    ["changes the hash and removes that node", without("gamma")(totem("crypto_hash: sha512", SECURE))],
+  ])("has none if it %s", (_, text) => {
+    expect(plan(SECURE, () => text, { members: [1, 2] }).hazards).toEqual([]);
   });
 });

@@ -1,6 +1,8 @@
 import { createHash } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 import { type NodeVote, type RolloutState, supersedes } from "@corosync/cfg/internal";
 import type { ConfigMap } from "@corosync/config";
+import { inlineKey } from "@corosync/config/internal";
 import type { VoteSituation } from "@corosync/votequorum";
 import { configVersion, listNodes, withConfigVersion } from "./edit-configuration.ts";
 import { planLinks } from "./link-plan.ts";
@@ -16,9 +18,10 @@ export interface NodePlan {
    * - `stops`: it runs and is removed
    * - `by-hand`: it runs a daemon that cannot take the file, such as C Corosync
    * - `away`: it is not in the ring, and gets the file when it returns if its own is one that it has committed
+   * - `cut-off`: it is not in the ring, and the change may keep it from returning with its old file
    * - `removed`: it is not in the ring and is removed, so it keeps its old file
    */
-  readonly state: "accepts" | "refuses" | "stops" | "by-hand" | "away" | "removed";
+  readonly state: "accepts" | "refuses" | "stops" | "by-hand" | "away" | "cut-off" | "removed";
   readonly error: string | null;
   readonly warnings: readonly string[];
 }
@@ -97,10 +100,14 @@ export function planChange(input: PlanInput): ChangePlan {
   const isRemoved = (id: number) =>
     before.some(({ nodeId }) => nodeId === id) && !after.some(({ nodeId }) => nodeId === id);
   const ids = [...new Set([...before.flatMap(({ nodeId }) => nodeId ?? []), ...state.members])];
+  const old = parseText(state.text);
+  const links = planLinks(old, next, state.members, votes, names);
+  // A node that returns gets the file over the network, with the key and links of its old one.
+  const barrier = changesCrypto(old, next) ? "with another cipher, hash or key" : links.barrier;
   const nodes = ids.map((nodeId): NodePlan => {
     const vote = votes.find((one) => one.nodeId === nodeId);
     if (vote !== undefined) return { name: nameOf(nodeId), nodeId, ...voteOf(vote, input) };
-    const absent = isRemoved(nodeId) ? "removed" : "away";
+    const absent = isRemoved(nodeId) ? "removed" : barrier === null ? "away" : "cut-off";
     const present = state.members.includes(nodeId);
     return { name: nameOf(nodeId), nodeId, state: present ? "by-hand" : absent, error: null, warnings: [] };
   });
@@ -117,7 +124,6 @@ export function planChange(input: PlanInput): ChangePlan {
     return { ...base, changed: false, text: state.text, difference: "", changes: [] };
 
   const restartKeys = votes.flatMap((vote) => vote.restartKeys);
-  const old = parseText(state.text);
   const changes = [...settingChanges(old, next), ...(input.rotatesKey ? [NEW_KEY] : [])].map((change) => ({
     ...change,
     needsRestart: restartKeys.some((key) => change.key === key || change.key.startsWith(`${key}.`)),
@@ -126,7 +132,6 @@ export function planChange(input: PlanInput): ChangePlan {
   if (nodes.some((node) => node.state === "refuses")) return plan;
 
   const quorum = planQuorum(situation, next, names, input.areAbsentNodesDown ?? false);
-  const links = planLinks(old, next, state.members, votes, names);
   const hazards = [
     ...overwrittenChanges(input, names(differing)),
     ...links.hazards,
@@ -138,6 +143,10 @@ export function planChange(input: PlanInput): ChangePlan {
   if (away.length > 0 && state.stamp.sequence === 0)
     warnings.push(
       `The present file was not written by this command, so a node that is away keeps it. Copy the new one to ${names(away)}.`,
+    );
+  for (const { name } of nodes.filter((node) => node.state === "cut-off"))
+    hazards.push(
+      `${name} is away, and cannot return ${barrier}. Start it first, or copy the new file to it afterwards.`,
     );
   for (const { nodeId, nodeIds, dependents } of votes) {
     if (nodeIds !== null || dependents.length === 0) continue;
@@ -157,7 +166,7 @@ export function planChange(input: PlanInput): ChangePlan {
 /** Returns the reasons why the cluster cannot get a new key. No force overrides them, because it would split the cluster. */
 export function obstaclesToNewKey({ nodes, text }: ChangePlan): readonly string[] {
   const obstacles = nodes.flatMap(({ name, state }) => {
-    if (state === "away")
+    if (state === "away" || state === "cut-off")
       return `${name} is away, and could not return with the old key. Start it or remove it first.`;
     if (state !== "by-hand") return [];
     return `${name} runs C Corosync, which cannot receive a key. Copy a new key to all nodes by hand; see corosync-cluster(8).`;
@@ -213,16 +222,25 @@ function lostProtections(old: ConfigMap, next: ConfigMap): readonly string[] {
   const hazards: string[] = [];
   if (old.string("quorum.provider") !== undefined && next.string("quorum.provider") === undefined)
     hazards.push("Without quorum.provider, every part of the cluster would be quorate after a restart.");
-  if (isAuthenticated(old) && !isAuthenticated(next))
+  if (cryptoOf(old).hash !== "none" && cryptoOf(next).hash === "none")
     hazards.push(
       "Without totem.crypto_hash, anyone on the network could pose as a node, and this command could not undo the change.",
     );
   return hazards;
 }
 
-function isAuthenticated(settings: ConfigMap): boolean {
-  const hash = settings.string("totem.crypto_hash");
-  return hash === undefined ? settings.string("totem.secauth") === "on" : hash !== "none";
+function changesCrypto(old: ConfigMap, next: ConfigMap): boolean {
+  return !isDeepStrictEqual(cryptoOf(old), cryptoOf(next));
+}
+
+/** The settings in which two daemons must agree in order to read each other's packets. */
+function cryptoOf(settings: ConfigMap) {
+  const isSecure = settings.string("totem.secauth") === "on";
+  return {
+    cipher: settings.string("totem.crypto_cipher") ?? (isSecure ? "aes256" : "none"),
+    hash: settings.string("totem.crypto_hash") ?? (isSecure ? "sha256" : "none"),
+    key: settings.string("totem.keyfile") ?? inlineKey(settings),
+  };
 }
 
 function restartWarnings(changes: ChangePlan["changes"]): readonly string[] {

@@ -9,6 +9,8 @@ export interface LinkPlan {
   /** The reasons for which the change is made only by force. */
   readonly hazards: readonly string[];
   readonly warnings: readonly string[];
+  /** How the sentence "A node that is away cannot return" goes on, or null if no link is removed. */
+  readonly barrier: string | null;
 }
 
 /**
@@ -28,7 +30,7 @@ export function planLinks(
   const staying = [...before.keys()].filter((id) => after.has(id));
   const isKept = (link: number) => staying.every((id) => after.get(id)!.includes(link));
   const links = [...new Set([...before.values()].flat())];
-  if (staying.length < 2 || links.every(isKept)) return { hazards: [], warnings: [] };
+  if (staying.length < 2 || links.every(isKept)) return { hazards: [], warnings: [], barrier: null };
 
   const hazards: string[] = [];
   const warnings: string[] = [];
@@ -57,10 +59,11 @@ export function planLinks(
       warnings.push(
         `The links between ${names(silent)} are not known. Check ${linkNames(kept)} there with "corosync-cfgtool -s".`,
       );
-    const away = staying.filter((id) => !members.includes(id));
-    if (away.length > 0) warnings.push(`${names(away)} can return only over ${linkNames(kept)}.`);
   }
-  return { hazards, warnings };
+  // The file of a node that is away may be from before the remaining links were added.
+  const barrier =
+    kept.length === 0 ? "over its old links" : `unless its own file has ${linkNames(kept)} and that works`;
+  return { hazards, warnings, barrier };
 }
 
 /** Whether a change adds or removes a link of the present nodes, or changes the transport. */

@@ -8,6 +8,7 @@ const STATES: Readonly<Record<NodePlan["state"], string>> = {
   stops: "is removed, and its daemon stops",
   "by-hand": "runs a daemon that cannot take the file, such as C Corosync; copy it there by hand",
   away: "is away, and gets the file when it returns, unless something else has written its own",
+  "cut-off": "is away, and may be unable to return with its old file",
   removed: "is away and is removed; it keeps its old file",
 };
 
