@@ -14,14 +14,14 @@ function visits(
   return Array.from({ length: count }, () => {
     const packets = Math.min(17, window.open(startsSlowly, TIMEOUT_MS, nowMs) / 65_536);
     window.sent(packets * 65_536, nowMs);
-    window.returned(100 + packets * packetMs, TIMEOUT_MS, nowMs);
+    window.returned(100 + packets * packetMs, true, TIMEOUT_MS, nowMs);
     return packets;
   });
 }
 
 function idleWindow(): CongestionWindow {
   const window = new CongestionWindow();
-  window.returned(100, TIMEOUT_MS, 0);
+  window.returned(100, true, TIMEOUT_MS, 0);
   return window;
 }
 
@@ -41,6 +41,23 @@ describe("the congestion window (spec totem 10.8)", () => {
 
   it("keeps the queue of a slow line below a quarter of the failure timeout", () => {
     expect(visits(idleWindow(), 40, 5)).toEqual([1, 2, 4, 4, 4]);
+  });
+
+  it("opens again when the path has become much longer", () => {
+    const window = idleWindow();
+    const sizes = Array.from({ length: 12 }, () => {
+      const bytes = window.open(true, TIMEOUT_MS, 0);
+      window.sent(bytes, 0);
+      window.returned(380, true, TIMEOUT_MS, 0);
+      return bytes / 1024;
+    });
+    expect(sizes).toEqual([64, 32, 16, 8, 4, 8, 16, 32, 64, 128, 256, 512]);
+  });
+
+  it("does not take the wait for a held token for the time of a rotation", () => {
+    const window = idleWindow();
+    window.returned(1, false, TIMEOUT_MS, 0);
+    expect(visits(window, 0.5, 4)).toEqual([1, 2, 4, 8]);
   });
 
   it("shrinks when the line becomes slower, and starts again after a pause", () => {

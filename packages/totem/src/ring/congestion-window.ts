@@ -16,7 +16,7 @@ export class CongestionWindow {
   /** The bytes of the last visit, and when the window was last used up or reduced. */
   #sentBytes = 0;
   #usedMs = Number.NEGATIVE_INFINITY;
-  /** The time of a rotation without this node's packets. */
+  /** The time of a rotation that a smaller window would not shorten. */
   #baseMs = 0;
 
   /** Begins a visit, and returns the window in bytes. */
@@ -37,11 +37,12 @@ export class CongestionWindow {
     return 2 * this.#sentBytes >= this.#bytes;
   }
 
-  /** @param rotationMs how long this node has waited for the token, not counting a hold */
-  returned(rotationMs: number, timeoutMs: number, nowMs: number): void {
+  /** @param isWhole whether the wait for the token was a whole rotation, and not only the time since a hold */
+  returned(waitedMs: number, isWhole: boolean, timeoutMs: number, nowMs: number): void {
     const limitMs = QUEUE_PART * timeoutMs;
-    if (this.#sentBytes === 0 || rotationMs < this.#baseMs) this.#baseMs = Math.min(rotationMs, limitMs / 2);
-    const queueMs = rotationMs - this.#baseMs;
+    if (isWhole && (this.#sentBytes <= LEAST_BYTES || waitedMs < this.#baseMs))
+      this.#baseMs = Math.min(waitedMs, timeoutMs / 2);
+    const queueMs = waitedMs - this.#baseMs;
     if (queueMs > limitMs) {
       // Backlogs grow while a rotation lasts, so even a node that has sent little would prolong the next one.
       this.#bytes = Math.max(LEAST_BYTES, this.#sentBytes >> 1);

@@ -20,7 +20,7 @@ export function tokenReturned(core: RingCore): void {
   if (newMembers.length > 1) core.rtt.returned(rotationMs, newMembers.length);
   const waitedMs = rotationMs ?? (hold.state === "requested" ? nowMs - hold.requestedMs : null);
   if (isRunning && waitedMs !== null && core.behaviour.repairEarly)
-    core.congestion.returned(waitedMs, core.silenceLimitMs, nowMs);
+    core.congestion.returned(waitedMs, rotationMs !== null, core.silenceLimitMs, nowMs);
   core.detector.tokenReturned(passedMs, nowMs);
 }
 
