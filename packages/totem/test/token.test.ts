@@ -47,6 +47,15 @@ describe("an idle ring", () => {
     expect(network.nowMs - since).toBeLessThan(3);
     expect(cancels.map(({ to }) => to)).toEqual([1]);
   });
+
+  it.each([1, 2])("comes to rest although a token callback of node %i is never done", (nodeId) => {
+    const network = ring([1, 2, 3]);
+    network.run(5000);
+    const tokens = watch(network, PacketType.orfToken);
+    network.nodes.get(nodeId)!.totem.groups.afterToken(() => false);
+    network.run(1000);
+    expect(tokens.length).toBeLessThan(3 * 40);
+  });
 });
 
 describe("a token visit", () => {

@@ -35,6 +35,7 @@ interface Member {
   readonly flow: FlowState;
   readonly messages: MessageState;
   readonly rtt: RttEstimator;
+  readonly tokenSent: readonly unknown[];
   readonly detector: { readonly timeoutMs: number };
 }
 
@@ -96,6 +97,7 @@ export class TokenHold {
       isQuiet &&
       this.#state === "idle" &&
       rotation.seqUnchanged > 0 &&
+      this.core.tokenSent.length === 0 &&
       token.getUint32(OrfToken.fccAt, true) + token.getUint32(OrfToken.backlogAt, true) === 0 &&
       rtt.smoothedMs(1) < HOP_MAX_MS;
     if (isRepresentative && (isLongIdle || holdsEarly)) this.#state = "holding";

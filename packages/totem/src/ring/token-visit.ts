@@ -103,9 +103,9 @@ function visit(core: RingCore, token: DataView): void {
   if (core.state === "operational") deliverReceived(core);
   armAfterVisit(core, token, forward);
   for (let i = core.tokenSent.length - 1; i >= 0; i--) core.tokenSent[i]!();
-  // Work that is not done gets as many visits as in C before the token is held.
-  if (core.tokenSent.length > 0 && rotation.seqUnchanged < core.config.seqnoUnchangedConst)
-    requestToken(core);
+  // Work that is not done gets as many visits as in C before the token is held. The representative need not ask.
+  const hasWork = core.tokenSent.length > 0 && rotation.seqUnchanged < core.config.seqnoUnchangedConst;
+  if (hasWork && !core.isRepresentative) requestToken(core);
 }
 
 /** Copies the token to the buffer in which it is updated, sent and kept for retransmission. */
