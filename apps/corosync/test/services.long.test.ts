@@ -96,24 +96,29 @@ describe("a service section", { timeout: START_MS }, () => {
 });
 
 describe("resources", { timeout: START_MS }, () => {
-  it("do not trigger the watchdog while they are healthy", async () => {
+  /** Configures a file as the watchdog, and a limit for the memory in percent. @returns the file's path */
+  function watchMemory(max: number): string {
     const device = join(sandbox.path, "watchdog");
-    const configure = (max: number) => {
-      writeFileSync(device, "");
-      const own = `memory_used {\nmax: ${max}\npoll_period: 1000\nrecovery: watchdog\n}`;
-      const more = `resources {\nwatchdog_device: ${device}\nwatchdog_timeout: 2\nsystem {\n${own}\n}\n}`;
-      sandbox.configure({ logging: "to_stderr: yes", more });
-    };
-    configure(100);
+    writeFileSync(device, "");
+    const own = `memory_used {\nmax: ${max}\npoll_period: 1000\nrecovery: watchdog\n}`;
+    const more = `resources {\nwatchdog_device: ${device}\nwatchdog_timeout: 2\nsystem {\n${own}\n}\n}`;
+    sandbox.configure({ logging: "to_stderr: yes", more });
+    return device;
+  }
+
+  it("do not trigger the watchdog while they are healthy", async () => {
+    const device = watchMemory(100);
     const well = start();
     await well.logged(READY);
     await expect.poll(() => readFileSync(device, "latin1"), { timeout: START_MS }).toMatch(/^\0+$/);
     await well.kill("SIGTERM");
     // The final "V" tells the kernel that the watchdog was closed on purpose.
     expect(readFileSync(device, "latin1")).toMatch(/^\0+V$/);
-    configure(0);
-    const overfull = start();
-    await overfull.logged("NOT tickling the watchdog!");
+  });
+
+  it("trigger the watchdog when one has failed", async () => {
+    watchMemory(0);
+    await start().logged("NOT tickling the watchdog!");
   });
 
   it("are watched, with the same log messages in the same order as in C", async () => {

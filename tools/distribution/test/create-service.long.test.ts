@@ -35,9 +35,12 @@ describe("npm run create-service", () => {
       "--run",
       join(project, "dist/main.js"),
     ]);
-    const addresses = () =>
-      [...cluster.log.text.matchAll(/my address is (\S+)/g)].map(([, address]) => address).sort();
-    await expect.poll(addresses, { timeout: 60_000 }).toEqual(["192.0.2.1", "192.0.2.2", "192.0.2.3"]);
+    const addresses = () => {
+      const found = [...cluster.log.text.matchAll(/my address is (\S+)/g)].map(([, address]) => address);
+      return found.length === 3 ? found.sort() : undefined;
+    };
+    const assigned = await cluster.log.until(addresses, "three addresses", { timeoutMs: 60_000 });
+    expect(assigned).toEqual(["192.0.2.1", "192.0.2.2", "192.0.2.3"]);
     await cluster.kill("SIGTERM");
   });
 
