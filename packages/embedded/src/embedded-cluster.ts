@@ -20,7 +20,7 @@ export interface EmbeddedCluster extends Cluster {
   readonly stateDirectory: string | undefined;
   /**
    * Changes the voters, as `corosync-peers set` does; one call on any instance is enough. It waits for the new voters
-   * to run, and for a majority of both lists. When it resolves, the instances that are not listed may be stopped.
+   * to catch up, and for a majority of both lists. When it resolves, the instances that are not listed may be stopped.
    * @param options `signal` ends the wait, but not a change that has begun
    * @throws TypeError or RangeError as for the option `peers`; CsError CS_ERR_INTERRUPT when another call replaces the
    *   list first, CS_ERR_NOT_SUPPORTED when the node was opened without `peers`, CS_ERR_LIBRARY when it has stopped; the

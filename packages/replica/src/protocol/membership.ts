@@ -82,9 +82,13 @@ export class ReplicaMembership {
       .flatMap(({ status }) => (status!.followsNodes ? [status!.nodes] : []))
       .find((nodes) => isQuorum(voters, (id) => follows(statusOf(id), nodes)));
     const requested = this.request?.termId === termId ? this.request.nodes : null;
+    const current = voters.current.map(([nodeId]) => nodeId);
+    // A node that is added before it has caught up would count as a failed voter. Like a learner in etcd, it waits.
+    const isReady = (node: number) =>
+      current.includes(node) || candidates.some(({ nodeId }) => nodeId === node);
     return nextVoters(
       voters,
-      requested ?? agreed ?? voters.current.map(([nodeId]) => nodeId),
+      requested?.every(isReady) ? requested : (agreed ?? current),
       candidates,
       (id, node) => responsive.some(({ status, nodeId }) => status!.id === id && nodeId === node),
       (id) => statusOf(id)?.isLeaving === true,

@@ -108,6 +108,21 @@ describe("the group", () => {
     expect(groupOf(...members).wantedVoters(term(1))).toEqual(next && voters(next, "abc"));
   });
 
+  const [d, e] = [member("d", 1), member("e", 1)];
+  it.each<[string, number[], GroupMember[], string | null]>([
+    ["the added nodes are in sync", [1, 2, 3, 4, 5], [a, b, c, d, e], "abcde"],
+    ["an added node is catching up", [1, 2, 3, 4, 5], [a, b, c, d, member("e")], null],
+    ["an added node has no member yet", [1, 2, 3, 4, 5], [a, b, c, d], null],
+    ["a vote needs another holder during the wait", [1, 2, 3, 4], [a, b, x], "abx"],
+    ["a dead node is replaced", [1, 2, 4], [a, b, d], "ab.d"],
+    ["a dead node stays", [1, 2, 3, 4], [a, b, d], "abcd"],
+    ["a node is removed", [1, 2], [a, b], "ab"],
+  ])("follows a request for other nodes, or waits, when %s", (_, nodes, members, next) => {
+    const group = groupOf(...members);
+    group.request = { termId: term(1).id, nodes, isForced: false };
+    expect(group.wantedVoters(term(1))).toEqual(next && voters(next, "abc"));
+  });
+
   it("leaves a joint consensus before any other change", () => {
     expect(groupOf(a, b, x).wantedVoters(term(1, { voters: voters("abc", "ab-") }))).toEqual(voters("abc"));
   });
