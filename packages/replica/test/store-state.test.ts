@@ -221,12 +221,10 @@ it("refuses the writes of a lock's holder once a later one has written, or when 
 it("changes nothing for a command that is malformed", () => {
   const { state } = stateWith();
   const heads = [
-    '["m",["set",["k",null]]]',
     '[1,["delete",["k"]]]',
-    '["m",["delete",[1]]]',
-    '["m",["delete",["k"]],{"lock":["a","b",0]}]',
+    '["m",["delete"]]',
+    '["m",[1,[]]]',
     '["locks",["drop",[]]]',
-    '["",["limit",[0]]]',
     "7",
     "{",
   ];

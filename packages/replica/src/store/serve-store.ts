@@ -20,6 +20,7 @@ import {
   WATCHERS,
 } from "./store-messages.ts";
 import type { StateChange } from "./store-state.ts";
+import { isValidCommand } from "./store-state.ts";
 import { SnapshotLostError } from "./tables.ts";
 
 /** How many bytes of changes may be on their way to a program that is busy. */
@@ -114,6 +115,8 @@ export class StoreServer implements StoreListener {
     switch (request[0]) {
       case "propose": {
         const [, id, command, kind] = request;
+        // In the log, it would pass for a command of a later release, and stop every member.
+        if (!isValidCommand(command)) return void this.#reports.push(["answer", id, "malformed"]);
         if (kind === "grows" && !store.makeRoom(command)) {
           this.#updateStatus();
           return void this.#reports.push(["answer", id, "diskFull"]);

@@ -36,35 +36,40 @@ const TEXT = v.string();
 const NUMBER = v.pipe(v.number(), v.finite());
 /** A time to live in milliseconds, null for none, or "keep". */
 const TTL = v.union([v.null(), NUMBER, v.literal("keep")]);
-/** The arguments of each command. */
+/** The arguments of each command. The schemas are strict, so that nothing which a later release adds is ignored. */
 const ARGUMENTS = {
   /** Creates the map, and says whether it is a cache, unless that is null. */
-  open: v.tuple([v.nullable(v.boolean())]),
-  set: v.tuple([TEXT, TTL]),
-  delete: v.tuple([TEXT]),
-  increment: v.tuple([TEXT, NUMBER, TTL]),
-  touch: v.tuple([TEXT, TTL]),
+  open: v.strictTuple([v.nullable(v.boolean())]),
+  set: v.strictTuple([TEXT, TTL]),
+  delete: v.strictTuple([TEXT]),
+  increment: v.strictTuple([TEXT, NUMBER, TTL]),
+  touch: v.strictTuple([TEXT, TTL]),
   /**
    * The keys that must have a revision or, with null, the next value; the keys to delete; those to set to the remaining
    * values; and their time to live.
    */
-  update: v.tuple([v.array(v.tuple([TEXT, v.nullable(NUMBER)])), v.array(TEXT), v.array(TEXT), TTL]),
+  update: v.strictTuple([
+    v.array(v.strictTuple([TEXT, v.nullable(NUMBER)])),
+    v.array(TEXT),
+    v.array(TEXT),
+    TTL,
+  ]),
   /** Deletes a slice of the keys with a prefix. Later slices name the key and the revision that the last one returned. */
-  clear: v.tuple([TEXT, v.nullable(v.tuple([TEXT, NUMBER]))]),
+  clear: v.strictTuple([TEXT, v.nullable(v.strictTuple([TEXT, NUMBER]))]),
   /** Deletes a slice of the entries, and the map once it is empty. Returns whether it is gone. */
-  drop: v.tuple([]),
+  drop: v.strictTuple([]),
   // These concern the whole store.
   /** Removes a slice of the entries that have expired. Returns its time. */
-  expire: v.tuple([]),
+  expire: v.strictTuple([]),
   /** Evicts this many bytes, to make room on the disks for a write. */
-  evict: v.tuple([NUMBER]),
-  limit: v.tuple([LIMIT_BYTES]),
+  evict: v.strictTuple([NUMBER]),
+  limit: v.strictTuple([LIMIT_BYTES]),
 };
 /** Whether a map that the command creates is a cache; the name and the token of a lock that it depends on, and the shared time at which that was held. */
 const CONTEXT = v.optional(
-  v.object({
+  v.strictObject({
     isCache: v.optional(v.boolean()),
-    lock: v.optional(v.tuple([TEXT, v.pipe(TEXT, v.digits()), NUMBER])),
+    lock: v.optional(v.strictTuple([TEXT, v.pipe(TEXT, v.digits()), NUMBER])),
   }),
 );
 type Verb = keyof typeof ARGUMENTS;
@@ -126,8 +131,8 @@ export class StoreState implements Application {
     const head = parseHead(first, values.length);
     if (head === null) return "malformed";
     if (typeof head === "string") {
-      // Skipping it would make this copy differ from those that have applied it.
-      const advice = `The log has the command "${head.slice(0, 40)}", which this release does not know. Upgrade this member.`;
+      // Skipping it, or a part of it, would make this copy differ from those that have applied it.
+      const advice = `The log has the command "${head.slice(0, 40)}" in a form that this release does not know. Upgrade this member.`;
       throw new CsError("CS_ERR_VERSION", "replica", { advice });
     }
     const [name, operation, { isCache = false, lock } = {}] = head;
@@ -347,20 +352,29 @@ function* mapLazily<Item, Result>(items: Iterable<Item>, convert: (item: Item) =
   for (const item of items) yield convert(item);
 }
 
-/** Returns null unless the head is valid, and has as many values as it needs; or its verb, if that is unknown. */
-function parseHead(field: Buffer | undefined, valueCount: number): CommandHead | string | null {
+/** Whether this release can apply a command, given as its head and its values. */
+export function isValidCommand(command: readonly string[]): boolean {
+  return Array.isArray(parseHead(command[0], command.length - 1));
+}
+
+/**
+ * Returns the head if it is valid, and has as many values as it needs. Otherwise returns its verb if it may be a command
+ * of a later release, and null if not.
+ */
+function parseHead(field: Buffer | string | undefined, valueCount: number): CommandHead | string | null {
   try {
     const head = JSON.parse(`${field}`) as CommandHead;
-    const [name, [verb, args], context] = head;
-    if (typeof name !== "string" || name === LOCKS_MAP || !v.is(CONTEXT, context)) return null;
-    if (!Object.hasOwn(ARGUMENTS, verb)) return typeof verb === "string" && Array.isArray(args) ? verb : null;
-    if (!v.is(ARGUMENTS[verb], args)) return null;
-    const [, operation] = head;
+    const [name, operation, context] = head;
+    const [verb, args] = operation;
+    if (typeof name !== "string" || name === LOCKS_MAP) return null;
+    if (typeof verb !== "string" || !Array.isArray(args)) return null;
+    if (head.length > 3 || operation.length > 2 || !Object.hasOwn(ARGUMENTS, verb)) return verb;
+    if (!v.is(ARGUMENTS[verb], args) || !v.is(CONTEXT, context)) return verb;
     const needed =
       operation[0] === "update"
         ? operation[1][0].filter(([, revision]) => revision === null).length + operation[1][2].length
         : Number(verb === "set");
-    return needed === valueCount ? head : null;
+    return needed === valueCount ? head : verb;
   } catch {
     return null;
   }

@@ -69,9 +69,22 @@ it("a release that has dropped the store's format stays out", () => {
   expect(b.errors).toEqual([]);
 });
 
-it("a command of a later release is not skipped", () => {
+it.each([
+  ["append", '["map",["append",["key"]]]'],
+  ["set", '["map",["set",["key",null,"ifAbsent"]]]', "1"],
+  ["set", '["map",["set",["key",{"at":5}]]]', "1"],
+  ["set", '["map",["set",["key",null]]]'],
+  ["set", '["map",["set",["key",null]]]', "1", "2"],
+  ["set", '["map",["set",["key",null],1]]', "1"],
+  ["set", '["map",["set",["key",null]],{"ifRevision":9}]', "1"],
+  ["set", '["map",["set",["key",null]],{"lock":["a","1",0,1]}]', "1"],
+  ["set", '["map",["set",["key",null]],{},1]', "1"],
+  ["update", '["map",["update",[[["key",0,"below"]],[],["key"],null]]]', "1"],
+  ["delete", '["map",["delete",[1]]]'],
+  ["delete", '["map",["delete",["key"]],{"lock":["a","b",0]}]'],
+  ["limit", '["",["limit",[0]]]'],
+])("a command of a later release is neither skipped nor applied in part: %s in %s", (verb, ...fields) => {
   const state = new StoreState(new Database(openSqlite(null)));
-  expect(() => state.apply(joinFields(['["map",["append",["key"]]]']), 0, 2 ** 20)).toThrow(
-    'The log has the command "append"',
-  );
+  expect(() => state.apply(joinFields(fields), 0, 2 ** 20)).toThrow(`The log has the command "${verb}"`);
+  expect(state.tables.bytes).toBe(0);
 });
