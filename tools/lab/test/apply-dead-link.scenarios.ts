@@ -105,3 +105,26 @@ it.each([
       }
     }),
 );
+
+it("apply refuses to remove the only link that loses no packets", { timeout: 120_000 }, () =>
+  withCluster(["ts", "ts"], CONFIG, async (cluster) => {
+    const { lab } = cluster;
+    await lab.addLink(1);
+    await cluster.startAll();
+    await untilLinks(cluster, 1, "n3 n3");
+    // Too little to take the link down.
+    await lab.linkLoss(2, 1, 0.15);
+    await cluster.node(1).waitForLog(/host: 2 link: 1 has lost/, { timeoutMs: 60_000 });
+
+    const first = lab.host(1);
+    // A node without link 0 finds itself by its name.
+    const node = (host: number) => {
+      const address = lab.identity.linkAddress(host, 1);
+      return `node {\nnodeid: ${host}\nname: ${address}\nring1_addr: ${address}\n}`;
+    };
+    const nodelist = ["nodelist {", ...cluster.numbers.map(node), "}"].join("\n");
+    first.writeEtc("new.conf", etc(first, "corosync.conf").replace(/^nodelist \{.*?^\}/ms, nodelist));
+    const command = [...toolCommand("ts", "corosync-cluster"), "apply", "/etc/corosync/new.conf", "--yes"];
+    await expect(first.run(command)).rejects.toThrow("No working link would remain");
+  }),
+);

@@ -217,7 +217,7 @@ export class ConfigurationFile implements ConfigurationStore {
 
   async #check(text: string, hasKey: boolean): Promise<FileCheck> {
     const host = this.#host!;
-    const connectedLinks = host.connectedLinks();
+    const connectedLinks = host.workingLinks();
     const check: FileCheck = {
       error: await this.#writeFault(hasKey),
       warnings: [],

@@ -51,7 +51,7 @@ export function planLinks(
       const cut = present.filter((other) => other > one && !(reaches(one, other) && reaches(other, one)));
       if (cut.length > 0)
         hazards.push(
-          `No working link would remain between ${names([one])} and ${names(cut)}. Repair ${linkNames(kept)} first; see "corosync-cfgtool -s".`,
+          `No working link would remain between ${names([one])} and ${names(cut)}. Repair ${linkNames(kept)} first, which is down or loses packets; see corosync-doctor.`,
         );
     }
     const silent = present.filter((id) => reports.get(id) === undefined);

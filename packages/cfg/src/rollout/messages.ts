@@ -43,7 +43,7 @@ export interface FileCheck {
   readonly diskDigest: string;
   /** The programs on this node that must be asked before it shuts down, such as Pacemaker. */
   readonly dependents: readonly string[];
-  /** The numbers of the knet links that are connected, by the id of the other node. Other transports have none. */
+  /** The numbers of the links that are connected and not lossy, by the id of the other node. Only knet has them. */
   readonly connectedLinks?: Readonly<Record<string, readonly number[]>>;
   /** The key for which a new authkey must be encrypted, if the node can take one. */
   readonly publicKey?: string;

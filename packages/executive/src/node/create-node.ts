@@ -20,12 +20,12 @@ import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive, ServiceLoadError } from "../executive.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
 import {
-  connectedLinks,
   interfacesText,
   isKnet,
   nodeAddresses,
   nodeStatus,
   ringStatus,
+  workingLinks,
 } from "./link-status.ts";
 import { MemberNames } from "./member-names.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
@@ -257,7 +257,7 @@ class RunningNode implements ClusterNode {
         cfg.shutdownTrackers.map(
           ({ credentials }) => (credentials && platform.processName(credentials.pid)) || "a program",
         ),
-      connectedLinks: () => connectedLinks(this.ring, self),
+      workingLinks: () => workingLinks(this.ring, self),
     });
     return createRolloutEngine(
       {

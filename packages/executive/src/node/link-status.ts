@@ -47,12 +47,16 @@ export function ringStatus(
   });
 }
 
-/** Returns the numbers of the connected links by the id of the other node, or null if the transport is not knet. */
-export function connectedLinks(ring: TotemDriver, self: number): Record<string, number[]> | null {
-  if (ring.transport.links === undefined) return null;
+/**
+ * Returns the numbers of the links that work, by the id of the other node, or null if the transport is not knet. A lossy
+ * link does not count: it is connected most of the time, but a ring that has no other one stalls.
+ */
+export function workingLinks(ring: TotemDriver, self: number): Record<string, number[]> | null {
+  const { transport } = ring;
+  if (!isKnet(transport)) return null;
   const numbers = (nodeId: number) =>
-    linksTo(nodeId, ring, self).flatMap(({ enabled, connected }, number) =>
-      enabled && connected ? number : [],
+    (transport.knet.core.hosts.get(nodeId)?.links ?? []).flatMap((link) =>
+      link?.connected && !link.isLossy ? link.number : [],
     );
   const others = ring.members.filter(({ nodeId }) => nodeId !== self);
   return Object.fromEntries(others.map(({ nodeId }) => [nodeId, numbers(nodeId)]));

@@ -56,8 +56,8 @@ export interface StoreHost {
   reload(done: (error: string | null) => void): void;
   /** The names of the programs that want to be asked before this node shuts down. */
   dependents(): readonly string[];
-  /** The numbers of the connected links by the id of the other node, or null if the transport is not knet. */
-  connectedLinks(): Record<string, number[]> | null;
+  /** The numbers of the links that are connected and not lossy, by the id of the other node; null without knet. */
+  workingLinks(): Record<string, number[]> | null;
 }
 
 /** What a node needs to take part in changes of corosync.conf on all nodes. */
