@@ -1,5 +1,5 @@
 import { rmSync } from "node:fs";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { PACKAGE_NAME } from "../src/index.ts";
 import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
@@ -74,8 +74,12 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
     ).toEqual(kept.sort());
   });
 
-  it("serves C programs without anything else being installed", () => {
+  it("serves C programs without anything else being installed, and reads none of its code once it runs", () => {
     machine.run(["corosync"]);
+    // An upgrade of the .rpm replaces these files under the running daemon.
+    const code = `/usr/lib/${PACKAGE_NAME}`;
+    machine.run(["mv", code, `${code}.away`]);
+    onTestFinished(() => void machine.run(["mv", `${code}.away`, code]));
     expect(machine.run([C_CMAPCTL, "-g", "totem.cluster_name"])).toBe(
       "totem.cluster_name (str) = taken-over\n",
     );

@@ -1,5 +1,7 @@
 import type { LibqbAcceptor } from "../../protocol/byte-channel.ts";
 import { Errno } from "../../protocol/errno.ts";
+// Not loaded on demand, because an upgrade may have replaced the file by the time that the first client comes.
+import { createLibqbConnection } from "./server-files.ts";
 import type { SharedMemory } from "./shared-memory.ts";
 
 /**
@@ -15,8 +17,6 @@ export function libqbAcceptor(
     const memory = shareMemory();
     if (memory === null)
       throw Object.assign(new Error(`unsupported architecture ${process.arch}`), { errno: -Errno.ENOTSUP });
-    // Loaded on demand, because many daemons never see a libqb client.
-    const { createLibqbConnection } = await import("./server-files.ts");
     return createLibqbConnection(memory, service, client);
   };
 }
