@@ -58,7 +58,9 @@ it("the daemon runs after each change between Debian's corosync and this package
   };
   const ours = "/usr/lib/corosync-js/runtime/node";
 
-  expect(install(machine, debianPackage!)).toContain("Start it with: systemctl start dlm");
+  const printed = install(machine, debianPackage!);
+  expect(printed).toContain("Start it with: systemctl start dlm");
+  expect(printed).not.toContain("systemctl start corosync");
   expectRunning(ours);
   install(machine, original);
   expectRunning("/usr/sbin/corosync");
@@ -78,4 +80,19 @@ it("the daemon runs after each change between Debian's corosync and this package
   sh("systemctl enable corosync; dpkg --force-depends --purge corosync-js");
   expect(sh("find /etc/systemd /var/lib/systemd -name 'corosync[.]*' -o -name 'corosync-js*'")).toBe("");
   expect(sh("dpkg-divert --list '*corosync*'")).toBe("");
+});
+
+it("says how to start the daemon when it replaces one that was disabled, as pcs leaves it", {
+  timeout: 300_000,
+}, async () => {
+  const { folder, debianPackage } = await buildDistribution(true);
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  const machine = await MachineCopy.startWithSystemd("alpha");
+  onTestFinished(() => machine.end());
+  const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
+  await expect.poll(() => sh("systemctl is-active multi-user.target"), WAIT).toBe("active");
+  sh("systemctl disable corosync");
+
+  expect(install(machine, debianPackage!)).toContain("Start it with: systemctl start corosync");
+  expect(sh("systemctl start corosync; systemctl is-enabled corosync || true")).toBe("disabled");
 });
