@@ -161,6 +161,20 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       noticesFirst: [4, 5],
     },
     {
+      title: "a node restarts while another receives nothing, so that candidates answer but do not agree",
+      nodeCount: 5,
+      noise: 34,
+      profile: { ...SILENCE, jitterMs: 10, ringIdWriteMs: 30 },
+      faults: [
+        { kind: "cut", from: [2, 3, 4, 5], to: [1], atMs: FAULT_MS + 57, forMs: 900 },
+        { kind: "leave", node: 5, atMs: FAULT_MS + 15, forMs: 300 },
+      ],
+      senders: [3],
+      sendIntervalMs: 100,
+      seconds: 8,
+      stallMaxMs: 5000,
+    },
+    {
       title: "two hosts are cut off, and one of them dies before they have a ring",
       nodeCount: 5,
       profile: SILENCE,

@@ -35,7 +35,9 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   watchNodes(core, without(gather.processors, gather.failed));
   sendJoinSoon(core);
   deadlines.arm(Timer.join, nowMs + config.joinMs);
-  deadlines.arm(Timer.consensus, nowMs + config.consensusMs);
+  // With a failure timeout, silent nodes are gone after half of this time. What is left are nodes that cannot agree.
+  const consensusMs = Math.min(config.consensusMs, 2 * core.detector.timeoutMs || Infinity);
+  deadlines.arm(Timer.consensus, nowMs + consensusMs);
   deadlines.cancel(Timer.token);
   deadlines.cancel(Timer.tokenWarning);
   deadlines.cancel(Timer.tokenRetransmit);
