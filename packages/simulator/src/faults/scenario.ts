@@ -1,4 +1,3 @@
-import { totemConfig } from "@corosync/totem";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Sites } from "../network/sites.ts";
@@ -81,8 +80,9 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
   if (violation !== null) throw violation;
   const { nodeId, ms } = observer.longestExcluded;
   // A node that hears others but is not heard can lose two commit tokens before its consensus timeout, with C too.
-  const { tokenTimeoutMs, consensusMs } = totemConfig(nodeCount);
-  const boundMs = 2 * tokenTimeoutMs + consensusMs;
+  const boundMs = Math.max(
+    ...observer.configs.map((config) => 2 * config.tokenTimeoutMs + config.consensusMs),
+  );
   if (ms > BOUND_ALLOWANCE * boundMs)
     throw new Violation(
       "F6",
@@ -122,6 +122,10 @@ class Observer implements Workload {
 
   constructor(scenario: Scenario) {
     this.#scenario = scenario;
+  }
+
+  get configs(): Cluster["ringConfigs"] {
+    return this.#cluster.ringConfigs;
   }
 
   engines(): [] {
