@@ -2,12 +2,13 @@
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { Argument, Command } from "commander";
 import { parsePeers } from "./peer-list.ts";
-import { PeersClient } from "./peers-client.ts";
+import { awaitedPeers } from "./peer-messages.ts";
+import { listLines, PeersClient } from "./peers-client.ts";
 
 const HELP = `
 Commands:
-  list         prints the voters and the other instances
-  set NAME...  makes these instances the voters; new ones must run. When it ends, the others may be stopped
+  list         prints the voters, the other instances, and a change that is requested but not yet made
+  set NAME...  makes these instances the voters; a majority and all new ones must run. When it succeeds, the others may be stopped
   recover      goes on without a lost majority, and without the writes that only it had. The voters that run stay
 
 Each command prints the list. COROSYNC_SOCKET_DIR must name the option socketDirectory of a running instance.`;
@@ -27,10 +28,12 @@ async function main(): Promise<void> {
   const address = serviceAddress("peers", directory);
   const connection = await connectStream({ address, operation: "connect to peers" });
   const client = new PeersClient(connection, signal);
-  const { self, voters, members, isOpen } = await client.ask({}, (state) => state.members.length > 0);
+  const look = () => client.ask({}, (state) => state.members.length > 0);
+  const before = await look();
+  const { self, voters, members, isOpen } = before;
   if (verb === "set") {
     const names = parsePeers(args.join().split(",")).map(({ name }) => name);
-    const absent = names.filter((name) => !voters.includes(name) && !members.includes(name));
+    const absent = awaitedPeers(names, before);
     if (absent.length > 0) console.error(`corosync-peers: waiting for ${absent.join(", ")} to run`);
     await client.setVoters(names);
   } else if (verb === "recover") {
@@ -39,14 +42,12 @@ async function main(): Promise<void> {
     await client.ask({ isForced: true }, (state) => state.isOpen);
     await client.setVoters(members.filter((name) => name === self || voters.includes(name)));
   }
-  const now = await client.ask({}, (state) => state.members.length > 0);
-  const role = (name: string) => (now.voters.includes(name) ? "voter" : "non-voter");
-  for (const name of new Set([...now.voters, ...now.members].sort()))
-    console.log(name, role(name), now.members.includes(name) ? "present" : "absent");
+  console.log(listLines(await look()).join("\n"));
   await connection.close();
 }
 
-const TIMED_OUT = 'timed out waiting for a majority, or for the new voters. It may still happen; see "list"';
+const TIMED_OUT =
+  'timed out waiting for a majority, or for the new voters. If "list" shows the change as requested, it may still happen; to withdraw it, "set" the present voters';
 await main().catch(({ name, message }: Error) => {
   console.error(`corosync-peers: ${name === "TimeoutError" ? TIMED_OUT : message}`);
   process.exit(1);

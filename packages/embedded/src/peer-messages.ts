@@ -73,3 +73,12 @@ export interface PeersState {
   /** Whether `voters` is committed, and each of them that is in the ring has caught up. */
   readonly isSettled: boolean;
 }
+
+/**
+ * The instances that must run before a request for these voters is accepted. A new voter that does not run, perhaps
+ * because its name is misspelt, would count as a failed one. A list without a majority would take effect at some later time.
+ */
+export function awaitedPeers(names: Names, { voters, members }: PeersState): Names {
+  const absent = names.filter((name) => !members.includes(name));
+  return 2 * absent.length >= names.length ? absent : absent.filter((name) => !voters.includes(name));
+}

@@ -19,6 +19,7 @@ import {
 import type { PeerDiscovery } from "./peer-discovery.ts";
 import { parsePeer } from "./peer-list.ts";
 import {
+  awaitedPeers,
   type Names,
   PEER_STATUS,
   PEERS_REQUEST,
@@ -180,14 +181,12 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     if (request === null) return "CS_ERR_INVALID_PARAM";
     const { store } = this.environment;
     const { names, isForced } = request;
-    const { voters, members, isOpen } = this.#state();
+    const state = this.#state();
     const response = () => writeJson(this.#state(), responseHeader.size);
-    this.#isForced ||= isForced === true && !isOpen;
+    this.#isForced ||= isForced === true && !state.isOpen;
     if (isForced) this.#update();
     if (names === undefined) return response();
-    // A new voter that does not run, perhaps because its name is misspelt, would count as a failed one.
-    if (!isOpen || names.some((name) => !voters.includes(name) && !members.includes(name)))
-      return "CS_ERR_TRY_AGAIN";
+    if (!state.isOpen || awaitedPeers(names, state).length > 0) return "CS_ERR_TRY_AGAIN";
     store.propose(
       recordCommand(VOTERS_KEY, { epoch: store.state.lastTerm!.epoch, names }),
       true,

@@ -47,3 +47,16 @@ export class PeersClient {
     });
   }
 }
+
+/** What `corosync-peers` prints: a line for each instance, and one for a change that is still to be made. */
+export function listLines({
+  voters,
+  members,
+  requested,
+}: Pick<PeersState, "voters" | "members" | "requested">): string[] {
+  const role = (name: string) => (voters.includes(name) ? "voter" : "non-voter");
+  const names = [...new Set([...voters, ...members])].sort();
+  const lines = names.map((name) => `${name} ${role(name)} ${members.includes(name) ? "present" : "absent"}`);
+  if (requested !== null && `${requested}` !== `${voters}`) lines.push(`requested: ${requested.join(" ")}`);
+  return lines;
+}

@@ -162,6 +162,21 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await until(() => expect(map.replicated.voters).toHaveLength(3));
   });
 
+  it("keep no request for a list of which no majority runs, which would take effect later", async (context) => {
+    const { list, name, start } = network(context);
+    const [a, , c] = await Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));
+    await a!.reaches(3, true);
+    await c!.cluster.close();
+    await a!.reaches(2, true);
+    const map = await replicatedMap(a!.cluster, "m");
+    const signal = AbortSignal.timeout(500);
+    await context.expect(a!.cluster.setPeers([name(1), name(3)], { signal })).rejects.toThrow("timeout");
+    await map.set("key", "after the request");
+    const client = new PeersClient(await a!.open("peers"));
+    context.expect((await client.ask({})).requested).toBeNull();
+    await a!.setPeers(list(1, 2, 3));
+  });
+
   it("replace an instance, tell it so, and let it return without a vote", async (context) => {
     const { list, start } = network(context);
     const [a, , c] = await Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));

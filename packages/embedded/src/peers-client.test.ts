@@ -1,0 +1,11 @@
+import { expect, it } from "vitest";
+import { listLines } from "./peers-client.ts";
+
+it.each([
+  [null, []],
+  [["a", "b"], []],
+  [["a", "c"], ["requested: a c"]],
+])("lists a requested change until it is made: %j", (requested, last) => {
+  const state = { voters: ["a", "b"], members: ["a", "c"], requested };
+  expect(listLines(state)).toEqual(["a voter present", "b voter absent", "c non-voter present", ...last]);
+});
