@@ -271,11 +271,30 @@ describe("a replicated map", () => {
     const [small, large] = [1, 200_000].map((length) =>
       JSON.stringify({ key: "a", value: "'".padEnd(length) }),
     );
-    await expect(map.restore([large!])).rejects.toMatchObject({ name: "TooLargeError" });
-    await expect(map.restore([small!, large!])).rejects.toMatchObject({
+    const [start, end] = ['{"format":1}', '{"end":true}'];
+    await expect(map.restore([start, large!, end])).rejects.toMatchObject({
+      name: "TooLargeError",
+    });
+    await expect(map.restore([start, small!, large!, end])).rejects.toMatchObject({
       name: "OutcomeUnknownError",
       cause: { name: "TooLargeError" },
     });
+  });
+
+  it("writes dumps in format 1, and refuses one that is incomplete or of a later format", async () => {
+    const map = await mapOn(1, { nodes: [1] });
+    await map.update({ set: { a: 1, b: 2 } });
+    const [a, b] = ['{"key":"a","value":"[1]","ttlMs":null}', '{"key":"b","value":"[2]","ttlMs":null}'];
+    const [start, end] = ['{"format":1}', '{"end":true}'];
+    const whole = [start, a, b, end];
+    const lines: string[] = [];
+    for await (const line of map.dump()) lines.push(line);
+    expect([lines, [...map.dumpLocal()]]).toEqual([whole, whole]);
+    await map.clear();
+    for (const part of [[], [start], [start, a, b], [a, b, end], [...whole, a]])
+      await expect(map.restore(part)).rejects.toThrow(SyntaxError);
+    await expect(map.restore(['{"format":255}', a, b, end])).rejects.toThrow("The dump has format 255");
+    expect([map.size, await map.restore(whole), map.size]).toEqual([0, 2, 2]);
   });
 
   it("delivers many changes to an active reader, and fails one that leaves a few large ones unread", async () => {

@@ -14,6 +14,7 @@ import { decodeKey, dumpLines, type Entry, encodeKey, hasExpired } from "../stor
 import { type Gap, type MapChange, sizeOfChange, WATCHERS } from "../store/store-messages.ts";
 import { STORE_OPTIONS, type StoreOptions } from "../store/store-settings.ts";
 import type { ClearResult, Operation, Ttl } from "../store/store-state.ts";
+import { DUMP_END, DUMP_START, entryLines } from "./dump-frame.ts";
 import { Namespace, type Replication, type WriteOptions } from "./namespace.ts";
 import { StoreClient } from "./store-client.ts";
 import { ChangesLostError, OutcomeUnknownError, TooLargeError } from "./store-errors.ts";
@@ -354,19 +355,24 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
    */
   async *dump(options?: WaitOptions): AsyncGenerator<string, void, undefined> {
     await this.replicated.sync(options);
+    yield DUMP_START;
     yield* this.#namespace.dump();
+    yield DUMP_END;
   }
 
   /** Like `dump`, but from the local copy, which it reads as `entries` does. It needs no majority, and works after this member has stopped. */
-  dumpLocal(): Iterable<string> {
-    return dumpLines(this.#entries(""), this.replicated.timeMs);
+  *dumpLocal(): Iterable<string> {
+    yield DUMP_START;
+    yield* dumpLines(this.#entries(""), this.replicated.timeMs);
+    yield DUMP_END;
   }
 
   /**
    * Sets the entries of a dump, each with the time to live that it had left. Other keys stay. This is not atomic: if a
    * write fails after others have succeeded, the error is an `OutcomeUnknownError`.
    * @returns the number of entries
-   * @throws SyntaxError for a line that is not from a dump
+   * @throws SyntaxError for a line that is not from a dump, an unknown format, or a dump that was cut short. Earlier
+   *   entries may have been set.
    */
   async restore(lines: Iterable<string> | AsyncIterable<string>, options?: WriteOptions): Promise<number> {
     checkOptions(options, WRITE_OPTIONS);
@@ -385,8 +391,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     };
     let count = 0;
     let characters = 0;
-    for await (const line of lines) {
-      if (line === "") continue;
+    for await (const line of entryLines(lines)) {
       batch.push(parseDumpLine(line, ++count));
       characters += line.length;
       if (characters < RESTORE_CHARACTERS) continue;
