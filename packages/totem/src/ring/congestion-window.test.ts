@@ -60,6 +60,12 @@ describe("the congestion window (spec totem 10.8)", () => {
     expect(visits(window, 0.5, 4)).toEqual([1, 2, 4, 8]);
   });
 
+  it("takes a long wait for a held token for a delay that others cause", () => {
+    const window = idleWindow();
+    window.returned(350, false, TIMEOUT_MS, 0);
+    expect(visits(window, 250, 2)).toEqual([1, 2]);
+  });
+
   it("shrinks when the line becomes slower, and starts again after a pause", () => {
     const window = idleWindow();
     visits(window, 0.5, 3);

@@ -40,9 +40,11 @@ export class CongestionWindow {
   /** @param isWhole whether the wait for the token was a whole rotation, and not only the time since a hold */
   returned(waitedMs: number, isWhole: boolean, timeoutMs: number, nowMs: number): void {
     const limitMs = QUEUE_PART * timeoutMs;
-    if (isWhole && (this.#sentBytes <= LEAST_BYTES || waitedMs < this.#baseMs))
-      this.#baseMs = Math.min(waitedMs, timeoutMs / 2);
-    const queueMs = waitedMs - this.#baseMs;
+    // A part of a rotation can show only that rotations have become longer.
+    const rotationMs = isWhole ? waitedMs : Math.max(waitedMs, this.#baseMs);
+    if (this.#sentBytes <= LEAST_BYTES || rotationMs < this.#baseMs)
+      this.#baseMs = Math.min(rotationMs, timeoutMs / 2);
+    const queueMs = rotationMs - this.#baseMs;
     if (queueMs > limitMs) {
       // Backlogs grow while a rotation lasts, so even a node that has sent little would prolong the next one.
       this.#bytes = Math.max(LEAST_BYTES, this.#sentBytes >> 1);
