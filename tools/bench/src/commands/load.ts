@@ -14,12 +14,15 @@ import { keepOnProcessors, usableProcessors } from "../clients/processors.ts";
 import { processorMs } from "../processor-time.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
-/** The coefficient is Proxmox's. Real-time daemons that are overloaded would leave no time for their clients. */
+/**
+ * The coefficient is Proxmox's. Real-time daemons that are overloaded would leave no time for their clients. At the
+ * default interval of joins, 32 of our daemons on two processors cannot keep up with them, and may form no ring.
+ */
 const CONFIG: ConfigOptions = {
   transport: "knet",
   crypto: { cipher: "aes256", hash: "sha256" },
   votequorum: true,
-  totem: { token_coefficient: 125 },
+  totem: { token_coefficient: 125, join: 500 },
   system: { priority: -10 },
 };
 const MESSAGE_BYTES = 1000;
