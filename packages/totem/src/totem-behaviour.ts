@@ -77,7 +77,8 @@ export interface TotemBehaviour {
   readonly holdEarly: boolean;
   /**
    * A token is sent again as soon as it is later than measured rotations explain, and so is a hold cancel. In C that
-   * takes `token_retransmit`, whatever the network (spec totem 10.7).
+   * takes `token_retransmit`, whatever the network. A commit token that a member ignores is given up after that time
+   * (spec totem 10.7).
    */
   readonly measureRotation: boolean;
   /**

@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
+import { totemConfig } from "../src/index.ts";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
+import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 
 const IDS = [1, 2, 3, 4];
 
@@ -80,4 +82,37 @@ describe("C's behaviour, alone and mixed with ours", () => {
       }
     });
   }
+});
+
+describe("a node that starts while two others agree on a ring", () => {
+  /** The time until all three have one ring, if node 2 starts when node 1 has made a commit token for node 3. */
+  function formationMs(likeC: readonly number[]): number {
+    const ids = [1, 2, 3];
+    const network = new VirtualNetwork();
+    network.behaviourOf = (id) => (likeC.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+    network.add(3, ids).start();
+    network.run(10);
+    const first = network.add(1, ids);
+    first.start();
+    network.runUntil(() => first.totem.state === "operational");
+    network.runUntil(() => first.totem.state === "gather");
+    // The first copy is lost, so node 3 hears of node 2 first, and ignores the others.
+    let lost = 0;
+    network.filter = ({ from, bytes }) =>
+      from !== 1 || bytes[TYPE_AT] !== PacketType.commitToken || lost++ > 0;
+    network.runUntil(() => first.totem.state === "commit");
+    const startedMs = network.nowMs;
+    network.add(2, ids).start();
+    network.runUntil(() => network.isRing(ids));
+    return network.nowMs - startedMs;
+  }
+  const { tokenTimeoutMs, tokenRetransmitMs, joinMs } = totemConfig(3);
+
+  it.each([[[]], [[3]]])("delays it by token_retransmit if nodes %j behave as C", (likeC) => {
+    expect(formationMs(likeC)).toBeLessThan(tokenRetransmitMs + 3 * joinMs);
+  });
+
+  it("delays it by the token timeout if the representative behaves as C", () => {
+    expect(formationMs([1])).toBeGreaterThanOrEqual(tokenTimeoutMs);
+  });
 });

@@ -167,12 +167,14 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
 }
 
 /**
- * Whether a new member has gone on gathering for another ring, and is not merely slow to store the ring sequence. Only a
- * failure timeout says how late a join can be; without one, the token timeout ends COMMIT.
+ * Whether a new member has gone on gathering for another ring, and is not merely slow to store the ring sequence. A join
+ * that comes earlier may have been sent before the member agreed. In C only the token timeout ends such a COMMIT.
  */
-function ignoresCommitToken({ detector, newMembers, nowMs, savedToken }: RingCore, join: Join): boolean {
-  const isCurrent = nowMs - savedToken.passedMs >= (GATHER_PART * detector.timeoutMs || Infinity);
-  return isCurrent && !sameNodes(without(join.processors, join.failed), newMembers);
+function ignoresCommitToken(core: RingCore, join: Join): boolean {
+  const retransmitMs = core.behaviour.measureRotation ? core.config.tokenRetransmitMs : Infinity;
+  const isCurrent =
+    core.nowMs - core.savedToken.passedMs >= (GATHER_PART * core.detector.timeoutMs || retransmitMs);
+  return isCurrent && !sameNodes(without(join.processors, join.failed), core.newMembers);
 }
 
 /**

@@ -97,18 +97,22 @@ describe("a received commit token (spec totem 7.3)", () => {
   });
 });
 
-describe("COMMIT with a failure timeout (spec totem 13.6)", () => {
+describe("COMMIT while a member still gathers (spec totem 10.7, 13.6)", () => {
   const stateAfter = (ms: number, processors: number[], failureTimeoutMs = 800) => {
     const ring = ringIn("commit", { behaviour: TOTEM_BEHAVIOUR, settings: { failureTimeoutMs } });
     ring.nowMs += ms;
     return ring.receive(join(2, processors, [], 1)).ring.state;
   };
 
-  it("ends after a quarter of it if a member still gathers for another ring", () => {
+  it("ends after a quarter of the failure timeout if the member wants another ring", () => {
     expect([199, 200].map((ms) => stateAfter(ms, [1, 2, 3, 4]))).toEqual(["commit", "gather"]);
   });
 
-  it("goes on while a member waits for the commit token, and without a failure timeout", () => {
-    expect([stateAfter(700, [1, 2, 3]), stateAfter(700, [1, 2, 3, 4], 0)]).toEqual(["commit", "commit"]);
+  it("ends after token_retransmit without a failure timeout", () => {
+    expect([868, 870].map((ms) => stateAfter(ms, [1, 2, 3, 4], 0))).toEqual(["commit", "gather"]);
+  });
+
+  it("goes on while the member waits for the commit token", () => {
+    expect([stateAfter(700, [1, 2, 3]), stateAfter(1500, [1, 2, 3], 0)]).toEqual(["commit", "commit"]);
   });
 });
