@@ -3,6 +3,7 @@ import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { storeOf } from "../src/api/store-client.ts";
 import { type MapChange, type MapOptions, replicatedMap } from "../src/index.ts";
 import { PeerTransport } from "../src/store/peer-transport.ts";
 import { InProcessDaemons, type MemoryNode } from "./in-process-daemons.ts";
@@ -131,9 +132,17 @@ describe("a store", () => {
 
 describe("every wait can be ended", () => {
   it("in replicatedMap, which says for which nodes it waits", async () => {
-    await expect(
-      replicatedMap(withStoreInThread(nodes[0]!.cluster, {}), "map", { waitMs: 200 }),
-    ).rejects.toThrow(/CS_ERR_TRY_AGAIN.*waiting for a program on nodes 2, 3/);
+    const stop = new AbortController();
+    const waiting = mapOn(1, { signal: stop.signal });
+    // A store that is still starting gives another reason, so the short wait begins when it has started.
+    await expect
+      .poll(() => storeOf(nodes[0]!.cluster)?.readOnlyReason?.code, { timeout: 10_000 })
+      .toBe("noProgram");
+    await expect(mapOn(1, { waitMs: 200 })).rejects.toThrow(
+      /CS_ERR_TRY_AGAIN.*waiting for a program on nodes 2, 3/,
+    );
+    stop.abort(new Error("enough"));
+    await expect(waiting).rejects.toThrow("enough");
     await expect(mapOn(1, { signal: AbortSignal.timeout(100) })).rejects.toMatchObject({
       name: "TimeoutError",
     });
