@@ -205,6 +205,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await map.set("key", "kept");
     for (const { cluster } of nodes.slice(1)) await cluster.close();
     await a.reaches(1, false);
+    // The store's thread hears of the change after the node, and until then there is nothing to recover.
+    await until(() => expect(map.replicated.writable).toBe(false));
     await context.expect(map.replicated.recover({ waitMs: 1000 })).rejects.toThrow();
     const client = new PeersClient(await a.open("peers"));
     expect(await client.ask({ isForced: true }, ({ isOpen }) => isOpen)).toMatchObject({ voters: [name(1)] });
