@@ -13,6 +13,8 @@ export interface ConfigOptions {
   readonly links?: number;
   /** With transport knet: the link that gets the highest priority. Default none, which makes link 0 the first choice. */
   readonly preferredLink?: number;
+  /** The ping times of knet's link 0. By default they follow from the token timeout. */
+  readonly ping?: { readonly intervalMs: number; readonly timeoutMs: number };
   /** Cipher and hash as corosync.conf names them. Default none. */
   readonly crypto?: { readonly cipher: string; readonly hash: string };
   readonly tokenTimeoutMs?: number;
@@ -99,9 +101,11 @@ export function corosyncConf(
 function interfaceSection(
   transport: ConfigOptions["transport"],
   networkAddress: string,
-  { broadcast, family, bindnetaddr, ttl, preferredLink }: ConfigOptions,
+  { broadcast, family, bindnetaddr, ttl, preferredLink, ping }: ConfigOptions,
 ): Section | undefined {
   if (preferredLink !== undefined) return { linknumber: preferredLink, knet_link_priority: 2 };
+  if (ping !== undefined)
+    return { linknumber: 0, knet_ping_interval: ping.intervalMs, knet_ping_timeout: ping.timeoutMs };
   if (transport !== "udp") return bindnetaddr === undefined ? undefined : { linknumber: 0, bindnetaddr };
   const group = family === "ipv6" ? "ff15::1:1" : "239.255.1.1";
   return {

@@ -16,7 +16,13 @@ const COMMANDS = [
 it("answers C's tools and ours while a member is silent and the send queue is full", () =>
   withCluster(
     ["ts", "ts"],
-    { transport: "knet", tokenTimeoutMs: 60_000, votequorum: true },
+    // By default a daemon that started first would ping the other only after a quarter of the token timeout.
+    {
+      transport: "knet",
+      tokenTimeoutMs: 60_000,
+      ping: { intervalMs: 500, timeoutMs: 30_000 },
+      votequorum: true,
+    },
     async (cluster) => {
       await cluster.startAll();
       const host = cluster.lab.host(1);
