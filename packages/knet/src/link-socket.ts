@@ -4,6 +4,7 @@ import { readFileSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { Datagrams } from "./knet-core.ts";
+import { setReceiveBuffer } from "./receive-buffer.ts";
 
 /** The requested size of the socket buffers. The kernel grants at most net.core.rmem_max and wmem_max. */
 const BUFFER_BYTES = 8 * 1024 * 1024;
@@ -118,7 +119,7 @@ class NodeLinkSocket implements LinkSocket {
       const listening = once(socket, "listening");
       socket.bind({ address: end.address + zone, port: end.port, exclusive: true });
       await listening;
-      socket.setRecvBufferSize(BUFFER_BYTES);
+      setReceiveBuffer(socket, BUFFER_BYTES);
       socket.setSendBufferSize(BUFFER_BYTES);
     } catch (error) {
       socket.close();

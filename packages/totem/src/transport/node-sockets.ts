@@ -1,5 +1,6 @@
 import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
+import { setReceiveBuffer } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
 import { type LocalEnd, withoutZone } from "./local-end.ts";
 import {
@@ -37,7 +38,7 @@ export class NodeMemberSockets implements MemberSockets {
     });
     const sockets = new NodeMemberSockets(receiver, peers);
     try {
-      receiver.setRecvBufferSize(SOCKET_BUFFER_BYTES);
+      setReceiveBuffer(receiver, SOCKET_BUFFER_BYTES);
       await peers.setPeers(options.peers);
     } catch (error) {
       await sockets.close();

@@ -1,5 +1,6 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { isIP, isIPv6 } from "node:net";
+import { setReceiveBuffer } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
 import { type LocalEnd, localEnd, withoutZone } from "./local-end.ts";
@@ -221,13 +222,13 @@ class UdpLayout {
     try {
       const token = await boundSocket(this.#local, this.#local.address, port, true);
       opened.push(token);
-      token.setRecvBufferSize(SOCKET_BUFFER_BYTES);
+      setReceiveBuffer(token, SOCKET_BUFFER_BYTES);
       const toGroup = await this.#sender(this.#groupAddress);
       opened.push(toGroup.socket);
       await toPeers.setPeers(peers);
       const group = await boundSocket(this.#local, this.#groupAddress, port, true);
       opened.push(group);
-      group.setRecvBufferSize(SOCKET_BUFFER_BYTES);
+      setReceiveBuffer(group, SOCKET_BUFFER_BYTES);
       this.#joinGroup(group);
       return { group, token, toGroup, toPeers };
     } catch (error) {
