@@ -167,14 +167,22 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
 }
 
 /**
- * Whether a new member has gone on gathering for another ring, and is not merely slow to store the ring sequence. A join
- * that comes earlier may have been sent before the member agreed. In C only the token timeout ends such a COMMIT.
+ * Whether a new member has gone on gathering for another ring, and is not merely slow to store the ring sequence. Only a
+ * failure timeout says how late a join can be. Without one, joins may wait for seconds on a busy node, so the join must
+ * also bring news: a member's lists grow until it agrees. In C only the token timeout ends such a COMMIT.
  */
 function ignoresCommitToken(core: RingCore, join: Join): boolean {
-  const retransmitMs = core.behaviour.measureRotation ? core.config.tokenRetransmitMs : Infinity;
-  const isCurrent =
-    core.nowMs - core.savedToken.passedMs >= (GATHER_PART * core.detector.timeoutMs || retransmitMs);
-  return isCurrent && !sameNodes(without(join.processors, join.failed), core.newMembers);
+  if (sameNodes(without(join.processors, join.failed), core.newMembers)) return false;
+  const waitedMs = core.nowMs - core.savedToken.passedMs;
+  if (core.detector.timeoutMs > 0) return waitedMs >= GATHER_PART * core.detector.timeoutMs;
+  return (
+    core.behaviour.measureRotation && waitedMs >= core.config.tokenRetransmitMs && !isOutdated(core, join)
+  );
+}
+
+/** Whether a join names no node that this node's lists lack. */
+function isOutdated({ gather }: RingCore, { processors, failed }: Join): boolean {
+  return isSubset(processors, gather.processors) && isSubset(failed, gather.failed);
 }
 
 /**
@@ -253,9 +261,7 @@ function processJoin(core: RingCore, join: Join): void {
     // In COMMIT and RECOVERY a return to GATHER follows whatever is agreed here.
     if (before === "operational") endRing(core, GatherReason.joinInOperational, systemFrom);
     if (before === "gather" || before === "operational") formRingIfAgreed(core);
-  } else if (isSubset(processors, gather.processors) && isSubset(failed, gather.failed)) {
-    // The join is outdated and adds nothing.
-  } else if (!gather.failed.includes(systemFrom)) {
+  } else if (!isOutdated(core, join) && !gather.failed.includes(systemFrom)) {
     news = learn(core, join) || !core.behaviour.answerOnlyNews;
     if (news) core.transitions.gather(GatherReason.mergeDuringJoin, systemFrom);
   }

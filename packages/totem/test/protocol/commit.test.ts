@@ -112,6 +112,10 @@ describe("COMMIT while a member still gathers (spec totem 10.7, 13.6)", () => {
     expect([868, 870].map((ms) => stateAfter(ms, [1, 2, 3, 4], 0))).toEqual(["commit", "gather"]);
   });
 
+  it("goes on without a failure timeout if the join is outdated, however long it has been queued", () => {
+    expect(stateAfter(1500, [1, 2], 0)).toBe("commit");
+  });
+
   it("goes on while the member waits for the commit token", () => {
     expect([stateAfter(700, [1, 2, 3]), stateAfter(1500, [1, 2, 3], 0)]).toEqual(["commit", "commit"]);
   });
