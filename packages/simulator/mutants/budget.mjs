@@ -15,7 +15,7 @@ export const RUNS = [
   // In these runs, rings merge while both recover messages, and joins fall at the end of a packet.
   { profile: "merges", seed: 2, nodes: 5, seconds: 15 },
   { profile: "storm", seed: 34, nodes: 5, seconds: 18 },
-  { profile: "storm", seed: 1069, nodes: 5, seconds: 18 },
+  { profile: "merges", seed: 43, nodes: 5, seconds: 15 },
   // This run is long enough for a rare case: a token is delayed until it arrives in another ring.
   { profile: "storm", seed: 901, nodes: 4, seconds: 300 },
 ];

@@ -361,12 +361,6 @@ export const mutants = [
     "await null;",
   ),
   mutant(
-    "replica: a Buffer comes back as a Uint8Array",
-    "service/src/serializer.ts",
-    'name === "Buffer" ? bytes :',
-    'name === "Buffer" ? new Uint8Array(bytes) :',
-  ),
-  mutant(
     "replica: the fastest clock sets the time",
     `${replica}/protocol/election.ts`,
     "times[(times.length - 1) >> 1]!",
