@@ -47,8 +47,8 @@ export function listSuites(root) {
       command: ["node", "tools/test-run/mutation.mjs", area],
     })),
     { name: "differential", command: [...differential, "--seeds", "100"] },
-    // Seed 1004 is known to be worse: see docs/compatibility-appendix.md.
-    { name: "differential-slow", command: [...differential, "--seed", "1005", "--seeds", "20"] },
+    // Seed 1001 is known to be worse: see docs/compatibility-appendix.md.
+    { name: "differential-slow", command: [...differential, "--seed", "1002", "--seeds", "23"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
     ...[24, 26].map((version) => ({
       name: `node-${version}`,
