@@ -77,10 +77,9 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     expect(history?.[0]).toMatchObject({
       reason: { cause: { kind: "started" }, joined: [{ kind: "started" }] },
     });
-    expect(history!.at(-1)).toMatchObject({
-      members: [1, 2, 3],
-      reason: { cause: { kind: "foreignNode" }, left: [] },
-    });
+    // A later ring may have another cause, because a member may hear the third node before this node does.
+    expect(history![1]).toMatchObject({ reason: { cause: { kind: "foreignNode" } } });
+    expect(history!.at(-1)).toMatchObject({ members: [1, 2, 3], reason: { left: [] } });
     expect(Math.abs(Date.now() - history!.at(-1)!.time.getTime())).toBeLessThan(600_000);
   });
 
