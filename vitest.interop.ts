@@ -50,6 +50,7 @@ export default defineConfig({
   ssr: { resolve: { conditions: ["@corosync/source"] } },
   test: {
     globalSetup: ["tools/test-run/build.ts", "tools/test-run/seed.ts"],
+    setupFiles: "tools/test-run/failure-report.ts",
     // More would keep two processors busy, and nodes would miss tokens.
     maxConcurrency: 3,
     testTimeout: 120_000,

@@ -5,6 +5,7 @@ export default defineConfig({
   ssr: { resolve: { conditions: ["@corosync/source"] } },
   test: {
     globalSetup: ["tools/test-run/build.ts", "tools/test-run/seed.ts"],
+    setupFiles: "tools/test-run/failure-report.ts",
     name: "scenarios",
     include: ["tools/*/test/**/*.scenarios.ts"],
     fileParallelism: false,

@@ -22,7 +22,7 @@ function project(name: string, include: string, exclude: string[] = []): TestPro
       exclude: ["**/*.interop.test.ts", "**/{dist,node_modules,template}/**", leftOut, ...exclude],
       // Loading all modules anew for each file took more than half of the time. A test leaves nothing behind in one.
       isolate: include === MOCKING,
-      setupFiles: "tools/test-run/setup.ts",
+      setupFiles: ["tools/test-run/setup.ts", "tools/test-run/failure-report.ts"],
       // Generous, because the only thing that a slow machine should change is how long it takes. Simulations may
       // have to wait for a processor, too.
       testTimeout: name === "simulations" || name === "simulator" ? 600_000 : 60_000,
