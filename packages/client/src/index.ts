@@ -43,7 +43,6 @@ export type {
   QuorumChange,
   QuorumEvent,
   Reason,
-  RingIdentity,
 } from "@corosync/quorum/internal";
 export {
   CsError,
@@ -53,6 +52,7 @@ export {
   type IterationOptions,
   type ListenOptions,
   type Reconnected,
+  type RingId,
   type ServiceClient,
   type Subscription,
   type SubscriptionEvent,
@@ -67,7 +67,6 @@ export type {
   VoteMembersChange,
   VoteQuorumChange,
   VotequorumEvent,
-  VoteRingId,
   VoterState,
 } from "@corosync/votequorum/internal";
 export type { ReconnectOptions } from "./back-off.ts";

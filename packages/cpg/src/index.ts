@@ -1,3 +1,4 @@
+export type { RingId } from "@corosync/service";
 export type {
   ChangeReason,
   CpgChange,

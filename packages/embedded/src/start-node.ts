@@ -10,7 +10,12 @@ import {
 } from "@corosync/executive/internal";
 import type { Icmap } from "@corosync/icmap";
 import { nodeKey } from "@corosync/icmap";
-import { type ClientConnection, type EventLoop, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import {
+  type ClientConnection,
+  type MemoryTransport,
+  memoryTransport,
+  type TaskScheduler,
+} from "@corosync/ipc";
 import type { ServiceEngine } from "@corosync/service";
 import {
   type Logger,
@@ -70,7 +75,7 @@ export interface NodeOverrides {
   readonly engines?: readonly ServiceEngine[];
   readonly platform?: Partial<NodePlatform>;
   /** The event loop of the connections from this thread. */
-  readonly loop?: EventLoop;
+  readonly loop?: TaskScheduler;
   /** The value of `totem.transport`. Without it the tools assume knet. */
   readonly transportName?: string;
 }

@@ -1,5 +1,5 @@
 export type { ClientLimits } from "./client/ipc-client.ts";
-export type { EventLoop } from "./protocol/byte-channel.ts";
+export type { TaskScheduler } from "./protocol/byte-channel.ts";
 export type {
   ClientConnection,
   ConnectionHandler,

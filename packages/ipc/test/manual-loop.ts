@@ -1,7 +1,7 @@
-import type { EventLoop } from "../src/index.ts";
+import type { TaskScheduler } from "../src/index.ts";
 
 /** An event loop whose turns and clock the test advances. */
-export class ManualLoop implements EventLoop {
+export class ManualLoop implements TaskScheduler {
   #tasks: (() => void)[] = [];
   readonly #timers = new Map<object, { readonly at: number; readonly task: () => void }>();
   #nowMs = 0;

@@ -3,6 +3,7 @@ export { abortable, FORMATS, whenAborted } from "@corosync/codec/internal";
 export type { ClientConnection, ServerConnection } from "@corosync/ipc";
 export { CsError } from "@corosync/ipc";
 export type { CsErrorName } from "@corosync/ipc/internal";
+export type { RingId } from "@corosync/virtual-synchrony";
 export {
   type CallOptions,
   type CallParameters,

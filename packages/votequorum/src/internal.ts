@@ -7,7 +7,6 @@ export type {
   VoteMembersChange,
   VoteQuorumChange,
   VotequorumEvent,
-  VoteRingId,
   VoterState,
 } from "./client/votequorum-event.ts";
 export { QuorumConfigurationError } from "./engine/configuration.ts";

@@ -1,5 +1,6 @@
 import type { CmapClient } from "@corosync/cmap";
-import { MEMBERSHIP_REASON, type MembershipReason, type RingIdentity } from "@corosync/quorum/internal";
+import { MEMBERSHIP_REASON, type MembershipReason } from "@corosync/quorum/internal";
+import type { RingId } from "@corosync/service";
 import * as v from "valibot";
 
 const PREFIX = "stats.membership.";
@@ -14,7 +15,7 @@ const RECORD = v.object({
 export interface MembershipRecord {
   /** When it was formed, by the clock of the daemon's machine. */
   readonly time: Date;
-  readonly ringId: RingIdentity;
+  readonly ringId: RingId;
   readonly members: readonly number[];
   readonly reason: MembershipReason;
 }

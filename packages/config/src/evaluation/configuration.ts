@@ -6,8 +6,8 @@ import type { IpVersion } from "./addresses/name-resolution.ts";
 import type { LogSettings } from "./logging.ts";
 import type { SystemSettings } from "./system-settings.ts";
 import type { CryptoSettings } from "./totem/crypto-settings.ts";
-import type { Transport } from "./totem/totem-draft.ts";
-import type { TotemConfig } from "./totem/totem-timers.ts";
+import type { TransportName } from "./totem/totem-draft.ts";
+import type { TotemTimers } from "./totem/totem-timers.ts";
 
 /** A node and its address on one link. */
 export interface ConfiguredMember {
@@ -51,8 +51,8 @@ export interface MulticastSettings {
 
 /** A complete, valid configuration. */
 export interface Configuration {
-  readonly transport: Transport;
-  readonly totem: TotemConfig;
+  readonly transport: TransportName;
+  readonly totem: TotemTimers;
   readonly clusterName: string | null;
   /** The value of `totem.config_version`, or 0 if it is not set. */
   readonly configVersion: bigint;

@@ -1,4 +1,4 @@
-import type { Disconnected, Reconnected } from "@corosync/service";
+import type { Disconnected, Reconnected, RingId } from "@corosync/service";
 import type { ProcessAddress } from "../protocol/address-entry.ts";
 import { REASON } from "../protocol/message-ids.ts";
 
@@ -34,7 +34,7 @@ export interface CpgMembership {
 /** The ring's nodes changed. `members` lists all of them, including those with no process in the group. */
 export interface CpgConfiguration {
   readonly type: "configuration";
-  readonly ringId: { readonly representative: number; readonly sequence: number };
+  readonly ringId: RingId;
   readonly members: readonly number[];
 }
 

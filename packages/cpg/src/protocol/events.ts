@@ -1,4 +1,5 @@
 import { ByteSpan, CodecError, list, struct, u32, u64 } from "@corosync/codec";
+import type { RingId } from "@corosync/service";
 import { addressEntry, type ProcessAddress } from "./address-entry.ts";
 import { cpgName } from "./cpg-name.ts";
 
@@ -114,7 +115,7 @@ const totemConfchgHeader = struct("cpg totem_confchg", 44, {
 
 /** A change of the ring. */
 export interface TotemConfchg {
-  readonly ringId: { readonly representative: number; readonly sequence: number };
+  readonly ringId: RingId;
   readonly members: readonly number[];
 }
 

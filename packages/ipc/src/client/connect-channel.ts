@@ -1,4 +1,4 @@
-import type { ByteChannel, EventLoop } from "../protocol/byte-channel.ts";
+import type { ByteChannel, TaskScheduler } from "../protocol/byte-channel.ts";
 import type { ClientConnection } from "../protocol/connection.ts";
 import { ClientHandshake } from "./client-handshake.ts";
 import { type ClientLimits, IpcClient } from "./ipc-client.ts";
@@ -8,7 +8,7 @@ export interface ConnectChannelOptions {
   /** The name of the operation in error messages, such as `"connect to cpg"`. */
   readonly operation: string;
   readonly maxMessageBytes: number;
-  readonly loop: EventLoop;
+  readonly loop: TaskScheduler;
   readonly limits?: Partial<ClientLimits> | undefined;
 }
 

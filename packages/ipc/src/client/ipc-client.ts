@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { ByteChannel, ByteSink, EventLoop } from "../protocol/byte-channel.ts";
+import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import type { ClientConnection } from "../protocol/connection.ts";
 import { CsError } from "../protocol/cs-error.ts";
 import {
@@ -59,7 +59,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   onEvent: ((event: ByteSpan) => void) | null = null;
   #flowControl = 0;
   readonly #channel: ByteChannel;
-  readonly #loop: EventLoop;
+  readonly #loop: TaskScheduler;
   readonly #limits: ClientLimits;
   readonly #reader: FrameReader;
   readonly #output: OutputBuffer;
@@ -88,7 +88,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   constructor(
     channel: ByteChannel,
     handshake: HandshakeResult,
-    loop: EventLoop,
+    loop: TaskScheduler,
     limits?: Partial<ClientLimits>,
   ) {
     this.#channel = channel;

@@ -39,7 +39,7 @@ export interface ByteChannel {
 }
 
 /** The parts of the event loop that the core uses. */
-export interface EventLoop {
+export interface TaskScheduler {
   /** Monotonic time in ms. */
   now(): number;
   /** Runs `task` in a later turn, after tasks given before. */

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { InvariantError } from "@corosync/codec/internal";
-import type { ByteChannel, ByteSink, EventLoop } from "../protocol/byte-channel.ts";
+import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import type { ConnectionHandler, PeerCredentials, ServerConnection } from "../protocol/connection.ts";
 import { newConnectionCounters } from "../protocol/connection.ts";
 import {
@@ -39,7 +39,7 @@ export interface AcceptedClient {
 /** The server of a service, as its connections use it. */
 interface Server {
   readonly handler: ConnectionHandler;
-  readonly loop: EventLoop;
+  readonly loop: TaskScheduler;
   readonly limits: {
     readonly requestsPerTurn: number;
     readonly bytesPerTurn: number;

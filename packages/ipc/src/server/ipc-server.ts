@@ -2,9 +2,9 @@ import { InvariantError, LogLimiter } from "@corosync/codec/internal";
 import type {
   ByteChannel,
   ByteSink,
-  EventLoop,
   IdentityCheck,
   LibqbAcceptor,
+  TaskScheduler,
 } from "../protocol/byte-channel.ts";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "../protocol/connection.ts";
 import { Errno } from "../protocol/errno.ts";
@@ -18,7 +18,7 @@ import type { TransportLog } from "./transport-log.ts";
 export interface IpcServerOptions {
   readonly service: string;
   readonly handler: ConnectionHandler;
-  readonly loop: EventLoop;
+  readonly loop: TaskScheduler;
   readonly log: TransportLog;
   readonly limits?: Partial<ServerLimits> | undefined;
   /** A connection limit that services may share. By default `limits.connections` applies to this service alone. */
@@ -41,7 +41,7 @@ export interface IpcServerOptions {
  */
 export class IpcServer implements TransportServer {
   readonly handler: ConnectionHandler;
-  readonly loop: EventLoop;
+  readonly loop: TaskScheduler;
   readonly limits: ServerLimits;
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;

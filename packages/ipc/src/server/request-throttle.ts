@@ -1,4 +1,4 @@
-import type { EventLoop } from "../protocol/byte-channel.ts";
+import type { TaskScheduler } from "../protocol/byte-channel.ts";
 
 /** A client that has read nothing for this long may be waiting for its requests to be handled first. */
 const STALL_TIMEOUT_MS = 1000;
@@ -10,7 +10,7 @@ const STALL_TIMEOUT_MS = 1000;
  */
 export class RequestThrottle {
   readonly #limitBytes: number;
-  readonly #loop: EventLoop;
+  readonly #loop: TaskScheduler;
   readonly #release: () => void;
   /** Whether the client's requests are being delayed. */
   #holding = false;
@@ -19,7 +19,7 @@ export class RequestThrottle {
   #cancelTimer: (() => void) | null = null;
 
   /** @param limitBytes the queue size above which requests wait @param release schedules the delayed requests */
-  constructor(limitBytes: number, loop: EventLoop, release: () => void) {
+  constructor(limitBytes: number, loop: TaskScheduler, release: () => void) {
     this.#limitBytes = limitBytes;
     this.#loop = loop;
     this.#release = release;

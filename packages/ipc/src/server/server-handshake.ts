@@ -1,10 +1,10 @@
 import type {
   ByteChannel,
   ByteSink,
-  EventLoop,
   IdentityCheck,
   LibqbAcceptor,
   LibqbConnection,
+  TaskScheduler,
 } from "../protocol/byte-channel.ts";
 import type { PeerCredentials } from "../protocol/connection.ts";
 import { describeErrno, Errno, errnoOf } from "../protocol/errno.ts";
@@ -37,7 +37,7 @@ type StreamHello = Extract<Hello, { kind: "stream" }>;
 
 /** The parts of the server that the handshake uses. */
 interface Server {
-  readonly loop: EventLoop;
+  readonly loop: TaskScheduler;
   readonly limits: { readonly maxMessageBytes: number; readonly helloTimeoutMs: number };
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;

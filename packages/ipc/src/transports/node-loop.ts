@@ -1,7 +1,7 @@
-import type { EventLoop } from "../protocol/byte-channel.ts";
+import type { TaskScheduler } from "../protocol/byte-channel.ts";
 
 /** Node's own event loop. Its timers do not keep the process alive. */
-export const nodeLoop: EventLoop = {
+export const nodeLoop: TaskScheduler = {
   now: () => performance.now(),
   schedule(task) {
     setImmediate(task);
@@ -14,7 +14,7 @@ export const nodeLoop: EventLoop = {
 };
 
 /** Node's event loop, tuned for a client whose server is in another process. */
-export const clientLoop: EventLoop = {
+export const clientLoop: TaskScheduler = {
   ...nodeLoop,
   soon(task) {
     process.nextTick(task);
@@ -22,7 +22,7 @@ export const clientLoop: EventLoop = {
 };
 
 /** Node's event loop for a client in the ring's own thread, whose answer to a message can then leave with the next token. */
-export const ringLoop: EventLoop = { ...nodeLoop, schedule: (task) => process.nextTick(task) };
+export const ringLoop: TaskScheduler = { ...nodeLoop, schedule: (task) => process.nextTick(task) };
 
 let lastConnectionId = 0;
 

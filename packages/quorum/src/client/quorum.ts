@@ -10,7 +10,7 @@ import {
   subscribe,
 } from "@corosync/service";
 import { encodeBareRequest } from "@corosync/service/internal";
-import type { MembershipReason } from "@corosync/virtual-synchrony";
+import type { MembershipReason, RingId } from "@corosync/virtual-synchrony";
 import { decodeModelOne, decodeNodeList } from "../protocol/events.ts";
 import {
   EVENT_ID,
@@ -24,17 +24,11 @@ import {
   trackStartRequest,
 } from "../protocol/messages.ts";
 
-/** Identifies a ring by its representative and its sequence number. */
-export interface RingIdentity {
-  readonly representative: number;
-  readonly sequence: number;
-}
-
 /** Reports whether this node is quorate. It is sent after each change of membership or quorum. */
 export interface QuorumChange {
   readonly type: "quorum";
   readonly quorate: boolean;
-  readonly ringId: RingIdentity;
+  readonly ringId: RingId;
   /** Members of that ring, ascending; empty without a provider. */
   readonly view: readonly number[];
 }
@@ -42,7 +36,7 @@ export interface QuorumChange {
 /** The members after a synchronization, before the provider has decided. */
 export interface MembersChange {
   readonly type: "members";
-  readonly ringId: RingIdentity;
+  readonly ringId: RingId;
   readonly members: readonly number[];
   /** The nodes that joined. A node that left and came back in the meantime is in `left` as well. */
   readonly joined: readonly number[];

@@ -1,5 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
+import type { RingId } from "@corosync/service";
 import {
   abortable,
   ask,
@@ -18,7 +19,7 @@ import {
   deviceUpdateRequest,
 } from "../protocol/requests.ts";
 import { deviceNameToWire } from "./device-name-text.ts";
-import { decodeEvent, startTracking, type VotequorumEvent, type VoteRingId } from "./votequorum-event.ts";
+import { decodeEvent, startTracking, type VotequorumEvent } from "./votequorum-event.ts";
 
 /** The events of a quorum device. The device must poll again after each `members` event. */
 export type DeviceEvents = Subscription<SubscriptionEvent<VotequorumEvent>>;
@@ -32,9 +33,9 @@ export class QuorumDevice implements AsyncDisposable {
   #name: string;
   #events!: DeviceEvents;
   #connection: ClientConnection | null = null;
-  #ringId: VoteRingId | null = null;
+  #ringId: RingId | null = null;
   /** Polls that are waiting for the first ring id on a new connection. */
-  #awaitingRing: ((ringId: VoteRingId) => void)[] = [];
+  #awaitingRing: ((ringId: RingId) => void)[] = [];
 
   private constructor(name: string) {
     this.#name = name;
@@ -66,7 +67,7 @@ export class QuorumDevice implements AsyncDisposable {
   }
 
   /** The ring of the latest `members` event, even if that event has not been read yet. */
-  get ringId(): VoteRingId | null {
+  get ringId(): RingId | null {
     return this.#ringId;
   }
 
@@ -77,11 +78,7 @@ export class QuorumDevice implements AsyncDisposable {
    * @throws CsError CS_ERR_MESSAGE_ERROR when the ring has changed, CS_ERR_NOT_EXIST when the device is no longer
    *   registered, CS_ERR_ACCESS when the configuration no longer allows it
    */
-  async poll(
-    castsVote: boolean,
-    ringId: VoteRingId | null = this.#ringId,
-    signal?: AbortSignal,
-  ): Promise<void> {
+  async poll(castsVote: boolean, ringId: RingId | null = this.#ringId, signal?: AbortSignal): Promise<void> {
     const operation = "votequorum qdevice_poll";
     const ring = ringId ?? (await abortable(this.#nextRing(operation), signal));
     const fields = {
@@ -153,8 +150,8 @@ export class QuorumDevice implements AsyncDisposable {
   }
 
   /** @throws CsError when the device is closed before a ring id arrives */
-  async #nextRing(operation: string): Promise<VoteRingId> {
-    const reported = new Promise<VoteRingId>((resolve) => {
+  async #nextRing(operation: string): Promise<RingId> {
+    const reported = new Promise<RingId>((resolve) => {
       this.#awaitingRing.push(resolve);
     });
     const ringId = await Promise.race([reported, this.#events.closed.then(() => null)]);

@@ -1,15 +1,9 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
-import { ask, encodeRequest, responseHeader } from "@corosync/service";
+import { ask, encodeRequest, type RingId, responseHeader } from "@corosync/service";
 import { decodeExpectedVotesEvent, decodeNodeListEvent, decodeQuorumEvent } from "../protocol/events.ts";
 import { EVENT_ID, NODE_STATE, REQUEST_ID, TRACK } from "../protocol/message-ids.ts";
 import { trackStartRequest } from "../protocol/requests.ts";
-
-/** The id of a ring: its representative and its sequence number. */
-export interface VoteRingId {
-  readonly representative: number;
-  readonly sequence: number;
-}
 
 /** A node's state. The quorum device has `none`; a node that shuts down with allow_downscale is briefly `leaving`. */
 export type VoterState = keyof typeof NODE_STATE;
@@ -30,7 +24,7 @@ export interface ExpectedVotesChange {
 /** The members of a ring whose synchronization has begun. A quorum device polls with this ring's id. */
 export interface VoteMembersChange {
   readonly type: "members";
-  readonly ringId: VoteRingId;
+  readonly ringId: RingId;
   readonly members: readonly number[];
 }
 

@@ -1,4 +1,5 @@
 import { bytes, CodecError, type Struct, struct, u32, u64 } from "@corosync/codec";
+import type { RingId } from "@corosync/service";
 
 // Events (spec services-quorum-cmap-cfg 3.11), 24-byte header included in the size. Encoders write all but the
 // header; the context is the client's own 8 bytes.
@@ -17,7 +18,7 @@ export interface QuorumEvent {
 
 /** The members of a ring. */
 export interface NodeListEvent {
-  readonly ringId: { readonly representative: number; readonly sequence: number };
+  readonly ringId: RingId;
   readonly nodeIds: readonly number[];
 }
 

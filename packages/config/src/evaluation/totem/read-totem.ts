@@ -6,8 +6,8 @@ import { nodePositions } from "../node-keys.ts";
 import { type CryptoSettings, readCrypto } from "./crypto-settings.ts";
 import { bindLinksFromNodelist, readInterfaceLinks } from "./interface-links.ts";
 import { readNodelist } from "./nodelist.ts";
-import { LINK_MODES, TotemDraft, type Transport, totemError } from "./totem-draft.ts";
-import { readPingTimers, readTotemTimers, type TotemConfig } from "./totem-timers.ts";
+import { LINK_MODES, TotemDraft, type TransportName, totemError } from "./totem-draft.ts";
+import { readPingTimers, readTotemTimers, type TotemTimers } from "./totem-timers.ts";
 import { isWithoutNodelist, readNodeWithoutNodelist } from "./without-nodelist.ts";
 
 const MAX_LINK_MODE_BYTES = 63;
@@ -15,7 +15,7 @@ const MAX_LINK_MODE_BYTES = 63;
 export interface TotemReading {
   readonly draft: TotemDraft;
   readonly crypto: CryptoSettings;
-  readonly totem: TotemConfig;
+  readonly totem: TotemTimers;
 }
 
 /**
@@ -106,7 +106,7 @@ function readListedNodes(draft: TotemDraft): void {
   }
 }
 
-function readTransport(map: ConfigMap, withoutNodelist: boolean): Transport {
+function readTransport(map: ConfigMap, withoutNodelist: boolean): TransportName {
   const word = map.string("totem.transport") ?? (withoutNodelist ? "udp" : "knet");
   if (word === "udpu" || word === "udp" || word === "knet") return word;
   throw totemError("invalid-choice", "Invalid transport type. Should be udpu, udp or knet", {

@@ -22,7 +22,7 @@ export class TotemDraft {
   constructor(
     readonly map: ConfigMap,
     readonly environment: ConfigEnvironment,
-    readonly transport: Transport,
+    readonly transport: TransportName,
     /** Whether this is a 2.x file without a nodelist, whose members discover each other. */
     readonly withoutNodelist: boolean,
     /** Whether another node's host name may have no address. */
@@ -121,7 +121,7 @@ export function totemError(
   return new ConfigError("totem", code, summary, details, prefix);
 }
 
-function ipVersion(map: ConfigMap, transport: Transport): IpVersion {
+function ipVersion(map: ConfigMap, transport: TransportName): IpVersion {
   switch (map.string("totem.ip_version")) {
     case "ipv4":
       return "ipv4";
@@ -137,7 +137,7 @@ function ipVersion(map: ConfigMap, transport: Transport): IpVersion {
 }
 
 /** The values of `totem.transport`. */
-export type Transport = "udpu" | "udp" | "knet";
+export type TransportName = "udpu" | "udp" | "knet";
 
 /** The values of `totem.link_mode`. */
 export const LINK_MODES: readonly string[] = ["passive", "active", "rr"];

@@ -5,7 +5,7 @@ import type { Link } from "./totem-draft.ts";
  * The values that govern a ring (spec totem 5), as `TotemConfig` of `@corosync/totem` describes them; each is
  * published under `runtime.config.totem`.
  */
-export type TotemConfig = Readonly<ReturnType<typeof readTotemTimers>>;
+export type TotemTimers = Readonly<ReturnType<typeof readTotemTimers>>;
 
 const DEFAULT_TOKEN_COEFFICIENT_MS = 650;
 /** 1000 / HZ of the C daemon. */

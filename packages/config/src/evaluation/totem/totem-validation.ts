@@ -9,7 +9,7 @@ import { ConfigMap, type ReadonlyConfigMap } from "../../config-map.ts";
 import { nodeKeys, nodePositions, ringKeys } from "../node-keys.ts";
 import { isMulticastAddress } from "./interface-links.ts";
 import { LINK_MODES, type Link, type TotemDraft } from "./totem-draft.ts";
-import { readTotemTimers, type TotemConfig } from "./totem-timers.ts";
+import { readTotemTimers, type TotemTimers } from "./totem-timers.ts";
 
 const MIN_TIMEOUT_MS = 30;
 const MIN_HOLD_MS = 14;
@@ -20,7 +20,7 @@ const MIN_FAILURE_TIMEOUT_MS = 200;
  * udpu may be encrypted.
  * @throws ConfigError of step "validation": the first check that fails
  */
-export function validateTotem(draft: TotemDraft, totem: TotemConfig): void {
+export function validateTotem(draft: TotemDraft, totem: TotemTimers): void {
   const { map, configuredLinks, transport, withoutNodelist } = draft;
   if (configuredLinks.length === 0) throw invalid("no-links", "No interfaces defined");
   if (!withoutNodelist && map.number("nodelist.local_node_pos", "u32") === undefined) {
@@ -106,7 +106,7 @@ function validateLink({ map, transport, nodeId, broadcast }: TotemDraft, link: L
 }
 
 /** Checks the limits of the values that may change at run time (spec config 4.2). Returns null if all are valid. */
-function timerError(map: ConfigMap, totem: TotemConfig): ConfigError | null {
+function timerError(map: ConfigMap, totem: TotemTimers): ConfigError | null {
   const tooShort = (
     name: string,
     label: string,
@@ -167,7 +167,7 @@ function derivedRetransmitError(map: ConfigMap, valueMs: number): ConfigError | 
   });
 }
 
-function consensusError({ consensusMs, joinMs }: TotemConfig): ConfigError | null {
+function consensusError({ consensusMs, joinMs }: TotemTimers): ConfigError | null {
   if (consensusMs >= joinMs) return null;
   const message = `The consensus timeout parameter (${consensusMs} ms) may not be less than join timeout (${joinMs | 0} ms).`;
   return invalid("consensus-below-join", message, {
@@ -239,7 +239,7 @@ const SECTION = "totem.";
 
 /** The settings of a ring after a key of `totem` has changed while it runs. */
 export interface VolatileTotem {
-  readonly totem: TotemConfig;
+  readonly totem: TotemTimers;
   /** The effective values as keys under `runtime.config.totem.`. */
   readonly published: ReadonlyConfigMap;
   /** The C daemon's error message if the settings are invalid, or null. */

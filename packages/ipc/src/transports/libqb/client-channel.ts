@@ -1,4 +1,4 @@
-import { type ByteChannel, type ByteSink, type EventLoop, NO_SINK } from "../../protocol/byte-channel.ts";
+import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
 import { FrameType } from "../../protocol/frame.ts";
 import type { ReadableRingBuffer, WritableRingBuffer } from "./ring-buffer.ts";
 import { RingBufferReader, RingBufferWriter } from "./ring-buffer.ts";
@@ -42,7 +42,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   sink: ByteSink = NO_SINK;
   readonly #socket: ByteChannel;
   readonly #buffers: ClientRingBuffers;
-  readonly #loop: EventLoop;
+  readonly #loop: TaskScheduler;
   readonly #requests: RingBufferWriter;
   readonly #responses: RingBufferReader;
   readonly #events: RingBufferReader;
@@ -62,7 +62,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
     this.#poll();
   };
 
-  constructor(socket: ByteChannel, buffers: ClientRingBuffers, maxMessageBytes: number, loop: EventLoop) {
+  constructor(socket: ByteChannel, buffers: ClientRingBuffers, maxMessageBytes: number, loop: TaskScheduler) {
     this.#socket = socket;
     this.#buffers = buffers;
     this.#loop = loop;

@@ -1,5 +1,5 @@
 import { InvariantError } from "@corosync/codec/internal";
-import { type ByteChannel, type ByteSink, type EventLoop, NO_SINK } from "../../protocol/byte-channel.ts";
+import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
 import { FRAME_HEADER_BYTES, FrameType, ProtocolError } from "../../protocol/frame.ts";
 import {
   maxMessageCount,
@@ -40,7 +40,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   sink: ByteSink = NO_SINK;
   readonly #socket: ByteChannel;
   readonly #buffers: RingBuffers;
-  readonly #loop: EventLoop;
+  readonly #loop: TaskScheduler;
   readonly #requests: RingBufferReader;
   readonly #responses: WriteQueue;
   readonly #events: WriteQueue;
@@ -61,7 +61,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   #socketGone = false;
   #endReported = false;
 
-  constructor(socket: ByteChannel, buffers: RingBuffers, maxMessageBytes: number, loop: EventLoop) {
+  constructor(socket: ByteChannel, buffers: RingBuffers, maxMessageBytes: number, loop: TaskScheduler) {
     this.#socket = socket;
     this.#buffers = buffers;
     this.#loop = loop;

@@ -1,6 +1,6 @@
 import { connectChannel } from "../../client/connect-channel.ts";
 import type { ClientLimits } from "../../client/ipc-client.ts";
-import { type ByteChannel, type ByteSink, type EventLoop, NO_SINK } from "../../protocol/byte-channel.ts";
+import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
 import type {
   ClientConnection,
   ConnectionHandler,
@@ -18,7 +18,7 @@ export interface MemoryTransportOptions {
   /** The service's name, for log lines. */
   readonly service?: string;
   /** The event loop, by default Node's. A simulator injects its own. */
-  readonly loop?: EventLoop;
+  readonly loop?: TaskScheduler;
   readonly log?: TransportLog;
   readonly limits?: Partial<ServerLimits>;
   readonly clientLimits?: Partial<ClientLimits>;
@@ -75,7 +75,7 @@ const SLAB_BYTES = 8 * 1024;
 export class MemoryChannel implements ByteChannel {
   sink: ByteSink = NO_SINK;
   #other: MemoryChannel = this;
-  readonly #loop: EventLoop;
+  readonly #loop: TaskScheduler;
   /** Bytes from the other end that were not received yet; null is the end of the stream. */
   #inbox: (Uint8Array | null)[] = [];
   #slab = new Uint8Array(0);
@@ -88,11 +88,11 @@ export class MemoryChannel implements ByteChannel {
   #gone = false;
   readonly #run = (): void => this.#deliver();
 
-  private constructor(loop: EventLoop) {
+  private constructor(loop: TaskScheduler) {
     this.#loop = loop;
   }
 
-  static pair(loop: EventLoop): [MemoryChannel, MemoryChannel] {
+  static pair(loop: TaskScheduler): [MemoryChannel, MemoryChannel] {
     const one = new MemoryChannel(loop);
     const two = new MemoryChannel(loop);
     one.#other = two;
