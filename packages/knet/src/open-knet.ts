@@ -12,11 +12,16 @@ import {
   type KnetTopology,
 } from "./knet-core.ts";
 import { type LinkTimes, TICK_MS } from "./link.ts";
-import { interfaceMtuBytes, type LinkSocket, type OpenBatchSocket, openLinkSocket } from "./link-socket.ts";
 import { type CompressionSettings, createCompression, type FindCodec } from "./message-compression.ts";
+import { interfaceMtuBytes } from "./sockets/local-end.ts";
+import type { OpenDatagramSocket } from "./sockets/native-peer-socket.ts";
+import { openPeerSocket } from "./sockets/open-peer-socket.ts";
+import type { Endpoint, PeerSocket } from "./sockets/peer-socket.ts";
 
 /** The interval between attempts to bind an address that this machine does not have yet. */
 const ADDRESS_RETRY_MS = 1000;
+/** As in libknet (spec knet 4.3). */
+const SOCKET_BUFFER_BYTES = 8 * 1024 * 1024;
 
 /** One network that connects the hosts. All hosts use the same settings for it. */
 export interface KnetLink extends Partial<LinkTimes> {
@@ -59,7 +64,7 @@ export interface KnetOptions extends KnetNetwork, HostEvents {
   /** Takes log lines; without it there is no log. */
   readonly log?: (level: LogLevel, text: string) => void;
   /** `openDatagramSocket` of `@corosync/native`; without it Node's own sockets are used. */
-  readonly openBatchSocket?: OpenBatchSocket | null;
+  readonly openDatagramSocket?: OpenDatagramSocket | null;
 }
 
 const DEFAULT_TIMES: LinkTimes = {
@@ -92,7 +97,7 @@ export async function openKnet(options: KnetOptions): Promise<Knet> {
 interface LocalLink {
   readonly address: string;
   readonly port: number;
-  socket: LinkSocket | null;
+  socket: PeerSocket | null;
   retry: NodeJS.Timeout | null;
 }
 
@@ -120,12 +125,11 @@ export class Knet implements AsyncDisposable {
     this.core = new KnetCore(this.#topology(), envelope, compression, {
       now: () => performance.now(),
       send: (link, hostIds, datagrams) =>
-        this.#links[link]?.socket?.send(this.#unblocked(link, hostIds), datagrams) ?? false,
-      sendConnected: options.openBatchSocket
+        this.#links[link]?.socket?.multicast(this.#unblocked(link, hostIds), datagrams) ?? false,
+      sendConnected: options.openDatagramSocket
         ? undefined
         : (link, hostId, datagram) => {
-            if (this.#unblocked(link, [hostId]).length > 0)
-              this.#links[link]?.socket?.sendConnected?.(hostId, datagram);
+            if (this.#unblocked(link, [hostId]).length > 0) this.#links[link]?.socket?.send(hostId, datagram);
           },
       deliver: options.received ?? (() => {}),
       reachable: (hostId, reachable) => this.#notifyReachable(hostId, reachable),
@@ -245,18 +249,24 @@ export class Knet implements AsyncDisposable {
   /** Binds the link's socket. Returns false if this machine does not have the address. */
   async #bind(number: number, link: LocalLink): Promise<boolean> {
     try {
-      const socket = await openLinkSocket({
-        address: link.address,
-        port: link.port,
-        received: (bytes, offset, length, from) => {
-          if (!this.#closed && !this.#isBlocked(number, from)) this.core.receive(bytes, offset, length, from);
+      const socket = await openPeerSocket(
+        {
+          address: link.address,
+          port: link.port,
+          bufferBytes: SOCKET_BUFFER_BYTES,
+          fixedSourcePort: true,
+          received: (bytes, offset, length, from) => {
+            if (!this.#closed && !this.#isBlocked(number, from))
+              this.core.receive(bytes, offset, length, from);
+          },
+          portUnreachable: (address) => {
+            if (!this.#closed && !this.#isBlocked(number, address))
+              this.core.portUnreachable(number, address);
+          },
+          log: this.#log,
         },
-        portUnreachable: (address) => {
-          if (!this.#closed && !this.#isBlocked(number, address)) this.core.portUnreachable(number, address);
-        },
-        log: this.#log,
-        openBatchSocket: this.#options.openBatchSocket ?? null,
-      });
+        this.#options.openDatagramSocket ?? null,
+      );
       if (this.#links[number] === link && !this.#closed) link.socket = socket;
       else await socket.close();
       return true;
@@ -286,12 +296,22 @@ export class Knet implements AsyncDisposable {
     if (this.#closed) return;
     this.core.setTopology(this.#topology());
     this.#links.forEach((link, number) => {
-      const addresses = this.#network.hosts.flatMap(({ hostId, addresses }): [number, string][] => {
-        const address = addresses[number] ?? null;
-        return address === null || hostId === this.#options.hostId ? [] : [[hostId, address]];
+      if (!link?.socket) return;
+      link.socket.setPeers(this.#peersOn(number, link.port)).catch((error: Error) => {
+        // The link still works. Only the ICMP errors of some hosts are missed.
+        this.#log("warning", `link: ${number} cannot open a socket to every host: ${error.message}`);
       });
-      link?.socket?.setAddresses(new Map(addresses));
     });
+  }
+
+  /** The other hosts that have an address on a link. */
+  #peersOn(number: number, port: number): ReadonlyMap<number, Endpoint> {
+    const peers = new Map<number, Endpoint>();
+    for (const { hostId, addresses } of this.#network.hosts) {
+      const address = addresses[number] ?? null;
+      if (address !== null && hostId !== this.#options.hostId) peers.set(hostId, { address, port });
+    }
+    return peers;
   }
 
   #topology(): KnetTopology {

@@ -8,7 +8,7 @@ import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "../src/
 import { freePorts } from "./free-ports.ts";
 import { pattern } from "./virtual-links.ts";
 
-const openBatchSocket = (await loadNative())?.openDatagramSocket ?? null;
+const openDatagramSocket = (await loadNative())?.openDatagramSocket ?? null;
 const key = generateAuthkey(256, fillSystemRandom);
 
 const opened: Knet[] = [];
@@ -51,23 +51,26 @@ async function networkOf(hosts: number, links: number): Promise<KnetNetwork> {
   };
 }
 
-const SOCKETS = { "Node's sockets": null, ...(openBatchSocket && { "batched sockets": openBatchSocket }) };
+const SOCKETS = {
+  "Node's sockets": null,
+  ...(openDatagramSocket && { "batched sockets": openDatagramSocket }),
+};
 
-describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, openBatchSocket) => {
+describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, openDatagramSocket) => {
   it.runIf(process.platform === "linux")(
     "report a closed port, and lose nothing that goes to others",
     async () => {
       const network = await networkOf(3, 2);
       const suspects: string[] = [];
       const suspect = (hostId: number, evidence: string) => suspects.push(`${hostId} ${evidence}`);
-      const one = await open(1, network, { openBatchSocket, suspect });
+      const one = await open(1, network, { openDatagramSocket, suspect });
       const [two, three] = await Promise.all(
-        [2, 3].map((hostId) => open(hostId, network, { openBatchSocket })),
+        [2, 3].map((hostId) => open(hostId, network, { openDatagramSocket })),
       );
       await Promise.all([one.knet.reached(2), one.knet.reached(3), three!.knet.reached(1)]);
       const { links } = one.knet.core.hosts.get(2)!;
       const isReady = (link: (typeof links)[number]) =>
-        link!.connected && (openBatchSocket !== null || link!.acceptsConnected);
+        link!.connected && (openDatagramSocket !== null || link!.acceptsConnected);
       await vi.waitFor(() => expect(links.every(isReady)).toBe(true), { timeout: 5000 });
       await two!.knet.close();
       suspects.length = 0;
@@ -82,7 +85,7 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
 
   it("receive broadcast and unicast messages of every length", async () => {
     const network = await networkOf(3, 2);
-    const ends = await Promise.all([1, 2, 3].map((hostId) => open(hostId, network, { openBatchSocket })));
+    const ends = await Promise.all([1, 2, 3].map((hostId) => open(hostId, network, { openDatagramSocket })));
     const [one, two, three] = ends as [End, End, End];
     await Promise.all([one.knet.reached(2), one.knet.reached(3), two.knet.reached(1), three.knet.reached(1)]);
     const lengths = [1, 1400, 20_000, 65_536];
@@ -99,8 +102,8 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
   it("receive hundreds of consecutive fragmented messages", async () => {
     const network = { ...(await networkOf(2, 1)), mtuBytes: 1500 };
     const [one, two] = [
-      await open(1, network, { openBatchSocket }),
-      await open(2, network, { openBatchSocket }),
+      await open(1, network, { openDatagramSocket }),
+      await open(2, network, { openDatagramSocket }),
     ];
     await Promise.all([one.knet.reached(2), two.knet.reached(1)]);
     const COUNT = 200;

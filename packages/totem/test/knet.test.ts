@@ -7,7 +7,7 @@ import { knet, openTotem, type TotemDriver, totemConfig } from "../src/index.ts"
 import type { KnetTransport } from "../src/transport/knet.ts";
 import { cleanups, freePort, until } from "./socket-ring.ts";
 
-const openBatchSocket = (await loadNative())?.openDatagramSocket ?? null;
+const openDatagramSocket = (await loadNative())?.openDatagramSocket ?? null;
 
 interface Node {
   readonly driver: TotemDriver;
@@ -51,7 +51,7 @@ async function openNodes(
       transport: knet({
         links: ports.map((port) => ({ port, pingIntervalMs, pongTimeoutMs: 500 })),
         envelope: envelope(nodeId),
-        openBatchSocket: nodeId % 2 === 0 ? openBatchSocket : null,
+        openDatagramSocket: nodeId % 2 === 0 ? openDatagramSocket : null,
       }),
       config: totemConfig(count, { tokenTimeoutMs: 1000, netMtuBytes: 65_536 }),
       nodeId,

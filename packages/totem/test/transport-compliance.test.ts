@@ -15,8 +15,7 @@ const TRANSPORTS: Readonly<Record<string, (port: number) => OpenTransport>> = {
   udp: (port) => udp({ port, group: MULTICAST_GROUP }),
   "udp with broadcast, encrypted": (port) => udp({ port, group: "broadcast", envelope: envelope(1) }),
   knet: (port) => knet({ links: [{ port }] }),
-  "knet with sockets of @corosync/native": (port) =>
-    knet({ links: [{ port }], openBatchSocket: openDatagramSocket }),
+  "knet with sockets of @corosync/native": (port) => knet({ links: [{ port }], openDatagramSocket }),
   "a memory network": () => createMemoryNetwork().transport,
 };
 

@@ -190,7 +190,7 @@ function ringTransport(
     ...knetLinks(file),
     compression: knetCompression(file),
     envelope,
-    openBatchSocket: openDatagramSocket,
+    openDatagramSocket,
     findCodec: native?.compressionCodec ?? (() => null),
     log: logs.subsystem("KNET"),
   });

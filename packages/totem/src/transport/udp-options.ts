@@ -1,11 +1,13 @@
 import { isIP, isIPv6 } from "node:net";
 import type { LogLevel } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
-import type { PacketBatch } from "../ring/environment.ts";
 import type { Member, TransportInput } from "./transport.ts";
 
 /** IP and UDP headers, which C counts against netmtu only with encryption (spec totem 16). */
 const IP_UDP_BYTES = { 4: 28, 6: 48 } as const;
+
+/** The size to request for each buffer of a socket. */
+export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
 
 /** The settings of a node's sockets. */
 export interface SocketSettings {
@@ -93,7 +95,7 @@ export function peerText({ address, port }: Peer, defaultPort: number): string {
 }
 
 /** Whether two peers are the same node at the same address and port. */
-export function isSamePeer(a: Peer, b: Peer): boolean {
+function isSamePeer(a: Peer, b: Peer): boolean {
   return a.nodeId === b.nodeId && a.address === b.address && a.port === b.port;
 }
 
@@ -140,33 +142,4 @@ export function refuseMemberPorts(members: readonly Member[], transport: string)
   throw new RangeError(
     `members: node ${member.nodeId} has a port of its own, which ${transport} does not support; remove it, or use udpu`,
   );
-}
-
-/** Receives the result of a send: the system's error, or null. */
-export type SendOutcome = (error: NodeJS.ErrnoException | null) => void;
-
-/** Is called when the host at a numeric address says that no socket has the port. */
-export type PortUnreachable = (address: string, port: number) => void;
-
-/** Receives a packet, valid only during the call, and its sender's numeric address. */
-export type DatagramReceiver = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
-
-/**
- * The sockets between this node and the other members: either one Node socket per member, or a single socket that sends
- * and receives many datagrams per system call.
- */
-export interface MemberSockets {
-  /** Whether sent packets are still waiting for the kernel to accept them. */
-  readonly congested: boolean;
-  /** Sends every packet to every other member. */
-  multicast(batch: PacketBatch): void;
-  /** Sends a packet to every other member. `outcomes` gets the number of sends and returns their result callback. */
-  multicastReporting(packet: Uint8Array, outcomes: (sends: number) => SendOutcome): void;
-  /** Sends a packet, which must not be modified afterwards. It is lost if the node is not a peer. */
-  send(nodeId: number, packet: Uint8Array): void;
-  /** @throws the system's error when a socket cannot be opened */
-  setPeers(peers: readonly Peer[]): Promise<void>;
-  /** Stops sending to these nodes. Each call replaces the previous list. */
-  block(nodeIds: readonly number[]): void;
-  close(): Promise<void>;
 }

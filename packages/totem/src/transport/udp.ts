@@ -1,24 +1,25 @@
 import type { RemoteInfo, Socket } from "node:dgram";
 import { isIP, isIPv6 } from "node:net";
-import { setReceiveBuffer } from "@corosync/knet/internal";
-import type { PacketBatch } from "../ring/environment.ts";
-import { InterfaceWatch } from "./interface-watch.ts";
-import { type LocalEnd, localEnd, withoutZone } from "./local-end.ts";
-import { MulticastFirst } from "./multicast-first.ts";
 import {
   boundSocket,
-  ConnectedSocket,
-  closeSockets,
-  PeerSockets,
-  SOCKET_BUFFER_BYTES,
-} from "./node-sockets.ts";
+  closeSocket,
+  isCongested,
+  type LocalEnd,
+  localEnd,
+  withoutZone,
+} from "@corosync/knet/internal";
+import type { PacketBatch } from "../ring/environment.ts";
+import { InterfaceWatch } from "./interface-watch.ts";
+import { MulticastFirst } from "./multicast-first.ts";
 import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
 import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
   checkPort,
   nextPeers,
+  type Peer,
   refuseMemberPorts,
+  SOCKET_BUFFER_BYTES,
   type SocketSettings,
   type UdpOptions,
   udpOptions,
@@ -80,8 +81,8 @@ interface UdpSockets {
   readonly group: Socket;
   /** Receives tokens. */
   readonly token: Socket;
-  readonly toGroup: ConnectedSocket;
-  readonly toPeers: PeerSockets;
+  /** Sends everything, from the ring's port minus 1, as in C. */
+  readonly sender: Socket;
 }
 
 /**
@@ -99,8 +100,13 @@ class UdpTransport implements Transport {
   #closed = false;
   readonly #options: GroupOptions;
   readonly #sockets: UdpSockets;
+  readonly #layout: UdpLayout;
+  #peers: readonly Peer[];
+  #blocked: readonly number[] = [];
 
-  private constructor(options: GroupOptions, sockets: UdpSockets, refresh: () => void) {
+  private constructor(options: GroupOptions, sockets: UdpSockets, layout: UdpLayout) {
+    this.#layout = layout;
+    this.#peers = options.peers;
     this.#options = options;
     this.#sockets = sockets;
     const { envelope, bindAddress, log } = options;
@@ -109,11 +115,13 @@ class UdpTransport implements Transport {
     this.#packets = new PacketReceiver(options.peers, envelope);
     this.#seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
     const sent = (ok: boolean) => this.#packets.receiver?.multicastSent(ok);
-    this.#interfaceWatch = new InterfaceWatch(bindAddress, log, sent, refresh);
+    this.#interfaceWatch = new InterfaceWatch(bindAddress, log, sent, () => layout.refresh(sockets));
     this.#multicastFirst = new MulticastFirst((token, from) =>
       this.#packets.take(token, 0, token.length, withoutZone(from.address)),
     );
-    const { group, token } = sockets;
+    const { group, token, sender } = sockets;
+    // `multicastControl` notices an outage. Other lost packets are left to the timers of the ring.
+    sender.on("error", () => {});
     group.on("message", (bytes, from) => this.#groupDatagram(bytes, from));
     group.on("error", (error) => log("error", `UDP multicast socket: ${error.message}`));
     token.on("message", (bytes, from) => this.#multicastFirst.hold(bytes, from));
@@ -130,11 +138,11 @@ class UdpTransport implements Transport {
         `Without encryption any host that sends to ${options.group} can disrupt the ring. Use this group and port only for this cluster.`,
       );
     }
-    return new UdpTransport(options, sockets, () => layout.refresh(sockets));
+    return new UdpTransport(options, sockets, layout);
   }
 
   get congested(): boolean {
-    return this.#sockets.toGroup.congested || this.#sockets.toPeers.congested;
+    return !this.#closed && isCongested(this.#sockets.sender);
   }
 
   start(receiver: TransportReceiver): void {
@@ -144,24 +152,23 @@ class UdpTransport implements Transport {
   multicast(batch: PacketBatch): void {
     if (this.#closed) return;
     const { bytes, offsets, lengths, count } = this.#seal.sealBatch(batch);
-    for (let i = 0; i < count; i++) this.#sockets.toGroup.send(bytes, offsets[i]!, lengths[i]!);
+    for (let i = 0; i < count; i++)
+      this.#sockets.sender.send(bytes, offsets[i]!, lengths[i]!, this.port, this.#layout.groupAddress);
   }
 
   multicastControl(packet: Uint8Array): void {
     if (this.#closed) return;
     const bytes = this.#seal.seal(packet, packet.length);
-    const { toGroup, toPeers } = this.#sockets;
-    toGroup.sendReporting(bytes, this.#interfaceWatch.round(1));
-    for (const peer of toPeers.sockets) peer.connect();
+    this.#sockets.sender.send(bytes, this.port, this.#layout.groupAddress, this.#interfaceWatch.round(1));
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    const peer = this.#sockets.toPeers.get(nodeId);
-    if (!peer) return false;
-    if (this.#closed) return true;
+    const peer = this.#peers.find((one) => one.nodeId === nodeId);
+    if (peer === undefined || nodeId === this.#options.nodeId) return false;
+    if (this.#closed || this.#blocked.includes(nodeId)) return true;
     // The caller patches the token next, and the socket may still hold it: send a copy.
     const bytes = this.#seal.seal(token, length);
-    peer.send(bytes, 0, bytes.length);
+    this.#sockets.sender.send(bytes, this.port, this.#layout.local.zoned(peer.address));
     return true;
   }
 
@@ -171,12 +178,12 @@ class UdpTransport implements Transport {
     refuseMemberPorts(members, "udp");
     const peers = nextPeers(this.#options, members);
     this.#packets.setPeers(peers);
-    await this.#sockets.toPeers.setPeers(peers);
+    this.#peers = peers;
   }
 
   /** Blocked nodes still receive this node's multicasts, so they must block this node too. */
   block(nodeIds: readonly number[]): void {
-    this.#sockets.toPeers.block(nodeIds);
+    this.#blocked = nodeIds;
     this.#packets.block(nodeIds);
   }
 
@@ -189,8 +196,8 @@ class UdpTransport implements Transport {
     if (this.#closed) return;
     this.#closed = true;
     this.#packets.close();
-    const { group, token, toGroup, toPeers } = this.#sockets;
-    await Promise.all([closeSockets([group, token]), toGroup.close(), toPeers.close()]);
+    const { group, token, sender } = this.#sockets;
+    await Promise.all([group, token, sender].map(closeSocket));
   }
 
   #groupDatagram(bytes: Buffer, from: RemoteInfo): void {
@@ -204,43 +211,42 @@ class UdpTransport implements Transport {
 
 /** How the sockets of one transport are laid out (spec totem 15.2). */
 class UdpLayout {
-  readonly #local: LocalEnd;
-  readonly #groupAddress: string;
+  readonly local: LocalEnd;
+  readonly groupAddress: string;
   readonly #options: GroupOptions;
 
   constructor(options: GroupOptions) {
     this.#options = options;
-    this.#local = localEnd(options.bindAddress);
-    this.#groupAddress = this.#local.zoned(options.group);
+    this.local = localEnd(options.bindAddress);
+    this.groupAddress = this.local.zoned(options.group);
   }
 
   /** Leaves nothing open when it throws. */
   async open(): Promise<UdpSockets> {
-    const { peers, nodeId, port } = this.#options;
-    const toPeers = new PeerSockets(nodeId, ({ address }) => this.#sender(this.#local.zoned(address)));
+    const { port } = this.#options;
     const opened: Socket[] = [];
+    const bind = async (address: string, port: number): Promise<Socket> => {
+      const socket = await boundSocket({ address, port, bufferBytes: SOCKET_BUFFER_BYTES, reuseAddr: true });
+      opened.push(socket);
+      return socket;
+    };
     try {
-      const token = await boundSocket(this.#local, this.#local.address, port, true);
-      opened.push(token);
-      setReceiveBuffer(token, SOCKET_BUFFER_BYTES);
-      const toGroup = await this.#sender(this.#groupAddress);
-      opened.push(toGroup.socket);
-      await toPeers.setPeers(peers);
-      const group = await boundSocket(this.#local, this.#groupAddress, port, true);
-      opened.push(group);
-      setReceiveBuffer(group, SOCKET_BUFFER_BYTES);
+      const token = await bind(this.local.address, port);
+      const sender = await bind(this.local.address, port - 1);
+      this.#prepareSender(sender);
+      const group = await bind(this.groupAddress, port);
       this.#joinGroup(group);
-      return { group, token, toGroup, toPeers };
+      return { group, token, sender };
     } catch (error) {
-      await Promise.all([closeSockets(opened), toPeers.close()]);
+      await Promise.all(opened.map(closeSocket));
       throw error;
     }
   }
 
   /** Joins the group again, because an interface that was down may have been recreated without the membership. */
-  refresh({ group, toGroup }: UdpSockets): void {
+  refresh({ group, sender }: UdpSockets): void {
     if (this.#options.broadcast) return;
-    for (const apply of [() => this.#joinGroup(group), () => this.#selectInterface(toGroup.socket)]) {
+    for (const apply of [() => this.#joinGroup(group), () => this.#selectInterface(sender)]) {
       try {
         apply();
       } catch {
@@ -249,30 +255,22 @@ class UdpLayout {
     }
   }
 
-  /** Opens a socket that sends from the ring's port minus 1, as C does. It is connected to keep packets in order. */
-  async #sender(address: string): Promise<ConnectedSocket> {
-    const socket = await boundSocket(this.#local, this.#local.address, this.#options.port - 1, true);
-    const { broadcast, ttl } = this.#options;
-    try {
-      if (broadcast) socket.setBroadcast(true);
-      else {
-        socket.setMulticastLoopback(false);
-        socket.setMulticastTTL(ttl);
-        this.#selectInterface(socket);
-      }
-    } catch (error) {
-      socket.close();
-      throw error;
+  #prepareSender(sender: Socket): void {
+    if (this.#options.broadcast) {
+      sender.setBroadcast(true);
+      return;
     }
-    return ConnectedSocket.open(socket, address, this.#options.port);
+    sender.setMulticastLoopback(false);
+    sender.setMulticastTTL(this.#options.ttl);
+    this.#selectInterface(sender);
   }
 
   #joinGroup(group: Socket): void {
     if (this.#options.broadcast) group.setBroadcast(true);
-    else group.addMembership(this.#groupAddress, this.#local.multicastInterface);
+    else group.addMembership(this.groupAddress, this.local.multicastInterface);
   }
 
   #selectInterface(socket: Socket): void {
-    socket.setMulticastInterface(this.#local.multicastInterface);
+    socket.setMulticastInterface(this.local.multicastInterface);
   }
 }

@@ -1,17 +1,15 @@
+import { type OpenDatagramSocket, openPeerSocket, type PeerSocket } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
-import { BatchedMemberSockets, type OpenDatagramSocket } from "./batched-member-sockets.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
-import { localEnd } from "./local-end.ts";
-import { NodeMemberSockets } from "./node-sockets.ts";
 import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
 import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
   checkPort,
-  type MemberSockets,
   nextPeers,
   type Peer,
   peerText,
+  SOCKET_BUFFER_BYTES,
   type SocketSettings,
   type UdpOptions,
   udpOptions,
@@ -69,11 +67,14 @@ class UdpuTransport implements Transport {
   readonly #seal: PacketSeal;
   readonly #interfaceWatch: InterfaceWatch;
   readonly #discard = new PendingDiscard();
-  #sockets: MemberSockets | null = null;
+  /** Null while it is being opened, and after `close`. */
+  #socket: PeerSocket | null = null;
+  #blocked: readonly number[] = [];
+  /** The ids of the other members that are not blocked. */
+  #recipients: readonly number[] = [];
   #members: readonly Member[];
   #peers: readonly Peer[];
   #listedAddresses: ReadonlySet<string>;
-  #closed = false;
   readonly #options: UdpuOptions;
 
   private constructor(options: UdpuOptions) {
@@ -94,23 +95,30 @@ class UdpuTransport implements Transport {
   /** Binds the sockets. @throws the system's error when the address or port cannot be bound */
   static async open(options: UdpuOptions): Promise<UdpuTransport> {
     const transport = new UdpuTransport(options);
-    const local = localEnd(options.bindAddress);
-    const { openDatagramSocket } = options;
-    transport.#sockets =
-      openDatagramSocket === null
-        ? await NodeMemberSockets.open(local, options, transport.#datagram, transport.#portUnreachable)
-        : new BatchedMemberSockets(
-            openDatagramSocket,
-            local,
-            options,
-            transport.#datagram,
-            transport.#portUnreachable,
-          );
+    const socket = await openPeerSocket(
+      {
+        address: options.bindAddress,
+        port: options.port,
+        bufferBytes: SOCKET_BUFFER_BYTES,
+        fixedSourcePort: false,
+        received: transport.#datagram,
+        portUnreachable: transport.#portUnreachable,
+        log: options.log,
+      },
+      options.openDatagramSocket,
+    );
+    transport.#socket = socket;
+    try {
+      await transport.#applyPeers(socket);
+    } catch (error) {
+      await transport.close();
+      throw error;
+    }
     return transport;
   }
 
   get congested(): boolean {
-    return this.#sockets!.congested;
+    return this.#socket?.congested ?? false;
   }
 
   start(receiver: TransportReceiver): void {
@@ -119,24 +127,25 @@ class UdpuTransport implements Transport {
   }
 
   multicast(batch: PacketBatch): void {
-    if (!this.#closed) this.#sockets!.multicast(this.#seal.sealBatch(batch));
+    this.#socket?.multicast(this.#recipients, this.#seal.sealBatch(batch));
   }
 
   multicastControl(packet: Uint8Array): void {
-    if (this.#closed) return;
+    if (this.#socket === null) return;
     const bytes = this.#seal.seal(packet, packet.length);
-    this.#sockets!.multicastReporting(bytes, (sends) => this.#interfaceWatch.round(sends));
+    const outcome = this.#interfaceWatch.round(this.#recipients.length);
+    for (const nodeId of this.#recipients) this.#socket?.send(nodeId, bytes, outcome);
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    if (this.#closed) return true;
+    if (this.#socket === null) return true;
     // The caller patches the token next, and the socket may still hold it: send a copy.
-    this.#sockets!.send(nodeId, this.#seal.seal(token, length));
+    if (!this.#blocked.includes(nodeId)) this.#socket.send(nodeId, this.#seal.seal(token, length));
     return this.#members.some((member) => member.nodeId === nodeId);
   }
 
   async setMemberList(members: readonly Member[]): Promise<void> {
-    if (this.#closed) return;
+    if (this.#socket === null) return;
     const peers = nextPeers(this.#options, members);
     this.#logPeers("removing", unlisted(this.#peers, peers));
     this.#logPeers("adding new", unlisted(peers, this.#peers));
@@ -144,11 +153,26 @@ class UdpuTransport implements Transport {
     this.#peers = peers;
     this.#listedAddresses = addressesOf(peers);
     this.#packets.setPeers(peers);
-    await this.#sockets!.setPeers(peers);
+    await this.#applyPeers(this.#socket);
+  }
+
+  #applyPeers(socket: PeerSocket): Promise<void> {
+    this.#chooseRecipients();
+    return socket.setPeers(new Map(this.#otherPeers().map((peer) => [peer.nodeId, peer])));
+  }
+
+  #otherPeers(): readonly Peer[] {
+    return this.#peers.filter(({ nodeId }) => nodeId !== this.#options.nodeId);
+  }
+
+  #chooseRecipients(): void {
+    const others = this.#otherPeers().map(({ nodeId }) => nodeId);
+    this.#recipients = others.filter((nodeId) => !this.#blocked.includes(nodeId));
   }
 
   block(nodeIds: readonly number[]): void {
-    this.#sockets!.block(nodeIds);
+    this.#blocked = nodeIds;
+    this.#chooseRecipients();
     this.#packets.block(nodeIds);
   }
 
@@ -157,10 +181,10 @@ class UdpuTransport implements Transport {
   }
 
   async close(): Promise<void> {
-    if (this.#closed) return;
-    this.#closed = true;
+    const socket = this.#socket;
+    this.#socket = null;
     this.#packets.close();
-    await this.#sockets!.close();
+    await socket?.close();
   }
 
   #logPeers(action: string, peers: readonly Peer[]): void {
@@ -170,7 +194,7 @@ class UdpuTransport implements Transport {
 
   readonly #portUnreachable = (address: string, port: number): void => {
     const peer = this.#peers.find((one) => one.address === address && one.port === port);
-    if (peer !== undefined && !this.#closed) this.#packets.receiver?.suspect(peer.nodeId, "refused");
+    if (peer !== undefined && this.#socket !== null) this.#packets.receiver?.suspect(peer.nodeId, "refused");
   };
 
   readonly #datagram = (bytes: Uint8Array, offset: number, length: number, from: string): void => {

@@ -1,12 +1,11 @@
 import { once } from "node:events";
 import { afterAll, expect, it } from "vitest";
-import { localEnd } from "./local-end.ts";
-import { boundSocket, ConnectedSocket, PeerSockets } from "./node-sockets.ts";
-import type { Peer } from "./udp-options.ts";
+import { ConnectedSocket, ConnectedSockets } from "./connected-sockets.ts";
+import { boundSocket } from "./node-socket.ts";
 
-const LOCAL = localEnd("127.0.0.1");
-const receiver = await boundSocket(LOCAL, "127.0.0.1", 0);
-const sender = await boundSocket(LOCAL, "127.0.0.1", 0);
+const ANY_PORT = { address: "127.0.0.1", port: 0, bufferBytes: 65_536 };
+const receiver = await boundSocket(ANY_PORT);
+const sender = await boundSocket(ANY_PORT);
 afterAll(() => {
   receiver.close();
   sender.close();
@@ -28,20 +27,21 @@ it("reports a missing route, keeps its socket, and sends within the call once co
   expect([[...first], [...second]]).toEqual([[3], [4]]);
 });
 
-const peer = (nodeId: number, host = nodeId): Peer => ({ nodeId, address: `127.0.0.${host}`, port: 5405 });
+const endpoint = (host: number) => ({ address: `127.0.0.${host}`, port: 5405 });
+const listOf = (...ids: number[]) => new Map(ids.map((id) => [id, endpoint(id)]));
 
 function peerSockets() {
   const opened: ConnectedSocket[] = [];
   const refused = new Set<string>();
-  const peers = new PeerSockets(1, async ({ address, port }) => {
+  const peers = new ConnectedSockets(async ({ address, port }) => {
     if (refused.has(address)) throw new Error(`no socket to ${address}`);
-    const socket = await boundSocket(localEnd("127.0.0.1"), "127.0.0.1", 0);
+    const socket = await boundSocket(ANY_PORT);
     const connected = await ConnectedSocket.open(socket, address, port);
     opened.push(connected);
     return connected;
   });
   const destinations = (): string[] =>
-    peers.sockets.map(({ socket }) => socket.remoteAddress().address).sort();
+    [2, 3, 4, 5].flatMap((id) => peers.get(id)?.socket.remoteAddress().address ?? []);
   const stillOpen = (): number => opened.filter(({ socket }) => isOpen(socket)).length;
   return { peers, refused, opened, destinations, stillOpen };
 }
@@ -57,12 +57,12 @@ function isOpen(socket: ConnectedSocket["socket"]): boolean {
 
 it("has one socket to each other member, and keeps those of members that stay (spec totem 15.3)", async () => {
   const { peers, opened, destinations, stillOpen } = peerSockets();
-  await peers.setPeers([peer(1), peer(2), peer(3)]);
+  await peers.setPeers(listOf(2, 3));
   const toThree = peers.get(3);
-  await peers.setPeers([peer(1), peer(3), peer(4)]);
+  await peers.setPeers(listOf(3, 4));
   expect(destinations()).toEqual(["127.0.0.3", "127.0.0.4"]);
-  expect([peers.get(1), peers.get(2), peers.get(3)]).toEqual([undefined, undefined, toThree]);
-  await peers.setPeers([peer(1), peer(3, 33), peer(4)]);
+  expect(peers.get(3)).toBe(toThree);
+  await peers.setPeers(listOf(4).set(3, endpoint(33)));
   expect(destinations()).toEqual(["127.0.0.33", "127.0.0.4"]);
   expect([opened.length, stillOpen()]).toEqual([4, 2]);
   await peers.close();
@@ -71,27 +71,23 @@ it("has one socket to each other member, and keeps those of members that stay (s
 
 it("closes what it opened for a member that was removed meanwhile", async () => {
   const { peers, destinations, stillOpen } = peerSockets();
-  const changes = [[2, 3, 4], [], [4], [3, 2]].map((ids) =>
-    peers.setPeers([1, ...ids].map((id) => peer(id))),
-  );
+  const changes = [[2, 3, 4], [], [4], [3, 2]].map((ids) => peers.setPeers(listOf(...ids)));
   await Promise.all(changes);
   expect(destinations()).toEqual(["127.0.0.2", "127.0.0.3"]);
   expect(stillOpen()).toBe(2);
-  const last = peers.setPeers([peer(1), peer(5)]);
+  const last = peers.setPeers(listOf(5));
   await Promise.all([last, peers.close()]);
   expect(stillOpen()).toBe(0);
 });
 
-it("continues after a socket could not be opened, and also blocks members added later", async () => {
+it("continues after a socket could not be opened", async () => {
   const { peers, refused, destinations } = peerSockets();
   refused.add("127.0.0.2");
-  peers.block([3]);
-  const list = [peer(1), peer(2), peer(4)];
+  const list = listOf(2, 4);
   await expect(peers.setPeers(list)).rejects.toThrow("no socket to 127.0.0.2");
   expect(destinations()).toEqual(["127.0.0.4"]);
   refused.clear();
-  await peers.setPeers([peer(1), peer(2), peer(3)]);
+  await peers.setPeers(listOf(2, 3));
   expect(destinations()).toEqual(["127.0.0.2", "127.0.0.3"]);
-  expect([peers.get(2)!.blocked, peers.get(3)!.blocked]).toEqual([false, true]);
   await peers.close();
 });

@@ -10,13 +10,13 @@ const INTERFACES = { lo: [own("::1")], eth7: [own("fd00::1"), own("fe80::1")] };
 
 it("selects an interface by its address for IPv4", () => {
   const end = localEnd("192.0.2.1", INTERFACES);
-  expect([end.type, end.address, end.multicastInterface]).toEqual(["udp4", "192.0.2.1", "192.0.2.1"]);
+  expect([end.address, end.multicastInterface]).toEqual(["192.0.2.1", "192.0.2.1"]);
   expect(end.zoned("239.255.1.1")).toBe("239.255.1.1");
 });
 
 it("selects an interface by its zone for IPv6, which link-local addresses and groups need", () => {
   const end = localEnd("fd00::1", INTERFACES);
-  expect([end.type, end.address, end.multicastInterface]).toEqual(["udp6", "fd00::1", "::%eth7"]);
+  expect([end.address, end.multicastInterface]).toEqual(["fd00::1", "::%eth7"]);
   expect(["ff15::1", "fd00::2", "ff02::1", "fe80::2", "febf::2", "ff02::1%eth1"].map(end.zoned)).toEqual([
     "ff15::1",
     "fd00::2",

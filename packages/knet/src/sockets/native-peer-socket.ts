@@ -1,0 +1,106 @@
+import { type LocalEnd, localEnd } from "./local-end.ts";
+import type {
+  DatagramBatch,
+  DatagramReceiver,
+  Endpoint,
+  PeerSocket,
+  PeerSocketOptions,
+  PortUnreachable,
+  SendOutcome,
+} from "./peer-socket.ts";
+
+/** A UDP socket that sends and receives many datagrams in one system call. */
+export interface DatagramSocket {
+  /** Whether datagrams are waiting for room in the kernel's send buffer. */
+  readonly congested: boolean;
+  /** Replaces the destinations: numeric addresses, and the port of each. */
+  setDestinations(addresses: readonly string[], ports: readonly number[]): void;
+  /** Sends all datagrams to `count` of the destinations, from index `first` on. It copies those that have to wait. */
+  multicast(datagrams: DatagramBatch, first: number, count: number): void;
+  /** Sends one datagram to the destination with this index. Returns the system's error, or null. */
+  send(destination: number, datagram: Uint8Array): NodeJS.ErrnoException | null;
+  /** Frees the port at once; nothing is received or reported any more. */
+  close(): void;
+}
+
+/**
+ * Opens a `DatagramSocket`, as `openDatagramSocket` of `@corosync/native` does.
+ * @throws the system's error when the address or port is unavailable
+ */
+export type OpenDatagramSocket = (options: {
+  readonly address: string;
+  readonly port: number;
+  readonly bufferBytes: number;
+  readonly received: DatagramReceiver;
+  readonly portUnreachable: PortUnreachable;
+  readonly failed: (reason: string) => void;
+  readonly segmentationFailed: (reason: string) => void;
+}) => DatagramSocket;
+
+/** One socket of `@corosync/native` for all peers. */
+export class NativePeerSocket implements PeerSocket {
+  readonly #socket: DatagramSocket;
+  readonly #local: LocalEnd;
+  #peers: ReadonlyMap<number, Endpoint> = new Map();
+  /** The ids of the peers, in the order of the socket's destinations. */
+  #order: readonly number[] = [];
+  /** The ids of the last multicast to several peers, and how many of them are known. */
+  #group: { readonly peerIds: readonly number[]; readonly count: number } = { peerIds: [], count: 0 };
+
+  constructor(options: PeerSocketOptions, open: OpenDatagramSocket) {
+    const { address, port, bufferBytes, received, portUnreachable, log } = options;
+    this.#local = localEnd(address);
+    this.#socket = open({
+      address: this.#local.address,
+      port,
+      bufferBytes,
+      received,
+      portUnreachable,
+      failed: (reason) => log("error", `UDP socket of ${address}: ${reason}`),
+      segmentationFailed: (reason) => log("info", `No UDP segmentation offload for ${address} (${reason})`),
+    });
+  }
+
+  get congested(): boolean {
+    return this.#socket.congested;
+  }
+
+  async setPeers(peers: ReadonlyMap<number, Endpoint>): Promise<void> {
+    this.#peers = peers;
+    this.#putFirst([]);
+  }
+
+  multicast(peerIds: readonly number[], datagrams: DatagramBatch): boolean {
+    if (peerIds.length === 1) {
+      const index = this.#order.indexOf(peerIds[0]!);
+      if (index >= 0) this.#socket.multicast(datagrams, index, 1);
+    } else if (peerIds.length > 1) {
+      if (peerIds !== this.#group.peerIds) this.#putFirst(peerIds);
+      this.#socket.multicast(datagrams, 0, this.#group.count);
+    }
+    return false;
+  }
+
+  /** Reorders the destinations, because one system call reaches only adjacent ones. */
+  #putFirst(peerIds: readonly number[]): void {
+    const peers = [...this.#peers].map(([id, endpoint]) => ({ id, ...endpoint }));
+    const group = peers.filter(({ id }) => peerIds.includes(id));
+    const ordered = [...group, ...peers.filter(({ id }) => !peerIds.includes(id))];
+    this.#socket.setDestinations(
+      ordered.map(({ address }) => this.#local.zoned(address)),
+      ordered.map(({ port }) => port),
+    );
+    this.#order = ordered.map(({ id }) => id);
+    this.#group = { peerIds, count: group.length };
+  }
+
+  send(peerId: number, datagram: Uint8Array, outcome?: SendOutcome): void {
+    const index = this.#order.indexOf(peerId);
+    const error = index < 0 ? null : this.#socket.send(index, datagram);
+    outcome?.(error);
+  }
+
+  async close(): Promise<void> {
+    this.#socket.close();
+  }
+}

@@ -1,0 +1,59 @@
+/** Datagrams that share one buffer. */
+export interface DatagramBatch {
+  readonly bytes: Uint8Array;
+  readonly offsets: ArrayLike<number>;
+  readonly lengths: ArrayLike<number>;
+  readonly count: number;
+}
+
+/** A numeric IP address without a zone, and a UDP port. */
+export interface Endpoint {
+  readonly address: string;
+  readonly port: number;
+}
+
+/** Receives a datagram and its sender's numeric address. The bytes are valid only during the call. */
+export type DatagramReceiver = (bytes: Uint8Array, offset: number, length: number, from: string) => void;
+
+/** Is called when the host at a numeric address says that no socket has the port. */
+export type PortUnreachable = (address: string, port: number) => void;
+
+/** Receives the result of a send: the system's error, or null. */
+export type SendOutcome = (error: NodeJS.ErrnoException | null) => void;
+
+/** The local end of a `PeerSocket`. */
+export interface PeerSocketOptions extends Endpoint {
+  /** The size to request for each of the kernel's buffers. */
+  readonly bufferBytes: number;
+  /** Whether datagrams must leave from `port`. Otherwise they may leave from any port. */
+  readonly fixedSourcePort: boolean;
+  readonly received: DatagramReceiver;
+  readonly portUnreachable: PortUnreachable;
+  readonly log: (level: "error" | "info", text: string) => void;
+}
+
+/**
+ * A UDP port that exchanges datagrams with numbered peers: a link of knet, or Totem's transport udpu. The datagrams to
+ * one peer leave in the order of the calls. Those to an unknown peer are dropped.
+ */
+export interface PeerSocket {
+  /** Whether datagrams are queued because the kernel has no room for them. */
+  readonly congested: boolean;
+  /**
+   * Replaces the peers.
+   * @throws the system's first error if the sockets to some peers cannot be opened; the others are still opened
+   */
+  setPeers(peers: ReadonlyMap<number, Endpoint>): Promise<void>;
+  /**
+   * Sends all datagrams to each of these peers.
+   * @param peerIds should remain the same array until its content changes, and must not be modified
+   * @returns whether the buffer is still in use after the call
+   */
+  multicast(peerIds: readonly number[], datagrams: DatagramBatch): boolean;
+  /**
+   * Sends one datagram, which must not be modified afterwards. If the peer's host refuses it, `portUnreachable` is
+   * called. To that end it may leave from another port, even with `fixedSourcePort`.
+   */
+  send(peerId: number, datagram: Uint8Array, outcome?: SendOutcome): void;
+  close(): Promise<void>;
+}
