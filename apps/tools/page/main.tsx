@@ -6,6 +6,7 @@ import { History } from "./history.tsx";
 import { EMPTY_VIEW, followExporter, type LiveView } from "./live-view.ts";
 import { Nodes } from "./nodes.tsx";
 import { RingPicture } from "./ring-picture.tsx";
+import { Services } from "./services.tsx";
 import { Votes } from "./votes.tsx";
 import { type Fates, nextFate } from "./what-if.ts";
 
@@ -35,6 +36,7 @@ function Page() {
           <Activity samples={view.samples} />
           <History rings={view.history} nodes={cluster.nodes} />
           <Groups groups={view.groups} nodes={cluster.nodes} />
+          <Services services={cluster.services} />
         </main>
       )}
     </>

@@ -29,6 +29,7 @@ function startNode(): Promise<SingleNode> {
   map.setString("nodelist.node.0.name", "<b>alpha</b>");
   map.setNumber("nodelist.local_node_pos", "u32", 0);
   map.setString("runtime.members.1.status", "joined");
+  map.setString("runtime.defined_services.jobs.state", "serving");
   const quorum = createQuorumEngine({ providers: { corosync_votequorum: () => createVotequorumEngine() } });
   const cmap = createCmapEngine({ statistics: new StatisticsMap() });
   return SingleNode.start({ map, services: [cfgEngine(), cmap, createCpgEngine(), quorum] });
@@ -103,6 +104,7 @@ describe("the page of the exporter", () => {
     expect(history).toMatchObject([{ members: [1], quorate: true }]);
     expect(cluster).toMatchObject({
       name: "shop",
+      services: [{ name: "jobs", state: "serving" }],
       quorate: true,
       votes: { present: 1, expected: 1, needed: 1 },
     });

@@ -16,6 +16,7 @@ export type {
   CmapTrackOptions,
   CmapType,
   CmapValue,
+  ServiceStatus,
 } from "@corosync/cmap/internal";
 export type {
   ChangeReason,

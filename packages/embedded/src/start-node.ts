@@ -1,3 +1,4 @@
+import { SERVICE_STATUS_PREFIX } from "@corosync/client/internal";
 import { ConfigMap } from "@corosync/config";
 import { storeConfiguration, volatileTotem } from "@corosync/config/internal";
 import {
@@ -138,6 +139,7 @@ export async function startNode(
     netMtuBytes: totem.netMtuBytes,
   });
   if (transportName !== undefined) map.setString("totem.transport", transportName);
+  warnOfServiceFaults(map, nodeId, warn);
   const sockets = options.socketDirectory === undefined ? null : socketListener(options.socketDirectory);
   const transports = new Map<string, MemoryTransport>();
   let stopping: Promise<void> | undefined;
@@ -171,6 +173,19 @@ export async function startNode(
   }
   const open = (service: string) => transports.get(service)?.connect() ?? Promise.reject(notLoaded(service));
   return { node, map, open, stop, leave: () => (stopping ??= node.leave()) };
+}
+
+/** Warns when a defined service stops or has a new problem, because a program need not have a logger. */
+function warnOfServiceFaults(map: Icmap, nodeId: number, warn: (text: string) => void): void {
+  map.track(SERVICE_STATUS_PREFIX, { add: true, modify: true, prefix: true }, ({ key }) => {
+    const [name, field] = key.slice(SERVICE_STATUS_PREFIX.length).split(".");
+    const subject = `The service "${name}" on node ${nodeId}`;
+    if (field === "problem") warn(`${subject} has a problem: ${map.string(key)}`);
+    if (field === "state" && map.string(key) === "stopped") {
+      const reason = map.string(`${SERVICE_STATUS_PREFIX}${name}.reason`);
+      warn(`${subject} has stopped: ${reason}`);
+    }
+  });
 }
 
 /** Builds the map that a daemon would have if its corosync.conf said the same as the options. */

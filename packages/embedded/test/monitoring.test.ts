@@ -9,7 +9,7 @@ import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 
 const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
-const READY = { live: true, ready: true, reasons: [] };
+const READY = { live: true, ready: true, reasons: [], services: [] };
 const patiently = { timeoutMs: 20_000 };
 let ringIdDirectory: string;
 let network: ReturnType<typeof createMemoryNetwork>;
@@ -52,6 +52,7 @@ describe("health", () => {
       live: true,
       ready: false,
       reasons: ["there is no quorum; waiting for node 2"],
+      services: [],
     });
   });
 
@@ -82,13 +83,14 @@ describe("health", () => {
       live: false,
       ready: false,
       reasons: [expect.stringMatching(/^this node has stopped/)],
+      services: [],
     });
   });
 
   it("stops being live when the node has not answered for 10 s", async () => {
     const one = await open(1);
     vi.spyOn(one.quorum, "isQuorate").mockReturnValue(new Promise(() => undefined));
-    const silent = { ready: false, reasons: ["this node did not answer within 5 ms"] };
+    const silent = { ready: false, reasons: ["this node did not answer within 5 ms"], services: [] };
     expect(await one.health({ timeoutMs: 5 })).toEqual({ live: true, ...silent });
     const now = performance.now.bind(performance);
     vi.spyOn(performance, "now").mockImplementation(() => now() + 10_000);
@@ -100,8 +102,18 @@ describe("health", () => {
     const during = one.health(patiently);
     one.beforeClose(async () => void (await during));
     await one.close();
-    expect(await during).toEqual({ live: true, ready: false, reasons: ["the cluster is closing"] });
-    expect(await one.health()).toEqual({ live: false, ready: false, reasons: ["the cluster is closed"] });
+    expect(await during).toEqual({
+      live: true,
+      ready: false,
+      reasons: ["the cluster is closing"],
+      services: [],
+    });
+    expect(await one.health()).toEqual({
+      live: false,
+      ready: false,
+      reasons: ["the cluster is closed"],
+      services: [],
+    });
   });
 
   it("reports the program's own checks, also those that throw or never answer", async () => {

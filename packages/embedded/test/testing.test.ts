@@ -55,7 +55,12 @@ describe.concurrent("openTestCluster", () => {
     const names = [real, Object.getPrototypeOf(real)].flatMap((one) => Object.getOwnPropertyNames(one));
     expect(names).toEqual(expect.arrayContaining(["health", "registerMetrics", "setPeers"]));
     expect(names.filter((name) => !(name in node))).toEqual([]);
-    expect(await node.health({ timeoutMs: 20_000 })).toEqual({ live: true, ready: true, reasons: [] });
+    expect(await node.health({ timeoutMs: 20_000 })).toEqual({
+      live: true,
+      ready: true,
+      reasons: [],
+      services: [],
+    });
     await expect(node.setPeers(["a"])).rejects.toMatchObject({ code: "CS_ERR_NOT_SUPPORTED" });
     await cluster.kill(node);
     expect(await node.health()).toMatchObject({ live: false, ready: false });

@@ -6,9 +6,14 @@ import { InProcessDaemons } from "./in-process-daemons.ts";
 let nodes: InProcessDaemons;
 afterEach(() => nodes.stop());
 
-const READY = { live: true, ready: true, reasons: [] };
+const READY = { live: true, ready: true, reasons: [], services: [] };
 const patiently = { timeoutMs: 20_000 };
-const notReady = (reason: RegExp) => ({ live: true, ready: false, reasons: [expect.stringMatching(reason)] });
+const notReady = (reason: RegExp) => ({
+  live: true,
+  ready: false,
+  reasons: [expect.stringMatching(reason)],
+  services: [],
+});
 
 it("is ready only while a replicated state is writable, or once it is closed", async () => {
   nodes = new InProcessDaemons(2);

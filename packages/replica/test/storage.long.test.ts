@@ -69,7 +69,7 @@ it("stops a member whose directory is gone, says so, and lets it start again", a
   expect((await one.replicated.ended).code).toBe("CS_ERR_FAILED_OPERATION");
   const stopped = expect.stringMatching(/"default" has stopped: storage /);
   expect(warning).toHaveBeenCalledWith(stopped, "ReplicaWarning");
-  expect(await health()).toEqual({ live: false, ready: false, reasons: [stopped] });
+  expect(await health()).toEqual({ live: false, ready: false, reasons: [stopped], services: [] });
   await one.close();
   expect((await open(1)).get("key")).toBe(1);
   expect((await health()).live).toBe(true);

@@ -57,6 +57,9 @@ export const CAUSES = {
   "daemon-restarted": "past",
   "daemon-paused": "past",
   // Faults that have not disturbed the ring.
+  "service-stopped": "none",
+  "service-waiting": "none",
+  "service-problem": "none",
   "slow-client": "none",
   "disk-full": "none",
   "cluster-name-mismatch": "none",

@@ -1,4 +1,5 @@
 import { CAUSES, type Cause, here, problem } from "./cause.ts";
+import { causesInServices } from "./defined-services.ts";
 import type { DaemonAnswers, Evidence } from "./evidence.ts";
 import { causesInFiles } from "./file-causes.ts";
 import { failureCounts } from "./history.ts";
@@ -47,6 +48,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
     ...causesBetweenNodes(evidence),
     ...causesInSettings(evidence),
     ...causesInVotes(evidence),
+    ...causesInServices(evidence),
     ...causesOnPaths(evidence, symptoms),
   ];
   // Advice on settings comes before measurements that have done no harm.

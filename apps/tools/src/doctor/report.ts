@@ -1,5 +1,6 @@
 import { styleText } from "node:util";
 import type { Cause } from "./cause.ts";
+import { serviceLines } from "./defined-services.ts";
 import type { Diagnosis } from "./diagnose.ts";
 import type { Evidence } from "./evidence.ts";
 
@@ -36,6 +37,8 @@ export function reportText(
         others.map(({ text }) => text),
       ),
     );
+  const services = serviceLines(evidence);
+  if (services.length > 0) blocks.push(list("Services", services));
   if (unknown.length > 0) blocks.push(list("Could not determine", unknown));
   return `${blocks.join("\n\n")}\n`;
 }

@@ -22,6 +22,7 @@ export function pageCluster(state: NodeStatus): PageCluster {
       votes: node.votes?.votes ?? null,
       links: node.nodeId === state.nodeId ? [] : linksTo(node, state),
     })),
+    services: state.services,
     votes: own && {
       present: own.totalVotes,
       expected: own.expectedVotes,

@@ -38,6 +38,19 @@ export interface PageCluster {
   readonly nodes: readonly PageNode[];
   /** Null without votequorum. */
   readonly votes: PageVotes | null;
+  /** The defined services of the local node. */
+  readonly services: readonly PageService[];
+}
+
+/** A defined service. The fields are those of `ServiceStatus`. */
+export interface PageService {
+  readonly name: string;
+  readonly state: string;
+  readonly version: number;
+  readonly declaredVersion: number;
+  readonly bytes: number;
+  readonly reason: string | null;
+  readonly problem: string | null;
 }
 
 /** The vote counts from votequorum. */

@@ -1,6 +1,7 @@
+import type { ServiceStatus } from "@corosync/cmap/internal";
 import { abortable, whenAborted } from "@corosync/service";
 import type { Cpg } from "../cpg.ts";
-import { readNodes, type StatusServices } from "./read-status.ts";
+import { readDefinedServices, readNodes, type StatusServices } from "./read-status.ts";
 
 /** The result of `health`. */
 export interface Health {
@@ -9,12 +10,17 @@ export interface Health {
    * seconds, the storage of a replicated state has failed, or the cluster is closed. It does not depend on other nodes.
    */
   readonly live: boolean;
-  /** Whether writes can be made: the node has quorum, the ring delivers, and every replicated state is writable. */
+  /**
+   * Whether writes can be made: the node has quorum, the ring delivers, every replicated state is writable, and no
+   * service is joining, waiting or stopped.
+   */
   readonly ready: boolean;
   /** Why the program is not ready. It is empty exactly when `ready` is true. */
   readonly reasons: string[];
   /** What needs attention although it does not affect `ready`, such as a store that is nearly full. Absent if nothing does. */
   readonly warnings?: string[];
+  /** This node's services that were made with `defineService`. Empty if the node does not answer. */
+  readonly services: ServiceStatus[];
 }
 
 /** Options of `health`. */
@@ -95,15 +101,30 @@ export class HealthMonitor {
     }
     const node: ReadinessCheck = () =>
       quorate ? ringReason(this.#services, signal, timeoutMs) : noQuorumReason(this.#services, signal);
-    const outcomes = await Promise.all([node, ...this.#checks].map((check) => runCheck(check, signal)));
+    const [outcomes, defined] = await Promise.all([
+      Promise.all([node, ...this.#checks].map((check) => runCheck(check, signal))),
+      abortable(readDefinedServices(this.#services.cmap, signal), signal).then(
+        (services) => ({ services, error: null }),
+        (error) => ({ services: [], error: messageOf(error) }),
+      ),
+    ]);
     const found = outcomes.flatMap((outcome) =>
       typeof outcome === "string" ? { live: true, reason: outcome } : (outcome ?? []),
     );
     const failures = found.filter((outcome) => "reason" in outcome);
     const warnings = found.flatMap((outcome) => ("warning" in outcome ? outcome.warning : []));
-    const reasons = failures.map(({ reason }) => reason);
+    const reasons = [...failures.map(({ reason }) => reason), ...serviceReasons(defined.services)];
+    // A node that is too slow for the other checks also fails this one, which would add nothing.
+    if (defined.error !== null && reasons.length === 0)
+      reasons.push(`the status of the services could not be read: ${defined.error}`);
     const live = failures.every((failure) => failure.live);
-    return { live, ready: reasons.length === 0, reasons, ...(warnings.length > 0 && { warnings }) };
+    return {
+      live,
+      ready: reasons.length === 0,
+      reasons,
+      services: defined.services,
+      ...(warnings.length > 0 && { warnings }),
+    };
   }
 }
 
@@ -154,6 +175,13 @@ async function ringReason(
   }
 }
 
+/** Synchronizing is no reason, because all nodes do so at each change of members. */
+function serviceReasons(services: readonly ServiceStatus[]): string[] {
+  return services
+    .filter(({ state }) => state !== "serving" && state !== "synchronizing")
+    .map(({ name, state, reason }) => `the service "${name}" is ${state}${reason ? `: ${reason}` : ""}`);
+}
+
 async function noQuorumReason({ cmap }: Services, signal: AbortSignal): Promise<string> {
   const nodes = await abortable(readNodes(cmap, signal), signal).catch(() => []);
   const absent = nodes
@@ -163,7 +191,7 @@ async function noQuorumReason({ cmap }: Services, signal: AbortSignal): Promise<
 }
 
 function notReady(live: boolean, reason: string): Health {
-  return { live, ready: false, reasons: [reason] };
+  return { live, ready: false, reasons: [reason], services: [] };
 }
 
 function messageOf(error: unknown): string {

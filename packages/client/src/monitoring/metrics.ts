@@ -1,4 +1,4 @@
-import type { NodeStatus } from "@corosync/cmap/internal";
+import { type NodeStatus, SERVICE_STATES, type ServiceStatus } from "@corosync/cmap/internal";
 import { nameOrAddress } from "./read-status.ts";
 
 /** One value of a metric. */
@@ -204,6 +204,26 @@ const METRICS: readonly Metric[] = [
   ),
   statistic("gauge", "clients", "ipcs.global.active", "Open client connections"),
   statistic("counter", "clients_closed_total", "ipcs.global.closed", "Closed client connections"),
+
+  [
+    "gauge",
+    "corosync_service_state",
+    "Whether a defined service is in each state on this node",
+    ({ services }) =>
+      services.flatMap((service) =>
+        SERVICE_STATES.map(
+          (state): Sample => [flag(state === service.state), { service_name: service.name, state }],
+        ),
+      ),
+  ],
+  serviceGauge("version", "Version at which the ring runs a service", ({ version }) => version),
+  serviceGauge(
+    "declared_version",
+    "Version of a service's code on this node",
+    ({ declaredVersion }) => declaredVersion,
+  ),
+  serviceGauge("size_bytes", "Serialized size of a service's state when last measured", ({ bytes }) => bytes),
+  serviceGauge("problem", "Whether a service reports a problem", ({ problem }) => flag(problem !== null)),
 ];
 
 /** The metrics that `corosync-exporter` serves and `registerMetrics` registers. */
@@ -241,6 +261,16 @@ function statistic(
       const value = statistics[key];
       return value === undefined ? [] : [[value * factor, {}]];
     },
+  ];
+}
+
+/** Defines a gauge for each defined service. The label is not `service`, which the Prometheus Operator sets itself. */
+function serviceGauge(name: string, help: string, read: (service: ServiceStatus) => number): Metric {
+  return [
+    "gauge",
+    `corosync_service_${name}`,
+    help,
+    ({ services }) => services.map((service) => [read(service), { service_name: service.name }]),
   ];
 }
 

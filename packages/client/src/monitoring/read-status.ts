@@ -1,5 +1,13 @@
 import type { CfgClient } from "@corosync/cfg";
-import { type NodeStatus, nodesFromMap, STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
+import {
+  type NodeStatus,
+  nodesFromMap,
+  SERVICE_STATUS_PREFIX,
+  type ServiceStatus,
+  STATUS_KEYS,
+  servicesFromMap,
+  statusFromMaps,
+} from "@corosync/cmap/internal";
 import type { Quorum } from "@corosync/quorum";
 import type { QuorumChange, QuorumEvent } from "@corosync/quorum/internal";
 import { CsError, type Subscription, type SubscriptionEvent } from "@corosync/service";
@@ -26,7 +34,7 @@ export async function readNodeStatus(
   known?: QuorumChange,
 ): Promise<NodeStatus> {
   const nodeId = await cluster.cfg.localNodeId(signal);
-  const values = await readMaps(cluster.cmap, STATUS_KEYS.nodePrefixes, signal);
+  const values = await readMaps(cluster.cmap, [...STATUS_KEYS.nodePrefixes, SERVICE_STATUS_PREFIX], signal);
   return withServices(statusFromMaps(nodeId, values, Date.now()), cluster, signal, known);
 }
 
@@ -46,6 +54,12 @@ export async function readMaps(cmap: Cmap, prefixes: readonly string[], signal: 
 /** Reads the `nodes` of a status, without their votes and the addresses in use. @throws CsError */
 export async function readNodes(cmap: Cmap, signal?: AbortSignal): Promise<NodeStatus["nodes"]> {
   return nodesFromMap(await readValues(cmap, await listKeys(cmap, STATUS_KEYS.nodePrefixes, signal), signal));
+}
+
+/** Reads the `services` of a status. @throws CsError */
+export async function readDefinedServices(cmap: Cmap, signal: AbortSignal): Promise<ServiceStatus[]> {
+  const keys = await listKeys(cmap, [SERVICE_STATUS_PREFIX], signal);
+  return servicesFromMap(await readValues(cmap, keys, signal));
 }
 
 /**

@@ -98,6 +98,7 @@ const PREFIXES = [
   "runtime.config.",
   "runtime.totem.",
   "runtime.state_dir.",
+  "runtime.defined_services.",
   "uidgid.config.",
   "system.",
   "nodelist.",

@@ -14,6 +14,10 @@ const MAPS = {
   "runtime.members.1.status": "joined",
   "runtime.members.2.status": "left",
   "runtime.members.2.config_version": "7",
+  "runtime.defined_services.jobs.state": "serving",
+  "runtime.defined_services.jobs.version": 1,
+  "runtime.defined_services.jobs.declared_version": 2,
+  "runtime.defined_services.jobs.bytes": 300,
   "stats.knet.node1.link0.connected": 1,
   "stats.knet.node2.link0.connected": 1,
   "stats.knet.node2.link1.connected": 1,
@@ -48,6 +52,28 @@ it.each([
   [{ "totem.link_mode": "rr" }, [true, true]],
 ])("with %j uses the links %j", (keys, used) => {
   expect(statusOf(keys).links.map(({ isInUse }) => isInUse)).toEqual(used);
+});
+
+it("has the defined services", () => {
+  expect(statusOf().services).toEqual([
+    {
+      name: "jobs",
+      state: "serving",
+      version: 1,
+      declaredVersion: 2,
+      bytes: 300,
+      reason: null,
+      problem: null,
+    },
+  ]);
+});
+
+it("counts a service in an unknown state as waiting", () => {
+  expect(statusOf({ "runtime.defined_services.jobs.state": "new" }).services[0]?.state).toBe("waiting");
+});
+
+it("is parsed from a report without services", () => {
+  expect(parseNodeStatus(JSON.stringify({ ...statusOf(), services: undefined }))?.services).toEqual([]);
 });
 
 it("survives JSON, except for control characters", () => {

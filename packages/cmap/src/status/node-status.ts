@@ -1,4 +1,5 @@
 import * as v from "valibot";
+import { SERVICE_STATES, type ServiceStatus } from "./service-status.ts";
 
 /** The statistics of a status, by their keys in the stats map without `stats.`. */
 export const STATISTICS = [
@@ -88,6 +89,16 @@ const ring = v.object({
   joined: v.array(number),
 });
 
+const service: v.GenericSchema<ServiceStatus> = v.object({
+  name: text,
+  state: v.picklist(SERVICE_STATES),
+  version: number,
+  declaredVersion: number,
+  bytes: number,
+  reason: v.nullable(text),
+  problem: v.nullable(text),
+});
+
 const schema = v.object({
   nodeId: number,
   /** Whether the node runs C Corosync. */
@@ -114,6 +125,8 @@ const schema = v.object({
   stall: v.nullable(v.object({ path: text, ms: number })),
   /** The mistakes in its options that a node inside a program has noticed. */
   problems: v.array(text),
+  /** The services that were made with `defineService`. */
+  services: v.optional(v.array(service), () => []),
 
   // The maps do not have the rest. It is null or empty, unless our daemon has made the status itself.
   uptimeMs: v.nullable(number),

@@ -1,5 +1,6 @@
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
 import { type NodeStatus, STATISTICS } from "./node-status.ts";
+import { SERVICE_STATES, SERVICE_STATUS_PREFIX, type ServiceStatus } from "./service-status.ts";
 
 /** The values of a daemon's two maps, by key. */
 export type MapValues = ReadonlyMap<string, string | number>;
@@ -8,7 +9,7 @@ export type MapValues = ReadonlyMap<string, string | number>;
 export const STATUS_KEYS = {
   /** Enough for `nodes`. */
   nodePrefixes: [NODE_PREFIX, "runtime.members."],
-  /** With these and `ofLink`, enough for the metrics. Listing the stats map costs a daemon much more. */
+  /** With these, the keys of the services and `ofLink`, enough for the metrics. Listing the stats map costs a daemon much more. */
   single: [
     "totem.cluster_name",
     "totem.transport",
@@ -28,6 +29,7 @@ export const STATUS_KEYS = {
     "runtime.config.totem.",
     "runtime.state_dir.",
     "runtime.problems.",
+    SERVICE_STATUS_PREFIX,
     "stats.schedmiss.",
     "stats.ipcs.service",
   ],
@@ -92,6 +94,7 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
     })),
     stall: stalledPath ? { path: stalledPath, ms: now - number("runtime.state_dir.stalled_since") } : null,
     problems: matching(values, /^runtime\.problems\..*/).map(([key]) => text(key)!),
+    services: servicesFromMap(values),
     ...{ quorate: null, ringId: null, uptimeMs: null, cpuWaitMs: 0, rings: null, file: null },
     ...{ refusals: [], excluded: {}, interfaces: [], exits: [] },
   };
@@ -128,6 +131,24 @@ export function nodesFromMap(values: MapValues): NodeStatus["nodes"] {
       addresses: matching(section ?? new Map(), /^ring(\d)_addr$/).map(([key, link]) => {
         return { link: Number(link), configured: section!.get(key)!, used: null, port: null };
       }),
+    };
+  });
+}
+
+/** Returns the `services` of a status. */
+export function servicesFromMap(values: MapValues): ServiceStatus[] {
+  return matching(values, /^(runtime\.defined_services\.([^.]+)\.)state$/).map(([key, prefix, name]) => {
+    const number = (field: string) => Number(values.get(prefix + field)) || 0;
+    const text = (field: string) => values.get(prefix + field)?.toString() ?? null;
+    return {
+      name: name!,
+      // A state that only a newer daemon knows must not count as ready.
+      state: SERVICE_STATES.find((state) => state === values.get(key)) ?? "waiting",
+      version: number("version"),
+      declaredVersion: number("declared_version"),
+      bytes: number("bytes"),
+      reason: text("reason"),
+      problem: text("problem"),
     };
   });
 }

@@ -27,7 +27,7 @@ const ROOT = join(import.meta.dirname, "../../../..");
 const DOCUMENT = readFileSync(join(ROOT, "docs/deployment.md"), "utf8");
 const PROGRAMS = ["bun@1.5.0", "deno@2.9.6", "esbuild@0.28.2", "pm2@7.0.4"];
 const NPM_OPTIONS = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
-const READY = { live: true, ready: true, reasons: [] };
+const READY = { live: true, ready: true, reasons: [], services: [] };
 const PATIENTLY = { timeout: 200_000, interval: 50 };
 
 const folder = mkdtempSync(join(tmpdir(), "runtimes-"));
