@@ -1,3 +1,4 @@
+export { AuthkeyError, type CipherName, type HashName } from "@corosync/crypto";
 export type { CatalogueKey } from "./catalogue/catalogue-key.ts";
 export { KEY_CATALOGUE } from "./catalogue/key-catalogue.ts";
 export { ConfigError, type ConfigErrorCode, type ConfigExitCode, type FilePosition } from "./config-error.ts";
@@ -6,7 +7,7 @@ export type { Configuration, ConfiguredMember, LinkSettings } from "./evaluation
 export type { Evaluation, EvaluationOptions } from "./evaluation/evaluate.ts";
 export type { LogSettings } from "./evaluation/logging.ts";
 export type { SystemSettings } from "./evaluation/system-settings.ts";
-export type { CipherName, CryptoSettings, HashName, KeySource } from "./evaluation/totem/crypto-settings.ts";
+export type { CryptoSettings, KeySource } from "./evaluation/totem/crypto-settings.ts";
 export type { TransportName } from "./evaluation/totem/totem-draft.ts";
 export type { TotemTimers } from "./evaluation/totem/totem-timers.ts";
 export type { Finding, Severity } from "./findings/finding.ts";

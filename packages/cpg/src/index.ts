@@ -1,4 +1,4 @@
-export type { RingId } from "@corosync/service";
+export { CsError, type RingId } from "@corosync/service";
 export type {
   ChangeReason,
   CpgChange,

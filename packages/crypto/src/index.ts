@@ -1,5 +1,6 @@
-export { Authkey, authkeyFromBytes, type FillRandom, generateAuthkey } from "./authkey.ts";
+export { Authkey, AuthkeyError, authkeyFromBytes, type FillRandom, generateAuthkey } from "./authkey.ts";
 export { type CipherName, CipherSuiteError, type HashName } from "./envelope/cipher-suite.ts";
+export type { CryptoLibrary } from "./envelope/crypto-library.ts";
 export type { EnvelopeOptions, PacketFormat } from "./envelope/envelope-options.ts";
 export { createEnvelope } from "./envelope/openssl-envelope.ts";
 export type { PacketEnvelope } from "./envelope/packet-envelope.ts";

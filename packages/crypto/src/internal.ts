@@ -1,6 +1,6 @@
 // For the other packages of this project. Any release may change these.
+
 export {
-  AuthkeyError,
   authkeyFromConfig,
   DEFAULT_AUTHKEY_BYTES,
   MAX_AUTHKEY_BYTES,
@@ -9,6 +9,7 @@ export {
 export { BARE_ENVELOPE } from "./envelope/bare-envelope.ts";
 export { ChangingEnvelope } from "./envelope/changing-envelope.ts";
 export { CIPHER_NAMES, HASH_NAMES } from "./envelope/cipher-suite.ts";
+export { CRYPTO_LIBRARIES } from "./envelope/crypto-library.ts";
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
 export { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";

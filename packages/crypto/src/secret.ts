@@ -1,8 +1,8 @@
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { authkeyFromBytes, MIN_AUTHKEY_BYTES } from "./authkey.ts";
+import { CRYPTO_LIBRARIES, type CryptoLibrary } from "./envelope/crypto-library.ts";
 import type { PacketFormat } from "./envelope/envelope-options.ts";
-import { createEnvelope } from "./envelope/openssl-envelope.ts";
 import type { PacketEnvelope } from "./envelope/packet-envelope.ts";
 import { fillSystemRandom } from "./system-random.ts";
 
@@ -57,25 +57,29 @@ function checkSecret(secret: unknown, option: string): string {
 export function secretEnvelope(
   secrets: readonly string[],
   format: PacketFormat = "corosync2",
+  library: CryptoLibrary = "openssl",
 ): PacketEnvelope {
-  const envelopes = secrets.map((secret) => derivedEnvelope(secret, format));
-  let sealing = envelopes.length - 1;
+  const envelopes = secrets.map((secret) => derivedEnvelope(secret, format, library));
+  const oldest = envelopes.at(-1);
+  if (oldest === undefined) throw new RangeError("an envelope needs at least one secret");
+  let sealing = oldest;
   return {
-    overheadBytes: envelopes[0]!.overheadBytes,
-    sealedLength: (plainLength) => envelopes[0]!.sealedLength(plainLength),
-    plainLimit: (sealedBytes) => envelopes[0]!.plainLimit(sealedBytes),
-    seal: (plain, offset, length, out, outOffset) =>
-      envelopes[sealing]!.seal(plain, offset, length, out, outOffset),
+    overheadBytes: sealing.overheadBytes,
+    sealedLength: (plainLength) => sealing.sealedLength(plainLength),
+    plainLimit: (sealedBytes) => sealing.plainLimit(sealedBytes),
+    seal: (plain, offset, length, out, outOffset) => sealing.seal(plain, offset, length, out, outOffset),
     open(packet, offset, length, out, outOffset) {
-      const usual = envelopes[sealing]!.open(packet, offset, length, out, outOffset);
-      if (usual >= 0) return usual;
-      for (const [index, envelope] of envelopes.entries()) {
-        const opened = index === sealing ? usual : envelope.open(packet, offset, length, out, outOffset);
-        if (opened < 0) continue;
-        sealing = Math.min(sealing, index);
-        return opened;
+      const result = sealing.open(packet, offset, length, out, outOffset);
+      if (result >= 0) return result;
+      for (const envelope of envelopes) {
+        if (envelope === sealing) continue;
+        const plainLength = envelope.open(packet, offset, length, out, outOffset);
+        if (plainLength < 0) continue;
+        const isNewer = envelopes.indexOf(envelope) < envelopes.indexOf(sealing);
+        if (isNewer) sealing = envelope;
+        return plainLength;
       }
-      return usual;
+      return result;
     },
     wipe() {
       for (const envelope of envelopes) envelope.wipe();
@@ -84,7 +88,7 @@ export function secretEnvelope(
 }
 
 /** Returns an envelope with AES-256 and HMAC-SHA-256, whose key is derived from the secret by HKDF. */
-function derivedEnvelope(secret: string, format: PacketFormat): PacketEnvelope {
+function derivedEnvelope(secret: string, format: PacketFormat, library: CryptoLibrary): PacketEnvelope {
   const bytes = (text: string) => new TextEncoder().encode(text);
   const derived = hkdf(
     sha256,
@@ -94,5 +98,6 @@ function derivedEnvelope(secret: string, format: PacketFormat): PacketEnvelope {
     MIN_AUTHKEY_BYTES,
   );
   const key = authkeyFromBytes(derived, "secret");
+  const createEnvelope = CRYPTO_LIBRARIES[library];
   return createEnvelope({ cipher: "aes256", hash: "sha256", key, format, fillRandom: fillSystemRandom })!;
 }

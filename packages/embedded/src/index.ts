@@ -1,3 +1,6 @@
+export { CsError } from "@corosync/client";
+export { CipherSuiteError } from "@corosync/crypto";
+export { RingIdFileError, ServiceLoadError } from "@corosync/executive";
 export type { EmbeddedCluster } from "./embedded-cluster.ts";
 export type { ServiceModule, ServiceOption } from "./load-services.ts";
 export {

@@ -1,7 +1,6 @@
 import { mkdirSync, realpathSync, statSync } from "node:fs";
 import type { Listen } from "@corosync/executive";
-import { listenStream, serviceAddress } from "@corosync/ipc";
-import { AddressInUseError } from "@corosync/ipc/internal";
+import { AddressInUseError, listenStream, serviceAddress } from "@corosync/ipc";
 
 /** The permission bits of users other than the owner and the group. */
 const OTHERS = 0o007;

@@ -1,6 +1,19 @@
 export { ByteSpan } from "@corosync/codec";
+export { AddressInUseError } from "@corosync/ipc";
 export type { ServiceEngine, ServiceHost } from "@corosync/service";
+export { RingError, RingIdFileError } from "@corosync/totem";
 export type { AccessPolicy } from "./access-policy.ts";
-export { createExecutive, type Executive, type ExecutiveOptions, type Listen } from "./executive.ts";
+export {
+  createExecutive,
+  type Executive,
+  type ExecutiveOptions,
+  type Listen,
+  ServiceLoadError,
+} from "./executive.ts";
 export { LocalRing, type LocalRingOptions } from "./local-ring.ts";
 export type { ExecutiveLog } from "./rare-log.ts";
+export {
+  type StartExecutiveOptions,
+  type StartedExecutive,
+  startExecutive,
+} from "./system/start-executive.ts";

@@ -1,6 +1,5 @@
 // For the other packages of this project. Any release may change these.
 export { accessPolicy, type IdSet } from "./access-policy.ts";
-export { ServiceLoadError } from "./executive.ts";
 export { type ClusterNode, createNode } from "./node/create-node.ts";
 export type { KnetControl } from "./node/link-status.ts";
 export { knetCompression, type NodeConfiguration, nodeConfiguration } from "./node/node-configuration.ts";

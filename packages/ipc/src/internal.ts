@@ -11,4 +11,3 @@ export { startThread } from "./start-thread.ts";
 export { ringLoop } from "./transports/node-loop.ts";
 export { connectPort, type PortServer, servePorts } from "./transports/port/port-transport.ts";
 export { isAddressServed } from "./transports/stream/address.ts";
-export { AddressInUseError } from "./transports/stream/listen.ts";

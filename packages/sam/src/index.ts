@@ -1,3 +1,4 @@
+export { CsError } from "@corosync/client";
 export type { HealthCallback } from "./application/health-callback.ts";
 export { Sam, type SamOptions, sam } from "./application/sam.ts";
 export { MAX_STORED_BYTES } from "./protocol/commands.ts";

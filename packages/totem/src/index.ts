@@ -1,4 +1,5 @@
 export type { LogLevel } from "@corosync/codec/internal";
+export { CipherSuiteError, type CryptoLibrary } from "@corosync/crypto";
 export type { RingId } from "@corosync/virtual-synchrony";
 export { type CreateRingOptions, createRing } from "./create-ring/create-ring.ts";
 export type { RingEvent, RingEvents, RingMembership, RingMessage } from "./create-ring/event-queue.ts";
@@ -15,7 +16,7 @@ export {
 export type { Logger } from "./logger.ts";
 export type { PacketBatch } from "./ring/environment.ts";
 export { type TotemConfig, type TotemSettings, totemConfig } from "./ring/totem-config.ts";
-export { RingIdFile } from "./ring-id-file.ts";
+export { RingIdFile, RingIdFileError } from "./ring-id-file.ts";
 export { Totem } from "./totem.ts";
 export { type KnetLinks, type KnetSettings, knet } from "./transport/knet.ts";
 export { createMemoryNetwork, type MemoryNetwork } from "./transport/memory-network.ts";

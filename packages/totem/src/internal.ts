@@ -1,12 +1,12 @@
 // For the other packages of this project. Any release may change these.
 export type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
+export { takeUnstartedRing } from "./create-ring/create-ring.ts";
 export { ringConfig } from "./create-ring/ring-settings.ts";
 export { SYSTEM_LOOP } from "./driver.ts";
 export type { GroupCounters } from "./group/totem-groups.ts";
 export { subsystemLogs } from "./logger.ts";
 export type { RingCounters } from "./ring/counters.ts";
 export { USUAL_FAILURE_TIMEOUT_MS } from "./ring/totem-config.ts";
-export { RingIdFileError } from "./ring-id-file.ts";
 export { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemBehaviour } from "./totem-behaviour.ts";
 export type { TotemObservation, TotemSizes } from "./totem-observation.ts";
 export { KnetTransport } from "./transport/knet.ts";

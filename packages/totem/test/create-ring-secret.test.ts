@@ -1,4 +1,6 @@
-import { describe, expect, it } from "vitest";
+import { CRYPTO_LIBRARIES } from "@corosync/crypto/internal";
+import { waitFor } from "@corosync/lab-process";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createRing, knet, type OpenTransport, udpu } from "../src/index.ts";
 import { cleanups, envelope, freePort, openTransport, until } from "./socket-ring.ts";
 
@@ -29,6 +31,21 @@ describe("createRing with a secret", () => {
     await first.multicast(Buffer.from("hello"));
     await until(() => received.includes("hello"), "the message");
     expect([first, ...strangers].map((ring) => ring.members)).toEqual([[1, 2], [3], [4]]);
+  });
+
+  it("forms a ring of members that use different libraries", async () => {
+    const noble = vi.spyOn(CRYPTO_LIBRARIES, "noble");
+    onTestFinished(() => noble.mockRestore());
+    const options = {
+      members,
+      settings,
+      secret: SECRET,
+      transport: udpu({ port: await freePort("127.0.0.1") }),
+    };
+    await using first = await createRing({ ...options, nodeId: 1 });
+    await using second = await createRing({ ...options, nodeId: 2, cryptoLibrary: "noble" });
+    await waitFor(() => first.members.includes(2) && second.members.includes(1));
+    expect(noble).toHaveBeenCalledOnce();
   });
 
   it("refuses one that is missing or short, or that the transport would not use", async () => {

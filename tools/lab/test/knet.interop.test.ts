@@ -72,6 +72,20 @@ describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("kne
   );
 });
 
+it.concurrent("a node that encrypts with @noble shares a ring, and its file, with C", () =>
+  withCluster(
+    ["ts", "c"],
+    { ...TWO_LINKS, links: 1, system: { crypto_library: "noble" } },
+    async (cluster) => {
+      await cluster.startAll();
+      await cluster.node(1).waitForLog(/crypto library: noble/);
+      const clients = await cluster.joinAll(20_000);
+      for (const client of clients) client.send(100);
+      const sent = clients.map((by) => ({ by, count: 100 }));
+      await expectOneOrder(clients, sent, 60_000);
+    },
+  ));
+
 describe.concurrent("a new key that one member lacks", () => {
   const config: ConfigOptions = { ...TWO_LINKS, links: 1 };
   const NAMED = /(not been loaded by node 3$|but node 3 left the ring without having loaded it)/;

@@ -1,7 +1,7 @@
 import { type Configuration, KEY_CATALOGUE, type ReadonlyConfigMap } from "@corosync/config";
 import type { StartFault } from "@corosync/config/internal";
-import { createExecutive, LocalRing } from "@corosync/executive";
-import { machineLoad, nodeMap, ServiceLoadError } from "@corosync/executive/internal";
+import { createExecutive, LocalRing, ServiceLoadError } from "@corosync/executive";
+import { machineLoad, nodeMap } from "@corosync/executive/internal";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createMonEngine } from "@corosync/resources";
 import { createVotequorumEngine } from "@corosync/votequorum";

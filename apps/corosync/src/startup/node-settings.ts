@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { type AuthkeyFile, type Configuration, readAuthkey } from "@corosync/config";
 import { parseIpAddress } from "@corosync/config/internal";
-import { AuthkeyError } from "@corosync/crypto/internal";
+import { AuthkeyError } from "@corosync/crypto";
 import { type NodeConfiguration, nodeConfiguration } from "@corosync/executive/internal";
 import { SCTP_UNSUPPORTED } from "../config-check/start-faults.ts";
 import { DaemonExit, EXIT } from "../exit.ts";

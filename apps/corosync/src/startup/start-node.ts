@@ -2,12 +2,12 @@ import { strerrorWithNumber } from "@corosync/codec/internal";
 import type { Configuration, LogSettings } from "@corosync/config";
 import { type ConfigurationReading, knetLinks } from "@corosync/config/internal";
 import { CipherSuiteError, type PacketEnvelope } from "@corosync/crypto";
+import { ServiceLoadError } from "@corosync/executive";
 import {
   type ClusterNode,
   createNode,
   knetCompression,
   type NodePlatform,
-  ServiceLoadError,
   type StateDirectory,
   type StopReason,
   systemPlatform,
@@ -20,12 +20,12 @@ import {
   type OpenTotemOptions,
   type OpenTransport,
   openTotem,
+  RingIdFileError,
   type TotemDriver,
   type TotemDriverOptions,
   udp,
   udpu,
 } from "@corosync/totem";
-import { RingIdFileError } from "@corosync/totem/internal";
 import { clientAccess } from "../clients/client-access.ts";
 import { clientListener, refuseServedNames } from "../clients/serve-clients.ts";
 import { DaemonExit, EXIT } from "../exit.ts";

@@ -78,6 +78,13 @@ const SYSTEM = section("system", [
     { choices: YES_NO, use: "stored" },
   ],
   ["state_dir", "str", "/var/lib/corosync", "working directory"],
+  [
+    "crypto_library",
+    "str",
+    "openssl",
+    "what encrypts the ring's packets",
+    { choices: ["openssl", "noble"], use: "own" },
+  ],
   ["ipc_socket_dir", "str", null, "folder of the service sockets", { use: "own" }],
   [
     "ipc_backlog_limit",

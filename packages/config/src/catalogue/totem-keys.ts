@@ -45,7 +45,7 @@ const CRYPTO = section("totem", [
     "crypto_model",
     "str",
     "nss",
-    "encryption library; Node's is always used",
+    "encryption library of C nodes; see system.crypto_library",
     { choices: ["nss", "openssl"] },
   ],
   [

@@ -1,3 +1,4 @@
+import type { CryptoLibrary } from "@corosync/crypto";
 import { ConfigError } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "./environment.ts";
@@ -15,6 +16,8 @@ export interface SystemSettings {
    * (`system.ipc_backlog_limit`, not a key of the C daemon).
    */
   readonly ipcBacklogMebibytes: number;
+  /** What encrypts the ring's packets (`system.crypto_library`, not a key of the C daemon). */
+  readonly cryptoLibrary: CryptoLibrary;
   readonly realtimeScheduling: boolean;
   /** The nice value of the process group, or one end of its range. Null means that it is not set. */
   readonly priority: number | "max" | "min" | null;
@@ -56,6 +59,7 @@ export function readSystem(
     stateDirectory: readStateDirectory(map, environment),
     ipcSocketDirectory: map.string("system.ipc_socket_dir") || null,
     ipcBacklogMebibytes: map.number("system.ipc_backlog_limit", "u32") ?? 0,
+    cryptoLibrary: map.string("system.crypto_library") === "noble" ? "noble" : "openssl",
     realtimeScheduling: (map.string("system.sched_rr") ?? "yes") === "yes",
     priority: priority(map.string("system.priority"), testOnly),
     moveToRootCgroup: cgroup === "yes" || cgroup === "no" ? cgroup : "auto",

@@ -1,7 +1,7 @@
 import { chmodSync, chownSync, mkdtempSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { AuthkeyError } from "@corosync/crypto/internal";
+import { AuthkeyError } from "@corosync/crypto";
 import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
 import { readAuthkey } from "./authkey-file.ts";
 

@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
 import { strerror } from "@corosync/codec/internal";
-import { type Authkey, authkeyFromBytes } from "@corosync/crypto";
-import { AuthkeyError, MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
+import { type Authkey, AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
+import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 
 const GROUP_OR_WORLD_READABLE = 0o044;
 

@@ -131,6 +131,10 @@ const KEY_CHOICES: ReadonlyMap<string, Choices> = new Map<string, Choices>([
     },
   ],
   ["system.qb_ipc_type", { allowed: ["native", "shm", "socket"], error: "Invalid system.qb_ipc_type" }],
+  [
+    "system.crypto_library",
+    { allowed: ["openssl", "noble"], error: "Invalid system.crypto_library.", listed: true },
+  ],
   ["system.sched_rr", { allowed: YES_NO, error: "Invalid system.sched_rr value" }],
   [
     "system.move_to_root_cgroup",

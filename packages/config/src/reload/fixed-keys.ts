@@ -20,7 +20,11 @@ const FIXED_KEYS: readonly string[] = [
   "system.qb_ipc_type",
   "system.state_dir",
 ];
-const OWN_FIXED_KEYS: readonly string[] = ["system.ipc_socket_dir", "system.ipc_backlog_limit"];
+const OWN_FIXED_KEYS: readonly string[] = [
+  "system.ipc_socket_dir",
+  "system.ipc_backlog_limit",
+  "system.crypto_library",
+];
 /** The keys that decide how packets are encrypted and authenticated. */
 const CRYPTO_KEYS: readonly string[] = [
   "totem.secauth",

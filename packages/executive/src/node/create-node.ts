@@ -113,8 +113,10 @@ class RunningNode implements ClusterNode {
     this.ringConfig = totem;
     if (crypto !== undefined) {
       const log = (text: string) => platform.log("TOTEM", "info", text);
+      const library = file?.system.cryptoLibrary ?? "openssl";
+      if (library !== "openssl") log(`crypto library: ${library}`);
       try {
-        this.crypto = new RingCrypto(crypto, { ...platform.crypto, format: crypto.format }, log);
+        this.crypto = new RingCrypto(crypto, { ...platform.crypto, format: crypto.format, library }, log);
       } finally {
         crypto.key?.wipe();
       }

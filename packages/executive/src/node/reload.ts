@@ -13,8 +13,7 @@ import {
   type ReloadTarget,
   ringMembers,
 } from "@corosync/config/internal";
-import { CipherSuiteError } from "@corosync/crypto";
-import { AuthkeyError } from "@corosync/crypto/internal";
+import { AuthkeyError, CipherSuiteError } from "@corosync/crypto";
 import type { Icmap } from "@corosync/icmap";
 import { CompressionError } from "@corosync/knet/internal";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";

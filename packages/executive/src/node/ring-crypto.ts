@@ -1,13 +1,18 @@
 import { ReloadRefusal } from "@corosync/config/internal";
-import {
-  type Authkey,
-  type CipherName,
-  createEnvelope,
-  type EnvelopeOptions,
-  type HashName,
-  type PacketEnvelope,
+import type {
+  Authkey,
+  CipherName,
+  CryptoLibrary,
+  EnvelopeOptions,
+  HashName,
+  PacketEnvelope,
 } from "@corosync/crypto";
-import { BARE_ENVELOPE, ChangingEnvelope, suiteFingerprint } from "@corosync/crypto/internal";
+import {
+  BARE_ENVELOPE,
+  ChangingEnvelope,
+  CRYPTO_LIBRARIES,
+  suiteFingerprint,
+} from "@corosync/crypto/internal";
 
 /** A cipher, a hash and their key. */
 export interface CryptoSuite {
@@ -15,6 +20,12 @@ export interface CryptoSuite {
   readonly hash: HashName;
   /** Null when neither the cipher nor the hash needs a key. */
   readonly key: Authkey | null;
+}
+
+/** What all envelopes of a ring have in common. */
+interface RingCryptoOptions extends Omit<EnvelopeOptions, keyof CryptoSuite> {
+  /** Default "openssl". */
+  readonly library?: CryptoLibrary;
 }
 
 /** What is remembered of a suite after its key has been wiped. */
@@ -33,19 +44,14 @@ export class RingCrypto {
   /** The second suite accepted for incoming packets: the new one before activation, the old one afterwards. */
   #other: SuiteId | null = null;
   #activated = false;
-  readonly #options: Omit<EnvelopeOptions, keyof CryptoSuite>;
+  readonly #options: RingCryptoOptions;
   readonly #log: (text: string) => void;
 
   /**
    * @param suite the caller may wipe its key afterwards
-   * @param options what all envelopes of the ring have in common
    * @throws CipherSuiteError when the cipher or hash is not available
    */
-  constructor(
-    suite: CryptoSuite,
-    options: Omit<EnvelopeOptions, keyof CryptoSuite>,
-    log: (text: string) => void,
-  ) {
+  constructor(suite: CryptoSuite, options: RingCryptoOptions, log: (text: string) => void) {
     this.#options = options;
     this.#log = log;
     this.envelope = new ChangingEnvelope(this.#createEnvelope(suite));
@@ -110,7 +116,10 @@ export class RingCrypto {
   }
 
   #createEnvelope({ cipher, hash, key }: CryptoSuite): PacketEnvelope {
-    return (key && createEnvelope({ ...this.#options, cipher, hash, key })) ?? BARE_ENVELOPE;
+    if (key === null) return BARE_ENVELOPE;
+    const { library = "openssl", ...options } = this.#options;
+    const createEnvelope = CRYPTO_LIBRARIES[library];
+    return createEnvelope({ ...options, cipher, hash, key }) ?? BARE_ENVELOPE;
   }
 }
 

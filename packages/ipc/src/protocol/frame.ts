@@ -22,13 +22,9 @@ export const FrameType = {
 
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 
-const NAMES: readonly (string | undefined)[] = Object.entries(FrameType).reduce<(string | undefined)[]>(
-  (names, [name, type]) => {
-    names[type] = name;
-    return names;
-  },
-  [],
-);
+/** The names of the frame types, by number. */
+const NAMES: (string | undefined)[] = [];
+for (const [name, type] of Object.entries(FrameType)) NAMES[type] = name;
 
 export function isFrameType(type: number): type is FrameType {
   return NAMES[type] !== undefined;
@@ -58,9 +54,10 @@ export class ProtocolError extends Error {
   override readonly name = "ProtocolError";
 }
 
-/** The size of a request header: i32 id at 0, i32 size at 8 (spec ipc 4). */
+/** The offsets of the i32 fields in the header of a message (spec ipc 4). A request has no error field. */
+export const MessageHeader = { idAt: 0, sizeAt: 8, errorAt: 16 } as const;
 export const REQUEST_HEADER_BYTES = 16;
-/** The size of a response or event header: the fields of a request header, and i32 error at 16. */
+/** The size of the header of a response or an event. */
 export const RESPONSE_HEADER_BYTES = 24;
 
 /** The id of a request that asks to be disconnected; all other negative ids are reserved. */
@@ -70,7 +67,9 @@ export const DISCONNECT_ID = -3;
 export function checkMessage(kind: string, message: ByteSpan, headerBytes: number): void {
   if (message.length < headerBytes)
     throw new ProtocolError(`${kind} of ${message.length} bytes is shorter than its header`);
-  const size = message.i32(8);
+  const size = message.i32(MessageHeader.sizeAt);
   if (size !== message.length)
-    throw new ProtocolError(`${kind} ${message.i32(0)} declares ${size} bytes but has ${message.length}`);
+    throw new ProtocolError(
+      `${kind} ${message.i32(MessageHeader.idAt)} declares ${size} bytes but has ${message.length}`,
+    );
 }

@@ -5,7 +5,7 @@ import {
   parseConfiguration,
   parseIpAddress,
 } from "@corosync/config/internal";
-import { AuthkeyError } from "@corosync/crypto/internal";
+import { AuthkeyError } from "@corosync/crypto";
 import { addressOf } from "./configuration-text.ts";
 
 const LINKS_MAX = 8;

@@ -1,6 +1,7 @@
 import { abortable } from "@corosync/codec/internal";
-import { checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
-import { openTotem } from "../driver.ts";
+import type { CryptoLibrary } from "@corosync/crypto";
+import { CRYPTO_LIBRARIES, checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
+import { openTotem, type TotemDriver } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
 import type { TotemSettings } from "../ring/totem-config.ts";
@@ -12,6 +13,15 @@ import { RingError } from "./ring-error.ts";
 import { ringConfig } from "./ring-settings.ts";
 
 const FROM_THE_CLOCK = { load: () => Date.now(), store: () => undefined };
+
+/** What an executive needs of its ring, and users of the ring do not see. */
+interface UnstartedRing {
+  readonly driver: TotemDriver;
+  /** Replaced by the executive. See `TotemDriverOptions.onStalled`. */
+  onStalled: () => void;
+}
+
+const UNSTARTED_RINGS = new WeakMap<JoinedRing, UnstartedRing>();
 
 /** Options of `createRing`. */
 export interface CreateRingOptions {
@@ -27,6 +37,14 @@ export interface CreateRingOptions {
    * environment variable that is not set, is refused.
    */
   readonly secret?: string | readonly string[] | undefined;
+  /** The library that encrypts with `secret`. Members may differ in it. Default "openssl". */
+  readonly cryptoLibrary?: CryptoLibrary;
+  /**
+   * Opens the ring for `startExecutive` of `@corosync/executive`. It then joins the other members only when the
+   * executive starts, because they wait for its services from that moment on. It carries only the messages of services,
+   * so `multicast` is refused. All members must run an executive. Default false.
+   */
+  readonly forExecutive?: boolean;
   /** Timeouts, window size and other settings. Omitted ones get Corosync's defaults. */
   readonly settings?: TotemSettings;
   /**
@@ -50,29 +68,38 @@ export interface CreateRingOptions {
  * processes. Resolves when the first ring, perhaps of this node alone, is formed. All members must
  * use `createRing`: nothing here answers the services of a Corosync daemon.
  *
- * @throws TypeError or RangeError for an invalid option, RingIdFileError, the transport's error when it cannot be
- *   opened, or the signal's reason
+ * @throws TypeError or RangeError for an invalid option, RingIdFileError, CipherSuiteError, the transport's error when
+ *   it cannot be opened, or the signal's reason
  */
 export async function createRing(options: CreateRingOptions): Promise<JoinedRing> {
-  const { nodeId, members, settings = {}, signal, ringIdDirectory } = options;
+  const { nodeId, members, settings = {}, signal, ringIdDirectory, forExecutive = false } = options;
   signal?.throwIfAborted();
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
   requireDistinctAddresses(members);
-  const transport = "secret" in options ? encrypted(options.transport, options.secret) : options.transport;
+  const transport = "secret" in options ? encrypted(options) : options.transport;
   const log = subsystemLogs(options.logger);
-  const running = await openTotem({
+  // A service may derive fencing tokens from the ring sequence, which must then survive a power cut.
+  const durable = forExecutive;
+  const driver = await openTotem({
     nodeId,
     members,
     config: ringConfig(members.length, settings),
-    transitions: "immediate",
+    transitions: forExecutive ? "synchronized" : "immediate",
     transport,
-    ringIds: ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId),
+    ringIds:
+      ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId, durable),
     log: (level, text) => log("TOTEM", level, text),
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
+    onStalled: () => handover.onStalled(),
   });
-  const ring = new JoinedRing(running, settings, options.maxQueuedBytes);
+  const ring = new JoinedRing(driver, { settings, maxQueuedBytes: options.maxQueuedBytes, forExecutive });
+  const handover: UnstartedRing = { driver, onStalled: () => undefined };
+  if (forExecutive) {
+    UNSTARTED_RINGS.set(ring, handover);
+    return ring;
+  }
   try {
-    running.start();
+    driver.start();
     await abortable(ring.formed(), signal);
   } catch (error) {
     await ring.leave();
@@ -81,8 +108,25 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   return ring;
 }
 
+/**
+ * Takes over a ring that was opened for an executive. The caller starts its driver.
+ * @throws TypeError for any other ring, and for one that was taken before
+ */
+export function takeUnstartedRing(ring: JoinedRing): UnstartedRing {
+  const unstarted = UNSTARTED_RINGS.get(ring);
+  if (unstarted === undefined) {
+    throw new TypeError(
+      "ring: must come from createRing with forExecutive: true, and can serve only one executive",
+    );
+  }
+  UNSTARTED_RINGS.delete(ring);
+  return unstarted;
+}
+
 /** Gives the transport an envelope for the secret, and refuses a transport that does not take it. */
-function encrypted(open: OpenTransport, secret: unknown): OpenTransport {
+function encrypted({ transport: open, secret, cryptoLibrary = "openssl" }: CreateRingOptions): OpenTransport {
+  if (!Object.hasOwn(CRYPTO_LIBRARIES, cryptoLibrary))
+    throw new RangeError(`cryptoLibrary must be "openssl" or "noble", but is "${cryptoLibrary}"`);
   const secrets = checkSecrets(secret, false, "leave the option out");
   return async (input) => {
     let isTaken = false;
@@ -90,7 +134,7 @@ function encrypted(open: OpenTransport, secret: unknown): OpenTransport {
       ...input,
       envelope: (format) => {
         isTaken = true;
-        return secretEnvelope(secrets, format);
+        return secretEnvelope(secrets, format, cryptoLibrary);
       },
     });
     if (isTaken) return transport;

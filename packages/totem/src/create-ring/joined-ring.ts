@@ -40,7 +40,11 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   #settings: TotemSettings;
 
   /** Use `createRing` instead of calling this. */
-  constructor(running: TotemDriver, settings: TotemSettings, maxQueuedBytes = DEFAULT_QUEUED_BYTES) {
+  constructor(
+    running: TotemDriver,
+    options: { settings: TotemSettings; maxQueuedBytes: number | undefined; forExecutive: boolean },
+  ) {
+    const { settings, maxQueuedBytes = DEFAULT_QUEUED_BYTES, forExecutive } = options;
     const { groups } = running.totem;
     this.nodeId = groups.nodeId;
     this.#running = running;
@@ -51,6 +55,14 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
       configurationChanged: (change) => this.#configurationChanged(change),
     });
     this.#multicasts = new MulticastQueue(groups, group);
+    if (forExecutive) {
+      this.#multicasts.close(
+        new RingError(
+          "CS_ERR_INVALID_PARAM",
+          "multicast: the ring of an executive carries only the messages of its services",
+        ),
+      );
+    }
     this.closed = new Promise((resolve) => {
       this.#resolveClosed = resolve;
     });
@@ -184,17 +196,17 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     void this.#end(error, true);
   }
 
-  #end(error: RingError | null, goodBye: boolean): Promise<void> {
-    this.#ended ??= this.#finish(error, goodBye);
+  #end(error: RingError | null, notifiesOthers: boolean): Promise<void> {
+    this.#ended ??= this.#finish(error, notifiesOthers);
     return this.#ended;
   }
 
-  async #finish(error: RingError | null, goodBye: boolean): Promise<void> {
+  async #finish(error: RingError | null, notifiesOthers: boolean): Promise<void> {
     this.#multicasts.close(error ?? wasClosed());
     this.#dispatcher.end(error);
     // Failures are detected during a token visit, so let the visit finish first.
-    if (error !== null) await null;
-    if (goodBye) this.#running.totem.leave();
+    if (error !== null) await Promise.resolve();
+    if (notifiesOthers) this.#running.totem.leave();
     await this.#running.close();
     this.#resolveClosed(error);
   }

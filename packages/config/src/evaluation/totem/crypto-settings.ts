@@ -1,12 +1,9 @@
+import type { CipherName, HashName } from "@corosync/crypto";
+import { CIPHER_NAMES, HASH_NAMES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { stringBytes } from "@corosync/icmap/internal";
 import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { type TotemDraft, totemError } from "./totem-draft.ts";
-
-/** The values of `totem.crypto_cipher`. */
-export type CipherName = "none" | "aes128" | "aes192" | "aes256" | "3des";
-/** The values of `totem.crypto_hash`. */
-export type HashName = "none" | "md5" | "sha1" | "sha256" | "sha384" | "sha512";
 
 /** Where the key is stored. Its bytes are fetched only when they are needed. */
 export type KeySource =
@@ -24,11 +21,6 @@ export interface CryptoSettings {
   readonly keySource: KeySource;
 }
 
-const CIPHERS: readonly CipherName[] = ["none", "aes128", "aes192", "aes256", "3des"];
-const HASHES: readonly HashName[] = ["none", "md5", "sha1", "sha256", "sha384", "sha512"];
-const MIN_KEY_BYTES = 128;
-const MAX_KEY_BYTES = 4096;
-
 /**
  * Reads the cipher, the hash and the source of the key (spec config 3.2 and 11). The key is checked, so that a missing
  * one is reported now, but it is not kept.
@@ -42,9 +34,9 @@ export function readCrypto(
   if (withoutNodelist && secauth === undefined) warnings.add("secauthUnset");
   // 2.x encrypts by default (spec config 6.1).
   const secure = withoutNodelist ? secauth !== "off" : secauth === "on";
-  const cipher = choice(CIPHERS, map.string("totem.crypto_cipher")) ?? (secure ? "aes256" : "none");
+  const cipher = choice(CIPHER_NAMES, map.string("totem.crypto_cipher")) ?? (secure ? "aes256" : "none");
   const secureHash = withoutNodelist ? "sha1" : "sha256";
-  const hash = choice(HASHES, map.string("totem.crypto_hash")) ?? (secure ? secureHash : "none");
+  const hash = choice(HASH_NAMES, map.string("totem.crypto_hash")) ?? (secure ? secureHash : "none");
   if (cipher !== "none" && hash === "none") {
     throw totemError("cipher-without-hash", "crypto_cipher requires crypto_hash with value other than none", {
       key: "totem.crypto_cipher",
@@ -66,7 +58,7 @@ function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory:
   const inline = inlineKey(map);
   if (configured === undefined && inline !== null) {
     // C counts the NUL after the text as a byte of the key.
-    const details = { key: "totem.key", min: MIN_KEY_BYTES - 1, max: MAX_KEY_BYTES - 1 };
+    const details = { key: "totem.key", min: MIN_AUTHKEY_BYTES - 1, max: MAX_AUTHKEY_BYTES - 1 };
     if (inline.length > details.max) throw totemError("invalid-inline-key", "key is too long", details);
     if (inline.length < details.min) throw totemError("invalid-inline-key", "key is too short", details);
     return { from: "configuration" };
@@ -79,12 +71,12 @@ function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory:
       key: "totem.keyfile",
       value: path,
       relatedKeys,
-      min: MIN_KEY_BYTES,
+      min: MIN_AUTHKEY_BYTES,
     });
   if ("failed" in found) throw unusable(`Could not ${found.failed} ${path}: ${found.reason}`);
-  if (found.lengthBytes < MIN_KEY_BYTES) {
+  if (found.lengthBytes < MIN_AUTHKEY_BYTES) {
     const bits = found.lengthBytes * 8;
-    throw unusable(`Could only read ${bits} bits of minimum ${MIN_KEY_BYTES * 8} bits from ${path}.`);
+    throw unusable(`Could only read ${bits} bits of minimum ${MIN_AUTHKEY_BYTES * 8} bits from ${path}.`);
   }
   return { from: "file", path };
 }

@@ -1,0 +1,11 @@
+import { createEnvelope } from "./openssl-envelope.ts";
+import { createPortableEnvelope } from "./portable-envelope.ts";
+
+/** An implementation of the ciphers and hashes: Node's OpenSSL, or @noble in pure JavaScript. Their packets are alike. */
+export type CryptoLibrary = "openssl" | "noble";
+
+/** The function that creates an envelope with each library. */
+export const CRYPTO_LIBRARIES: Readonly<Record<CryptoLibrary, typeof createEnvelope>> = {
+  openssl: createEnvelope,
+  noble: createPortableEnvelope,
+};

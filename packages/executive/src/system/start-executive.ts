@@ -1,0 +1,115 @@
+import { mkdir } from "node:fs/promises";
+import { abortable } from "@corosync/codec/internal";
+import { listenStream, serviceAddress } from "@corosync/ipc";
+import { type JoinedRing, type Logger, RingError } from "@corosync/totem";
+import { SYSTEM_LOOP, subsystemLogs, takeUnstartedRing } from "@corosync/totem/internal";
+import { type AccessPolicy, accessPolicy } from "../access-policy.ts";
+import { createExecutive, type Executive, type ExecutiveOptions, type Listen } from "../executive.ts";
+import type { ExecutiveLog } from "../rare-log.ts";
+
+/** The longest wait for the last messages of the services to reach the other nodes. */
+const UNLOAD_TIMEOUT_MS = 2000;
+
+/** Options of `startExecutive`. */
+export interface StartExecutiveOptions extends Pick<ExecutiveOptions, "services" | "map"> {
+  /** What `createRing` returns with `forExecutive: true`. The executive starts it, and leaves it when it closes. */
+  readonly ring: JoinedRing;
+  /**
+   * The directory for the sockets of clients. If it is missing, it is created for this user alone. Default:
+   * `COROSYNC_SOCKET_DIR` if that is set, and otherwise the socket names of a Corosync daemon.
+   */
+  readonly socketDirectory?: string;
+  /** Decides which clients may connect. Default: those of root, of group 0, and of this process's user. */
+  readonly access?: AccessPolicy;
+  /** A pino logger, which gets a child for each subsystem. By default nothing is logged. */
+  readonly logger?: Logger;
+  /** Aborts the wait for the first synchronization. */
+  readonly signal?: AbortSignal;
+}
+
+/** An executive that owns its ring and its sockets. */
+export interface StartedExecutive
+  extends Pick<Executive, "nodeId" | "map" | "quorum" | "onSynchronized">,
+    AsyncDisposable {
+  /** Resolves when the ring has ended and the services are unloaded: with the ring's error, or else with null. */
+  readonly closed: Promise<RingError | null>;
+  /** Unloads the services, disconnects their clients, and leaves the ring. */
+  close(): Promise<void>;
+}
+
+/**
+ * Runs services on a ring, with the system's clock, timers and random numbers, and a Unix socket for the clients of
+ * each. Resolves when they have synchronized for the first time, perhaps on this node alone.
+ *
+ * @throws TypeError for a ring that was not opened for an executive, or has one already. After any other error the ring
+ *   is closed: ServiceLoadError, AddressInUseError, RingIdFileError, RingError, or the signal's reason
+ */
+export async function startExecutive(options: StartExecutiveOptions): Promise<StartedExecutive> {
+  const { ring, services, map, signal } = options;
+  const unstarted = takeUnstartedRing(ring);
+  const log = subsystemLogs(options.logger);
+  let executive: Executive;
+  try {
+    signal?.throwIfAborted();
+    // Without a listener, the ring would queue its events for a reader that never comes.
+    ring.on("membership", () => undefined);
+    executive = createExecutive({
+      totem: unstarted.driver.totem.groups,
+      services,
+      ...(map && { map }),
+      access: options.access ?? accessPolicy({ daemonUid: process.geteuid?.() ?? 0, unidentified: "refuse" }),
+      log,
+      random: () => SYSTEM_LOOP.random(2 ** 32),
+      nowMs: SYSTEM_LOOP.now,
+      setTimer: SYSTEM_LOOP.setTimer,
+    });
+  } catch (error) {
+    await ring.close();
+    throw error;
+  }
+  unstarted.onStalled = () => executive.ringStalled();
+
+  const ringEnded = new AbortController();
+  const closed = ring.closed.then(async (error) => {
+    ringEnded.abort(error ?? new RingError("CS_ERR_BAD_HANDLE", "this node has left the ring"));
+    await executive.close(ringEnded.signal);
+    return error;
+  });
+  const close = async () => {
+    await executive.close(AbortSignal.timeout(UNLOAD_TIMEOUT_MS));
+    await ring.leave({ timeoutMs: UNLOAD_TIMEOUT_MS });
+  };
+
+  try {
+    await executive.serve(await socketListener(options.socketDirectory, log));
+    ringEnded.signal.throwIfAborted();
+    unstarted.driver.start();
+    const readyOrEnded = abortable(executive.ready, ringEnded.signal);
+    await abortable(readyOrEnded, signal);
+  } catch (error) {
+    await ring.leave({ timeoutMs: 0 });
+    await closed;
+    throw error;
+  }
+  return {
+    nodeId: executive.nodeId,
+    map: executive.map,
+    quorum: executive.quorum,
+    onSynchronized: (listener) => executive.onSynchronized(listener),
+    closed,
+    close,
+    [Symbol.asyncDispose]: close,
+  };
+}
+
+async function socketListener(socketDirectory: string | undefined, log: ExecutiveLog): Promise<Listen> {
+  const directory = socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
+  if (directory !== undefined) await mkdir(directory, { recursive: true, mode: 0o700 });
+  return (service, handler) =>
+    listenStream({
+      service,
+      handler,
+      address: serviceAddress(service, directory),
+      log: (level, text) => log("MAIN", level, text),
+    });
+}

@@ -1,0 +1,162 @@
+import type { ByteSpan } from "@corosync/codec";
+import type {
+  ConnectionHandler,
+  PeerCredentials,
+  RequestOutcome,
+  ServerConnection,
+} from "./protocol/connection.ts";
+import { CS_OK, CsError, csErrorCode } from "./protocol/cs-error.ts";
+import { Errno } from "./protocol/errno.ts";
+import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "./protocol/frame.ts";
+import { checkOutgoing, type IpcMessage, readMessage, writeMessage } from "./protocol/message.ts";
+import type { TransportLog } from "./server/transport-log.ts";
+import { serviceAddress } from "./transports/stream/address.ts";
+import { type ListenStreamOptions, listenStream } from "./transports/stream/listen.ts";
+
+const EMPTY = new Uint8Array(0);
+
+/** A client, as its server sees it. */
+export interface ConnectedClient extends Pick<ServerConnection, "credentials" | "close"> {
+  /**
+   * Sends an event, unless the client has left. One that exceeds `maxMessageBytes` disconnects the client.
+   * @throws RangeError or TypeError for an invalid argument
+   */
+  sendEvent(id: number, payload?: Uint8Array): void;
+}
+
+/** Options of `listen`. */
+export interface MessageServerOptions
+  extends Pick<ListenStreamOptions, "maxMessageBytes" | "limits" | "getPeerCredentials" | "sharedMemory"> {
+  /** An existing directory for the socket. By default the socket has an abstract name, as in libqb. */
+  readonly socketDirectory?: string;
+  /**
+   * Accepts a client, or names the error that it is refused with. By default every local user may connect.
+   * @param credentials null if the client could not be identified
+   */
+  readonly accept?: (credentials: PeerCredentials | null) => "CS_OK" | "CS_ERR_ACCESS" | "CS_ERR_TRY_AGAIN";
+  /**
+   * Returns the payload of the response, if it has one. The client's next request waits until then. If it throws a
+   * `CsError`, the client gets its code. Any other error is logged, and the client gets CS_ERR_FAILED_OPERATION. A
+   * response that exceeds `maxMessageBytes` disconnects the client.
+   */
+  readonly request: (
+    request: IpcMessage,
+    client: ConnectedClient,
+  ) => Uint8Array | undefined | Promise<Uint8Array | undefined>;
+  /** Gets errors of the handlers, and the reasons for which clients are disconnected. Default: `process.emitWarning`. */
+  readonly log?: TransportLog;
+}
+
+/** A service that listens. */
+export interface MessageServer extends AsyncDisposable {
+  /** The clients that are connected now. */
+  readonly clients: readonly ConnectedClient[];
+  /** Disconnects every client and stops listening. */
+  close(): Promise<void>;
+}
+
+/**
+ * Answers the requests of the clients that connect to a name.
+ * @throws AddressInUseError when another server has the name; RangeError for an invalid name
+ */
+export async function listen(service: string, options: MessageServerOptions): Promise<MessageServer> {
+  const log: TransportLog = options.log ?? ((_level, text) => process.emitWarning(text));
+  const handler = new RequestDispatcher(options, log, () => server.resume());
+  const address = serviceAddress(service, options.socketDirectory);
+  const server = await listenStream({ ...options, service, address, handler, log });
+  return {
+    get clients() {
+      return [...handler.sessions.values()].map(({ client }) => client);
+    },
+    close: () => server.close(),
+    [Symbol.asyncDispose]: () => server.close(),
+  };
+}
+
+interface ClientSession {
+  readonly client: ConnectedClient;
+  /** How far the client's oldest request has come. */
+  request: "new" | "running" | "answered";
+}
+
+/**
+ * Passes requests to a handler that may be asynchronous. A request stays deferred in its connection until it is
+ * answered, which keeps the responses in order and slows the client down.
+ */
+class RequestDispatcher implements ConnectionHandler {
+  readonly sessions = new Map<ServerConnection, ClientSession>();
+  readonly #options: MessageServerOptions;
+  readonly #log: TransportLog;
+  readonly #offerDeferred: () => void;
+
+  constructor(options: MessageServerOptions, log: TransportLog, offerDeferred: () => void) {
+    this.#options = options;
+    this.#log = log;
+    this.#offerDeferred = offerDeferred;
+  }
+
+  accept(credentials: PeerCredentials | null): number {
+    const { accept = () => "CS_OK" } = this.#options;
+    const verdict = accept(credentials);
+    if (verdict === "CS_OK") return 0;
+    return verdict === "CS_ERR_TRY_AGAIN" ? -Errno.EAGAIN : -Errno.EACCES;
+  }
+
+  connectionOpened(connection: ServerConnection): void {
+    const client: ConnectedClient = {
+      credentials: connection.credentials,
+      sendEvent: (id, payload = EMPTY) => send(connection, "event", { id, payload }, CS_OK),
+      close: (reason) => connection.close(reason),
+    };
+    this.sessions.set(connection, { client, request: "new" });
+  }
+
+  connectionClosed(connection: ServerConnection): void {
+    this.sessions.delete(connection);
+  }
+
+  request(connection: ServerConnection, request: ByteSpan): RequestOutcome {
+    const session = this.sessions.get(connection);
+    if (session === undefined) return "done";
+    switch (session.request) {
+      case "new":
+        session.request = "running";
+        void this.#answer(connection, session.client, readMessage(request, REQUEST_HEADER_BYTES)).then(() => {
+          session.request = "answered";
+          this.#offerDeferred();
+        });
+        return "later";
+      case "running":
+        return "later";
+      case "answered":
+        session.request = "new";
+        return "done";
+    }
+  }
+
+  async #answer(connection: ServerConnection, client: ConnectedClient, request: IpcMessage): Promise<void> {
+    const { id } = request;
+    try {
+      const payload = (await this.#options.request(request, client)) ?? EMPTY;
+      send(connection, "response", { id, payload }, CS_OK);
+    } catch (error) {
+      const isExpected = error instanceof CsError;
+      if (!isExpected) this.#log("error", `ipc: the handler of request ${id} failed: ${String(error)}`);
+      const code = isExpected ? error.code : "CS_ERR_FAILED_OPERATION";
+      send(connection, "response", { id, payload: EMPTY }, csErrorCode(code));
+    }
+  }
+}
+
+function send(
+  connection: ServerConnection,
+  kind: "response" | "event",
+  message: IpcMessage,
+  result: number,
+): void {
+  checkOutgoing(message);
+  const length = RESPONSE_HEADER_BYTES + message.payload.length;
+  const target = kind === "response" ? connection.respond(length) : connection.event(length);
+  writeMessage(target, message);
+  target.setI32(MessageHeader.errorAt, result);
+}
