@@ -1,5 +1,6 @@
 // @ts-check
 // `npm test -- SUITE...`: it runs the suites one after the other, and prints a table.
+import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
@@ -15,6 +16,11 @@ if ((await run("build", ["turbo", "run", "build"])) !== 0) process.exit(1);
 const labLacks = suites.some(({ needsLab }) => needsLab) ? await interopLacks(root) : [];
 const plan = suites.map((suite) => ({ ...suite, skipReason: whyNot(suite) }));
 for (const { name, skipReason } of plan) if (skipReason) console.error(`${name} cannot run: ${skipReason}`);
+
+if (process.argv.includes("nightly")) {
+  process.env["TEST_SEED"] ||= `${randomInt(2 ** 31)}`;
+  console.log(`To repeat the random tests of this run, set TEST_SEED=${process.env["TEST_SEED"]}`);
+}
 
 const rows = [];
 for (const { name, command, skipReason } of plan) {

@@ -1,14 +1,9 @@
-import { randomInt } from "node:crypto";
-
 /**
- * Chooses the seed of all random tests of a run, and prints it. fast-check gets it from setup.ts, and tests with a
- * generator of their own read it from the environment.
+ * Gives all random tests a fixed seed, unless the environment has one, as in the nightly run. fast-check gets it from
+ * setup.ts, and tests with a generator of their own read it from the environment.
  */
-export default function chooseSeed(): void {
-  const given = process.env["TEST_SEED"];
-  if (given && !/^\d{1,10}$/.test(given))
-    throw new RangeError(`TEST_SEED must be a whole number, but is "${given}"`);
-  if (given) return;
-  process.env["TEST_SEED"] = `${randomInt(2 ** 31)}`;
-  console.log(`To repeat the random tests of this run, set TEST_SEED=${process.env["TEST_SEED"]}`);
+export default function setSeed(): void {
+  const seed = process.env["TEST_SEED"] || "1";
+  if (!/^\d{1,10}$/.test(seed)) throw new RangeError(`TEST_SEED must be a whole number, but is "${seed}"`);
+  process.env["TEST_SEED"] = seed;
 }

@@ -8,6 +8,6 @@ it("the quick comparison of bytes accepts only what vitest's own accepts", () =>
   expect(Uint8Array.of(1, 2)).not.toStrictEqual(Buffer.of(1, 2));
 });
 
-it("fast-check uses the seed that the run has printed", () => {
+it("fast-check uses the seed of the run", () => {
   expect(`${fc.check(fc.property(fc.nat(), () => true)).seed}`).toBe(process.env["TEST_SEED"]);
 });

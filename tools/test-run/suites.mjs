@@ -41,6 +41,9 @@ export function listSuites(root) {
   const differential = ["node", "--max-semi-space-size=32", "packages/simulator/dist/cli/differential.js"];
   /** @type {Suite[]} */
   const nightly = [
+    { name: "unit", command: [...withoutLong, "vitest", ...unit] },
+    { name: "long", command: ["vitest", ...unit, ".long.test.ts"] },
+    { name: "fuzz", command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300"] },
     { name: "mutants", command: ["node", "packages/simulator/mutants/main.mjs"] },
     ...Object.keys(AREAS).map((area) => ({
       name: `mutation-${area}`,
@@ -68,8 +71,6 @@ export function listSuites(root) {
     inLab("linearizability-on-c", "linearizability", "--c-daemons"),
   ];
   return [
-    { name: "unit", command: [...withoutLong, "vitest", ...unit] },
-    { name: "long", command: ["vitest", ...unit, ".long.test.ts"] },
     { name: "interop", command: interop, needsLab: true },
     inLab("stress", "stress"),
     inLab("churn", "churn"),

@@ -21,15 +21,15 @@ describe("the suites", () => {
   });
 
   it("are selected by name", () => {
-    expect(select("doctor", "mutants").map(({ name }) => name)).toEqual(["doctor", "mutants"]);
-    expect(() => select("doc")).toThrow(/^there is no suite doc\nusage: .*\nsuites: unit, /);
+    expect(select("doctor", "model").map(({ name }) => name)).toEqual(["doctor", "model"]);
+    expect(() => select("doc")).toThrow(/^there is no suite doc\nusage: .*\nsuites: interop, /);
   });
 
   it("take arguments only when one is selected", () => {
     expect(select("doctor", "--only", "unit").map(({ command }) => command.slice(-2))).toEqual([
       ["--only", "unit"],
     ]);
-    expect(() => select("doctor", "mutants", "--only")).toThrow("there is no suite --only");
+    expect(() => select("doctor", "model", "--only")).toThrow("there is no suite --only");
     expect(() => select("nightly", "--only")).toThrow("there is no suite --only");
   });
 });

@@ -49,9 +49,9 @@ async function everything() {
   ]);
 }
 
-/** The fuzzer prints its random seed, and how to replay what it finds. */
+/** The fuzzer prints how to replay what it finds. */
 async function fuzz() {
-  const fuzzer = ["node", "tools/fuzz/dist/main.js", "--seconds", "60"];
+  const fuzzer = ["node", "tools/fuzz/dist/main.js", "--seconds", "60", "--seed", "1"];
   if (await step("fuzzing", fuzzer, WHEN_IDLE)) runs.push({ passed: 1, failures: [], skipped: 0 });
 }
 
