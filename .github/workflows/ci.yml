@@ -23,6 +23,11 @@ jobs:
           persist-credentials: false
       - run: .ci/prepare-container
       - run: .ci/run
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-logs
+          path: test-logs
 
   workflows:
     runs-on: ubuntu-24.04

@@ -22,3 +22,8 @@ jobs:
           fetch-depth: 0 # the suite "upgrade" builds an earlier commit
       - run: .ci/prepare-container
       - run: .ci/run nightly
+      - if: failure()
+        uses: actions/upload-artifact@v4
+        with:
+          name: test-logs
+          path: test-logs

@@ -1,11 +1,20 @@
 // Runs before each file of tests, in every suite. It adds to a failure what is needed to find its cause.
-import { pendingWaits } from "@corosync/lab-process";
-import { afterAll, beforeEach } from "vitest";
+import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { testRun } from "@corosync/lab-process";
+import { afterAll, beforeEach, type RunnerTask } from "vitest";
 
-/** Concurrent tests cannot be told apart here, so waits are cancelled only when none of them is running. */
+const LOGS_FOLDER = process.env["TEST_LOGS"] ?? join(import.meta.dirname, "../../test-logs");
+const PRINTED_LOGS = 30;
+const PRINTED_LINES = 25;
+
+testRun.active = true;
+testRun.logs.clear();
+
+/** Concurrent tests cannot be told apart here, so they share their waits and logs until none of them is running. */
 let runningTests = 0;
 
-beforeEach(({ signal, onTestFinished }) => {
+beforeEach(({ task, signal, onTestFinished }) => {
   runningTests++;
   // The signal comes with the timeout, before the test's clean-up changes what the waits see.
   let unfinished: Error[] = [];
@@ -13,8 +22,12 @@ beforeEach(({ signal, onTestFinished }) => {
     unfinished = explainWaits();
   });
   onTestFinished(() => {
+    if (task.result?.state === "fail") saveLogs(task, unfinished);
     runningTests--;
-    if (runningTests === 0) cancelWaits();
+    if (runningTests === 0) {
+      cancelWaits();
+      forgetEndedProcesses();
+    }
     if (unfinished.length > 0) throw new AggregateError(unfinished);
   });
 });
@@ -27,10 +40,35 @@ afterAll(() => {
 });
 
 function explainWaits(): Error[] {
-  return [...pendingWaits].map((wait) => wait.explain());
+  return [...testRun.pendingWaits].map((wait) => wait.explain());
 }
 
 function cancelWaits(): void {
-  for (const wait of pendingWaits) wait.cancel();
-  pendingWaits.clear();
+  for (const wait of testRun.pendingWaits) wait.cancel();
+  testRun.pendingWaits.clear();
+}
+
+function forgetEndedProcesses(): void {
+  for (const log of testRun.logs) if (log.ended) testRun.logs.delete(log);
+}
+
+/** Writes the failure and the whole output of each process to a new folder, and prints the last lines. */
+function saveLogs(test: RunnerTask, unfinished: readonly Error[]): void {
+  const logs = [...testRun.logs].filter(({ lines }) => lines.length > 0);
+  if (logs.length === 0) return;
+  mkdirSync(LOGS_FOLDER, { recursive: true });
+  const folder = mkdtempSync(join(LOGS_FOLDER, `${basename(test.file.name)}-`));
+
+  const errors = (test.result?.errors ?? []).map(({ stack, diff = "" }) => `${stack}\n${diff}`);
+  const waits = unfinished.map(({ stack, cause = "" }) => `${stack}\n${cause}`);
+  const failure = [test.fullName, `TEST_SEED=${process.env["TEST_SEED"]}`, ...errors, ...waits];
+  writeFileSync(join(folder, "failure.txt"), `${failure.join("\n\n")}\n`);
+  for (const [index, { title, lines }] of logs.entries()) {
+    const name = title.replace(/\W+/g, "-").slice(-80);
+    writeFileSync(join(folder, `${index + 1}-${name}.log`), `${lines.join("\n")}\n`);
+  }
+
+  for (const { title, lines } of logs.slice(-PRINTED_LOGS))
+    console.error(`${title}:\n${lines.slice(-PRINTED_LINES).join("\n")}\n`);
+  console.error(`The whole output of these processes is in ${folder}`);
 }

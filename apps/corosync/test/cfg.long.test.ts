@@ -1,7 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type Cluster, connect } from "@corosync/client";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterEach, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
 
 const sandboxes: Sandbox[] = [];
@@ -226,8 +227,6 @@ describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
     await expect(cfg.nodeAddresses(2)).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
     writeFileSync(nodes[0].configPath, text);
     await cfg.reload();
-    await vi.waitFor(async () => expect((await cfg.nodeStatus(2)).reachable).toBe(true), {
-      timeout: START_MS,
-    });
+    await waitFor(async () => expect((await cfg.nodeStatus(2)).reachable).toBe(true));
   });
 });

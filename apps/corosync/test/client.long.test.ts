@@ -1,7 +1,8 @@
 import { type Cluster, connect } from "@corosync/client";
 import { openCluster } from "@corosync/embedded";
+import { waitFor } from "@corosync/lab-process";
 import { udpu } from "@corosync/totem";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 /** A cluster of one node. */
@@ -100,9 +101,7 @@ describe.each([
   it("finds a forced new ring in the membership history", async () => {
     expect(await cluster.membershipHistory()).toMatchObject([{ members: [1] }]);
     await cluster.cmap.set("runtime.force_gather", "str", "yes");
-    await vi.waitFor(async () => expect(await cluster.membershipHistory()).toHaveLength(2), {
-      timeout: 20_000,
-    });
+    await waitFor(async () => expect(await cluster.membershipHistory()).toHaveLength(2));
   });
 
   it("reads quorum and votes, and tracks the membership", async () => {

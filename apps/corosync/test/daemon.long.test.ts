@@ -1,6 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, runDaemon, Sandbox, START_MS } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
@@ -202,7 +203,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
     await daemon.logged(READY);
     renameSync(sandbox.logPath, `${sandbox.logPath}.1`);
     daemon.signal("SIGHUP");
-    await vi.waitFor(() => expect(existsSync(sandbox.logPath)).toBe(true));
+    await waitFor(() => expect(existsSync(sandbox.logPath)).toBe(true));
     daemon.signal("SIGTERM");
     expect((await daemon.outcome).code).toBe(0);
     expect(readFileSync(sandbox.logPath, "utf8")).toContain("exiting normally");
@@ -254,8 +255,8 @@ describe("a start in the background", { timeout: START_MS }, () => {
     } finally {
       process.kill(pid, "SIGTERM");
     }
-    await vi.waitFor(() => expect(existsSync(sandbox.pidPath)).toBe(false), { timeout: 10_000 });
-    await vi.waitFor(() => expect(alive(pid)).toBe(false), { timeout: 10_000 });
+    await waitFor(() => expect(existsSync(sandbox.pidPath)).toBe(false));
+    await waitFor(() => expect(alive(pid)).toBe(false));
     expect(readFileSync(sandbox.logPath, "utf8")).toContain("Node was shut down by a signal");
   });
 

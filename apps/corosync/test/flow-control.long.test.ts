@@ -1,6 +1,7 @@
 import { type Cluster, type CpgGroup, connect } from "@corosync/client";
 import { connectStream, serviceAddress } from "@corosync/ipc";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
 import { residentMegabytes } from "./resident-memory.ts";
 
@@ -22,7 +23,7 @@ beforeAll(async () => {
   cluster = await connect({ socketDirectory: nodes[0].path });
   bystander = await cluster.cpg.join("bystanders", { pid: 1 });
   bystander.on("configuration", ({ ringId }) => ring.push(ringId.sequence));
-  await vi.waitUntil(() => ring.length > 0);
+  await waitFor(() => ring.length > 0);
 }, START_MS);
 
 afterAll(async () => {
@@ -93,7 +94,7 @@ describe("a ring of two daemons keeps running with bounded memory", () => {
     await goOn();
     going = false;
     await loop;
-    await expect.poll(() => cluster.cpg.membership("mortals")).toEqual([]);
+    await waitFor(async () => expect(await cluster.cpg.membership("mortals")).toEqual([]));
   });
 
   it("with 900 more clients in 18 groups, which all see all messages", { timeout: 240_000 }, async () => {

@@ -2,6 +2,7 @@ import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
 
@@ -126,7 +127,7 @@ describe("quorum on a daemon", { timeout: START_MS }, () => {
     expect(await cluster.quorum.isQuorate()).toBe(true);
     await cluster.votequorum.setVotes(1, 5);
     const tracked = () => [...readFileSync(join(sandbox.stateDirectory, "ev_tracking"))];
-    await expect.poll(tracked).toEqual([5, 0, 0, 0]);
+    await waitFor(async () => expect(await tracked()).toEqual([5, 0, 0, 0]));
     expect(await cluster.votequorum.information()).toMatchObject({ expectedVotes: 5, quorum: 3 });
     await cluster.close();
     daemon!.signal("SIGTERM");

@@ -1,5 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
 
@@ -110,7 +111,7 @@ describe("resources", { timeout: START_MS }, () => {
     const device = watchMemory(100);
     const well = start();
     await well.logged(READY);
-    await expect.poll(() => readFileSync(device, "latin1"), { timeout: START_MS }).toMatch(/^\0+$/);
+    await waitFor(() => expect(readFileSync(device, "latin1")).toMatch(/^\0+$/));
     await well.kill("SIGTERM");
     // The final "V" tells the kernel that the watchdog was closed on purpose.
     expect(readFileSync(device, "latin1")).toMatch(/^\0+V$/);

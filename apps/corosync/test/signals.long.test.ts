@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { flightDataText } from "@corosync/blackbox";
 import { connect } from "@corosync/client";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
@@ -49,7 +50,7 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
     await start();
     rmSync(sandbox.logPath);
     daemon.signal("SIGUSR1");
-    await vi.waitFor(() => expect(readdirSync(sandbox.path)).toContain("corosync.log"));
+    await waitFor(() => expect(readdirSync(sandbox.path)).toContain("corosync.log"));
     await daemon.kill("SIGTERM");
     expect(logFile()).toContain("Node was shut down by a signal");
   });
@@ -61,7 +62,7 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
       logging: `to_logfile: yes\nlogfile: ${other}\nlogfile_priority: debug\nto_stderr: no`,
     });
     daemon.signal("SIGHUP");
-    await vi.waitFor(() => expect(readFileSync(other, "utf8")).toContain("The log settings were reloaded."));
+    await waitFor(() => expect(readFileSync(other, "utf8")).toContain("The log settings were reloaded."));
     daemon.signal("SIGTERM");
     const { stderr } = await daemon.outcome;
     expect(logFile()).not.toContain("Node was shut down by a signal");
@@ -80,7 +81,7 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
       await daemon.logged(`The log settings were not changed: parse error in config: `);
       await daemon.logged(reason);
     }
-    await vi.waitFor(() => expect(logFile().match(/log settings were not changed/g)).toHaveLength(2));
+    await waitFor(() => expect(logFile().match(/log settings were not changed/g)).toHaveLength(2));
   });
 });
 
@@ -90,8 +91,10 @@ describe("a daemon that is stopped for a while", { timeout: START_MS }, () => {
     await using cluster = await connect({ socketDirectory: sandbox.path });
     // The initial timeout of 3000 ms would tolerate 2400 ms. The watch reads the new value within 1000 ms.
     await cluster.cmap.set("totem.token", "u32", 1000);
+    // biome-ignore lint/plugin: the daemon gives no sign of having read it
     await sleep(1500);
     daemon.signal("SIGSTOP");
+    // biome-ignore lint/plugin: this is the pause that the daemon must notice
     await sleep(1000);
     daemon.signal("SIGCONT");
     await daemon.logged(" ms (threshold is 800.0000 ms). Consider token timeout increase.");
@@ -173,7 +176,7 @@ describe("a full log disk", { timeout: START_MS }, () => {
   it("is reported once; the daemon continues, and logging resumes when there is space", async () => {
     writeFileSync(sandbox.logPath, "x".repeat(100));
     await start();
-    await vi.waitFor(() => expect(logFile()).toContain(READY));
+    await waitFor(() => expect(logFile()).toContain(READY));
     limitFileSize("50:unlimited");
     daemon.signal("SIGHUP");
     await daemon.logged(`warning [MAIN  ] Can't write the log to ${sandbox.logPath}: File too large (27)`);

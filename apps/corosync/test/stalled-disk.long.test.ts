@@ -11,12 +11,12 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
 import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
 
 const PATH_KEY = "runtime.state_dir.stalled_path";
 const SINCE_KEY = "runtime.state_dir.stalled_since";
-const SOON = { timeout: START_MS };
 
 /** Makes writes to a file hang, as on a stalled disk: opening a FIFO waits for a reader. Returns what ends that. */
 function stall(path: string): () => void {
@@ -71,7 +71,7 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
 
   resume();
   await stalled.logged(`The stalled write to ${path} has ended after `);
-  await expect.poll(() => cluster.quorum.isQuorate(), SOON).toBe(true);
+  await waitFor(async () => expect(await cluster.quorum.isQuorate()).toBe(true));
   await healthy.logged(/Members left: 2[\s\S]*Members joined: 2/);
   expect([await cluster.cmap.find(PATH_KEY), await cluster.cmap.find(SINCE_KEY)]).toEqual([
     undefined,
@@ -82,7 +82,7 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
   // A signal ends the daemon although a thread of it is still waiting.
   stall(path);
   await other.cmap.set("runtime.force_gather", "str", "yes");
-  await expect.poll(() => cluster.cmap.find(PATH_KEY), SOON).toBeDefined();
+  await waitFor(async () => expect(await cluster.cmap.find(PATH_KEY)).toBeDefined());
   stalled.signal("SIGTERM");
   expect((await stalled.outcome).stderr).toContain("Corosync Cluster Engine exiting normally");
   expect([stalled.child.signalCode, existsSync(second.pidPath)]).toEqual(["SIGTERM", false]);

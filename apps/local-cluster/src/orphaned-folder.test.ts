@@ -2,8 +2,8 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { LabProcess } from "@corosync/lab-process";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { LabProcess, waitFor } from "@corosync/lab-process";
+import { afterEach, beforeEach, expect, it } from "vitest";
 
 const MODULE = new URL("../dist/orphaned-folder.js", import.meta.url).href;
 
@@ -31,7 +31,7 @@ it("removes the folder when the process is killed", async () => {
   const child = await owner(`console.log("guarded"); setInterval(() => undefined, 1000);`);
   expect(existsSync(folder)).toBe(true);
   child.signal("SIGKILL");
-  await vi.waitFor(() => expect(existsSync(folder)).toBe(false), { timeout: 10_000 });
+  await waitFor(() => expect(existsSync(folder)).toBe(false));
 });
 
 it("removes the folder although another process still adds files to it", async () => {
@@ -39,7 +39,7 @@ it("removes the folder although another process still adds files to it", async (
   child.signal("SIGKILL");
   for (let i = 0, endMs = performance.now() + 1000; performance.now() < endMs && existsSync(folder); i++)
     await writeFile(join(folder, `${i}`), "").catch(() => undefined);
-  await vi.waitFor(() => expect(existsSync(folder)).toBe(false), { timeout: 10_000 });
+  await waitFor(() => expect(existsSync(folder)).toBe(false));
 });
 
 it("keeps no process alive, and leaves the folder when it is released", async () => {

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
-import { LabProcess } from "@corosync/lab-process";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { LabProcess, waitFor } from "@corosync/lab-process";
+import { afterEach, describe, expect, it } from "vitest";
 
 const ENTRY = fileURLToPath(new URL("../dist/main.js", import.meta.url));
 const ROOT = fileURLToPath(new URL("../../../", import.meta.url));
@@ -61,7 +61,7 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
   it("runs three nodes, serves their page, checks the message order and cleans up", async () => {
     const run = start("--seconds", "3");
     const printed = /watch the cluster in a browser: (http:\/\/127\.0\.0\.1:\d+\/)\n/;
-    await vi.waitFor(() => expect(run.output).toMatch(printed), { timeout: 30_000 });
+    await waitFor(() => expect(run.output).toMatch(printed));
     const address = printed.exec(run.output)![1]!;
     expect(await (await fetch(address)).text()).toContain("page.js");
     expect(await (await fetch(`${address}metrics`)).text()).toMatch(/^corosync_up 1$/m);
@@ -83,7 +83,7 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
 
   it.each(["SIGINT", "SIGTERM", "SIGHUP"] as const)("stops its daemons on %s", async (signal) => {
     const run = start("--seconds", "600", "--nodes", "2");
-    await vi.waitFor(() => expect(run.output).toContain("says: hello"), { timeout: 30_000 });
+    await waitFor(() => expect(run.output).toContain("says: hello"));
     run.child.kill(signal);
     expect(await run.code).toBe(1);
     expect(run.daemons).toHaveLength(2);
@@ -94,7 +94,7 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
   it("runs two copies of the tutorial's program in one group", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
     const printed = /COROSYNC_SOCKET_DIR=(\S+)/;
-    await vi.waitFor(() => expect(run.output).toMatch(printed), { timeout: 30_000 });
+    await waitFor(() => expect(run.output).toMatch(printed));
     const program = /```js no-run\n(import \{ connect .*?)```/s.exec(
       readFileSync(`${ROOT}/docs/local-cluster.md`, "utf8"),
     )![1]!;
@@ -108,12 +108,12 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
     for (const { log } of [one, two])
       await log.waitForText(`members: [ ${[one.pid, two.pid].sort((a, b) => a - b).join(", ")} ]`);
     const order = `an order from process ${Math.min(one.pid, two.pid)}`;
-    await vi.waitFor(() => expect(one.log.text + two.log.text).toContain(order), { timeout: 30_000 });
+    await waitFor(() => expect(one.log.text + two.log.text).toContain(order));
   });
 
   it("kills a hung daemon and exits", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
-    await vi.waitFor(() => expect(run.output).toContain("says: hello"), { timeout: 30_000 });
+    await waitFor(() => expect(run.output).toContain("says: hello"));
     process.kill(run.daemon(2), "SIGSTOP");
     run.child.kill("SIGINT");
     expect(await run.code).toBe(1);
@@ -125,18 +125,18 @@ describe("the cluster on this machine", { timeout: 60_000 }, () => {
 
   it("leaves no daemon running when it is killed", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
-    await vi.waitFor(() => expect(run.output).toContain("says: hello"), { timeout: 30_000 });
+    await waitFor(() => expect(run.output).toContain("says: hello"));
     run.child.kill("SIGKILL");
     await run.code;
     expect(run.daemons).toHaveLength(2);
-    await vi.waitFor(() => expect(run.daemons.filter(alive)).toEqual([]), { timeout: 10_000 });
+    await waitFor(() => expect(run.daemons.filter(alive)).toEqual([]));
     // The folder is removed too, with the key in it.
-    await vi.waitFor(() => expect(existsSync(run.folder)).toBe(false), { timeout: 10_000 });
+    await waitFor(() => expect(existsSync(run.folder)).toBe(false));
   });
 
   it("exits with 1 when a daemon dies", async () => {
     const run = start("--seconds", "600", "--nodes", "2");
-    await vi.waitFor(() => expect(run.output).toContain("says: hello"), { timeout: 30_000 });
+    await waitFor(() => expect(run.output).toContain("says: hello"));
     process.kill(run.daemon(1), "SIGKILL");
     expect(await run.code).toBe(1);
     expect(run.lines.filter((line) => !LINE.test(line))).toEqual([]);

@@ -1,10 +1,9 @@
 import { daemonEntryPath } from "@corosync/daemon";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { joinChat } from "../src/chat.ts";
 import { type ClusterFolder, createClusterFolder } from "../src/cluster-folder.ts";
 import { LocalCluster } from "../src/local-cluster.ts";
-
-const SOON = { timeout: 20_000, interval: 20 };
 
 let folder: ClusterFolder;
 let cluster: LocalCluster;
@@ -32,12 +31,12 @@ afterEach(async () => {
 
 /** Waits until each node sees the given members, one string per node. "-" means that the node is not running. */
 function sees(...members: readonly string[]): Promise<void> {
-  return vi.waitFor(() => {
+  return waitFor(() => {
     const found = cluster.describe().map((line) => {
       return /members: ([\d ]*?) {2}group: ([\d ]*)$/.exec(line)?.slice(1).join(" / ") ?? "-";
     });
     expect(found).toEqual(members.map((one) => (one === "-" ? one : `${one} / ${one}`)));
-  }, SOON);
+  });
 }
 
 describe("a cluster under partitions and crashes", { timeout: 60_000 }, () => {
@@ -49,16 +48,16 @@ describe("a cluster under partitions and crashes", { timeout: 60_000 }, () => {
     await sees("1 2", "1 2", "3");
     await cluster.say(2, "here");
     await cluster.say(3, "there");
-    await vi.waitFor(() => {
+    await waitFor(() => {
       expect([...delivered].sort()).toEqual(["1<2 here", "2<2 here", "3<3 there"]);
-    }, SOON);
+    });
 
     cluster.heal();
     await sees("1 2 3", "1 2 3", "1 2 3");
     await cluster.say(1, "again");
-    await vi.waitFor(() => {
+    await waitFor(() => {
       expect(delivered.slice(3).sort()).toEqual(["1<1 again", "2<1 again", "3<1 again"]);
-    }, SOON);
+    });
   });
 
   it("continues without a killed or stopped node, and lets it rejoin", async () => {

@@ -13,8 +13,8 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Cluster, connect } from "@corosync/client";
-import { LabProcess } from "@corosync/lab-process";
-import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { LabProcess, waitFor } from "@corosync/lab-process";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { apply } from "../src/cluster/apply.ts";
 import type { ChangeContext, ChangeFlags } from "../src/cluster/change-command.ts";
 import { changeConfiguration } from "../src/cluster/change-configuration.ts";
@@ -54,7 +54,8 @@ async function start(crypto = "crypto_cipher: aes256\ncrypto_hash: sha256", env 
     rmSync(folder, { recursive: true });
   });
   const open = async () => {
-    const cluster = await vi.waitFor(() => connect({ socketDirectory: folder }), { timeout: 20_000 });
+    await waitFor(async () => (await connect({ socketDirectory: folder })).close());
+    const cluster = await connect({ socketDirectory: folder });
     clusters.push(cluster);
     return cluster;
   };
@@ -164,7 +165,7 @@ describe("corosync-cluster with a daemon", () => {
       "has been changed since the change was planned",
     );
     const change = changeConfiguration(cluster, { edit, force: true });
-    await expect.poll(async () => (await cluster.cmap.find("totem.token"))?.value).toBe(2500);
+    await waitFor(async () => expect((await cluster.cmap.find("totem.token"))?.value).toBe(2500));
     write("Trial");
     await expect(change).rejects.toThrow("something else has written the file meanwhile");
     expect(read()).toBe(`# Trial\n${old}`);

@@ -1,4 +1,5 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { runCluster } from "../src/cluster/corosync-cluster.ts";
 import type { NewNode } from "../src/cluster/edit-configuration.ts";
@@ -428,7 +429,8 @@ describe("the command line", () => {
     const events: string[] = [];
     const action = async () => {
       events.push("begin");
-      await new Promise((resolve) => setTimeout(resolve, 50));
+      // biome-ignore lint/plugin: gives the second command time to begin, if the lock lets it
+      await sleep(50);
       events.push("end");
     };
     await Promise.all([withHostLock(action, configDirectory), withHostLock(action, configDirectory)]);

@@ -4,8 +4,10 @@ import { createServer as createHttpServer } from "node:http";
 import { type AddressInfo, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { endRuns, LONGEST_MS, run, shell, until } from "./sam-run.ts";
+import { endRuns, LONGEST_MS, run, shell } from "./sam-run.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -21,7 +23,8 @@ describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
     writeFileSync(join(folder, "well"), "");
     const tool = run("-p", "quit", "-c", `exec:test -e ${folder}/well`, ...shell("exec sleep 60"));
     await tool.line(/running/);
-    await new Promise((resolve) => setTimeout(resolve, 2_500));
+    // biome-ignore lint/plugin: the program must survive two intervals of its supervisor
+    await sleep(2_500);
     expect(tool.lines.some((line) => line.includes("missed"))).toBe(false);
     rmSync(join(folder, "well"));
     expect(await tool.ended).toBe(143);
@@ -101,8 +104,9 @@ describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
     const check = ["-c", `exec:test -e ${folder}/well`];
     const slow = run("-p", "quit", "-s", "30000", ...check, ...late);
     await slow.line(/running/);
-    await until(() => readdirSync(folder).includes("well"), slow);
-    await new Promise((resolve) => setTimeout(resolve, 1_500));
+    await waitFor(() => readdirSync(folder).includes("well"));
+    // biome-ignore lint/plugin: the program must survive an interval of its supervisor
+    await sleep(1_500);
     expect(slow.lines.some((line) => line.includes("missed"))).toBe(false);
     await slow.terminate();
     rmSync(join(folder, "well"));
@@ -113,7 +117,7 @@ describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
 /** Resolves when no live process has the given text in its command line. */
 function noProcess(text: string): Promise<void> {
   const line = text.replaceAll(" ", "\0");
-  return until(() =>
+  return waitFor(() =>
     readdirSync("/proc")
       .filter((name) => /^\d+$/.test(name))
       .every((pid) => {

@@ -4,10 +4,10 @@ import { createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { LabProcess } from "@corosync/lab-process";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 import type { SamCluster } from "@corosync/sam/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { endRuns, FAST, LONGEST_MS, Run, run, shell, until } from "./sam-run.ts";
+import { endRuns, FAST, LONGEST_MS, Run, run, shell } from "./sam-run.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -156,7 +156,7 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
       "200",
       ...shell(`trap '' TERM; : > ${folder}/trapped; while :; do sleep 0.05; done`),
     );
-    await until(() => readdirSync(folder).includes("trapped"), tool);
+    await waitFor(() => readdirSync(folder).includes("trapped"));
     await tool.terminate();
     expect(await tool.ended).toBe(137);
     expect(tool.lines.slice(-3)).toEqual([
@@ -199,7 +199,7 @@ describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
       const tool = new LabProcess([process.execPath, MAIN, "run", "-q", ...shell(script)], {
         stdio: "ignore",
       });
-      await until(() => readdirSync(folder).includes(name));
+      await waitFor(() => readdirSync(folder).includes(name));
       expect(await tool.kill(signal)).toEqual({ code: 9, signal: null });
     }
   });
@@ -213,7 +213,7 @@ describe("corosync-sam and the cluster", { timeout: LONGEST_MS }, () => {
     expect((await tool.supervisor).pid).toBeUndefined();
     setQuorum(true);
     await tool.line(/running/);
-    await until(() => keys.size === 4);
+    await waitFor(() => keys.size === 4);
     expect(Object.fromEntries([...keys].map(([key, value]) => [key.split(".").at(-1), value]))).toEqual({
       recovery: "restart",
       poll_period: 1200n,

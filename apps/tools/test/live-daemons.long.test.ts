@@ -4,6 +4,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { connect } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { daemonPair, type PairedDaemon } from "./daemon-pair.ts";
 import { SupervisedProgram } from "./supervised-program.ts";
@@ -54,7 +55,7 @@ const cfgtool = (...args: string[]) => run("corosync-cfgtool", args, first);
 /** Resolves when the tool prints the text: a change reaches the other node with the token. */
 async function shown(args: readonly string[], daemon: PairedDaemon, text: string): Promise<void> {
   const stdout = async () => (await quorumtool(args, daemon)).stdout;
-  await expect.poll(stdout, { timeout: LONGEST_MS }).toContain(text);
+  await waitFor(() => expect(stdout()).toContain(text));
 }
 
 /** The list of members as the tool prints it, from rows without their padding. */
@@ -161,9 +162,9 @@ describe("corosync-cfgtool beside daemons", { timeout: LONGEST_MS }, () => {
     expect(await cfgtool("-L")).toEqual(SILENT_SUCCESS);
     expect(existsSync(logFile())).toBe(true);
     expect((await cfgtool("-R")).code).toBe(0);
-    await expect
-      .poll(() => readFileSync(logFile(), "utf8"), { timeout: LONGEST_MS })
-      .toContain("Config reload requested by node 1");
+    await waitFor(() =>
+      expect(readFileSync(logFile(), "utf8")).toContain("Config reload requested by node 1"),
+    );
   });
 });
 

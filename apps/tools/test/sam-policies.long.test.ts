@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { type Cluster, connect } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { daemonPair, type PairedDaemon } from "./daemon-pair.ts";
 import { SupervisedProgram } from "./supervised-program.ts";
@@ -43,7 +44,6 @@ const STATES: Readonly<Record<string, string>> = {
 
 /** The health check interval is generous, because many programs start at once here. */
 const INTERVAL_MS = 3_000;
-const SETTLED_MS = 60_000;
 
 const TOOL = fileURLToPath(new URL("../dist/sam/main.js", import.meta.url));
 
@@ -112,7 +112,7 @@ async function allRun(all: readonly SupervisedProgram[]): Promise<void> {
 async function expectFates(all: readonly SupervisedProgram[], failure: Failure): Promise<void> {
   const fates = () => all.map(({ fate }) => fate);
   const expected = [...TABLE[failure], ...TABLE[failure]];
-  await expect.poll(fates, { timeout: SETTLED_MS, interval: 50 }).toEqual(expected);
+  await waitFor(() => expect(fates()).toEqual(expected));
 }
 
 async function stateOf(cluster: Cluster, { pid }: SupervisedProgram): Promise<unknown> {
@@ -124,7 +124,7 @@ async function expectStates(all: readonly SupervisedProgram[], expected: readonl
   await using cluster = await connect({ socketDirectory: node.socketDirectory });
   const states = () => Promise.all(all.map((program) => stateOf(cluster, program)));
   const without = POLICIES.map(() => null);
-  await expect.poll(states, { timeout: SETTLED_MS, interval: 50 }).toEqual([...without, ...expected]);
+  await waitFor(async () => expect(await states()).toEqual([...without, ...expected]));
 }
 
 function statesOf(failure: Failure): unknown[] {
@@ -177,16 +177,14 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     await Promise.all([all[0]!.errors.waitForText("CS_ERR_LIBRARY"), all[1]!.waitForLog(/^2 up/)]);
     await node.start();
     const fates = () => all.map(({ fate }) => fate);
-    await expect.poll(fates, { timeout: SETTLED_MS, interval: 50 }).toEqual(["next", "next"]);
+    await waitFor(() => expect(fates()).toEqual(["next", "next"]));
   });
 
   it("no quorum from the start: a start waits with the quorum policies, and only with them", async () => {
     await other.stop();
     const all = beginAll("quorum regained");
     const waiting = ["goes on", "goes on", "waits to start", "waits to start"];
-    await expect
-      .poll(() => all.map(({ fate }) => fate), { timeout: SETTLED_MS, interval: 50 })
-      .toEqual([...waiting, ...waiting]);
+    await waitFor(() => expect(all.map(({ fate }) => fate)).toEqual([...waiting, ...waiting]));
     await expectStates(all, ["running", "running", "waiting for quorum", "waiting for quorum"]);
     await other.start();
     await allRun(all);
@@ -238,11 +236,11 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     programs.push(tool);
     await using cluster = await connect({ socketDirectory: node.socketDirectory });
     const state = () => stateOf(cluster, tool);
-    await expect.poll(state, { timeout: SETTLED_MS }).toBe("running");
+    await waitFor(async () => expect(await state()).toBe("running"));
     await other.stop();
-    await expect.poll(state, { timeout: SETTLED_MS }).toBe("waiting for quorum");
+    await waitFor(async () => expect(await state()).toBe("waiting for quorum"));
     await other.start();
-    await expect.poll(state, { timeout: SETTLED_MS }).toBe("running");
+    await waitFor(async () => expect(await state()).toBe("running"));
     await tool.kill("SIGTERM");
     expect(tool.fate).toMatch(/^ends 143corosync-sam: stopped\n/);
     expect(await state()).toBeNull();
@@ -257,9 +255,9 @@ describe("every policy of SAM under every failure, with our daemon", { timeout: 
     await node.stop("SIGKILL");
     await tool.waitForLog(/^warned/);
     await node.start();
-    await expect
-      .poll(() => tool.log.lines.concat(tool.fate), { timeout: SETTLED_MS })
-      .toEqual(["up", "warned", "up", "is not there"]);
+    await waitFor(() =>
+      expect(tool.log.lines.concat(tool.fate)).toEqual(["up", "warned", "up", "is not there"]),
+    );
     await tool.kill("SIGTERM");
     expect(tool.fate).toBe("ends 1");
   });

@@ -1,3 +1,4 @@
+import { waitFor } from "@corosync/lab-process";
 import type { Supervisor } from "@corosync/sam";
 import type { SamCluster } from "@corosync/sam/internal";
 import { runSam } from "../src/sam/corosync-sam.ts";
@@ -12,7 +13,6 @@ export class Run {
   /** The exit code, once the tool has ended. */
   code: number | undefined;
   readonly supervisor: Promise<Supervisor>;
-  #waiters = new Set<() => void>();
 
   constructor(args: readonly string[], cluster?: SamCluster) {
     let supervising: (supervisor: Supervisor) => void = () => {};
@@ -25,7 +25,6 @@ export class Run {
       },
       stderr: (text) => {
         this.lines.push(...text.trimEnd().split("\n"));
-        for (const check of this.#waiters) check();
       },
       supervising,
       forwardSignals: false,
@@ -49,9 +48,7 @@ export class Run {
 
   /** Resolves once `times` lines match the pattern. */
   async line(pattern: RegExp, times = 1): Promise<void> {
-    while (this.lines.filter((line) => pattern.test(line)).length < times) {
-      await new Promise<void>((resolve) => this.#waiters.add(resolve));
-    }
+    await waitFor(() => this.lines.filter((line) => pattern.test(line)).length >= times);
   }
 }
 
@@ -68,11 +65,3 @@ export const FAST = ["--interval", "1200", "--restart-delay", "0"];
 export const run = (...args: string[]) => new Run(["run", ...FAST, ...args]);
 /** The final arguments of a command line that runs a shell script. */
 export const shell = (script: string) => ["--", "/bin/sh", "-c", script];
-
-/** @throws Error with the tool's output if the tool exits before the condition holds */
-export async function until(condition: () => boolean, tool?: Run): Promise<void> {
-  while (!condition()) {
-    if (tool?.code !== undefined) throw new Error(`exited with ${tool.code}:\n${tool.lines.join("\n")}`);
-    await new Promise((resolve) => setTimeout(resolve, 10));
-  }
-}

@@ -1,9 +1,10 @@
 import { once } from "node:events";
 import type { AddressInfo } from "node:net";
 import { openTestCluster } from "@corosync/embedded/testing";
+import { waitFor } from "@corosync/lab-process";
 import express from "express";
 import session, { type SessionData } from "express-session";
-import { describe, it, type TestContext, vi } from "vitest";
+import { describe, it, type TestContext } from "vitest";
 import { type SessionStore, sessionStore } from "../src/express-session.ts";
 import { promised, sessionOf, type Three } from "./sessions.ts";
 
@@ -101,7 +102,7 @@ describe("sessionStore", () => {
     ]);
     await store.touch("absent", sessionOf("dan", 60_000));
     await store.set("brief", sessionOf("eve"));
-    await vi.waitFor(async () => expect(await store.get("brief")).toBeNull(), { timeout: 20_000 });
+    await waitFor(async () => expect(await store.get("brief")).toBeNull());
     const users = Object.entries((await store.all())!).map(([id, { user }]) => [id, user]);
     expect(users).toEqual([
       ["lasting", "ada"],

@@ -5,9 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { openTestCluster, type TestCluster } from "@corosync/embedded/testing";
+import { waitFor } from "@corosync/lab-process";
 import Keyv5 from "keyv";
 import * as vitest from "vitest";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { KeyvStore, keyvStore } from "../src/keyv.ts";
 import type { Three } from "./sessions.ts";
 
@@ -108,7 +109,7 @@ describe.each([
     await keyv.set("brief", 1, 100);
     await keyv.set("lasting", 2, 60_000);
     const first = async () => (await store.iterator().next()).value?.[0];
-    await vi.waitFor(async () => expect(await first()).toMatch(/lasting$/), { timeout: 20_000 });
+    await waitFor(async () => expect(await first()).toMatch(/lasting$/));
   });
 
   it("goes on with a majority, fails without one, and catches up", async () => {

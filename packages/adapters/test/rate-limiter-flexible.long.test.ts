@@ -2,8 +2,9 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openTestCluster, type TestCluster } from "@corosync/embedded/testing";
+import { waitFor } from "@corosync/lab-process";
 import { RateLimiterMemory, RateLimiterRes, RateLimiterUnion } from "rate-limiter-flexible";
-import { describe, it, vi } from "vitest";
+import { describe, it } from "vitest";
 import { type RateLimiter, type RateLimiterOptions, rateLimiter } from "../src/rate-limiter-flexible.ts";
 import type { Three } from "./sessions.ts";
 
@@ -67,7 +68,7 @@ describe("rateLimiter", () => {
     });
     const [plain] = await open(cluster, { points: 1, duration: 0.2 });
     await expect(new RateLimiterUnion(blocking, plain).consume("ada", 2)).rejects.toHaveProperty("login");
-    await vi.waitFor(async () => expect(await plain.get("ada")).toBeNull(), { timeout: 20_000 });
+    await waitFor(async () => expect(await plain.get("ada")).toBeNull());
     expect((await plain.consume("ada")).isFirstInDuration).toBe(true);
     await expect(blocking.consume("ada")).rejects.toBeInstanceOf(RateLimiterRes);
   });
@@ -85,16 +86,13 @@ describe("rateLimiter", () => {
     await expect(impatient.consume("bob")).rejects.toMatchObject({ name: "NotAppliedError" });
     expect((await insured.consume("cy")).remainingPoints).toBe(2);
     // Once the outage has lasted for waitMs, the answer comes before any timer.
+    // biome-ignore lint/plugin: the timer is only compared with the answer
     const timer = () => new Promise((resolve) => setTimeout(resolve, 0, "timer"));
-    await vi.waitFor(async () => expect(await Promise.race([insured.get("dan"), timer()])).toBeNull(), {
-      timeout: 20_000,
-    });
+    await waitFor(async () => expect(await Promise.race([insured.get("dan"), timer()])).toBeNull());
     await cluster.heal();
     expect((await three.consume("ada")).remainingPoints).toBe(7);
     // A request that takes longer than waitMs still goes to the insurance limiter, which does not know this key.
-    await vi.waitFor(async () => expect((await insured.get("ada"))?.remainingPoints).toBe(7), {
-      timeout: 20_000,
-    });
+    await waitFor(async () => expect((await insured.get("ada"))?.remainingPoints).toBe(7));
   });
 
   it("keeps its counters when one instance is killed, and with recover when two were", async ({ expect }) => {
@@ -126,7 +124,9 @@ describe("rateLimiter", () => {
     );
     await two!.consume("new");
     await cluster.heal();
-    await vi.waitFor(() => Promise.all([one.ready(), two!.ready(), three!.ready()]), { timeout: 20_000 });
+    await waitFor(async () => {
+      await Promise.all([one.ready(), two!.ready(), three!.ready()]);
+    });
     const counts = [];
     for (const limiter of [one, two!, three!]) counts.push((await limiter.consume("ada")).consumedPoints);
     expect(counts).toEqual([1, 2, 3]);

@@ -3,13 +3,12 @@ import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { openTestCluster } from "@corosync/embedded/testing";
+import { waitFor } from "@corosync/lab-process";
 import { Server, type Socket } from "socket.io";
 import { io as connectClient } from "socket.io-client";
-import { describe, it, type TestContext, vi } from "vitest";
+import { describe, it, type TestContext } from "vitest";
 import { socketIoAdapter } from "../src/socket-io/adapter.ts";
 import type { Three } from "./sessions.ts";
-
-const PATIENTLY = { timeout: 20_000, interval: 5 };
 
 /** Starts three servers, and a client that is connected to the first and has an offset. */
 async function start({ expect, onTestFinished }: TestContext, maxDisconnectionDuration = 600_000) {
@@ -26,9 +25,9 @@ async function start({ expect, onTestFinished }: TestContext, maxDisconnectionDu
     }),
   )) as Three<Server>;
   const untilJoined = () =>
-    vi.waitFor(async () => {
+    waitFor(async () => {
       for (const io of servers) expect(await io.sockets.adapter.serverCount()).toBe(3);
-    }, PATIENTLY);
+    });
   await untilJoined();
   // A server can recover only the clients that have had an event since its history began.
   await servers[0].fetchSockets();

@@ -2,9 +2,10 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { openTestCluster, type TestNode } from "@corosync/embedded/testing";
+import { waitFor } from "@corosync/lab-process";
 import { Server, type Socket } from "socket.io";
 import { type Socket as Client, io as connectClient } from "socket.io-client";
-import { describe, it, type TestContext, vi } from "vitest";
+import { describe, it, type TestContext } from "vitest";
 import { type SocketIoAdapterOptions, socketIoAdapter } from "../src/socket-io/adapter.ts";
 import type { Three } from "./sessions.ts";
 
@@ -47,12 +48,9 @@ async function start(context: TestContext, options?: SocketIoAdapterOptions) {
   )) as Three<Instance>;
   const [one, two, three] = all;
   const untilServers = (count: number, instances: readonly Instance[] = all) =>
-    vi.waitFor(
-      async () => {
-        for (const { io } of instances) context.expect(await io.sockets.adapter.serverCount()).toBe(count);
-      },
-      { timeout: 20_000, interval: 5 },
-    );
+    waitFor(async () => {
+      for (const { io } of instances) context.expect(await io.sockets.adapter.serverCount()).toBe(count);
+    });
   await untilServers(3);
   /** Returns the events of each client, once they have all that the first server has sent so far. */
   const received = async () => {
@@ -287,7 +285,7 @@ describe.concurrent("faults", () => {
     three.io.emit("last words");
     const restarted = await cluster.restart(cluster.nodes[2]!);
     context.expect(idsOf(await one.io.fetchSockets())).toEqual([one.socket.id]);
-    await vi.waitFor(() => context.expect(one.events).toEqual([["last words"]]), { timeout: 20_000 });
+    await waitFor(() => context.expect(one.events).toEqual([["last words"]]));
     await two.adapter.close();
     const again = await serve(restarted, context);
     await untilServers(2, [one, again]);
@@ -302,7 +300,9 @@ describe.concurrent("faults", () => {
     context.onTestFinished(() => void process.off("warning", listener));
     for (let i = 0; i < 100; i++) one.io.emit("flood", "x".repeat(10_000));
     await context.expect(one.io.fetchSockets()).rejects.toMatchObject({ code: "CS_ERR_TRY_AGAIN" });
-    await vi.waitFor(() => one.io.fetchSockets(), { timeout: 20_000 });
+    await waitFor(async () => {
+      await one.io.fetchSockets();
+    });
     context.expect((await received()).map(({ length }) => length)).toEqual([100, 10, 10]);
     context.expect(warnings).toEqual([context.expect.stringContaining("raise maxQueuedBytes")]);
   });

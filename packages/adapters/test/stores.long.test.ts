@@ -7,10 +7,10 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { connect } from "@corosync/client";
 import { openTestCluster } from "@corosync/embedded/testing";
-import { LabProcess } from "@corosync/lab-process";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 import { ClosedError, NotAppliedError, StoreFullError } from "@corosync/replica";
 import { Server } from "socket.io";
-import { describe, it, type TestContext, vi } from "vitest";
+import { describe, it, type TestContext } from "vitest";
 import { sessionStore } from "../src/express-session.ts";
 import { keyvStore } from "../src/keyv.ts";
 import { rateLimiter } from "../src/rate-limiter-flexible.ts";
@@ -216,14 +216,11 @@ describe("programs", () => {
       expect(await reader.cache.get("round")).toBe(round);
       await writer.limiter.consume("ada");
       expect((await reader.limiter.get("ada"))?.consumedPoints).toBe(round);
-      await vi.waitFor(
-        async () => expect(await writer.io.serverSideEmitWithAck("who")).toEqual(["other"]),
-        waitMs,
-      );
+      await waitFor(async () => expect(await writer.io.serverSideEmitWithAck("who")).toEqual(["other"]));
     };
     await check(1);
     await kill();
-    await vi.waitFor(async () => expect(await writer.io.sockets.adapter.serverCount()).toBe(1), waitMs);
+    await waitFor(async () => expect(await writer.io.sockets.adapter.serverCount()).toBe(1));
     await start();
     await check(2);
   });

@@ -1,7 +1,7 @@
 import { type Cluster, CsError, connect, type ServiceClient } from "@corosync/client";
 import { ask, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/service";
 import { encodeBareRequest } from "@corosync/service/internal";
-import { afterEach, describe, expect, it } from "vitest";
+import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { FakeExecutive } from "./fake-executive.ts";
 
 const FAST = { initialMs: 1, maxMs: 4 };
@@ -200,9 +200,12 @@ describe("a cluster that reconnects", () => {
     const subscriptions = [await cluster.service(stubborn), await cluster.service(stubborn)];
     refuses = true;
     const before = executive.opened;
+    vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+    onTestFinished(() => void vi.useRealTimers());
     executive.drop();
-    await new Promise((resolve) => setTimeout(resolve, 500));
+    await vi.advanceTimersByTimeAsync(500);
     // Two sessions are reconnecting, each every 50 to 100 ms.
+    expect(executive.opened - before).toBeGreaterThan(5);
     expect(executive.opened - before).toBeLessThan(25);
     for (const subscription of subscriptions) await subscription.close();
   });

@@ -1,6 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { service as locks } from "@corosync/lock";
 import type { Formats, ServicePackage } from "@corosync/service";
 import { createMemoryNetwork, type Logger } from "@corosync/totem";
@@ -24,7 +25,7 @@ async function mixedRing(formats: Formats) {
   const present = await openCluster({ ...node, nodeId: 1, services: [locks, ledger] });
   const future = await openCluster({ ...node, nodeId: 2, services: [other(locks), other(ledger)] });
   onTestFinished(async () => void (await Promise.all([present.close(), future.close()])));
-  await expect.poll(async () => (await present.health()).ready, { timeout: 30_000 }).toBe(true);
+  await waitFor(async () => expect((await present.health()).ready).toBe(true));
   return { present, future, errors };
 }
 

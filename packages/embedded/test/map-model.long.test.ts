@@ -1,9 +1,11 @@
 /** Compares the public maps of three nodes with plain ones, through random writes, restarts and snapshots. */
+
 import { deepStrictEqual } from "node:assert";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { ChangesLostError, type MapChange, type ReplicatedMap, replicatedMap } from "@corosync/replica";
 import fc from "fast-check";
-import { expect, it, vi } from "vitest";
+import { expect, it } from "vitest";
 import type { EmbeddedCluster } from "../src/index.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { Instances } from "./instances.ts";
@@ -147,10 +149,7 @@ class Watcher {
     const byKey = (changes: Change[]) =>
       lines(changes.toSorted((a, b) => Number(a.key > b.key) - Number(a.key < b.key)));
     const sets = (changes: Change[]) => lines(changes.filter(({ type }) => type === "set"));
-    await vi.waitUntil(() => this.error !== null || this.#seen.length >= expected.length, {
-      timeout: 10_000,
-      interval: 10,
-    });
+    await waitFor(() => this.error !== null || this.#seen.length >= expected.length);
     if (this.error === null)
       expect([byKey(this.#seen), sets(this.#seen)]).toEqual([byKey(expected), sets(expected)]);
   }
@@ -217,7 +216,8 @@ class Comparison {
       );
       const model = this.#models[step.map]!;
       await WRITES[step.call as keyof typeof WRITES](map!, model, step);
-      if (step.ttlMs === BRIEF_MS) await delay(5 * BRIEF_MS);
+      // biome-ignore lint/plugin: entries expire by the clock of the store's thread
+      if (step.ttlMs === BRIEF_MS) await sleep(5 * BRIEF_MS);
       // This sees an entry that has expired before the store removes it.
       expectEqual(map!, model, step.key.slice(0, 1));
       expect(await reader!.read(step.key)).toBe(model.get(step.key));

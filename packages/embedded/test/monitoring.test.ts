@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import type { Cluster } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { replicatedMap } from "@corosync/replica";
 import { createMemoryNetwork, type OpenTransport } from "@corosync/totem";
 import { type OpenMetricsContentType, openMetricsContentType, Registry } from "prom-client";
@@ -42,7 +43,7 @@ async function open(nodeId: number) {
 async function openBoth() {
   const both = await Promise.all([open(1), open(2)]);
   for (const cluster of both)
-    await vi.waitFor(async () => expect(await cluster.health(patiently)).toEqual(READY), { timeout: 20_000 });
+    await waitFor(async () => expect(await cluster.health(patiently)).toEqual(READY));
   return both;
 }
 
@@ -61,7 +62,7 @@ describe("health", () => {
     await one.cmap.set("runtime.problems.secret", "str", "secret: differs");
     expect((await one.health(patiently)).reasons.slice(1)).toEqual(["secret: differs"]);
     await open(2);
-    await vi.waitFor(async () => expect(await one.health(patiently)).toEqual(READY), { timeout: 20_000 });
+    await waitFor(async () => expect(await one.health(patiently)).toEqual(READY));
   });
 
   it("is not ready while the ring is stalled, although the node still counts as quorate", async () => {
@@ -137,12 +138,7 @@ describe("registerMetrics", () => {
     const lines = async () => (await registry.metrics()).split("\n");
     expect(await lines()).toContain('ha_cluster_corosync_quorate{app="web"} 0');
     await open(2);
-    await vi.waitFor(
-      async () => expect(await lines()).toContain('ha_cluster_corosync_quorate{app="web"} 1'),
-      {
-        timeout: 20_000,
-      },
-    );
+    await waitFor(async () => expect(await lines()).toContain('ha_cluster_corosync_quorate{app="web"} 1'));
     expect(await lines()).toContain("# TYPE corosync_rings_formed_total counter");
     expect(() => one.registerMetrics(registry)).toThrow("already been registered");
     registry.resetMetrics();
@@ -158,9 +154,9 @@ describe("registerMetrics", () => {
     const registry = new Registry();
     cluster.registerMetrics(registry);
     await (await replicatedMap(cluster, "m", { maxStoreBytes: 2 ** 20 })).set("key", "x".repeat(6000));
-    await expect
-      .poll(() => registry.metrics())
-      .toMatch(/^corosync_store_permanent_bytes{store="default"} 6\d{3}$/m);
+    await waitFor(async () =>
+      expect(await registry.metrics()).toMatch(/^corosync_store_permanent_bytes{store="default"} 6\d{3}$/m),
+    );
     expect(await registry.metrics()).toContain('corosync_store_limit_bytes{store="default"} 1048576');
   });
 

@@ -2,11 +2,12 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import type { Cluster } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { createMemoryNetwork, type OpenTransport, type TotemSettings } from "@corosync/totem";
 import { pino } from "pino";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, expect, it } from "vitest";
 import { openCluster } from "../src/index.ts";
 
 const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
@@ -68,11 +69,12 @@ it("excludes an unresponsive node after the default failure timeout", async () =
   });
   clusters.push(one);
   await open(2);
-  await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
+  await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
   // The nodes exchange their timeouts within a poll of the detector.
-  await pause(100);
+  // biome-ignore lint/plugin: nothing outside the ring shows that they have
+  await sleep(100);
   silence();
-  await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false), { timeout: 4000 });
+  await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false));
   expect(log).toContainEqual(expect.stringContaining("node 2 did not answer (failure_timeout expired)"));
 });
 
@@ -82,7 +84,8 @@ it("warns when the program blocks the event loop for longer than the timeout", a
     process.once("warning", resolve);
   });
   // Let the event loop run, so that the watch starts.
-  await new Promise((resolve) => setTimeout(resolve, 150));
+  // biome-ignore lint/plugin: the watch measures the real event loop
+  await sleep(150);
   const endMs = performance.now() + 1200;
   while (performance.now() < endMs);
   expect((await warning).message).toMatch(/^The event loop was blocked for 1\.\d s, .* after 0\.5 s/);
@@ -102,13 +105,13 @@ it("logs to a child of the pino logger for each subsystem", async () => {
 
 it("stops the node, but not the program, when another node kills it", async () => {
   const [one, two] = await Promise.all([open(1, { tokenTimeoutMs: 200 }), open(2, { tokenTimeoutMs: 200 })]);
-  await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
+  await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
   const group = await two.cpg.join("greetings");
   const warning = once(process, "warning");
   await one.cfg.kill(2, "test");
   expect(await warning).toMatchObject([{ message: "Node 2 has stopped: it was killed" }]);
   expect(await group.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
-  await vi.waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false), { timeout: 4000 });
+  await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false));
 });
 
 it("refuses a reload, because there is no file", async () => {

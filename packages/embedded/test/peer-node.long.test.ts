@@ -2,18 +2,17 @@ import { randomInt } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { waitFor } from "@corosync/lab-process";
 import { leader } from "@corosync/lock";
 import { replicatedMap } from "@corosync/replica";
 import { startStoreThread, storeDirectory, storeSettings } from "@corosync/replica/internal";
-import { describe, expect, it, type TestContext, vi } from "vitest";
+import { describe, expect, it, type TestContext } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
 import { parsePeer, parsePeers } from "../src/peer-list.ts";
 import { startPeerNode } from "../src/peer-node.ts";
 import { PeersClient } from "../src/peers-client.ts";
-
-const until = (check: () => unknown) => vi.waitFor(check, { timeout: 40_000, interval: 20 });
 
 /** Nodes with real sockets, but in this thread, so that a test can cut them off. They are numbered from 1. */
 function network({ onTestFinished }: TestContext) {
@@ -66,7 +65,7 @@ function network({ onTestFinished }: TestContext) {
       problems: () => [...started.map.keys("runtime.problems.")].map((key) => started.map.string(key)),
       block: (...numbers: number[]) => ring.transport.block(numbers.map((other) => list(other)[0]!.nodeId)),
       reaches: (members: number, quorate: boolean) =>
-        until(() => {
+        waitFor(() => {
           const { synchronizing, quorum } = executive;
           expect([synchronizing, quorum.view.length, quorum.quorate]).toEqual([false, members, quorate]);
         }),
@@ -97,7 +96,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       /^peers: the option has .*, but the voters are .*corosync-peers set/,
     );
     const hasNoVote = expect.stringContaining("so it runs without a vote");
-    await until(() =>
+    await waitFor(() =>
       expect(side.map(({ warnings }) => warnings)).toEqual([[differs], [hasNoVote], [hasNoVote]]),
     );
   });
@@ -109,7 +108,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await b.reaches(3, true);
     expect((await replicatedMap(b.cluster, "any")).replicated.voters).toEqual([list(1)[0]!.nodeId]);
     await a.setPeers(list(1, 2, 3));
-    await until(() => expect(b.problems()).toEqual([]));
+    await waitFor(() => expect(b.problems()).toEqual([]));
     await a.cluster.close();
     await b.reaches(2, true);
   });
@@ -159,7 +158,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const changing = b.setPeers(list(1, 2, 3));
     await start(3, list(1));
     await changing;
-    await until(() => expect(map.replicated.voters).toHaveLength(3));
+    await waitFor(() => expect(map.replicated.voters).toHaveLength(3));
   });
 
   it("keep no request for a list of which no majority runs, which would take effect later", async (context) => {
@@ -184,7 +183,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const d = await start(4, list(1, 2, 4));
     await d.reaches(4, true);
     await c!.setPeers(list(1, 2, 4));
-    await until(() => expect(c!.warnings).toEqual([expect.stringContaining("so it runs without a vote")]));
+    await waitFor(() => expect(c!.warnings).toEqual([expect.stringContaining("so it runs without a vote")]));
     await c!.cluster.close();
     await d.reaches(3, true);
     const again = await start(3, list(1, 2, 3));
@@ -206,7 +205,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     for (const { cluster } of nodes.slice(1)) await cluster.close();
     await a.reaches(1, false);
     // The store's thread hears of the change after the node, and until then there is nothing to recover.
-    await until(() => expect(map.replicated.writable).toBe(false));
+    await waitFor(() => expect(map.replicated.writable).toBe(false));
     await context.expect(map.replicated.recover({ waitMs: 1000 })).rejects.toThrow();
     const client = new PeersClient(await a.open("peers"));
     expect(await client.ask({ isForced: true }, ({ isOpen }) => isOpen)).toMatchObject({ voters: [name(1)] });
@@ -228,8 +227,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       const stopped = () =>
         nodes.flatMap(({ warnings }) => warnings).filter((text) => text.includes("has stopped"));
       if (hasWrites)
-        return void (await until(() => expect(stopped()[0]).toMatch(/CS_ERR_EXIST.* left unchanged/)));
-      await until(() => expect([map.get("key"), map.replicated.voters.length]).toEqual(["first", 1]));
+        return void (await waitFor(() => expect(stopped()[0]).toMatch(/CS_ERR_EXIST.* left unchanged/)));
+      await waitFor(() => expect([map.get("key"), map.replicated.voters.length]).toEqual(["first", 1]));
       await b.reaches(3, true);
       expect(stopped()).toEqual([]);
     },
@@ -255,8 +254,9 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const { list, name, start } = network(context);
     const [a, b] = await Promise.all([start(1, list(1, 2)), start(2, list(1, 2), { secret: ["other"] })]);
     const wrong = (at: number) => expect.stringContaining(`secret: ${name(at)} has a different secret`);
-    await until(() => expect(a.problems()).toEqual([`peers: waiting for ${name(2)}.`, wrong(2)]));
-    await delay(500);
+    await waitFor(() => expect(a.problems()).toEqual([`peers: waiting for ${name(2)}.`, wrong(2)]));
+    // biome-ignore lint/plugin: the peers keep calling each other, which must add no warning
+    await sleep(500);
     expect([a.warnings, b.warnings]).toEqual([[wrong(2)], [wrong(1)]]);
   });
 
@@ -265,7 +265,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const self = `127.0.0.1:${port}`;
     const peers = parsePeers([self, `localhost:${port}`]);
     const a = await start(1, peers, { self });
-    await until(() =>
+    await waitFor(() =>
       expect(a.warnings).toEqual([expect.stringMatching(/^peers: The name localhost .* same port/)]),
     );
     await context
@@ -279,9 +279,10 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
   it("stop when their directory is emptied, although they have nothing to write", async (context) => {
     const a = await network(context).start(1);
     await a.reaches(1, true);
-    await delay(1500);
+    // biome-ignore lint/plugin: the writes of the start must be over, and nothing reports that
+    await sleep(1500);
     rmSync(join(a.stateDirectory, "store-default"), { recursive: true });
-    await until(() => expect(a.cluster.connected).toBe(false));
+    await waitFor(() => expect(a.cluster.connected).toBe(false));
     expect(a.warnings).toEqual([expect.stringMatching(/has stopped: stateDirectory: .* was emptied/)]);
     expect((await a.cluster.health()).live).toBe(false);
   });
@@ -293,9 +294,10 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await (await replicatedMap(a.cluster, "m")).set("key", 1);
     rmSync(join(b.stateDirectory, "store-default", "store.db"));
     a.setPeers(list(1)).catch(() => undefined);
-    await until(() => expect(b.warnings).toEqual([expect.stringMatching(/has stopped: storage /)]));
+    await waitFor(() => expect(b.warnings).toEqual([expect.stringMatching(/has stopped: storage /)]));
     await a.reaches(1, false);
-    await delay(2500);
+    // biome-ignore lint/plugin: gives the remaining node time to become quorate, which it must not
+    await sleep(2500);
     await a.reaches(1, false);
   });
 });

@@ -1,7 +1,9 @@
 /** No write, burst, delete or member may take more than its share. What needs a volume of its own is in tools/lab. */
+
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { service as lockService } from "@corosync/lock";
 import {
   LockLostError,
@@ -63,9 +65,9 @@ it("keeps its limit and its caches when an instance with a lower limit joins or 
     expect([cache.size, cache.replicated.usage.limitBytes]).toEqual([20, 64 * MIB]);
   }
   await cache.replicated.setLimit(3 * MIB);
-  await expect.poll(() => cache.size).toBeLessThan(12);
+  await waitFor(() => expect(cache.size).toBeLessThan(12));
   const again = await replicatedMap(await instances.start(1, { maxStoreBytes: 64 * MIB }), "map");
-  await expect.poll(() => [again.size, again.replicated.usage.limitBytes]).toEqual([22, 3 * MIB]);
+  await waitFor(() => expect([again.size, again.replicated.usage.limitBytes]).toEqual([22, 3 * MIB]));
 });
 
 it("answers health checks and renews leases during a burst, and completes all of it", async () => {
@@ -74,7 +76,7 @@ it("answers health checks and renews leases during a burst, and completes all of
   const [one] = await openAll(nodes);
   let written = 0;
   const burst = Promise.all(range(500).map((i) => one!.set(`${i}`, LARGE).then(() => written++)));
-  await vi.waitUntil(() => written > 0, { timeout: 30_000, interval: 5 });
+  await waitFor(() => written > 0);
   expect((await nodes[0]!.health(PATIENTLY)).ready).toBe(true);
   expect(written).toBeLessThan(250);
   // All holders share this thread, which was busy while it issued the burst.
@@ -109,7 +111,7 @@ it("lets only so many writes wait for a majority", async () => {
   await cluster.cut(cluster.nodes[0]!);
   const errors: unknown[] = [];
   for (const i of range(1000)) one!.set(`${i}`, LARGE).catch((error) => errors.push(error));
-  await expect.poll(() => errors.length, { timeout: 10_000 }).toBeGreaterThan(250);
+  await waitFor(() => expect(errors.length).toBeGreaterThan(250));
   expect(errors[0]).toBeInstanceOf(NotAppliedError);
 });
 
@@ -163,7 +165,8 @@ it("does not let a touch bring back a key that was read as expired", async () =>
     // One of these expires in every millisecond, so some do while the touches are under way.
     const keys = range(1000).map((i) => `${mixedRounds}.${i}`);
     await Promise.all(keys.map((key, i) => one!.set(key, "", { ttlMs: i })));
-    await delay(30);
+    // biome-ignore lint/plugin: entries expire by the clock of the store's thread
+    await sleep(30);
     const touching = Promise.all(keys.map((key) => one!.touch(key, 3_600_000)));
     const values = await Promise.all(keys.map((key) => two!.read(key)));
     await touching;

@@ -3,7 +3,8 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, truncateSync } from "node
 import { connect, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterEach, beforeEach, expect, it } from "vitest";
 import { listenStream, serviceAddress, type TransportServer } from "../src/index.ts";
 import { decodeAnswer, encodeHello, LIBQB_REPLY_BYTES, type LibqbReply } from "../src/protocol/handshake.ts";
 import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
@@ -106,7 +107,7 @@ it.each(ATTEMPTS)("a client that %s is disconnected, and others are not", async 
   socket.write(attempt(paths));
   await once(socket, "close");
   expect(lines).toEqual([expect.stringMatching(reason)]);
-  await vi.waitUntil(() => !existsSync(dirname(paths.request)));
+  await waitFor(() => !existsSync(dirname(paths.request)));
   expect(isReply(await other.request(request(ASK, 24, 1)), 1)).toBe(true);
   await other.close();
 });

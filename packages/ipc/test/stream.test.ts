@@ -12,6 +12,7 @@ import { createServer, connect as dial, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { connectStream, listenStream, serviceAddress, type TransportServer } from "../src/index.ts";
 import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
@@ -119,7 +120,7 @@ describe("stream transport", () => {
     const numbers: number[] = [];
     client.onEvent = (event) => numbers.push(event.u32(24));
     client.pause();
-    await expect.poll(() => echo.opened).toHaveLength(1);
+    await waitFor(() => expect(echo.opened).toHaveLength(1));
     for (const number of range(0, 10)) fillReply(echo.opened[0]!.event(1000), 9, number);
     await server.close();
     expect(numbers).toEqual([]);

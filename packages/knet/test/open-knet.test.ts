@@ -1,9 +1,10 @@
 import { createSocket } from "node:dgram";
 import { networkInterfaces } from "node:os";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { createEnvelope, fillSystemRandom, generateAuthkey } from "@corosync/crypto";
+import { waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
-import { afterEach, describe, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it } from "vitest";
 import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "../src/index.ts";
 import { freePorts } from "./free-ports.ts";
 import { pattern } from "./virtual-links.ts";
@@ -71,12 +72,12 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
       const { links } = one.knet.core.hosts.get(2)!;
       const isReady = (link: (typeof links)[number]) =>
         link!.connected && (openDatagramSocket !== null || link!.acceptsConnected);
-      await vi.waitFor(() => expect(links.every(isReady)).toBe(true), { timeout: 5000 });
+      await waitFor(() => expect(links.every(isReady)).toBe(true));
       await two!.knet.close();
       suspects.length = 0;
       one.knet.core.checkLinks(2);
       for (let i = 0; i < 50; i++) one.knet.multicast(pattern(100, i));
-      await vi.waitFor(() =>
+      await waitFor(() =>
         expect([new Set(suspects), three!.received.length]).toEqual([new Set(["2 refused"]), 50]),
       );
       expect(one.log.filter((line) => line.includes("UDP socket"))).toEqual([]);
@@ -91,7 +92,7 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
     const lengths = [1, 1400, 20_000, 65_536];
     for (const length of lengths) one.knet.multicast(pattern(length));
     one.knet.send(3, pattern(65_000));
-    await vi.waitUntil(() => two.received.length === 4 && three.received.length === 5);
+    await waitFor(() => two.received.length === 4 && three.received.length === 5);
     expect(three.received.map(({ from, message }) => [from, message.length])).toEqual(
       [...lengths, 65_000].map((length) => [1, length]),
     );
@@ -109,17 +110,11 @@ describe.each(Object.entries(SOCKETS))("hosts on loopback, with %s", (_name, ope
     const COUNT = 200;
     for (let i = 0; i < COUNT; i++) {
       one.knet.multicast(pattern(10_000, i));
-      // The kernel buffers the fragments of about ten messages. On a busy machine one may still be lost.
-      const endMs = performance.now() + 100;
-      while ((two.received.length < i - 8 || one.knet.congested) && performance.now() < endMs)
-        await nextTurn();
+      // The kernel buffers the fragments of about ten messages.
+      if (i % 4 === 3) await waitFor(() => two.received.length > i);
     }
-    await vi
-      .waitUntil(() => two.received.at(-1)?.message[0] === pattern(1, COUNT - 1)[0], 5000)
-      .catch(() => {});
     const numbers = two.received.map(({ message }) => message[0]!);
-    expect(numbers.length).toBeGreaterThan(COUNT / 2);
-    expect(numbers).toEqual([...new Set(numbers)].sort((a, b) => a - b));
+    expect(numbers).toEqual([...Array(COUNT).keys()]);
     expect(
       two.received.every(({ message }) => Buffer.compare(message, pattern(10_000, message[0])) === 0),
     ).toBe(true);
@@ -133,11 +128,11 @@ describe("a link", () => {
     const [one, two] = [await open(1, first), await open(2, first)];
     await Promise.all([one.knet.reached(2), two.knet.reached(1)]);
     for (const { knet } of [one, two]) await knet.setNetwork(network);
-    await vi.waitUntil(() => one.knet.core.hosts.get(2)!.links[1]?.connected, 5000);
+    await waitFor(() => one.knet.core.hosts.get(2)!.links[1]?.connected === true);
     for (const { knet } of [one, two])
       await knet.setNetwork({ ...network, links: [null, network.links[1]!] });
     one.knet.multicast(pattern(100));
-    await vi.waitUntil(() => two.received.length === 1);
+    await waitFor(() => two.received.length === 1);
     expect(one.log.join("\n")).not.toContain("no active links");
   });
 
@@ -150,7 +145,8 @@ describe("a link", () => {
     const links = [network.links[0]!, { port: 5499 }];
     const [one, two] = [await open(1, { hosts, links }), await open(2, { hosts, links })];
     await Promise.all([one.knet.reached(2), two.knet.reached(1)]);
-    await new Promise((resolve) => setTimeout(resolve, 1200));
+    // biome-ignore lint/plugin: covers a second attempt to bind, which by design logs nothing
+    await sleep(1200);
     expect(one.log.filter((line) => line.includes("192.0.2.77"))).toEqual([
       "link: 1 is waiting for 192.0.2.77, which this machine does not have",
     ]);

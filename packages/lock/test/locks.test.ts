@@ -1,7 +1,8 @@
+import { waitFor } from "@corosync/lab-process";
 import { leader, service } from "@corosync/lock";
 import type { ServiceConnector } from "@corosync/service";
 import { TestConnector } from "@corosync/service/testing";
-import { beforeEach, describe, expect, it, vi } from "vitest";
+import { beforeEach, describe, expect, it } from "vitest";
 import { LockCluster } from "./lock-cluster.ts";
 
 let cluster: LockCluster;
@@ -57,9 +58,9 @@ describe("Locks", () => {
       order.push(`${who} out`);
     };
     const second = use("2", others);
-    await vi.waitFor(async () => expect((await locks.status("a")).waiting).toBe(1));
+    await waitFor(async () => expect((await locks.status("a")).waiting).toBe(1));
     const third = use("3", locks);
-    await vi.waitFor(async () => expect((await locks.status("a")).waiting).toBe(2));
+    await waitFor(async () => expect((await locks.status("a")).waiting).toBe(2));
     await first.release();
     await Promise.all([second, third]);
     expect(order).toEqual(["2 in", "2 out", "3 in", "3 out"]);

@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { setImmediate as nextTurn } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, describe, expect, it } from "vitest";
 import type { DatagramSocket, PacketSlices } from "../src/datagrams/datagram-socket.ts";
 import { loadNative } from "../src/index.ts";
@@ -57,14 +57,6 @@ function packets(...lengths: number[]): PacketSlices {
   return { bytes, offsets, lengths, count: lengths.length };
 }
 
-async function until(condition: () => boolean): Promise<void> {
-  const endMs = Date.now() + 10_000;
-  while (!condition()) {
-    if (Date.now() > endMs) throw new Error("what was waited for did not happen");
-    await nextTurn();
-  }
-}
-
 const shape = ({ bytes }: Received) => `${bytes.length} x ${bytes[0]}`;
 
 describe.runIf(open !== null)("a datagram socket", () => {
@@ -76,7 +68,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
       sender!.socket.setDestinations(["127.8.3.2"], port);
       // Nobody reads before this turn is over.
       for (let i = 0; i < 40; i++) sender!.socket.multicast(packets(...Array<number>(25).fill(1400)));
-      await until(() => receiver!.received.length === 1000);
+      await waitFor(() => receiver!.received.length === 1000);
     },
   );
 
@@ -92,7 +84,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
     socket.setDestinations(["127.8.5.2"], port);
     const lengths = [...Array<number>(45).fill(1400), 9];
     socket.multicast(packets(...lengths));
-    await until(() => received.length === lengths.length);
+    await waitFor(() => received.length === lengths.length);
     expect(received.map(shape)).toEqual(lengths.map((length, i) => `${length} x ${i + 1}`));
     expect(new Set(turns).size).toBe(1);
   });
@@ -105,9 +97,9 @@ describe.runIf(open !== null)("a datagram socket", () => {
     sender!.socket.multicast(packets(900, 900, 100), 1, 1);
     sender!.socket.multicast(packets(50), 0, 2);
     const counts = () => receivers.map(({ received }) => received.length);
-    await until(() => counts().join() === "1,4,0");
+    await waitFor(() => counts().join() === "1,4,0");
     sender!.socket.multicast(packets(60));
-    await until(() => counts().join() === "2,5,1");
+    await waitFor(() => counts().join() === "2,5,1");
   });
 
   for (const [family, addresses] of Object.entries({
@@ -126,7 +118,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
       sender!.socket.multicast(packets(...lengths));
       const expected = lengths.map((length, i) => `${length} x ${i + 1}`);
       const copies = family === "IPv6" ? 2 : 1;
-      await until(() => heard.every(({ received }) => received.length === lengths.length * copies));
+      await waitFor(() => heard.every(({ received }) => received.length === lengths.length * copies));
       for (const { received } of heard) {
         expect(received.map(shape).sort()).toEqual(Array(copies).fill(expected).flat().sort());
         expect(new Set(received.map(({ from }) => from))).toEqual(new Set([addresses[0]]));
@@ -144,7 +136,7 @@ describe.runIf(open !== null)("a datagram socket", () => {
       socket.multicast(packets(1000, 1000, 300));
       expect(socket.send(0, Uint8Array.of(9, 9))).toBeNull();
     }
-    await until(() => received.length === 80);
+    await waitFor(() => received.length === 80);
     expect(received.map(shape)).toEqual(Array(20).fill(["1000 x 1", "1000 x 2", "300 x 3", "2 x 9"]).flat());
   });
 

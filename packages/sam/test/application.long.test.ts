@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, it } from "vitest";
 import { childrenOf, gone, Program, removePrograms } from "./program.ts";
 
@@ -156,8 +157,8 @@ describe("a self-supervised application", () => {
       await sleep(4_500); await sam.stop(); process.exit(0);`);
     await run.waitForLog(/up 1/);
     run.signal("SIGSTOP");
-    // The test needs a real pause that is longer than an interval.
-    await new Promise((resolve) => setTimeout(resolve, 2_500));
+    // biome-ignore lint/plugin: the pause must be longer than an interval
+    await sleep(2_500);
     run.signal("SIGCONT");
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["up 1"]);

@@ -2,7 +2,7 @@ import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "n
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { LabProcess } from "@corosync/lab-process";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 
 const PACKAGE = new URL("../dist/index.js", import.meta.url).href;
 
@@ -81,6 +81,5 @@ function processFields(pid: string): { state: string; parent: number } | null {
 
 /** Resolves when the process has ended. A zombie counts as ended, since init may be slow to reap an orphan. */
 export async function gone(pid: number): Promise<void> {
-  while ((processFields(String(pid))?.state ?? "Z") !== "Z")
-    await new Promise((resolve) => setTimeout(resolve, 10));
+  await waitFor(() => (processFields(String(pid))?.state ?? "Z") === "Z");
 }

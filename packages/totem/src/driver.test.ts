@@ -1,5 +1,6 @@
-import { setImmediate, setTimeout } from "node:timers/promises";
+import { setImmediate } from "node:timers/promises";
 import { ByteSpan } from "@corosync/codec";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it, vi } from "vitest";
 import { TotemDriver } from "./driver.ts";
 import { totemConfig } from "./ring/totem-config.ts";
@@ -94,16 +95,16 @@ it("keeps a bounded number of tokens waiting", async () => {
 it("queues tokens in order while earlier sends are pending", async () => {
   const { driver, passed } = await watched();
   let congested = false;
-  vi.spyOn(driver.transport, "congested", "get").mockImplementation(() => congested);
+  const asked = vi.spyOn(driver.transport, "congested", "get").mockImplementation(() => congested);
   driver.receive(packet(PacketType.orfToken, 1), "a");
   congested = true;
   for (const mark of [2, 3]) driver.receive(packet(PacketType.orfToken, mark), "a");
   driver.receive(packet(PacketType.mcast, 4), "a");
-  for (let i = 0; i < 5; i++) await setTimeout(2);
+  await waitFor(() => asked.mock.calls.length >= 5);
   driver.receive(packet(PacketType.orfToken, 5), "a");
   expect(passed).toEqual(["token 1", "mcast 4"]);
   congested = false;
-  while (passed.length < 5) await setTimeout(1);
+  await waitFor(() => passed.length === 5);
   expect(passed.slice(2)).toEqual(["token 2", "token 3", "token 5"]);
 });
 

@@ -2,8 +2,9 @@ import { createSocket, type Socket } from "node:dgram";
 import { once } from "node:events";
 import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it } from "vitest";
-import { cleanups, type Node, openNodes, until } from "./socket-ring.ts";
+import { cleanups, type Node, openNodes } from "./socket-ring.ts";
 
 const TOKEN_MS = 200;
 /** The number of bits to flip, one in each copy: the first, the last, and some in between. */
@@ -45,9 +46,9 @@ it.each(pairs)(
       settings: () => ({ tokenTimeoutMs: TOKEN_MS }),
     });
     const [one, two] = nodes as [Node, Node];
-    await until(() => nodes.every(({ totem }) => totem.members.length === 2), "a ring of two");
+    await waitFor(() => nodes.every(({ totem }) => totem.members.length === 2));
     one.send("before");
-    await until(() => nodes.every(({ messages }) => messages.length === 1), "delivery");
+    await waitFor(() => nodes.every(({ messages }) => messages.length === 1));
 
     const socket = await listener(`${network}.3`, port);
     const [packet] = (await once(socket, "message")) as [Buffer];
@@ -58,10 +59,10 @@ it.each(pairs)(
       const bit = Math.floor((n * (packet.length * 8 - 1)) / (TURNED - 1));
       socket.send(altered(packet, bit), port, `${network}.2`);
     }
-    await until(() => two.totem.counters.malformed_rx >= refusedBefore + TURNED, "refusals");
+    await waitFor(() => two.totem.counters.malformed_rx >= refusedBefore + TURNED);
     // This message arrives on the same socket, so once it is delivered all altered packets have been counted.
     one.send("after");
-    await until(() => nodes.every(({ messages }) => messages.length === 2), "delivery");
+    await waitFor(() => nodes.every(({ messages }) => messages.length === 2));
     expect(two.totem.counters.malformed_rx).toBe(refusedBefore + TURNED);
     expect(two.logs.find((line) => line.includes(`${network}.3`))).toBeDefined();
     expect(nodes.map(({ totem, messages }) => [totem.members, messages])).toEqual([

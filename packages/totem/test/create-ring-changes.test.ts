@@ -1,4 +1,5 @@
 import { Authkey, createEnvelope, fillSystemRandom } from "@corosync/crypto";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, vi } from "vitest";
 import {
   createMemoryNetwork,
@@ -9,7 +10,7 @@ import {
   udp,
   udpu,
 } from "../src/index.ts";
-import { cleanups, freePort, until } from "./socket-ring.ts";
+import { cleanups, freePort } from "./socket-ring.ts";
 
 const SETTINGS: TotemSettings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
 const member = (nodeId: number, network = "10.0.0") => ({ nodeId, addresses: [`${network}.${nodeId}`] });
@@ -39,19 +40,19 @@ describe("live changes to a ring from createRing", () => {
   it("adds and removes nodes", async () => {
     const { transport } = createMemoryNetwork();
     const two = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport)));
-    await until(() => two.every((ring) => ring.members.length === 2), "a ring of two");
+    await waitFor(() => two.every((ring) => ring.members.length === 2));
     const third = await open(3, [1, 2, 3], transport);
     expect(third.members).toEqual([3]);
     const list = [1, 2, 3].map((id) => member(id));
     await Promise.all(two.map((ring) => ring.setMemberList(list)));
     const all = [...two, third];
-    await until(() => all.every((ring) => ring.members.length === 3), "a ring of three");
+    await waitFor(() => all.every((ring) => ring.members.length === 3));
     const seen = all.map(texts);
     await third.multicast(text("hello"));
-    await until(() => seen.every((lines) => lines.includes("hello")), "delivery");
+    await waitFor(() => seen.every((lines) => lines.includes("hello")));
     await Promise.all(two.map((ring) => ring.setMemberList(list.slice(0, 2))));
-    await until(() => two.every((ring) => ring.members.length === 2), "a ring of two again");
-    await until(() => third.members.length === 1, "a ring of one");
+    await waitFor(() => two.every((ring) => ring.members.length === 2));
+    await waitFor(() => third.members.length === 1);
   });
 
   it("accepts new settings from within a listener", async () => {
@@ -60,13 +61,13 @@ describe("live changes to a ring from createRing", () => {
     const seen = texts(ring);
     ring.on("message", () => ring.reconfigure({ ...SETTINGS, windowSizePackets: 10, maxMessagesPackets: 1 }));
     for (let i = 0; i < 50; i++) await ring.multicast(text(`${i}`.padEnd(1000)));
-    await until(() => seen.length === 50, "delivery");
+    await waitFor(() => seen.length === 50);
   });
 
   it("is unaffected by changes to the wall clock", async () => {
     const { transport } = createMemoryNetwork();
     const rings = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport)));
-    await until(() => rings.every((ring) => ring.members.length === 2), "a ring of two");
+    await waitFor(() => rings.every((ring) => ring.members.length === 2));
     const seen = rings.map(texts);
     const { sequence } = rings[0]!.ringId;
     vi.useFakeTimers({ toFake: ["Date"] });
@@ -74,7 +75,7 @@ describe("live changes to a ring from createRing", () => {
       for (const year of [1980, 2080, 2026]) {
         vi.setSystemTime(new Date(year, 1));
         await rings[0]!.multicast(text(`${year}`));
-        await until(() => seen.every((lines) => lines.at(-1) === `${year}`), "delivery");
+        await waitFor(() => seen.every((lines) => lines.at(-1) === `${year}`));
       }
     } finally {
       vi.useRealTimers();
@@ -101,7 +102,7 @@ describe("live changes to a ring from createRing", () => {
     );
     const seen = texts(ring);
     await ring.multicast(text("still here"));
-    await until(() => seen.length === 1, "delivery");
+    await waitFor(() => seen.length === 1);
     await ring.leave();
     await expect(ring.setMemberList([member(1)])).rejects.toThrow("CS_ERR_BAD_HANDLE");
     expect(() => ring.reconfigure(SETTINGS)).toThrow("CS_ERR_BAD_HANDLE");
@@ -123,13 +124,13 @@ describe("the transports of createRing", () => {
     const network = `127.${20 + (process.pid % 200)}.${Math.floor(Math.random() * 250)}`;
     const port = await freePort(`${network}.1`);
     const rings = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport(port), network)));
-    await until(() => rings.every((ring) => ring.members.length === 2), "a ring of two");
+    await waitFor(() => rings.every((ring) => ring.members.length === 2));
     const seen = rings.map(texts);
     for (let i = 0; i < 6; i++)
       await Promise.all(
         rings.map((ring) => ring.multicast(text(`${ring.nodeId}:${i}`.padEnd(1 + i * 209_714)))),
       );
-    await until(() => seen.every((lines) => lines.length === 12), "delivery");
+    await waitFor(() => seen.every((lines) => lines.length === 12));
     expect(seen[1]).toEqual(seen[0]);
     expect(Math.max(...seen[0]!.map((line) => line.length))).toBe(1_048_571);
   });

@@ -1,8 +1,9 @@
 import { getEventListeners } from "node:events";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { createMemoryNetwork, createRing, type JoinedRing, type OpenTransport } from "../src/index.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
-import { cleanups, until } from "./socket-ring.ts";
+import { cleanups } from "./socket-ring.ts";
 
 const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
 
@@ -16,7 +17,7 @@ async function openTwo(
     return ring;
   };
   const [one, two] = await Promise.all([open(1), open(2)]);
-  await until(() => one.members.length === 2 && two.members.length === 2, "a ring of two");
+  await waitFor(() => one.members.length === 2 && two.members.length === 2);
   return [one, two];
 }
 
@@ -63,7 +64,7 @@ describe("a node that leaves a ring", () => {
     for (const number of numbers(count)) await one.multicast(text(number, 2000));
     await one.leave();
     expect(await one.closed).toBe(null);
-    await until(() => seen.at(-1) === "[2]", "the departure");
+    await waitFor(() => seen.at(-1) === "[2]");
     expect(seen.slice(seen.indexOf("[1,2]") + 1)).toEqual([...numbers(count), "[2]"]);
   });
 
@@ -74,7 +75,7 @@ describe("a node that leaves a ring", () => {
       await using ring = one;
       for (const number of numbers(20)) await ring.multicast(text(number, 2000));
     }
-    await until(() => seen.at(-1) === "[2]", "the departure");
+    await waitFor(() => seen.at(-1) === "[2]");
     expect(seen.slice(seen.indexOf("[1,2]") + 1)).toEqual([...numbers(20), "[2]"]);
   });
 
@@ -99,7 +100,7 @@ describe("a node that leaves a ring", () => {
     await expect(one.multicast(text("late"))).rejects.toThrow("CS_ERR_BAD_HANDLE");
     expect(() => one.tryMulticast(text("late"))).toThrow("CS_ERR_BAD_HANDLE");
     await leaving;
-    await until(() => seen.at(-1) === "[2]", "the departure");
+    await waitFor(() => seen.at(-1) === "[2]");
     expect(seen).toContain("queued");
     expect(seen).not.toContain("late");
   });

@@ -2,7 +2,7 @@ import { CRYPTO_LIBRARIES } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createRing, knet, type OpenTransport, udpu } from "../src/index.ts";
-import { cleanups, envelope, freePort, openTransport, until } from "./socket-ring.ts";
+import { cleanups, envelope, freePort, openTransport } from "./socket-ring.ts";
 
 const [SECRET, OTHER] = ["s".repeat(32), "o".repeat(32)];
 const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
@@ -27,9 +27,9 @@ describe("createRing with a secret", () => {
     const second = await open(2, { secret: ["n".repeat(32), `${SECRET}\n`] });
     const received: string[] = [];
     second.on("message", ({ data }) => received.push(`${Buffer.from(data)}`));
-    await until(() => first.members.includes(2) && second.members.includes(1), "a ring of two");
+    await waitFor(() => first.members.includes(2) && second.members.includes(1));
     await first.multicast(Buffer.from("hello"));
-    await until(() => received.includes("hello"), "the message");
+    await waitFor(() => received.includes("hello"));
     expect([first, ...strangers].map((ring) => ring.members)).toEqual([[1, 2], [3], [4]]);
   });
 

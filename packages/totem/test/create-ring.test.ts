@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, describe, expect, it } from "vitest";
 import { createMemoryNetwork, createRing, type JoinedRing, type RingEvent } from "../src/index.ts";
 
@@ -16,16 +17,8 @@ async function openRings(count: number, options: { maxQueuedBytes?: number } = {
     members.map(({ nodeId }) => createRing({ nodeId, members, transport, settings, ...options })),
   );
   rings.push(...opened);
-  await until(() => opened.every((ring) => ring.members.length === count), `a ring of ${count}`);
+  await waitFor(() => opened.every((ring) => ring.members.length === count));
   return opened;
-}
-
-async function until(condition: () => boolean, what: string): Promise<void> {
-  const end = performance.now() + 10_000;
-  while (!condition()) {
-    if (performance.now() > end) throw new Error(`timed out waiting for ${what}`);
-    await sleep(2);
-  }
 }
 
 /** Collects a ring's events, one line per event. */
@@ -47,8 +40,8 @@ describe("createRing", () => {
     const messages = (i: number): string[] => seen[i]!.filter((line) => !line.startsWith("["));
     for (let i = 0; i < 100; i++)
       await Promise.all(opened.map((ring) => ring.multicast(text(`m${i} `, 8 + i * 300))));
-    await until(() => messages(0).length === 300 && messages(1).length === 300, "delivery");
-    await until(() => messages(2).length === 300, "delivery");
+    await waitFor(() => messages(0).length === 300 && messages(1).length === 300);
+    await waitFor(() => messages(2).length === 300);
     expect(messages(1)).toEqual(messages(0));
     expect(messages(2)).toEqual(messages(0));
   });
@@ -57,15 +50,16 @@ describe("createRing", () => {
     const opened = await openRings(3);
     for (const id of [0, 1]) opened[id]!.block([3]);
     opened[2]!.block([1, 2]);
-    await until(() => opened[0]!.members.length === 2 && opened[2]!.members.length === 1, "a partition");
+    await waitFor(() => opened[0]!.members.length === 2 && opened[2]!.members.length === 1);
     const seen = opened.map(record);
     const long = 1_000_000;
     for (let i = 0; i < 3; i++) await opened[0]!.multicast(text(`before ${i}`, long));
+    // biome-ignore lint/plugin: lets some fragments go out; the test holds for any number of them
     await sleep(2);
     for (const ring of opened) ring.block([]);
-    await until(() => opened.every((ring) => ring.members.length === 3), "a merge");
+    await waitFor(() => opened.every((ring) => ring.members.length === 3));
     await opened[0]!.multicast(text("after"));
-    await until(() => seen.every((lines) => lines.at(-1) === "1:after:5"), "delivery");
+    await waitFor(() => seen.every((lines) => lines.at(-1) === "1:after:5"));
     const sinceMerge = seen.map((lines) => lines.slice(lines.findLastIndex((line) => line.startsWith("["))));
     expect(sinceMerge[1]).toEqual(sinceMerge[0]);
     expect(sinceMerge[2]).toEqual(sinceMerge[0]);
@@ -105,7 +99,7 @@ describe("createRing", () => {
     await expect(aborted).rejects.toThrow("changed my mind");
     expect(ring!.tryMulticast(new Uint8Array(4))).toBe(false);
     await Promise.all(waiting);
-    await until(() => sizes.length === 34, "delivery");
+    await waitFor(() => sizes.length === 34);
     expect(sizes.slice(-2)).toEqual([2, 3]);
     await expect(ring!.multicast(new Uint8Array(1_048_577))).rejects.toThrow("CS_ERR_TOO_BIG");
   });
@@ -115,10 +109,10 @@ describe("createRing", () => {
     const seen = record(fast!);
     for (let i = 0; i < 10; i++) await fast!.multicast(new Uint8Array(10_000));
     expect((await slow!.closed)?.code).toBe("CS_ERR_NO_MEMORY");
-    await until(() => fast!.members.length === 1, "a ring of one");
+    await waitFor(() => fast!.members.length === 1);
     const messages = (): number => seen.filter((line) => /^[12]:/.test(line)).length;
     // The last messages may not be sent until the single-node ring has formed.
-    await until(() => messages() >= 10, "ten messages");
+    await waitFor(() => messages() >= 10);
     expect(messages()).toBe(10);
     let taken = 0;
     const iterate = async (): Promise<void> => {

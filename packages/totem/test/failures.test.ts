@@ -1,4 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { type TotemSettings, totemConfig } from "../src/index.ts";
 import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
@@ -7,7 +8,7 @@ import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeHoldCancel } from "../src/wire/hold-cancel.ts";
 import { decodeLivenessProbe, encodeLivenessProbe, isLivenessProbe } from "../src/wire/liveness-probe.ts";
 import { NO_RING } from "../src/wire/ring-id-field.ts";
-import { openNodes, SOCKET_KINDS, until } from "./socket-ring.ts";
+import { openNodes, SOCKET_KINDS } from "./socket-ring.ts";
 
 const IDS = [1, 2, 3];
 const TRUST = { trustPortUnreachable: true };
@@ -228,9 +229,9 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
 
   it.each(SOCKET_KINDS)("comes from udpu when a port is closed, with %s sockets", async (sockets) => {
     const { nodes } = await openNodes(3, () => null, { sockets, settings: () => TRUST });
-    await until(() => nodes.every(({ totem }) => totem.members.length === 3), "a ring of three");
+    await waitFor(() => nodes.every(({ totem }) => totem.members.length === 3));
     await nodes[2]!.driver.close();
-    await until(() => nodes[0]!.totem.members.length === 2, "a ring of two");
+    await waitFor(() => nodes[0]!.totem.members.length === 2);
     expect(nodes[0]!.logs.join("\n")).toContain("left: node 3 (its host reports that the port is closed)");
   });
 });

@@ -1,11 +1,12 @@
 import { ByteSpan } from "@corosync/codec";
 import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { ChangingEnvelope } from "@corosync/crypto/internal";
+import { waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
 import { describe, expect, it } from "vitest";
 import { knet, openTotem, type TotemDriver, totemConfig } from "../src/index.ts";
 import type { KnetTransport } from "../src/transport/knet.ts";
-import { cleanups, freePort, until } from "./socket-ring.ts";
+import { cleanups, freePort } from "./socket-ring.ts";
 
 const openDatagramSocket = (await loadNative())?.openDatagramSocket ?? null;
 
@@ -85,9 +86,9 @@ async function openNodes(
 describe("a ring over knet", () => {
   it("delivers short and long messages in one order", { timeout: 20_000 }, async () => {
     const nodes = await openNodes(3, 2);
-    await until(() => nodes.every(({ rings }) => rings.at(-1) === "1,2,3"), "the ring");
+    await waitFor(() => nodes.every(({ rings }) => rings.at(-1) === "1,2,3"));
     for (let i = 0; i < 60; i++) for (const node of nodes) node.send(`${i}`.repeat(1 + ((i * 997) % 20_000)));
-    await until(() => nodes.every(({ messages }) => messages.length === 180), "180 messages");
+    await waitFor(() => nodes.every(({ messages }) => messages.length === 180));
     expect(nodes[1]!.messages).toEqual(nodes[0]!.messages);
     expect(nodes[2]!.messages).toEqual(nodes[0]!.messages);
   });
@@ -97,22 +98,22 @@ describe("a ring over knet", () => {
     changing.accept(envelopeOf(8));
     const [node] = await openNodes(2, 1, (nodeId) => (nodeId === 1 ? changing : envelopeOf(8)), 50);
     const warning = () => node!.logs.find((line) => line.includes("does not receive our packets"));
-    await until(() => warning() !== undefined, "the warning");
+    await waitFor(() => warning() !== undefined);
     expect(warning()).toMatch(/packets\. A change of key .* and reload\.$/);
   });
 
   it("stays together when a link dies, and reports it", { timeout: 20_000 }, async () => {
     const nodes = await openNodes(2, 2);
-    await until(() => nodes.every(({ rings }) => rings.at(-1) === "1,2"), "the ring");
+    await waitFor(() => nodes.every(({ rings }) => rings.at(-1) === "1,2"));
     const rings = nodes.map((node) => node.rings.length);
     const transport = nodes[0]!.driver.transport as KnetTransport;
     transport.knet.blockLinks([0]);
     const connected = () => transport.links(2).map((link) => link.connected);
-    await until(() => connected().join() === "false,true", "the end of link 0");
+    await waitFor(() => connected().join() === "false,true");
     nodes[0]!.send("still here");
-    await until(() => nodes[1]!.messages.length === 1, "the message");
+    await waitFor(() => nodes[1]!.messages.length === 1);
     transport.knet.blockLinks([]);
-    await until(() => connected().join() === "true,true", "the return of link 0");
+    await waitFor(() => connected().join() === "true,true");
     expect(nodes.map((node) => node.rings.length)).toEqual(rings);
     expect(transport.links(2)[1]).toMatchObject({
       enabled: true,

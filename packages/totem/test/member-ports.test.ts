@@ -1,14 +1,8 @@
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, vi } from "vitest";
 import { knet, type Member, type OpenTransport, totemConfig, udp, udpu } from "../src/index.ts";
 import { HEADER_BYTES, NODE_ID_AT } from "../src/wire/header.ts";
-import {
-  cleanups,
-  freePort,
-  MULTICAST_GROUP,
-  openDatagramSocket,
-  SOCKET_KINDS,
-  until,
-} from "./socket-ring.ts";
+import { cleanups, freePort, MULTICAST_GROUP, openDatagramSocket, SOCKET_KINDS } from "./socket-ring.ts";
 
 const ADDRESS = `127.${20 + (process.pid % 200)}.251.1`;
 
@@ -57,17 +51,17 @@ describe.each(SOCKET_KINDS)("udpu with %s sockets and three members on one addre
     const { one, two, three } = await openEnds();
     one.send(3);
     two.multicast();
-    await until(() => three.senders.length === 2 && one.senders.length === 1, "the packets");
+    await waitFor(() => three.senders.length === 2 && one.senders.length === 1);
     expect([one.senders, two.senders, three.senders.sort()]).toEqual([[2], [], [1, 2]]);
   });
 
   it("suspects only the member whose port is closed", async () => {
     const { one, three } = await openEnds();
     await three.transport.close();
-    await until(() => {
+    await waitFor(() => {
       one.multicast();
       return one.suspect.mock.calls.length > 0;
-    }, "port unreachable");
+    });
     expect(new Set(one.suspect.mock.calls.map(String))).toEqual(new Set(["3,refused"]));
   });
 
@@ -77,7 +71,7 @@ describe.each(SOCKET_KINDS)("udpu with %s sockets and three members on one addre
     else await one.transport.setMemberList([members[0]!, members[2]!]);
     two.send(1);
     three.send(1);
-    await until(() => one.senders.length > 0, "the packet");
+    await waitFor(() => one.senders.length > 0);
     expect(one.senders).toEqual([3]);
   });
 
@@ -86,11 +80,11 @@ describe.each(SOCKET_KINDS)("udpu with %s sockets and three members on one addre
     await one.transport.setMemberList(members.with(1, { ...members[1]!, addresses: [null] }));
     expect([one.send(2), one.send(4)]).toEqual([true, false]);
     one.multicast();
-    await until(() => three.senders.length > 0, "the multicast");
+    await waitFor(() => three.senders.length > 0);
     expect(two.senders).toEqual([]);
     await one.transport.setMemberList(members);
     one.send(2);
-    await until(() => two.senders.length > 0, "the token");
+    await waitFor(() => two.senders.length > 0);
   });
 });
 
@@ -103,10 +97,10 @@ it.each(["udpu", "knet"])(
     const one = await openEnd(open, 1, [members[0]!, { nodeId: 2, addresses: [null] }]);
     const two = await openEnd(open, 2, members);
     expect(one.send(2)).toBe(true);
-    await until(() => two.send(1) && one.unlisted.mock.calls.length > 0, "the report of the unlisted sender");
+    await waitFor(() => two.send(1) && one.unlisted.mock.calls.length > 0);
     expect([one.unlisted.mock.calls[0], one.senders]).toEqual([[`${ADDRESS}0`], []]);
     await one.transport.setMemberList(members);
-    await until(() => one.send(2) && two.senders.length > 0, "the token");
+    await waitFor(() => one.send(2) && two.senders.length > 0);
   },
 );
 

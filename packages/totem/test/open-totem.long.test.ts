@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { openTotem, RingIdFile, totemConfig, udpu } from "../src/index.ts";
 import {
@@ -14,7 +14,6 @@ import {
   openNodes,
   openTransport,
   TRANSPORTS,
-  until,
 } from "./socket-ring.ts";
 
 describe("openTotem", () => {
@@ -24,10 +23,10 @@ describe("openTotem", () => {
       const sizes = [576, 65_500, 1500];
       const settings = (i: number) => ({ netMtuBytes: sizes[i]! });
       const { nodes } = await openNodes(3, () => null, { transport, settings });
-      await until(() => nodes.every(({ totem }) => totem.members.length === 3), "a ring of three");
+      await waitFor(() => nodes.every(({ totem }) => totem.members.length === 3));
       for (let i = 0; i < 20; i++)
         for (const [n, node] of nodes.entries()) node.send(`${n}:${i}:${"z".repeat(i * 10_000)}`);
-      await until(() => nodes.every(({ messages }) => messages.length === 60), "delivery");
+      await waitFor(() => nodes.every(({ messages }) => messages.length === 60));
       expect(nodes[1]!.messages).toEqual(nodes[0]!.messages);
       expect(nodes[2]!.messages).toEqual(nodes[0]!.messages);
       expect(nodes.map(({ totem }) => totem.counters.malformed_rx)).toEqual([0, 0, 0]);
@@ -42,24 +41,22 @@ describe("openTotem", () => {
   ] as const) {
     it(`forms a ring on loopback and keeps one order, ${name}`, async () => {
       const { nodes } = await openNodes(3, () => (sealed ? envelope(1) : null), { transport });
-      await until(() => nodes.every(({ totem }) => totem.members.length === 3), "a ring of three");
+      await waitFor(() => nodes.every(({ totem }) => totem.members.length === 3));
       for (let i = 0; i < 200; i++)
         for (const [n, node] of nodes.entries()) node.send(`${n}:${i}:${"z".repeat(i * 20)}`);
-      await until(() => nodes.every(({ messages }) => messages.length === 600), "delivery");
+      await waitFor(() => nodes.every(({ messages }) => messages.length === 600));
       expect(nodes[1]!.messages).toEqual(nodes[0]!.messages);
       expect(nodes[2]!.messages).toEqual(nodes[0]!.messages);
       await nodes[2]!.totem.leave();
-      await until(() => nodes[0]!.totem.members.length === 2, "a ring of two", 900);
+      await waitFor(() => nodes[0]!.totem.members.length === 2);
+      expect(nodes[0]!.totem.counters.operational_token_lost).toBe(0);
     });
   }
 
   it("keeps nodes with different keys in separate rings, and both log why", async () => {
     const { nodes, network } = await openNodes(2, (i) => envelope(i));
-    await until(() => nodes.every(({ totem }) => totem.state === "operational"), "two rings");
-    await until(
-      () => nodes.every(({ logs }) => logs.some((line) => line.includes("invalid digest"))),
-      "complaints on both sides",
-    );
+    await waitFor(() => nodes.every(({ totem }) => totem.state === "operational"));
+    await waitFor(() => nodes.every(({ logs }) => logs.some((line) => line.includes("invalid digest"))));
     expect(nodes.map(({ totem }) => totem.members)).toEqual([[1], [2]]);
     expect(nodes[0]!.logs.find((line) => line.includes("invalid digest"))).toContain(`${network}.2`);
     for (const { totem } of nodes) expect(totem.counters.malformed_rx).toBeGreaterThan(0);
@@ -67,18 +64,18 @@ describe("openTotem", () => {
 
   it("drops garbage, logs it at most once a second, and continues", async () => {
     const { nodes, port, network } = await openNodes(1, () => null, { configured: 2 });
-    await until(() => nodes[0]!.totem.state === "operational", "a ring of one");
+    await waitFor(() => nodes[0]!.totem.state === "operational");
     const socket = createSocket("udp4");
     cleanups.push(() => void socket.close());
     socket.bind(0, `${network}.2`);
     await once(socket, "listening");
     for (let i = 0; i < 50; i++) socket.send(Buffer.alloc(i, i), port, `${network}.1`);
-    await until(() => nodes[0]!.totem.counters.malformed_rx >= 49, "garbage counted");
+    await waitFor(() => nodes[0]!.totem.counters.malformed_rx >= 49);
     const warnings = nodes[0]!.logs.filter((line) => line.startsWith("warning"));
     const complaints = warnings.filter((line) => line.includes(`${network}.2`));
     expect(complaints.length).toBe(1);
     nodes[0]!.send("alive");
-    await until(() => nodes[0]!.messages.length === 1, "delivery");
+    await waitFor(() => nodes[0]!.messages.length === 1);
   });
 
   it("ignores packets from addresses that are not members", async () => {
@@ -88,8 +85,7 @@ describe("openTotem", () => {
     socket.bind(0, `${network}.77`);
     await once(socket, "listening");
     socket.send(Buffer.alloc(60, 1), port, `${network}.1`);
-    await until(() => nodes[0]!.totem.state === "operational", "a ring of one");
-    await sleep(50);
+    await waitFor(() => expect(nodes[0]!.logs).toContainEqual(expect.stringContaining(`${network}.77`)));
     expect(nodes[0]!.totem.counters.malformed_rx).toBe(0);
   });
 
@@ -97,25 +93,25 @@ describe("openTotem", () => {
     "splits when peers are blocked, and merges when they are not, %s",
     async (transport) => {
       const { nodes } = await openNodes(2, () => null, { transport });
-      await until(() => nodes.every(({ totem }) => totem.members.length === 2), "a ring of two");
+      await waitFor(() => nodes.every(({ totem }) => totem.members.length === 2));
       nodes[0]!.driver.transport.block([2]);
       nodes[1]!.driver.transport.block([1]);
-      await until(() => nodes.every(({ totem }) => totem.members.length === 1), "two rings");
+      await waitFor(() => nodes.every(({ totem }) => totem.members.length === 1));
       for (const { driver } of nodes) driver.transport.block([]);
-      await until(() => nodes.every(({ totem }) => totem.members.length === 2), "one ring again");
+      await waitFor(() => nodes.every(({ totem }) => totem.members.length === 2));
     },
   );
 
   it("accepts packets from any host in a multicast group, as C does (spec totem 15.1)", async () => {
     const { nodes, port, network } = await openNodes(1, () => null, { transport: "udp" });
-    await until(() => nodes[0]!.totem.state === "operational", "a ring of one");
+    await waitFor(() => nodes[0]!.totem.state === "operational");
     const socket = createSocket("udp4");
     cleanups.push(() => void socket.close());
     socket.bind(0, `${network}.77`);
     await once(socket, "listening");
     socket.setMulticastInterface(`${network}.77`);
     socket.send(Buffer.alloc(60, 1), port, MULTICAST_GROUP);
-    await until(() => nodes[0]!.totem.counters.malformed_rx === 1, "garbage counted");
+    await waitFor(() => nodes[0]!.totem.counters.malformed_rx === 1);
     expect(nodes[0]!.logs.filter((line) => line.includes(`${network}.77`)).length).toBe(1);
   });
 
@@ -134,7 +130,7 @@ describe("openTotem", () => {
     cleanups.push(() => driver.close());
     driver.start();
     const { totem } = driver;
-    await until(() => totem.state === "operational", "a ring of one");
+    await waitFor(() => totem.state === "operational");
     expect(totem.members).toEqual([7]);
   });
 
@@ -161,21 +157,21 @@ describe("openTotem", () => {
     const settings = () => ({ tokenTimeoutMs: 300 });
     const { nodes, members, network } = await openNodes(1, () => null, { extraMembers, settings });
     const { driver, totem, logs } = nodes[0]!;
-    await until(() => totem.counters.continuous_sendmsg_failures > 30, "30 failures");
-    await until(() => totem.counters.firewall_enabled_or_nic_failure === 1, "the judgement");
+    await waitFor(() => totem.counters.continuous_sendmsg_failures > 30);
+    await waitFor(() => totem.counters.firewall_enabled_or_nic_failure === 1);
     expect(logs.filter((line) => line.startsWith("warning")).at(-1)).toContain(
       "number of multicast sendmsg failures is above threshold",
     );
     await driver.setMemberList([...members, { nodeId: 9, addresses: [`${network}.9`] }]);
-    await until(() => totem.counters.continuous_sendmsg_failures === 0, "a success");
-    await until(() => totem.counters.firewall_enabled_or_nic_failure === 0, "another judgement");
+    await waitFor(() => totem.counters.continuous_sendmsg_failures === 0);
+    await waitFor(() => totem.counters.firewall_enabled_or_nic_failure === 0);
   }, 20_000);
 
   it("starts although there is no route to a member", async () => {
     const { nodes } = await openNodes(1, () => null, {
       extraMembers: [{ nodeId: 9, addresses: ["192.0.2.9"] }],
     });
-    await until(() => nodes[0]!.totem.state === "operational", "a ring of one");
+    await waitFor(() => nodes[0]!.totem.state === "operational");
     expect(nodes[0]!.logs.filter((line) => line.includes("interface is down")).length).toBe(1);
   });
 

@@ -4,7 +4,6 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { isIPv6 } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
 import { ByteSpan } from "@corosync/codec";
 import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { loadNative } from "@corosync/native";
@@ -141,14 +140,6 @@ export async function openNodes(
   const nodes: Node[] = [];
   for (let i = 0; i < count; i++) nodes.push(await openNode(i));
   return { nodes, members, port, network, directory, openNode };
-}
-
-export async function until(condition: () => boolean, what: string, limitMs = 10_000): Promise<void> {
-  const end = performance.now() + limitMs;
-  while (!condition()) {
-    if (performance.now() > end) throw new Error(`timed out after ${limitMs} ms waiting for ${what}`);
-    await sleep(2);
-  }
 }
 
 export const MULTICAST_GROUP = "239.255.7.1";

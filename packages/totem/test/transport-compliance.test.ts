@@ -1,7 +1,8 @@
+import { waitFor } from "@corosync/lab-process";
 import { describe, it } from "vitest";
 import { createMemoryNetwork, knet, type OpenTransport, udp, udpu } from "../src/index.ts";
 import { transportCases } from "../src/transport-compliance.ts";
-import { envelope, freePort, MULTICAST_GROUP, openDatagramSocket, until } from "./socket-ring.ts";
+import { envelope, freePort, MULTICAST_GROUP, openDatagramSocket } from "./socket-ring.ts";
 
 /** Addresses of 127/8 that no other test uses. */
 function network(): string {
@@ -26,7 +27,7 @@ describe.each(Object.entries(TRANSPORTS))("%s", (_, transport) => {
       members: (count) =>
         Array.from({ length: count }, (_, i) => ({ nodeId: i + 1, addresses: [`${prefix}.${i + 1}`] })),
       open: transport(await freePort(`${prefix}.1`)),
-      until: (condition) => until(condition, "it"),
+      until: (condition) => waitFor(condition),
     });
   });
 });

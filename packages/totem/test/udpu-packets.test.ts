@@ -1,10 +1,11 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, vi } from "vitest";
 import { totemConfig, udpu } from "../src/index.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { encodeOutOfBand } from "../src/wire/out-of-band.ts";
-import { cleanups, envelope, openNodes, SOCKET_KINDS, until } from "./socket-ring.ts";
+import { cleanups, envelope, openNodes, SOCKET_KINDS } from "./socket-ring.ts";
 
 /** Opens a bare socket in place of a configured node. `types` lists the types of the packets that it receives. */
 async function silentMember(address: string, port: number) {
@@ -24,9 +25,9 @@ describe.each(SOCKET_KINDS)("udpu packets with %s sockets", (sockets) => {
   it("go to every configured member, in the ring or not (spec totem 15.4)", async () => {
     const { nodes, port, network } = await openNodes(1, () => null, { configured: 2, sockets });
     const { types } = await silentMember(`${network}.2`, port);
-    await until(() => nodes[0]!.totem.state === "operational", "a ring of one");
+    await waitFor(() => nodes[0]!.totem.state === "operational");
     nodes[0]!.send("heard by all");
-    await until(() => count(types, PacketType.mcast) === 1, "the mcast");
+    await waitFor(() => count(types, PacketType.mcast) === 1);
     expect(nodes[0]!.totem.members).toEqual([1]);
   });
 
@@ -34,7 +35,7 @@ describe.each(SOCKET_KINDS)("udpu packets with %s sockets", (sockets) => {
     const { nodes, members, port, network } = await openNodes(1, () => null, { configured: 2, sockets });
     const { types } = await silentMember(`${network}.2`, port);
     const { driver, totem } = nodes[0]!;
-    await until(() => totem.state === "operational", "a ring of one");
+    await waitFor(() => totem.state === "operational");
     for (let i = 0; i < 3; i++) {
       await driver.setMemberList(members.slice(0, 1));
       await driver.setMemberList(members);
@@ -42,10 +43,10 @@ describe.each(SOCKET_KINDS)("udpu packets with %s sockets", (sockets) => {
     const before = count(types, PacketType.mcast);
     nodes[0]!.send("once");
     nodes[0]!.send("and for all");
-    await until(() => count(types, PacketType.mcast) > before, "the mcast");
+    await waitFor(() => count(types, PacketType.mcast) > before);
     // A second copy would have left with the first, ahead of the next merge detect.
     const merges = count(types, PacketType.mergeDetect);
-    await until(() => count(types, PacketType.mergeDetect) > merges, "a merge detect");
+    await waitFor(() => count(types, PacketType.mergeDetect) > merges);
     expect(count(types, PacketType.mcast) - before).toBe(1);
   });
 
@@ -54,7 +55,7 @@ describe.each(SOCKET_KINDS)("udpu packets with %s sockets", (sockets) => {
     const { socket } = await silentMember(`${network}.2`, port);
     const { totem, logs } = nodes[0]!;
     socket.send(Buffer.alloc(65_507, 7), port, `${network}.1`);
-    await until(() => totem.counters.malformed_rx === 1, "the packet counted");
+    await waitFor(() => totem.counters.malformed_rx === 1);
     expect(logs.filter((line) => line.includes(`${network}.2`)).join()).toContain("bad magic number");
   });
 });
@@ -97,6 +98,6 @@ it("passes on only the out-of-band datagrams of an unlisted address with hearsAl
   const { socket } = await silentMember(`${network}.2`, port);
   const datagram = encodeOutOfBand(2, Uint8Array.of(5));
   for (const packet of [new Uint8Array(100), datagram]) socket.send(packet, port, `${network}.1`);
-  await until(() => lengths.length > 0, "the datagram");
+  await waitFor(() => lengths.length > 0);
   expect(lengths).toEqual([datagram.length]);
 });

@@ -4,13 +4,13 @@ import { randomBytes } from "node:crypto";
 import { chownSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LabProcess } from "@corosync/lab-process";
-import { afterAll, beforeAll, describe, expect, it, onTestFailed, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterAll, beforeAll, describe, expect, it, onTestFailed } from "vitest";
 import { root } from "./build-distribution.ts";
 import { DockerEngine } from "./containers/docker-engine.ts";
 
 const BUILD_MS = 1_200_000;
 const TEST = { timeout: 300_000 };
-const PATIENTLY = { timeout: 120_000, interval: 500 };
 /** What a careful operator adds to each service. */
 const LIMITS = { read_only: true, cap_drop: ["ALL"], mem_limit: "256m", memswap_limit: "256m", cpus: 0.25 };
 
@@ -67,10 +67,8 @@ describe("the chat", TEST, () => {
   afterAll(() => client?.kill());
 
   /** `lost` takes the longer the more accounts there are, because the chat hashes a password for each. */
-  const call = async (...command: unknown[]) =>
-    JSON.parse(await client.ask(JSON.stringify(command), /./, { timeoutMs: PATIENTLY.timeout }));
-  const untilReady = () =>
-    vi.waitFor(async () => expect(await call("ready", PORTS)).not.toContain(false), PATIENTLY);
+  const call = async (...command: unknown[]) => JSON.parse(await client.ask(JSON.stringify(command), /./));
+  const untilReady = () => waitFor(async () => expect(await call("ready", PORTS)).not.toContain(false));
   /** Writes on one instance while `fault` happens, and until the three writes after it. */
   const expectWritesDuring = async (fault: () => Promise<unknown>, port = PORTS[0]) => {
     await call("write", port);
@@ -137,10 +135,10 @@ describe("the daemon", TEST, () => {
   });
   /** The tool fails unless the node is quorate. */
   const untilMembers = (count: number, service = "node-1") =>
-    vi.waitFor(async () => {
+    waitFor(async () => {
       const status = await compose("exec", "-T", service, "corosync-quorumtool", "-s");
       expect(status).toMatch(new RegExp(`^Nodes: +${count}$`, "m"));
-    }, PATIENTLY);
+    });
   const expectAllMembers = async () => {
     await untilMembers(3, "node-3");
     await expectLimitedAndNeverRestarted(compose);

@@ -39,7 +39,7 @@ describe("npm run create-service", () => {
       const found = [...cluster.log.text.matchAll(/my address is (\S+)/g)].map(([, address]) => address);
       return found.length === 3 ? found.sort() : undefined;
     };
-    const assigned = await cluster.log.until(addresses, "three addresses", { timeoutMs: 60_000 });
+    const assigned = await cluster.log.until(addresses, "three addresses");
     expect(assigned).toEqual(["192.0.2.1", "192.0.2.2", "192.0.2.3"]);
     await cluster.kill("SIGTERM");
   });

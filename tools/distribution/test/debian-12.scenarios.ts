@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { debootstrap } from "@corosync/lab-process";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { debootstrap, waitFor } from "@corosync/lab-process";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { install } from "./apt.ts";
 import { buildDistribution, root } from "./build-distribution.ts";
 import { expectLintianAccepts } from "./lintian.ts";
@@ -16,7 +16,6 @@ const PACKAGES = [
   "pacemaker",
   "pacemaker-cli-utils",
 ];
-const WAIT = { timeout: 120_000, interval: 500 };
 const RESOURCE = '<primitive id="dummy" class="ocf" provider="pacemaker" type="Dummy"/>';
 const PREFERENCE = '<rsc_location id="on-alpha" rsc="dummy" node="alpha" score="100"/>';
 /** Writes to Pacemaker's configuration, and so to all nodes, until it is told to stop or a write fails. */
@@ -41,7 +40,7 @@ const keys = () => [
   ...new Set([alpha, beta, gamma].map((one) => sh(one, "sha256sum /etc/corosync/authkey"))),
 ];
 const pacemakerShows = (text: string) =>
-  expect.poll(() => sh(alpha, "crm_mon --one-shot || true"), WAIT).toContain(text);
+  waitFor(() => expect(sh(alpha, "crm_mon --one-shot || true")).toContain(text));
 /** The agent creates this file when it starts the resource, and removes it when it stops it. */
 const resourceStart = () => sh(alpha, "find /run -name Dummy-dummy.state -printf %T@");
 const daemonOf = (machine: MachineCopy) =>
@@ -59,7 +58,7 @@ beforeAll(async () => {
   const boot = async (name: string) => {
     const machine = await MachineCopy.startWithSystemd(name, system);
     machine.plugInto(network, "bridge", `192.0.2.${machines.push(machine) - 1}/24`);
-    await vi.waitFor(() => sh(machine, "systemctl is-active multi-user.target"), WAIT);
+    await waitFor(() => expect(sh(machine, "systemctl is-active multi-user.target")).toMatch(/^active/));
     return machine;
   };
   [alpha, beta, gamma] = [await boot("alpha"), await boot("beta"), await boot("gamma")];
@@ -102,10 +101,10 @@ describe("the Debian package on hosts with Debian 12 and without Node", { timeou
     gamma.start(["sh", "-c", WRITER]);
     expect(sh(beta, "corosync-cluster rotate-key --yes")).toContain("All nodes run with the new key");
     sh(gamma, "touch /tmp/stop");
-    await expect.poll(() => sh(gamma, "cat /tmp/count"), WAIT).toMatch(/\n/);
+    await waitFor(() => expect(sh(gamma, "cat /tmp/count")).toMatch(/\n/));
     const count = sh(gamma, "cat /tmp/count");
     expect(Number(count)).toBeGreaterThan(1);
-    await expect.poll(() => sh(alpha, "crm_attribute --name writes --query --quiet"), WAIT).toBe(count);
+    await waitFor(() => expect(sh(alpha, "crm_attribute --name writes --query --quiet")).toBe(count));
     expect(keys()).toEqual([expect.not.stringContaining(old[0]!)]);
     expect(undisturbed()).toEqual(before);
     expect(sh(alpha, "stat -c '%a %U' /etc/corosync/authkey")).toBe("400 root\n");

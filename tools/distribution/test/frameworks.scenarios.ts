@@ -1,11 +1,12 @@
 /** The files of docs/recipes.md and of the adapters' README, with the real frameworks and the installed packages. */
+
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { LabProcess } from "@corosync/lab-process";
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { LabProcess, waitFor } from "@corosync/lab-process";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { installInto } from "../src/install-into.ts";
 import { root } from "./build-distribution.ts";
 import { freePeers, freeTcpPort } from "./deployment/free-ports.ts";
@@ -13,7 +14,6 @@ import { freePeers, freeTcpPort } from "./deployment/free-ports.ts";
 const RECIPES = readFileSync(join(root, "docs/recipes.md"), "utf8");
 const ADAPTERS = readFileSync(join(root, "packages/adapters/README.md"), "utf8");
 const PACKAGES = ["adapters", "embedded", "lock", "replica"].map((name) => `@corosync/${name}`);
-const PATIENTLY = { timeout: 120_000, interval: 200 };
 const LIMIT_MS = 600_000;
 
 const folder = mkdtempSync(join(tmpdir(), "frameworks-"));
@@ -120,10 +120,10 @@ describe("Next.js", { timeout: LIMIT_MS }, () => {
       await one("POST", path);
       const before = page;
       // Next.js answers before it has told the handler.
-      await vi.waitFor(async () => {
+      await waitFor(async () => {
         page = idsIn(await two("GET", "/page"));
         expect(page.filter((id) => before.includes(id))).toEqual([]);
-      }, PATIENTLY);
+      });
       expect(idsIn(await one("GET", "/page"))).toEqual(page);
     }
   });
@@ -139,7 +139,7 @@ describe("Next.js", { timeout: LIMIT_MS }, () => {
         route,
         readFileSync(route, "utf8").replace("json({ visits", "json({ edit: shared.edit, visits"),
       );
-      await vi.waitFor(async () => expect(await visit()).toEqual({ edit, visits: ++visits }), PATIENTLY);
+      await waitFor(async () => expect(await visit()).toEqual({ edit, visits: ++visits }));
     }
   });
 });

@@ -3,8 +3,7 @@ import { createHash } from "node:crypto";
 import { cpSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
-import { LabProcess } from "@corosync/lab-process";
-import { vi } from "vitest";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 import type { ClosurePackage } from "../src/package-closure.ts";
 import { freeTcpPort } from "./deployment/free-ports.ts";
 
@@ -49,7 +48,7 @@ export async function startRegistry(folder: string): Promise<LocalRegistry> {
   const command = [join(bin, "verdaccio"), "-c", "config.yaml", "-l", host];
   const server = new LabProcess(command, { cwd: folder, env, stdio: "ignore" });
   try {
-    await vi.waitFor(() => fetch(`${url}-/ping`), { timeout: 60_000, interval: 100 });
+    await waitFor(async () => (await fetch(`${url}-/ping`)).ok);
   } catch (error) {
     await server.kill();
     throw error;

@@ -1,11 +1,11 @@
 import { rmSync } from "node:fs";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
 import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
 
 const NAMES = ["alpha", "beta", "gamma", "delta"];
-const WAIT = { timeout: 90_000, interval: 500 };
 const CIB = "/var/lib/pacemaker/cib/cib.xml";
 const RESOURCE = '<primitive id="dummy" class="ocf" provider="pacemaker" type="Dummy"/>';
 const PREFERENCE = '<rsc_location id="on-alpha" rsc="dummy" node="alpha" score="100"/>';
@@ -45,7 +45,7 @@ it("with only the Debian package, a cluster is set up and changed without restar
   }
   const [alpha, beta, gamma, delta] = machines as [MachineCopy, MachineCopy, MachineCopy, MachineCopy];
   const pacemakerShows = (text: string) =>
-    expect.poll(() => alpha.run(["sh", "-c", "crm_mon --one-shot || true"]), WAIT).toContain(text);
+    waitFor(() => expect(alpha.run(["sh", "-c", "crm_mon --one-shot || true"])).toContain(text));
 
   const began = performance.now();
   const first = alpha.run(["corosync-cluster", "init", "shop", "--link", "192.0.2.1"]);

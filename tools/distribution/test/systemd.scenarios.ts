@@ -1,12 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
 import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
-
-const WAIT = { timeout: 30_000 };
 
 it("under systemd and without real-time scheduling, the daemon starts, logs, and replaces corosync.conf", {
   timeout: 300_000,
@@ -15,9 +14,7 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const machine = await MachineCopy.startWithSystemd("alpha");
   onTestFinished(() => machine.end());
-  await expect
-    .poll(() => machine.run(["systemctl", "is-active", "multi-user.target"]), WAIT)
-    .toBe("active\n");
+  await waitFor(() => expect(machine.run(["systemctl", "is-active", "multi-user.target"])).toBe("active\n"));
   machine.run(["ip", "address", "add", "192.0.2.1/24", "dev", "lo"]);
   install(machine, debianPackage!);
 
@@ -29,9 +26,11 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
   machine.run(["tee", "/tmp/new.conf"], read().replace("totem {", "totem {\n\ttoken: 5000"));
   machine.run(["corosync-cluster", "apply", "/tmp/new.conf", "--yes"]);
   expect(read()).toContain("token: 5000");
-  await expect
-    .poll(() => machine.run(["journalctl", "--unit", "corosync"]), WAIT)
-    .toContain("Installed /etc/corosync/corosync.conf with config_version 2");
+  await waitFor(() =>
+    expect(machine.run(["journalctl", "--unit", "corosync"])).toContain(
+      "Installed /etc/corosync/corosync.conf with config_version 2",
+    ),
+  );
 
   machine.run(["systemctl", "stop", "corosync"]);
   expect(machine.run(["systemctl", "show", "--property=Result", "corosync"])).toBe("Result=success\n");
@@ -47,7 +46,7 @@ it("the daemon runs after each change between Debian's corosync and this package
   const machine = await MachineCopy.startWithSystemd("alpha");
   onTestFinished(() => machine.end());
   const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
-  await expect.poll(() => sh("systemctl is-active multi-user.target"), WAIT).toBe("active");
+  await waitFor(() => expect(sh("systemctl is-active multi-user.target")).toBe("active"));
   sh("systemctl enable corosync; echo '# Edited' >>/etc/corosync/corosync.conf");
   const pid = () => sh("systemctl show -P MainPID corosync");
   const expectRunning = (program: string) => {
@@ -69,7 +68,7 @@ it("the daemon runs after each change between Debian's corosync and this package
 
   const before = pid();
   sh("dpkg --purge corosync; corosync-cmapctl -s runtime.force_gather str yes");
-  await expect.poll(() => sh("ls /var/lib/corosync"), WAIT).toContain("ringid_1");
+  await waitFor(() => expect(sh("ls /var/lib/corosync")).toContain("ringid_1"));
   expect(pid()).toBe(before);
   sh("systemctl restart corosync");
   expectRunning(ours);
@@ -90,7 +89,7 @@ it("says how to start the daemon when it replaces one that was disabled, as pcs 
   const machine = await MachineCopy.startWithSystemd("alpha");
   onTestFinished(() => machine.end());
   const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
-  await expect.poll(() => sh("systemctl is-active multi-user.target"), WAIT).toBe("active");
+  await waitFor(() => expect(sh("systemctl is-active multi-user.target")).toBe("active"));
   sh("systemctl disable corosync");
 
   expect(install(machine, debianPackage!)).toContain("Start it with: systemctl start corosync");

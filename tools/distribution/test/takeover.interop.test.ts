@@ -1,4 +1,5 @@
 import { rmSync } from "node:fs";
+import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { PACKAGE_NAME } from "../src/index.ts";
 import { install } from "./apt.ts";
@@ -100,8 +101,7 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
         return String(error);
       }
     };
-    const wait = { timeout: 60_000, interval: 500 };
-    await expect.poll(() => ask("crm_mon", "--one-shot"), wait).toContain(`Online: [ ${NODE} ]`);
+    await waitFor(() => expect(ask("crm_mon", "--one-shot")).toContain(`Online: [ ${NODE} ]`));
     expect(machine.run(["cibadmin", "--query"])).toContain(`uname="${NODE}"`);
   });
 });

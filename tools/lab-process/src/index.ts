@@ -1,4 +1,5 @@
 export { debootstrap } from "./debootstrap.ts";
 export { LabProcess, type ProcessExit } from "./lab-process.ts";
 export { LineLog, WaitError, type WaitOptions } from "./line-log.ts";
-export { pendingWaits, waitFor } from "./wait-for.ts";
+export { testRun } from "./test-run.ts";
+export { waitFor } from "./wait-for.ts";

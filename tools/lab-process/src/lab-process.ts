@@ -13,8 +13,6 @@ export interface ProcessOptions extends SpawnOptions {
   readonly title?: string;
   /** Whether standard error goes to the same log as standard output. Default false. */
   readonly mergeErrors?: boolean;
-  /** The default time limit of waits for output. Default 60 s. */
-  readonly waitMs?: number;
 }
 
 /** A process that a test or benchmark has started, with its output, its input and its exit status. */
@@ -28,14 +26,14 @@ export class LabProcess implements AsyncDisposable {
   exit: ProcessExit | undefined;
 
   constructor([file, ...args]: readonly string[], options: ProcessOptions = {}) {
-    const { title = file!, mergeErrors = false, waitMs = 60_000, ...spawnOptions } = options;
+    const { title = file!, mergeErrors = false, ...spawnOptions } = options;
     const child = spawn(file!, args, spawnOptions);
     if (child.pid === undefined) throw new Error(`${title}: could not be started`);
     this.child = child;
     this.pid = child.pid;
     this.title = title;
-    const errors = mergeErrors ? undefined : new LineLog(`${title} stderr`, waitMs);
-    this.log = new LineLog(title, waitMs, errors);
+    const errors = mergeErrors ? undefined : new LineLog(`${title} stderr`);
+    this.log = new LineLog(title, errors);
     this.errors = errors ?? this.log;
     child.stdout?.setEncoding("utf8").on("data", (text: string) => this.log.append(text));
     child.stderr?.setEncoding("utf8").on("data", (text: string) => this.errors.append(text));

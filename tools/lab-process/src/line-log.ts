@@ -1,10 +1,13 @@
+import { type PendingWait, testRun } from "./test-run.ts";
+
 /** More lines than any scenario prints; beyond it lines are counted but not kept. */
 const MAX_LINES = 500_000;
 const TAIL_LINES = 25;
+const DEFAULT_TIMEOUT_MS = 60_000;
 
 export interface WaitOptions {
-  /** Default: the log's. */
-  readonly timeoutMs?: number;
+  /** Default: none in a test, which has its own timeout, and otherwise 60 s. */
+  readonly timeoutMs?: number | undefined;
   /** Index of the first line to look at. Default 0: lines printed before the call count too. */
   readonly from?: number;
 }
@@ -29,9 +32,14 @@ export class LineLog {
   /** @param errors a log whose last lines the errors of this one include too */
   constructor(
     readonly title: string,
-    readonly timeoutMs = 15_000,
     readonly errors?: LineLog,
-  ) {}
+  ) {
+    if (testRun.active) testRun.logs.add(this);
+  }
+
+  get ended(): boolean {
+    return this.#endReason !== undefined;
+  }
 
   append(text: string): void {
     if (this.droppedCount === 0) this.text += text;
@@ -69,16 +77,20 @@ export class LineLog {
    * output arrives.
    */
   until<T>(condition: () => T | undefined, what: string, options: WaitOptions = {}): Promise<T> {
-    const { timeoutMs = this.timeoutMs } = options;
+    const { timeoutMs = testRun.active ? undefined : DEFAULT_TIMEOUT_MS } = options;
     return new Promise<T>((resolve, reject) => {
       const finish = () => {
         clearTimeout(timer);
         this.#waits.delete(check);
+        testRun.pendingWaits.delete(wait);
       };
       const fail = (reason: string) => {
         finish();
-        const output = [this.tail(), this.errors?.tail() ?? ""].join("\n").trimEnd();
-        reject(new WaitError(`${this.title}: ${reason}\n${output}`));
+        reject(this.#waitError(reason));
+      };
+      const wait: PendingWait = {
+        explain: () => this.#waitError(`no ${what}`),
+        cancel: () => fail(`no ${what} before the test ended`),
       };
       const check = () => {
         const value = condition();
@@ -87,7 +99,10 @@ export class LineLog {
           resolve(value);
         } else if (this.#endReason !== undefined) fail(`no ${what}: ${this.#endReason}`);
       };
-      const timer = setTimeout(() => fail(`no ${what} within ${timeoutMs} ms`), timeoutMs);
+      let timer: NodeJS.Timeout | undefined;
+      if (timeoutMs !== undefined)
+        timer = setTimeout(() => fail(`no ${what} within ${timeoutMs} ms`), timeoutMs);
+      testRun.pendingWaits.add(wait);
       this.#waits.add(check);
       check();
     });
@@ -97,6 +112,11 @@ export class LineLog {
   async waitForText(wanted: string | RegExp): Promise<void> {
     const isThere = () => (typeof wanted === "string" ? this.text.includes(wanted) : wanted.test(this.text));
     await this.until(() => isThere() || undefined, `"${wanted}"`);
+  }
+
+  #waitError(reason: string): WaitError {
+    const output = [this.tail(), this.errors?.tail() ?? ""].join("\n").trimEnd();
+    return new WaitError(`${this.title}: ${reason}\n${output}`);
   }
 
   tail(count = TAIL_LINES): string {

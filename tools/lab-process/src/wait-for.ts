@@ -1,19 +1,11 @@
+import { type PendingWait, testRun } from "./test-run.ts";
+
 // Taken now, because a test may replace them with fakes.
 const realSetTimeout = setTimeout;
 const realNowMs = performance.now.bind(performance);
 
 const MIN_INTERVAL_MS = 2;
 const MAX_INTERVAL_MS = 250;
-
-interface PendingWait {
-  /** Says where the wait began, and why it is not over. */
-  explain(): Error;
-  /** Rejects the wait with that error. */
-  cancel(): void;
-}
-
-/** The test runner reports these when a test times out, and cancels them when it has ended. */
-export const pendingWaits = new Set<PendingWait>();
 
 type Condition = () => boolean | Promise<boolean>;
 type Assertion = () => void | Promise<void>;
@@ -36,7 +28,7 @@ export async function waitFor(check: Condition | Assertion): Promise<void> {
     },
   };
 
-  pendingWaits.add(wait);
+  testRun.pendingWaits.add(wait);
   try {
     while (!cancelled) {
       try {
@@ -52,6 +44,6 @@ export async function waitFor(check: Condition | Assertion): Promise<void> {
     }
     throw wait.explain();
   } finally {
-    pendingWaits.delete(wait);
+    testRun.pendingWaits.delete(wait);
   }
 }

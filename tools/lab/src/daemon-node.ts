@@ -22,7 +22,6 @@ export interface DaemonOptions {
 export const C_DAEMON_FILE = "/usr/sbin/corosync";
 
 const CONFIG_FILE = "/etc/corosync/corosync.conf";
-const DEFAULT_WAIT_MS = 20_000;
 
 /** The program that is our daemon; it must have been built. COROSYNC_LAB_DAEMON names another build. */
 function tsDaemonFile(checkout = resolve(import.meta.dirname, "../../..")): string {
@@ -75,7 +74,7 @@ export class DaemonNode {
   }
 
   /** Resolves when the ring has exactly these members and its services are synchronised. */
-  waitForMembers(members: readonly number[], timeoutMs = DEFAULT_WAIT_MS): Promise<RingView> {
+  waitForMembers(members: readonly number[], timeoutMs?: number): Promise<RingView> {
     const wanted = [...members].sort((a, b) => a - b).join(" ");
     return this.log.until(
       () => {

@@ -5,9 +5,6 @@ import { type DaemonKind, DaemonNode, type DaemonOptions, daemonCommand } from "
 import { type ExecuteOptions, execute } from "./execute.ts";
 import type { LabIdentity } from "./lab-identity.ts";
 
-/** How long a program in a host may take to print a line that is expected. */
-const WAIT_MS = 15_000;
-
 /** The directories that are private to each host: the mount point, and its source in the host's folder. */
 const MOUNTS: readonly (readonly [string, string])[] = [
   ["/etc/corosync", "etc"],
@@ -133,7 +130,7 @@ export class Host {
   }
 
   #launch(command: readonly string[], title: string, mergeErrors: boolean): LabProcess {
-    return new LabProcess(this.enter(command), { title, mergeErrors, waitMs: WAIT_MS });
+    return new LabProcess(this.enter(command), { title, mergeErrors });
   }
 
   async #iptables(args: readonly string[]): Promise<void> {

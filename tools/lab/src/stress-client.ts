@@ -14,7 +14,7 @@ export interface StressOptions {
   readonly minLengthBytes?: number;
   /** Default 900 kB, at most 2 MiB. Messages exceed 900 kB only if `minLengthBytes` requires it. */
   readonly maxLengthBytes?: number;
-  /** Default 20 s. */
+  /** Default: as for every wait for output. */
   readonly joinTimeoutMs?: number;
 }
 
@@ -59,8 +59,7 @@ export async function joinedStress(
   kind: DaemonKind,
   options: StressOptions,
 ): Promise<StressClient> {
-  const line = (pattern: RegExp) =>
-    client.waitForLog(pattern, { timeoutMs: options.joinTimeoutMs ?? 20_000 });
+  const line = (pattern: RegExp) => client.waitForLog(pattern, { timeoutMs: options.joinTimeoutMs });
   const [, nodeId, pid] = (await line(/^ready \d+ \d+$/)).split(" ");
   await line(new RegExp(`^confchg members.* ${nodeId}:${pid}\\b.* left`));
   return new StressClient(client, kind, Number(nodeId), Number(pid), options);
@@ -103,7 +102,7 @@ export class StressClient {
   }
 
   /** @param total messages this client has sent in all. */
-  waitForSent(total: number, timeoutMs = 60_000): Promise<string> {
+  waitForSent(total: number, timeoutMs?: number): Promise<string> {
     return this.process.waitForLog(new RegExp(`^sent ${total}$`), { timeoutMs });
   }
 
@@ -159,14 +158,14 @@ export class StressClient {
   }
 
   /** Resolves when the last configuration change shows exactly these processes. */
-  async waitForGroup(clients: readonly StressClient[], timeoutMs = 20_000): Promise<void> {
+  async waitForGroup(clients: readonly StressClient[], timeoutMs?: number): Promise<void> {
     const wanted = clients.map((client) => client.address).sort();
     const isWanted = () => this.history.read().members === wanted.join(" ") || undefined;
     await this.process.log.until(isWanted, `group of ${wanted.join(" ")}`, { timeoutMs });
   }
 
   /** Resolves when this many messages were delivered to this client in all. */
-  async waitForDelivered(count: number, timeoutMs = 60_000): Promise<void> {
+  async waitForDelivered(count: number, timeoutMs?: number): Promise<void> {
     const hasAll = () => this.history.read().messageCount >= count || undefined;
     await this.process.log.until(hasAll, `${count} deliveries`, { timeoutMs });
   }

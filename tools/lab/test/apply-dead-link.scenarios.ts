@@ -114,7 +114,7 @@ it("apply refuses to remove the only link that loses no packets", { timeout: 120
     await untilLinks(cluster, 1, "n3 n3");
     // Too little to take the link down.
     await lab.linkLoss(2, 1, 0.15);
-    await cluster.node(1).waitForLog(/host: 2 link: 1 has lost/, { timeoutMs: 60_000 });
+    await cluster.node(1).waitForLog(/host: 2 link: 1 has lost/);
 
     const first = lab.host(1);
     // A node without link 0 finds itself by its name.

@@ -1,4 +1,5 @@
-import { expect, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { expect } from "vitest";
 import type { InteropCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
@@ -18,7 +19,7 @@ export async function untilLinks(cluster: InteropCluster, number: number, states
     return [...text.matchAll(/status\t= (\S+)/g)].map(([, digits]) => digits).join(" ");
   };
   const check = async () => expect(await found(), `links of node ${number}`).toBe(states);
-  await vi.waitFor(check, { timeout: 20_000, interval: 50 });
+  await waitFor(check);
 }
 
 /** How often a line is in the log of a host. */
@@ -32,8 +33,8 @@ export async function reloadFrom(cluster: InteropCluster, number: number): Promi
   expect(await cfgtool(cluster, number, "-R")).toBe("Reloading corosync.conf...\nDone\n");
   for (const [index, other] of cluster.numbers.entries()) {
     const { log } = cluster.node(other);
-    await log.waitFor(new RegExp(`Config reload requested by node ${number}`), { timeoutMs: 10_000 });
+    await log.waitFor(new RegExp(`Config reload requested by node ${number}`));
     const applied = () => (count(cluster, other, "Configuring link 0") > before[index]! ? true : undefined);
-    await log.until(applied, `reload from ${number} applied`, { timeoutMs: 10_000 });
+    await log.until(applied, `reload from ${number} applied`);
   }
 }

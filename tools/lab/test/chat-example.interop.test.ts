@@ -1,6 +1,6 @@
 import { resolve } from "node:path";
 import { createInterface } from "node:readline";
-import { LabProcess } from "@corosync/lab-process";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 
@@ -30,9 +30,11 @@ describe("the chat example in Chromium", () => {
       () => 0,
     );
   const allReady = () =>
-    expect
-      .poll(() => Promise.all(INSTANCES.map((instance) => probe(instance, "ready"))), TIMEOUT)
-      .toEqual([200, 200, 200]);
+    waitFor(async () =>
+      expect(await Promise.all(INSTANCES.map((instance) => probe(instance, "ready")))).toEqual([
+        200, 200, 200,
+      ]),
+    );
 
   async function logIn(name: string, password: string): Promise<Page> {
     const page = await browser.newPage({ viewport: { width: 360, height: 740 } });
@@ -127,10 +129,10 @@ describe("the chat example in Chromium", () => {
 
   it("moves the nightly job to another instance when its leader is killed", async () => {
     const leader = async () => /: (\S+) deleted/.exec((await jobs(ada)).at(-1) ?? "")?.[1];
-    await expect.poll(leader, TIMEOUT).toBeDefined();
+    await waitFor(async () => expect(await leader()).toBeDefined());
     const first = (await leader())!;
     process.kill(pids.get(first)!, "SIGKILL");
-    await expect.poll(leader, TIMEOUT).not.toBe(first);
+    await waitFor(async () => expect(await leader()).not.toBe(first));
     await allReady();
   });
 
@@ -141,10 +143,10 @@ describe("the chat example in Chromium", () => {
     const [survivor, ...others] = INSTANCES;
     const survivorPid = pids.get(survivor!)!;
     for (const instance of others) process.kill(pids.get(instance)!, "SIGKILL");
-    await expect.poll(() => probe(survivor!, "ready"), TIMEOUT).toBe(503);
+    await waitFor(async () => expect(await probe(survivor!, "ready")).toBe(503));
     expect(await probe(survivor!, "live")).toBe(200);
     process.kill(survivorPid, "SIGKILL");
-    await expect.poll(() => probe(survivor!, "live"), TIMEOUT).toBe(0);
+    await waitFor(async () => expect(await probe(survivor!, "live")).toBe(0));
     // The load balancer waits for an instance, because a browser would not ask again for a script.
     expect((await fetch(`http://127.0.0.1:${PORT}/page.mjs`)).status).toBe(200);
     await allReady();

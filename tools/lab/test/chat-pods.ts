@@ -1,7 +1,8 @@
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
-import { expect, vi } from "vitest";
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
+import { expect } from "vitest";
 import { execute } from "../src/execute.ts";
 import { createLab, type Lab, type LabProcess } from "../src/index.ts";
 import { Names } from "./host-names.ts";
@@ -10,7 +11,6 @@ const ROOT = resolve(import.meta.dirname, "../../..");
 const chatFile = (name: string) => readFileSync(join(ROOT, "examples/chat", name), "utf8");
 const PODS = [0, 1, 2, 3, 4];
 const CLIENT_HOST = PODS.length + 1;
-const PATIENTLY = { timeout: 120_000, interval: 100 };
 
 /** Answers each line `[id, url, body]` with the id and the status of that request. */
 const HTTP_CLIENT = `
@@ -85,7 +85,7 @@ export class ChatPods implements AsyncDisposable {
   async ready(): Promise<void> {
     for (const pod of this.running.keys()) {
       const describe = () => `chat-${pod}: ${this.running.get(pod)!.errors.lines.join("\n")}`;
-      await vi.waitFor(async () => expect(await this.request(pod, "ready"), describe()).toBe(200), PATIENTLY);
+      await waitFor(async () => expect(await this.request(pod, "ready"), describe()).toBe(200));
       this.endpoints.add(pod);
     }
   }
@@ -112,7 +112,8 @@ export class ChatPods implements AsyncDisposable {
     const seen = { requests: 0, failed: 0, unready: 0, longestMs: 0 };
     let isDone = false;
     const load = async () => {
-      for (; !isDone; await delay(100)) {
+      // biome-ignore lint/plugin: paces the load
+      for (; !isDone; await sleep(100)) {
         const pod = [...this.endpoints][seen.requests++ % this.endpoints.size]!;
         const startMs = performance.now();
         const [write, ready] = await Promise.all([
@@ -159,7 +160,7 @@ export class ChatPods implements AsyncDisposable {
       pod=$1; shift 2
       case $pod in ${cases.join(" ")} *) false;; esac
     }`;
-    return execute("sh", ["-ec", `cd ${directory}\n${kubectl}\n${script}`], { timeoutMs: PATIENTLY.timeout });
+    return execute("sh", ["-ec", `cd ${directory}\n${kubectl}\n${script}`], { timeoutMs: 120_000 });
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { createLab, type Host, type Lab } from "../src/index.ts";
 import { clusterCommand, etc, expectCluster, NAMES, runCluster } from "./cluster-command.ts";
@@ -62,7 +63,7 @@ describe("corosync-cluster", { timeout: 120_000 }, () => {
     await holder.waitForLog(/locked/);
     const join = host.spawn(clusterCommand(host, ["join", invitation.token, ...links(4)]));
     const commandLine = () => readFileSync(`/proc/${join.pid}/cmdline`, "latin1");
-    await expect.poll(commandLine, { timeout: 20_000 }).toMatch(/^corosync-cluster\0+$/);
+    await waitFor(() => expect(commandLine()).toMatch(/^corosync-cluster\0+$/));
     holder.endInput();
     await join.errors.waitFor(/The token has been used or cancelled/);
     expect(await join.exited).toEqual({ code: 1, signal: null });

@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { expect } from "vitest";
 import { C_DAEMON_FILE, type Host, type Lab } from "../src/index.ts";
 import { toolCommand } from "./node-tools.ts";
@@ -30,7 +31,7 @@ export async function expectCluster(lab: Lab, numbers: readonly number[]): Promi
       `Quorate: +Yes.*Expected votes: +${count}\\n.*Total votes: +${count}\\n`,
       "s",
     );
-    await expect.poll(status, { timeout: 10_000 }).toMatch(expected);
+    await waitFor(async () => expect(await status()).toMatch(expected));
   }
   await hosts[0]!.run([C_DAEMON_FILE, "-t"]);
   return file;

@@ -53,6 +53,7 @@ describe("corosync-cluster join", { timeout: 600_000 }, () => {
     for (let delayMs = 100, wasKilled = true; wasKilled; delayMs *= 1.5) {
       const token = await invite(2);
       const command = host.spawn(clusterCommand(host, ["join", token, ...own(3), "--force"]));
+      // biome-ignore lint/plugin: chooses the moment of the kill
       await Promise.race([sleep(delayMs), command.exited]);
       wasKilled = (await command.kill("SIGKILL")).signal !== null;
       // The tool fails unless the cluster is quorate.

@@ -1,3 +1,4 @@
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import type { DaemonKind } from "../src/index.ts";
 import { type InteropCluster, withCluster } from "./interop-cluster.ts";
@@ -130,7 +131,7 @@ describe("the keys of our node and of a C node in one ring (spec quorum 5)", () 
           await cmapctl(cluster.lab.host(host), kind, "-s", `${resource}max`, "str", max);
         const state = async () =>
           (await keysOf(cluster.lab.host(host), kind, resource)).get(`${resource}state`);
-        await expect.poll(state, { timeout: 10_000 }).toBe("(str) = failed");
+        await waitFor(async () => expect(await state()).toBe("(str) = failed"));
       }
     }));
 });

@@ -41,7 +41,7 @@ class SteadySender {
       const from = process.log.lines.length;
       this.#client.send(BATCH);
       const last = this.sent + BATCH - 1;
-      await process.waitForLog(new RegExp(`^message ${nodeId} ${pid} ${last} `), { from, timeoutMs: 60_000 });
+      await process.waitForLog(new RegExp(`^message ${nodeId} ${pid} ${last} `), { from });
       this.sent += BATCH;
     }
   }

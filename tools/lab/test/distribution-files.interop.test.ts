@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { describe, expect, it } from "vitest";
 import type { Lab } from "../src/index.ts";
 import { untilLinks } from "./cfgtool.ts";
 import { withCluster } from "./interop-cluster.ts";
@@ -195,7 +196,7 @@ describe.concurrent("a file as administrators have it starts both daemons in one
       for (const number of cluster.numbers) {
         const votes = [...toolCommand("c", "corosync-quorumtool"), "-s"];
         const check = async () => expect(await lab.host(number).run(votes)).toMatch(QUORATE);
-        await vi.waitFor(check, { timeout: 20_000, interval: 100 });
+        await waitFor(check);
       }
     }),
   );

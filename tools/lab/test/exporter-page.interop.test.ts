@@ -1,5 +1,6 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { type Browser, chromium, type Page } from "playwright-core";
 import { afterAll, describe, expect, it } from "vitest";
 import { type Host, startStress } from "../src/index.ts";
@@ -90,7 +91,6 @@ describe("the page of an exporter on a C daemon", () => {
     "draws its data in %s colours",
     { timeout: LIMIT_MS },
     async (colorScheme) => {
-      const limit = { timeout: TIMEOUT_MS };
       const isBright = async (property: string) => {
         const colour = await page.evaluate<string>(`getComputedStyle(document.body).${property}`);
         return colour.match(/\d+/g)!.every((part) => Number(part) > 128);
@@ -99,13 +99,13 @@ describe("the page of an exporter on a C daemon", () => {
       expect(await isBright("backgroundColor")).toBe(colorScheme === "light");
       expect(await isBright("color")).toBe(colorScheme === "dark");
       const legend = async () => (await page.locator(".charts .legend li").allTextContents()).join(", ");
-      await expect
-        .poll(legend, limit)
-        .toMatch(
+      await waitFor(async () =>
+        expect(await legend()).toMatch(
           /^sent [\d.]+, received [\d.]+, retransmitted [\d.]+, rotation (?!0,)[\d.]+, link 0 [\d.]+$/,
-        );
+        ),
+      );
       expect(await page.locator(".chart").count()).toBe(3);
-      await expect.poll(() => page.evaluate(CHARTS_HAVE_LINES), limit).toBe(true);
+      await waitFor(async () => expect(await page.evaluate(CHARTS_HAVE_LINES)).toBe(true));
     },
   );
 
@@ -122,7 +122,7 @@ describe("the page of an exporter on a C daemon", () => {
           `corosync_config_reloads_total ${count}`,
           `corosync_config_last_reload_successful ${successful}`,
         ];
-        await expect.poll(read, { timeout: TIMEOUT_MS }).toEqual(wanted);
+        await waitFor(async () => expect(await read()).toEqual(wanted));
       }
     };
     const reloadWith = async (text: string) => {

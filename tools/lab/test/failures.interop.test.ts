@@ -1,4 +1,4 @@
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { type ConfigOptions, type Host, loggedAtMs, watchStall } from "../src/index.ts";
 import { type InteropCluster, type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
@@ -39,7 +39,8 @@ async function excludedEarly(
 async function keepsItsRing(cluster: InteropCluster, fault: () => Promise<unknown>): Promise<void> {
   const before = ringIds(cluster);
   await fault();
-  await pause(WATCH_MS);
+  // biome-ignore lint/plugin: gives the daemons time to form a new ring, which they must not
+  await sleep(WATCH_MS);
   expect(ringIds(cluster)).toEqual(before);
   for (const number of cluster.ofKind("ts"))
     expect(cluster.node(number).log.lines.join()).not.toContain("did not answer");
@@ -183,7 +184,8 @@ describe("a host that goes silent", () => {
   it("gives up its quorum before the others go on, after failure_timeout", () =>
     withCluster(OURS, { ...KNET, totem: { failure_timeout: 800 } }, async (cluster) => {
       await cluster.startAll();
-      await pause(500);
+      // biome-ignore lint/plugin: the daemons exchange their failure timeouts, and do not log it
+      await sleep(500);
       const from = cluster.numbers.map((number) => cluster.node(number).log.lines.length);
       await cluster.lab.cut([3], [1, 2]);
       const formedMs = async (number: number) =>

@@ -11,9 +11,7 @@ describe("a firewall that drops outgoing multicasts", () => {
       const { hosts } = cluster.lab;
       await Promise.all(hosts.map((host) => host.run(["iptables", "-w", "-A", ...rule])));
       for (const number of cluster.numbers) cluster.start(number);
-      await Promise.all(
-        cluster.numbers.map((number) => cluster.node(number).waitForLog(WARNING, { timeoutMs: 40_000 })),
-      );
+      await Promise.all(cluster.numbers.map((number) => cluster.node(number).waitForLog(WARNING)));
       await Promise.all(hosts.map((host) => host.run(["iptables", "-w", "-D", ...rule])));
       await cluster.waitForRing(cluster.numbers);
     }),

@@ -1,4 +1,4 @@
-import { afterAll, beforeAll, beforeEach, onTestFailed } from "vitest";
+import { afterAll, beforeAll } from "vitest";
 import {
   type ConfigOptions,
   createLab,
@@ -94,32 +94,20 @@ export class InteropCluster {
   }
 }
 
-/** Runs a scenario on a fresh lab. A failure includes the last lines of every daemon's log. */
+/** Runs a scenario on a fresh lab. */
 export async function withCluster(
   mix: Mix,
   config: ConfigOptions,
   scenario: (cluster: InteropCluster) => Promise<void>,
 ): Promise<void> {
   await using lab = await createLab(mix.length);
-  try {
-    lab.writeConfig(config);
-    await scenario(new InteropCluster(lab, mix));
-  } catch (error) {
-    throw new Error(`${error instanceof Error ? error.message : String(error)}\n\n${lastLines(lab)}`, {
-      cause: error,
-    });
-  }
-}
-
-/** The last lines of every daemon's log. */
-function lastLines(lab: Lab): string {
-  const nodes = lab.hosts.flatMap((host) => host.nodes);
-  return nodes.map((node) => `${node.log.title}:\n${node.log.tail()}`).join("\n\n");
+  lab.writeConfig(config);
+  await scenario(new InteropCluster(lab, mix));
 }
 
 /**
  * Sets up a cluster that a group of tests shares; each must leave it as it found it. The lab is created before the
- * first test, and the tests start the daemons. A failure prints the last lines of every daemon's log.
+ * first test, and the tests start the daemons.
  * @returns a function that returns the cluster
  */
 export function sharedCluster(mix: Mix, config: ConfigOptions): () => InteropCluster {
@@ -127,9 +115,6 @@ export function sharedCluster(mix: Mix, config: ConfigOptions): () => InteropClu
   beforeAll(async () => {
     cluster = new InteropCluster(await createLab(mix.length), mix);
     cluster.lab.writeConfig(config);
-  });
-  beforeEach(() => {
-    onTestFailed(() => console.error(lastLines(cluster.lab)));
   });
   afterAll(() => cluster.lab.teardown());
   return () => cluster;

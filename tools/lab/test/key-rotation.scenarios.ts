@@ -1,6 +1,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import type { CommandError, ConfigOptions } from "../src/index.ts";
 import { etc } from "./cluster-command.ts";
@@ -34,9 +35,9 @@ describe.each(["knet", "udpu"] as const)(
     const rotate = (...options: string[]) => run("rotate-key", "--yes", ...options);
     const restartThird = async () => {
       await cluster().node(3).kill();
-      await cluster().waitForRing([1, 2], 60_000);
+      await cluster().waitForRing([1, 2]);
       cluster().start(3);
-      await cluster().waitForRing(ALL, 60_000);
+      await cluster().waitForRing(ALL);
     };
 
     it("changes the key three times under load, in one ring and with every message delivered", async () => {
@@ -81,7 +82,7 @@ describe.each(["knet", "udpu"] as const)(
       await cluster()
         .start(3)
         .waitForLog(/Unable to decrypt|invalid digest/);
-      await cluster().waitForRing([1, 2], 60_000);
+      await cluster().waitForRing([1, 2]);
       await expect(rotate("--force")).rejects.toThrow(`${name(3)} is away, and could not return`);
       host(3).writeEtc("authkey", Buffer.from(current!, "latin1"), 0o400);
       await restartThird();
@@ -97,7 +98,7 @@ describe.each(["knet", "udpu"] as const)(
           new RegExp(`${name(3)}: ${path}: .*is a mount point`),
         );
       expect(keys()).toEqual(old);
-      await expect.poll(staged).toEqual([]);
+      await waitFor(() => expect(staged()).toEqual([]));
     });
 
     it.each([
@@ -107,7 +108,8 @@ describe.each(["knet", "udpu"] as const)(
       const old = keys();
       const from = cluster().node(3).log.lines.length;
       const outcome = rotate().catch(String);
-      await cluster().node(3).waitForLog(moment, { from, timeoutMs: 60_000 });
+      await cluster().node(3).waitForLog(moment, { from });
+      // biome-ignore lint/plugin: chooses the moment of the kill
       await sleep(ms);
       await cluster().node(3).kill();
       expect(await outcome).toContain("The nodes keep the old key");

@@ -1,5 +1,6 @@
 import { randomBytes } from "node:crypto";
-import { describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { describe, expect, it } from "vitest";
 import type { ConfigOptions, DaemonKind, StressClient } from "../src/index.ts";
 import { cfgtool, untilLinks } from "./cfgtool.ts";
 import { expectOneOrder } from "./delivery-check.ts";
@@ -83,7 +84,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
       const text = await says(running(), number, "c", ["corosync-cfgtool", "-n"]);
       expect(text.match(/mtu: \d+/g), `links of node ${number}`).toEqual(Array(4).fill(`mtu: ${DATA_MTU}`));
     };
-    await vi.waitFor(check, { timeout: 20_000, interval: 200 });
+    await waitFor(check);
   }
 
   it("adds a node by reload, and logs which node has a different key", LIMIT, async () => {

@@ -27,6 +27,7 @@ describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("kne
       const clients = await cluster.joinAll(100_000);
       const ringIds = cluster.numbers.map((number) => cluster.node(number).ring.ringId);
       // A C node allows a new link ten times its timeout (spec knet 5.5), so cutting it now would lose a token.
+      // biome-ignore lint/plugin: C does not show when that allowance has ended
       await sleep(C_LINK_SETTLES_MS);
       for (const client of clients) client.send(500);
       const [first, second] = cluster.lab.hosts;
@@ -101,7 +102,7 @@ describe.concurrent("a new key that one member lacks", () => {
       const key = randomBytes(256);
       for (const number of [1, 2]) lab.host(number).writeEtc("authkey", key, 0o400);
       await cfgtool(cluster, 2, "-R");
-      await cluster.node(1).waitForLog(NAMED, { timeoutMs: 60_000 });
+      await cluster.node(1).waitForLog(NAMED);
       expect(cluster.node(1).ring.ringId !== ringId).toBe(splits);
       lab.host(3).writeEtc("authkey", key, 0o400);
       await cfgtool(cluster, 3, "-R");

@@ -228,5 +228,6 @@ function common(parts: readonly number[][], ring: readonly number[]): number[][]
 }
 
 function waitUntil(timeMs: number): Promise<void> {
+  // biome-ignore lint/plugin: the scenario prescribes how much time passes for the daemons
   return new Promise((resolve) => setTimeout(resolve, Math.max(0, timeMs - Date.now())));
 }

@@ -33,7 +33,7 @@ async function startLoad(cluster: InteropCluster, number: number): Promise<void>
 
 /** Waits for the report, and returns the exit code if the node exits after it. */
 async function outcome(node: DaemonNode, ends: boolean): Promise<number | null> {
-  await node.waitForLog(REPORT, { timeoutMs: 60_000 });
+  await node.waitForLog(REPORT);
   if (!ends) return null;
   await node.waitForLog(/\[PLOAD \] Stopping corosync the hard way/);
   return (await node.process.exited).code;

@@ -1,3 +1,4 @@
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import type { Host } from "../src/index.ts";
 import { withCluster } from "./interop-cluster.ts";
@@ -14,7 +15,7 @@ async function waitForCalls(host: Host, count: number): Promise<void> {
     return Number(/= (\d+)/.exec(line)![1]);
   };
   const before = await sent();
-  while ((await sent()) < before + count);
+  await waitFor(async () => (await sent()) >= before + count);
 }
 
 describe("a node whose firewall drops all incoming packets", () => {

@@ -1,9 +1,8 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { expect } from "vitest";
 import { type Host, inRoot, type LabProcess, type ProcessExit } from "../src/index.ts";
-
-const WAIT = { timeout: 60_000, interval: 200 };
 
 /** A configuration without fencing, with one dummy resource and a startup wait of 2 s instead of 20 s. */
 const CLUSTER_INFORMATION_BASE = `
@@ -71,7 +70,7 @@ export class PacemakerHost {
   }
 
   async #shows(text: string): Promise<void> {
-    await expect.poll(() => this.#status().catch(String), WAIT).toContain(text);
+    await waitFor(async () => expect(await this.#status().catch(String)).toContain(text));
   }
 
   #status(): Promise<string> {

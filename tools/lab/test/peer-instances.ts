@@ -2,14 +2,14 @@ import { randomInt } from "node:crypto";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { type EmbeddedCluster, openCluster } from "@corosync/embedded";
+import { waitFor } from "@corosync/lab-process";
 import { type Lock, leader } from "@corosync/lock";
 import { type ReplicatedMap, replicatedMap } from "@corosync/replica";
-import { expect, vi } from "vitest";
+import { expect } from "vitest";
 
 const SECRET = "a secret for tests, which is long enough";
-const PATIENTLY = { timeout: 60_000, interval: 50 };
 
 interface Instance {
   readonly cluster: EmbeddedCluster;
@@ -70,27 +70,24 @@ export class PeerInstances implements AsyncDisposable {
   /** Checks that the first `count` instances vote, that writes go on, and that each has every acknowledged one. */
   async expectSettled(count: number): Promise<void> {
     const before = this.#acknowledged.length;
-    await vi.waitFor(
-      () => expect(this.faults.length > 0 || this.#acknowledged.length > before).toBe(true),
-      PATIENTLY,
-    );
+    await waitFor(() => expect(this.faults.length > 0 || this.#acknowledged.length > before).toBe(true));
     expect(this.faults.join("; ")).toBe("");
     for (const { cluster, maps } of this.#running.values()) {
-      await vi.waitFor(async () => {
+      await waitFor(async () => {
         expect(await cluster.votequorum.information()).toMatchObject({
           highestExpected: count,
           totalVotes: count,
         });
         expect(await cluster.health()).toMatchObject({ ready: true });
         for (const map of await maps) expect(map.replicated.voters).toHaveLength(count);
-      }, PATIENTLY);
+      });
       const keys = [...this.#acknowledged];
       for (const map of await maps) {
         await map.sync();
         expect(keys.filter((key) => !map.has(key))).toEqual([]);
       }
     }
-    await vi.waitFor(() => expect(this.#leases.some(({ held }) => held)).toBe(true), PATIENTLY);
+    await waitFor(() => expect(this.#leases.some(({ held }) => held)).toBe(true));
     expect(this.faults.join("; ")).toBe("");
   }
 
@@ -101,7 +98,8 @@ export class PeerInstances implements AsyncDisposable {
 
   async #write(opening: Instance["maps"], signal: AbortSignal): Promise<void> {
     const maps = await opening;
-    for (; ; await delay(20, undefined, { signal })) {
+    // biome-ignore lint/plugin: paces the load
+    for (; ; await sleep(20, undefined, { signal })) {
       const key = `${this.#keys++}`;
       try {
         await Promise.all(maps.map((map) => map.set(key, true, { signal })));
@@ -124,7 +122,8 @@ export class PeerInstances implements AsyncDisposable {
       if (this.#leases.some(({ held, token }) => held || token >= lease.token))
         this.faults.push(`the lease ${lease.token} overlaps or precedes another`);
       this.#leases.push(lease);
-      await delay(300, undefined, { signal }).finally(() => lease.release().catch(() => undefined));
+      // biome-ignore lint/plugin: how long each leader holds its lease
+      await sleep(300, undefined, { signal }).finally(() => lease.release().catch(() => undefined));
     }
   }
 }

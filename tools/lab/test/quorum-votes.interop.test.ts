@@ -1,3 +1,4 @@
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { type DeviceView, startStress } from "../src/index.ts";
 import { reloadFrom } from "./cfgtool.ts";
@@ -113,15 +114,14 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         const change = ["cpg configuration", ...quorum];
         const expectOrder = async (wanted: readonly string[]) => {
           const seen: string[] = [];
-          await expect
-            .poll(
-              async () => {
+          await waitFor(async () =>
+            expect(
+              (async () => {
                 seen.push(...(await client.order()));
                 return seen.length;
-              },
-              { timeout: 10_000 },
-            )
-            .toBeGreaterThanOrEqual(wanted.length);
+              })(),
+            ).toBeGreaterThanOrEqual(wanted.length),
+          );
           expect(seen).toEqual(wanted);
         };
         await expectOrder(["cpg membership", ...change]);

@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { createLab, type LabProcess } from "../src/index.ts";
 
@@ -38,7 +38,8 @@ it("has every acknowledged write after all daemons and programs were killed at o
       expect(there.size).toBe(list.length);
       expect(added.filter((item) => !there.has(item))).toEqual([]);
     }
-    await pause(WRITING_MS);
+    // biome-ignore lint/plugin: chooses the moment of the kill
+    await sleep(WRITING_MS);
     const dying = [...members, ...ALL.map((host) => lab.node(host).process)];
     await Promise.all(dying.map((process) => process.kill("SIGKILL")));
     const lines = members.flatMap(({ log }) => log.lines);

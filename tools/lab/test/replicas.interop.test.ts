@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it } from "vitest";
 import { createLab, type DaemonKind, type Lab, type LabProcess } from "../src/index.ts";
 import { runLinearizability } from "../src/linearizability/run.ts";
@@ -7,18 +7,17 @@ import { runLinearizability } from "../src/linearizability/run.ts";
 const MEMBER = resolve(import.meta.dirname, "../dist/replica-member.js");
 const KINDS: readonly DaemonKind[] = ["c", "ts", "c"];
 const ALL = [1, 2, 3];
-const SOON = { timeout: 3000 };
 
 /** Types a line, and waits for the next output that matches. */
 function ask(member: LabProcess, line: string, answer: RegExp): Promise<string> {
   const from = member.log.lines.length;
   member.write(line);
-  return member.waitForLog(answer, { from, timeoutMs: 30_000 });
+  return member.waitForLog(answer, { from });
 }
 
 /** Waits until another write of this member is acknowledged, which shows that the cluster is making progress. */
 function goesOn(member: LabProcess): Promise<string> {
-  return member.waitForLog(/^added/, { from: member.log.lines.length, timeoutMs: 30_000 });
+  return member.waitForLog(/^added/, { from: member.log.lines.length });
 }
 
 /** Starts a daemon and a writing member on each host. */
@@ -43,7 +42,7 @@ async function expectOneList(members: readonly LabProcess[], livingCount: number
   const living = members.filter(({ running }) => running);
   expect(living).toHaveLength(livingCount);
   const lists = async () => new Set(await Promise.all(living.map((member) => ask(member, "show", /^list /))));
-  await expect.poll(async () => (await lists()).size, SOON).toBe(1);
+  await waitFor(async () => expect((await lists()).size).toBe(1));
   const list: string[] = JSON.parse((await ask(living[0]!, "show", /^list /)).slice(5));
   const there = new Set(list);
   expect(there.size).toBe(list.length);
@@ -58,7 +57,7 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
   const [one, two, three] = members;
 
   await lab.cut([1, 2], [3]);
-  await pause(2000);
+  await Promise.all([lab.waitForRing([1, 2]), lab.waitForRing([3])]);
   await goesOn(one!);
   await lab.heal();
   await goesOn(three!);

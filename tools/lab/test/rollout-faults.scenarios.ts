@@ -1,4 +1,5 @@
 import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import type { ConfigOptions } from "../src/index.ts";
 import { etc } from "./cluster-command.ts";
@@ -39,7 +40,7 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
       await cluster()
         .node(number)
         .waitForLog(/Returned to config_version 1/);
-    await cluster().waitForRing(ALL, 60_000);
+    await cluster().waitForRing(ALL);
     expect(files()).toEqual(old);
     await lab.heal();
   });
@@ -53,12 +54,12 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
       .waitForLog(/Configuring link 0/, { from });
     await cluster().node(3).kill();
     expect(await outcome).toContain("The nodes keep the old file");
-    await cluster().waitForRing([1, 2], 60_000);
+    await cluster().waitForRing([1, 2]);
     await apply(edit);
     await cluster()
       .start(3)
       .waitForLog(/Took over corosync.conf/);
-    await cluster().waitForRing(ALL, 60_000);
+    await cluster().waitForRing(ALL);
     expect(files().size).toBe(1);
   });
 
@@ -93,20 +94,21 @@ describe("corosync-cluster apply under faults", { timeout: 300_000 }, () => {
       const outcome = apply((text) => `# ${ms}\n${text}\ntotem {\nmerge: ${201 + ms}\n}\n`).catch(String);
       await cluster()
         .node(victim)
-        .waitForLog(/Configuring link 0/, { from, timeoutMs: 60_000 });
+        .waitForLog(/Configuring link 0/, { from });
+      // biome-ignore lint/plugin: chooses the moment of the kill
       await sleep(ms);
       await cluster().node(victim).kill();
       const printed = await outcome;
-      await cluster().start(victim).waitForMembers(ALL, 60_000);
-      await expect.poll(() => files().size, { timeout: 20_000 }).toBe(1);
+      await cluster().start(victim).waitForMembers(ALL);
+      await waitFor(() => expect(files().size).toBe(1));
       const [text] = files();
       if (printed.includes("keep the old file")) expect(text).not.toContain(`# ${ms}\n`);
       if (/The cluster (runs with|has the new file)/.test(printed)) expect(text).toContain(`# ${ms}\n`);
       const version = /config_version: (\d+)/.exec(text!)![1];
       for (const number of ALL)
-        await expect
-          .poll(() => cmapctl(host(number), "c", "-g", "totem.config_version"))
-          .toContain(`= ${version}\n`);
+        await waitFor(async () =>
+          expect(await cmapctl(host(number), "c", "-g", "totem.config_version")).toContain(`= ${version}\n`),
+        );
       await cluster().lab.heal();
     },
   );

@@ -1,5 +1,6 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { C_DAEMON_FILE, type ConfigOptions, type Host } from "../src/index.ts";
 import { sharedCluster } from "./interop-cluster.ts";
@@ -73,7 +74,7 @@ describe("changes of corosync.conf on all nodes", () => {
       host(number).writeEtc("other.key", (number < 3 ? "a" : "b").repeat(256), 0o400);
     host(1).writeEtc("new.conf", withTotem("token: 4000\n  keyfile: /etc/corosync/other.key")(old));
     const running = host(1).spawn(command("apply", NEW_FILE, "--yes"));
-    await expect.poll(() => value(2, "runtime.config.totem.token"), { timeout: 20_000 }).toBe("4650");
+    await waitFor(async () => expect(await value(2, "runtime.config.totem.token")).toBe("4650"));
     await Promise.all([running.kill("SIGKILL"), cluster().node(3).kill()]);
     for (const number of [1, 2])
       await cluster()
@@ -188,7 +189,7 @@ describe("changes of corosync.conf on all nodes", () => {
       "is removed, and its daemon stops",
     );
     expect(await cluster().node(3).process.exited).toMatchObject({ code: 0 });
-    await expect.poll(() => value(1, "runtime.votequorum.two_node")).toBe("1");
+    await waitFor(async () => expect(await value(1, "runtime.votequorum.two_node")).toBe("1"));
     await host(1).run(command("remove", name(2), "--yes"));
     expect(await cluster().node(2).process.exited).toMatchObject({ code: 0 });
     expect(await value(1, "runtime.votequorum.two_node")).toBe("0");

@@ -1,4 +1,5 @@
 import { resolve } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { ChatPods } from "./chat-pods.ts";
 
@@ -70,7 +71,7 @@ describe("the chat as a StatefulSet", { timeout: 600_000 }, () => {
     await pods.follow("backup");
     await expect(pods.follow("recover")).rejects.toThrow("nothing to recover");
     await loseVolumes(1, 2);
-    await expect.poll(() => voters(pods), { timeout: 60_000 }).toBe(3);
+    await waitFor(async () => expect(await voters(pods)).toBe(3));
     expect(await pods.request(0, "ready")).toBe(503);
     await pods.follow("recover");
     await pods.ready();

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it, vi } from "vitest";
 import { createLab, type Lab, type LabProcess } from "../src/index.ts";
 
@@ -7,11 +8,9 @@ vi.setConfig({ testTimeout: 180_000 });
 
 const INSTANCE = resolve(import.meta.dirname, "../dist/volume-instance.js");
 const VOLUME = "/var/lib/corosync";
-const PATIENTLY = { timeoutMs: 60_000 };
-const SOON = { timeout: 20_000 };
 
 async function ask(instance: LabProcess, line: string): Promise<unknown> {
-  return JSON.parse((await instance.ask(line, /^done /, PATIENTLY)).slice("done ".length));
+  return JSON.parse((await instance.ask(line, /^done /)).slice("done ".length));
 }
 
 /** Starts the instance of a host, on an empty volume of that size. */
@@ -23,7 +22,7 @@ async function start(lab: Lab, number: number, limitMib: number, volumeMib: numb
     [process.execPath, INSTANCE, `${limitMib}`, VOLUME, host.address, ...peers],
     `instance ${number}`,
   );
-  await instance.waitForLog(/^ready/, PATIENTLY);
+  await instance.waitForLog(/^ready/);
   return instance;
 }
 
@@ -45,9 +44,13 @@ it("keeps the limit, the cache and the logins of the others when one member's vo
   const [one, , three] = await startAll(lab, 32, 128);
   await three!.kill();
   const small = await start(lab, 3, 4, 8);
-  await expect
-    .poll(() => ask(small, "health"), SOON)
-    .toMatchObject({ live: true, ready: false, reasons: [expect.stringContaining("volume")] });
+  await waitFor(async () =>
+    expect(await ask(small, "health")).toMatchObject({
+      live: true,
+      ready: false,
+      reasons: [expect.stringContaining("volume")],
+    }),
+  );
   expect(await ask(one!, "cache 150")).toBe("ok");
   expect([await ask(one!, "login 1"), await ask(one!, "cached"), await ask(one!, "limitMib")]).toEqual([
     "ok",
@@ -67,11 +70,12 @@ it("lets a mirror lose no change when a snapshot arrives while the program compu
   await ask(one!, "cache 50");
   await lab.heal();
   // The blocked program cannot say when its store has the snapshot. If it has not, the test passes more easily.
-  await pause(4000);
+  // biome-ignore lint/plugin: there is no event to wait for
+  await sleep(4000);
   await lab.host(3).run(["touch", "/run/go"]);
   await three!.waitForLog(/^done "ok"/);
   await ask(one!, "login 2");
-  await expect.poll(() => ask(three!, "mirror"), SOON).toEqual(["2"]);
+  await waitFor(async () => expect(await ask(three!, "mirror")).toEqual(["2"]));
 });
 
 it("does not keep its data in memory, before or after a clear", async () => {

@@ -1,3 +1,4 @@
+import { waitFor } from "@corosync/lab-process";
 import { expect, it } from "vitest";
 import { withCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
@@ -34,9 +35,9 @@ it("answers C's tools and ours while a member is silent and the send queue is fu
       await client.waitForGroup([client]);
       process.kill(cluster.node(2).pid, "SIGSTOP");
       client.send(1000);
-      await expect
-        .poll(() => run("c", "corosync-cmapctl -m stats stats.ipcs."), { timeout: 40_000 })
-        .toContain(".flow_control (u32) = 1");
+      await waitFor(async () =>
+        expect(await run("c", "corosync-cmapctl -m stats stats.ipcs.")).toContain(".flow_control (u32) = 1"),
+      );
       for (const kind of ["c", "ts"] as const) {
         const outputs = await Promise.all(COMMANDS.map(([command]) => run(kind, command)));
         expect(outputs, kind).toEqual(COMMANDS.map(([, part]) => expect.stringContaining(part)));

@@ -2,6 +2,7 @@ import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { createLab, type Host, type LabProcess } from "../src/index.ts";
 
@@ -9,7 +10,6 @@ import { createLab, type Host, type LabProcess } from "../src/index.ts";
 const PINNED_COMMIT = "3a72d721737da0a187470f9f7f1ef6dab246a501";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");
-const WAIT = { timeout: 60_000 };
 
 const folder = mkdtempSync(join(tmpdir(), "upgrade-"));
 const pinned = join(folder, "pinned");
@@ -54,7 +54,7 @@ it.each(["daemons", "instances"])(
     const allWrite = async () => {
       for (const member of members) {
         const wanted = acknowledged(member).length + 20;
-        await expect.poll(() => !member.running || acknowledged(member).length >= wanted, WAIT).toBe(true);
+        await waitFor(() => expect(!member.running || acknowledged(member).length >= wanted).toBe(true));
         expect(member.running, member.log.text.slice(-3000)).toBe(true);
       }
     };

@@ -14,8 +14,10 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { FileTarget, type TargetReports } from "./line-target.ts";
 
 let folder = "";
@@ -55,7 +57,7 @@ describe("FileTarget", () => {
     const path = join(folder, "b.log");
     const target = new FileTarget(path, report);
     target.write("before");
-    await vi.waitFor(() => expect(readFileSync(path, "utf8")).toBe("before\n"));
+    await waitFor(() => expect(readFileSync(path, "utf8")).toBe("before\n"));
     renameSync(path, `${path}.1`);
     target.reopen();
     target.write("after");
@@ -68,7 +70,7 @@ describe("FileTarget", () => {
     const path = join(folder, "e.log");
     const target = new FileTarget(path, report);
     target.write("one");
-    await vi.waitFor(() => expect(readFileSync(path, "utf8")).toBe("one\n"));
+    await waitFor(() => expect(readFileSync(path, "utf8")).toBe("one\n"));
     // Occupy all threads that could do the write.
     const work = Array.from({ length: 4 }, () => promisify(pbkdf2)("", "", 100_000, 64, "sha512"));
     target.write("two");
@@ -97,7 +99,8 @@ describe("FileTarget", () => {
     const target = new FileTarget("/dev/full", report, { retryMs: 5 });
     for (const line of ["1", "2", "3"]) {
       target.write(line);
-      await new Promise((resolve) => setTimeout(resolve, 10));
+      // biome-ignore lint/plugin: the retries run in another thread, and by design report nothing
+      await sleep(10);
     }
     await target.close(200);
     expect(events).toEqual([FULL]);
@@ -109,10 +112,10 @@ describe("FileTarget", () => {
     const target = new FileTarget(path, report, { retryMs: 5, queueLimitBytes: 1_000 });
     const line = "x".repeat(99);
     for (let i = 0; i < 30; i++) target.write(line);
-    await vi.waitFor(() => expect(events).toEqual([FULL]));
+    await waitFor(() => expect(events).toEqual([FULL]));
     unlinkSync(path);
     target.reopen();
-    await vi.waitFor(() => expect(readFileSync(path, "utf8")).toBe(`${`${line}\n`.repeat(10)}20 dropped\n`));
+    await waitFor(() => expect(readFileSync(path, "utf8")).toBe(`${`${line}\n`.repeat(10)}20 dropped\n`));
     target.write("after");
     await target.close(2_000);
     expect(events).toEqual([FULL, "recovered"]);
@@ -123,16 +126,16 @@ describe("FileTarget", () => {
     const path = join(folder, "d.log");
     const target = new FileTarget(path, report, { retryMs: 5 });
     target.write("one");
-    await vi.waitFor(() => expect(readFileSync(path, "utf8")).toBe("one\n"));
+    await waitFor(() => expect(readFileSync(path, "utf8")).toBe("one\n"));
     renameSync(path, `${path}.1`);
     mkdirSync(path);
     target.reopen();
     expect(events).toEqual(["failed: Is a directory (21)"]);
     target.write("two");
-    await vi.waitFor(() => expect(readFileSync(`${path}.1`, "utf8")).toBe("one\ntwo\n"));
+    await waitFor(() => expect(readFileSync(`${path}.1`, "utf8")).toBe("one\ntwo\n"));
     expect(events).toHaveLength(1);
     rmSync(path, { recursive: true });
-    await vi.waitFor(() => expect(events).toEqual(["failed: Is a directory (21)", "recovered"]));
+    await waitFor(() => expect(events).toEqual(["failed: Is a directory (21)", "recovered"]));
     target.write("three");
     await target.close(2_000);
     expect(readFileSync(path, "utf8")).toBe("three\n");

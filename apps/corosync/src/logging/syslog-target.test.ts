@@ -1,7 +1,9 @@
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { SyslogTarget } from "./syslog-target.ts";
 
 let folder = "";
@@ -45,8 +47,9 @@ describe("SyslogTarget", () => {
   it("reports once that the program is missing, however often it tries", async () => {
     const target = new SyslogTarget(1, reports, { socketPath, program: join(folder, "none"), retryMs: 5 });
     target.write("lost");
-    await vi.waitFor(() => expect(events).toHaveLength(1));
-    await new Promise((resolve) => setTimeout(resolve, 50));
+    await waitFor(() => expect(events).toHaveLength(1));
+    // biome-ignore lint/plugin: the retries start real processes, and by design report nothing
+    await sleep(50);
     await target.close(1_000);
     expect(events).toEqual([expect.stringMatching(/ENOENT/)]);
   });
@@ -63,7 +66,7 @@ describe("SyslogTarget", () => {
     target.write("two");
     expect(events).toEqual([`nothing is listening on ${socketPath}`]);
     writeFileSync(socketPath, "");
-    await vi.waitFor(() => expect(events.at(-1)).toBe("recovered"));
+    await waitFor(() => expect(events.at(-1)).toBe("recovered"));
     target.write("three");
     await target.close(5_000);
     expect(readFileSync(output, "utf8")).toBe(
@@ -77,7 +80,7 @@ describe("SyslogTarget", () => {
     const output = join(folder, "out");
     const ends = `if [ ! -e ${once} ]; then touch ${once}; exit 3; fi; cat > ${output}`;
     const target = new SyslogTarget(1, reports, { socketPath, program: program(ends), retryMs: 50 });
-    await vi.waitFor(() => expect(events).toEqual([expect.stringMatching(/exited with 3$/), "recovered"]));
+    await waitFor(() => expect(events).toEqual([expect.stringMatching(/exited with 3$/), "recovered"]));
     target.write("again");
     await target.close(5_000);
     expect(existsSync(once)).toBe(true);

@@ -1,5 +1,16 @@
-import { describe, expect, it } from "vitest";
+import { performance } from "node:perf_hooks";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { pauseWarning, watchSchedule } from "./schedule-watch.ts";
+
+let nowMs = 0;
+beforeEach(() => {
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
+  vi.spyOn(performance, "now").mockImplementation(() => nowMs);
+});
+afterEach(() => {
+  vi.useRealTimers();
+  vi.restoreAllMocks();
+});
 
 describe("the schedule watch", () => {
   it("logs how long the process was not scheduled, with the C daemon's wording", () => {
@@ -9,24 +20,22 @@ describe("the schedule watch", () => {
     );
   });
 
-  it("detects a blocked event loop, using the current token timeout", async () => {
-    const timeoutsMs = [30, 30];
+  it("detects a blocked event loop, using the current token timeout", () => {
+    const timeoutsMs = [30];
     const reported: string[] = [];
     const watch = watchSchedule(
       () => timeoutsMs.shift() ?? 300,
       (text) => reported.push(text),
     );
-    try {
-      block(60);
-      await expect.poll(() => reported).toContainEqual(expect.stringContaining(" (threshold is 24.0000 ms)"));
-      await expect.poll(() => timeoutsMs).toEqual([]);
-      block(400);
-      await expect
-        .poll(() => reported)
-        .toContainEqual(expect.stringContaining(" (threshold is 240.0000 ms)"));
-    } finally {
-      watch.end();
-    }
+    block(60);
+    vi.advanceTimersToNextTimer();
+    block(400);
+    vi.advanceTimersToNextTimer();
+    watch.end();
+    expect(reported).toEqual([
+      expect.stringContaining(" (threshold is 24.0000 ms)"),
+      expect.stringContaining(" (threshold is 240.0000 ms)"),
+    ]);
   });
 
   it("reports a pause at once, and only once, on a check", () => {
@@ -45,7 +54,7 @@ describe("the schedule watch", () => {
   });
 });
 
-/** Blocks the event loop. */
+/** Lets time pass in which no timer runs. */
 function block(ms: number): void {
-  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+  nowMs += ms;
 }

@@ -1,6 +1,7 @@
 import { chmodSync, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { systemdReady } from "./systemd.ts";
 
@@ -39,16 +40,16 @@ describe("systemdReady", () => {
     const notify = ready()!;
     vi.stubEnv("STARTED", "after");
     notify();
-    await vi.waitFor(() => expect(calls()).toBe("before --ready --pid=77\n"));
+    await waitFor(() => expect(calls()).toBe("before --ready --pid=77\n"));
     expect(failures).toEqual([]);
   });
 
   it("reports that the program failed or is missing", async () => {
     script(1);
     ready()!();
-    await vi.waitFor(() => expect(failures).toEqual([`Can't notify systemd: ${program} exited with 1`]));
+    await waitFor(() => expect(failures).toEqual([`Can't notify systemd: ${program} exited with 1`]));
     rmSync(program);
     ready()!();
-    await vi.waitFor(() => expect(failures[1]).toMatch(/exited with 127/));
+    await waitFor(() => expect(failures[1]).toMatch(/exited with 127/));
   });
 });

@@ -7,7 +7,8 @@ import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { evaluate, localInterfaces, parseConfiguration } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DaemonExit } from "../exit.ts";
 import { DEFAULT_LOG_SETTINGS, LogSystem } from "../logging/log-system.ts";
 import { StopRequest } from "../process/signals.ts";
@@ -114,11 +115,11 @@ describe("startNode", { timeout: 20_000 }, () => {
   it("joins nodes into one ring, and the others see a node leave before its token is missed", async () => {
     const [one, two] = await Promise.all([start(settings(1, 2)), start(settings(2, 2))]);
     await Promise.all([one.executive.ready, two.executive.ready]);
-    await vi.waitFor(() => expect(one.ring.totem.members).toEqual([1, 2]), { timeout: 10_000 });
+    await waitFor(() => expect(one.ring.totem.members).toEqual([1, 2]));
     const before = performance.now();
     running.splice(running.indexOf(two), 1);
     await two.leave(AbortSignal.abort());
-    await vi.waitFor(() => expect(one.ring.totem.members).toEqual([1]), { timeout: 10_000, interval: 5 });
+    await waitFor(() => expect(one.ring.totem.members).toEqual([1]));
     expect(performance.now() - before).toBeLessThan(TOKEN_MS);
     expect(lines).toContain("notice  [SERV  ] Unloading all Corosync service engines.");
     expect(lines.filter((line) => /^(error|crit|alert|emerg)/.test(line))).toEqual([]);

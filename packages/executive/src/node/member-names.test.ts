@@ -29,6 +29,7 @@ function start(members: readonly Member[], links?: (nodeId: number) => readonly 
   const pending = new Set<string>();
   const lookup = vi.fn(async (name: string) => {
     pending.add(name);
+    // biome-ignore lint/plugin: the timers are fake
     await new Promise((resolve) => setTimeout(resolve, delaysMs[name] ?? 1));
     pending.delete(name);
     return hosts[name] ?? Promise.reject(new Error("ENOTFOUND"));

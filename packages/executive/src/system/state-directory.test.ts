@@ -11,6 +11,7 @@ it("publishes the oldest of the writes that have taken more than a second", asyn
   const map = new Icmap();
   directory.publishIn(map);
   const write = (path: string, ms: number) =>
+    // biome-ignore lint/plugin: the timers are fake
     directory.watch(path, new Promise((done) => setTimeout(done, ms)));
   void Promise.all([write("fast", 900), write("first", 2000), write("second", 3000)]);
   const published: (string | undefined)[] = [];
@@ -29,6 +30,7 @@ it("does not blame the disk for time in which the thread did not run", async () 
   // Like a write to a fast disk, this needs a few turns of the event loop.
   const write = async () => {
     await nextTurn();
+    // biome-ignore lint/plugin: a blocked thread is the subject of the test
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
     for (let turn = 0; turn < 5; turn++) await nextTurn();
   };

@@ -5,12 +5,11 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import { LabProcess } from "@corosync/lab-process";
-import { afterAll, beforeAll, expect, it, vi } from "vitest";
+import { LabProcess, waitFor } from "@corosync/lab-process";
+import { afterAll, beforeAll, expect, it } from "vitest";
 import { freePeers } from "./free-ports.ts";
 import { INSTANCE, Instance } from "./start-instance.ts";
 
-const PATIENTLY = { timeout: 50_000 };
 const folder = mkdtempSync(join(tmpdir(), "embedded-tools-"));
 const env = { PATH: process.env["PATH"], COROSYNC_SOCKET_DIR: join(folder, "0/sockets") };
 const instances: Instance[] = [];
@@ -37,7 +36,7 @@ function start(list: readonly string[], i: number, name: string, secret: string)
 }
 
 const expectHealth = (instance: Instance, health: object) =>
-  vi.waitFor(async () => expect(await instance.call("health")).toMatchObject(health), PATIENTLY);
+  waitFor(async () => expect(await instance.call("health")).toMatchObject(health));
 
 beforeAll(async () => {
   peers = await freePeers(2);

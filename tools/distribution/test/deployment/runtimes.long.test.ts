@@ -15,10 +15,10 @@ import { get } from "node:http";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { text } from "node:stream/consumers";
-import { setTimeout as delay } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
-import { LabProcess } from "@corosync/lab-process";
-import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from "vitest";
+import { LabProcess, waitFor } from "@corosync/lab-process";
+import { afterAll, afterEach, beforeAll, describe, expect, it } from "vitest";
 import { freePeers, freeTcpPort } from "./free-ports.ts";
 import { INSTANCE, Instance } from "./start-instance.ts";
 
@@ -28,7 +28,6 @@ const DOCUMENT = readFileSync(join(ROOT, "docs/deployment.md"), "utf8");
 const PROGRAMS = ["bun@1.5.0", "deno@2.9.6", "esbuild@0.28.2", "pm2@7.0.4"];
 const NPM_OPTIONS = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
 const READY = { live: true, ready: true, reasons: [], services: [] };
-const PATIENTLY = { timeout: 200_000, interval: 50 };
 
 const folder = mkdtempSync(join(tmpdir(), "runtimes-"));
 const installed = join(folder, "programs/node_modules");
@@ -160,10 +159,14 @@ describe("the document's workers", () => {
 
   /** Writes during `reload`. A lost increment would make the counter return a value a second time. */
   async function expectNothingLost(port: number, reload: () => Promise<void>): Promise<void> {
-    const counts = [await vi.waitFor(() => visit(port), PATIENTLY)];
+    const counts: number[] = [];
+    await waitFor(async () => {
+      counts.push(await visit(port));
+    });
     let writes = true;
     const writers = [0, 1, 2].map(async () => {
-      for (; writes; await delay(10))
+      // biome-ignore lint/plugin: paces the load
+      for (; writes; await sleep(10))
         await visit(port).then(
           (count) => counts.push(count),
           () => undefined,
@@ -190,10 +193,10 @@ describe("the document's workers", () => {
     const announce = 'server.on("listening", () => console.log("serving"));\n';
     writeFileSync(join(cwd, "web.mjs"), announce, { flag: "a" });
     const serving = (count: number) =>
-      vi.waitFor(() => {
+      waitFor(() => {
         const output = readFileSync(join(cwd, "output"), "utf8");
         expect(output.match(/serving/g) ?? [], output).toHaveLength(count);
-      }, PATIENTLY);
+      });
     try {
       await pm2(`${/^pm2 (start .*)$/m.exec(DOCUMENT)![1]} --log output --merge-logs --no-vizion`);
       await serving(3);
@@ -215,7 +218,7 @@ describe("the document's workers", () => {
     children.push(primary);
     await expectNothingLost(port, async () => {
       primary.signal("SIGHUP");
-      await vi.waitFor(() => expect(primary.log.text).toContain("reloaded"), PATIENTLY);
+      await waitFor(() => expect(primary.log.text).toContain("reloaded"));
     });
     await primary.kill("SIGTERM");
   }, 300_000);

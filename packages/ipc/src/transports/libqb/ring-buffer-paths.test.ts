@@ -1,5 +1,5 @@
 import { closeSync, existsSync, mkdirSync, openSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
-import { LabProcess } from "@corosync/lab-process";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { ProtocolError } from "../../protocol/frame.ts";
 import type { RingBufferPaths } from "../../protocol/handshake.ts";
@@ -69,7 +69,7 @@ it("removes the files of a dead daemon, even while it is a zombie", async () => 
   const dead = await parent.waitForLog(/^\d+$/);
   const folder = `/dev/shm/qb-${dead}-1-2-test`;
   mkdirSync(folder);
-  await vi.waitUntil(() => {
+  await waitFor(() => {
     removeLeftovers(ringsIn(folder));
     return !existsSync(folder);
   });
