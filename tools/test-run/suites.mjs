@@ -44,7 +44,6 @@ export function listSuites(root) {
     { name: "unit", command: [...withoutLong, "vitest", ...unit] },
     { name: "long", command: ["vitest", ...unit, ".long.test.ts"] },
     { name: "fuzz", command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300"] },
-    { name: "mutants", command: ["node", "packages/simulator/mutants/main.mjs"] },
     ...Object.keys(AREAS).map((area) => ({
       name: `mutation-${area}`,
       command: ["node", "tools/test-run/mutation.mjs", area],

@@ -40,7 +40,7 @@ describe("whole clusters under a seeded scheduler", () => {
 
   it("are quorate as configured, in random partitions", async () => {
     for (let seed = 1; seed <= 12; seed++) await expectSeedPasses(seed, "quorum", 5, 2 + (seed % 5));
-    // Rare ones: two_node, unequal votes, and a tie that a plain tie-breaker decides (mutants/budget.mjs).
+    // Rare ones: two_node, unequal votes, and a tie that a plain tie-breaker decides.
     for (const [seed, seconds, nodes] of [
       [45, 5, 2],
       [124, 11, 6],
