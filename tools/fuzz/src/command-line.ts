@@ -26,6 +26,8 @@ export function readCommandLine(args: readonly string[], print: (text: string) =
     .option("--replay <base64>", "run one input, as it was printed with a finding")
     .parse(args, { from: "user" });
   const { target: targets = [], replay = null, ...values } = parser.opts();
+  if (targets.includes("config") && (targets.length > 1 || replay !== null))
+    parser.error("the target config runs alone, and is replayed by --seed");
   if (replay !== null && targets.length !== 1) parser.error("--replay needs exactly one --target");
   if (replay !== null && Buffer.from(replay, "base64").toString("base64") !== replay)
     parser.error("--replay must be base64, exactly as printed with the finding");

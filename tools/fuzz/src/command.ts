@@ -4,7 +4,6 @@ import { branchCounters } from "./engine/branch-counters.ts";
 import { Campaign, type CampaignResult, kindOf } from "./engine/campaign.ts";
 import { shrink } from "./engine/shrink.ts";
 import type { Target } from "./target.ts";
-import { targets } from "./targets/index.ts";
 
 const FINDINGS_MAX = 10;
 
@@ -19,10 +18,16 @@ export async function runCommand(args: readonly string[], print: Print): Promise
     return (error as CommanderError).exitCode === 0 ? 0 : 2;
   }
   const { targets: names, replay } = commandLine;
+  if (names.includes("config")) {
+    const { compareConfigurations } = await import("./config/comparison.ts");
+    return compareConfigurations(commandLine, print);
+  }
+  // Loading the targets instruments the packages, which takes seconds.
+  const { targets } = await import("./targets/index.ts");
   const chosen = targets.filter(({ name }) => names.length === 0 || names.some((n) => name.startsWith(n)));
   if (chosen.length === 0) {
     print(
-      `no target matches ${names.join(", ")}; the targets are ${targets.map(({ name }) => name).join(", ")}`,
+      `no target matches ${names.join(", ")}; the targets are config, ${targets.map(({ name }) => name).join(", ")}`,
     );
     return 2;
   }

@@ -1,9 +1,8 @@
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { ConfigFuzz } from "./fuzz.ts";
-import { assertInside } from "./sandbox.ts";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { assertInside, insideFolder } from "./sandbox.ts";
 
 let folder: string;
 beforeEach(() => {
@@ -13,8 +12,9 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 describe("the sandbox", () => {
-  it("is required before anything is written", () => {
-    expect(() => new ConfigFuzz(folder)).toThrow("/etc/corosync is not bind-mounted");
+  it("is not assumed just because its variable is set", () => {
+    vi.stubEnv("COROSYNC_CONFIG_FUZZ_FOLDER", folder);
+    expect(insideFolder).toThrow("/etc/corosync is not bind-mounted");
   });
 
   it("is detected when every daemon folder is bind-mounted", () => {

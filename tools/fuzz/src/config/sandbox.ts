@@ -73,7 +73,7 @@ function sameFolder(one: string, other: string): boolean {
  * looks the same. Needs root.
  * @returns its exit code
  */
-export async function runInside(file: string, words: readonly string[]): Promise<number> {
+export async function runInside(nodeArgs: readonly string[]): Promise<number> {
   const folder = mkdtempSync(join(tmpdir(), "config-fuzz-"));
   try {
     for (const name of ["etc", "lib", "log", "files"]) mkdirSync(join(folder, name));
@@ -82,7 +82,7 @@ export async function runInside(file: string, words: readonly string[]): Promise
     writeFileSync(join(folder, "resolv.conf"), "nameserver 127.0.0.1\noptions timeout:1 attempts:1\n");
     writeFileSync(join(folder, "etc", "authkey"), new Uint8Array(256).fill(1));
     writeFileSync(join(folder, "etc", "shortkey"), new Uint8Array(100).fill(1));
-    const shell = ["sh", "-c", SETUP, "config-fuzz", folder, process.execPath, file, ...words];
+    const shell = ["sh", "-c", SETUP, "config-fuzz", folder, process.execPath, ...nodeArgs];
     const child = spawn("unshare", ["--net", "--uts", "--mount", "--", ...shell], {
       stdio: "inherit",
       env: { ...process.env, [INSIDE_VARIABLE]: folder },
