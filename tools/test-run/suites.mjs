@@ -64,6 +64,9 @@ export function listSuites(root) {
     })),
     { name: "interop-all", command: ["env", "COROSYNC_INTEROP_ALL=1", ...interop], needsLab: true },
     ...scenarios(root),
+    // C occasionally breaks virtual synchrony by itself: see docs/compatibility.md.
+    inLab("stress", "stress", "--no-synchrony-with-c"),
+    inLab("memory", "stress", "--churn"),
     inLab("doctor", "doctor"),
     inLab("linearizability", "linearizability"),
     inLab("linearizability-embedded", "linearizability", "--embedded"),
@@ -71,8 +74,6 @@ export function listSuites(root) {
   ];
   return [
     { name: "interop", command: interop, needsLab: true },
-    inLab("stress", "stress"),
-    inLab("churn", "churn"),
     ...nightly.map((suite) => ({ ...suite, nightly: true })),
   ];
 }

@@ -1,7 +1,5 @@
 export { LabProcess, LineLog, type ProcessExit, WaitError, type WaitOptions } from "@corosync/lab-process";
 export { type CProgram, compileCProgram } from "./c-programs.ts";
-export { type ChurnOptions, type ChurnResult, runChurn } from "./churn/churn-run.ts";
-export { type Bounds, checkChurn, type Verdict } from "./churn/verdict.ts";
 export type { ConfigOptions } from "./corosync-conf.ts";
 export {
   C_DAEMON_FILE,

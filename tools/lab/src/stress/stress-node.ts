@@ -1,7 +1,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { LabProcess, ProcessExit } from "@corosync/lab-process";
-import type { DaemonKind, DaemonNode } from "../daemon-node.ts";
+import type { DaemonKind, DaemonNode, DaemonOptions } from "../daemon-node.ts";
 import type { Host } from "../host.ts";
 import { joinedStress, launchStress, type StressClient, type StressOptions } from "../stress-client.ts";
 import { expectedStressLine } from "../stress-content.ts";
@@ -63,8 +63,8 @@ export class StressNode {
   }
 
   /** Starts the daemon, and a client as soon as it can serve one. */
-  start(): void {
-    const incarnation = new Incarnation(this.#host.start(this.#kind));
+  start(options: DaemonOptions = {}): void {
+    const incarnation = new Incarnation(this.#host.start(this.#kind, options));
     this.#incarnations.push(incarnation);
     void incarnation.daemon.process.exited.then((exit) => this.#ended(incarnation, exit));
     incarnation.begun = this.#startClient(incarnation).catch((error: unknown) => {

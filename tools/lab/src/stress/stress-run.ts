@@ -3,12 +3,19 @@ import type { ConfigOptions } from "../corosync-conf.ts";
 import type { DaemonKind, DaemonNode } from "../daemon-node.ts";
 import { createLab, type Lab } from "../lab.ts";
 import { disagreements } from "./agreement.ts";
+import { CHURN_PERIOD_MS, churn } from "./churn.ts";
+import { checkMemory, MEMORY_REPORT_ARGS, WARM_UP_CHANGES } from "./memory.ts";
 import { describeFault, type Fault, faultSchedule, type ScheduledFault } from "./schedule.ts";
 import { StressNode } from "./stress-node.ts";
 
 export interface StressRunOptions {
   readonly seed: number;
   readonly minutes: number;
+  /**
+   * In place of the load and the random faults, one more node and many clients come and go, and the daemons must not leak
+   * memory. It needs udpu and our daemons. Default false.
+   */
+  readonly churn?: boolean;
   /** See `disagreements`. Default true. */
   readonly synchronyWithC?: boolean;
   /** Daemons of hosts 1, 2, 3, … Default two of C and three of ours. */
@@ -46,6 +53,8 @@ const NETWORKS: Readonly<Record<StressTransport, ConfigOptions>> = {
 const TOKEN_MS = 1000;
 /** The time allowed for the ring to merge and deliver pending messages. An idle machine needs five seconds. */
 const SETTLE_MS = 120_000;
+/** How long the daemons rest before their resident memory is judged. */
+const IDLE_MS = 10_000;
 const PAUSE_MAX_MS = 150;
 const SMALL_BATCH = 8;
 const LARGE_BATCH = 120;
@@ -57,7 +66,7 @@ const LARGE_BATCH = 120;
  */
 export async function runStress(options: StressRunOptions): Promise<StressResult> {
   const mix = options.mix ?? DEFAULT_MIX;
-  await using lab = await createLab(mix.length);
+  await using lab = await createLab(options.churn ? mix.length + 1 : mix.length);
   await lab.addLink(1);
   lab.writeConfig({
     ...NETWORKS[options.transport ?? "knet"],
@@ -80,26 +89,22 @@ class StressRun {
     this.#lab = lab;
     this.#options = options;
     const limitMs = options.minutes * 60_000 + 2 * SETTLE_MS;
-    this.#nodes = lab.hosts.map(
-      (host, index) => new StressNode(host, mix[index]!, limitMs, (text) => this.#findings.push(text)),
+    this.#nodes = mix.map(
+      (kind, index) =>
+        new StressNode(lab.host(index + 1), kind, limitMs, (text) => this.#findings.push(text)),
     );
   }
 
   async run(): Promise<StressResult> {
     try {
-      for (const node of this.#nodes) node.start();
-      await this.#oneRing();
-      const load = this.#nodes.map((node) => this.#sendLoad(node));
-      await this.#faults();
-      await this.#oneRing();
-      this.#note("one ring again");
-      this.#quiet = true;
-      await Promise.all(load);
+      if (this.#options.churn) await this.#churn();
+      else await this.#loadAndFaults();
       await this.#finalMessages();
       await this.#oneRing();
     } catch (error) {
       this.#findings.push(error instanceof Error ? error.message : String(error));
     }
+    this.#quiet = true;
     const records = this.#nodes.flatMap((node) => node.records());
     this.#findings.push(...disagreements(records, this.#options.synchronyWithC));
     for (const node of this.#nodes) await node.end("SIGTERM");
@@ -112,6 +117,31 @@ class StressRun {
       messages: records.reduce((sum, { history }) => sum + history.ownCount, 0),
       rings: new Set(records.flatMap(({ rings }) => rings)).size,
     };
+  }
+
+  async #loadAndFaults(): Promise<void> {
+    for (const node of this.#nodes) node.start();
+    await this.#oneRing();
+    const load = this.#nodes.map((node) => this.#sendLoad(node));
+    await this.#faults();
+    await this.#oneRing();
+    this.#note("one ring again");
+    this.#quiet = true;
+    await Promise.all(load);
+  }
+
+  async #churn(): Promise<void> {
+    const { minutes, tokenTimeoutMs = TOKEN_MS } = this.#options;
+    for (const node of this.#nodes) node.start({ nodeArgs: MEMORY_REPORT_ARGS });
+    await this.#oneRing();
+    await churn(this.#lab, WARM_UP_CHANGES + (minutes * 60_000) / CHURN_PERIOD_MS, tokenTimeoutMs);
+    await this.#oneRing();
+    await pause(IDLE_MS);
+    for (const { number, daemon } of this.#nodes) {
+      const { passed, text } = checkMemory(daemon.log.lines);
+      this.#note(`node ${number}: ${text}`);
+      if (!passed) this.#findings.push(`node ${number}: ${text}`);
+    }
   }
 
   /** Sends batch after batch, each once the last has come back. Most are small; some overfill the queues. */

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { fitTrend } from "./trend.ts";
 
-const line = (...values: number[]) => values.map((value, index) => ({ seconds: 100 + 2 * index, value }));
+const line = (...values: number[]) => values.map((value, index) => ({ step: 100 + 2 * index, value }));
 
 describe("fitTrend", () => {
   it("finds a line", () => {
@@ -17,12 +17,12 @@ describe("fitTrend", () => {
     const rising = fitTrend(line(...teeth.map((value, index) => value + 2 * 0.5 * index)));
     expect(Math.abs(flat.slope)).toBeLessThan(0.01);
     expect(rising.slope - flat.slope).toBeCloseTo(0.5, 9);
-    // The textbook formula: the residuals' deviation (28.7) over the times' deviation (346.4) times √600.
+    // The textbook formula: the residuals' deviation (28.7) over the steps' deviation (346.4) times √600.
     expect(flat.slopeError).toBeCloseTo(28.7 / (346.4 * 24.5), 3);
   });
 
-  it("rejects too few samples, and samples of one time", () => {
+  it("rejects too few samples, and samples of one step", () => {
     expect(() => fitTrend(line(1, 2))).toThrow(RangeError);
-    expect(() => fitTrend([1, 2, 3].map((value) => ({ seconds: 7, value })))).toThrow(RangeError);
+    expect(() => fitTrend([1, 2, 3].map((value) => ({ step: 7, value })))).toThrow(RangeError);
   });
 });

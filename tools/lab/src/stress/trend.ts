@@ -1,7 +1,6 @@
-/** A quantity at a time. */
+/** A quantity after a number of steps. */
 export interface Sample {
-  /** Seconds since an origin that all samples share. */
-  readonly seconds: number;
+  readonly step: number;
   readonly value: number;
 }
 
@@ -9,27 +8,27 @@ export interface Sample {
 export interface Trend {
   /** Mean of the values. */
   readonly mean: number;
-  /** The change of the value in a second. */
+  /** The change of the value in a step. */
   readonly slope: number;
   /** The standard error of the slope, assuming independent residuals. */
   readonly slopeError: number;
 }
 
-/** @throws RangeError for fewer than three samples, or samples of one moment */
+/** @throws RangeError for fewer than three samples, or samples of one step */
 export function fitTrend(samples: readonly Sample[]): Trend {
   const count = samples.length;
   if (count < 3) throw new RangeError(`a trend needs at least 3 samples, but there are ${count}`);
-  const middle = mean(samples.map(({ seconds }) => seconds));
+  const middle = mean(samples.map(({ step }) => step));
   const level = mean(samples.map(({ value }) => value));
   let spread = 0;
   let product = 0;
-  for (const { seconds, value } of samples) {
-    spread += (seconds - middle) ** 2;
-    product += (seconds - middle) * (value - level);
+  for (const { step, value } of samples) {
+    spread += (step - middle) ** 2;
+    product += (step - middle) * (value - level);
   }
-  if (spread === 0) throw new RangeError("a trend needs samples from different times");
+  if (spread === 0) throw new RangeError("a trend needs samples from different steps");
   const slope = product / spread;
-  const squares = samples.map(({ seconds, value }) => (value - level - slope * (seconds - middle)) ** 2);
+  const squares = samples.map(({ step, value }) => (value - level - slope * (step - middle)) ** 2);
   return { mean: level, slope, slopeError: Math.sqrt((mean(squares) * count) / (count - 2) / spread) };
 }
 
