@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Cluster, CsError, connect, type ServiceClient } from "@corosync/client";
 import { ask, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/service";
 import { encodeBareRequest } from "@corosync/service/internal";
@@ -203,7 +204,10 @@ describe("a cluster that reconnects", () => {
     vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
     onTestFinished(() => void vi.useRealTimers());
     executive.drop();
-    await vi.advanceTimersByTimeAsync(500);
+    for (let ms = 0; ms < 500; ms++) {
+      vi.advanceTimersByTime(1);
+      await nextTurn();
+    }
     // Two sessions are reconnecting, each every 50 to 100 ms.
     expect(executive.opened - before).toBeGreaterThan(5);
     expect(executive.opened - before).toBeLessThan(25);
