@@ -5,6 +5,7 @@ import {
   BOOLEAN,
   CHECKED_LATER,
   checkOptions,
+  memoryStorage,
   type OptionSchemas,
   SIGNAL,
   STRING,
@@ -171,7 +172,7 @@ async function openAlone(services: readonly ServiceOption[]): Promise<EmbeddedCl
   const ringIds = () => ({ load: () => 0, store: () => undefined });
   return await openInThisThread(options, {
     engines: [lockService.createEngine(new Map())],
-    platform: { ringIds },
+    platform: { ringIds, serviceStorage: memoryStorage() },
   });
 }
 

@@ -1,9 +1,15 @@
 import { mkdir } from "node:fs/promises";
 import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import type { ClusterNode } from "@corosync/executive/internal";
+import type { ClusterNode, NodePlatform } from "@corosync/executive/internal";
 import { service as lockService } from "@corosync/lock";
-import { CHECKED_LATER, checkOptions, type OptionSchemas, STRING } from "@corosync/service/internal";
+import {
+  CHECKED_LATER,
+  checkOptions,
+  memoryStorage,
+  type OptionSchemas,
+  STRING,
+} from "@corosync/service/internal";
 import { createMemoryNetwork, type Member, type TotemSettings } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import type { ServiceOption } from "./load-services.ts";
@@ -75,6 +81,7 @@ interface Incarnation {
 interface Host {
   readonly nodeId: number;
   ringSequence: number;
+  readonly serviceStorage: NodePlatform["serviceStorage"];
   /** Hosts reach each other if this number is the same. */
   partition: number;
   incarnation: Incarnation | null;
@@ -94,6 +101,7 @@ class MemoryCluster implements TestCluster {
     this.#hosts = Array.from({ length: nodeCount }, (_, index) => ({
       nodeId: index + 1,
       ringSequence: 0,
+      serviceStorage: memoryStorage(),
       partition: 0,
       incarnation: null,
     }));
@@ -170,6 +178,7 @@ class MemoryCluster implements TestCluster {
       {
         engines: [lockService.createEngine(new Map())],
         platform: {
+          serviceStorage: host.serviceStorage,
           ringIds: () => ({
             load: () => host.ringSequence,
             store: (sequence) => {

@@ -2,7 +2,14 @@ import type { ByteSpan } from "@corosync/codec";
 import { whenAborted } from "@corosync/codec/internal";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
-import { QuorumState, type ServiceEngine, type ServiceHost, type SyncCallbacks } from "@corosync/service";
+import {
+  QuorumState,
+  type ServiceEngine,
+  type ServiceHost,
+  type ServiceStorage,
+  type SyncCallbacks,
+} from "@corosync/service";
+import { memoryStorage } from "@corosync/service/internal";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
 import { MemberKeys } from "./map-keys.ts";
@@ -46,6 +53,10 @@ export interface ExecutiveOptions {
   readonly nowMs: () => number;
   /** The timers of the same clock: `setTimeout`, or a simulator's. */
   readonly setTimer: SetTimer;
+  /** The time of day, in ms since 1970. Default: `nowMs`. */
+  readonly timeOfDayMs?: () => number;
+  /** Returns what a service keeps across restarts, by its name. Default: in memory, so nothing is kept. */
+  readonly storage?: (service: string) => ServiceStorage;
   /** The node's configuration map. Default: an empty map. */
   readonly map?: Icmap;
   /** Decides which clients may connect. Default: all. */
@@ -215,7 +226,15 @@ class RunningExecutive implements Executive {
   }
 
   #hostOf(engine: ServiceEngine): ServiceHost {
-    const { totem, log, random, nowMs, setTimer } = this.#options;
+    const {
+      totem,
+      log,
+      random,
+      nowMs,
+      setTimer,
+      timeOfDayMs = nowMs,
+      storage = memoryStorage(),
+    } = this.#options;
     const timers = new ServiceTimers(setTimer);
     this.#timers.set(engine, timers);
     const { subsystem } = engine;
@@ -228,6 +247,9 @@ class RunningExecutive implements Executive {
       maxMessageBytes: totem.maxMessageBytes,
       multicast: (fn, header, payload) => this.#router.multicast(engine.id, fn, header, payload),
       afterToken: (work) => totem.afterToken(work),
+      whenSafe: (done) => totem.whenSafe(done),
+      storage: storage(engine.name),
+      timeOfDayMs,
       load: (below) => this.#start(below),
       map: this.map,
       quorum: this.quorum,

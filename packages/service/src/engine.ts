@@ -4,6 +4,7 @@ import type { Icmap } from "@corosync/icmap";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { QuorumState } from "./quorum-state.ts";
+import type { ServiceStorage } from "./service-storage.ts";
 
 /** Handles one kind of request. The bytes of the request are valid during the call only. */
 export interface RequestHandler {
@@ -110,6 +111,12 @@ export interface ServiceHost {
    */
   afterToken(work: () => boolean): () => void;
   /**
+   * Calls `done` with true when the messages delivered so far are safe: every member of the ring has them, and delivers
+   * them before its next configuration change unless it crashes. If the ring ends first, `done` is called with false
+   * before that change is reported. Callbacks run in the order of these calls, and never within one.
+   */
+  whenSafe(done: (isSafe: boolean) => void): void;
+  /**
    * Starts another service that this one depends on. Call it only during `start`.
    * @throws any error from that service's `start`
    */
@@ -118,6 +125,10 @@ export interface ServiceHost {
   readonly map: Icmap;
   /** Whether this node is quorate, and whether it has a quorum provider. */
   readonly quorum: QuorumState;
+  /** What the service keeps across restarts of this node. */
+  readonly storage: ServiceStorage;
+  /** The time of day on this node, in ms since 1970. It may jump, and differs between nodes. */
+  timeOfDayMs(): number;
   /** The time of a monotonic clock, in ms. */
   nowMs(): number;
   /** Calls `expired` once after `ms`, unless the service is unloaded first. Returns a function that cancels it. */

@@ -54,3 +54,4 @@ export { messageId, requestHeader, responseHeader, stampRequest } from "./messag
 export { multicastAll, Outbox, type OutgoingMessage } from "./outbox.ts";
 export { QuorumState } from "./quorum-state.ts";
 export type { ServiceClient, ServicePackage, ServiceSettings } from "./service-package.ts";
+export type { ServiceStorage } from "./service-storage.ts";

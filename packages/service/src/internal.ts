@@ -24,3 +24,4 @@ export { writeSlices } from "./defined/state-slices.ts";
 export { responseError, STAMP_AT, writeRequestHeader } from "./message-header.ts";
 export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader } from "./responses.ts";
 export { VALUES } from "./serializer.ts";
+export { memoryStorage } from "./service-storage.ts";

@@ -111,10 +111,11 @@ export class Cluster {
     return this.#disks.get(id)!;
   }
 
-  /** Deletes a node's ring-id file before its next incarnation. */
+  /** Deletes a node's ring-id file and the files of its services before its next incarnation. */
   forgetRing(id: number): void {
     this.context.counts.amnesias++;
     this.disk(id).ringSequence = 0;
+    this.disk(id).serviceFiles.clear();
   }
 
   /** Whether these nodes, and no others, are members of one ring and synchronized. */

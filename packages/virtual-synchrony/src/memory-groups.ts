@@ -20,6 +20,7 @@ export abstract class MemoryGroups implements ProcessGroups {
   readonly #listeners: ((level: QueueLevel) => void)[] = [];
   readonly #span = new ByteSpan(new Uint8Array(0));
   #works: (() => boolean)[] = [];
+  readonly #safeWaiters = new Set<{ readonly done: (isSafe: boolean) => void }>();
 
   constructor(readonly nodeId: number) {}
 
@@ -42,6 +43,18 @@ export abstract class MemoryGroups implements ProcessGroups {
     return () => {
       this.#works = this.#works.filter((other) => other !== work);
     };
+  }
+
+  /** Between two tokens of this node, every other member has had one and has caught up. */
+  whenSafe(done: (isSafe: boolean) => void): void {
+    const waiter = { done };
+    let tokens = 0;
+    this.#safeWaiters.add(waiter);
+    this.afterToken(() => {
+      if (++tokens < 2) return false;
+      if (this.#safeWaiters.delete(waiter)) done(true);
+      return true;
+    });
   }
 
   onQueueLevel(listener: (level: QueueLevel) => void): void {
@@ -73,6 +86,8 @@ export abstract class MemoryGroups implements ProcessGroups {
 
   /** Reports a configuration change to the local receivers of all groups. */
   protected notify(change: ConfigurationChange): void {
+    for (const { done } of this.#safeWaiters) done(false);
+    this.#safeWaiters.clear();
     for (const receivers of this.#receivers.values())
       for (const receiver of receivers) receiver.configurationChanged?.(change);
   }

@@ -64,6 +64,12 @@ export interface ProcessGroups {
    * @returns a function that cancels it
    */
   afterToken(work: () => boolean): () => void;
+  /**
+   * Calls `done` with true when the messages delivered so far are safe: every member of the ring has them, and delivers
+   * them before its next configuration change unless it crashes. If the ring ends first, `done` is called with false
+   * before that change is reported. Callbacks run in the order of these calls, and never within one.
+   */
+  whenSafe(done: (isSafe: boolean) => void): void;
   /** Calls `listener` whenever `queueLevel` changes. */
   onQueueLevel(listener: (level: QueueLevel) => void): void;
 }

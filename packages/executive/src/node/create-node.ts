@@ -30,6 +30,7 @@ import {
 import { MemberNames } from "./member-names.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
 import { serveReports } from "./node-report.ts";
+import { parseTime } from "./own-status.ts";
 import type { NodePlatform } from "./platform.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
@@ -330,6 +331,8 @@ class RunningNode implements ClusterNode {
       log,
       random: () => loop.random(2 ** 32),
       nowMs: () => loop.now(),
+      timeOfDayMs: () => parseTime(this.#platform.time()),
+      storage: (service) => this.#platform.serviceStorage(service),
       setTimer: (ms, expired) => loop.setTimer(ms, expired),
       ...(access && { access }),
     });

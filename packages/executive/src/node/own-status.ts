@@ -8,7 +8,7 @@ import { isKnet } from "./link-status.ts";
 
 const RINGS_MAX = 24;
 // biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
-const parseTime = Date.parse;
+export const parseTime = Date.parse;
 
 /** The parts of a node that its status describes. */
 export interface StatusSources {

@@ -5,7 +5,7 @@ import type { ConfigEnvironment, ConfigurationReading, ReloadPreview } from "@co
 import type { EnvelopeOptions, PacketEnvelope } from "@corosync/crypto";
 import type { PeerCredentials } from "@corosync/ipc";
 import type { MonEnvironment, WdEnvironment } from "@corosync/resources";
-import type { ServiceEngine } from "@corosync/service";
+import type { ServiceEngine, ServiceStorage } from "@corosync/service";
 import type { EventLoop, RingIdStore, TotemDriver, TotemDriverOptions } from "@corosync/totem";
 import type { ProcessGroups } from "@corosync/totem/internal";
 import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
@@ -100,7 +100,9 @@ export interface NodePlatform {
    */
   ringIds(durable: boolean): RingIdStore;
   readonly expectedVotes: ExpectedVotesStore;
-  /** The directory of these two stores, if they are files. The node publishes its stalls in the map. */
+  /** Returns what a service keeps across restarts, by its name. */
+  serviceStorage(service: string): ServiceStorage;
+  /** The directory of these stores, if they are files. The node publishes its stalls in the map. */
   readonly stateDirectory?: StateDirectory;
   /** Replaces votequorum's count of votes, for an owner whose own service decides which nodes vote. */
   readonly isQuorate?: () => boolean;

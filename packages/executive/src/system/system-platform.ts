@@ -8,6 +8,7 @@ import type { ExecutiveLog } from "../rare-log.ts";
 import { ExpectedVotesFile } from "./expected-votes-file.ts";
 import { observeHost } from "./host-observer.ts";
 import { machineLoad } from "./machine-load.ts";
+import { serviceFile } from "./service-file.ts";
 import { StateDirectory } from "./state-directory.ts";
 
 /**
@@ -35,6 +36,7 @@ export function systemPlatform(
       };
     },
     expectedVotes: new ExpectedVotesFile(stateDirectory, (text) => log("VOTEQ", "warning", text)),
+    serviceStorage: (service) => serviceFile(stateDirectory, service, nodeId),
     processName,
     observeHost,
     machine: machineLoad,

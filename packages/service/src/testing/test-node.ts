@@ -4,6 +4,7 @@ import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import type { ServiceEngine, ServiceHost } from "../engine.ts";
 import { messageId, writeRequestHeader } from "../message-header.ts";
 import { QuorumState } from "../quorum-state.ts";
+import { memoryStorage } from "../service-storage.ts";
 import type { OrderedNode, OrderedRing } from "./total-order.ts";
 
 /** A message that an engine has multicast, with its header. */
@@ -45,6 +46,13 @@ export class TestNode implements OrderedNode<RingMessage> {
   timers: Timer[] = [];
   /** Work that engines do after a token. */
   works: (() => boolean)[] = [];
+  /** Whether a token shows that all members have the delivered messages. */
+  confirmsSafe = true;
+  /** The storage of each service. Give it to the next node with this id to restart with the same disk. */
+  storage = memoryStorage();
+  /** The time of day when `nowMs` is 0, in ms since 1970. */
+  startedAtMs = 0;
+  readonly #safeWaiters: ((isSafe: boolean) => void)[] = [];
 
   constructor(readonly nodeId = 1) {}
 
@@ -67,6 +75,7 @@ export class TestNode implements OrderedNode<RingMessage> {
 
   /** Notifies the engines of a new ring, with which a synchronization begins. */
   configurationChanged(change: ConfigurationChange): void {
+    for (const done of this.#safeWaiters.splice(0)) done(false);
     if (change.kind === "transitional") {
       this.transitional = change.members;
       this.setSynchronizing(true);
@@ -94,6 +103,7 @@ export class TestNode implements OrderedNode<RingMessage> {
 
   /** Runs the work that waits for this node to send a token. */
   token(): void {
+    if (this.confirmsSafe) for (const done of this.#safeWaiters.splice(0)) done(true);
     for (const work of this.works.splice(0)) if (!work()) this.works.push(work);
   }
 
@@ -154,6 +164,9 @@ export class TestNode implements OrderedNode<RingMessage> {
           this.works = this.works.filter((other) => other !== work);
         };
       },
+      whenSafe: (done) => void this.#safeWaiters.push(done),
+      storage: this.storage(engine.name),
+      timeOfDayMs: () => this.startedAtMs + this.nowMs,
       load: (other) => void this.start(other),
       map: this.map,
       quorum: this.quorum,

@@ -59,6 +59,7 @@ export class RingLog {
         groups.acknowledgeTransition();
       },
       afterToken: (work) => groups.afterToken(work),
+      whenSafe: (done) => groups.whenSafe(done),
       onQueueLevel: (listener) => groups.onQueueLevel(listener),
       join: (name, receiver): TotemGroup => {
         const announces = first;

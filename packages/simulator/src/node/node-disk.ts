@@ -2,6 +2,8 @@
 export class NodeDisk {
   /** The expected votes that votequorum has saved, or 0 if it has saved none. */
   expectedVotes = 0;
+  /** What each service has saved, by its name. */
+  readonly serviceFiles = new Map<string, string>();
 
   /**
    * @param configuration text of corosync.conf

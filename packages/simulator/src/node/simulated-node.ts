@@ -35,6 +35,8 @@ import { type ClientContext, SimulatedClient } from "./simulated-client.ts";
 const CPG_NAME = "cpg";
 /** The length of a turn of a node's event loop. */
 const TURN_MS = 0.001;
+/** Long enough for crashes to fall between the beginning and the end of a write. */
+const SERVICE_FILE_WRITE_MS = 5;
 const MEMORY_BYTES = 2 ** 30;
 /** The behaviour of each kind of node. "cTiming" lacks the defects of C that would end a run with a violation. */
 const BEHAVIOURS = {
@@ -253,6 +255,16 @@ export class SimulatedNode implements TransportOwner {
           disk.expectedVotes = votes;
         },
       },
+      serviceStorage: (service) => ({
+        load: () => disk.serviceFiles.get(service) ?? null,
+        save: (text, done) =>
+          context.queue.after(SERVICE_FILE_WRITE_MS, () =>
+            this.#turn(() => {
+              disk.serviceFiles.set(service, text);
+              done(null);
+            }),
+          ),
+      }),
       listen: (service, handler) => {
         const transport = memoryTransport(handler, { service, loop, nextConnectionId: () => connections++ });
         this.#transports.set(service, transport);

@@ -6,6 +6,7 @@ import type { RingCounters } from "../ring/counters.ts";
 import type { TotemSettings } from "../ring/totem-config.ts";
 import type { Totem } from "../totem.ts";
 import type { Member } from "../transport/transport.ts";
+import { sameRing } from "../wire/ring-id-field.ts";
 import { EventDispatcher } from "./event-dispatcher.ts";
 import type { RingEvent, RingEvents } from "./event-queue.ts";
 import { MulticastQueue } from "./multicast-queue.ts";
@@ -32,6 +33,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly #running: TotemDriver;
   readonly #dispatcher: EventDispatcher;
   readonly #multicasts: MulticastQueue;
+  readonly #safeWaits = new Set<(isSafe: boolean) => void>();
   #ended: Promise<void> | null = null;
   #left: readonly number[] = [];
   #onFormed: (() => void) | null = null;
@@ -108,6 +110,24 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    */
   tryMulticast(bytes: Uint8Array): boolean {
     return this.#multicasts.trySend(bytes);
+  }
+
+  /**
+   * Waits until the messages received so far are safe: every member of the ring has them, and delivers them unless it
+   * crashes. A node that has just been cut off can still receive its own messages, so wait for this before you act on
+   * a message in a way that cannot be undone.
+   * @param ringId that of the membership event before those messages
+   * @returns false if that ring ends first or has ended; it is then unknown whether the members that left have them
+   */
+  whenSafe(ringId: RingId): Promise<boolean> {
+    if (this.#ended !== null || !sameRing(ringId, this.ringId)) return Promise.resolve(false);
+    return new Promise((resolve) => {
+      this.#safeWaits.add(resolve);
+      this.#running.totem.groups.whenSafe((isSafe) => {
+        this.#safeWaits.delete(resolve);
+        resolve(isSafe);
+      });
+    });
   }
 
   /**
@@ -204,6 +224,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   async #finish(error: RingError | null, notifiesOthers: boolean): Promise<void> {
     this.#multicasts.close(error ?? wasClosed());
     this.#dispatcher.end(error);
+    for (const resolve of this.#safeWaits) resolve(false);
     // Failures are detected during a token visit, so let the visit finish first.
     if (error !== null) await Promise.resolve();
     if (notifiesOthers) this.#running.totem.leave();

@@ -13,6 +13,7 @@ import type { GroupSizes } from "../totem-observation.ts";
 import { Assembly, totempgFault } from "./assembly.ts";
 import { groupListLength, groupPrefix, namesGroup, startsWithPrefix } from "./group-header.ts";
 import { Packer } from "./packer.ts";
+import { type RingProgress, SafeWaiters } from "./safe-waiters.ts";
 
 /** The size of each of the two queues: the 4 MiB of C (spec totem 3.3), plus room for the end of a large message. */
 const QUEUE_BYTES = 4 * 1024 * 1024;
@@ -23,7 +24,7 @@ const MESSAGE_BYTES_MAX = 1_048_576;
 const SENDERS_MAX = 384;
 
 /** The ring below, as the process-group layer uses it. */
-export interface RingPort {
+export interface RingPort extends RingProgress {
   readonly waitingTransAck: boolean;
   /** Largest totempg packet. */
   readonly netMtuBytes: number;
@@ -76,6 +77,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   #level: QueueLevel = "good";
   readonly #levelListeners: ((level: QueueLevel) => void)[] = [];
   readonly #joined: JoinedGroup[] = [];
+  readonly #safeWaiters = new SafeWaiters(this);
   readonly #normal = new Packer();
   readonly #transitional = new Packer();
   #normalAssemblies = new Map<number, Assembly>();
@@ -158,6 +160,10 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     });
     this.ring.wakeHeldToken();
     return cancel;
+  }
+
+  whenSafe(done: (isSafe: boolean) => void): void {
+    this.#safeWaiters.add(done);
   }
 
   onQueueLevel(listener: (level: QueueLevel) => void): void {
@@ -302,6 +308,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   }
 
   configurationChanged(change: ConfigurationChange): void {
+    this.#safeWaiters.ringEnded();
     for (const nodeId of change.left) {
       this.#normalAssemblies.delete(nodeId);
       this.#transitionalAssemblies.delete(nodeId);

@@ -107,6 +107,16 @@ export class Ring {
     return this.core.messages.unsafeSeq === null;
   }
 
+  /** The last packet that this node has delivered, or null while a new ring forms. */
+  get deliveredSeq(): number | null {
+    return this.core.state === "operational" ? this.core.messages.highDelivered : null;
+  }
+
+  /** The last packet that every member is known to have (spec totem 11.4). */
+  get safeSeq(): number {
+    return this.core.messages.lastReleased;
+  }
+
   /** Whether messages go to the queue of the synchronization (spec totem 10.5). */
   get waitingTransAck(): boolean {
     return this.core.waitingTransAck;

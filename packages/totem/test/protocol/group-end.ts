@@ -18,6 +18,8 @@ export class GroupEnd {
     const end = this;
     this.groups = new TotemGroups(nodeId, "synchronized", behaviour);
     this.groups.ring = {
+      deliveredSeq: null,
+      safeSeq: 0,
       get waitingTransAck() {
         return end.#waitingTransAck;
       },

@@ -26,6 +26,8 @@ function groupLayer(
     transitions === "immediate" ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR,
   );
   layer.ring = {
+    deliveredSeq: null,
+    safeSeq: 0,
     waitingTransAck: false,
     netMtuBytes: 1500,
     wakeHeldToken: () => undefined,

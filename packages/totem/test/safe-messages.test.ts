@@ -1,0 +1,84 @@
+import { waitFor } from "@corosync/lab-process";
+import { expect, it, onTestFinished } from "vitest";
+import { createMemoryNetwork, createRing, type JoinedRing } from "../src/index.ts";
+import { VirtualNetwork } from "../src/testing/virtual-network.ts";
+
+/** The token timeout is so long that a ring ends only when the test ends it. */
+async function ringOfTwo() {
+  const { transport } = createMemoryNetwork();
+  const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
+  const options = { members, transport, settings: { tokenTimeoutMs: 60_000, holdMs: 100, mergeMs: 30 } };
+  const one = await createRing({ nodeId: 1, ...options });
+  const two = await createRing({ nodeId: 2, ...options });
+  onTestFinished(async () => void (await Promise.all([one.close(), two.close()])));
+  await waitFor(() => one.members.length === 2 && two.members.length === 2);
+  return { one, two };
+}
+
+function nextMessage(ring: JoinedRing): Promise<unknown> {
+  return new Promise((resolve) => ring.on("message", resolve));
+}
+
+it("whenSafe resolves with true once the other member has the message", async () => {
+  const { one, two } = await ringOfTwo();
+  const received: unknown[] = [];
+  two.on("message", (message) => received.push(message));
+  await Promise.all([nextMessage(one), one.multicast(Uint8Array.of(1))]);
+  expect(await one.whenSafe(one.ringId)).toBe(true);
+  expect(received).toHaveLength(1);
+});
+
+it("whenSafe resolves with false for a ring that has ended", async () => {
+  const { one, two } = await ringOfTwo();
+  const { ringId } = one;
+  await two.leave();
+  await waitFor(() => one.members.length === 1);
+  expect(await one.whenSafe(ringId)).toBe(false);
+});
+
+it("whenSafe resolves with false when the node is closed", async () => {
+  const { one } = await ringOfTwo();
+  const isSafe = one.whenSafe(one.ringId);
+  await one.close();
+  expect(await isSafe).toBe(false);
+});
+
+function idleRingOfThree(seed: number) {
+  const network = new VirtualNetwork(seed);
+  const ids = [1, 2, 3];
+  const nodes = ids.map((id) => network.add(id, ids));
+  for (const node of nodes) node.start();
+  network.runUntil(() => network.isRing(ids));
+  network.run(1000);
+  return { network, nodes };
+}
+
+it("a message that a cut-off holder of the token delivers to itself is not safe", () => {
+  const { network } = idleRingOfThree(1);
+  const holder = network.nodes.get(1)!;
+  network.split([1], [2, 3]);
+  holder.send("alone");
+  network.runUntil(() => holder.messages.includes("alone"));
+  expect(holder.totem.members).toEqual([1, 2, 3]);
+  const reports: boolean[] = [];
+  holder.totem.groups.whenSafe((isSafe) => reports.push(isSafe));
+  network.runUntil(() => network.isRing([1]));
+  expect(reports).toEqual([false]);
+});
+
+it("under packet loss, a message is safe only when every member has delivered it", () => {
+  const { network, nodes } = idleRingOfThree(2);
+  network.loss = 0.2;
+  for (let index = 0; index < 90; index++) {
+    const sender = nodes[index % nodes.length]!;
+    const text = `message ${index}`;
+    sender.send(text);
+    network.runUntil(() => sender.messages.includes(text));
+    let report: { isSafe: boolean; receivers: number } | null = null;
+    sender.totem.groups.whenSafe((isSafe) => {
+      report = { isSafe, receivers: nodes.filter(({ messages }) => messages.includes(text)).length };
+    });
+    network.runUntil(() => report !== null);
+    expect(report).toEqual({ isSafe: true, receivers: 3 });
+  }
+});
