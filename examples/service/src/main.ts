@@ -5,8 +5,6 @@ import { service } from "./service.js";
 const cluster = await connect();
 const pool = cluster.service(service);
 const events = await pool.subscribe();
-// The service refuses commands until the cluster has formed.
-for await (const event of await cluster.quorum.track()) if (event.type === "quorum" && event.quorate) break;
 const self = `process-${process.pid}`;
 console.log(`my address is ${await pool.assign(self)}`);
 for await (const event of events)

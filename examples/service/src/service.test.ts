@@ -3,11 +3,15 @@ import { test } from "node:test";
 import { simulateService } from "@corosync/simulator";
 import { service } from "./service.js";
 
-test("no two hosts have the same address, under partitions and crashes", () =>
+test("no two hosts are told the same address, under partitions and crashes", () =>
   simulateService(service, {
-    operate: (pool, random) => {
-      const host = `host-${random.below(150)}`;
-      return random.chance(0.8) ? pool.assign(host) : pool.release(host);
+    told: () => new Set<string>(), // the addresses that hosts believe to have
+    operate: async (pool, random, inUse) => {
+      const host = `host-${random.next()}`;
+      const address = await pool.assign(host);
+      assert.ok(!inUse.has(address), `${address} was given to two hosts`);
+      if (random.chance(0.5)) inUse.add(address);
+      else await pool.release(host);
     },
     check: (assigned) => assert.equal(new Set(assigned.values()).size, assigned.size),
   }));

@@ -23,6 +23,4 @@ export const service = defineService({
     release: (assigned, host: string) => assigned.delete(host),
   },
   queries: { lookup: (assigned, host: string) => assigned.get(host) },
-  // Only a quorate ring runs commands, and its part comes first.
-  merge: ([primary]) => primary.state,
 });

@@ -52,11 +52,15 @@ export {
   type Events,
   type IterationOptions,
   type ListenOptions,
+  NotAppliedError,
+  OutcomeUnknownError,
   type Reconnected,
   type RingId,
   type ServiceClient,
+  ServiceError,
   type Subscription,
   type SubscriptionEvent,
+  TooLargeError,
 } from "@corosync/service";
 export type { Votequorum } from "@corosync/votequorum";
 export type {

@@ -1,8 +1,8 @@
-import { readFileSync } from "node:fs";
 import { isAbsolute } from "node:path";
 import { pathToFileURL } from "node:url";
 import { CsError, type ServiceEngine, type ServicePackage } from "@corosync/service";
 import { createEngineOf } from "@corosync/service/internal";
+import { loadServiceModule } from "@corosync/service/internal/load";
 
 /** The URL or absolute path of a module that exports `service`, such as `import.meta.resolve("./votes.js")`. */
 export type ServiceModule = string | URL;
@@ -48,23 +48,22 @@ export function checkServices(
 
 /**
  * Returns `own` and the engines of the entries.
+ * @param abandoned aborts if the node fails to start, and ends the processes of its services
  * @throws Error that names the entry which cannot be loaded
  */
 export async function loadServices(
   entries: readonly ServiceEntry[],
   own: readonly ServiceEngine[],
   builtIn: readonly ServiceEngine[],
+  abandoned: AbortSignal,
 ): Promise<ServiceEngine[]> {
   const engines = [...own];
   for (const [index, { service: source, settings }] of entries.entries()) {
     try {
       const isModule = typeof source === "string";
-      const service = isModule ? (await import(/* webpackIgnore: true */ source)).service : source;
-      const text = isModule && source.startsWith("file:") ? readFileSync(new URL(source), "utf8") : undefined;
-      const module = { name: isModule ? source : "it", text };
-      engines.push(
-        createEngineOf(service, module, new Map(Object.entries(settings)), [...builtIn, ...engines]),
-      );
+      const keys = new Map(Object.entries(settings));
+      const service = isModule ? await loadServiceModule(source, keys, abandoned) : source;
+      engines.push(createEngineOf(service, isModule ? source : "it", keys, [...builtIn, ...engines]));
     } catch (cause) {
       throw new Error(`services[${index}]: ${cause instanceof Error ? cause.message : cause}`, { cause });
     }

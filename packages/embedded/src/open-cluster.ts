@@ -52,7 +52,7 @@ export interface PeerOptions {
    * and the successor of one that hangs waits for all of it. Default: 2200 with the default `settings`.
    */
   readonly leaseMs?: number;
-  /** Your own services. They run in the node's thread, which imports their modules; those must be JavaScript. */
+  /** Your own services. Each runs in a child process, which imports its module; that must be JavaScript. */
   readonly services?: readonly ServiceOption<ServiceModule>[];
   /** Timeouts and other ring settings, as in `NodeOptions`. `netMtuBytes` is 1280 by default. */
   readonly settings?: TotemSettings;

@@ -150,12 +150,13 @@ export async function startNode(
       return reason === "shutdown" ? node.leave() : node.close();
     });
   };
+  const failed = new AbortController();
   const starting: Promise<ClusterNode> = createNode(
     { nodeId, members, totem, map },
     {
       ...systemPlatform(nodeId, options.ringIdDirectory, subsystemLogs(options.logger)),
       openRing: (ring) => openTotem({ ...ring, transport }),
-      services: (builtIn) => loadServices(services, engines, builtIn),
+      services: (builtIn) => loadServices(services, engines, builtIn, failed.signal),
       listen: (service, handler) =>
         transports.set(service, memoryTransport(handler, { service, ...(loop && { loop }) })).get(service)!
           .server,
@@ -164,6 +165,7 @@ export async function startNode(
       ...platform,
     },
   );
+  starting.catch(() => failed.abort());
   const node = await starting;
   if (sockets !== null) {
     await node.executive.serve(sockets).catch(async (error) => {

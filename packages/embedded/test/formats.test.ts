@@ -45,7 +45,7 @@ it("a release without a common format is named in the log, and no service goes o
     "has format 1, which is from an older release. This release reads formats 2 to 3; upgrade the other first";
   expect(errors).toContainEqual(`A message of node 2 for the service corosync_lock ${newer}`);
   expect(errors).toContainEqual(expect.stringContaining(`node 1 for the service corosync_lock ${older}`));
-  await expect(present.service(ledger).open(1)).rejects.toThrow(newer);
+  expect((await present.health()).services).toMatchObject([{ problem: expect.stringContaining(newer) }]);
   expect(await present.service(locks).tryAcquire("job")).toBeNull();
   await expect(future.service(locks).status("job")).rejects.toThrow("CS_ERR_VERSION");
 });

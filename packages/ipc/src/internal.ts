@@ -7,7 +7,7 @@ export { CS_OK, type CsErrorName, csErrorCode } from "./protocol/cs-error.ts";
 export { setRunningTimeout } from "./running-timeout.ts";
 export { BacklogLimit } from "./server/backlog-limit.ts";
 export { ConnectionLimit } from "./server/limits.ts";
-export { startThread } from "./start-thread.ts";
+export { startThread, threadFile } from "./start-thread.ts";
 export { ringLoop } from "./transports/node-loop.ts";
 export { connectPort, type PortServer, servePorts } from "./transports/port/port-transport.ts";
 export { isAddressServed } from "./transports/stream/address.ts";

@@ -21,12 +21,16 @@ export function startThread(
   workerData: unknown,
   transferList: Transferable[] = [],
 ): Worker {
-  const { packageName, installed, bundledName } = thread;
+  // By default a worker inherits the program's flags and NODE_OPTIONS, and so runs its loaders and agents again.
+  return new Worker(threadFile(thread), { workerData, transferList, execArgv: [], env: {}, resourceLimits });
+}
+
+/** Finds the module, for a worker or a child process. @throws Error when the program was bundled without it */
+export function threadFile({ packageName, installed, bundledName }: ThreadModule): string | URL {
   const own = import.meta.url ? fileURLToPath(import.meta.url) : __filename;
   const bundled = join(dirname(own), `${bundledName}${extname(own) || ".js"}`);
   const file = [bundled, installed].find((each) => each && existsSync(each));
-  // By default a worker inherits the program's flags and NODE_OPTIONS, and so runs its loaders and agents again.
-  if (file) return new Worker(file, { workerData, transferList, execArgv: [], env: {}, resourceLimits });
+  if (file) return file;
   throw new Error(
     `This program is bundled, and the module of the thread of ${packageName} is missing: ${bundled}. Bundle it as a further entry point, as in "esbuild app.js ${bundledName}=${packageName}/thread --bundle --platform=node --outdir=dist", and deploy its file too. In Next.js, add the @corosync packages to serverExternalPackages.`,
   );

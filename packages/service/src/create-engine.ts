@@ -8,19 +8,19 @@ const LAST_ID = 63;
 /**
  * Creates the engine of a service that a user has supplied, and checks it.
  * @param service the `service` export of a module
- * @param module its name for errors, and its source text if that is known
+ * @param source its name for errors
  * @param others the engines that the node has already
  * @throws Error with the reason
  */
 export function createEngineOf(
   service: unknown,
-  { name: source, text }: { readonly name: string; readonly text?: string | undefined },
+  source: string,
   settings: ServiceSettings,
   others: readonly ServiceEngine[],
 ): ServiceEngine {
   if (!isServicePackage(service))
     throw new Error(`${source} exports no "service" with a function "createEngine"`);
-  const engine: unknown = service.createEngine(settings, text);
+  const engine: unknown = service.createEngine(settings);
   const fault = engineFault(engine);
   if (fault !== null) throw new Error(`the engine of ${source} ${fault}`);
   refuseTaken(engine as ServiceEngine, others);

@@ -1,12 +1,15 @@
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
 import type { TypedEvent } from "./client/listeners.ts";
 import { DefinedEngine } from "./defined/defined-engine.ts";
-import type { Schemas, ServiceDefinition } from "./defined/definition.ts";
-import { initialState } from "./defined/replicated-state.ts";
+import { outlineOf, type Schemas, type ServiceDefinition } from "./defined/definition.ts";
+import { StateMachine } from "./defined/state-machine.ts";
+import { InlineRunner } from "./defined/tasks.ts";
 import type { ServiceClient, ServicePackage } from "./service-package.ts";
 
 /** What `defineService` returns. Export it under the name `service`. */
 export interface DefinedService<State, Client> extends ServicePackage, ServiceClient<Client> {
+  /** The argument of `defineService`. */
+  readonly definition: ServiceDefinition;
   /** Carries the type of the state for `simulateService`. It is never set. */
   readonly stateType?: State;
 }
@@ -25,13 +28,13 @@ const OPTIONS = [
   "queries",
   "schemas",
   "merge",
-  "nodesLeft",
+  "callerLeft",
+  "upgrades",
 ];
 
 /**
  * Makes a service whose state is the same on all nodes of a ring, and its client. The daemon, `openCluster` and the
- * simulator can load it. The state is in memory, and has the guarantees of extended virtual synchrony and no more: it is
- * lost when all nodes stop, and a command that has resolved may be missing on the other side of a partition.
+ * simulator can load it. The state is in memory, and is lost when all nodes that have it stop.
  *
  * @throws TypeError or RangeError that names the invalid option
  */
@@ -48,8 +51,9 @@ export function defineService(definition: ServiceDefinition): DefinedService<obj
   checkDefinition(definition);
   return {
     ipcName: definition.name,
-    createEngine: (settings, moduleText) =>
-      new DefinedEngine(definition, releaseOf(definition, moduleText), initialState(definition, settings)),
+    definition,
+    createEngine: (settings) =>
+      new DefinedEngine(outlineOf(definition), new InlineRunner(new StateMachine(definition, settings))),
     createClient: (connector) => createDefinedClient(definition, connector),
   };
 }
@@ -71,9 +75,22 @@ function checkDefinition(definition: ServiceDefinition): void {
   if (typeof commands !== "object" || commands === null)
     throw new TypeError("commands must be an object of functions");
 
-  const { initial, merge, nodesLeft = () => undefined } = definition;
+  const { initial, merge, callerLeft, upgrades = {} } = definition;
+  if (requireQuorum && merge !== undefined)
+    throw new TypeError("merge is never called with requireQuorum, because there is one history; remove it");
+  if (!requireQuorum && merge === undefined)
+    throw new TypeError("set requireQuorum, or define merge for the states of partitions that meet");
+  for (const key of Object.keys(upgrades))
+    if (!/^\d+$/.test(key) || Number(key) < 2 || Number(key) > version)
+      throw new RangeError(`upgrades.${key} must be above 1 and at most the version, which is ${version}`);
   const operations = [...Object.entries(commands), ...Object.entries(queries)];
-  for (const [key, value] of [...Object.entries({ initial, merge, nodesLeft }), ...operations])
+  const functions = [
+    ["initial", initial],
+    ...Object.entries({ merge, callerLeft }).filter(([, hook]) => hook !== undefined),
+    ...Object.entries(upgrades).map(([key, upgrade]) => [`upgrades.${key}`, upgrade]),
+    ...operations,
+  ];
+  for (const [key, value] of functions)
     if (Object.prototype.toString.call(value) !== "[object Function]")
       throw new TypeError(`${key} must be a synchronous function`);
   // `then` would make the client look like a promise.
@@ -89,17 +106,4 @@ function checkDefinition(definition: ServiceDefinition): void {
     if (typeof schema?.["~standard"]?.validate !== "function")
       throw new TypeError(`schemas.${key} is not a Standard Schema validator`);
   }
-}
-
-/** Names the code. A node that lacks a command would skip it, so their names count even if there is a version. */
-function releaseOf({ version, commands, merge, nodesLeft }: ServiceDefinition, moduleText?: string): string {
-  const names = Object.keys(commands).sort();
-  if (version !== undefined) return `version ${version} (commands ${fnv1a(names.join())})`;
-  return `source ${fnv1a([...names, ...names.map((name) => commands[name]), merge, nodesLeft, moduleText].join())}`;
-}
-
-function fnv1a(text: string): string {
-  let hash = 0x811c9dc5;
-  for (let i = 0; i < text.length; i++) hash = Math.imul(hash ^ text.charCodeAt(i), 0x01000193);
-  return (hash >>> 0).toString(16).padStart(8, "0");
 }

@@ -4,12 +4,12 @@ export type { ClientConnection, ServerConnection } from "@corosync/ipc";
 export { CsError } from "@corosync/ipc";
 export type { CsErrorName } from "@corosync/ipc/internal";
 export type { RingId } from "@corosync/virtual-synchrony";
-export {
-  type CallOptions,
-  type CallParameters,
-  type ClientMethod,
-  type DefinedClient,
-  ServiceError,
+export { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "./client/call-errors.ts";
+export type {
+  CallOptions,
+  CallParameters,
+  ClientMethod,
+  DefinedClient,
 } from "./client/defined-client.ts";
 export { EventStream, type Events, type IterationOptions } from "./client/event-stream.ts";
 export type { ListenOptions } from "./client/listeners.ts";
@@ -32,14 +32,16 @@ export {
 export { type DefinedService, defineService } from "./define-service.ts";
 export type {
   ArgumentOf,
-  ChangeContext,
+  Caller,
   CommandContext,
   Commands,
   Queries,
+  QueryContext,
   Schemas,
   ServiceDefinition,
   StatePart,
   Synchronized,
+  Timers,
 } from "./defined/definition.ts";
 export type {
   MessageHandler,

@@ -13,14 +13,18 @@ export {
   SIGNAL,
   STRING,
 } from "./client/check-options.ts";
+export { createDefinedClient } from "./client/defined-client.ts";
 export { EVENT_BYTES } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
 export { pause } from "./client/pause.ts";
 export { encodeBareRequest, requireOk } from "./client/requests.ts";
 export { createEngineOf } from "./create-engine.ts";
-export type { DefinedEngine } from "./defined/defined-engine.ts";
-export { partsOf, type ReplicatedState } from "./defined/replicated-state.ts";
+export { DefinedEngine } from "./defined/defined-engine.ts";
+export { outlineOf } from "./defined/definition.ts";
+export { LOSS_NOTICE } from "./defined/plan.ts";
+export { StateMachine } from "./defined/state-machine.ts";
 export { writeSlices } from "./defined/state-slices.ts";
+export { InlineRunner, type Task, type TaskResult } from "./defined/tasks.ts";
 export { responseError, STAMP_AT, writeRequestHeader } from "./message-header.ts";
 export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader } from "./responses.ts";
 export { VALUES } from "./serializer.ts";

@@ -11,10 +11,9 @@ export type ServiceSettings = ReadonlyMap<string, string>;
 export interface ServicePackage {
   /**
    * Creates the engine when a node starts. Its id must be from 8 to 63, and the same on all nodes.
-   * @param moduleText the source text of the module that exports the service, if the node has loaded it from a file
    * @throws when the settings are invalid; the message is the reason
    */
-  createEngine(settings: ServiceSettings, moduleText?: string): ServiceEngine;
+  createEngine(settings: ServiceSettings): ServiceEngine;
 }
 
 /** The client side of a service. The package's `service` export implements this interface too. */

@@ -6,5 +6,6 @@ export type { Fault } from "./faults/fault.ts";
 export { FAULT_MS, runScenario, type Scenario } from "./faults/scenario.ts";
 export { PROFILES } from "./profile.ts";
 export type { SeededRandom } from "./runtime/seeded-random.ts";
-export { type ServiceSimulation, simulateService } from "./simulate-service.ts";
+export { simulateService } from "./simulate-service.ts";
 export { runSimulation, type SimulationOptions } from "./simulation.ts";
+export type { ServiceSimulation } from "./workloads/service-workload.ts";

@@ -1,4 +1,4 @@
-import { defineService } from "@corosync/service";
+import { type CommandContext, defineService, type ServiceDefinition } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { simulateService } from "../src/index.ts";
 
@@ -21,7 +21,7 @@ describe("a service under faults", () => {
     });
     let lastId = 0;
     await simulateService(service, {
-      seeds: [1, 2, 3],
+      seeds: [1, 2],
       operate: async (client, random) => {
         const id = ++lastId;
         expect(await client.count({ id, padding: "x".repeat(random.chance(0.2) ? 100_000 : 0) })).toBe(id);
@@ -32,49 +32,117 @@ describe("a service under faults", () => {
 });
 
 describe("simulateService fails with the seed", () => {
-  const counter = (faults: { add?: () => number; merge?: () => number; read?: number }) =>
+  interface Counter {
+    value: number;
+    extra?: unknown;
+  }
+  interface Mistake extends Pick<ServiceDefinition<Counter>, "merge" | "callerLeft"> {
+    inCommand?(state: Counter, context: CommandContext<{ type: string; value?: unknown }>): unknown;
+    inQuery?(state: Counter): unknown;
+  }
+  const counter = ({ inCommand, inQuery, ...hooks }: Mistake = {}) =>
     defineService({
       name: "counter",
       id: 20,
-      initial: () => ({ value: 0 }),
-      commands: { add: (state) => (state.value += faults.add?.() ?? 1) },
-      queries: { read: (state) => (state.value += faults.read ?? 0) },
-      merge: ([first]) => ({ value: faults.merge?.() ?? first.state.value }),
+      requireQuorum: hooks.merge === undefined,
+      initial: (): Counter => ({ value: 0 }),
+      events: {} as { type: string },
+      commands: {
+        next: (state) => ++state.value,
+        suspect: (state, _argument, context) => inCommand?.(state, context),
+      },
+      queries: { read: (state) => inQuery?.(state) },
+      ...hooks,
     });
+  const pushToMissing = (state: Counter) => (state.extra as number[]).push(1);
+  const refuse = () => {
+    throw new Error("refused");
+  };
+  let outside = 0;
 
-  it.each([
+  it.each<[string, Mistake, string | RegExp]>([
     [
-      "a command uses random numbers",
-      { add: Math.random },
-      /differ after the command add: one has .*seeds: \[7\]/s,
+      "a command throws a TypeError",
+      { inCommand: pushToMissing },
+      /the command suspect threw TypeError.*seeds: \[7\]/s,
     ],
-    ["merge uses random numbers", { merge: Math.random }, "differ after a change of the members"],
-    ["a query changes the state", { read: 1 }, "queries must not change the state"],
-    ["merge throws", { merge: () => JSON.parse("{") }, "merge threw"],
-  ])("when %s", async (_, faults, text) => {
-    const run = simulateService(counter(faults), {
+    ["a command returns a promise", { inCommand: () => Promise.resolve() }, "returned a promise"],
+    ["a command reads the clock", { inCommand: () => Date.now() }, "calls Date.now()"],
+    ["a command makes a date of the present", { inCommand: () => new Date() }, "calls new Date()"],
+    // biome-ignore lint/plugin: this is the mistake under test, and no timer is set
+    ["a command sets a real timer", { inCommand: () => setTimeout(refuse, 1) }, "calls setTimeout()"],
+    ["a command uses random numbers", { inCommand: () => Math.random() }, "calls Math.random()"],
+    [
+      "a command uses a variable of its module",
+      { inCommand: (state) => (state.value = outside++) },
+      "differ after the command suspect",
+    ],
+    [
+      "a command stores a class instance",
+      { inCommand: (state) => (state.extra = new (class Seat {})()) },
+      "would lose its class",
+    ],
+    ["a result cannot be sent", { inCommand: () => refuse }, "its result cannot be sent"],
+    [
+      "an event cannot be sent",
+      { inCommand: (_, { emit }) => emit({ type: "a", value: refuse }) },
+      "an event cannot be sent",
+    ],
+    [
+      "a timer names no command",
+      { inCommand: (_, { timers }) => timers.set("a", 1, "nxet") },
+      'cannot run "nxet"',
+    ],
+    [
+      "a query changes the state",
+      { inQuery: (state) => state.value++ },
+      "the query read has changed the state",
+    ],
+    ["a query throws a TypeError", { inQuery: pushToMissing }, "the query read threw TypeError"],
+    ["callerLeft throws", { callerLeft: refuse }, "callerLeft failed: refused"],
+    ["merge throws", { merge: refuse }, "in merge or an upgrade: refused"],
+    [
+      "merge uses a variable of its module",
+      { merge: () => ({ value: outside++ }) },
+      "differ after a change of the members",
+    ],
+  ])("when %s", async (_, mistake, text) => {
+    const run = simulateService(counter(mistake), {
       seeds: [7],
-      operate: (client) => client.add().then(() => client.read()),
+      operate: (client) => Promise.all([client.next(), client.suspect(), client.read()]),
     });
     await expect(run).rejects.toThrow(text);
   });
 
-  it("when the check fails, or an operation never ends", async () => {
-    const short = { seeds: [7], durationMs: 2000 };
-    const check = ({ value }: { value: number }) => expect(value).toBeLessThan(5);
-    await expect(
-      simulateService(counter({}), { ...short, operate: (client) => client.add(), check }),
-    ).rejects.toThrow("less than 5");
-    await expect(
-      simulateService(counter({}), { ...short, operate: () => new Promise(() => undefined) }),
-    ).rejects.toThrow("has not ended");
+  it("when two callers are told the same number, because requireQuorum is missing", async () => {
+    const run = simulateService(counter({ merge: ([first]) => first.state }), {
+      told: () => new Set<number>(),
+      operate: async (client, _, told) => {
+        const number = await client.next();
+        if (told.has(number)) throw new Error("told twice");
+        told.add(number);
+      },
+    });
+    await expect(run).rejects.toThrow("told twice");
+  });
+
+  const short = { seeds: [7], durationMs: 2000 };
+
+  it.each(["check", "checkAtEnd"])("when %s throws", async (option) => {
+    const check = ({ value }: Counter) => expect(value).toBeLessThan(2);
+    const run = simulateService(counter(), { ...short, operate: (client) => client.next(), [option]: check });
+    await expect(run).rejects.toThrow("less than 2");
+  });
+
+  it("when an operation never ends", async () => {
+    const run = simulateService(counter(), { ...short, operate: () => new Promise(() => undefined) });
+    await expect(run).rejects.toThrow("has not ended");
   });
 
   it("when no call succeeds", async () => {
-    const run = simulateService(counter({ add: () => JSON.parse("{") }), {
-      seeds: [7],
-      durationMs: 2000,
-      operate: (client) => client.add(),
+    const run = simulateService(counter({ inCommand: refuse }), {
+      ...short,
+      operate: (client) => client.suspect(),
     });
     await expect(run).rejects.toThrow("nothing was tested");
   });

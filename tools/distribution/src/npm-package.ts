@@ -42,7 +42,8 @@ export async function layOutNpmPackage(
   mkdirSync(folder, { recursive: true });
   const packages = packageClosure(root, [DAEMON, TOOLS, ...SERVICE_PACKAGES]);
   const daemon = programsOf(packages, DAEMON);
-  await bundle(daemon, join(folder, "dist"));
+  const serviceProcess = join(root, "packages/service/dist/service-main.js");
+  await bundle(new Map([...daemon, ["corosync-service", serviceProcess]]), join(folder, "dist"));
   const tools = join(root, "apps/tools");
   for (const part of TOOL_FOLDERS) cpSync(join(tools, part), join(folder, part), { recursive: true });
   const programs = new Map([...daemon.keys()].map((name) => [name, `dist/${name}.js`]));

@@ -1,9 +1,8 @@
-import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import type { ServiceSection } from "@corosync/config";
-import type { ServiceEngine } from "@corosync/service";
-import { abortable } from "@corosync/service";
+import { type ServiceEngine, whenAborted } from "@corosync/service";
 import { createEngineOf } from "@corosync/service/internal";
+import { loadServiceModule } from "@corosync/service/internal/load";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { SubsystemLog } from "../logging/log-system.ts";
 import { packageModule, untrustedPath } from "./package-module.ts";
@@ -33,25 +32,30 @@ export interface LoadServicesOptions {
 export async function loadServices(options: LoadServicesOptions): Promise<readonly ServiceEngine[] | null> {
   const { sections, builtIn, uid, log, stopped } = options;
   const engines = [...builtIn];
+  const abandon = new AbortController();
   for (const section of sections) {
+    const forget = whenAborted(stopped, () => abandon.abort());
     try {
-      engines.push(await loadEngine(section, engines, uid, stopped));
+      engines.push(await loadEngine(section, engines, uid, abandon));
     } catch (error) {
+      abandon.abort();
       if (stopped.aborted) return null;
       const { file, line } = section.position;
       const reason = `${file}:${line}: ${error instanceof Error ? error.message : String(error)}`;
       log("error", `Service engine '${section.name}' failed to load for reason '${reason}'`);
       throw new DaemonExit(EXIT.serviceStart, reason, { cause: error });
+    } finally {
+      forget();
     }
   }
-  return engines;
+  return abandon.signal.aborted ? null : engines;
 }
 
 async function loadEngine(
   { name, settings }: ServiceSection,
   others: readonly ServiceEngine[],
   uid: number,
-  stopped: AbortSignal,
+  abandon: AbortController,
 ): Promise<ServiceEngine> {
   const file = packageModule(name);
   const path = untrustedPath(file, uid);
@@ -60,24 +64,20 @@ async function loadEngine(
       `${file} is not loaded: ${path} is writable by users other than root and the daemon's user`,
     );
   }
-  const { service } = await importModule(file, stopped);
-  return createEngineOf(service, { name: file, text: readFileSync(file, "utf8") }, settings, others);
-}
-
-async function importModule(file: string, stopped: AbortSignal): Promise<Readonly<Record<string, unknown>>> {
-  const late = new AbortController();
+  const url = pathToFileURL(file).href;
+  // This project's own services are engines, so no process has to be started to find that out.
+  const loading = name.startsWith("@corosync/")
+    ? import(url).then(({ service }) => service)
+    : loadServiceModule(url, settings, abandon.signal);
+  const late = new Error(`${file} did not load within ${LOAD_TIMEOUT_MS / 1000} s`);
   // The timer also keeps the process alive when nothing else does.
-  const timer = setTimeout(
-    () => late.abort(new Error(`${file} did not load within ${LOAD_TIMEOUT_MS / 1000} s`)),
-    LOAD_TIMEOUT_MS,
-  );
-  const loading = import(pathToFileURL(file).href).catch((error: unknown) => {
-    // A syntax error does not name its file.
-    throw new Error(`${file}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
-  });
-  try {
-    return await abortable(loading, AbortSignal.any([stopped, late.signal]));
-  } finally {
-    clearTimeout(timer);
-  }
+  const timer = setTimeout(() => abandon.abort(late), LOAD_TIMEOUT_MS);
+  const service = await loading
+    .catch((error: unknown) => {
+      if (error === late) throw error;
+      // A syntax error does not name its file.
+      throw new Error(`${file}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+    })
+    .finally(() => clearTimeout(timer));
+  return createEngineOf(service, file, settings, others);
 }

@@ -1,23 +1,7 @@
 /** One class for each thing that a caller does differently. With all but `OutcomeUnknownError`, a write has had no effect. */
 import { CsError } from "@corosync/service";
 
-/** The call ran out of time before it was sent, or found the queue full. It is safe to repeat. */
-export class NotAppliedError extends CsError {
-  override readonly name = "NotAppliedError";
-
-  constructor(operation: string, advice: string) {
-    super("CS_ERR_TRY_AGAIN", operation, { advice });
-  }
-}
-
-/** The write was sent, and may or may not be applied. Read the key, or repeat the write if that is harmless. */
-export class OutcomeUnknownError extends CsError {
-  override readonly name = "OutcomeUnknownError";
-
-  constructor(operation: string, advice: string, options?: ErrorOptions) {
-    super("CS_ERR_LIBRARY", operation, { advice, ...options });
-  }
-}
+export { NotAppliedError, OutcomeUnknownError, TooLargeError } from "@corosync/service";
 
 /** The store has reached its limit, or a disk is full. Reads and deletes go on. */
 export class StoreFullError extends CsError {
@@ -25,15 +9,6 @@ export class StoreFullError extends CsError {
 
   constructor(operation: string, advice: string) {
     super("CS_ERR_NO_SPACE", operation, { advice });
-  }
-}
-
-/** The write is larger than `usage.maxWriteBytes`, or has too many keys. It was not sent. */
-export class TooLargeError extends CsError {
-  override readonly name = "TooLargeError";
-
-  constructor(operation: string, advice: string) {
-    super("CS_ERR_TOO_BIG", operation, { advice });
   }
 }
 

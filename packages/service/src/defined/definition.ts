@@ -2,18 +2,45 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { TypedEvent } from "../client/listeners.ts";
 import type { ServiceSettings } from "../service-package.ts";
 
-/** What the functions that change the state get beside it. It is the same on all nodes. */
-export interface ChangeContext<Event> {
-  /** The ids of the nodes of the ring that run the service, ascending. */
-  readonly members: readonly number[];
-  /** Sends an event to the subscribers on all these nodes. */
-  emit(event: Event): void;
+/**
+ * Identifies one connection of a program to its node, and is never used again. All clients of one cluster object are one
+ * caller; after a reconnect they are a new one. Keep it in the state, and compare it with `===`.
+ */
+export type Caller = string;
+
+/** The timers of a service. They are part of the replicated state, so they outlive the node that set them. */
+export interface Timers {
+  /**
+   * Runs a command once, when `delayMs` have passed, as if the present caller had called it. It replaces the timer
+   * that has the same key.
+   * @throws RangeError for an invalid delay, or a command that not all nodes have; TypeError for an invalid argument
+   */
+  set(key: string, delayMs: number, command: string, argument?: unknown): void;
+  /** Cancels a timer. Returns false if there is none with this key. */
+  cancel(key: string): boolean;
 }
 
-/** The third argument of a command. */
-export interface CommandContext<Event> extends ChangeContext<Event> {
-  /** The id of the node on which the command was called. */
+/** The third argument of a query. */
+export interface QueryContext {
+  /** The version at which the ring runs, and which the state has. During an upgrade it is still the old one. */
+  readonly version: number;
+}
+
+/** The third argument of a command and of `callerLeft`. It is the same on all nodes. */
+export interface CommandContext<Event> extends QueryContext {
+  readonly caller: Caller;
+  /** The id of the caller's node. */
   readonly nodeId: number;
+  /** The ids of the nodes of the ring that run the service, ascending. */
+  readonly members: readonly number[];
+  /**
+   * The agreed time, in ms since 1970. It starts from the nodes' time of day when the state is created, and then
+   * follows their monotonic clocks, so it never goes back.
+   */
+  readonly now: number;
+  readonly timers: Timers;
+  /** Sends an event to the subscribers on all nodes. */
+  emit(event: Event): void;
 }
 
 /** The state of nodes that were separated from the others. */
@@ -22,8 +49,6 @@ export interface StatePart<State> {
   readonly state: State;
   /** The ids of the nodes that shared this state, ascending. */
   readonly members: readonly number[];
-  /** The `version` of the service that wrote the state, or 0 if it had none. */
-  readonly version: number;
 }
 
 /** Commands by name. Each changes the state in place, and returns the result for its caller. */
@@ -32,7 +57,9 @@ export type Commands<State, Event> = Readonly<
 >;
 
 /** Queries by name. Each returns a result, and must not change the state. */
-export type Queries<State> = Readonly<Record<string, (state: State, argument: never) => unknown>>;
+export type Queries<State> = Readonly<
+  Record<string, (state: State, argument: never, context: QueryContext) => unknown>
+>;
 
 /** The type of the argument of a command or query. It is undefined if the function takes none. */
 export type ArgumentOf<Operation> = Operation extends (state: never, ...rest: infer Rest) => unknown
@@ -49,7 +76,7 @@ export type Schemas<Operations> = {
 };
 
 /**
- * The argument of `defineService`. All its functions are synchronous. `commands`, `merge` and `nodesLeft` run on every
+ * The argument of `defineService`. All its functions are synchronous. All but `initial` and the queries run on every
  * node, so they must depend on their arguments alone: not on a clock, random numbers, files or other variables.
  *
  * The state, arguments, results and events may hold what JSON can, and also `Map`, `Set`, `Date`, `RegExp`, `URL`,
@@ -67,15 +94,23 @@ export interface ServiceDefinition<
   /** From 18 to 62, and not that of another service of the cluster. */
   readonly id: number;
   /**
-   * A positive integer. While the nodes of a ring have different versions, all of them refuse commands. Without it,
-   * any difference in the text of the module, or of `commands`, `merge` and `nodesLeft`, counts as a different version.
+   * A positive integer; by default 1. Raise it whenever a command has another effect than before. The ring runs at the
+   * lowest version of the cluster's nodes, which commands and queries get as `version`.
    */
   readonly version?: number;
-  /** Whether a node that is not quorate refuses commands, with CS_ERR_TRY_AGAIN. Default: false. */
+  /** By version, the function that returns the state of that version for the state of the one before. */
+  readonly upgrades?: Readonly<Record<number, (state: NoInfer<State>) => NoInfer<State>>>;
+  /**
+   * Whether the service has one history. It then serves only in a quorate ring that has the newest state, and answers
+   * only when all members have the command. Otherwise every ring serves, and `merge` is required. Default: false.
+   */
   readonly requireQuorum?: boolean;
   /** Declares the type of the events, as in `events: {} as Added | Removed`. Its value is not used. */
   readonly events?: Event;
-  /** Returns the first state. `settings` has the keys of the service's section in corosync.conf. */
+  /**
+   * Returns the first state, as version 1 has it; `upgrades` are applied to it. `settings` has the keys of the service's
+   * section in corosync.conf.
+   */
   initial(settings: ServiceSettings): State;
   /** They run on all nodes of the ring, in one order. If one throws, what it has changed by then stays changed. */
   readonly commands: C & Commands<State, Event>;
@@ -85,17 +120,37 @@ export interface ServiceDefinition<
   readonly schemas?: S;
   /**
    * Returns one state for those of rings that meet. The part that was quorate last comes first; among equals, the one
-   * with more nodes. A node that has just started and run no command has no part. It is also called with a single
-   * part when that has another `version`.
+   * with more nodes. A node that has just started and run no command has no part.
    */
-  merge(parts: readonly [StatePart<State>, ...StatePart<State>[]]): NoInfer<State>;
-  /** Changes the state after nodes have stopped, restarted or become unreachable. */
-  nodesLeft?(state: State, nodeIds: readonly number[], context: ChangeContext<Event>): void;
+  merge?(parts: readonly [StatePart<State>, ...StatePart<State>[]]): NoInfer<State>;
+  /**
+   * Runs when a caller of commands has gone: it has disconnected, its process or node has ended, or its node is no longer
+   * in the ring. In the last case the caller may come back, and its subscriptions then get `synchronized`.
+   */
+  callerLeft?(state: State, caller: Caller, context: CommandContext<Event>): void;
 }
 
-/** The members have changed. `merge` may have replaced the state without events, so query it again. */
+/**
+ * The service goes on after a change of the members. The state may have changed without events, and `callerLeft` may
+ * have run for this program, so query the state and register again.
+ */
 export interface Synchronized {
   readonly type: "synchronized";
   /** The ids of the nodes of the ring that run the service, ascending. */
   readonly members: readonly number[];
+}
+
+/** What the ring's thread knows of a service. It holds none of the author's code. */
+export interface ServiceOutline {
+  readonly name: string;
+  readonly id: number;
+  readonly version: number;
+  readonly requireQuorum: boolean;
+  /** The names of the commands and queries. */
+  readonly operations: readonly string[];
+}
+
+export function outlineOf(definition: ServiceDefinition): ServiceOutline {
+  const { name, id, version = 1, requireQuorum = false, commands, queries } = definition;
+  return { name, id, version, requireQuorum, operations: Object.keys({ ...commands, ...queries }) };
 }

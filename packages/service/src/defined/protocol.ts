@@ -1,45 +1,35 @@
-/** The requests and messages of a service that `defineService` made. docs/protocol/defined-services.md describes them. */
+/** Between a client and a service that `defineService` made. docs/protocol/defined-services.md describes it. */
 import { ByteSpan } from "@corosync/codec";
-import * as v from "valibot";
 
-export const REQUEST = { command: 0, query: 1, subscribe: 2 } as const;
-export const MESSAGE = { command: 0, announcement: 1, slice: 2, slicePiece: 3, failure: 4 } as const;
+export const REQUEST = { command: 0, query: 1, subscribe: 2, wait: 3 } as const;
 
-/** The header of a request is followed by the client's version of the service. */
-export const VERSION_AT = 16;
-/** The header of a message is followed by the low 32 bits of the sequence of the ring for which it was sent. */
-export const RING_AT = 16;
-/** Where the text of a request or a message begins. */
-export const TEXT_AT = 20;
-/** The longest request, response, event or message, with its header. */
-const MAX_BYTES = 1024 * 1024;
+/** The error code of each kind of reply. Unless it says otherwise, the reply's text is a reason for the caller. */
+export const REPLY_CODES = {
+  /** The text is the serialized result. */
+  result: null,
+  /** The text is a serialized `ThrownError`. */
+  thrown: "CS_ERR_FAILED_OPERATION",
+  /** It has run, but its result cannot be sent. */
+  unsendable: "CS_ERR_MESSAGE_ERROR",
+  /** It has not run. The client sends `wait`, and then the call again. */
+  deferred: "CS_ERR_TRY_AGAIN",
+  outcomeUnknown: "CS_ERR_LIBRARY",
+  unsupported: "CS_ERR_NOT_SUPPORTED",
+  stopped: "CS_ERR_INIT",
+} as const;
 
-const u32 = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(0xffff_ffff));
+export interface Reply {
+  readonly kind: keyof typeof REPLY_CODES;
+  readonly text: string;
+}
 
-const partSchema = v.object({
-  /** Parts with the same id have had the same commands applied to the same state. */
-  id: v.string(),
-  version: u32,
-  /** The nodes that shared the state, each with the random number that it drew when it started. */
-  members: v.array(v.object({ nodeId: u32, incarnation: u32 })),
-  /** The sequence of the last quorate ring that had this state, or 0. */
-  quorateSequence: v.number(),
-  /** `initial`: no command has run on it. `unmerged`: a `merge` that threw may have changed this copy. */
-  origin: v.picklist(["initial", "commands", "unmerged"]),
-});
+/** The longest request, response or event, with its header. The rest of 1 MiB is for the header of a message. */
+export const MAX_BYTES = 1024 * 1024 - 128;
 
-export const announcementSchema = v.object({
-  name: v.string(),
-  /** Nodes run the same code if this text is the same. */
-  release: v.string(),
-  incarnation: u32,
-  parts: v.pipe(v.array(partSchema), v.minLength(1)),
-});
-
-/** Describes a state that a node has. */
-export type PartDescription = v.InferOutput<typeof partSchema>;
-/** The first message of each node in a synchronization. */
-export type Announcement = v.InferOutput<typeof announcementSchema>;
+/** Returns the name in the text of a call, which is the name, a space, and the serialized argument. */
+export function operationOf(text: string): string {
+  return text.slice(0, Math.max(0, text.indexOf(" ")));
+}
 
 /** What a command or query threw. */
 export interface ThrownError {

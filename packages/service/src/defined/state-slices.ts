@@ -1,5 +1,5 @@
 /**
- * Serializes a state in slices, because a node that spends a second on all of it at once is excluded from the ring.
+ * Serializes a state in slices, so that it travels through the ring a little at a time and is never one large string.
  *
  * Objects are numbered as they are met, breadth first, so shared references and cycles survive. A slice is a JSON array
  * of runs. A run is the number of a container followed by some of its items, which for a map, an object or a sparse array are keys and

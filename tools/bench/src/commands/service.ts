@@ -1,5 +1,5 @@
 import { resolve } from "node:path";
-import { createLab, integer, list } from "@corosync/lab";
+import { createLab, integer, type Lab, list } from "@corosync/lab";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
 import { ratesIn } from "../client-command.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
@@ -39,7 +39,18 @@ export const serviceCommand = benchCommand(
           samples.push({ row: `${size} B, a second`, column, value: ratesIn(output)[0]![1] });
         }
       console.log(formatTable(sampleCells("", samples), markdown));
+      console.log(`\n${await measureJoin(lab)}`);
     } finally {
       await lab.teardown();
     }
   });
+
+/** Restarts a node when the state is large, and returns what a program on another node has noticed. */
+async function measureJoin(lab: Lab): Promise<string> {
+  const limit = { timeoutMs: 120_000 };
+  await lab.host(3).node.kill("SIGTERM");
+  await using program = lab.host(1).spawn([process.execPath, built("defined-service/join-bench.js")]);
+  await program.waitForLog(/^filled/, limit);
+  lab.host(3).start("ts");
+  return await program.waitForLog(/^While a node joins/, limit);
+}

@@ -1,0 +1,113 @@
+import { invariantViolated } from "@corosync/codec";
+import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
+import * as v from "valibot";
+import type { ServiceHost } from "../engine.ts";
+import { type Copy, type EpochRecord, recordSchema } from "./messages.ts";
+import { stateIdOf } from "./plan.ts";
+import type { Runner, Task, TaskResult } from "./tasks.ts";
+
+/** When tasks of this size wait for the state machine, all members stop sending commands until half of them are done. */
+const BACKLOG_BYTES = 16 * 1024 * 1024;
+const TASK_BYTES = 512;
+
+interface PendingTask {
+  readonly bytes: number;
+  done(result: TaskResult): void;
+}
+
+/** This node's copy of the state, as the ring's thread sees it. It lasts from one round to the next. */
+export class LocalReplica {
+  /** Describes the state as it will be when all pending tasks are done. Null if this node has none. */
+  copy: Copy | null = null;
+  record: EpochRecord | null;
+  isBacklogFull = false;
+  /** How long the last digest took. */
+  digestMs = 0;
+  /** The answers and events of entries that were not safe when their ring ended. */
+  #withheld: (() => void)[] = [];
+  /** The agreed time minus this node's monotonic clock. */
+  #clockOffsetMs = 0;
+  /** The tasks without a result, from `#first` on. */
+  #pending: PendingTask[] = [];
+  #first = 0;
+  #pendingBytes = 0;
+
+  /** @throws Error if the record cannot be read */
+  constructor(
+    readonly host: ServiceHost,
+    readonly runner: Runner,
+    readonly backlogChanged: () => void,
+  ) {
+    this.record = parseRecord(host.storage.load());
+  }
+
+  /** The agreed time as this node estimates it. */
+  get nowMs(): number {
+    const nowMs = this.copy === null ? this.host.timeOfDayMs() : this.host.nowMs() + this.#clockOffsetMs;
+    return Math.max(0, Math.floor(nowMs));
+  }
+
+  /** Moves the estimate forward if it is behind the time of an entry. */
+  observeTime(nowMs: number): void {
+    this.#clockOffsetMs = Math.max(this.#clockOffsetMs, nowMs - this.host.nowMs());
+  }
+
+  run<T extends Task>(task: T, done: (result: TaskResult<T>) => void = () => undefined): void {
+    const bytes = TASK_BYTES + ("text" in task ? task.text.length : 0);
+    this.#pending.push({ bytes, done: done as PendingTask["done"] });
+    this.runner.run(task);
+    this.#account(bytes);
+  }
+
+  /** Takes the result of the oldest pending task. */
+  completed(result: TaskResult): void {
+    const task = this.#pending[this.#first++] ?? invariantViolated("a result belongs to no task");
+    if (2 * this.#first >= this.#pending.length) {
+      this.#pending = this.#pending.slice(this.#first);
+      this.#first = 0;
+    }
+    this.#account(-task.bytes);
+    task.done(result);
+  }
+
+  /** Keeps an output until it is known whether the next round that serves goes on from this copy. */
+  withhold(output: () => void): void {
+    this.#withheld.push(output);
+  }
+
+  releaseWithheld(): void {
+    for (const output of this.#withheld.splice(0)) output();
+  }
+
+  /** Replaces the state with the prepared one. @param clockOffsetMs the agreed time minus this node's monotonic clock */
+  accept(copy: Copy, clockOffsetMs: number): void {
+    if (this.copy === null || stateIdOf(this.copy) !== stateIdOf(copy)) {
+      this.#withheld = [];
+      this.#clockOffsetMs = clockOffsetMs;
+    }
+    this.copy = copy;
+    this.run({ type: "accept" });
+  }
+
+  saveRecord({ epoch, release }: Copy, done: (error: Error | null) => void): void {
+    this.record = { format: FORMATS.oldest, epoch, release };
+    this.host.storage.save(JSON.stringify(this.record), done);
+  }
+
+  #account(bytes: number): void {
+    this.#pendingBytes += bytes;
+    const isFull = this.#pendingBytes > (this.isBacklogFull ? BACKLOG_BYTES / 2 : BACKLOG_BYTES);
+    if (isFull === this.isBacklogFull) return;
+    this.isBacklogFull = isFull;
+    this.backlogChanged();
+  }
+}
+
+/** A damaged record counts as none, which is safe: the node then vouches for nothing, like one that has lost its disk. */
+function parseRecord(text: string | null): EpochRecord | null {
+  const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), recordSchema), text);
+  if (!parsed.success) return null;
+  const unreadable = unreadableFormat(parsed.output.format);
+  if (unreadable !== null) throw new Error(`its file in the state directory ${unreadable}`);
+  return parsed.output;
+}

@@ -1,0 +1,166 @@
+/** Between the nodes of a service that `defineService` made. docs/protocol/defined-services.md describes it. */
+import { ByteSpan } from "@corosync/codec";
+import * as v from "valibot";
+import { decodeText } from "./protocol.ts";
+
+export const MESSAGE = { command: 0, control: 1, slice: 2, slicePiece: 3 } as const;
+
+const RING_AT = 16;
+const ROUND_AT = 20;
+const TEXT_AT = 24;
+const COMMAND = { numberAt: 24, nowAt: 32, connectionAt: 40, textAt: 44 } as const;
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const u32 = v.pipe(count, v.maxValue(0xffff_ffff));
+
+const epoch = v.object({ sequence: count, round: count, id: v.string() });
+const release = v.object({ version: u32, operations: v.array(v.string()) });
+export const recordSchema = v.object({ format: u32, epoch, release });
+
+const copy = v.object({
+  /** The last round in which the node accepted this state. */
+  epoch,
+  /** The number of entries of that round that have been applied. */
+  applied: count,
+  /** Names the state as it was accepted; see `stateIdOf`. */
+  baseId: v.string(),
+  release,
+  /** The nodes of that round. */
+  members: v.array(u32),
+  /** The last command of each node that the state contains. It is empty if no command has run on it. */
+  lastCommands: v.array(v.object({ nodeId: u32, incarnation: u32, number: count })),
+  /** The sequence of the last quorate ring that had this state, or 0. */
+  quorateSequence: count,
+});
+
+const announcement = v.object({
+  type: v.literal("announcement"),
+  /** What this node's code declares. */
+  release,
+  copy: v.nullable(copy),
+  record: v.nullable(recordSchema),
+  /** The agreed time by this node's clock, or its time of day if it has no copy. */
+  nowMs: count,
+  isQuorate: v.boolean(),
+  /** The nodes of the cluster. The id of one whose id is not known is 0. */
+  voters: v.array(v.object({ nodeId: u32, votes: u32 })),
+  /** Whether an administrator has told it to go on in this ring. */
+  isForced: v.boolean(),
+});
+
+const control = v.variant("type", [
+  // These concern the ring, whatever their round.
+  v.object({
+    type: v.literal("hello"),
+    name: v.string(),
+    requireQuorum: v.boolean(),
+    incarnation: u32,
+    hasStopped: v.boolean(),
+  }),
+  v.object({ type: v.literal("withdrawal") }),
+  v.object({ type: v.literal("backlog"), isFull: v.boolean() }),
+  // These agree on the state.
+  v.object({ type: v.literal("nextRound") }),
+  announcement,
+  v.object({ type: v.literal("failure"), reason: v.string() }),
+  v.object({ type: v.literal("accepted") }),
+  v.object({ type: v.literal("recorded") }),
+  // These are sent while the service is serving.
+  v.object({ type: v.literal("callerLeft"), caller: v.string(), nowMs: count }),
+  v.object({ type: v.literal("tick"), nowMs: count }),
+  v.object({ type: v.literal("compare"), number: count }),
+  v.object({ type: v.literal("digest"), digest: v.nullable(u32) }),
+]);
+
+/** Orders the rounds that have chosen a state, by `sequence` and then `round`. `id` is unique among all rounds. */
+export type Epoch = v.InferOutput<typeof epoch>;
+/** A version of a service, with the names of its commands and queries. */
+export type Release = v.InferOutput<typeof release>;
+/** What a node saves on its disk before it serves. */
+export type EpochRecord = v.InferOutput<typeof recordSchema>;
+/** Describes a node's copy of the state. */
+export type Copy = v.InferOutput<typeof copy>;
+/** The first message of each member in a round. */
+export type Announcement = v.InferOutput<typeof announcement>;
+
+export interface CommandHeader {
+  /** Counts the commands of the sender's incarnation. */
+  readonly number: number;
+  readonly nowMs: number;
+  /** The caller's number on that node. */
+  readonly connection: number;
+}
+
+/** A piece of a slice of a state. An empty one ends the state. */
+export interface Piece {
+  readonly type: "piece";
+  readonly text: string;
+  readonly endsSlice: boolean;
+}
+
+export interface CommandMessage extends CommandHeader {
+  readonly type: "command";
+  readonly text: string;
+}
+
+export type ProtocolMessage = v.InferOutput<typeof control> | Piece;
+export type Message = ProtocolMessage | CommandMessage;
+
+/** A message counts only in the ring and the round for which it was sent. */
+export interface RoundTag {
+  /** The low 32 bits of the ring's sequence. */
+  readonly ring: number;
+  readonly round: number;
+}
+
+const encoder = new TextEncoder();
+const commandHeader = new ByteSpan(new Uint8Array(COMMAND.textAt));
+
+export function encodeMessage(tag: RoundTag, message: ProtocolMessage): { fn: number; bytes: ByteSpan } {
+  const text = encoder.encode(message.type === "piece" ? message.text : JSON.stringify(message));
+  const bytes = new ByteSpan(new Uint8Array(TEXT_AT + text.length));
+  writeTag(bytes, tag);
+  bytes.write(TEXT_AT, text);
+  if (message.type !== "piece") return { fn: MESSAGE.control, bytes };
+  return { fn: message.endsSlice ? MESSAGE.slice : MESSAGE.slicePiece, bytes };
+}
+
+/** Returns what precedes the text of a command, in memory that the next call overwrites. */
+export function encodeCommandHeader(tag: RoundTag, { number, nowMs, connection }: CommandHeader): ByteSpan {
+  writeTag(commandHeader, tag);
+  commandHeader.view.setFloat64(COMMAND.numberAt, number, true);
+  commandHeader.view.setFloat64(COMMAND.nowAt, nowMs, true);
+  commandHeader.setU32(COMMAND.connectionAt, connection);
+  return commandHeader;
+}
+
+function writeTag(bytes: ByteSpan, { ring, round }: RoundTag): void {
+  bytes.setU32(RING_AT, ring);
+  bytes.setU32(ROUND_AT, round);
+}
+
+/** Returns null if the message is malformed. */
+export function decodeMessage(
+  fn: number,
+  bytes: ByteSpan,
+): (RoundTag & { readonly message: Message }) | null {
+  if (bytes.length < TEXT_AT) return null;
+  const message = fn === MESSAGE.command ? decodeCommand(bytes) : decodeOther(fn, bytes);
+  return message && { ring: bytes.u32(RING_AT), round: bytes.u32(ROUND_AT), message };
+}
+
+function decodeCommand(bytes: ByteSpan): CommandMessage | null {
+  if (bytes.length < COMMAND.textAt) return null;
+  const number = bytes.view.getFloat64(bytes.offset + COMMAND.numberAt, true);
+  const nowMs = bytes.view.getFloat64(bytes.offset + COMMAND.nowAt, true);
+  if (!Number.isSafeInteger(number) || number < 0 || !Number.isSafeInteger(nowMs)) return null;
+  const text = decodeText(bytes.subarray(COMMAND.textAt));
+  return { type: "command", number, nowMs, connection: bytes.u32(COMMAND.connectionAt), text };
+}
+
+function decodeOther(fn: number, bytes: ByteSpan): ProtocolMessage | null {
+  const text = decodeText(bytes.subarray(TEXT_AT));
+  if (fn !== MESSAGE.control) return { type: "piece", text, endsSlice: fn === MESSAGE.slice };
+  const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), control), text);
+  return parsed.success ? parsed.output : null;
+}

@@ -1,0 +1,248 @@
+/**
+ * Decides from the announcements of a round whether the service may serve, and with which state. Every member has the
+ * same announcements, and so reaches the same decision.
+ *
+ * Why a service with `requireQuorum` never takes an answer back:
+ *
+ * 1. A round serves only if its members are a majority, and only after each has accepted the state and recorded the
+ *    round's epoch on its disk.
+ * 2. A command is answered only when it is safe. So every copy of that epoch has it, and so has every later copy.
+ * 3. Any later majority has a member of the last round that served. Its record names the epoch that is needed, even if
+ *    it has restarted and has no copy. A node with neither record nor copy may have lost its disk, and does not count.
+ *
+ * Epochs grow with the ring's sequence, which a node saves before it joins a ring. So a round that was given up cannot
+ * outrank a later one.
+ */
+import { invariantViolated } from "@corosync/codec";
+import type { ServiceOutline } from "./definition.ts";
+import type { Announcement, Copy, Epoch, Release } from "./messages.ts";
+import { describeNodes, isMajority } from "./voters.ts";
+
+/** An administrator writes to this key, followed by a service's name, to make it go on without the absent nodes. */
+export const FORCE_PREFIX = "runtime.force_service.";
+/** Begins every log line about a loss, so that administrators can search for one text. */
+export const LOSS_NOTICE = "The newest state may be lost";
+export const NO_QUORUM = "The cluster is not quorate on this node.";
+
+export interface Announced extends Announcement {
+  readonly nodeId: number;
+}
+
+export interface RoundFacts {
+  readonly outline: ServiceOutline;
+  /** By ascending node id. */
+  readonly members: readonly Announced[];
+  /** The members of the ring that do not have the service, such as C nodes. They cannot hold a state. */
+  readonly withoutService: readonly number[];
+  /** The epoch that follows from the ring and the round alone. */
+  readonly epoch: Epoch;
+}
+
+/** A state that goes into the result. */
+export interface Part {
+  /** Null for a new initial state. */
+  readonly copy: Copy | null;
+  /** The members that have it. */
+  readonly holders: readonly number[];
+  /** The member that multicasts it if any other lacks it. */
+  readonly sender: number;
+}
+
+export interface Plan {
+  readonly type: "serve";
+  /** In the order in which `merge` gets them. */
+  readonly parts: readonly [Part, ...Part[]];
+  /** Describes the result. */
+  readonly copy: Copy;
+  readonly nowMs: number;
+  /** Says that answered commands may be missing from the result, if so. */
+  readonly loss: string | null;
+}
+
+export type Decision =
+  | Plan
+  | { readonly type: "wait"; readonly reason: string }
+  | { readonly type: "exclude"; readonly nodeIds: readonly number[]; readonly reason: string };
+
+interface Holder extends Announced {
+  readonly copy: Copy;
+}
+
+/** Copies with the same id have had the same entries applied, because each node applies a prefix of its round's order. */
+export function stateIdOf({ applied, baseId, epoch }: Copy): string {
+  return applied === 0 ? baseId : `${epoch.id}/${applied}`;
+}
+
+export function decide(facts: RoundFacts): Decision {
+  const { outline, members, withoutService } = facts;
+  const holders = members.filter((member): member is Holder => member.copy !== null);
+  const chosen = outline.requireQuorum ? newestOf(holders) : partitionsOf(holders);
+  // Nodes that have just started may have an outdated list.
+  const { voters } = chosen[0] ?? members[0] ?? invariantViolated("a round has no members");
+  const present = [...idsOf(members), ...withoutService];
+  const absent = idsOf(voters).filter((nodeId) => !present.includes(nodeId));
+
+  let loss: string | null = null;
+  if (outline.requireQuorum) {
+    const verdict = judgeHistory(facts, chosen[0]?.copy ?? null, voters, absent);
+    if ("reason" in verdict) return { type: "wait", reason: verdict.reason };
+    loss = verdict.loss;
+  }
+  const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, holders));
+  const parts = [first, ...others] as const;
+  return (
+    versionConflict(members, first, others) ?? {
+      type: "serve",
+      parts,
+      copy: resultOf(facts, chosen, releaseOf(members, chosen, absent.length === 0)),
+      nowMs: chosen.length > 0 ? Math.max(...chosen.map(({ nowMs }) => nowMs)) : medianTimeMs(members),
+      loss,
+    }
+  );
+}
+
+function newestOf(holders: readonly Holder[]): Holder[] {
+  const byAge = (a: Holder, b: Holder) =>
+    compareEpochs(b.copy.epoch, a.copy.epoch) || b.copy.applied - a.copy.applied;
+  return holders.toSorted(byAge).slice(0, 1);
+}
+
+/** Returns one holder of each state that `merge` has to see. */
+function partitionsOf(holders: readonly Holder[]): Holder[] {
+  const ranked = holders
+    // Merging the initial state of a restarted node would bring back what commands have deleted from it.
+    .filter(({ copy }) => copy.lastCommands.length > 0)
+    .sort(
+      ({ copy: a }, { copy: b }) =>
+        b.quorateSequence - a.quorateSequence || b.members.length - a.members.length || b.applied - a.applied,
+    );
+  const chosen: Holder[] = [];
+  for (const holder of ranked) {
+    const contains = ({ copy }: Holder) =>
+      copy.epoch.id === holder.copy.epoch.id || stateIdOf(copy) === stateIdOf(holder.copy);
+    if (!chosen.some(contains)) chosen.push(holder);
+  }
+  return chosen;
+}
+
+/** Decides whether `newest` has all answered commands. Returns why the service waits, or else what may be lost. */
+function judgeHistory(
+  { outline, members }: RoundFacts,
+  newest: Copy | null,
+  voters: Announcement["voters"],
+  absent: readonly number[],
+): { readonly reason: string } | { readonly loss: string | null } {
+  if (!members.some(({ isQuorate }) => isQuorate)) return { reason: NO_QUORUM };
+  if (voters.length === 0)
+    return {
+      reason: "The nodes of the cluster are not known. Configure a nodelist or quorum.expected_votes.",
+    };
+  const witnesses = idsOf(members.filter(({ record, copy }) => record !== null || copy !== null));
+  const isOutdated = members.some(
+    ({ record }) => record !== null && (newest === null || compareEpochs(record.epoch, newest.epoch) > 0),
+  );
+  if (isMajority(voters, witnesses) && !isOutdated) return { loss: null };
+
+  const outcome = `It goes on with ${newest === null ? "its initial state" : "the newest state that is left"}.`;
+  if (absent.length > 0) {
+    const nodes = describeNodes(absent);
+    if (members.some(({ isForced }) => isForced))
+      return { loss: `${LOSS_NOTICE}: an administrator told it not to wait for ${nodes}. ${outcome}` };
+    const command = `corosync-cmapctl -s ${FORCE_PREFIX}${outline.name} str yes`;
+    return {
+      reason: `It waits for ${nodes}, which may have a newer state. Start or reconnect ${nodes}. If that is impossible, make sure that the service is not running there, and accept the loss of that state with: ${command}`,
+    };
+  }
+  if (!isMajority(voters, idsOf(members)))
+    return { reason: "It does not run on a majority of the cluster's nodes. Load it on more of them." };
+  if (isOutdated) return { loss: `${LOSS_NOTICE}: all nodes that had it have stopped. ${outcome}` };
+  const forgetful = idsOf(members).filter(
+    (nodeId) => newest?.members.includes(nodeId) && !witnesses.includes(nodeId),
+  );
+  if (forgetful.length === 0) return { loss: null };
+  return {
+    loss: `${LOSS_NOTICE}: its file is missing from the state directory of ${describeNodes(forgetful)}. ${outcome}`,
+  };
+}
+
+function partOf({ nodeId, copy }: Holder, holders: readonly Holder[]): Part {
+  const isSame = (other: Holder) =>
+    stateIdOf(other.copy) === stateIdOf(copy) && other.copy.release.version === copy.release.version;
+  return { copy, holders: idsOf(holders.filter(isSame)), sender: nodeId };
+}
+
+/** One node makes it for all, because their settings may differ. */
+function initialPart(members: readonly Announced[]): Part {
+  return { copy: null, holders: [], sender: Math.min(...idsOf(members)) };
+}
+
+/** A state cannot be converted back. The nodes of the first part go on, and those that do not fit it stay out. */
+function versionConflict(
+  members: readonly Announced[],
+  first: Part,
+  others: readonly Part[],
+): Decision | null {
+  for (const part of [first, ...others]) {
+    const version = part.copy?.release.version ?? 1;
+    const outdated = idsOf(members.filter(({ release }) => release.version < version));
+    if (outdated.length === 0) continue;
+    return {
+      type: "exclude",
+      nodeIds: part === first ? outdated : part.holders,
+      reason: `The state has version ${version}. Install that version of the service on ${describeNodes(outdated)}.`,
+    };
+  }
+  return null;
+}
+
+/**
+ * Returns the lowest declared version, and the operations that all members have.
+ * @param isComplete false if a node is absent. It may come back with the old code, so the version does not rise then.
+ */
+function releaseOf(members: readonly Announced[], chosen: readonly Holder[], isComplete: boolean): Release {
+  const earlier =
+    chosen.length > 0 ? chosen.map(({ copy }) => copy) : members.flatMap(({ record }) => record ?? []);
+  const [current] = earlier.map(({ release }) => release).sort((a, b) => b.version - a.version);
+  const declared = members.map(({ release }) => release).reduce(commonRelease);
+  return isComplete || current === undefined ? declared : commonRelease(declared, current);
+}
+
+export function commonRelease(a: Release, b: Release): Release {
+  return {
+    version: Math.min(a.version, b.version),
+    operations: a.operations.filter((name) => b.operations.includes(name)),
+  };
+}
+
+function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holder[], release: Release): Copy {
+  let epoch = ofRing;
+  // The ring's sequence starts again if all members have lost their ring id files.
+  for (const { epoch: known } of members.flatMap(({ copy, record }) => copy ?? record ?? []))
+    if (compareEpochs(known, epoch) >= 0)
+      epoch = { ...epoch, sequence: known.sequence, round: known.round + 1 };
+  const first = chosen[0]?.copy;
+  return {
+    epoch,
+    applied: 0,
+    baseId: first !== undefined && chosen.length === 1 ? stateIdOf(first) : epoch.id,
+    release,
+    members: idsOf(members),
+    lastCommands: first?.lastCommands ?? [],
+    quorateSequence: members.some(({ isQuorate }) => isQuorate)
+      ? ofRing.sequence
+      : (first?.quorateSequence ?? 0),
+  };
+}
+
+function medianTimeMs(members: readonly Announced[]): number {
+  const times = members.map(({ nowMs }) => nowMs).sort((a, b) => a - b);
+  return times[times.length >> 1] ?? 0;
+}
+
+function compareEpochs(a: Epoch, b: Epoch): number {
+  return a.sequence - b.sequence || a.round - b.round;
+}
+
+function idsOf(nodes: readonly { readonly nodeId: number }[]): number[] {
+  return nodes.map(({ nodeId }) => nodeId);
+}

@@ -1,0 +1,60 @@
+import type { LogLevel } from "@corosync/codec/internal";
+import type { ServiceHost } from "../engine.ts";
+import type { ServiceOutline } from "./definition.ts";
+
+/** Whether the service takes calls on this node. `reason` is one or more sentences. */
+export type Availability =
+  | { readonly state: "serving" }
+  | { readonly state: "synchronizing" | "joining" | "waiting" | "stopped"; readonly reason: string };
+
+type ProblemKind = "conflict" | "difference" | "serialization" | "upgrade";
+
+/** Writes a service's log lines, and its keys in the node's map, from which health, metrics and the doctor are made. */
+export class ServiceStatus {
+  readonly #prefix: string;
+  readonly #problems = new Map<ProblemKind, string>();
+
+  constructor(
+    readonly outline: ServiceOutline,
+    readonly host: ServiceHost,
+  ) {
+    this.#prefix = `runtime.defined_services.${outline.name}.`;
+    this.setNumber("declared_version", outline.version);
+    this.setNumber("version", 0);
+    this.setNumber("bytes", 0);
+  }
+
+  log(level: LogLevel, text: string): void {
+    this.host.log(level, `Service ${this.outline.name}: ${text}`);
+  }
+
+  /** Logs an error that may repeat with every command. */
+  logRarely(text: string): void {
+    this.host.logRarely("error", this.outline.name, `Service ${this.outline.name}: ${text}`);
+  }
+
+  setNumber(key: "declared_version" | "version" | "bytes", value: number): void {
+    this.host.map.setNumber(this.#prefix + key, "u32", value);
+  }
+
+  setAvailability(availability: Availability): void {
+    this.#setText("reason", availability.state === "serving" ? "" : availability.reason);
+    this.#setText("state", availability.state);
+  }
+
+  /** Lists and logs a problem, or with null ends the one of this kind. */
+  setProblem(kind: ProblemKind, text: string | null): void {
+    if (text === null) this.#problems.delete(kind);
+    else if (this.#problems.get(kind) !== text) {
+      this.#problems.set(kind, text);
+      this.log("error", text);
+    }
+    this.#setText("problem", [...this.#problems.values()].join(" "));
+  }
+
+  /** The text may quote an error of the author's code, and the map refuses some characters and lengths. */
+  #setText(key: string, text: string): void {
+    if (text === "") this.host.map.delete(this.#prefix + key);
+    else this.host.map.setString(this.#prefix + key, text.slice(0, 800).replace(/\p{Cc}/gu, " "));
+  }
+}

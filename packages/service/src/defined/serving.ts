@@ -1,0 +1,193 @@
+import { ByteSpan } from "@corosync/codec";
+import { requestHeader } from "../message-header.ts";
+import { callerOf, isCallerOn, type Member } from "./caller.ts";
+import type { Call, Client, SentCommand } from "./calls.ts";
+import type { Caller } from "./definition.ts";
+import { type CommandMessage, type Copy, encodeCommandHeader, MESSAGE, type Message } from "./messages.ts";
+import { decodeText, REQUEST } from "./protocol.ts";
+import type { Round } from "./round.ts";
+import { StateComparison } from "./state-comparison.ts";
+import type { Effects, Entry } from "./tasks.ts";
+
+const payload = new ByteSpan(new Uint8Array(0));
+
+/**
+ * The part of a round in which the members have one state: it multicasts commands, and applies them in the ring's order.
+ *
+ * An entry that is not safe when the ring ends is applied too, because another member may have found it safe and
+ * answered. But its own answer and events are withheld until a later round goes on from this state.
+ */
+export class Serving {
+  readonly #comparison: StateComparison;
+  /** Only the lowest member watches the timers. When one is due it multicasts a tick, which advances the agreed time. */
+  #ticker:
+    | { readonly state: "off" | "idle" | "sent" }
+    | { readonly state: "armed"; readonly atMs: number; cancel(): void };
+
+  /** @param copy the replica's description, which this class keeps up to date */
+  constructor(
+    readonly round: Round,
+    readonly copy: Copy,
+    beginNextRound: () => void,
+  ) {
+    this.#comparison = new StateComparison(round, beginNextRound);
+    this.#ticker = { state: copy.members[0] === round.self.nodeId ? "idle" : "off" };
+  }
+
+  start(nowMs: number, isSafe: boolean): void {
+    const { epoch, release } = this.copy;
+    if (isSafe) this.#concludeEarlierCalls();
+    const view = {
+      epochId: epoch.id,
+      members: [...this.round.members.values()],
+      operations: release.operations,
+    };
+    this.#apply({ type: "start", view, nowMs }, isSafe);
+  }
+
+  end(): void {
+    this.#comparison.end();
+    if (this.#ticker.state === "armed") this.#ticker.cancel();
+    this.#ticker = { state: "off" };
+  }
+
+  /** Multicasts the command in a client's request. Returns false if the ring has no room. */
+  sendCommand(client: Client, request: ByteSpan): boolean {
+    const { calls, replica, host, tag } = this.round;
+    const header = encodeCommandHeader(tag, {
+      number: calls.nextCommandNumber,
+      nowMs: replica.nowMs,
+      connection: client.connection.id,
+    });
+    payload.pointAt(
+      request.bytes,
+      request.view,
+      request.offset + requestHeader.size,
+      request.length - requestHeader.size,
+    );
+    if (!host.multicast(MESSAGE.command, header, payload)) return false;
+    calls.addCommand(client, request.length);
+    return true;
+  }
+
+  /** Runs the query in a client's request, after that client's earlier commands. */
+  query(client: Client, request: ByteSpan): void {
+    const call = this.round.calls.add(client, REQUEST.query, request.length);
+    const text = decodeText(request.subarray(requestHeader.size));
+    if (client.awaited === null) this.#runQuery(call, text, true);
+    else client.awaited.queries.push({ call, text });
+  }
+
+  clientLeft({ connection }: Client): void {
+    this.#sendCallerLeft(callerOf(this.round.self, connection.id));
+  }
+
+  deliver(sender: Member, message: Message, isSafe: boolean): void {
+    switch (message.type) {
+      case "command":
+        this.#applyCommand(sender, message, isSafe);
+        break;
+      case "callerLeft":
+      case "tick":
+        this.#apply(message, isSafe);
+        break;
+      case "compare":
+        this.#comparison.compare(message.number);
+        break;
+      case "digest":
+        this.#comparison.receiveDigest(sender.nodeId, message.digest);
+        break;
+    }
+  }
+
+  /** The state now tells what has become of the commands that were under way when the last round ended. */
+  #concludeEarlierCalls(): void {
+    const { replica, calls, self, outline } = this.round;
+    replica.releaseWithheld();
+    const last = this.copy.lastCommands.find(({ nodeId }) => nodeId === self.nodeId);
+    const lastNumber = last?.incarnation === self.incarnation ? last.number : 0;
+    // Without requireQuorum, a command that is not in this state may be in that of another partition.
+    calls.abandon(
+      ({ number, isOrdered }) => (outline.requireQuorum ? number <= lastNumber : isOrdered),
+      "The members changed before this node had the result.",
+    );
+  }
+
+  #applyCommand(sender: Member, { number, nowMs, connection, text }: CommandMessage, isSafe: boolean): void {
+    const { self, calls } = this.round;
+    const { lastCommands } = this.copy;
+    const known = lastCommands.findIndex(({ nodeId }) => nodeId === sender.nodeId);
+    lastCommands[known < 0 ? lastCommands.length : known] = {
+      nodeId: sender.nodeId,
+      incarnation: sender.incarnation,
+      number,
+    };
+
+    const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
+    const caller = callerOf(sender, connection);
+    this.#apply({ type: "command", text, caller, nowMs, needsReply: own !== undefined }, isSafe, own);
+    if (own === undefined) return;
+    if (own.call.client.awaited === own) own.call.client.awaited = null;
+    for (const query of own.queries) this.#runQuery(query.call, query.text, isSafe);
+  }
+
+  #runQuery(call: Call, text: string, isSafe: boolean): void {
+    const { replica } = this.round;
+    this.#comparison.stateUsed();
+    replica.run({ type: "query", text }, (effects) => this.#output(effects, isSafe, call));
+  }
+
+  #apply(entry: Entry, isSafe: boolean, own?: SentCommand): void {
+    const { replica, calls } = this.round;
+    this.copy.applied++;
+    this.#comparison.stateUsed();
+    replica.observeTime(entry.nowMs);
+    replica.run(entry, (effects) => {
+      if (own !== undefined && isSafe) calls.commands.delete(own.number);
+      if (entry.type === "tick" && this.#ticker.state === "sent") this.#ticker = { state: "idle" };
+      if (effects.nextTimerMs !== undefined) this.#tickAt(effects.nextTimerMs);
+      if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
+      this.#output(effects, isSafe, own?.call);
+    });
+  }
+
+  #output(effects: Effects, isSafe: boolean, call: Call | undefined): void {
+    const { replica, calls, status, outline } = this.round;
+    if (!isSafe) {
+      replica.withhold(() => this.#output(effects, true, call));
+      return;
+    }
+    let { lostEvent } = effects;
+    for (const event of effects.events ?? []) if (!calls.emit(event)) lostEvent = "It is larger than 1 MiB.";
+    if (lostEvent !== undefined) {
+      status.logRarely(`An event cannot be sent. ${lostEvent}`);
+      calls.closeSubscriptions(`An event of the service ${outline.name} cannot be sent.`);
+    }
+    for (const mistake of effects.mistakes ?? []) status.logRarely(mistake);
+    if (call !== undefined && effects.reply !== undefined) calls.answer(call, effects.reply);
+  }
+
+  /** Reports the clients that left while the service was not serving, or whose report was lost with its round. */
+  #reportClosedClients(callers: readonly Caller[]): void {
+    const { self, calls } = this.round;
+    const connected = new Set([...calls.clients.keys()].map(({ id }) => callerOf(self, id)));
+    for (const caller of callers)
+      if (isCallerOn(caller, self) && !connected.has(caller)) this.#sendCallerLeft(caller);
+  }
+
+  #sendCallerLeft(caller: Caller): void {
+    this.round.send({ type: "callerLeft", caller, nowMs: this.round.replica.nowMs });
+  }
+
+  /** A tick that comes too early, because its timer was cancelled, does no harm. */
+  #tickAt(atMs: number): void {
+    const { host, replica, send } = this.round;
+    if (this.#ticker.state === "armed" && atMs < this.#ticker.atMs) this.#ticker.cancel();
+    else if (this.#ticker.state !== "idle") return;
+    const cancel = host.setTimer(Math.max(0, atMs - replica.nowMs), () => {
+      this.#ticker = { state: "sent" };
+      send({ type: "tick", nowMs: replica.nowMs });
+    });
+    this.#ticker = { state: "armed", atMs, cancel };
+  }
+}

@@ -1,0 +1,94 @@
+import type { Round } from "./round.ts";
+import { describeNodes } from "./voters.ts";
+
+/** The pause between comparisons is this many times as long as a digest takes, within the two limits. */
+const PAUSE_FACTOR = 20;
+const PAUSE_MIN_MS = 1000;
+const PAUSE_MAX_MS = 40_000;
+
+/**
+ * Compares the members' states from time to time, while the service is in use. Each member computes a digest where
+ * `compare` stands in the order. This also measures the state, and shows whether it could be sent to a node that joins.
+ */
+export class StateComparison {
+  /** The number of comparisons that have begun. Several members may ask for the same one. */
+  #count = 0;
+  /** The digests of the comparison that is under way. That of a state which cannot be serialized is null. */
+  #digests: Map<number, number | null> | null = null;
+  #isStateUsed = false;
+  #cancelTimer: (() => void) | null = null;
+
+  /** @param differed called when some members have given up their copies, and need the state again */
+  constructor(
+    readonly round: Round,
+    readonly differed: () => void,
+  ) {}
+
+  /** The author's code has run, so the state may have changed. */
+  stateUsed(): void {
+    if (this.#isStateUsed) return;
+    this.#isStateUsed = true;
+    if (this.#digests === null) this.#schedule();
+  }
+
+  end(): void {
+    this.#cancelTimer?.();
+  }
+
+  compare(number: number): void {
+    if (number !== this.#count) return;
+    const { replica, host, status, send } = this.round;
+    const startMs = host.nowMs();
+    this.#count++;
+    this.#digests = new Map();
+    this.#isStateUsed = false;
+    this.#cancelTimer?.();
+    replica.run({ type: "digest" }, (result) => {
+      replica.digestMs = host.nowMs() - startMs;
+      if ("failure" in result) {
+        const advice = "Correct the state with a command before you restart any node.";
+        status.setProblem(
+          "serialization",
+          `The state cannot be sent to a node that joins. ${result.failure}. ${advice}`,
+        );
+        send({ type: "digest", digest: null });
+        return;
+      }
+      status.setProblem("serialization", null);
+      status.setNumber("bytes", result.bytes);
+      send({ type: "digest", digest: result.digest });
+    });
+  }
+
+  receiveDigest(nodeId: number, digest: number | null): void {
+    const digests = this.#digests?.set(nodeId, digest);
+    if (digests?.size !== this.round.members.size) return;
+    this.#digests = null;
+    if (new Set(digests.values()).size > 1) this.#resolveDifference(digests);
+    else if (this.#isStateUsed) this.#schedule();
+  }
+
+  #schedule(): void {
+    const { host, replica, send } = this.round;
+    const pauseMs = Math.min(Math.max(PAUSE_FACTOR * replica.digestMs, PAUSE_MIN_MS), PAUSE_MAX_MS);
+    this.#cancelTimer = host.setTimer(pauseMs, () => send({ type: "compare", number: this.#count }));
+  }
+
+  /** The state that most members have stays, if it can be sent; among equals, that of the lowest node. */
+  #resolveDifference(digests: ReadonlyMap<number, number | null>): void {
+    const { members, status, replica, self } = this.round;
+    const nodeIds = [...members.keys()];
+    let kept: number[] = [];
+    for (const nodeId of nodeIds) {
+      const same = nodeIds.filter((other) => digests.get(other) === digests.get(nodeId));
+      if (digests.get(nodeId) !== null && same.length > kept.length) kept = same;
+    }
+    const replaced = nodeIds.filter((nodeId) => !kept.includes(nodeId));
+    status.setProblem(
+      "difference",
+      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it; callers may have got wrong answers. A query changes the state, a command depends on more than its arguments, or the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
+    );
+    if (replaced.includes(self.nodeId)) replica.copy = null;
+    this.differed();
+  }
+}

@@ -1,0 +1,308 @@
+import { invariantViolated } from "@corosync/codec";
+import type { TypedEvent } from "../client/listeners.ts";
+import { VALUES } from "../serializer.ts";
+import type { ServiceSettings } from "../service-package.ts";
+import { isCallerOn, nodeOfCaller } from "./caller.ts";
+import type { Caller, CommandContext, ServiceDefinition, Synchronized, Timers } from "./definition.ts";
+import type { Piece } from "./messages.ts";
+import { describeThrown, MAX_BYTES, operationOf, type Reply } from "./protocol.ts";
+import { cloneSnapshot, digestOf, LAST_PIECE, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
+import type { Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
+import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
+
+/** So that one entry takes a bounded time when many timers are due at once. The next entry runs more of them. */
+const TIMERS_PER_ENTRY = 1000;
+
+type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Reply;
+
+/** Holds the state of a service, and is the only class that calls the author's code. */
+export class StateMachine {
+  /** Until the first `accept` this is an initial state, which nobody sees. */
+  snapshot: Snapshot;
+  #view: RoundView = { epochId: "", members: [], operations: [] };
+  #memberIds: readonly number[] = [];
+  #writer: Iterator<Piece, undefined> | null = null;
+  readonly #readers = new Map<number, PieceReader>();
+  #prepared: Snapshot | null = null;
+
+  /** @throws what `initial` and `upgrades` throw; TypeError if their state could never be sent to another node */
+  constructor(
+    readonly definition: ServiceDefinition,
+    readonly settings: ServiceSettings,
+  ) {
+    this.snapshot = this.#upgraded(cloneSnapshot(this.#initial()), definition.version ?? 1);
+  }
+
+  run(task: Task): TaskResult {
+    switch (task.type) {
+      case "query": {
+        const { state, version } = this.snapshot;
+        return { reply: replyOf(this.#call(this.definition.queries ?? {}, task.text, state, { version })) };
+      }
+      case "digest":
+        return orFailure(() => digestOf(this.snapshot));
+      case "write":
+        return orFailure(() => {
+          this.#writer ??= writePieces(task.isInitial ? this.#initial() : this.snapshot);
+          return this.#writer.next().value ?? LAST_PIECE;
+        });
+      case "read":
+        this.#readerOf(task.sender).read(task.piece);
+        return null;
+      case "prepare":
+        return orFailure(() => this.#prepare(task));
+      case "accept":
+        this.snapshot = this.#prepared ?? invariantViolated("a state is accepted, but none is prepared");
+        return this.run({ type: "reset" });
+      case "reset":
+        this.#writer = null;
+        this.#readers.clear();
+        this.#prepared = null;
+        return null;
+      default:
+        return this.#apply(task);
+    }
+  }
+
+  #apply(entry: Entry): Effects {
+    const { snapshot } = this;
+    const effects: Effects = {};
+    if (entry.type === "start") this.#enter(entry.view);
+    snapshot.nowMs = Math.max(snapshot.nowMs, entry.nowMs);
+    this.#runDueTimers(effects);
+
+    if (entry.type === "command") {
+      snapshot.callers.add(entry.caller);
+      const outcome = this.#command(entry.text, entry.caller, effects);
+      if (entry.needsReply) effects.reply = replyOf(outcome);
+    } else if (entry.type === "callerLeft") {
+      this.#removeCaller(snapshot, entry.caller, effects);
+    } else if (entry.type === "start") {
+      this.#removeAbsentCallers(snapshot, effects);
+      effects.callers = [...snapshot.callers];
+      const synchronized: Synchronized = { type: "synchronized", members: this.#memberIds };
+      emit(effects, synchronized);
+    }
+    const nextTimer = snapshot.timers.inOrder[0];
+    if (nextTimer !== undefined) effects.nextTimerMs = nextTimer.atMs;
+    return effects;
+  }
+
+  #enter(view: RoundView): void {
+    this.#view = view;
+    this.#memberIds = Object.freeze(view.members.map(({ nodeId }) => nodeId));
+  }
+
+  #command(text: string, caller: Caller, effects: Effects): Outcome {
+    const { snapshot } = this;
+    return this.#call(
+      this.definition.commands,
+      text,
+      snapshot.state,
+      this.#context(snapshot, caller, effects),
+    );
+  }
+
+  #call<Context>(
+    operations: Readonly<Record<string, (state: object, argument: never, context: Context) => unknown>>,
+    text: string,
+    state: object,
+    context: Context,
+  ): Outcome {
+    const name = operationOf(text);
+    const operation = this.#view.operations.includes(name) ? operations[name] : undefined;
+    if (operation === undefined) {
+      const cause = `Not all nodes have this operation: the service runs at version ${this.snapshot.version}.`;
+      return { kind: "unsupported", text: `${cause} Upgrade all nodes before the programs that call it.` };
+    }
+    try {
+      const argument = VALUES.parse(text.slice(name.length + 1));
+      return { result: requireSynchronous(operation(state, argument as never, context)) };
+    } catch (thrown) {
+      return { thrown };
+    }
+  }
+
+  #context(snapshot: Snapshot, caller: Caller, effects: Effects): CommandContext<TypedEvent> {
+    return {
+      caller,
+      nodeId: nodeOfCaller(caller),
+      members: this.#memberIds,
+      version: snapshot.version,
+      now: snapshot.nowMs,
+      timers: this.#timers(snapshot, caller),
+      emit: (event) => emit(effects, event),
+    };
+  }
+
+  #timers(snapshot: Snapshot, caller: Caller): Timers {
+    return {
+      set: (key, delayMs, command, argument) => {
+        if (typeof key !== "string") throw new TypeError("The key of a timer must be a string");
+        // A timer that sets itself again must not be due in the same entry.
+        const atMs = snapshot.nowMs + Math.max(1, Math.ceil(delayMs));
+        if (!Number.isSafeInteger(atMs))
+          throw new RangeError(`The delay of a timer must be finite, but is ${delayMs}`);
+        if (!Object.hasOwn(this.definition.commands, command) || !this.#view.operations.includes(command))
+          throw new RangeError(`A timer cannot run "${command}", which is not a command on all nodes`);
+        setTimer(snapshot.timers, { key, atMs, text: `${command} ${VALUES.stringify(argument)}`, caller });
+      },
+      cancel: (key) => cancelTimer(snapshot.timers, key),
+    };
+  }
+
+  #runDueTimers(effects: Effects): void {
+    for (let count = 0; count < TIMERS_PER_ENTRY; count++) {
+      const timer = takeDueTimer(this.snapshot.timers, this.snapshot.nowMs);
+      if (timer === null) return;
+      const outcome = this.#command(timer.text, timer.caller, effects);
+      if ("result" in outcome) continue;
+      const cause = "thrown" in outcome ? outcome.thrown : outcome.text;
+      noteMistake(effects, `The command ${operationOf(timer.text)} of a timer`, cause);
+    }
+  }
+
+  #removeAbsentCallers(snapshot: Snapshot, effects: Effects): void {
+    for (const caller of snapshot.callers) {
+      const isPresent = this.#view.members.some((member) => isCallerOn(caller, member));
+      if (!isPresent) this.#removeCaller(snapshot, caller, effects);
+    }
+  }
+
+  #removeCaller(snapshot: Snapshot, caller: Caller, effects: Effects): void {
+    if (!snapshot.callers.delete(caller)) return;
+    try {
+      requireSynchronous(
+        this.definition.callerLeft?.(snapshot.state, caller, this.#context(snapshot, caller, effects)),
+      );
+    } catch (thrown) {
+      noteMistake(effects, "callerLeft", thrown);
+    }
+  }
+
+  #initial(): Snapshot {
+    const state = requireObject(this.definition.initial(this.settings), "initial");
+    return { state, version: 1, nowMs: 0, callers: new Set(), timers: { byKey: new Map(), inOrder: [] } };
+  }
+
+  #readerOf(sender: number): PieceReader {
+    const reader = this.#readers.get(sender) ?? new PieceReader();
+    this.#readers.set(sender, reader);
+    return reader;
+  }
+
+  #prepare({ parts, version, view }: Prepare): TaskResult<Prepare> {
+    this.#enter(view);
+    const [first, ...others] = parts.map(({ sender, members }) => ({
+      snapshot: sender === null ? this.snapshot : this.#readerOf(sender).finish(),
+      members,
+    }));
+    if (first === undefined) return invariantViolated("a state is prepared from no parts");
+    if (others.length > 0) {
+      this.#prepared = this.#merged(first, others, version);
+      return { upgradeFailure: null };
+    }
+    const upgraded = orFailure(() => this.#upgraded(first.snapshot, version));
+    this.#prepared = "failure" in upgraded ? first.snapshot : upgraded;
+    return { upgradeFailure: "failure" in upgraded ? upgraded.failure : null };
+  }
+
+  /** Converts a copy, so that an upgrade that throws leaves the state as it was. */
+  #upgraded(old: Snapshot, version: number): Snapshot {
+    const steps = Object.entries(this.definition.upgrades ?? {}).filter(
+      ([to]) => Number(to) > old.version && Number(to) <= version,
+    );
+    if (steps.length === 0) return { ...old, version };
+    const snapshot = { ...cloneSnapshot(old), version };
+    for (const [to, upgrade] of steps)
+      snapshot.state = requireObject(upgrade(snapshot.state), `upgrades.${to}`);
+    return cloneSnapshot(snapshot);
+  }
+
+  /** All parts are received copies, so a `merge` that throws leaves every node's own state as it was. */
+  #merged(first: ReceivedPart, others: readonly ReceivedPart[], version: number): Snapshot {
+    const readyPart = (part: ReceivedPart) => {
+      const snapshot = this.#upgraded(part.snapshot, version);
+      // Otherwise `merge` might prefer the entry of a caller that has gone to that of its successor.
+      this.#removeAbsentCallers(snapshot, {});
+      return { ...snapshot, members: part.members };
+    };
+    const { members, ...merged } = readyPart(first);
+    const rest = others.map(readyPart);
+    const otherStates = rest.map((part) => ({ state: part.state, members: part.members }));
+    merged.state = requireObject(
+      this.definition.merge?.([{ state: merged.state, members }, ...otherStates]),
+      "merge",
+    );
+    for (const { callers, timers, nowMs } of rest) {
+      merged.nowMs = Math.max(merged.nowMs, nowMs);
+      for (const caller of callers) merged.callers.add(caller);
+      for (const timer of timers.inOrder)
+        if (!merged.timers.byKey.has(timer.key)) setTimer(merged.timers, timer);
+    }
+    return merged;
+  }
+}
+
+interface ReceivedPart {
+  readonly snapshot: Snapshot;
+  readonly members: readonly number[];
+}
+
+function orFailure<Result>(work: () => Result): Result | Failure {
+  try {
+    return work();
+  } catch (error) {
+    return { failure: describeThrown(error).message };
+  }
+}
+
+/** Refuses a huge text here, so that the ring's thread never gets it. The exact limit is in bytes, and is checked there. */
+function serialize(value: unknown): string {
+  const text = VALUES.stringify(value);
+  if (text.length > MAX_BYTES) throw new RangeError("It is larger than 1 MiB.");
+  return text;
+}
+
+function replyOf(outcome: Outcome): Reply {
+  if ("kind" in outcome) return outcome;
+  if ("thrown" in outcome) return { kind: "thrown", text: VALUES.stringify(describeThrown(outcome.thrown)) };
+  try {
+    return { kind: "result", text: serialize(outcome.result) };
+  } catch (error) {
+    return {
+      kind: "unsendable",
+      text: `It has run, but its result cannot be sent. ${describeThrown(error).message}`,
+    };
+  }
+}
+
+/** It never throws, because the command has usually changed the state by then. */
+function emit(effects: Effects, event: TypedEvent): void {
+  try {
+    if (typeof event?.type !== "string") throw new TypeError("It must be an object whose type is a string.");
+    effects.events ??= [];
+    effects.events.push(serialize(event));
+  } catch (error) {
+    effects.lostEvent = describeThrown(error).message;
+  }
+}
+
+function noteMistake(effects: Effects, subject: string, thrown: unknown): void {
+  effects.mistakes ??= [];
+  effects.mistakes.push(`${subject} failed: ${describeThrown(thrown).message}`);
+}
+
+/** @throws TypeError for a promise */
+function requireSynchronous<T>(result: T): T {
+  if (!(result instanceof Promise)) return result;
+  result.catch(() => undefined);
+  throw new TypeError("The functions of a service must be synchronous, but one returned a promise");
+}
+
+function requireObject(state: unknown, source: string): object {
+  if (typeof state === "object" && state !== null) return requireSynchronous(state);
+  throw new TypeError(
+    `${source} must return an object that commands can change, but returned ${typeof state}`,
+  );
+}

@@ -1,0 +1,117 @@
+/** What the ring's thread asks of the state machine. Tasks and results are JSON, because they cross to another process. */
+import type { ServiceHost } from "../engine.ts";
+import type { Member } from "./caller.ts";
+import type { Caller } from "./definition.ts";
+import type { Piece } from "./messages.ts";
+import type { Reply } from "./protocol.ts";
+
+/** What the author's code can see of a round. */
+export interface RoundView {
+  readonly epochId: string;
+  readonly members: readonly Member[];
+  /** The commands and queries that all nodes have. */
+  readonly operations: readonly string[];
+}
+
+/** A change of the state. All members of a round apply the same entries in the same order. */
+export type Entry = { readonly nowMs: number } & (
+  | { readonly type: "start"; readonly view: RoundView }
+  | { readonly type: "command"; readonly text: string; readonly caller: Caller; readonly needsReply: boolean }
+  | { readonly type: "callerLeft"; readonly caller: Caller }
+  | { readonly type: "tick" }
+);
+
+/** What an entry or query has to tell. Fields are absent when they would be empty, because most are. */
+export interface Effects {
+  reply?: Reply;
+  /** Serialized events. */
+  events?: string[];
+  /** Why an event could not be serialized. */
+  lostEvent?: string;
+  /** Exceptions that have no caller to go to, as sentences. */
+  mistakes?: string[];
+  /** When the first timer is due, in the agreed time. */
+  nextTimerMs?: number;
+  /** After `start`: the callers that the state knows. */
+  callers?: Caller[];
+}
+
+/** Makes one state of the parts, without replacing the present state. */
+export interface Prepare {
+  readonly type: "prepare";
+  /** `sender` is the node whose pieces were read, or null for this node's own state. */
+  readonly parts: readonly { readonly sender: number | null; readonly members: readonly number[] }[];
+  readonly version: number;
+  readonly view: RoundView;
+}
+
+export type Task =
+  | Entry
+  | { readonly type: "query"; readonly text: string }
+  | { readonly type: "digest" }
+  /** Forgets the pieces and the prepared state of an earlier round. */
+  | { readonly type: "reset" }
+  /** Returns the next piece of this node's state, or of a new initial state. */
+  | { readonly type: "write"; readonly isInitial: boolean }
+  | { readonly type: "read"; readonly sender: number; readonly piece: Piece }
+  | Prepare
+  /** Replaces the state with the prepared one. */
+  | { readonly type: "accept" };
+
+export interface Failure {
+  readonly failure: string;
+}
+
+interface Results
+  extends Record<Entry["type"] | "query", Effects>,
+    Record<"reset" | "read" | "accept", null> {
+  digest: { readonly digest: number; readonly bytes: number } | Failure;
+  write: Piece | Failure;
+  /** After a failed upgrade, the prepared state is the old one. */
+  prepare: { readonly upgradeFailure: string | null } | Failure;
+}
+
+export type TaskResult<T extends Task = Task> = Results[T["type"]];
+
+/** Runs the state machine. It reports one result for each task, in order, and never within `run`. */
+export interface Runner {
+  start(listener: RunnerListener, host: ServiceHost): void;
+  run(task: Task): void;
+  stop(): void;
+}
+
+export interface RunnerListener {
+  completed(result: TaskResult): void;
+  /** The author's code has thrown outside a task, as an unawaited promise does. The state machine goes on. */
+  uncaught(text: string): void;
+  /** The state is gone, and no more results follow. `reason` is a sentence. */
+  failed(reason: string): void;
+}
+
+/** Runs the state machine in the ring's thread. It is for tests and the simulator, where a service is not a module. */
+export class InlineRunner implements Runner {
+  readonly #tasks: Task[] = [];
+  #schedule: (() => void) | null = null;
+
+  /** @param delayMs returns how long the next tasks wait */
+  constructor(
+    readonly machine: { run(task: Task): TaskResult },
+    readonly delayMs: () => number = () => 0,
+  ) {}
+
+  start(listener: RunnerListener, host: ServiceHost): void {
+    const runAll = () => {
+      for (const task of this.#tasks.splice(0)) listener.completed(this.machine.run(task));
+    };
+    this.#schedule = () => host.setTimer(this.delayMs(), runAll);
+  }
+
+  run(task: Task): void {
+    if (this.#tasks.push(task) === 1) this.#schedule?.();
+  }
+
+  stop(): void {
+    this.#schedule = null;
+    this.#tasks.length = 0;
+  }
+}

@@ -1,0 +1,44 @@
+import { type Icmap, nodeKey } from "@corosync/icmap";
+import type { Announcement } from "./messages.ts";
+
+type Voters = Announcement["voters"];
+
+/** Stands for a node that the configuration counts, but whose id it does not give. */
+const UNKNOWN_NODE = 0;
+/** PROCESSOR_COUNT_MAX. */
+const NODES_MAX = 384;
+
+/** Returns the nodes of the cluster with their votes. The list is empty if the map does not say how many there are. */
+export function votersOf(map: Icmap, ringMembers: readonly number[]): Voters {
+  const listed: Voters = [];
+  const key = (field: string) => nodeKey(listed.length, field);
+  while (["nodeid", "name", "ring0_addr"].some((field) => map.has(key(field)))) {
+    const nodeId = map.number(key("nodeid"), "u32") ?? UNKNOWN_NODE;
+    listed.push({ nodeId, votes: map.number(key("quorum_votes"), "u32") ?? 1 });
+  }
+  if (listed.length > 0 && listed.every(({ nodeId }) => nodeId !== UNKNOWN_NODE)) return listed;
+
+  // With udp and udpu the list may lack ids, or be missing. Only the number of nodes is known then.
+  const count = listed.length || (map.number("quorum.expected_votes", "u32") ?? 0);
+  if (count === 0) return [];
+  const length = Math.min(Math.max(count, ringMembers.length), NODES_MAX);
+  return Array.from({ length }, (_, index) => ({ nodeId: ringMembers[index] ?? UNKNOWN_NODE, votes: 1 }));
+}
+
+/**
+ * Whether these nodes have more than half of the votes, or half of them with the voter of the lowest id. Any two such
+ * sets share a node. Two quorate rings need not, under `two_node`, `last_man_standing` or a quorum device.
+ */
+export function isMajority(voters: Voters, nodeIds: readonly number[]): boolean {
+  let lead = 0;
+  for (const { nodeId, votes } of voters) lead += nodeIds.includes(nodeId) ? votes : -votes;
+  if (lead !== 0) return lead > 0;
+  const voting = voters.filter(({ votes }) => votes > 0).map(({ nodeId }) => nodeId);
+  return nodeIds.includes(Math.min(...voting));
+}
+
+/** Returns words such as "node 2" or "nodes 1, 3". */
+export function describeNodes(nodeIds: readonly number[]): string {
+  if (nodeIds.includes(UNKNOWN_NODE)) return "the other nodes";
+  return `${nodeIds.length === 1 ? "node" : "nodes"} ${nodeIds.join(", ")}`;
+}

@@ -1,0 +1,74 @@
+/** The process of one service. It imports the author's module, and runs the tasks that its node sends. */
+import { writeFile } from "node:fs/promises";
+import { getPriority, setPriority } from "node:os";
+import { outlineOf, type ServiceDefinition } from "./defined/definition.ts";
+import { describeThrown } from "./defined/protocol.ts";
+import { StateMachine } from "./defined/state-machine.ts";
+import type { Task, TaskResult } from "./defined/tasks.ts";
+import { type FromProcess, isLongTask, type ToProcess } from "./process/process-messages.ts";
+
+/** Results are sent at least this often, so that many slow commands do not look like one that hangs. */
+const TURN_MS = 20;
+
+/** A message fails only when the node has gone, and this process then ends. */
+function send(message: FromProcess): Promise<unknown> {
+  return new Promise((resolve) => process.send?.(message, resolve));
+}
+
+async function load(url: string, settings: ReadonlyMap<string, string>): Promise<void> {
+  const definition: ServiceDefinition | undefined = (await import(/* webpackIgnore: true */ url)).service
+    ?.definition;
+  if (definition !== undefined) serve(new StateMachine(definition, settings));
+  await send({ type: "loaded", outline: definition === undefined ? null : outlineOf(definition) });
+}
+
+function serve(machine: StateMachine): void {
+  let running = Promise.resolve();
+  process.on("message", (message: ToProcess) => {
+    if (message.type === "tasks") running = running.then(() => runTasks(machine, message.tasks)).catch(fail);
+  });
+}
+
+async function runTasks(machine: StateMachine, tasks: readonly Task[]): Promise<void> {
+  const results: TaskResult[] = [];
+  let turnStartMs = performance.now();
+  let followsLongTask = false;
+  for (const task of tasks) {
+    // The node takes its time limit from the first task that has no result.
+    const endsTurn = isLongTask(task) || followsLongTask || performance.now() - turnStartMs > TURN_MS;
+    if (endsTurn && results.length > 0) {
+      await send({ type: "results", results: results.splice(0) });
+      turnStartMs = performance.now();
+    }
+    results.push(machine.run(task));
+    followsLongTask = isLongTask(task);
+  }
+  await send({ type: "results", results });
+}
+
+function report(error: unknown): Promise<unknown> {
+  const { message, stack = message } = describeThrown(error);
+  return send({ type: "uncaught", text: stack.split(/\n\s*/, 2).join(" ") });
+}
+
+async function fail(error: unknown): Promise<void> {
+  await report(error);
+  process.exit(1);
+}
+
+// A command runs on all nodes, so ending for what it has left unawaited would lose every copy of the state.
+process.on("uncaughtException", report);
+process.on("unhandledRejection", report);
+// A terminal or a service manager signals the whole group. The node decides when this process ends.
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
+process.on("disconnect", () => process.exit());
+// The daemon's priority, and its protection from Linux's out-of-memory killer, are inherited but meant for the ring.
+if (getPriority() < 0) setPriority(0);
+writeFile("/proc/self/oom_score_adj", "1000").catch(() => undefined);
+
+process.on("message", (message: ToProcess) => {
+  if (message.type !== "load") return;
+  load(message.url, new Map(message.settings)).catch((error) =>
+    send({ type: "loadFailed", reason: describeThrown(error).message }),
+  );
+});

@@ -1,0 +1,154 @@
+import { waitFor } from "@corosync/lab-process";
+import { describe, expect, it } from "vitest";
+import { eventsOf, JournalRing, journal } from "./journal-ring.ts";
+
+describe("a caller", () => {
+  it("stays the same until it reconnects", async () => {
+    const ring = JournalRing.formed();
+    const { caller } = await ring.on(2).context();
+    expect(await ring.on(2).context()).toMatchObject({ caller, nodeId: 2, members: [1, 2, 3] });
+    await ring.disconnect(2);
+    expect((await ring.on(2).context()).caller).not.toBe(caller);
+  });
+
+  it.each<[string, (ring: JournalRing) => unknown]>([
+    ["it disconnects", (ring) => ring.disconnect(3)],
+    ["its node is cut off", (ring) => ring.form(1, 2)],
+    [
+      "its node restarts",
+      (ring) => {
+        ring.start(3);
+        ring.form(1, 2, 3);
+      },
+    ],
+    [
+      "it disconnects while no ring is quorate",
+      async (ring) => {
+        for (const nodeId of ring.nodeIds) ring.form(nodeId);
+        await ring.disconnect(3);
+        ring.form(1, 2, 3);
+      },
+    ],
+  ])("is reported once when %s", async (_, fault) => {
+    const ring = JournalRing.formed();
+    const events = await eventsOf(ring.on(1));
+    await ring.on(3).addCaller();
+    await fault(ring);
+    expect(await ring.on(1).add("end")).toBe(1);
+    await waitFor(() =>
+      expect(events).toEqual([
+        { type: "left", nodeId: 3 },
+        { type: "added", line: "end" },
+      ]),
+    );
+  });
+
+  it("is not reported by a ring without quorum", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(3).addCaller();
+    for (const nodeId of ring.nodeIds) ring.form(nodeId);
+    ring.form(1, 2, 3);
+    expect(await ring.on(1).count()).toBe(1);
+  });
+
+  it("keeps what it has registered on a restarted node before that has joined", async () => {
+    const ring = JournalRing.formed(
+      journal({ merge: (parts) => ({ lines: parts.flatMap(({ state }) => state.lines).slice(0, 1) }) }),
+    );
+    await ring.on(3).addCaller();
+    ring.start(3);
+    ring.form(3);
+    await ring.on(3).addCaller();
+    ring.form(1, 2, 3);
+    expect(await ring.on(1).all()).toEqual([(await ring.on(3).context()).caller]);
+  });
+});
+
+describe("the agreed time", () => {
+  const HOUR_MS = 3_600_000;
+
+  it("starts at the median of the nodes' times of day", async () => {
+    const ring = new JournalRing();
+    ring.start(1, { timeOfDayMs: 900 * HOUR_MS });
+    ring.start(3, { timeOfDayMs: HOUR_MS });
+    ring.form(1, 2, 3);
+    expect((await ring.on(1).context()).now).toBe(HOUR_MS);
+  });
+
+  it("does not go back for a node whose clock is slower", async () => {
+    const ring = JournalRing.formed();
+    ring.node(1).pass(500);
+    ring.flows = false;
+    const calls = Promise.all([ring.on(1).context(), ring.on(2).context()]);
+    await ring.requests(2);
+    ring.settle();
+    expect(await calls).toMatchObject([{ now: 500 }, { now: 500 }]);
+  });
+
+  it("does not jump when a node with a wrong time of day joins", async () => {
+    const ring = JournalRing.formed();
+    ring.pass(500);
+    ring.start(1, { timeOfDayMs: 900 * HOUR_MS });
+    ring.form(1, 2, 3);
+    expect((await ring.on(1).context()).now).toBe(500);
+  });
+});
+
+describe("a timer", () => {
+  it("runs its command once, when it is due", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(2).later({ line: "second", ms: 200 });
+    await ring.on(2).later({ line: "first", ms: 100 });
+    ring.pass(99);
+    expect(await ring.on(3).all()).toEqual([]);
+    ring.pass(1);
+    expect(await ring.on(3).all()).toEqual(["first"]);
+    ring.pass(5000);
+    expect(await ring.on(3).all()).toEqual(["first", "second"]);
+  });
+
+  it("outlives the restart of every node", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(1).later({ line: "due", ms: 400 });
+    for (const nodeId of ring.nodeIds) {
+      ring.pass(100);
+      ring.start(nodeId);
+      ring.form(1, 2, 3);
+    }
+    expect(await ring.on(3).all()).toEqual([]);
+    ring.pass(100);
+    expect(await ring.on(3).all()).toEqual(["due"]);
+  });
+
+  it("is replaced by one with the same key", async () => {
+    const ring = JournalRing.formed();
+    for (const ms of [100, 200]) await ring.on(1).later({ line: "due", ms });
+    ring.pass(100);
+    expect(await ring.on(1).all()).toEqual([]);
+    ring.pass(100);
+    expect(await ring.on(1).all()).toEqual(["due"]);
+  });
+
+  it("can be cancelled", async () => {
+    const ring = JournalRing.formed();
+    for (const line of ["a", "b", "c"]) await ring.on(1).later({ line, ms: 100 });
+    expect(await ring.on(2).cancel("b")).toBe(true);
+    ring.pass(100);
+    expect(await ring.on(1).all()).toEqual(["a", "c"]);
+  });
+
+  it("cannot be set for an unknown command", async () => {
+    await expect(JournalRing.formed().on(1).later({ line: "a", ms: 1, command: "ad" })).rejects.toThrow(
+      'A timer cannot run "ad"',
+    );
+  });
+
+  it("is logged if its command throws", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(1).later({ line: "a", ms: 1, command: "fail" });
+    ring.pass(1);
+    expect(ring.errors(2)).toEqual([
+      "error Service journal: The command fail of a timer failed: The journal is closed.",
+    ]);
+  });
+});

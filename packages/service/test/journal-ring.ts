@@ -1,0 +1,196 @@
+import { nodeKey } from "@corosync/icmap";
+import { waitFor } from "@corosync/lab-process";
+import * as v from "valibot";
+import { onTestFinished } from "vitest";
+import { defineService, type ServiceDefinition } from "../src/index.ts";
+import { createDefinedClient } from "../src/internal.ts";
+import { TestConnector, TestNode, TestRing } from "../src/testing/index.ts";
+
+export interface Journal {
+  lines: unknown[];
+}
+
+type JournalOptions = Partial<Pick<ServiceDefinition<Journal>, "name" | "version" | "upgrades" | "merge">>;
+
+/** A list of lines. It requires quorum unless it is given a `merge`. */
+export function journal(options: JournalOptions = {}) {
+  return defineService({
+    name: "journal",
+    id: 20,
+    requireQuorum: options.merge === undefined,
+    initial: (settings): Journal => ({ lines: [...settings.values()] }),
+    events: {} as { type: "added"; line: unknown } | { type: "left"; nodeId: number },
+    schemas: {
+      addLength: v.pipe(
+        v.object({ text: v.string() }),
+        v.transform(({ text }) => text.length),
+      ),
+      addSlowly: v.pipeAsync(
+        v.string(),
+        v.checkAsync((line) => new Promise((resolve) => line === "hangs" || setImmediate(resolve, true))),
+      ),
+    },
+    commands: {
+      add({ lines }, line: unknown, { emit }) {
+        emit({ type: "added", line });
+        return lines.push(line);
+      },
+      addLength: ({ lines }, length: number) => lines.push(length),
+      addSlowly: ({ lines }, line: string) => lines.push(line),
+      addInstance: ({ lines }) => lines.push(new (class Seat {})()),
+      addCaller: ({ lines }, _argument, { caller }) => lines.push(caller),
+      removeLast: ({ lines }) => void lines.pop(),
+      later: (_state, timer: { line: string; ms: number; command?: string }, { timers }) =>
+        timers.set(timer.line, timer.ms, timer.command ?? "add", timer.line),
+      cancel: (_state, line: string, { timers }) => timers.cancel(line),
+      context: (_state, _argument, { caller, nodeId, members, now, version }) => ({
+        caller,
+        nodeId,
+        members,
+        now,
+        version,
+      }),
+      fail() {
+        throw Object.assign(new Error("The journal is closed."), { code: "CLOSED" });
+      },
+      reject: () => Promise.reject(new Error("later")),
+      huge: (_state, _argument, { emit }) => {
+        const line = "x".repeat(2 ** 20);
+        emit({ type: "added", line });
+        return line;
+      },
+    },
+    queries: {
+      all: ({ lines }) => lines,
+      count: ({ lines }) => lines.length,
+      sortInPlace: ({ lines }) => lines.sort(),
+    },
+    callerLeft(state, caller, { emit, nodeId }) {
+      state.lines = state.lines.filter((line) => line !== caller);
+      emit({ type: "left", nodeId });
+    },
+    ...options,
+  });
+}
+
+export const concatenate: NonNullable<JournalOptions["merge"]> = (parts) => ({
+  lines: parts.flatMap(({ state }) => state.lines),
+});
+
+type JournalService = ReturnType<typeof journal>;
+export type Client = ReturnType<JournalService["createClient"]>;
+
+interface StartOptions {
+  readonly service?: Pick<JournalService, "createEngine">;
+  readonly settings?: ReadonlyMap<string, string>;
+  readonly hasLostDisk?: boolean;
+  readonly timeOfDayMs?: number;
+}
+
+/** The nodes of a cluster, in rings that the test forms. Each has one client. */
+export class JournalRing extends TestRing<TestNode> {
+  /** Whether multicasts are delivered as soon as they are requested. */
+  flows = true;
+  /** The verdict of the quorum provider. */
+  isQuorate = (members: readonly number[]) => 2 * members.length > this.nodeIds.length;
+  readonly #connectors = new Map<number, TestConnector>();
+  #incarnations = 0;
+  #requests = 0;
+
+  /** Starts the nodes, but forms no ring. */
+  constructor(
+    readonly service = journal(),
+    readonly nodeIds = [1, 2, 3],
+  ) {
+    super();
+    for (const nodeId of nodeIds) this.start(nodeId);
+  }
+
+  static formed(service?: JournalService, nodeIds?: number[]): JournalRing {
+    const ring = new JournalRing(service, nodeIds);
+    ring.form(...ring.nodeIds);
+    return ring;
+  }
+
+  /** Starts a node, or kills it and starts it again. */
+  start(nodeId: number, options: StartOptions = {}): void {
+    const { service = this.service, settings = new Map(), hasLostDisk = false, timeOfDayMs = 0 } = options;
+    const before = this.nodes.get(nodeId);
+    const node = this.add(new TestNode(nodeId));
+    if (before !== undefined && !hasLostDisk) node.storage = before.storage;
+    node.random = ++this.#incarnations;
+    node.startedAtMs = timeOfDayMs;
+    node.quorum.provide();
+    for (const [position, id] of this.nodeIds.entries())
+      node.map.setNumber(nodeKey(position, "nodeid"), "u32", id);
+    const connector = new TestConnector(node.start(service.createEngine(settings)), () => {
+      this.#requests++;
+      if (this.flows) this.settle();
+    });
+    this.#connectors.set(nodeId, connector);
+    onTestFinished(() => connector.close());
+  }
+
+  node(nodeId: number): TestNode {
+    return this.nodes.get(nodeId)!;
+  }
+
+  /** The client of a node. Its default limit runs on the node's clock. */
+  on(nodeId: number): Client {
+    const node = this.node(nodeId);
+    const setTimer = (ms: number, expired: () => void) => node.setTimer(ms, expired);
+    return createDefinedClient(this.service.definition, this.#connectors.get(nodeId)!, setTimer) as Client;
+  }
+
+  /** Ends the connections of a node's client. Its next call makes a new one. */
+  disconnect(nodeId: number): Promise<void> {
+    return this.#connectors.get(nodeId)!.break();
+  }
+
+  status(nodeId: number, key: "state" | "reason" | "problem"): string | undefined {
+    return this.node(nodeId).map.string(`runtime.defined_services.journal.${key}`) ?? undefined;
+  }
+
+  errors(nodeId: number): string[] {
+    return this.node(nodeId).log.filter((line) => line.startsWith("error"));
+  }
+
+  /** Resolves when the nodes have handled this many further requests. */
+  async requests(count: number): Promise<void> {
+    const total = this.#requests + count;
+    await waitFor(() => this.#requests >= total);
+  }
+
+  /** Lets time pass on all nodes. */
+  pass(ms: number): void {
+    for (const node of this.nodes.values()) node.pass(ms);
+    this.settle();
+  }
+
+  override install(members: readonly number[], safe?: number): void {
+    super.install(members, safe);
+    for (const nodeId of members) {
+      const node = this.node(nodeId);
+      node.confirmsSafe = true;
+      node.quorum.report(members, this.isQuorate(members), node.ring!.id);
+    }
+  }
+
+  /** Also runs the state machines. */
+  override settle(): void {
+    const nodes = [...this.nodes.values()];
+    do {
+      super.settle();
+      for (const node of nodes) node.pass(0);
+    } while (nodes.some(({ sent }) => sent.length > 0));
+  }
+}
+
+/** Collects the events of a new subscription, except `synchronized`. */
+export async function eventsOf(client: Client): Promise<unknown[]> {
+  const events: unknown[] = [];
+  const subscription = await client.subscribe();
+  subscription.on("added", (event) => events.push(event));
+  subscription.on("left", (event) => events.push(event));
+  return events;
+}

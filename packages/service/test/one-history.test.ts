@@ -1,0 +1,196 @@
+import { waitFor } from "@corosync/lab-process";
+import { describe, expect, it } from "vitest";
+import { OutcomeUnknownError } from "../src/index.ts";
+import { eventsOf, JournalRing, journal } from "./journal-ring.ts";
+
+const LOSS = expect.stringContaining("The newest state may be lost");
+
+function force(ring: JournalRing, nodeId: number): void {
+  ring.node(nodeId).map.setString("runtime.force_service.journal", "yes");
+  ring.settle();
+}
+
+describe("a command that is not safe when its ring ends", () => {
+  /** Node 1 multicasts a command that only these nodes receive, and no token confirms it. */
+  async function addUnconfirmed(ring: JournalRing, receivers: number[]) {
+    ring.flows = false;
+    const outcome = ring
+      .on(1)
+      .add("unconfirmed")
+      .catch((error) => error);
+    await ring.requests(1);
+    const [command] = ring.node(1).sent.splice(0);
+    for (const nodeId of receivers) {
+      ring.node(nodeId).confirmsSafe = false;
+      ring.node(nodeId).deliver(1, command!);
+    }
+    ring.flows = true;
+    ring.settle();
+    return { outcome };
+  }
+
+  it("has an unknown outcome on a node that is cut off", async () => {
+    const ring = JournalRing.formed();
+    const { outcome } = await addUnconfirmed(ring, [1]);
+    ring.form(1);
+    expect(await outcome).toBeInstanceOf(OutcomeUnknownError);
+  });
+
+  it("is not seen by subscribers if the others go on without it", async () => {
+    const ring = JournalRing.formed();
+    const events = await eventsOf(ring.on(1));
+    await addUnconfirmed(ring, [1]);
+    ring.form(1);
+    ring.form(2, 3);
+    ring.form(1, 2, 3);
+    await ring.on(2).add("later");
+    await waitFor(() => events.length > 0);
+    expect(events).toEqual([{ type: "added", line: "later" }]);
+  });
+
+  it("is not seen by queries", async () => {
+    const ring = JournalRing.formed();
+    await addUnconfirmed(ring, [1, 2]);
+    expect(await ring.on(2).all()).toEqual([]);
+  });
+
+  it("is answered when its node goes on in a quorate ring", async () => {
+    const ring = JournalRing.formed();
+    const { outcome } = await addUnconfirmed(ring, [1, 2]);
+    ring.form(1, 2);
+    expect(await outcome).toBe(1);
+    expect(await ring.on(2).all()).toEqual(["unconfirmed"]);
+  });
+
+  it("is sent again if the newest state lacks it", async () => {
+    const ring = JournalRing.formed();
+    const { outcome } = await addUnconfirmed(ring, [1]);
+    ring.form(2, 3);
+    await ring.on(2).add("meanwhile");
+    ring.form(1, 2, 3);
+    expect(await outcome).toBe(2);
+  });
+
+  it("is not sent again if the newest state has it", async () => {
+    const ring = JournalRing.formed();
+    const { outcome } = await addUnconfirmed(ring, [1, 2, 3]);
+    ring.form(2, 3);
+    ring.form(1, 2, 3);
+    expect(await outcome).toBeInstanceOf(OutcomeUnknownError);
+    expect(await ring.on(1).all()).toEqual(["unconfirmed"]);
+  });
+});
+
+describe("a quorate ring that may lack the newest state", () => {
+  /** Node 3 has missed the second line, and node 1 is cut off. */
+  async function withStaleNode3() {
+    const ring = JournalRing.formed();
+    await ring.on(1).add("first");
+    ring.form(3);
+    ring.form(1, 2);
+    await ring.on(1).add("second");
+    ring.form(1);
+    return ring;
+  }
+
+  it.each([
+    ["two restarted nodes", [2, 3], false],
+    ["a restarted and a stale node", [2], false],
+    ["a stale node and one that has lost its disk", [2], true],
+    ["two nodes that have lost their disks", [2, 3], true],
+  ])("waits for the survivor if it has %s", async (_, restarted, hasLostDisk) => {
+    const ring = await withStaleNode3();
+    for (const nodeId of restarted) ring.start(nodeId, { hasLostDisk });
+    ring.form(2, 3);
+    expect(ring.status(2, "reason")).toContain("It waits for node 1, which may have a newer state.");
+    const calls = Promise.all([ring.on(2).count(), ring.on(2).add("third")]);
+    await ring.requests(3);
+    ring.form(1, 2, 3);
+    expect(await calls).toEqual([2, 3]);
+  });
+
+  it("goes on with what is left when an administrator says so, and logs the loss", async () => {
+    const ring = await withStaleNode3();
+    ring.start(2);
+    ring.form(2, 3);
+    force(ring, 2);
+    expect(await ring.on(2).all()).toEqual(["first"]);
+    expect(ring.errors(3)).toEqual([LOSS]);
+  });
+
+  it("does not act on an administrator's request from before it waited", async () => {
+    const ring = await withStaleNode3();
+    force(ring, 3);
+    ring.start(2);
+    ring.form(2, 3);
+    expect(ring.status(3, "state")).toBe("waiting");
+  });
+
+  it.each([false, true])(
+    "logs the loss when all nodes are present and none has it (disks lost: %s)",
+    async (hasLostDisk) => {
+      const ring = await withStaleNode3();
+      for (const nodeId of [1, 2]) ring.start(nodeId, { hasLostDisk });
+      ring.form(1, 2, 3);
+      expect(await ring.on(1).all()).toEqual(["first"]);
+      expect(ring.errors(1)).toEqual([LOSS]);
+    },
+  );
+});
+
+it("a rolling restart keeps the state and logs no loss", async () => {
+  const ring = JournalRing.formed();
+  for (const nodeId of ring.nodeIds) {
+    ring.start(nodeId);
+    ring.form(nodeId);
+    ring.form(1, 2, 3);
+    expect(await ring.on(nodeId).add("line")).toBe(nodeId);
+    expect(ring.errors(nodeId)).toEqual([]);
+  }
+});
+
+it("a ring serves when it becomes quorate without a change of its members", async () => {
+  const ring = JournalRing.formed();
+  ring.isQuorate = () => false;
+  ring.form(1, 2);
+  expect(ring.status(1, "state")).toBe("waiting");
+  for (const node of [ring.node(1), ring.node(2)]) node.quorum.report([1, 2], true, node.ring!.id);
+  expect(await ring.on(1).add("line")).toBe(1);
+});
+
+it("with two_node, only the lower node serves while both are quorate alone", async () => {
+  const ring = JournalRing.formed(journal(), [1, 2]);
+  ring.isQuorate = () => true;
+  ring.form(1);
+  ring.form(2);
+  expect(await ring.on(1).add("line")).toBe(1);
+  expect(ring.status(2, "reason")).toContain("It waits for node 1");
+});
+
+it("a stale node does not serve when a quorum device changes to its side", async () => {
+  const ring = JournalRing.formed();
+  ring.form(2, 3);
+  await ring.on(2).add("line");
+  ring.isQuorate = (members) => members.includes(1);
+  ring.form(1);
+  expect(ring.status(1, "reason")).toContain("It waits for nodes 2, 3");
+});
+
+it("a service that runs on too few nodes of a quorate ring does not serve", () => {
+  const ring = new JournalRing();
+  const ignore = () => undefined;
+  // Like a C node, these send nothing for the service and ignore its messages.
+  const silent = { sync: null, messages: [ignore, ignore], synchronized: ignore };
+  for (const nodeId of [2, 3]) Object.assign(ring.node(nodeId).engines[0]!, silent);
+  ring.form(1, 2, 3);
+  expect(ring.status(1, "reason")).toContain("does not run on a majority of the cluster's nodes");
+});
+
+it("a node that cannot save the epoch stays out, and the others serve", async () => {
+  const ring = JournalRing.formed();
+  ring.node(3).storage = () => ({ load: () => null, save: (_, done) => done(new Error("ENOSPC")) });
+  ring.start(3);
+  ring.form(1, 2, 3);
+  await expect(ring.on(3).count()).rejects.toThrow("It cannot write to the state directory: ENOSPC.");
+  expect(await ring.on(1).add("line")).toBe(1);
+});

@@ -1,0 +1,84 @@
+import { expect, it } from "vitest";
+import { defineService } from "../src/index.ts";
+import { concatenate, type Journal, JournalRing, journal } from "./journal-ring.ts";
+
+const upgrades = { 2: ({ lines }: Journal) => ({ lines: lines.map((line) => `${line}!`) }) };
+
+/** Returns a ring that runs version 1, which lacks the command `removeLast`. A restart installs `next`. */
+function ringBefore(next = journal({ version: 2, upgrades })) {
+  const { removeLast: _, ...commands } = next.definition.commands;
+  const old = defineService({ ...next.definition, version: 1, upgrades: {}, commands });
+  const ring = new JournalRing(next);
+  const install = (nodeId: number, service: Pick<typeof next, "createEngine"> = next) => {
+    ring.start(nodeId, { service });
+    ring.form(1, 2, 3);
+  };
+  for (const nodeId of ring.nodeIds) ring.start(nodeId, { service: old });
+  ring.form(1, 2, 3);
+  return { ring, old, install };
+}
+
+it("nodes with other source text under one version work together", async () => {
+  const ring = JournalRing.formed(journal({ merge: concatenate }));
+  ring.start(3, { service: journal({ merge: (parts) => concatenate(parts) }) });
+  ring.form(1, 2, 3);
+  expect(await ring.on(1).add("line")).toBe(1);
+});
+
+it("the ring runs at its lowest version, and converts the state once when that rises", async () => {
+  const { ring, install } = ringBefore();
+  const versions: number[] = [];
+  for (const nodeId of ring.nodeIds) {
+    install(nodeId);
+    await ring.on(1).add(nodeId);
+    versions.push((await ring.on(1).context()).version);
+  }
+  expect(versions).toEqual([1, 1, 2]);
+  for (const nodeId of ring.nodeIds) expect(await ring.on(nodeId).all()).toEqual(["1!", "2!", 3]);
+});
+
+it("a new command is refused until all nodes have it, absent ones included", async () => {
+  const { ring, install } = ringBefore();
+  install(1);
+  install(2);
+  await expect(ring.on(1).removeLast()).rejects.toThrow(
+    "CS_ERR_NOT_SUPPORTED. Not all nodes have this operation",
+  );
+  ring.form(1, 2);
+  await expect(ring.on(1).removeLast()).rejects.toThrow("the service runs at version 1");
+  install(3);
+  await expect(ring.on(1).removeLast()).resolves.toBeUndefined();
+});
+
+it("an upgraded node that serves alone stays at the old version, so that its state can be merged", async () => {
+  const { ring } = ringBefore(journal({ version: 2, upgrades, merge: concatenate }));
+  await ring.on(2).add("before");
+  ring.start(1);
+  ring.form(1);
+  await ring.on(1).add("alone");
+  ring.form(1, 2, 3);
+  expect(await ring.on(1).all()).toEqual(["before", "alone"]);
+});
+
+it("a node whose version is below that of the state stays out", async () => {
+  const { ring, old, install } = ringBefore();
+  for (const nodeId of ring.nodeIds) install(nodeId);
+  install(3, old);
+  await expect(ring.on(3).all()).rejects.toThrow(
+    "The state has version 2. Install that version of the service on node 3.",
+  );
+  expect(await ring.on(1).add("line")).toBe(1);
+});
+
+it("an upgrade that throws leaves the state and its version as they were", async () => {
+  const upgrade = (state: Journal) => {
+    if (state.lines.pop() !== undefined) throw new Error("unexpected line");
+    return state;
+  };
+  const { ring, install } = ringBefore(journal({ version: 2, upgrades: { 2: upgrade } }));
+  await ring.on(1).add("line");
+  for (const nodeId of ring.nodeIds) install(nodeId);
+  expect(ring.status(1, "problem")).toContain("The upgrade to version 2 failed: unexpected line.");
+  expect(await ring.on(1).context()).toMatchObject({ version: 1 });
+  expect(await ring.on(1).all()).toEqual(["line"]);
+});

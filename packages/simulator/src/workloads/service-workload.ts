@@ -1,0 +1,227 @@
+import {
+  type ClientConnection,
+  CsError,
+  type DefinedService,
+  type ServiceConnector,
+  type ServiceEngine,
+  ServiceError,
+  soleConnection,
+} from "@corosync/service";
+import {
+  createDefinedClient,
+  DefinedEngine,
+  InlineRunner,
+  LOSS_NOTICE,
+  outlineOf,
+} from "@corosync/service/internal";
+import { ServiceChecker } from "../checkers/service-checker.ts";
+import { Violation } from "../checkers/violation.ts";
+import type { Cluster } from "../cluster.ts";
+import type { SimulatedNode } from "../node/simulated-node.ts";
+import { SeededRandom } from "../runtime/seeded-random.ts";
+import type { TraceEvent } from "../runtime/trace.ts";
+import { RandomOperations } from "./random-operations.ts";
+import type { Workload } from "./workload.ts";
+
+/** The options of `simulateService`. */
+export interface ServiceSimulation<State, Client, Told = undefined> {
+  /**
+   * Calls the service, about 20 times in each virtual second, each time as one of two callers on a random node. Take all
+   * choices from `random`, and wait for nothing but the client. `ServiceError` and the errors of a failing cluster are
+   * expected; any other rejection, such as a failed assertion about an answer, fails the run.
+   */
+  operate(client: Client, random: SeededRandom, told: Told): Promise<unknown>;
+  /**
+   * Returns an empty record of what callers were told, in which `operate` notes answers and compares them with earlier
+   * ones. A new one is made for each run, and whenever the service reports that its state is lost.
+   */
+  told?(): Told;
+  /** Throws if a state is invalid. It is called after each change of the state. */
+  check?(state: State): void;
+  /** Throws if the state is invalid at the end of a run, when the faults are over and all callers have gone. */
+  checkAtEnd?(state: State): void;
+  /** An earlier version, with which the nodes start. They are upgraded one by one during each run. */
+  readonly upgradeFrom?: DefinedService<unknown, unknown>;
+  /** One run is made for each seed. Default: 1 to 10. */
+  readonly seeds?: readonly number[];
+  /** Default: 5. */
+  readonly nodeCount?: number;
+  /** The virtual time with faults in each run. Default: 20 s. */
+  readonly durationMs?: number;
+  /** The keys of the service's section in corosync.conf. */
+  readonly settings?: Readonly<Record<string, string>>;
+}
+
+const OPERATIONS_PER_SECOND = 20;
+const CALLERS_PER_NODE = 2;
+/** The share of the operations during or soon after which the caller is killed. */
+const KILL_CHANCE = 0.05;
+const RESTART_MS = 200;
+/** Longer than the default limit of a call. */
+const DRAIN_MS = 40_000;
+/** A lost connection or an unknown outcome, a closed connection, or a call that was not applied. */
+const EXPECTED_CODES = ["CS_ERR_LIBRARY", "CS_ERR_BAD_HANDLE", "CS_ERR_TRY_AGAIN"];
+
+/** A program with one connection to the service. */
+interface Program<Client> {
+  readonly node: SimulatedNode;
+  readonly connection: Promise<ClientConnection>;
+  readonly client: Client;
+}
+
+/** Runs a service of `defineService` and its callers. */
+export class ServiceWorkload<State, Client, Told> implements Workload {
+  successes = 0;
+  lastRejection: unknown;
+  #cluster!: Cluster;
+  readonly #random: SeededRandom;
+  readonly #checker: ServiceChecker;
+  readonly #operations = new RandomOperations((random) => this.#operate(random));
+  readonly #programs = new Set<Program<Client>>();
+  readonly #unanswered = new Set<{ readonly node: SimulatedNode }>();
+  /** The version with which a node starts. */
+  #installed: DefinedService<unknown, unknown>;
+  /** What callers were told since the state was last lost. */
+  #history: { readonly told: Told };
+
+  constructor(
+    readonly service: DefinedService<State, Client>,
+    readonly options: ServiceSimulation<State, Client, Told>,
+    readonly run: { readonly seed: number; readonly durationMs: number },
+  ) {
+    this.#random = new SeededRandom(run.seed ^ 0x5e42);
+    this.#installed = options.upgradeFrom ?? service;
+    this.#history = { told: options.told?.() as Told };
+    this.#checker = new ServiceChecker(
+      (state) => options.check?.(state as State),
+      (error) => {
+        // The first nodes make their initial states before the run has begun.
+        if (this.#cluster === undefined) throw error;
+        this.#cluster.context.scheduler.fail(error);
+      },
+    );
+  }
+
+  engines(): readonly ServiceEngine[] {
+    const { definition } = this.#installed;
+    const machine = this.#checker.machine(definition, new Map(Object.entries(this.options.settings ?? {})));
+    // A real state machine is another process, which is sometimes far behind its node.
+    const delayMs = () => this.#random.exponential(this.#random.chance(0.02) ? 50 : 0.2);
+    return [new DefinedEngine(outlineOf(definition), new InlineRunner(machine, delayMs))];
+  }
+
+  /** Pass every event of the run, so that it sees what the nodes log. */
+  observe({ kind, text }: TraceEvent): void {
+    if (kind === "log" && text.includes(LOSS_NOTICE)) this.#forgetAnswers();
+  }
+
+  start(cluster: Cluster): void {
+    this.#cluster = cluster;
+    this.#operations.start(cluster, new SeededRandom(this.run.seed ^ 0x5e41), OPERATIONS_PER_SECOND);
+    if (this.options.upgradeFrom === undefined) return;
+    const intervalMs = this.run.durationMs / (cluster.ids.length + 2);
+    for (const [index, nodeId] of cluster.ids.entries())
+      cluster.context.scheduler.queue.after((index + 1) * intervalMs, () => this.#upgrade(nodeId));
+  }
+
+  end(): void {
+    this.#operations.ended = true;
+  }
+
+  async settled({ context: { scheduler }, nodes }: Cluster): Promise<void> {
+    const requireSoon = async (findFault: () => string | undefined) => {
+      await scheduler.runUntil(scheduler.nowMs + DRAIN_MS, () => findFault() === undefined);
+      const fault = findFault();
+      if (fault !== undefined) throw new Violation("service", `after the faults, ${fault}`);
+    };
+    const reasonKey = `runtime.defined_services.${this.service.ipcName}.reason`;
+    await requireSoon(() => {
+      const node = nodes.find(({ executive }) => executive.map.has(reasonKey));
+      return node && `node ${node.nodeId} does not serve: ${node.executive.map.string(reasonKey)}`;
+    });
+    await requireSoon(() => {
+      const call = [...this.#unanswered].find(({ node }) => node.alive);
+      return call && `a call of operate on node ${call.node.nodeId} has not ended`;
+    });
+    for (const program of this.#programs) this.#kill(program);
+    await requireSoon(() =>
+      this.#checker.latest?.callers.size ? "a caller that has gone is still known" : undefined,
+    );
+    this.options.checkAtEnd?.(this.#checker.latest?.state as State);
+  }
+
+  #forgetAnswers(): void {
+    this.#history = { told: this.options.told?.() as Told };
+  }
+
+  /** A node that is down gets the new version at its next start. */
+  #upgrade(nodeId: number): void {
+    const node = this.#cluster.node(nodeId);
+    this.#installed = this.service;
+    if (!node.alive) return;
+    if (node.paused) node.crash();
+    else node.leave();
+    this.#cluster.context.scheduler.queue.after(RESTART_MS, () => this.#cluster.restart(node));
+  }
+
+  #operate(random: SeededRandom): void {
+    const cluster = this.#cluster;
+    const node = cluster.node(random.pick(cluster.ids));
+    if (!node.alive || node.paused) return;
+    const { scheduler } = cluster.context;
+    scheduler.settlePromises();
+    const running = [...this.#programs].filter((program) => program.node === node);
+    const program = running[random.below(CALLERS_PER_NODE)] ?? this.#startProgram(node);
+    if (random.chance(KILL_CHANCE)) scheduler.queue.after(random.exponential(20), () => this.#kill(program));
+    const history = this.#history;
+    const call = { node };
+    this.#unanswered.add(call);
+    program.connection
+      .then(() => this.options.operate(program.client, random, history.told))
+      .then(
+        () => this.successes++,
+        (error) => {
+          this.lastRejection = error;
+          // An operation that began before a loss of the state compares its answers with those of the lost one.
+          if (!this.#isExpected(error) && history === this.#history) scheduler.fail(error);
+        },
+      )
+      .finally(() => this.#unanswered.delete(call));
+  }
+
+  #isExpected(error: unknown): boolean {
+    if (!(error instanceof CsError)) return error instanceof ServiceError;
+    const isUpgrade = this.options.upgradeFrom !== undefined;
+    return EXPECTED_CODES.includes(error.code) || (isUpgrade && error.code === "CS_ERR_NOT_SUPPORTED");
+  }
+
+  #startProgram(node: SimulatedNode): Program<Client> {
+    const { ipcName, definition } = this.service;
+    const { scheduler } = this.#cluster.context;
+    const connection = node.open(ipcName);
+    const connector: ServiceConnector = {
+      shared: () => connection,
+      session: async (handler, signal) => soleConnection(await node.open(ipcName)).session(handler, signal),
+    };
+    const setTimer = (ms: number, expired: () => void) =>
+      scheduler.queue.after(ms, () => {
+        scheduler.settlePromises();
+        expired();
+      });
+    const program = {
+      node,
+      connection,
+      client: createDefinedClient(definition, connector, setTimer) as Client,
+    };
+    this.#programs.add(program);
+    // A node refuses clients until it is in a ring.
+    connection.catch(() => this.#programs.delete(program));
+    return program;
+  }
+
+  #kill(program: Program<Client>): void {
+    this.#programs.delete(program);
+    this.#cluster.context.scheduler.settlePromises();
+    program.connection.then((connection) => connection.close()).catch(() => undefined);
+  }
+}

@@ -1,0 +1,153 @@
+import assert from "node:assert/strict";
+import { defineService, soleConnection } from "@corosync/service";
+import { QuorumDevice } from "@corosync/votequorum/internal";
+import { afterAll, expect, it } from "vitest";
+import type { Cluster } from "../src/cluster.ts";
+import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
+import type { SimulatedNode } from "../src/node/simulated-node.ts";
+import type { SeededRandom } from "../src/runtime/seeded-random.ts";
+import { runService, SERVICE_PROFILE } from "../src/simulate-service.ts";
+import { ServiceWorkload } from "../src/workloads/service-workload.ts";
+
+/** The nightly suite `service-history` raises it. */
+const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 15);
+const DURATION_MS = 10_000;
+
+interface Sequence {
+  last: number;
+  /** The id of each caller's last call. */
+  readonly calls: Map<string, number>;
+}
+
+function sequence(version: number) {
+  return defineService({
+    name: "sequence",
+    id: 20,
+    version,
+    requireQuorum: true,
+    initial: (): Sequence => ({ last: 0, calls: new Map() }),
+    upgrades: version === 1 ? {} : { 2: (state) => ({ ...state, last: state.last + 1000 }) },
+    commands: {
+      next(state, callId: number, { caller }) {
+        if (callId <= (state.calls.get(caller) ?? 0))
+          throw new RangeError(`call ${callId} is repeated or overtaken`);
+        state.calls.set(caller, callId);
+        return ++state.last;
+      },
+    },
+    callerLeft: (state, caller) => void state.calls.delete(caller),
+  });
+}
+
+type Client = ReturnType<ReturnType<typeof sequence>["createClient"]>;
+
+interface Told {
+  readonly numbers: Set<number>;
+  highest: number;
+}
+
+let lastCallId = 0;
+
+async function takeNumber(client: Client, told: Told): Promise<void> {
+  const highestBefore = told.highest;
+  const number = await client.next(++lastCallId);
+  assert.ok(!told.numbers.has(number), `${number} was handed out twice`);
+  assert.ok(number > highestBefore, `${number} was handed out after ${highestBefore}`);
+  told.numbers.add(number);
+  told.highest = Math.max(told.highest, number);
+}
+
+const LOADS = [
+  { name: "an idle", callsOf: (random: SeededRandom) => (random.chance(0.3) ? 1 : 0) },
+  { name: "a used", callsOf: () => 1 },
+  { name: "a busy", callsOf: (random: SeededRandom) => random.below(12) },
+];
+
+const CLUSTERS: { name: string; nodeCount: number; quorum?: Partial<QuorumSettings>; amnesia?: number }[] = [
+  { name: "three nodes", nodeCount: 3 },
+  { name: "five nodes", nodeCount: 5 },
+  { name: "four nodes that lose disks", nodeCount: 4, amnesia: 0.3 },
+  { name: "two_node", nodeCount: 2, quorum: { switches: new Set(["two_node"]) } },
+  { name: "three nodes with a quorum device", nodeCount: 3, quorum: { deviceVotes: 2 } },
+];
+
+/** Runs the worst quorum device for a service: it votes for every ring, so quorate rings need not share a node. */
+class SequenceWorkload extends ServiceWorkload<Sequence, Client, Told> {
+  /** Repeats the last poll of each node's device. */
+  readonly #polls = new Map<SimulatedNode, () => unknown>();
+  #smallestRingWithVote = 1;
+
+  override start(cluster: Cluster): void {
+    super.start(cluster);
+    if (cluster.context.settings.quorum.deviceVotes !== undefined) this.#startDevices(cluster);
+  }
+
+  /** The final checks of quorum know no device, so from now on it votes for a majority only. */
+  override end(): void {
+    super.end();
+    this.#smallestRingWithVote = 2;
+    for (const poll of this.#polls.values()) poll();
+  }
+
+  #startDevices(cluster: Cluster): void {
+    for (const node of cluster.nodes) {
+      if (!node.alive || node.executive.synchronizing || this.#polls.has(node)) continue;
+      this.#polls.set(node, () => undefined);
+      this.#runDevice(node).catch((error) => cluster.context.scheduler.fail(error));
+    }
+    cluster.context.scheduler.queue.after(10, () => this.#startDevices(cluster));
+  }
+
+  async #runDevice(node: SimulatedNode): Promise<void> {
+    const device = await QuorumDevice.register(soleConnection(await node.open("votequorum")), "arbiter");
+    for await (const event of device.events) {
+      if (event.type !== "members") continue;
+      // A poll for a ring that has ended is refused.
+      const poll = () =>
+        device.poll(event.members.length >= this.#smallestRingWithVote, event.ringId).catch(() => undefined);
+      this.#polls.set(node, poll);
+      await poll();
+    }
+  }
+}
+
+const runs = Array.from({ length: SEED_COUNT }, (_, index) => ({
+  seed: index + 1,
+  load: LOADS[index % LOADS.length]!,
+  cluster: CLUSTERS[index % CLUSTERS.length]!,
+  isUpgraded: index % 2 === 1,
+}));
+
+// A single run may have no quorate ring, but a service that never answered would pass all of them.
+let answers = 0;
+afterAll(() => expect(answers).toBeGreaterThan(50 * SEED_COUNT));
+
+it.each(runs)(
+  "no number is handed out twice in $load.name ring of $cluster.name, seed $seed",
+  async ({ seed, load, cluster, isUpgraded }) => {
+    const operate = async (client: Client, random: SeededRandom, told: Told) => {
+      const outcomes = await Promise.allSettled(
+        Array.from({ length: load.callsOf(random) }, () => takeNumber(client, told)),
+      );
+      for (const outcome of outcomes) {
+        if (outcome.status === "fulfilled") answers++;
+        else if (outcome.reason instanceof assert.AssertionError) throw outcome.reason;
+      }
+    };
+    const workload = new SequenceWorkload(
+      sequence(2),
+      {
+        operate,
+        told: () => ({ numbers: new Set(), highest: 0 }),
+        checkAtEnd: ({ calls }) => assert.equal(calls.size, 0),
+        ...(isUpgraded && { upgradeFrom: sequence(1) }),
+      },
+      { seed, durationMs: DURATION_MS },
+    );
+    await runService(workload, {
+      nodeCount: cluster.nodeCount,
+      profile: { ...SERVICE_PROFILE, crashes: 0.3, amnesia: cluster.amnesia ?? 0 },
+      quorum: { ...PLAIN_QUORUM, ...cluster.quorum },
+    });
+  },
+);
