@@ -213,6 +213,9 @@ sytem {
     "key SECRETSECRET: SECRETSECRET",
     "key: SECRETSECRET {\nx y: 1\n}",
     "authkey: SECRETSECRET",
+    "password: SECRETSECRET",
+    ": SECRETSECRET",
+    "SECRETSECRET==",
     "interface { key: SECRETSECRET",
     `key SECRETSECRET${"SECRET".repeat(100)}`,
     "SECRET".repeat(20),
@@ -224,7 +227,7 @@ sytem {
 
   it("shows a misspelt name of the key's file", () => {
     const found = findingsIn(`totem {\nversion: 2\nkeyfle: /tmp/k\n}\n${NODELIST}`);
-    expect(found[0]).toMatchObject({ source: "keyfle: /tmp/k", suggestion: "keyfile" });
+    expect(found[0]).toMatchObject({ source: "keyfle: (hidden)", suggestion: "keyfile" });
   });
 
   it.each([

@@ -37,12 +37,21 @@ export function parseText(text: string): ConfigMap {
   }
 }
 
+/** The fewest characters that `totem.key` can have. */
+const KEY_CHARACTERS_MIN = 127;
+
+/** The values of other programs' settings must be reviewed too, so they are hidden only if a key would fit in them. */
+function withoutClusterKey(line: string): string {
+  const canHoldKey = /^\s*key\s*:/.test(line) || line.length >= KEY_CHARACTERS_MIN;
+  return canHoldKey ? withoutSecret(line) : line;
+}
+
 /** Returns the changed lines in the unified format, without the cluster's key. */
 export function textDifference(before: string, after: string): string {
   const { hunks } = structuredPatch("", "", before, after, "", "", { context: CONTEXT_LINES });
   const lines = hunks.flatMap(({ oldStart, oldLines, newStart, newLines, lines: changed }) => [
     `@@ -${oldStart},${oldLines} +${newStart},${newLines} @@`,
-    ...changed.map((line) => line[0] + withoutSecret(line.slice(1))),
+    ...changed.map((line) => line[0] + withoutClusterKey(line.slice(1))),
   ]);
   return lines.map((line) => `${line}\n`).join("");
 }

@@ -1,5 +1,7 @@
 /** The distance assigned to an abbreviation: more than one edit, but less than two. */
-const BEGINNING = 1.4;
+const ABBREVIATION_DISTANCE = 1.4;
+/** The distance assigned to any difference in letter case. */
+const CASE_DISTANCE = 0.25;
 /** The minimum length of an abbreviation. Shorter words would match too many candidates. */
 const ABBREVIATION_CHARACTERS = 4;
 
@@ -11,15 +13,16 @@ const ABBREVIATION_CHARACTERS = 4;
 export function nearest(word: string, candidates: Iterable<string>): string | null {
   const limit = Math.max(1, Math.floor(word.length / 3));
   let best: string | null = null;
+  // The half leaves room for the fractional distances, but not for another edit.
   let least = limit + 0.5;
   for (const candidate of candidates) {
-    if (isBeginning(word, candidate) && BEGINNING < least) {
-      least = BEGINNING;
+    if (abbreviates(word, candidate) && ABBREVIATION_DISTANCE < least) {
+      least = ABBREVIATION_DISTANCE;
       best = candidate;
     }
     if (Math.abs(candidate.length - word.length) > limit) continue;
     const sameCase = editDistance(word, candidate);
-    const otherCase = editDistance(word.toLowerCase(), candidate.toLowerCase()) + 0.25;
+    const otherCase = editDistance(word.toLowerCase(), candidate.toLowerCase()) + CASE_DISTANCE;
     const value = Math.min(sameCase, otherCase);
     if (value < least && candidate !== word) {
       least = value;
@@ -36,23 +39,24 @@ function onlyEnding(word: string, candidates: Iterable<string>): string | null {
 }
 
 /** Whether a word abbreviates another, with at most one typo. */
-function isBeginning(word: string, whole: string): boolean {
+function abbreviates(word: string, whole: string): boolean {
   if (word.length < ABBREVIATION_CHARACTERS || whole.length <= word.length) return false;
   return editDistance(word.toLowerCase(), whole.slice(0, word.length).toLowerCase()) <= 1;
 }
 
 /** Returns the number of edits between two words (optimal string alignment). */
-export function editDistance(a: string, b: string): number {
+function editDistance(a: string, b: string): number {
   let before: number[] = [];
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (let i = 1; i <= a.length; i++) {
     const next = [i];
     for (let j = 1; j <= b.length; j++) {
       const changed = row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1);
-      let value = Math.min(row[j]! + 1, next[j - 1]! + 1, changed);
-      if (i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1]) {
-        value = Math.min(value, before[j - 2]! + 1);
-      }
+      const removed = row[j]! + 1;
+      const added = next[j - 1]! + 1;
+      let value = Math.min(removed, added, changed);
+      const isSwap = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+      if (isSwap) value = Math.min(value, before[j - 2]! + 1);
       next.push(value);
     }
     before = row;

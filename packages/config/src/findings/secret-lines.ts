@@ -1,58 +1,51 @@
-import { KEY_CATALOGUE } from "../catalogue/key-catalogue.ts";
-import { editDistance } from "./nearest.ts";
+/**
+ * Keeps the cluster's encryption key out of logs and reports. A mistake can put it under any name, or under none, so a
+ * value is shown only after a name that is known to hold something else.
+ */
+import { CATALOGUE_SECTIONS, keyName, sectionKeys } from "../catalogue/key-catalogue.ts";
 
-/** The text that is shown instead of an encryption key. */
+/** The text that is shown instead of a value. */
 export const HIDDEN = "(hidden)";
 
-/** Matches the first word of a line or after a brace, and any separators between it and a value. */
-const FIRST_WORD = /(?:^|[{}])\s*["']?([A-Za-z][\w.-]*)["']?[\s:=,"']*/g;
-/** Matches the word `key` followed directly by the secret, when the colon was forgotten. */
-const PASTED = /^(\s*key)[^\s:]{4,}\s*$/i;
-/** Matches part of a secret on a line of its own, as when the value was wrapped. */
-const LONE_KEY_PART = /^\s*[\w+/=-]{32,}\s*$/;
 /** Shorter pieces of a secret reveal nothing, and may occur in other words by chance. */
 const PIECE_CHARACTERS = 4;
 
-const KNOWN_NAMES: ReadonlySet<string> = new Set(
-  KEY_CATALOGUE.flatMap(({ path }) => path.split(".")).filter((name) => name !== "key"),
+const KEY_NAMES = [...CATALOGUE_SECTIONS].flatMap(sectionKeys);
+const SECTION_NAMES = [...CATALOGUE_SECTIONS].map(keyName);
+const PUBLIC_NAMES: ReadonlySet<string> = new Set(
+  [...KEY_NAMES, ...SECTION_NAMES].filter((name) => name !== "key"),
 );
 
-/**
- * Finds the part of a line that may be the cluster's encryption key, which must not get into logs and reports: the
- * text after `key`, or a word that is nearly that, whatever the section and with or without a colon.
- * @returns the first character that is hidden, or null
- */
-function secretStart(line: string): number | null {
-  if (LONE_KEY_PART.test(line)) return line.search(/\S/);
-  for (const match of line.matchAll(FIRST_WORD)) {
-    const [all, name = ""] = match;
-    const end = match.index + all.length;
-    if (mayBeKey(name)) return end < line.length ? end : null;
-  }
-  const pasted = PASTED.exec(line);
-  return pasted !== null && !isNearlyKnown(line.trim()) ? pasted[1]!.length : null;
+/** Splits a text into its first word and a value, however they are separated. Each part may be empty. */
+const SETTING = /^\s*(?<name>[^\s:={}]*)(?<separator>[\s:=]*)(?<value>.*)$/s;
+/** No name of the catalogue is longer, so a longer word counts as a value. */
+const NAME_CHARACTERS_MAX = Math.max(...KEY_NAMES.map((name) => name.length));
+
+/** Returns the end of a line that must be hidden, which may be empty. */
+function hiddenEnd(line: string): string {
+  const { name = "", separator = "", value = "" } = SETTING.exec(line)?.groups ?? {};
+  if (name.startsWith("#")) return "";
+  if (name === "key") return value;
+  if (PUBLIC_NAMES.has(keyName(name))) return hiddenAfterBrace(value);
+  const isName = name.length <= NAME_CHARACTERS_MAX && (value !== "" || separator.includes(":"));
+  if (!isName) return line.trimStart();
+  return /^[{}]/.test(value) ? hiddenAfterBrace(value) : value;
 }
 
-/** Returns the line with any secret hidden. */
+/** What follows a brace is read like a line of its own. */
+function hiddenAfterBrace(text: string): string {
+  const brace = text.search(/[{}]/);
+  return brace === -1 ? "" : hiddenEnd(text.slice(brace + 1));
+}
+
+/** Returns the line as it may be shown. */
 export function withoutSecret(line: string): string {
-  const start = secretStart(line);
-  return start === null ? line : `${line.slice(0, start)}${HIDDEN}`;
+  const hidden = hiddenEnd(line);
+  return hidden === "" ? line : line.slice(0, -hidden.length) + HIDDEN;
 }
 
 /** Pieces of a line that a text about it must not quote. */
 export function secretPieces(line: string): readonly string[] {
-  const start = secretStart(line);
-  if (start === null) return [];
-  const pieces = line.slice(start).split(/[\s:{}]+/);
+  const pieces = hiddenEnd(line).split(/[\s:{}]+/);
   return pieces.filter((piece) => piece.length >= PIECE_CHARACTERS);
-}
-
-function mayBeKey(name: string): boolean {
-  const word = name.toLowerCase().split(".").at(-1)!;
-  if (editDistance(word, "key") <= 1) return true;
-  return /(^|[_-]|auth|crypto|totem|secret)key$|^key[_-]/.test(word) && !isNearlyKnown(word);
-}
-
-function isNearlyKnown(word: string): boolean {
-  return KNOWN_NAMES.has(word) || editDistance(word.toLowerCase(), "keyfile") <= 2;
 }

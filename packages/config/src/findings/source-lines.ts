@@ -35,14 +35,14 @@ export class SourceLines {
     return pieces.reduce((shown, piece) => shown.replaceAll(piece, HIDDEN), text);
   }
 
-  /** Secrets of all lines: after a stray `{`, messages about later lines quote the key as the name of a section. */
+  /** Secrets of the lines that open a section: after a stray `{`, messages about later lines quote the key as the name of a section. */
   #longSecrets(): readonly string[] {
     const pieces = new Set<string>();
-    for (const { path, content } of this.#files) {
-      let line = 0;
-      for (const _ of cutLines(content)) {
-        line++;
-        for (const piece of secretPieces(this.#raw({ file: path, line }))) pieces.add(piece);
+    for (const { content } of this.#files) {
+      for (const bytes of cutLines(content)) {
+        const text = decodeLine(bytes);
+        if (!text.includes("{")) continue;
+        for (const piece of secretPieces(text)) pieces.add(piece);
       }
     }
     return [...pieces].filter((piece) => piece.length >= LONG_PIECE_CHARACTERS);
@@ -57,8 +57,12 @@ export class SourceLines {
       this.#lines.set(position.file, lines);
     }
     const bytes = lines[position.line - 1] ?? new Uint8Array(0);
-    return utf8.decode(bytes.subarray(0, SHOWN_BYTES + 1));
+    return decodeLine(bytes);
   }
+}
+
+function decodeLine(bytes: Uint8Array): string {
+  return utf8.decode(bytes.subarray(0, SHOWN_BYTES + 1));
 }
 
 /**
@@ -91,7 +95,7 @@ export interface MarkedPart {
 
 /** Locates a part of a line. If the line has no such part, its whole text is marked. */
 export function markedPart(line: string, mark: Mark): MarkedPart {
-  const [start, end] = bounds(line, mark);
+  const { start, end } = bounds(line, mark);
   // Only space and tab count as blanks. Another character that looks blank may be the cause of the error.
   const part = line.slice(start, end);
   const first = start + (part.length - part.replace(/^[ \t]+/, "").length);
@@ -100,14 +104,15 @@ export function markedPart(line: string, mark: Mark): MarkedPart {
   return { column: Math.min(end, line.length) + 1, length: 1 };
 }
 
-function bounds(line: string, mark: Mark): [start: number, end: number] {
+function bounds(line: string, mark: Mark): { start: number; end: number } {
   const colon = line.indexOf(":");
   const brace = line.indexOf("{");
-  if (mark === "key" && colon !== -1) return [0, colon];
-  if (mark === "value" && colon !== -1) return [colon + 1, line.length];
-  if (mark === "afterBrace" && brace !== -1) return [brace + 1, line.length];
-  if (mark === "end") return [Math.max(0, line.length - 1), line.length];
-  return [0, line.length];
+  if (mark === "key" && colon !== -1) return { start: 0, end: colon };
+  const end = line.length;
+  if (mark === "value" && colon !== -1) return { start: colon + 1, end };
+  if (mark === "afterBrace" && brace !== -1) return { start: brace + 1, end };
+  if (mark === "end") return { start: Math.max(0, end - 1), end };
+  return { start: 0, end };
 }
 
 /** Characters that are invisible or look blank, other than space and tab. */
