@@ -134,8 +134,8 @@ export class RolloutCluster extends TestRing<RolloutNode> {
     for (const part of parts) this.form(...part);
   }
 
-  override install(nodeIds: readonly number[]): void {
-    super.install(nodeIds, 0);
+  override install(nodeIds: readonly number[]) {
+    return super.install(nodeIds, 0);
   }
 
   /** A synchronization settles only its own ring. */

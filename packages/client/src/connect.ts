@@ -105,12 +105,12 @@ export interface Cluster extends AsyncDisposable {
  *   is false; the signal's reason when it aborts
  */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
-  const { reconnect = false, socketDirectory = process.env["COROSYNC_SOCKET_DIR"] || undefined } = options;
-  const { waitUntilReady = true, signal } = options;
+  const { reconnect = false, waitUntilReady = true, signal } = options;
+  const socketDirectory = options.socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
   const connections = new Connections({
     open: options.open ?? streams(socketDirectory),
     waitUntilReady,
-    reconnect: reconnect === false ? null : reconnect === true ? {} : reconnect,
+    reconnect: reconnectOptions(reconnect),
   });
   const find = () => findExecutive(connections, options.services ?? SERVICES, signal);
   try {
@@ -160,6 +160,11 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+function reconnectOptions(reconnect: boolean | ReconnectOptions): ReconnectOptions | null {
+  if (reconnect === false) return null;
+  return reconnect === true ? {} : reconnect;
 }
 
 /** Resolves when one of the services has answered. @throws the first error when none did */

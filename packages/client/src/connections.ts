@@ -44,6 +44,7 @@ export class Connections implements SessionEnvironment {
   readonly #onReachable = new Set<() => void>();
   /** False from the loss of a connection until the next one opens, to whichever service. */
   #reachable = true;
+  /** Whether `disconnected` has been emitted, and the loss has not ended yet. */
   #lost = false;
 
   constructor(options: ConnectionsOptions) {
@@ -58,7 +59,7 @@ export class Connections implements SessionEnvironment {
     return !this.#lost && !this.#abort.signal.aborted;
   }
 
-  /** Connections for the clients of one service, which recognize each other by this object. */
+  /** Returns the connector of a service. It is always the same object, so clients can use it as a key for shared state. */
   of(service: string): ServiceConnector {
     const connector = this.#connectors.get(service) ?? {
       shared: (signal) => this.#sharedConnection(service, signal),
@@ -157,7 +158,9 @@ export class Connections implements SessionEnvironment {
     if (this.reconnect === null) this.#lost = false;
     const wasUnreachable = !this.#reachable;
     this.#reachable = true;
-    if (wasUnreachable) for (const wake of this.#onReachable) wake();
+    if (wasUnreachable) {
+      for (const wake of this.#onReachable) wake();
+    }
     return connection;
   }
 

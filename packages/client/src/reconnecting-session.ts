@@ -58,7 +58,7 @@ export class ReconnectingSession implements Session {
   async start(signal: AbortSignal | undefined): Promise<void> {
     const closing = this.#abort.signal;
     try {
-      await this.#attempt(signal === undefined ? closing : AbortSignal.any([closing, signal]), false);
+      await this.#attempt(signal === undefined ? closing : AbortSignal.any([closing, signal]), "first");
     } catch (error) {
       this.#end(error instanceof Error ? error : null);
       throw error;
@@ -72,7 +72,8 @@ export class ReconnectingSession implements Session {
     await this.#ended;
   }
 
-  async #attempt(signal: AbortSignal, isReconnect: boolean): Promise<void> {
+  async #attempt(signal: AbortSignal, kind: "first" | "reconnect"): Promise<void> {
+    const isReconnect = kind === "reconnect";
     const environment = this.#environment;
     const connection = await (isReconnect
       ? environment.open(this.#service, signal)
@@ -85,8 +86,10 @@ export class ReconnectingSession implements Session {
       void connection.close();
       throw error;
     }
-    if (isReconnect) this.#handler.reconnected?.();
-    if (isReconnect) this.#environment.sessionRestored(this);
+    if (isReconnect) {
+      this.#handler.reconnected?.();
+      this.#environment.sessionRestored(this);
+    }
     void connection.closed.then((error) => this.#closed(error));
   }
 
@@ -113,7 +116,7 @@ export class ReconnectingSession implements Session {
     while (!closing.aborted) {
       try {
         await this.#environment.waitForRetry(backOff.next(), closing);
-        await this.#attempt(closing, true);
+        await this.#attempt(closing, "reconnect");
         return;
       } catch (error) {
         if (closing.aborted) break;

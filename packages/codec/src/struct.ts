@@ -21,11 +21,21 @@ export interface Struct<T> extends Field<T> {
   encode(value: T, tailBytes?: number): Uint8Array;
 }
 
+/** A structure that also names its offsets, for code that reads or writes single fields in place. */
+export interface DeclaredStruct<T> extends Struct<T> {
+  /** The offset of each field, in bytes. */
+  readonly at: Readonly<Record<keyof T, number>>;
+}
+
 /**
  * Declares a structure: `struct("cpg_name", 136, { length: [0, u32], name: [8, bytes(128)] })`.
  * @throws CodecError when a field extends past `size`
  */
-export function struct<const L extends Layout>(name: string, size: number, layout: L): Struct<Values<L>> {
+export function struct<const L extends Layout>(
+  name: string,
+  size: number,
+  layout: L,
+): DeclaredStruct<Values<L>> {
   const fields = Object.entries(layout).map(([field, [offset, type]]) => ({ field, offset, type }));
   for (const { field, offset, type } of fields) {
     if (offset < 0 || offset + type.size > size)
@@ -58,8 +68,10 @@ export function struct<const L extends Layout>(name: string, size: number, layou
         `needs ${size} bytes at offset ${offset}, but the buffer has only ${length}`,
       );
   };
+  const offsets = Object.fromEntries(fields.map(({ field, offset }) => [field, offset]));
   return {
     name,
+    at: offsets as Record<keyof L, number>,
     size,
     read,
     write,

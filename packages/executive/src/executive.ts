@@ -1,7 +1,8 @@
-import type { ByteSpan } from "@corosync/codec";
+import { type ByteSpan, invariantViolated } from "@corosync/codec";
 import { whenAborted } from "@corosync/codec/internal";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
+import { Errno } from "@corosync/ipc/internal";
 import {
   QuorumState,
   type ServiceEngine,
@@ -32,8 +33,8 @@ export class ServiceLoadError extends Error {
   }
 }
 
-const EAGAIN = 11;
-const EACCES = 13;
+/** The values of the flow-control word that this executive uses (spec ipc 5.6). */
+const FLOW_CONTROL = { open: 0, offForBulk: 2 } as const;
 
 /**
  * The share of its turn that a client gets, by how full the queue towards the ring is. C gives its clients high,
@@ -184,7 +185,7 @@ class RunningExecutive implements Executive {
 
   async serve(listen: Listen): Promise<void> {
     for (const endpoint of this.#endpoints) {
-      const server = await listen(endpoint.engine.ipcName!, endpoint);
+      const server = await listen(endpoint.name, endpoint);
       if (this.#closed !== null) await server.close();
       else endpoint.attach(server);
     }
@@ -216,7 +217,7 @@ class RunningExecutive implements Executive {
     this.#engines.push(engine);
     this.#options.log("SERV", "notice", `Service engine loaded: ${engine.description} [${engine.id}]`);
     if (engine.ipcName === null) return;
-    const endpoint = new ServiceEndpoint(engine, {
+    const endpoint = new ServiceEndpoint(engine.ipcName, engine, {
       isRingBusy: () => this.#synchronizing || this.#queueFull,
       accept: (credentials) => this.#accept(credentials),
       requestWaits: () => this.#waitForRoom(),
@@ -263,11 +264,11 @@ class RunningExecutive implements Executive {
 
   /** Returns 0 if a client may connect, or a negative errno (spec ipc 3.4). */
   #accept(credentials: PeerCredentials | null): number {
-    if (!this.#admitting) return -EAGAIN;
+    if (!this.#admitting) return -Errno.EAGAIN;
     if (this.#options.access?.(credentials) ?? true) return 0;
     const who = credentials === null ? "an unidentified peer" : `${credentials.uid}:${credentials.gid}`;
     this.#rareLog.write("MAIN", "error", "denied", `Denied connection attempt from ${who}`);
-    return -EACCES;
+    return -Errno.EACCES;
   }
 
   /** Notifies the services and the map of a new configuration, in the order of spec services-cpg-sam 1.6. */
@@ -296,7 +297,8 @@ class RunningExecutive implements Executive {
     this.#updateFlowControl();
     for (const endpoint of this.#endpoints) endpoint.offerAgain();
     this.#becomeReady();
-    for (const listener of this.#listeners) listener(this.#ring!);
+    const ring = this.#ring ?? invariantViolated("the services have synchronized without a ring");
+    for (const listener of this.#listeners) listener(ring);
   }
 
   /** Signals to clients whether to send (spec ipc 8.3), and how much they may send at once. */
@@ -304,7 +306,7 @@ class RunningExecutive implements Executive {
     const level = this.#options.totem.queueLevel;
     const hasDrained = this.#queueFull && level !== "critical";
     this.#queueFull = level === "critical";
-    const word = this.#queueFull || this.#synchronizing ? 2 : 0;
+    const word = this.#queueFull || this.#synchronizing ? FLOW_CONTROL.offForBulk : FLOW_CONTROL.open;
     for (const endpoint of this.#endpoints) {
       endpoint.setFlowControl(word);
       endpoint.setTurnShare(TURN_SHARES[level]);

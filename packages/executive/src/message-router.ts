@@ -38,10 +38,8 @@ export class MessageRouter {
   add(engine: ServiceEngine): void {
     if (!Number.isInteger(engine.id) || engine.id < 0 || engine.id >= MAX_SERVICES)
       throw new RangeError(`service ${engine.name} must have an id between 0 and 63, but has ${engine.id}`);
-    if (this.#engines[engine.id] !== null)
-      throw new Error(
-        `services ${this.#engines[engine.id]!.name} and ${engine.name} both have id ${engine.id}`,
-      );
+    const other = this.#engines[engine.id];
+    if (other) throw new Error(`services ${other.name} and ${engine.name} both have id ${engine.id}`);
     this.#engines[engine.id] = engine;
   }
 
@@ -60,8 +58,8 @@ export class MessageRouter {
     const size = header.length + (payload === undefined ? 0 : payload.length);
     if (size > this.totem.maxMessageBytes)
       throw new RangeError(`message of ${size} bytes exceeds ${this.totem.maxMessageBytes}`);
-    header.setI32(0, messageId(service, fn));
-    header.setI32(8, size);
+    header.setI32(requestHeader.at.id, messageId(service, fn));
+    header.setI32(requestHeader.at.size, size);
     const formats = this.#engines[service]?.formats;
     if (formats !== undefined) writeStamp(header.bytes, header.offset + STAMP_AT, formats);
     if (!this.#group.multicast(header, payload)) return false;
@@ -78,10 +76,12 @@ export class MessageRouter {
       this.rareLog.write("SERV", "warning", `short ${nodeId}`, text);
       return;
     }
-    const id = message.i32(0);
-    const engine = this.#engines[id >>> 16];
+    const id = message.i32(requestHeader.at.id);
+    const service = id >>> 16;
+    const fn = id & 0xffff;
+    const engine = this.#engines[service];
     if (engine === null || engine === undefined) {
-      this.#logAbsent(nodeId, id >>> 16);
+      this.#logAbsent(nodeId, service);
       return;
     }
     const unreadable =
@@ -92,13 +92,13 @@ export class MessageRouter {
       engine.messageUnreadable?.(nodeId, text);
       return;
     }
-    const handler = engine.messages[id & 0xffff];
+    const handler = engine.messages[fn];
     if (handler === undefined) {
-      const text = `discarded unknown message ${id & 0xffff} for service ${id >>> 16} (max id ${engine.messages.length})`;
+      const text = `discarded unknown message ${fn} for service ${service} (max id ${engine.messages.length})`;
       this.rareLog.write("SERV", "warning", `unknown ${nodeId}`, text);
       return;
     }
-    this.#keys[id >>> 16]?.received[id & 0xffff]?.increment();
+    this.#keys[service]?.received[fn]?.increment();
     handler(nodeId, message);
   }
 

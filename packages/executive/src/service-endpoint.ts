@@ -7,7 +7,8 @@ import type {
   ServerConnection,
   TransportServer,
 } from "@corosync/ipc";
-import { responseHeader, type ServiceEngine } from "@corosync/service";
+import { Errno } from "@corosync/ipc/internal";
+import { requestHeader, responseHeader, type ServiceEngine } from "@corosync/service";
 import { answer, reserveResponse, STAMP_AT } from "@corosync/service/internal";
 
 /** Observes the clients of all services, for statistics. */
@@ -41,6 +42,8 @@ export class ServiceEndpoint implements ConnectionHandler {
   #closed = false;
 
   constructor(
+    /** The name that clients connect to. */
+    readonly name: string,
     readonly engine: ServiceEngine,
     readonly environment: EndpointEnvironment,
   ) {}
@@ -52,8 +55,7 @@ export class ServiceEndpoint implements ConnectionHandler {
   }
 
   accept(credentials: PeerCredentials | null): number {
-    const ENOSYS = 38;
-    return this.#closed ? -ENOSYS : this.environment.accept(credentials);
+    return this.#closed ? -Errno.ENOSYS : this.environment.accept(credentials);
   }
 
   connectionOpened(connection: ServerConnection): void {
@@ -65,15 +67,11 @@ export class ServiceEndpoint implements ConnectionHandler {
 
   request(connection: ServerConnection, request: ByteSpan): RequestOutcome {
     const { formats } = this.engine;
-    const handler = this.engine.requests[request.i32(0)];
+    const id = request.i32(requestHeader.at.id);
+    const handler = this.engine.requests[id];
     if (handler && formats && unreadableFormat(request.bytes[request.offset + STAMP_AT], formats)) {
       // The stamp tells a newer client which format to use instead.
-      const { bytes, offset } = reserveResponse(
-        connection,
-        request.i32(0),
-        "CS_ERR_VERSION",
-        responseHeader.size,
-      );
+      const { bytes, offset } = reserveResponse(connection, id, "CS_ERR_VERSION", responseHeader.size);
       writeStamp(bytes, offset + STAMP_AT, formats);
       return "done";
     }

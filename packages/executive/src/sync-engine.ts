@@ -36,7 +36,7 @@ export class SyncEngine {
   /** For each service, the nodes that were in every transitional configuration since its last activation. */
   readonly #transitional = new Map<number, readonly number[]>();
   /** The generation of the work that runs after tokens. Incrementing it cancels earlier work. */
-  #workTurn = 0;
+  #workGeneration = 0;
 
   /** @param local the synchronizing services of this node by id */
   constructor(
@@ -75,7 +75,7 @@ export class SyncEngine {
 
   /** Cancels the running synchronization when the configuration changes again. */
   abort(): void {
-    this.#workTurn++;
+    this.#workGeneration++;
     if (this.#phase === "process" || this.#phase === "barrier") this.#current?.abort();
     this.#phase = "idle";
     this.#ringId = null;
@@ -94,8 +94,8 @@ export class SyncEngine {
     }
     if (decoded === null) this.environment.malformed(nodeId, "unknown synchronization message");
     else if (!sameRing(decoded.ringId, this.#ringId)) return;
-    else if (decoded.kind === "barrier") this.#barrierDelivered(nodeId);
-    else this.#buildDelivered(nodeId, decoded.services);
+    else if (decoded.kind === "barrier") this.#barrierDelivered(nodeId, decoded.ringId);
+    else this.#buildDelivered(nodeId, decoded.ringId, decoded.services);
   }
 
   /** The callbacks of the service whose round it is, if this node has it. */
@@ -104,7 +104,7 @@ export class SyncEngine {
     return id === undefined ? undefined : this.local.get(id);
   }
 
-  #buildDelivered(nodeId: number, services: readonly number[]): void {
+  #buildDelivered(nodeId: number, ringId: RingId, services: readonly number[]): void {
     if (this.#phase !== "build") return;
     const union = new Set([...this.#services, ...services]);
     if (union.size > MAX_SERVICES) {
@@ -113,10 +113,10 @@ export class SyncEngine {
       return;
     }
     this.#services = [...union].sort((a, b) => a - b);
-    if (this.#heardFromAll(nodeId)) this.#enterRound();
+    if (this.#heardFromAll(nodeId)) this.#enterRound(ringId);
   }
 
-  #barrierDelivered(nodeId: number): void {
+  #barrierDelivered(nodeId: number, ringId: RingId): void {
     if (this.#phase !== "barrier" && this.#phase !== "process") return;
     this.#current?.memberDone?.(nodeId);
     if (!this.#heardFromAll(nodeId)) return;
@@ -124,7 +124,7 @@ export class SyncEngine {
     // This service has completed, even if the synchronization is aborted during a later service.
     this.#transitional.delete(this.#services[this.#round]!);
     this.#round++;
-    this.#enterRound();
+    this.#enterRound(ringId);
   }
 
   #heardFromAll(nodeId: number): boolean {
@@ -132,14 +132,14 @@ export class SyncEngine {
     return this.#heard.size === this.#members.length;
   }
 
-  #enterRound(): void {
+  #enterRound(ringId: RingId): void {
     this.#heard.clear();
     if (this.#round >= this.#services.length) {
       const skipped = this.#services.find((service) => this.#transitional.has(service));
       if (skipped !== undefined)
         invariantViolated(`the synchronization ends, but service ${skipped} was not activated`);
       // Work is still pending if a peer has sent a barrier in this node's name.
-      this.#workTurn++;
+      this.#workGeneration++;
       this.#phase = "idle";
       this.environment.completed();
       return;
@@ -150,7 +150,7 @@ export class SyncEngine {
         invariantViolated(`round ${this.#round} of the synchronization continues in phase ${this.#phase}`);
       if (this.#phase === "process" && this.#current?.process() === false) return false;
       this.#phase = "barrier";
-      return this.environment.multicast(new ByteSpan(encodeBarrier(this.#ringId!)));
+      return this.environment.multicast(new ByteSpan(encodeBarrier(ringId)));
     });
   }
 
@@ -159,8 +159,12 @@ export class SyncEngine {
    * token, which delays its multicasts by one rotation in every round.
    */
   #work(work: () => boolean): void {
-    const turn = ++this.#workTurn;
-    if (!work()) this.environment.afterToken(() => turn !== this.#workTurn || work());
+    const generation = ++this.#workGeneration;
+    if (work()) return;
+    this.environment.afterToken(() => {
+      const isCancelled = generation !== this.#workGeneration;
+      return isCancelled || work();
+    });
   }
 }
 

@@ -8,9 +8,9 @@ import { CsError } from "./protocol/cs-error.ts";
 const PREFIX = ".lock-";
 
 /**
- * Makes sure that only one process, or one part of it, uses a directory. Node has no file locks, and a process id means nothing across
- * containers. So each user listens on a socket in the directory, which refuses connections once its process has ended.
- * Of two that start together, at least one finds the other.
+ * Makes sure that only one process, or one part of it, uses a directory. Node has no file locks, and a process id means
+ * nothing across containers. So each user listens on a socket in the directory, which refuses connections once its
+ * process has ended. Each listens before it looks for others, so two that start together cannot both succeed.
  * @returns a function that releases the directory
  * @throws CsError CS_ERR_BUSY
  */
@@ -48,7 +48,9 @@ async function isInUse(path: string): Promise<boolean> {
     await once(socket, "connect");
     return true;
   } catch (error) {
-    return !["ECONNREFUSED", "ENOENT", "ENOTSOCK"].includes((error as NodeJS.ErrnoException).code ?? "");
+    const { code } = error as NodeJS.ErrnoException;
+    const isLeftOver = code === "ECONNREFUSED" || code === "ENOENT" || code === "ENOTSOCK";
+    return !isLeftOver;
   } finally {
     socket.destroy();
   }

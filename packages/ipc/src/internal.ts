@@ -4,6 +4,7 @@ export { lockDirectory } from "./directory-lock.ts";
 export { processExists, processName } from "./processes.ts";
 export { type ConnectionCounters, newConnectionCounters } from "./protocol/connection.ts";
 export { CS_OK, type CsErrorName, csErrorCode } from "./protocol/cs-error.ts";
+export { Errno } from "./protocol/errno.ts";
 export { setRunningTimeout } from "./running-timeout.ts";
 export { BacklogLimit } from "./server/backlog-limit.ts";
 export { ConnectionLimit } from "./server/limits.ts";

@@ -1,4 +1,4 @@
-/** The most that one turn of the event loop counts for, in milliseconds. */
+/** Time is counted in ticks of this many milliseconds. A tick that comes late still counts as one. */
 const STEP_MS = 20;
 
 /**

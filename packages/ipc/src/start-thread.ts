@@ -12,7 +12,10 @@ export interface ThreadModule {
   readonly bundledName: string;
 }
 
-/** V8 sizes the young generation by the machine's memory, fills it under load, and keeps it. Ours holds little that lives. */
+/**
+ * By default V8 sizes the young generation by the machine's memory, and does not shrink it after a load. Our objects are
+ * short-lived, so a small one is enough.
+ */
 const resourceLimits = { maxYoungGenerationSizeMb: 12 };
 
 /** @throws Error when the program was bundled without the thread's module */

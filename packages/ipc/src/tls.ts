@@ -33,11 +33,17 @@ export function connectWithPsk(host: string, port: number, psk: Buffer, onread?:
     .on("error", () => undefined);
 }
 
+interface PendingHandshake {
+  readonly socket: Socket;
+  readonly address: string | undefined;
+  readonly timer: NodeJS.Timeout;
+}
+
 /** An open port. It hands out only connections whose peer has the key. */
 export class PskListener {
   readonly #server: Server;
   /** The connections that are in their handshake, oldest first, by the peer's address and port. */
-  readonly #pending = new Map<string, { readonly socket: Socket; readonly timer: NodeJS.Timeout }>();
+  readonly #pending = new Map<string, PendingHandshake>();
   readonly #waiting: TLSSocket[] = [];
   #wake: () => void = () => undefined;
 
@@ -84,21 +90,30 @@ export class PskListener {
     const peer = peerOf(socket);
     this.#takePending(peer)?.destroy();
     const timer = setTimeout(() => this.#takePending(peer)?.destroy(), HANDSHAKE_TIMEOUT_MS);
-    this.#pending.set(peer, { socket, timer });
+    this.#pending.set(peer, { socket, address: socket.remoteAddress, timer });
     socket.once("close", () => {
       if (this.#pending.get(peer)?.socket === socket) this.#takePending(peer);
     });
-    if (this.#pending.size > MAX_PENDING) this.#takePending(this.#oldestOfBusiestAddress())?.destroy();
+    if (this.#pending.size > MAX_PENDING) this.#evictPending();
   }
 
-  /** A host that floods the port thereby loses its own connections, and not that of the expected peer. */
-  #oldestOfBusiestAddress(): string {
-    const byAddress = new Map<string, string[]>();
-    for (const peer of this.#pending.keys()) {
-      const address = peer.split(" ")[0]!;
-      byAddress.set(address, [...(byAddress.get(address) ?? []), peer]);
+  /**
+   * Closes the oldest handshake of the address that has the most. So a host that floods the port loses its own
+   * connections, and not that of the expected peer.
+   */
+  #evictPending(): void {
+    const peersByAddress = new Map<string | undefined, string[]>();
+    for (const [peer, { address }] of this.#pending) {
+      const peers = peersByAddress.get(address) ?? [];
+      peers.push(peer);
+      peersByAddress.set(address, peers);
     }
-    return [...byAddress.values()].reduce((most, peers) => (peers.length > most.length ? peers : most))[0]!;
+    let busiest: string[] = [];
+    for (const peers of peersByAddress.values()) {
+      if (peers.length > busiest.length) busiest = peers;
+    }
+    const oldest = busiest[0];
+    if (oldest !== undefined) this.#takePending(oldest)?.destroy();
   }
 
   #authenticated(socket: TLSSocket): void {

@@ -9,11 +9,14 @@ const OVERTAKEN_MS = 50;
 
 /** The shortest interval between the pings of `checkLinks`, and the least time that an answer may take. */
 const CHECK_MS = 10;
-/** The interval after such pings that got no answer. It doubles up to ten times this. */
+/** The interval after such pings that got no answer. It doubles each time, up to the maximum. */
 const UNANSWERED_CHECK_MS = 100;
-/** A link is lossy from this many lost pings on, and until they are down to the second number. */
+const UNANSWERED_CHECK_MAX_MS = 1000;
+/** A link becomes lossy when it has lost this many of its recent pings. */
 const LOSSY_PINGS = 4;
+/** A lossy link is clean again when it has lost at most this many. */
 const CLEAN_PINGS = 1;
+/** How much round trips vary within a local network. */
 const LOCAL_RTT_MS = 2;
 
 /** Which links carry messages: the best one, all of them, or one after the other (spec knet 5.6). */
@@ -46,16 +49,13 @@ export class Host {
     return this.active.length > 0;
   }
 
+  get #connectedLinks(): readonly Link[] {
+    return this.links.filter((link): link is Link => link?.connected === true);
+  }
+
   /** Selects the active links again, and returns whether they have changed. */
   choose(policy: LinkPolicy): boolean {
-    const connected = this.links.filter((link) => link?.connected) as Link[];
-    const usable =
-      policy === "active" ? connected : preferred(preferred(connected, "isRefused"), "isAvoided");
-    const best = usable.reduce<Link | null>(
-      (a, b) => (a === null || b.times.priority > a.times.priority ? b : a),
-      null,
-    );
-    const chosen = policy === "passive" && best !== null ? [best] : usable;
+    const chosen = linksFor(policy, this.#connectedLinks);
     const same = chosen.length === this.active.length && chosen.every((link, i) => link === this.active[i]);
     this.active = chosen;
     if (!this.reachable) this.window.clear();
@@ -67,7 +67,7 @@ export class Host {
    * may have rejected it for a long time, which says nothing about why the others are silent now.
    */
   get refuses(): boolean {
-    return this.reachable && this.links.every((link) => !link?.connected || link.isRefused);
+    return this.reachable && this.#connectedLinks.every((link) => link.isRefused);
   }
 
   /**
@@ -77,18 +77,21 @@ export class Host {
   takeCheck(nowMs: number): boolean {
     if (nowMs - this.#checkedMs < this.#checkIntervalMs) return false;
     this.#checkedMs = nowMs;
-    this.#checkIntervalMs = Math.min(
-      Math.max(2 * this.#checkIntervalMs, UNANSWERED_CHECK_MS),
-      10 * UNANSWERED_CHECK_MS,
-    );
+    const doubledMs = Math.max(2 * this.#checkIntervalMs, UNANSWERED_CHECK_MS);
+    this.#checkIntervalMs = Math.min(doubledMs, UNANSWERED_CHECK_MAX_MS);
     return true;
   }
 
-  /** Records that the host has answered the ping of `sentMs`, so that the others of that time are due too. */
+  /** Records that the host has answered the ping of `sentMs`. It is alive, so its other links must now answer theirs. */
   answered(sentMs: number, nowMs: number): void {
     if (sentMs >= this.#checkedMs) this.#checkIntervalMs = CHECK_MS;
-    for (const link of this.links)
-      link?.loss.hostAnswered(sentMs + 1, nowMs + CHECK_MS + (2 * link.latencyUs) / 1000);
+    for (const link of this.links) {
+      if (link === undefined) continue;
+      const latencyMs = link.latencyUs / 1000;
+      const dueMs = nowMs + CHECK_MS + 2 * latencyMs;
+      // The pings of one round leave within a millisecond of each other.
+      link.loss.hostAnswered(sentMs + 1, dueMs);
+    }
   }
 
   /**
@@ -98,23 +101,35 @@ export class Host {
    * @returns the links that have become lossy or clean
    */
   judgeLoss(nowMs: number, avoids: boolean): readonly Link[] {
-    for (const link of this.links) if (link !== undefined) link.lossPercent = link.loss.percent(nowMs);
-    const connected = this.links.filter((link) => link?.connected) as Link[];
-    const lost = connected.map(({ loss }) => loss.lost(nowMs));
-    const rttsMs = connected.map(({ loss }) => loss.minRttMs);
-    return connected.filter((link, i) => {
-      const wasLossy = link.isLossy;
-      const least = Math.min(...lost.filter((_, other) => isAsFast(rttsMs[other]!, rttsMs[i]!)));
-      const isWorse = link.isAvoided ? lost[i]! > least + CLEAN_PINGS : lost[i]! >= 2 * least + LOSSY_PINGS;
+    for (const link of this.links) {
+      if (link !== undefined) link.lossPercent = link.loss.percent(nowMs);
+    }
+    const measured = this.#connectedLinks.map((link) => ({
+      link,
+      lost: link.loss.lost(nowMs),
+      rttMs: link.loss.minRttMs,
+    }));
+    const changed: Link[] = [];
+    for (const { link, lost, rttMs } of measured) {
+      const alternatives = measured.filter((other) => isAsFast(other.rttMs, rttMs));
+      const leastLost = Math.min(...alternatives.map((other) => other.lost));
+      const isSomewhatWorse = lost > leastLost + CLEAN_PINGS;
+      const isFarWorse = lost >= 2 * leastLost + LOSSY_PINGS;
+      const isWorse = link.isAvoided ? isSomewhatWorse : isFarWorse;
       link.isAvoided = avoids && isWorse;
-      link.isLossy = wasLossy ? lost[i]! > CLEAN_PINGS : lost[i]! >= LOSSY_PINGS;
-      return link.isLossy !== wasLossy;
-    });
+
+      const isLossy = link.isLossy ? lost > CLEAN_PINGS : lost >= LOSSY_PINGS;
+      if (isLossy !== link.isLossy) changed.push(link);
+      link.isLossy = isLossy;
+    }
+    return changed;
   }
 
   /** The link that a message came on: the first with that address. */
   linkFrom(address: string): Link | undefined {
-    for (let i = 0; i < this.links.length; i++) if (this.links[i]?.address === address) return this.links[i];
+    for (const link of this.links) {
+      if (link?.address === address) return link;
+    }
     return undefined;
   }
 
@@ -140,8 +155,9 @@ export class Host {
       this.#timedSequence = sequence;
       return;
     }
-    const silent = sequence !== this.#untimedSequence && !this.#heard;
-    if (sequence !== this.#untimedSequence) this.#heard = false;
+    const isNew = sequence !== this.#untimedSequence;
+    const silent = isNew && !this.#heard;
+    if (isNew) this.#heard = false;
     this.#untimedSequence = sequence;
     this.window.moveTo(sequence, silent);
   }
@@ -150,6 +166,16 @@ export class Host {
 /** Whether a round trip is at most an eighth longer than another, beyond what varies within a local network. */
 function isAsFast(rttMs: number, otherMs: number): boolean {
   return rttMs <= (9 / 8) * otherMs + LOCAL_RTT_MS;
+}
+
+/** Which of the connected links carry messages under a policy. */
+function linksFor(policy: LinkPolicy, connected: readonly Link[]): readonly Link[] {
+  if (policy === "active") return connected;
+  const notRefused = preferred(connected, "isRefused");
+  const usable = preferred(notRefused, "isAvoided");
+  if (policy === "rr") return usable;
+  const highestPriorityFirst = usable.toSorted((a, b) => b.times.priority - a.times.priority);
+  return highestPriorityFirst.slice(0, 1);
 }
 
 /** The links without this fault, or all if each has it. */

@@ -15,7 +15,10 @@ const CMAP = 0x10;
 
 /** Returns the `sam_recovery_policy_t` value of a policy. */
 export function policyNumber({ recovery, quorum, cmap }: RecoveryPolicy): number {
-  return (recovery === "quit" ? QUIT : RESTART) | (quorum ? QUORUM : 0) | (cmap ? CMAP : 0);
+  let number = recovery === "quit" ? QUIT : RESTART;
+  if (quorum) number |= QUORUM;
+  if (cmap) number |= CMAP;
+  return number;
 }
 
 /** Returns the policy with this number, or null if the number is invalid. */

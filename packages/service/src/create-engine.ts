@@ -43,16 +43,14 @@ function engineFault(engine: unknown): string | null {
     return `has ipcName ${JSON.stringify(ipcName)}, but it must be null or 1 to 64 characters from a-z 0-9 _ -`;
   if (typeof engine["unloadPriority"] !== "number") return "has no unloadPriority";
   if (typeof engine["start"] !== "function") return "has no start function";
-  for (const [list, method] of [["requests", "handle"] as const, ["messages", null] as const]) {
-    const handlers = engine[list];
-    const isHandler = (entry: unknown) =>
-      typeof (method === null ? entry : isRecord(entry) && entry[method]) === "function";
-    if (!Array.isArray(handlers) || !handlers.every(isHandler))
-      return `must have an array of handlers in ${list}`;
-  }
+  const { requests, messages } = engine;
+  if (!Array.isArray(requests) || !requests.every((handler) => hasMethod(handler, "handle")))
+    return "must have an array of handlers in requests";
+  if (!Array.isArray(messages) || !messages.every((handler) => typeof handler === "function"))
+    return "must have an array of handlers in messages";
   const { sync } = engine;
   const callbacks = ["init", "process", "activate", "abort"];
-  if (sync !== null && !(isRecord(sync) && callbacks.every((name) => typeof sync[name] === "function")))
+  if (sync !== null && !callbacks.every((name) => hasMethod(sync, name)))
     return `must set sync to null or to an object with the functions ${callbacks.join(", ")}`;
   return null;
 }
@@ -64,6 +62,10 @@ function refuseTaken(engine: ServiceEngine, others: readonly ServiceEngine[]): v
     if (engine.ipcName !== null && other.ipcName === engine.ipcName)
       throw new Error(`its ipcName ${engine.ipcName} is already used by ${other.name}`);
   }
+}
+
+function hasMethod(value: unknown, name: string): boolean {
+  return isRecord(value) && typeof value[name] === "function";
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -2,7 +2,7 @@ import { CodecError } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
 import { CS_OK, type CsErrorName, csErrorCode } from "@corosync/ipc/internal";
 import type { MessageHandler, RequestHandler, ServiceHost } from "./engine.ts";
-import { responseHeader } from "./message-header.ts";
+import { requestHeader, responseHeader } from "./message-header.ts";
 
 /**
  * The result of a request: success, an error, or a response with fields of its own. `later` means that the request
@@ -28,7 +28,7 @@ export function requestHandler(
     handle(connection, request) {
       const outcome = decoded(() => handle(connection, request.subarray())) ?? "CS_ERR_INVALID_PARAM";
       if (outcome === "later") return "later";
-      if (outcome !== "pending") sendResponse(connection, request.i32(0), outcome);
+      if (outcome !== "pending") sendResponse(connection, request.i32(requestHeader.at.id), outcome);
       return "done";
     },
   };

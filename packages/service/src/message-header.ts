@@ -22,15 +22,20 @@ export function stampRequest(request: Uint8Array, formats: Formats): Uint8Array 
 
 /** Fills in the id and size of an encoded request. */
 export function writeRequestHeader(request: Uint8Array, id: number): void {
-  writeI32(request, 0, id);
-  writeI32(request, 8, request.length);
+  writeI32(request, requestHeader.at.id, id);
+  writeI32(request, requestHeader.at.size, request.length);
 }
 
 /** The `cs_error_t` of a response. @throws CodecError when it is shorter than its header */
 export function responseError(response: Uint8Array): number {
   if (response.length < responseHeader.size)
     throw new CodecError("response header", "size", `expected at least 24 bytes, got ${response.length}`);
-  return response[16]! | (response[17]! << 8) | (response[18]! << 16) | (response[19]! << 24);
+  return readI32(response, responseHeader.at.error);
+}
+
+/** Reads a little-endian integer. */
+function readI32(bytes: Uint8Array, at: number): number {
+  return bytes[at]! | (bytes[at + 1]! << 8) | (bytes[at + 2]! << 16) | (bytes[at + 3]! << 24);
 }
 
 /** Writes byte by byte, because creating a `DataView` for each request would cost more than encoding it. */

@@ -30,7 +30,7 @@ export class Outbox {
   readonly #host: ServiceHost;
   readonly #waiting: OutgoingMessage[] = [];
   /** Whether a retry is scheduled for after the next token. */
-  #armed = false;
+  #isRetryScheduled = false;
 
   constructor(host: ServiceHost) {
     this.#host = host;
@@ -48,11 +48,12 @@ export class Outbox {
 
   /** Sends the queued messages. The engine must call this from `synchronized`. */
   flush(): void {
-    if (this.#send() || this.#armed) return;
-    this.#armed = true;
+    if (this.#send() || this.#isRetryScheduled) return;
+    this.#isRetryScheduled = true;
     this.#host.afterToken(() => {
-      this.#armed = !this.#send();
-      return !this.#armed;
+      const isDone = this.#send();
+      if (isDone) this.#isRetryScheduled = false;
+      return isDone;
     });
   }
 

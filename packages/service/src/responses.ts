@@ -6,9 +6,9 @@ import { responseHeader } from "./message-header.ts";
 
 /** Writes the header of a response or an event over the first 24 bytes of its span, which are zero. */
 export function writeResponseHeader(message: ByteSpan, id: number, error: CsErrorName | null): void {
-  message.setI32(0, id);
-  message.setI32(8, message.length);
-  message.setI32(16, error === null ? CS_OK : csErrorCode(error));
+  message.setI32(responseHeader.at.id, id);
+  message.setI32(responseHeader.at.size, message.length);
+  message.setI32(responseHeader.at.error, error === null ? CS_OK : csErrorCode(error));
 }
 
 /** Reserves a response of zeros with its header. The caller may write the fields that follow. */

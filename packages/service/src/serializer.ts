@@ -10,15 +10,21 @@ interface Serializer {
 }
 
 const TYPED_ARRAYS = [
-  ...[Int8Array, Uint8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array],
-  ...[Float32Array, Float64Array, BigInt64Array, BigUint64Array],
+  Int8Array,
+  Uint8Array,
+  Uint8ClampedArray,
+  Int16Array,
+  Uint16Array,
+  Int32Array,
+  Uint32Array,
+  Float32Array,
+  Float64Array,
+  BigInt64Array,
+  BigUint64Array,
 ];
-const PROTOTYPES = new Set<unknown>([
-  null,
-  ...[Object, Array, Date, Map, Set, RegExp, URL, ArrayBuffer, Buffer, ...TYPED_ARRAYS].map(
-    ({ prototype }) => prototype,
-  ),
-]);
+const CLASSES = [Object, Array, Date, Map, Set, RegExp, URL, ArrayBuffer, Buffer, ...TYPED_ARRAYS];
+const PROTOTYPES = new Set<unknown>([null, ...CLASSES.map(({ prototype }) => prototype)]);
+const ARRAY_INDEX = /^(0|[1-9]\d*)$/;
 
 const VIEWS = new Map([Buffer, ...TYPED_ARRAYS].map((type) => [type.name, type]));
 
@@ -29,34 +35,45 @@ function assertSupported(value: unknown): false {
   if (!PROTOTYPES.has(prototype))
     throw new TypeError(`an instance of ${value.constructor?.name ?? "a class"} would lose its class`);
   if (prototype === null || prototype === Object.prototype || ArrayBuffer.isView(value)) return false;
+  // Indexes are listed first, so an array has other properties only if its last key is one.
   const lastKey = Object.keys(value).at(-1);
-  if (lastKey === undefined || (Array.isArray(value) && /^(0|[1-9]\d*)$/.test(lastKey))) return false;
+  if (lastKey === undefined) return false;
+  if (Array.isArray(value) && ARRAY_INDEX.test(lastKey)) return false;
   throw new TypeError(`the property "${lastKey}" of an instance of ${value.constructor.name} would be lost`);
 }
 
+/** These tuples are the stored and replicated format. */
+type ReducedView = [className: string, base64: string];
+type ReducedObject = [hasNullPrototype: boolean, ...entries: [string, unknown][]];
+
+/** devalue offers every value to each reducer, which returns false to leave it alone. */
 const REDUCERS = {
   Unsupported: assertSupported,
   // devalue would write the whole buffer behind a view. Equal contents must give equal text, for compareAndSet.
-  View: (value: unknown) =>
-    ArrayBuffer.isView(value) && [
-      value.constructor.name,
-      Buffer.from(value.buffer, value.byteOffset, value.byteLength).toString("base64"),
-    ],
-  // devalue refuses this key, but JSON.parse makes such objects out of a user's input.
-  Entries: (value: unknown) =>
-    typeof value === "object" &&
-    value !== null &&
-    Object.hasOwn(value, "__proto__") && [Object.getPrototypeOf(value) === null, ...Object.entries(value)],
+  View(value: unknown): ReducedView | false {
+    if (!ArrayBuffer.isView(value)) return false;
+    const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
+    return [value.constructor.name, bytes.toString("base64")];
+  },
+  // devalue refuses the key `__proto__`, but JSON.parse makes such objects out of a user's input.
+  Entries(value: unknown): ReducedObject | false {
+    if (typeof value !== "object" || value === null || !Object.hasOwn(value, "__proto__")) return false;
+    const hasNullPrototype = Object.getPrototypeOf(value) === null;
+    return [hasNullPrototype, ...Object.entries(value)];
+  },
 };
 
 const REVIVERS = {
-  View: ([name, base64]: [string, string]) => {
+  View: ([className, base64]: ReducedView) => {
     const bytes = Buffer.from(base64, "base64");
-    return name === "Buffer" ? bytes : Reflect.construct(VIEWS.get(name)!, [new Uint8Array(bytes).buffer]);
+    if (className === "Buffer") return bytes;
+    const type = VIEWS.get(className);
+    if (type === undefined) throw new TypeError(`"${className}" is not a typed array`);
+    return Reflect.construct(type, [new Uint8Array(bytes).buffer]);
   },
   // Object.fromEntries defines own properties, so no key can change a prototype.
-  Entries: ([isBare, ...entries]: [boolean, ...[string, unknown][]]) =>
-    Object.setPrototypeOf(Object.fromEntries(entries), isBare ? null : Object.prototype),
+  Entries: ([hasNullPrototype, ...entries]: ReducedObject) =>
+    Object.setPrototypeOf(Object.fromEntries(entries), hasNullPrototype ? null : Object.prototype),
 };
 
 /** Keeps what JSON keeps, and also undefined, all numbers, bigint, bytes, dates, maps, sets, and cycles. */
@@ -74,6 +91,9 @@ export const VALUES: Serializer = {
       throw new TypeError(`The value cannot be replicated: ${(cause as Error).message}`, { cause });
     }
   },
-  parse: (text) =>
-    text[0] === "'" ? text.slice(1) : text[0] === '"' ? JSON.parse(text) : parse(text, REVIVERS),
+  parse: (text) => {
+    if (text[0] === "'") return text.slice(1);
+    if (text[0] === '"') return JSON.parse(text);
+    return parse(text, REVIVERS);
+  },
 };

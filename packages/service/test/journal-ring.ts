@@ -167,13 +167,14 @@ export class JournalRing extends TestRing<TestNode> {
     this.settle();
   }
 
-  override install(members: readonly number[], safe?: number): void {
-    super.install(members, safe);
+  override install(members: readonly number[], safe?: number) {
+    const ring = super.install(members, safe);
     for (const nodeId of members) {
       const node = this.node(nodeId);
       node.confirmsSafe = true;
-      node.quorum.report(members, this.isQuorate(members), node.ring!.id);
+      node.quorum.report(members, this.isQuorate(members), ring.id);
     }
+    return ring;
   }
 
   /** Also runs the state machines. */

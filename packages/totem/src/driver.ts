@@ -159,6 +159,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   #toSelf: Uint8Array[] = [];
   /** A token was let through in this turn, or the transport is congested. */
   #tokensWait = false;
+  /** Whether the waiting token has had its batching pause. */
   #hasPaused = false;
   readonly #tokens: WaitingPacket[] = [];
   /** Null unless the ring sequence is being written. */
@@ -459,22 +460,27 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       this.#loop.setTimer(CONGESTION_POLL_MS, this.#nextToken);
       return false;
     }
-    this.#hasPaused = !this.#hasPaused && this.#options.sleep !== undefined && this.totem.couldSendMore;
-    if (this.#hasPaused) {
-      this.#options.sleep!(BATCHING_PAUSE_MS);
+    const { sleep } = this.#options;
+    if (sleep !== undefined && !this.#hasPaused && this.totem.couldSendMore) {
+      this.#hasPaused = true;
+      sleep(BATCHING_PAUSE_MS);
       // Wait two turns: the first reads the messages that programs sent during the pause.
       this.#loop.schedule(() => this.#loop.schedule(this.#nextToken));
-    } else this.#loop.schedule(this.#nextToken);
-    return !this.#hasPaused;
+      return false;
+    }
+    this.#hasPaused = false;
+    this.#loop.schedule(this.#nextToken);
+    return true;
   }
 
   readonly #nextToken = (): void => {
     this.#tokensWait = false;
     // These tokens belong to the ring that the node has left for COMMIT.
     if (this.#held !== null) this.#tokens.length = 0;
-    if (this.#tokens.length === 0 || !this.#letThrough()) return;
-    const { packet, from } = this.#tokens.shift()!;
-    this.handOver(packet, from);
+    const token = this.#tokens[0];
+    if (token === undefined || !this.#letThrough()) return;
+    this.#tokens.shift();
+    this.handOver(token.packet, token.from);
   };
 
   /** Passes a packet to the ring. Simulations override this to observe the packet's effects. */

@@ -46,6 +46,7 @@ export function subsystemLogs(
       child = logger.child({ subsys: subsystem });
       children.set(subsystem, child);
     }
-    (child[level] ?? child[PINO_LEVELS[level]]).call(child, text);
+    const method = child[level] ?? child[PINO_LEVELS[level]];
+    method.call(child, text);
   };
 }

@@ -67,17 +67,17 @@ export function withSender(
   if (nodeId === self || nodeId === 0) return null;
   if (members.some((member) => member.nodeId === nodeId && member.addresses[0] === from)) return null;
   const others = members.filter((member) => member.nodeId !== nodeId && member.addresses[0] !== from);
+  if (others.length >= PROCESSOR_COUNT_MAX) return null;
   // Another node at this node's own address is a fault that the ring reports.
-  const full = others.length >= PROCESSOR_COUNT_MAX;
-  return full || !others.some((member) => member.nodeId === self)
-    ? null
-    : [...others, { nodeId, addresses: [from] }];
+  const wouldReplaceSelf = !others.some((member) => member.nodeId === self);
+  if (wouldReplaceSelf) return null;
+  return [...others, { nodeId, addresses: [from] }];
 }
 
 /** IPv6 addresses have many spellings. */
 function canonical(address: string): string {
   if (!isIPv6(address)) return address;
-  const [bare, zone] = address.split("%");
-  const spelt = new SocketAddress({ address: bare!, family: "ipv6" }).address;
+  const [bare = address, zone] = address.split("%");
+  const spelt = new SocketAddress({ address: bare, family: "ipv6" }).address;
   return zone === undefined ? spelt : `${spelt}%${zone}`;
 }

@@ -16,7 +16,10 @@ const FILE_BYTES = 8;
 const FILE_MODE = 0o600;
 /** The file is not truncated first, so that the old sequence survives a full disk or a crash. */
 const WRITE_IN_PLACE = constants.O_WRONLY | constants.O_CREAT;
-/** A sequence that follows the clock counts quarters of a second from this time. A ring adds 4, too. */
+/** Each new ring adds this to the sequence. */
+const SEQUENCE_STEP = 4;
+/** A sequence that follows the clock advances as if a ring had formed at this interval since `CLOCK_ORIGIN_MS`. */
+const CLOCK_STEP_MS = 250;
 const CLOCK_ORIGIN_MS = Date.UTC(2026, 0);
 /** A clock beyond this is wrong, and would use up the numbers that are derived from the sequence. */
 const CLOCK_MAX_MS = Date.UTC(2090, 0);
@@ -51,8 +54,10 @@ export class RingIdFile {
    */
   load(): number {
     const nowMs = Date.now();
-    const isUsable = this.#mustGrow && nowMs < CLOCK_MAX_MS;
-    return Math.max(this.#read(), isUsable ? 4 * Math.floor((nowMs - CLOCK_ORIGIN_MS) / 250) : 0);
+    const stored = this.#read();
+    if (!this.#mustGrow || nowMs >= CLOCK_MAX_MS) return stored;
+    const clockSteps = Math.floor((nowMs - CLOCK_ORIGIN_MS) / CLOCK_STEP_MS);
+    return Math.max(stored, SEQUENCE_STEP * clockSteps);
   }
 
   #read(): number {
@@ -94,7 +99,8 @@ export class RingIdFile {
     try {
       const file = await open(this.path, WRITE_IN_PLACE, FILE_MODE);
       try {
-        if ((await file.write(bytes)).bytesWritten !== FILE_BYTES) throw new Error("short write");
+        const { bytesWritten } = await file.write(bytes);
+        if (bytesWritten !== FILE_BYTES) throw new Error("short write");
         if (this.#mustGrow) await file.datasync();
       } finally {
         await file.close();

@@ -5,7 +5,10 @@ import type { TotemConfig } from "./ring/totem-config.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "./totem-behaviour.ts";
 import { type TotemObservation, TotemView } from "./totem-observation.ts";
 
-/** After a longer rotation a pause adds few messages, and on a busy host it costs a wait for the processor. */
+/**
+ * The driver pauses to collect messages only if the last rotation was this short. After a longer one most have been
+ * queued already, and a busy host may be slow to give the processor back.
+ */
 const SHORT_ROTATION_MS = 5;
 
 /** The options of a `Totem`. */

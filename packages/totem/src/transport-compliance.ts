@@ -2,6 +2,8 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { PacketBatch } from "./ring/environment.ts";
 import { totemConfig } from "./ring/totem-config.ts";
 import type { Member, OpenTransport, Transport } from "./transport/transport.ts";
+import { HEADER_BYTES, PacketType, writeHeader } from "./wire/header.ts";
+import { Encapsulated } from "./wire/mcast.ts";
 
 /** A network for the suite: each case has one of its own. */
 export interface TransportNetwork {
@@ -22,18 +24,24 @@ export interface TransportCase {
 /** A node on the network, and the packets that it received. */
 interface End {
   readonly transport: Transport;
+  /** Each packet as `TEXT/LENGTH`. */
   readonly heard: string[];
 }
 
-const CONTROL = 3;
-const TOKEN = 0;
-const MCAST = 1;
+const CONTROL = PacketType.join;
+const TOKEN = PacketType.orfToken;
+const MCAST = PacketType.mcast;
+/** Separates the text of a packet from its padding. */
+const TEXT_END = ".";
+/** The sender in the header of every packet. */
+const HEADER_NODE_ID = 1;
 
 /** Builds a packet from a Totem header and a text, padded to `length` bytes. */
 function packet(type: number, text: string, length = 0): Uint8Array {
-  const bytes = new Uint8Array(Math.max(length, 14 + text.length));
-  bytes.set([0x70, 0xc0, 3, type, 2, 1, 0, 0, 0]);
-  bytes.set(new TextEncoder().encode(`${text}.`), 13);
+  const body = new TextEncoder().encode(text + TEXT_END);
+  const bytes = new Uint8Array(Math.max(length, HEADER_BYTES + body.length));
+  writeHeader(new DataView(bytes.buffer), 0, type, Encapsulated.normal, HEADER_NODE_ID);
+  bytes.set(body, HEADER_BYTES);
   return bytes;
 }
 
@@ -58,8 +66,9 @@ async function openEnd({ open }: TransportNetwork, nodeId: number, members: read
   const heard: string[] = [];
   transport.start({
     receive: (span) => {
-      const bytes = span.copy(13);
-      heard.push(`${new TextDecoder().decode(bytes.subarray(0, bytes.indexOf(46)))}/${span.length}`);
+      const body = new TextDecoder().decode(span.copy(HEADER_BYTES));
+      const text = body.slice(0, body.indexOf(TEXT_END));
+      heard.push(`${text}/${span.length}`);
     },
     refused: (from, reason) => heard.push(`${from}: ${reason}`),
     multicastSent: () => undefined,
@@ -94,11 +103,13 @@ async function reach(network: TransportNetwork, from: readonly End[], to: readon
 
 /** Waits for all packets in flight, then clears the received packets. */
 async function flush(network: TransportNetwork, ends: readonly End[]): Promise<void> {
-  const last = ends.map((_, i) => `last ${i}`);
-  ends.forEach(({ transport }, i) => void transport.multicastControl(packet(CONTROL, last[i]!)));
-  const isLast = ({ heard }: End, i: number): boolean =>
-    last.every((text, j) => i === j || heard.some((line) => line.startsWith(`${text}/`)));
-  await network.until(() => ends.every(isLast));
+  const markerOf = (end: End) => `last ${ends.indexOf(end)}`;
+  for (const end of ends) end.transport.multicastControl(packet(CONTROL, markerOf(end)));
+  for (const receiver of ends) {
+    const senders = ends.filter((end) => end !== receiver);
+    const isHeard = (sender: End) => receiver.heard.some((line) => line.startsWith(`${markerOf(sender)}/`));
+    await network.until(() => senders.every(isHeard));
+  }
   for (const { heard } of ends) heard.length = 0;
 }
 
@@ -113,14 +124,15 @@ export const transportCases: readonly TransportCase[] = [
     run: async (network) => {
       const ends = await connected(network, 3);
       const [sender, ...others] = ends;
-      const { packetBytes } = sender!.transport;
+      ok(sender);
+      const { packetBytes } = sender.transport;
       const lengths = [20, 21, 500, packetBytes, 20, packetBytes - 1, 1000];
-      sender!.transport.multicast(batch(lengths.map((length, i) => packet(MCAST, `m${i}`, length))));
+      sender.transport.multicast(batch(lengths.map((length, i) => packet(MCAST, `m${i}`, length))));
       const expected = lengths.map((length, i) => `m${i}/${length}`);
       for (const { heard } of others) deepEqual(heard, [], "packets must not be delivered synchronously");
       await network.until(() => others.every(({ heard }) => heard.length >= expected.length));
       for (const { heard } of others) deepEqual(heard, expected);
-      deepEqual(sender!.heard, []);
+      deepEqual(sender.heard, []);
       await close(ends);
     },
   },
@@ -129,14 +141,15 @@ export const transportCases: readonly TransportCase[] = [
     run: async (network) => {
       const ends = await connected(network, 3);
       const [sender, receiver, other] = ends;
-      sender!.transport.multicast(batch([packet(MCAST, "before", 30)]));
+      ok(sender && receiver && other);
+      sender.transport.multicast(batch([packet(MCAST, "before", 30)]));
       const token = packet(TOKEN, "token", 60);
-      ok(sender!.transport.sendToken(2, token, 40));
+      ok(sender.transport.sendToken(2, token, 40));
       token.fill(0xff);
-      await network.until(() => receiver!.heard.length === 2);
-      deepEqual(receiver!.heard, ["before/30", "token/40"]);
-      await network.until(() => other!.heard.length > 0);
-      deepEqual(other!.heard, ["before/30"]);
+      await network.until(() => receiver.heard.length === 2);
+      deepEqual(receiver.heard, ["before/30", "token/40"]);
+      await network.until(() => other.heard.length > 0);
+      deepEqual(other.heard, ["before/30"]);
       await close(ends);
     },
   },
@@ -155,11 +168,12 @@ export const transportCases: readonly TransportCase[] = [
     run: async (network) => {
       const ends = await connected(network, 3);
       const [one, two, three] = ends;
+      ok(one && two && three);
       const members = network.members(3);
-      await one!.transport.setMemberList(members.slice(0, 2));
-      equal(one!.transport.sendToken(3, packet(TOKEN, "token", 20), 20), false);
-      await notHeard(network, three!, one!, two!);
-      await one!.transport.setMemberList(members);
+      await one.transport.setMemberList(members.slice(0, 2));
+      equal(one.transport.sendToken(3, packet(TOKEN, "token", 20), 20), false);
+      await notHeard(network, three, one, two);
+      await one.transport.setMemberList(members);
       await reach(network, ends, ends);
       await close(ends);
     },
@@ -169,9 +183,10 @@ export const transportCases: readonly TransportCase[] = [
     run: async (network) => {
       const ends = await connected(network, 3);
       const [one, two, three] = ends;
-      one!.transport.block([3]);
-      await notHeard(network, three!, one!, two!);
-      one!.transport.block([]);
+      ok(one && two && three);
+      one.transport.block([3]);
+      await notHeard(network, three, one, two);
+      one.transport.block([]);
       await reach(network, ends, ends);
       await close(ends);
     },
@@ -190,11 +205,12 @@ export const transportCases: readonly TransportCase[] = [
     run: async (network) => {
       const ends = await connected(network, 3);
       const [closed, ...others] = ends;
-      await closed!.transport.close();
-      closed!.transport.multicastControl(packet(CONTROL, "late"));
-      closed!.transport.multicast(batch([packet(MCAST, "late")]));
+      ok(closed);
+      await closed.transport.close();
+      closed.transport.multicastControl(packet(CONTROL, "late"));
+      closed.transport.multicast(batch([packet(MCAST, "late")]));
       await reach(network, others, others);
-      deepEqual(closed!.heard, []);
+      deepEqual(closed.heard, []);
       await close(ends);
     },
   },

@@ -116,18 +116,19 @@ export async function* positionQuorumEvents(
   decides: boolean,
 ): AsyncGenerator<PositionedEvent, void, undefined> {
   let ring = 0;
-  let expected = false;
+  let awaitsDecision = false;
   for await (const event of events) {
     if (event.type === "disconnected" || event.type === "reconnected") yield { position: null, event };
     else if (event.type === "members") {
       ring = event.ringId.sequence;
-      expected = decides;
+      awaitsDecision = decides;
       yield { position: { ring, step: STEP.members }, event: { type: "quorum", event } };
     } else {
       // When tracking starts within a change, the first event reports the decision of the previous ring.
       const ofThisRing = event.ringId.sequence === ring;
-      const step = !expected ? STEP.after : ofThisRing ? STEP.decision : STEP.members;
-      if (ofThisRing) expected = false;
+      let step: number = STEP.after;
+      if (awaitsDecision) step = ofThisRing ? STEP.decision : STEP.members;
+      if (ofThisRing) awaitsDecision = false;
       yield { position: { ring, step }, event: { type: "quorum", event } };
     }
   }
@@ -138,19 +139,19 @@ export async function* positionVoteEvents(
   events: AsyncIterable<SubscriptionEvent<VotequorumEvent>>,
 ): AsyncGenerator<PositionedEvent, void, undefined> {
   let ring = 0;
-  let expected = false;
+  let awaitsDecision = false;
   for await (const event of events) {
     if (event.type === "disconnected" || event.type === "reconnected") {
       yield { position: null, event };
       continue;
     }
-    let step: number = expected ? STEP.voters : STEP.after;
+    let step: number = awaitsDecision ? STEP.voters : STEP.after;
     if (event.type === "members") {
       ring = event.ringId.sequence;
-      expected = true;
+      awaitsDecision = true;
       step = STEP.voters;
-    } else if (event.type === "quorum" && expected) {
-      expected = false;
+    } else if (event.type === "quorum" && awaitsDecision) {
+      awaitsDecision = false;
       step = STEP.votes;
     }
     yield { position: { ring, step }, event: { type: "votequorum", event } };

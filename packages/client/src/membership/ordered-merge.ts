@@ -37,8 +37,8 @@ class Input {
     return this.#pending;
   }
 
-  take(): MembershipEvent {
-    const { position, event } = this.head!;
+  /** Passes on the input's `head`. */
+  take({ position, event }: PositionedEvent): MembershipEvent {
     this.#last = position;
     this.head = null;
     return event;
@@ -52,7 +52,7 @@ class Input {
     if (this.#last === null) return false;
     if (this.#last.ring !== position.ring) return this.#last.ring > position.ring;
     const { steps } = this.#input;
-    const needed = steps.filter((step) => step < position.step).at(-1) ?? steps[0]!;
+    const needed = steps.findLast((step) => step < position.step) ?? steps[0]!;
     return this.#last.step >= needed;
   }
 
@@ -86,6 +86,11 @@ export async function* mergeInOrder(
   }
 }
 
+interface WaitingEvent extends PositionedEvent {
+  readonly input: Input;
+  readonly position: Position;
+}
+
 class Merge {
   readonly #inputs: readonly Input[];
   /** Whether the loss of a connection has been reported. */
@@ -98,21 +103,29 @@ class Merge {
   /** The next event, or null when it has not come yet. */
   next(): MembershipEvent | null {
     for (const input of this.#inputs) {
-      const event = input.head?.position === null ? this.#connectionChanged(input) : null;
+      const { head } = input;
+      if (head === null || head.position !== null) continue;
+      const event = this.#connectionChanged(input, input.take(head));
       if (event !== null) return event;
     }
-    const anyDisconnected = this.#inputs.some(({ state }) => state === "disconnected");
-    let first: Input | null = null;
-    for (const input of this.#inputs) {
-      const position = input.head?.position;
-      if (position === undefined || position === null || (anyDisconnected && input.state === "reconnected"))
-        continue;
-      if (first === null || comparePositions(position, first.head!.position!) < 0) first = input;
-    }
+    const first = this.#earliest();
     if (first === null) return null;
-    const position = first.head!.position!;
-    const certain = this.#inputs.every((input) => input === first || input.hasPassed(position));
-    return certain ? first.take() : null;
+    const isCertain = this.#inputs.every((input) => input === first.input || input.hasPassed(first.position));
+    return isCertain ? first.input.take(first) : null;
+  }
+
+  /** The waiting event with the lowest position. Restored connections do not count while another is still lost. */
+  #earliest(): WaitingEvent | null {
+    const anyDisconnected = this.#inputs.some(({ state }) => state === "disconnected");
+    let first: WaitingEvent | null = null;
+    for (const input of this.#inputs) {
+      if (input.head === null || (anyDisconnected && input.state === "reconnected")) continue;
+      const { position, event } = input.head;
+      if (position === null) continue;
+      if (first === null || comparePositions(position, first.position) < 0)
+        first = { input, position, event };
+    }
+    return first;
   }
 
   /** Waits for the next event. False when all inputs have ended. @throws the error of an input */
@@ -124,15 +137,18 @@ class Merge {
       return false;
     }
     // After a failure, the other inputs get one turn of the event loop to deliver their earlier events.
-    const isQuiet = failed === undefined ? [] : [nextTurn(true)];
-    if ((await Promise.race([...pending, ...isQuiet])) === true)
-      for (const input of this.#inputs) if (input.head === null) input.state = "ended";
+    const deadlines = failed === undefined ? [] : [nextTurn("timedOut")];
+    const outcome = await Promise.race([...pending, ...deadlines]);
+    if (outcome === "timedOut") {
+      for (const input of this.#inputs) {
+        if (input.head === null) input.state = "ended";
+      }
+    }
     return true;
   }
 
   /** Reports only the first connection that is lost and the last one that is restored. */
-  #connectionChanged(input: Input): MembershipEvent | null {
-    const event = input.take();
+  #connectionChanged(input: Input, event: MembershipEvent): MembershipEvent | null {
     if (event.type === "disconnected") {
       input.state = "disconnected";
       if (this.#lost) return null;

@@ -46,7 +46,7 @@ type Services = Pick<StatusServices, "cmap" | "quorum"> & { readonly cpg: Cpg };
 const TIMEOUT_MS = 800;
 /** A node that is silent for less than this may merely be short of processor time. */
 const SILENCE_MS = 10_000;
-/** Checks join under random numbers above all real process ids, which programs in containers can have in common. */
+/** Programs in containers can share a process id, so a check joins under a random one above all that Linux gives out. */
 const FIRST_PID = 2 ** 22;
 
 /** Decides whether a program is live and ready. It does nothing between checks. */
@@ -101,23 +101,16 @@ export class HealthMonitor {
     }
     const node: ReadinessCheck = () =>
       quorate ? ringReason(this.#services, signal, timeoutMs) : noQuorumReason(this.#services, signal);
-    const [outcomes, defined] = await Promise.all([
-      Promise.all([node, ...this.#checks].map((check) => runCheck(check, signal))),
-      abortable(readDefinedServices(this.#services.cmap, signal), signal).then(
-        (services) => ({ services, error: null }),
-        (error) => ({ services: [], error: messageOf(error) }),
-      ),
-    ]);
-    const found = outcomes.flatMap((outcome) =>
-      typeof outcome === "string" ? { live: true, reason: outcome } : (outcome ?? []),
+    const checking = [node, ...this.#checks].map((check) => runCheck(check, signal));
+    const defined = await abortable(readDefinedServices(this.#services.cmap, signal), signal).then(
+      (services) => ({ services, error: null }),
+      (error) => ({ services: [], error: messageOf(error) }),
     );
-    const failures = found.filter((outcome) => "reason" in outcome);
-    const warnings = found.flatMap((outcome) => ("warning" in outcome ? outcome.warning : []));
-    const reasons = [...failures.map(({ reason }) => reason), ...serviceReasons(defined.services)];
+    const { live, reasons, warnings } = summarize(await Promise.all(checking));
+    reasons.push(...serviceReasons(defined.services));
     // A node that is too slow for the other checks also fails this one, which would add nothing.
     if (defined.error !== null && reasons.length === 0)
       reasons.push(`the status of the services could not be read: ${defined.error}`);
-    const live = failures.every((failure) => failure.live);
     return {
       live,
       ready: reasons.length === 0,
@@ -128,7 +121,28 @@ export class HealthMonitor {
   }
 }
 
-/** Runs a check. One that ignores the signal is abandoned a turn after the others have had their say. */
+function summarize(
+  outcomes: readonly (Unready | null)[],
+): Required<Pick<Health, "live" | "reasons" | "warnings">> {
+  const reasons: string[] = [];
+  const warnings: string[] = [];
+  let live = true;
+  for (const outcome of outcomes) {
+    if (typeof outcome === "string") {
+      reasons.push(outcome);
+      continue;
+    }
+    if (!outcome) continue;
+    if ("warning" in outcome) warnings.push(outcome.warning);
+    if ("reason" in outcome) {
+      reasons.push(outcome.reason);
+      if (!outcome.live) live = false;
+    }
+  }
+  return { live, reasons, warnings };
+}
+
+/** Runs a check. One that ignores the signal is abandoned one turn after the abort, when the others have answered. */
 async function runCheck(check: ReadinessCheck, signal: AbortSignal): Promise<Unready | null> {
   const abandoned = new Promise<string>((resolve) => {
     whenAborted(signal, () => setTimeout(resolve, 0, "a readiness check did not answer in time"));
@@ -185,7 +199,8 @@ function serviceReasons(services: readonly ServiceStatus[]): string[] {
 async function noQuorumReason({ cmap }: Services, signal: AbortSignal): Promise<string> {
   const nodes = await abortable(readNodes(cmap, signal), signal).catch(() => []);
   const absent = nodes
-    .flatMap(({ nodeId, name, isMember }) => (isMember ? [] : name || `node ${nodeId}`))
+    .filter(({ isMember }) => !isMember)
+    .map(({ nodeId, name }) => name || `node ${nodeId}`)
     .sort();
   return absent.length === 0 ? "there is no quorum" : `there is no quorum; waiting for ${absent.join(", ")}`;
 }

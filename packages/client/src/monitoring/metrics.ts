@@ -17,205 +17,272 @@ export interface MetricDefinition {
 }
 
 type Labels = MetricSample["labels"];
-type Sample = readonly [value: number, labels: Labels];
-type Metric = readonly [
-  type: MetricDefinition["type"],
-  name: string,
-  help: string,
-  (state: NodeStatus) => Iterable<Sample>,
-];
+
+/** A metric that has samples only while the node answers. */
+interface Metric extends Omit<MetricDefinition, "samples"> {
+  read(state: NodeStatus): MetricSample[];
+}
+
+const SECONDS_PER_MS = 1e-3;
 
 /**
  * The metrics of a cluster. The first five have the names, labels and meanings that ClusterLabs' ha_cluster_exporter
  * gives them, so that its dashboards and alerts keep working.
  */
 const METRICS: readonly Metric[] = [
-  [
-    "gauge",
-    "ha_cluster_corosync_quorate",
-    "Whether this node is quorate",
-    (state) => [[flag(state.quorate), {}]],
-  ],
-  [
-    "gauge",
-    "ha_cluster_corosync_quorum_votes",
-    "Cluster votes by type: expected_votes, highest_expected, total_votes, and quorum (the votes needed)",
-    (state) => {
+  {
+    type: "gauge",
+    name: "ha_cluster_corosync_quorate",
+    help: "Whether this node is quorate",
+    read: (state) => [sample(flag(state.quorate))],
+  },
+  {
+    type: "gauge",
+    name: "ha_cluster_corosync_quorum_votes",
+    help: "Cluster votes by type: expected_votes, highest_expected, total_votes, and quorum (the votes needed)",
+    read: (state) => {
       const own = ownNode(state)?.votes;
       if (!own) return [];
       return [
-        [own.expectedVotes, { type: "expected_votes" }],
-        [own.highestExpected, { type: "highest_expected" }],
-        [own.totalVotes, { type: "total_votes" }],
-        [own.quorum, { type: "quorum" }],
+        sample(own.expectedVotes, { type: "expected_votes" }),
+        sample(own.highestExpected, { type: "highest_expected" }),
+        sample(own.totalVotes, { type: "total_votes" }),
+        sample(own.quorum, { type: "quorum" }),
       ];
     },
-  ],
-  [
-    "gauge",
-    "ha_cluster_corosync_member_votes",
-    "Votes of each member; node 0 is the quorum device",
-    (state) => {
-      const samples: Sample[] = [];
+  },
+  {
+    type: "gauge",
+    name: "ha_cluster_corosync_member_votes",
+    help: "Votes of each member; node 0 is the quorum device",
+    read: (state) => {
+      const samples: MetricSample[] = [];
       for (const node of state.nodes) {
         const { isMember, votes } = node;
         const isLocal = node.nodeId === state.nodeId;
         if (!isMember || votes === null) continue;
-        samples.push([votes.votes, { ...nodeLabels(node), local: String(isLocal) }]);
+        samples.push(sample(votes.votes, { ...nodeLabels(node), local: String(isLocal) }));
         const { registered, castsVote, votes: deviceVotes } = votes.device;
         if (isLocal && registered)
-          samples.push([castsVote ? deviceVotes : 0, { node_id: 0, node: "Qdevice", local: "false" }]);
+          samples.push(sample(castsVote ? deviceVotes : 0, { node_id: 0, node: "Qdevice", local: "false" }));
       }
       return samples;
     },
-  ],
-  [
-    "gauge",
-    "ha_cluster_corosync_rings",
-    "Whether all members are reachable on each link of this node",
-    (state) =>
-      ownLinks(state).map(({ number, address, isHealthy }) => [
-        flag(isHealthy),
-        {
+  },
+  {
+    type: "gauge",
+    name: "ha_cluster_corosync_rings",
+    help: "Whether all members are reachable on each link of this node",
+    read: (state) =>
+      ownLinks(state).map(({ number, address, isHealthy }) =>
+        sample(flag(isHealthy), {
           ring_id: `${state.ringId?.representative}/${state.ringId?.sequence.toString(16)}`,
           node_id: state.nodeId,
           number,
           address,
-        },
-      ]),
-  ],
-  [
-    "gauge",
-    "ha_cluster_corosync_ring_errors",
-    "Number of links on which a member is unreachable",
-    (state) => [[ownLinks(state).filter(({ isHealthy }) => !isHealthy).length, {}]],
-  ],
+        }),
+      ),
+  },
+  {
+    type: "gauge",
+    name: "ha_cluster_corosync_ring_errors",
+    help: "Number of links on which a member is unreachable",
+    read: (state) => [sample(ownLinks(state).filter(({ isHealthy }) => !isHealthy).length)],
+  },
 
-  [
-    "gauge",
-    "corosync_info",
-    "Always 1; the labels name the cluster and its transport",
-    ({ clusterName, transport }) => [[1, { cluster: clusterName, transport }]],
-  ],
-  [
-    "gauge",
-    "corosync_node_member",
-    "Whether each node of the nodelist is a member of this node's ring",
-    ({ nodes }) => nodes.map((node) => [flag(node.isMember), nodeLabels(node)]),
-  ],
-  [
-    "gauge",
-    "corosync_ring_sequence",
-    "Ring sequence number, which increases with each membership change",
-    ({ ringId }) => (ringId === null ? [] : [[ringId.sequence, {}]]),
-  ],
-  [
-    "counter",
-    "corosync_config_reloads_total",
-    "Configuration reloads requested, successful or not",
-    ({ reloads }) => [[reloads.count, {}]],
-  ],
-  [
-    "gauge",
-    "corosync_config_last_reload_successful",
-    "Whether the last reload succeeded on this node; 1 before the first",
-    ({ reloads }) => [[flag(reloads.lastSucceeded), {}]],
-  ],
-  [
-    "gauge",
-    "corosync_link_connected",
-    "Whether a link to a node is connected (knet)",
-    (state) => linkSamples(state, "connected"),
-  ],
-  [
-    "gauge",
-    "corosync_link_mtu_bytes",
-    "Largest payload of a packet on a link (knet)",
-    (state) => linkSamples(state, "mtuBytes"),
-  ],
-  [
-    "gauge",
-    "corosync_link_latency_seconds",
-    "Mean time from ping to pong on a link (knet)",
-    (state) => linkSamples(state, "latencyMs", 1000),
-  ],
-  [
-    "gauge",
-    "corosync_link_loss_ratio",
-    "Fraction of the last 64 pings on a link that were lost (knet; not on a C daemon)",
-    (state) => linkSamples(state, "lossPercent", 100),
-  ],
-  ...(
-    [
-      ["downs", "downs", "Times that a link went down"],
-      ["sentBytes", "sent_bytes", "Bytes sent on a link"],
-      ["receivedBytes", "received_bytes", "Bytes received on a link"],
-      ["sendErrors", "send_errors", "Packets that could not be sent on a link"],
-    ] as const
-  ).map(
-    ([key, name, help]): Metric => [
-      "counter",
-      `corosync_link_${name}_total`,
-      `${help} (knet)`,
-      (state) => linkSamples(state, key),
-    ],
-  ),
+  {
+    type: "gauge",
+    name: "corosync_info",
+    help: "Always 1; the labels name the cluster and its transport",
+    read: ({ clusterName, transport }) => [sample(1, { cluster: clusterName, transport })],
+  },
+  {
+    type: "gauge",
+    name: "corosync_node_member",
+    help: "Whether each node of the nodelist is a member of this node's ring",
+    read: ({ nodes }) => nodes.map((node) => sample(flag(node.isMember), nodeLabels(node))),
+  },
+  {
+    type: "gauge",
+    name: "corosync_ring_sequence",
+    help: "Ring sequence number, which increases with each membership change",
+    read: ({ ringId }) => (ringId === null ? [] : [sample(ringId.sequence)]),
+  },
+  {
+    type: "counter",
+    name: "corosync_config_reloads_total",
+    help: "Configuration reloads requested, successful or not",
+    read: ({ reloads }) => [sample(reloads.count)],
+  },
+  {
+    type: "gauge",
+    name: "corosync_config_last_reload_successful",
+    help: "Whether the last reload succeeded on this node; 1 before the first",
+    read: ({ reloads }) => [sample(flag(reloads.lastSucceeded))],
+  },
+  {
+    type: "gauge",
+    name: "corosync_link_connected",
+    help: "Whether a link to a node is connected (knet)",
+    read: (state) => linkSamples(state, "connected"),
+  },
+  {
+    type: "gauge",
+    name: "corosync_link_mtu_bytes",
+    help: "Largest payload of a packet on a link (knet)",
+    read: (state) => linkSamples(state, "mtuBytes"),
+  },
+  {
+    type: "gauge",
+    name: "corosync_link_latency_seconds",
+    help: "Mean time from ping to pong on a link (knet)",
+    read: (state) => linkSamples(state, "latencyMs", 1000),
+  },
+  {
+    type: "gauge",
+    name: "corosync_link_loss_ratio",
+    help: "Fraction of the last 64 pings on a link that were lost (knet; not on a C daemon)",
+    read: (state) => linkSamples(state, "lossPercent", 100),
+  },
+  {
+    type: "counter",
+    name: "corosync_link_downs_total",
+    help: "Times that a link went down (knet)",
+    read: (state) => linkSamples(state, "downs"),
+  },
+  {
+    type: "counter",
+    name: "corosync_link_sent_bytes_total",
+    help: "Bytes sent on a link (knet)",
+    read: (state) => linkSamples(state, "sentBytes"),
+  },
+  {
+    type: "counter",
+    name: "corosync_link_received_bytes_total",
+    help: "Bytes received on a link (knet)",
+    read: (state) => linkSamples(state, "receivedBytes"),
+  },
+  {
+    type: "counter",
+    name: "corosync_link_send_errors_total",
+    help: "Packets that could not be sent on a link (knet)",
+    read: (state) => linkSamples(state, "sendErrors"),
+  },
 
-  statistic("gauge", "token_rotation_seconds", "srp.mtt_rx_token", "Mean token rotation time", 1e-3),
-  statistic(
-    "gauge",
-    "token_work_seconds",
-    "srp.avg_token_workload",
-    "Mean time that the token is held",
-    1e-3,
-  ),
-  statistic(
-    "gauge",
-    "backlog_messages",
-    "srp.avg_backlog_calc",
-    "Mean number of messages waiting for the token",
-  ),
-  statistic("gauge", "queue_free_packets", "pg.msg_queue_avail", "Free slots in the send queue"),
-  statistic("gauge", "queue_waiting_packets", "pg.msg_reserved", "Packets in the send queue"),
-  statistic("counter", "packets_sent_total", "srp.mcast_tx", "Multicast packets sent"),
-  statistic("counter", "packets_received_total", "srp.mcast_rx", "Multicast packets received"),
-  statistic("counter", "retransmits_total", "srp.mcast_retx", "Multicast packets retransmitted"),
-  statistic("counter", "tokens_resent_total", "srp.token_retx", "Tokens retransmitted"),
-  statistic("counter", "tokens_received_total", "srp.orf_token_rx", "Tokens received"),
-  statistic(
-    "counter",
-    "tokens_lost_total",
-    "srp.operational_token_lost",
-    "Token losses in the operational state",
-  ),
-  statistic("counter", "rings_formed_total", "srp.operational_entered", "Rings that this node has been in"),
-  statistic(
-    "counter",
-    "ring_searches_total",
-    "srp.gather_entered",
-    "Times that this node entered the gather state",
-  ),
-  statistic("counter", "consensus_timeouts_total", "srp.consensus_timeouts", "Consensus timeouts"),
-  statistic(
-    "gauge",
-    "firewall_suspected",
-    "srp.firewall_enabled_or_nic_failure",
-    "Whether this node cannot form a ring, as when a firewall or a broken network card stops its packets",
-  ),
-  statistic("gauge", "clients", "ipcs.global.active", "Open client connections"),
-  statistic("counter", "clients_closed_total", "ipcs.global.closed", "Closed client connections"),
+  {
+    type: "gauge",
+    name: "corosync_token_rotation_seconds",
+    help: "Mean token rotation time",
+    read: statistic("srp.mtt_rx_token", SECONDS_PER_MS),
+  },
+  {
+    type: "gauge",
+    name: "corosync_token_work_seconds",
+    help: "Mean time that the token is held",
+    read: statistic("srp.avg_token_workload", SECONDS_PER_MS),
+  },
+  {
+    type: "gauge",
+    name: "corosync_backlog_messages",
+    help: "Mean number of messages waiting for the token",
+    read: statistic("srp.avg_backlog_calc"),
+  },
+  {
+    type: "gauge",
+    name: "corosync_queue_free_packets",
+    help: "Free slots in the send queue",
+    read: statistic("pg.msg_queue_avail"),
+  },
+  {
+    type: "gauge",
+    name: "corosync_queue_waiting_packets",
+    help: "Packets in the send queue",
+    read: statistic("pg.msg_reserved"),
+  },
+  {
+    type: "counter",
+    name: "corosync_packets_sent_total",
+    help: "Multicast packets sent",
+    read: statistic("srp.mcast_tx"),
+  },
+  {
+    type: "counter",
+    name: "corosync_packets_received_total",
+    help: "Multicast packets received",
+    read: statistic("srp.mcast_rx"),
+  },
+  {
+    type: "counter",
+    name: "corosync_retransmits_total",
+    help: "Multicast packets retransmitted",
+    read: statistic("srp.mcast_retx"),
+  },
+  {
+    type: "counter",
+    name: "corosync_tokens_resent_total",
+    help: "Tokens retransmitted",
+    read: statistic("srp.token_retx"),
+  },
+  {
+    type: "counter",
+    name: "corosync_tokens_received_total",
+    help: "Tokens received",
+    read: statistic("srp.orf_token_rx"),
+  },
+  {
+    type: "counter",
+    name: "corosync_tokens_lost_total",
+    help: "Token losses in the operational state",
+    read: statistic("srp.operational_token_lost"),
+  },
+  {
+    type: "counter",
+    name: "corosync_rings_formed_total",
+    help: "Rings that this node has been in",
+    read: statistic("srp.operational_entered"),
+  },
+  {
+    type: "counter",
+    name: "corosync_ring_searches_total",
+    help: "Times that this node entered the gather state",
+    read: statistic("srp.gather_entered"),
+  },
+  {
+    type: "counter",
+    name: "corosync_consensus_timeouts_total",
+    help: "Consensus timeouts",
+    read: statistic("srp.consensus_timeouts"),
+  },
+  {
+    type: "gauge",
+    name: "corosync_firewall_suspected",
+    help: "Whether this node cannot form a ring, as when a firewall or a broken network card stops its packets",
+    read: statistic("srp.firewall_enabled_or_nic_failure"),
+  },
+  {
+    type: "gauge",
+    name: "corosync_clients",
+    help: "Open client connections",
+    read: statistic("ipcs.global.active"),
+  },
+  {
+    type: "counter",
+    name: "corosync_clients_closed_total",
+    help: "Closed client connections",
+    read: statistic("ipcs.global.closed"),
+  },
 
-  [
-    "gauge",
-    "corosync_service_state",
-    "Whether a defined service is in each state on this node",
-    ({ services }) =>
+  {
+    type: "gauge",
+    name: "corosync_service_state",
+    help: "Whether a defined service is in each state on this node",
+    read: ({ services }) =>
       services.flatMap((service) =>
-        SERVICE_STATES.map(
-          (state): Sample => [flag(state === service.state), { service_name: service.name, state }],
+        SERVICE_STATES.map((state) =>
+          sample(flag(state === service.state), { service_name: service.name, state }),
         ),
       ),
-  ],
+  },
   serviceGauge("version", "Version at which the ring runs a service", ({ version }) => version),
   serviceGauge(
     "declared_version",
@@ -235,43 +302,33 @@ export const CLUSTER_METRICS: readonly MetricDefinition[] = [
     samples: (state) => [{ value: flag(state !== null), labels: {} }],
   },
   ...METRICS.map(
-    ([type, name, help, read]): MetricDefinition => ({
-      type,
-      name,
-      help,
-      samples: (state) =>
-        state === null ? [] : [...read(state)].map(([value, labels]) => ({ value, labels })),
+    ({ read, ...metric }): MetricDefinition => ({
+      ...metric,
+      samples: (state) => (state === null ? [] : read(state)),
     }),
   ),
 ];
 
-/** Defines a metric from a statistics key. It has no sample if the daemon lacks the key. */
-function statistic(
-  type: Metric[0],
-  name: string,
-  key: keyof NodeStatus["statistics"],
-  help: string,
-  factor = 1,
-): Metric {
-  return [
-    type,
-    `corosync_${name}`,
-    help,
-    ({ statistics }) => {
-      const value = statistics[key];
-      return value === undefined ? [] : [[value * factor, {}]];
-    },
-  ];
+function sample(value: number, labels: Labels = {}): MetricSample {
+  return { value, labels };
+}
+
+/** Reads a metric from a statistics key. It has no sample if the daemon lacks the key. */
+function statistic(key: keyof NodeStatus["statistics"], factor = 1): Metric["read"] {
+  return ({ statistics }) => {
+    const value = statistics[key];
+    return value === undefined ? [] : [sample(value * factor)];
+  };
 }
 
 /** Defines a gauge for each defined service. The label is not `service`, which the Prometheus Operator sets itself. */
 function serviceGauge(name: string, help: string, read: (service: ServiceStatus) => number): Metric {
-  return [
-    "gauge",
-    `corosync_service_${name}`,
+  return {
+    type: "gauge",
+    name: `corosync_service_${name}`,
     help,
-    ({ services }) => services.map((service) => [read(service), { service_name: service.name }]),
-  ];
+    read: ({ services }) => services.map((service) => sample(read(service), { service_name: service.name })),
+  };
 }
 
 /** Returns one sample of a statistic for each link to another node. */
@@ -279,11 +336,11 @@ function linkSamples(
   { nodes, links }: NodeStatus,
   key: keyof NodeStatus["links"][number],
   divisor = 1,
-): Sample[] {
+): MetricSample[] {
   return nodes.flatMap((node) =>
     links
       .filter((one) => one.nodeId === node.nodeId && one[key] !== null)
-      .map((one): Sample => [Number(one[key]) / divisor, { ...nodeLabels(node), link: one.link }]),
+      .map((one) => sample(Number(one[key]) / divisor, { ...nodeLabels(node), link: one.link })),
   );
 }
 

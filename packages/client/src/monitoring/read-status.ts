@@ -40,20 +40,19 @@ export async function readNodeStatus(
 
 /** Reads the keys of `STATUS_KEYS` that are known by name, and those that have the prefixes. @throws CsError */
 export async function readMaps(cmap: Cmap, prefixes: readonly string[], signal: AbortSignal) {
-  const listed = await readValues(
-    cmap,
-    [...STATUS_KEYS.single, ...(await listKeys(cmap, prefixes, signal))],
-    signal,
-  );
+  const prefixedKeys = await listKeys(cmap, prefixes, signal);
+  const listed = await readValues(cmap, [...STATUS_KEYS.single, ...prefixedKeys], signal);
   const linkKeys = nodesFromMap(listed).flatMap(({ nodeId, addresses }) =>
     addresses.flatMap(({ link }) => STATUS_KEYS.ofLink(nodeId, link)),
   );
-  return new Map([...listed, ...(await readValues(cmap, linkKeys, signal))]);
+  const ofLinks = await readValues(cmap, linkKeys, signal);
+  return new Map([...listed, ...ofLinks]);
 }
 
 /** Reads the `nodes` of a status, without their votes and the addresses in use. @throws CsError */
 export async function readNodes(cmap: Cmap, signal?: AbortSignal): Promise<NodeStatus["nodes"]> {
-  return nodesFromMap(await readValues(cmap, await listKeys(cmap, STATUS_KEYS.nodePrefixes, signal), signal));
+  const keys = await listKeys(cmap, STATUS_KEYS.nodePrefixes, signal);
+  return nodesFromMap(await readValues(cmap, keys, signal));
 }
 
 /** Reads the `services` of a status. @throws CsError */
@@ -74,23 +73,19 @@ export async function withServices(
 ): Promise<NodeStatus> {
   const hasVotes = status.settings["quorum.provider"] === "corosync_votequorum";
   const asked = status.nodes.map(async (node) => {
-    const [votes, used] = await Promise.all([
-      hasVotes ? unlessRefused(votequorum.information(node.nodeId, signal)) : null,
-      node.addresses.some((one) => one.used !== null)
-        ? []
-        : unlessRefused(cfg.nodeAddresses(node.nodeId, signal)),
-    ]);
+    const knowsAddresses = node.addresses.some((one) => one.used !== null);
+    const askedVotes = hasVotes ? unlessRefused(votequorum.information(node.nodeId, signal)) : null;
+    const askedAddresses = knowsAddresses ? null : unlessRefused(cfg.nodeAddresses(node.nodeId, signal));
+    const [votes, used] = await Promise.all([askedVotes, askedAddresses]);
     // The daemon leaves out the links on which the node has no address.
     const addresses = (used ?? []).map((address, index) => {
       return { link: index, configured: address, port: null, ...node.addresses[index], used: address };
     });
     return { ...node, votes, addresses: [...addresses, ...node.addresses.slice(addresses.length)] };
   });
-  const [{ quorate, ringId }, nodes] = await Promise.all([
-    known ?? quorum.track({ signal }).then((tracking) => presentQuorum(tracking, signal)),
-    Promise.all(asked),
-  ]);
-  return { ...status, quorate, ringId, nodes };
+  const askedQuorum = known ?? quorum.track({ signal }).then((tracking) => presentQuorum(tracking, signal));
+  const [current, nodes] = await Promise.all([askedQuorum, Promise.all(asked)]);
+  return { ...status, quorate: current.quorate, ringId: current.ringId, nodes };
 }
 
 /** Returns a node's name in the nodelist, or else its first address. */
@@ -118,9 +113,13 @@ function mapOf(cmap: Cmap, key: string) {
 
 async function listKeys(cmap: Cmap, prefixes: readonly string[], signal?: AbortSignal): Promise<string[]> {
   const keys: string[] = [];
-  for (const prefix of prefixes)
-    for await (const { key } of mapOf(cmap, prefix).keys(prefix, signal === undefined ? {} : { signal }))
+  const options = signal === undefined ? {} : { signal };
+  for (const prefix of prefixes) {
+    for await (const { key } of mapOf(cmap, prefix).keys(prefix, options)) {
+      // A status must never hold the cluster's secret.
       if (key !== "totem.key") keys.push(key);
+    }
+  }
   return keys;
 }
 
@@ -128,9 +127,10 @@ async function listKeys(cmap: Cmap, prefixes: readonly string[], signal?: AbortS
 async function readValues(cmap: Cmap, keys: readonly string[], signal?: AbortSignal) {
   const found = await Promise.all(keys.map((key) => mapOf(cmap, key).find(key, signal)));
   const values = new Map<string, string | number>();
-  for (const [index, one] of found.entries())
-    if (one !== undefined)
-      values.set(keys[index]!, typeof one.value === "number" ? one.value : `${one.value}`);
+  for (const [index, key] of keys.entries()) {
+    const value = found[index]?.value;
+    if (value !== undefined) values.set(key, typeof value === "number" ? value : String(value));
+  }
   return values;
 }
 

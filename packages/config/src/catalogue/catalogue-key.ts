@@ -28,19 +28,16 @@ export interface CatalogueKey {
   readonly use: KeyUse;
 }
 
-type Row = readonly [
-  name: string,
-  type: KeyType,
-  fallback: string | null,
-  meaning: string,
-  more?: Partial<CatalogueKey>,
-];
+/** A key within its section. Without `fallback` it has no default, and without `use` it has that of the section. */
+interface SectionKey extends Pick<CatalogueKey, "type" | "meaning" | "choices" | "maximum"> {
+  readonly name: string;
+  readonly fallback?: string;
+  readonly use?: KeyUse;
+}
 
 /** The keys of one section. */
-export function section(path: string, rows: readonly Row[], use: KeyUse = "used"): CatalogueKey[] {
-  return rows.map(([name, type, fallback, meaning, more]) => {
-    return { path: `${path}.${name}`, type, fallback, meaning, use, ...more };
-  });
+export function section(path: string, keys: readonly SectionKey[], use: KeyUse = "used"): CatalogueKey[] {
+  return keys.map(({ name, ...key }) => ({ path: `${path}.${name}`, fallback: null, use, ...key }));
 }
 
 export const YES_NO: readonly string[] = ["yes", "no"];

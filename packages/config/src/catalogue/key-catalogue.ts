@@ -9,13 +9,13 @@ const BY_PATH: ReadonlyMap<string, CatalogueKey> = new Map(KEY_CATALOGUE.map((ke
 
 const RING_ADDRESS = /^nodelist\.node\.ring[0-9]+_addr$/;
 /** Rules that translate cmap keys to their paths in the file. */
-const FILE_NAMES: readonly (readonly [RegExp, string])[] = [
-  [/^nodelist\.node\.[0-9]+\./, "nodelist.node."],
-  [/^totem\.interface\.[0-9]+\.member\.[0-9]+$/, "totem.interface.member.memberaddr"],
-  [/^totem\.interface\.[0-9]+\./, "totem.interface."],
-  [/^logging\.logger_subsys\..+\./, "logging.logger_subsys."],
-  [/^logging\.logging_daemon\..+\./, "logging.logging_daemon."],
-  [/^uidgid\.config\.(uid|gid)\.[0-9]+$/, "uidgid.$1"],
+const FILE_NAMES: readonly { readonly pattern: RegExp; readonly replacement: string }[] = [
+  { pattern: /^nodelist\.node\.[0-9]+\./, replacement: "nodelist.node." },
+  { pattern: /^totem\.interface\.[0-9]+\.member\.[0-9]+$/, replacement: "totem.interface.member.memberaddr" },
+  { pattern: /^totem\.interface\.[0-9]+\./, replacement: "totem.interface." },
+  { pattern: /^logging\.logger_subsys\..+\./, replacement: "logging.logger_subsys." },
+  { pattern: /^logging\.logging_daemon\..+\./, replacement: "logging.logging_daemon." },
+  { pattern: /^uidgid\.config\.(uid|gid)\.[0-9]+$/, replacement: "uidgid.$1" },
 ];
 
 /** Meanings of the sections, and of keys outside of sections, in 1.x and 2.x. */
@@ -29,13 +29,18 @@ const LEGACY_NAMES: ReadonlyMap<string, string> = new Map([
 
 /** The path in the file, section and name, of a key of cmap. */
 export function filePath(key: string): string {
-  const rule = FILE_NAMES.find(([pattern]) => pattern.test(key));
-  return rule === undefined ? key : key.replace(rule[0], rule[1]);
+  const rule = FILE_NAMES.find(({ pattern }) => pattern.test(key));
+  return rule === undefined ? key : key.replace(rule.pattern, rule.replacement);
 }
 
 /** Returns a key without its sections: `mcastport` for `totem.interface.0.mcastport`. */
 export function keyName(key: string): string {
   return key.slice(key.lastIndexOf(".") + 1);
+}
+
+/** Returns the path of the section that a key is in, or "" at the top level. */
+export function sectionOf(key: string): string {
+  return key.includes(".") ? key.slice(0, key.lastIndexOf(".")) : "";
 }
 
 /** Returns the meaning that an obsolete section or top-level key had in 1.x or 2.x, or null for other keys. */
@@ -64,7 +69,7 @@ export function isFreeKey(path: string): boolean {
 /** Whether this is an unknown key in a known section. Nodes are exempt, because other programs add keys to them. */
 export function isUnknownKey(path: string): boolean {
   if (catalogueKey(path) !== undefined || isFreeKey(path) || legacyMeaning(path) !== null) return false;
-  const section = path.slice(0, Math.max(path.lastIndexOf("."), 0));
+  const section = sectionOf(path);
   return section !== "nodelist.node" && CATALOGUE_SECTIONS.has(section);
 }
 
@@ -80,8 +85,8 @@ const RING_ADDRESSES = Array.from({ length: 8 }, (_, link) => `ring${link}_addr`
 
 /** The names of the keys that a section can have. */
 export function sectionKeys(path: string): readonly string[] {
-  const within = KEY_CATALOGUE.filter((key) => key.path.slice(0, key.path.lastIndexOf(".")) === path);
-  const names = within.map((key) => key.path.slice(path.length + 1));
+  const within = KEY_CATALOGUE.filter((key) => sectionOf(key.path) === path);
+  const names = within.map((key) => keyName(key.path));
   return path === "nodelist.node"
     ? [...names.filter((name) => name !== "ringX_addr"), ...RING_ADDRESSES]
     : names;

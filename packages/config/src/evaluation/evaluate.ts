@@ -1,9 +1,11 @@
+import { invariantViolated } from "@corosync/codec";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { ineffectiveSettingWarnings } from "../warnings/ineffective-settings.ts";
 import { riskySettings } from "../warnings/risky-settings.ts";
 import { unusedKeys, unusedKeyWarnings } from "../warnings/unused-keys.ts";
 import { findBindAddress } from "./addresses/bind-address.ts";
+import type { IpAddress } from "./addresses/ip-address.ts";
 import type { Configuration, ConfiguredMember, LinkSettings, MulticastSettings } from "./configuration.ts";
 import type { ConfigEnvironment } from "./environment.ts";
 import { type LogSettings, readLogging } from "./logging.ts";
@@ -14,7 +16,7 @@ import {
   type SystemSettings,
 } from "./system-settings.ts";
 import { readTotem, type TotemReading } from "./totem/read-totem.ts";
-import { type Link, totemWarnings } from "./totem/totem-draft.ts";
+import { type Link, type TotemDraft, totemWarnings } from "./totem/totem-draft.ts";
 import { validateTotem } from "./totem/totem-validation.ts";
 
 /** Options of an evaluation. */
@@ -75,15 +77,12 @@ export function configuration(
   warnings: readonly string[],
 ): Configuration {
   const { map, environment, transport, configuredLinks } = draft;
-  const links = configuredLinks.map((link) => linkSettings(draft.map, link));
-  // Validation guarantees at least one link and, if there is a nodelist, a local node.
+  const first = configuredLinks[0] ?? invariantViolated("a validated configuration has no link");
   const position = map.number("nodelist.local_node_pos", "u32");
-  const first = configuredLinks[0]!;
-  const own = configuredLinks.find(({ bindAddress, localAddress }) => bindAddress ?? localAddress);
-  const wanted =
-    (transport === "knet" ? own?.localAddress : null) ?? own?.bindAddress ?? own?.localAddress ?? null;
-  const bound =
-    transport === "knet" || wanted === null ? wanted : findBindAddress(wanted, environment.interfaces);
+  const wanted = wantedBindAddress(draft);
+  // knet binds exactly the node's address. udp and udpu look for an interface in its network.
+  let bound = wanted;
+  if (wanted !== null && transport !== "knet") bound = findBindAddress(wanted, environment.interfaces);
   return {
     transport,
     totem,
@@ -91,25 +90,35 @@ export function configuration(
     configVersion: map.u64("totem.config_version") ?? 0n,
     nodeId: draft.nodeId,
     localNode: position === undefined ? null : { position, name: nodeName(map, position) },
-    members: links[0]!.members,
+    members: linkSettings(map, first).members,
     membersListed: !draft.withoutNodelist,
     bindAddress: bound?.text ?? null,
     wantedBindAddress: wanted?.text ?? null,
     port: first.port,
     ipVersion: draft.ipVersion,
     linkMode: linkMode(map),
-    links,
+    links: configuredLinks.map((link) => linkSettings(map, link)),
     multicast: transport === "udp" ? multicast(first, draft.broadcast) : null,
     crypto,
     logging,
     system,
-    quorum: new Map(map.keysUnder("quorum.").map((key) => [key, map.get(key)!])),
+    quorum: new Map([...map].filter(([key]) => key.startsWith("quorum."))),
     services: map.services,
     cmap: map,
     unusedKeyWarnings: [...unusedKeyWarnings(unusedKeys(map)), ...ineffectiveSettingWarnings(map)],
     riskWarnings: riskySettings(map).map(({ text, reason }) => `${text}. ${reason}`),
     warnings,
   };
+}
+
+/** The address that this node has on the first link where it has any. knet prefers the one from the nodelist. */
+function wantedBindAddress({ configuredLinks, transport }: TotemDraft): IpAddress | null {
+  for (const { bindAddress, localAddress } of configuredLinks) {
+    if (transport === "knet" && localAddress !== null) return localAddress;
+    const address = bindAddress ?? localAddress;
+    if (address !== null) return address;
+  }
+  return null;
 }
 
 function linkSettings(map: ConfigMap, link: Link): LinkSettings {

@@ -37,8 +37,27 @@ export interface LogSettings {
 }
 
 /** The subsystems that the daemon itself has (spec config 9.4). */
-export const OWN_SUBSYSTEMS: readonly string[] =
-  "MAIN SERV CFG CMAP CPG QUORUM VOTEQ YKD PLOAD MON WD APIDEF STATS SYNC TOTEM KNET QB".split(" ");
+export const OWN_SUBSYSTEMS: readonly string[] = [
+  "MAIN",
+  "SERV",
+  "CFG",
+  "CMAP",
+  "CPG",
+  "QUORUM",
+  "VOTEQ",
+  "YKD",
+  "PLOAD",
+  "MON",
+  "WD",
+  "APIDEF",
+  "STATS",
+  "SYNC",
+  "TOTEM",
+  "KNET",
+  "QB",
+];
+/** The level that each value of `debug` forces. */
+const DEBUG_LEVELS = { off: null, on: "debug", trace: "trace" } as const;
 const MAX_SUBSYSTEMS = 32;
 const MAX_SUBSYSTEM_BYTES = 63;
 const SUBSYSTEM_KEY = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
@@ -54,6 +73,8 @@ export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogS
   const blackbox = readChoice(map, "logging.blackbox", ON_OFF) !== "off";
   const top = readLoggingSection(map, "logging", environment);
   const sections = readSubsystems(map, environment);
+  // The facility is global: a section that names one sets it for all subsystems (spec config 9.5).
+  const lastWithFacility = [top, ...sections.values()].findLast(({ facility }) => facility !== undefined);
   return {
     timestamp,
     fileLine,
@@ -62,9 +83,7 @@ export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogS
     json: readSwitch(map, "logging.json") ?? false,
     toStderr: top.toStderr ?? true,
     toSyslog: top.toSyslog ?? true,
-    // The facility is global: a section that names one sets it for all subsystems (spec config 9.5).
-    syslogFacility:
-      [...sections.values()].findLast(({ facility }) => facility)?.facility ?? top.facility ?? "daemon",
+    syslogFacility: lastWithFacility?.facility ?? "daemon",
     topLevel: resolve(top, {}),
     subsystems: new Map([...sections].map(([name, section]) => [name, resolve(section, top)])),
   };
@@ -73,11 +92,12 @@ export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogS
 /** Applies a subsystem's own settings on top of the top-level ones. */
 function resolve(own: SectionLogSettings, top: SectionLogSettings): SubsystemLogSettings {
   const logFile = own.logFile ?? top.logFile ?? null;
-  const debugLevel = own.debug === "trace" ? "trace" : own.debug === "on" ? "debug" : null;
+  const debugLevel = DEBUG_LEVELS[own.debug ?? "off"];
+  const toLogFile = own.toLogFile ?? top.toLogFile ?? false;
   return {
     fileLevel: debugLevel ?? own.filePriority ?? top.filePriority ?? "info",
     syslogLevel: debugLevel ?? own.syslogPriority ?? top.syslogPriority ?? "info",
-    logFile: (own.toLogFile ?? top.toLogFile ?? false) ? logFile : null,
+    logFile: toLogFile ? logFile : null,
   };
 }
 
@@ -180,8 +200,9 @@ function readPriority(map: ReadonlyConfigMap, key: string, message: string): Log
 
 function readLogFile(map: ReadonlyConfigMap, key: string, environment: LogFiles): string | undefined {
   const path = map.string(key);
-  const failure = path === undefined ? null : environment.openLogFile(path);
-  if (path === undefined || failure === null) return path;
+  if (path === undefined) return undefined;
+  const failure = environment.openLogFile(path);
+  if (failure === null) return path;
   const message = `Can't open logfile '${path}' for reason: ${failure.reason} (${failure.errno})`;
   throw loggingError("inaccessible-log-file", message, { key, value: path });
 }

@@ -25,6 +25,7 @@ export interface SystemSettings {
 }
 
 const INTEGER = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/;
+const MIN_I32 = -0x8000_0000;
 const MAX_I32 = 0x7fff_ffff;
 
 /** The directory of everything the daemon keeps: the configured one, or the environment's. */
@@ -69,8 +70,10 @@ export function readSystem(
 function priority(word: string | undefined, testOnly: boolean): SystemSettings["priority"] {
   if (word === undefined) return null;
   if (word === "max" || word === "min") return word;
-  const value = INTEGER.test(word) ? Number(word) : word === "" ? 0 : Number.NaN;
-  if (value >= -MAX_I32 - 1 && value <= MAX_I32) return value;
+  // C's strtol reads an empty text as 0.
+  if (word === "") return 0;
+  const value = Number(word);
+  if (INTEGER.test(word) && value >= MIN_I32 && value <= MAX_I32) return value;
   if (testOnly) return null;
   throw new ConfigError("system", "invalid-priority", `Priority value ${word} is invalid`, {
     key: "system.priority",

@@ -40,19 +40,19 @@ const NODELIST = ["nodelist."];
  * The ranges accepted at startup, where they are narrower than those of the parser. They assume that other keys have
  * their defaults. A token of 126 ms is the shortest that leaves 30 ms between retransmits.
  */
-const ACCEPTED_RANGES: Readonly<Record<string, readonly [min: bigint, max?: bigint]>> = {
-  "totem.token": [126n],
-  "totem.token_retransmit": [30n],
-  "totem.join": [30n],
-  "totem.consensus": [50n],
-  "totem.merge": [30n],
-  "totem.downcheck": [30n],
-  "totem.max_network_delay": [30n],
-  "totem.hold": [14n],
-  "totem.token_warning": [0n, 100n],
-  "totem.version": [2n, 2n],
-  "totem.interface.mcastport": [1n],
-  "totem.interface.linknumber": [0n, 7n],
+const ACCEPTED_RANGES: Readonly<Record<string, { readonly min: bigint; readonly max?: bigint }>> = {
+  "totem.token": { min: 126n },
+  "totem.token_retransmit": { min: 30n },
+  "totem.join": { min: 30n },
+  "totem.consensus": { min: 50n },
+  "totem.merge": { min: 30n },
+  "totem.downcheck": { min: 30n },
+  "totem.max_network_delay": { min: 30n },
+  "totem.hold": { min: 14n },
+  "totem.token_warning": { min: 0n, max: 100n },
+  "totem.version": { min: 2n, max: 2n },
+  "totem.interface.mcastport": { min: 1n },
+  "totem.interface.linknumber": { min: 0n, max: 7n },
 };
 
 /** The explanation for a configuration file that cannot be read. */
@@ -273,7 +273,7 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   "timeout-too-short": {
     reason: ({ name, key, shownKey, value, min }) =>
       `${name} must be at least ${min} ms, but is ${value} ms.${shownKey === key ? "" : ` It is derived from ${shownKey}.`}`,
-    suggestion: ({ shownKey = "", min }) => String(ACCEPTED_RANGES[shownKey]?.[0] ?? min),
+    suggestion: ({ shownKey = "", min }) => String(ACCEPTED_RANGES[shownKey]?.min ?? min),
     recover: removeKey,
   },
   "consensus-below-join": {
@@ -304,8 +304,11 @@ function nearestNumber({ key = "", value = "", min = 0, max = 0 }: ErrorContext)
   const digits = /^[0-9]+$/.test(corrected) ? corrected : /-?[0-9]+/.exec(value)?.[0];
   if (digits === undefined) return null;
   const number = BigInt(digits);
-  const [low = BigInt(min), high = BigInt(max)] = ACCEPTED_RANGES[filePath(key)] ?? [];
-  return String(number < low ? low : number > high ? high : number);
+  const accepted = ACCEPTED_RANGES[filePath(key)];
+  const low = accepted?.min ?? BigInt(min);
+  const high = accepted?.max ?? BigInt(max);
+  if (number < low) return String(low);
+  return String(number > high ? high : number);
 }
 
 function addresses({ interfaces }: ConfigEnvironment): string {
@@ -321,12 +324,10 @@ function relatedLines({ map, environment, relatedKeys = [] }: ErrorContext): str
     const found = key.endsWith("_addr") && isHostName(text) ? environment.resolve(text) : [];
     return found.length === 0 ? "" : `, resolves to ${found.map((one) => one.text).join(" and ")}`;
   };
-  const listed = keys
-    .slice(0, MAX_LISTED_KEYS)
-    .map(
-      (key) =>
-        `${keyName(key)} ${map.string(key) ?? map.number(key, "u32")} (line ${line(key)}${resolution(key)})`,
-    );
+  const listed = keys.slice(0, MAX_LISTED_KEYS).map((key) => {
+    const value = map.string(key) ?? map.number(key, "u32");
+    return `${keyName(key)} ${value} (line ${line(key)}${resolution(key)})`;
+  });
   if (keys.length > listed.length) listed.push(`${keys.length - listed.length} more`);
   return listed.join(", ") || "none";
 }
@@ -334,7 +335,9 @@ function relatedLines({ map, environment, relatedKeys = [] }: ErrorContext): str
 /** Returns the lowest node id that is not in the nodelist. */
 function freeNodeId(map: ReadonlyConfigMap): number {
   const taken = new Set(map.keysUnder("nodelist.node.").map((key) => map.number(key, "u32")));
-  for (let nodeId = 1; ; nodeId++) if (!taken.has(nodeId)) return nodeId;
+  let nodeId = 1;
+  while (taken.has(nodeId)) nodeId++;
+  return nodeId;
 }
 
 function removeKey(map: ConfigMap, { shownKey }: ErrorContext): void {

@@ -1,6 +1,6 @@
 import { keyName } from "../catalogue/key-catalogue.ts";
 import type { ConfigError, FilePosition } from "../config-error.ts";
-import type { ConfigMap } from "../config-map.ts";
+import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { evaluate } from "../evaluation/evaluate.ts";
@@ -83,6 +83,10 @@ function skippedFileFinding({ path, reason }: SkippedFile): Finding {
   };
 }
 
+function positionOf(map: ReadonlyConfigMap, key: string | null | undefined): FilePosition | undefined {
+  return typeof key === "string" ? map.position(key) : undefined;
+}
+
 /** Turns the errors and warnings of one set of files into findings. */
 class Checker {
   readonly #lines: SourceLines;
@@ -122,9 +126,10 @@ class Checker {
 
   context(error: ConfigError, map: ConfigMap): ErrorContext {
     const { details } = error;
-    const keys = details.position === undefined ? [details.key ?? "", ...(details.relatedKeys ?? [])] : [];
-    const shownKey = keys.find((key) => map.position(key) !== undefined);
-    const source = this.#lines.line(details.position ?? map.position(shownKey ?? ""));
+    // A syntax error has its own line. For the others, the first key that the file has is shown.
+    const keys = [details.key, ...(details.relatedKeys ?? [])];
+    const shownKey = details.position ? undefined : keys.find((key) => positionOf(map, key) !== undefined);
+    const source = this.#lines.line(details.position ?? positionOf(map, shownKey));
     return {
       ...details,
       map,
@@ -148,7 +153,7 @@ class Checker {
     ];
     return {
       severity: "error",
-      ...this.locate(position ?? map.position(shownKey ?? ""), mark),
+      ...this.locate(position ?? positionOf(map, shownKey), mark),
       key: shownKey ?? null,
       text: summary,
       reason: reasons.filter((one) => one !== "").join(" "),
@@ -181,7 +186,7 @@ class Checker {
     const outdated = totemWarnings(draft).map((warning) => ({ ...warning, reason }));
     return [...outdated, ...riskySettings(cmap)].map((warning) => ({
       severity: "warning",
-      ...this.locate(map.position(warning.key ?? ""), "line"),
+      ...this.locate(positionOf(map, warning.key), "line"),
       ...warning,
       suggestion: null,
     }));

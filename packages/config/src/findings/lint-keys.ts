@@ -4,8 +4,10 @@ import {
   catalogueKey,
   filePath,
   isFreeKey,
+  keyName,
   legacyMeaning,
   sectionKeys,
+  sectionOf,
 } from "../catalogue/key-catalogue.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
@@ -24,8 +26,14 @@ export interface KeyLint {
 }
 
 /** Keys that take a fixed set of values, which neither the parser nor evaluation checks. */
-const UNCHECKED_CHOICES =
-  /^totem\.(secauth|clear_node_high_bit|block_unlisted_ips|trust_port_unreachable|cancel_token_hold_on_retransmit|interface\.broadcast)$/;
+const UNCHECKED_CHOICES = new Set([
+  "totem.secauth",
+  "totem.clear_node_high_bit",
+  "totem.block_unlisted_ips",
+  "totem.trust_port_unreachable",
+  "totem.cancel_token_hold_on_retransmit",
+  "totem.interface.broadcast",
+]);
 
 /** Reports keys that are unknown, have no effect, or have a value that is not read as it seems. */
 export function lintKeys(map: ReadonlyConfigMap): readonly KeyLint[] {
@@ -68,12 +76,9 @@ function ineffectiveSetting({ key, at, message, reason }: IneffectiveSetting): K
 
 function unknownKey(key: string, path: string): KeyLint | null {
   if (isFreeKey(path) || legacyMeaning(path) !== null) return null;
-  const dot = path.lastIndexOf(".");
-  const section = path.slice(0, Math.max(dot, 0));
+  const section = sectionOf(path);
   const known = CATALOGUE_SECTIONS.has(section);
-  const meant = known
-    ? nearest(path.slice(dot + 1), sectionKeys(section))
-    : nearest(section, CATALOGUE_SECTIONS);
+  const meant = known ? nearest(keyName(path), sectionKeys(section)) : nearest(section, CATALOGUE_SECTIONS);
   const stored = "Corosync stores it for other programs, but does not use it.";
   return {
     // An unknown key may belong to another program, but one that resembles ours is more likely a typo.
@@ -93,7 +98,8 @@ function ignoredChoice(
   { choices, fallback, path }: CatalogueKey,
 ): KeyLint | null {
   const value = map.string(key);
-  if (!UNCHECKED_CHOICES.test(path) || value === undefined || choices?.includes(value) !== false) return null;
+  if (!UNCHECKED_CHOICES.has(path) || choices === undefined) return null;
+  if (value === undefined || choices.includes(value)) return null;
   return {
     severity: "warning",
     key,

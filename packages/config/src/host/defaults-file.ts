@@ -35,7 +35,7 @@ export async function checkDefaultsFiles(
     } catch (error) {
       if (error instanceof Error && "code" in error && error.code === "ENOENT") continue;
       const reason = "A service manager cannot read it either.";
-      findings.push(findingFor(path, "", null, { text: `cannot be read: ${strerror(error)}`, reason }));
+      findings.push(fileFinding(path, { text: `cannot be read: ${strerror(error)}`, reason }));
     }
   }
   return findings;
@@ -51,7 +51,7 @@ function checkDefaults(
   for (const [name, value] of Object.entries(parse(text))) {
     if (typeof value !== "string") continue;
     const fault = variableFault(name, value, optionFault);
-    if (fault !== null) findings.push(findingFor(path, text, name, fault));
+    if (fault !== null) findings.push(variableFinding(path, text, name, fault));
   }
   return findings;
 }
@@ -86,13 +86,18 @@ function variableFault(
   };
 }
 
-/** @param name the variable whose last assignment, the effective one, is shown; null for none */
-function findingFor(path: string, content: string, name: string | null, fault: Fault): Finding {
+function fileFinding(path: string, fault: Fault): Finding {
+  const noLine = { line: null, column: null, length: 0, source: null };
+  return { severity: "warning", file: path, key: null, suggestion: null, ...fault, ...noLine };
+}
+
+/** Points at the last assignment of a variable, which is the one that takes effect. */
+function variableFinding(path: string, content: string, name: string, fault: Fault): Finding {
   const lines = content.split(/\r?\n/);
-  const index = name === null ? -1 : lines.findLastIndex((line) => line.split("=")[0]!.trim() === name);
-  const source = lines[index] ?? null;
-  const said = { severity: "warning", file: path, key: null, suggestion: null, ...fault } as const;
-  if (source === null) return { ...said, line: null, column: null, length: 0, source };
+  const index = lines.findLastIndex((line) => line.split("=")[0]?.trim() === name);
+  const source = lines[index];
+  const finding = fileFinding(path, fault);
+  if (source === undefined) return finding;
   const start = source.length - source.trimStart().length;
-  return { ...said, line: index + 1, column: start + 1, length: source.trim().length, source };
+  return { ...finding, line: index + 1, column: start + 1, length: source.trim().length, source };
 }

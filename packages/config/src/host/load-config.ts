@@ -82,11 +82,10 @@ export async function checkFile(path: string, options: CheckFileOptions = {}): P
     const map = parseConfiguration(files, options.accounts ?? localAccounts(), (error) => errors.push(error));
     const environment = await hostEnvironment(map, options);
     const { configuration } = evaluate(map.copy(), environment);
-    const starting = options.startFaults?.(map, errors.length === 0 ? configuration : null);
-    return findAll(files, map, errors, environment, [
-      ...(starting ?? []),
-      ...(await sbdWarnings(map, options.hostRoot)),
-    ]);
+    const validConfiguration = errors.length === 0 ? configuration : null;
+    const startFaults = options.startFaults?.(map, validConfiguration) ?? [];
+    const sbdFaults = await sbdWarnings(map, options.hostRoot);
+    return findAll(files, map, errors, environment, [...startFaults, ...sbdFaults]);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     return [unreadableFileFinding(error, path)];

@@ -41,6 +41,7 @@ export const systemNameService: NameService = {
  */
 function zoneAddress(text: string): { readonly address: string }[] {
   const [address = "", zone = "", ...more] = text.split("%");
+  // Link-local unicast (fe80::/10), or multicast with the scope of a link (ffx2::).
   const linkScope = /^f(e[89ab]|f[0-9a-f]2)/i.test(address);
   const known = /^[0-9]+$/.test(zone) || (linkScope && zone in networkInterfaces());
   return known && more.length === 0 ? [{ address }] : [];
@@ -58,8 +59,8 @@ export async function resolveNames(
 ): Promise<ConfigEnvironment> {
   const names = namesToResolve(map);
   let { interfaces } = environment;
-  const alone = { ...environment, resolve: () => [] };
-  if (map.keysUnder("nodelist.node.").length > 0 && findLocalNode(map, alone) === null) {
+  const withoutResolver = { ...environment, resolve: () => [] };
+  if (map.keysUnder("nodelist.node.").length > 0 && findLocalNode(map, withoutResolver) === null) {
     for (const { text } of localNodeCandidates(map)) names.add(text);
     interfaces = await Promise.all(
       interfaces.map(async (own): Promise<InterfaceAddress> => {
@@ -67,8 +68,8 @@ export async function resolveNames(
       }),
     );
   }
-  const answers = new Map(
-    await Promise.all([...names].map(async (name) => [name, await service.addresses(name)] as const)),
-  );
+  const answers = new Map<string, readonly IpAddress[]>();
+  const lookups = [...names].map(async (name) => answers.set(name, await service.addresses(name)));
+  await Promise.all(lookups);
   return { ...environment, interfaces, resolve: (name) => answers.get(name) ?? [] };
 }

@@ -1,4 +1,4 @@
-import { access, readdir, readFile } from "node:fs/promises";
+import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { StartFault } from "../findings/finding.ts";
@@ -35,13 +35,9 @@ async function signOfSbd(root: string): Promise<string | null> {
     const name = await readFile(join(root, "proc", pid, "comm"), "utf8").catch(() => "");
     if (name === "sbd\n") return "it is running";
   }
-  for (const path of SBD_FILES)
-    if (
-      await access(join(root, path)).then(
-        () => true,
-        () => false,
-      )
-    )
-      return `${path} exists`;
+  for (const path of SBD_FILES) {
+    const found = await stat(join(root, path)).catch(() => null);
+    if (found !== null) return `${path} exists`;
+  }
   return null;
 }

@@ -39,6 +39,7 @@ export function storeAccount(
 function accountNumber(kind: "uid" | "gid", value: string, accounts: AccountLookup): number {
   if (NUMBER.test(value)) {
     const number = Number(value);
+    // `abs` turns -0 into 0.
     if (number >= 0 && number <= MAX_ID) return Math.abs(number);
   }
   const found = kind === "uid" ? accounts.userId(displayText(value)) : accounts.groupId(displayText(value));

@@ -65,18 +65,19 @@ export function readSections<S>(
 
 /** The sections that are open at the current line. The content of a section that failed to open is skipped. */
 class OpenSections<S> {
-  readonly #open: OpenSection<S>[];
+  readonly #open: OpenSection<S>[] = [];
+  readonly #topLevel: OpenSection<S>;
   readonly #reader: SectionReader<S>;
 
   constructor(reader: SectionReader<S>) {
     this.#reader = reader;
-    this.#open = [{ path: "", state: reader.topLevel, line: 0, skipped: false }];
+    this.#topLevel = { path: "", state: reader.topLevel, line: 0, skipped: false };
   }
 
   readLine(text: string, position: FilePosition): void {
     const line = trimBlanks(text);
     if (line === "" || line.startsWith("#")) return;
-    const section = this.#open.at(-1)!;
+    const section = this.#open.at(-1) ?? this.#topLevel;
     const brace = line.indexOf("{");
     const colon = line.indexOf(":");
     if (brace !== -1) this.#enter(section, line.slice(0, brace), line.slice(brace + 1), position.line);
@@ -89,8 +90,8 @@ class OpenSections<S> {
   }
 
   end(): void {
-    const section = this.#open.at(-1)!;
-    if (this.#open.length === 1) return;
+    const section = this.#open.at(-1);
+    if (section === undefined) return;
     const details = { key: section.path, sectionLine: section.line };
     throw new LineError("missing-closing-brace", "Missing closing brace", details);
   }
@@ -98,6 +99,7 @@ class OpenSections<S> {
   #enter(outer: OpenSection<S>, left: string, right: string, line: number): void {
     // A section that is closed on the same line does not contain the lines that follow.
     const closed = right.includes("}");
+    // The section counts as skipped until the next two steps, which may throw, have succeeded.
     if (!closed) this.#open.push({ ...outer, line, skipped: true });
     const path = sectionPath(outer.path, left, right);
     const state = this.#reader.enter(path, outer.state);
@@ -105,8 +107,7 @@ class OpenSections<S> {
   }
 
   #leave(section: OpenSection<S>, line: string): void {
-    const nested = this.#open.length > 1;
-    if (nested) this.#open.pop();
+    const nested = this.#open.pop() !== undefined;
     if (line !== "}")
       throw new LineError(
         "text-around-closing-brace",
@@ -119,7 +120,7 @@ class OpenSections<S> {
 
 function sectionPath(outer: string, left: string, right: string): string {
   const name = trimName(left);
-  // C looks for the name up to the last blank after the brace, and so finds the brace itself.
+  // If a blank follows the brace, C takes the brace for the name, and reports the text after it instead.
   if (name === "" && !isBlank(right[0]))
     throw new LineError("missing-section-name", "Missing section name before opening bracket '{'");
   if (trimBlanks(right) !== "")
@@ -154,7 +155,7 @@ function trimName(text: string): string {
   let start = 0;
   while (start < text.length && isBlank(text[start])) start++;
   let end = text.length;
-  while (end > start + 1 && (isBlank(text[end - 1]) || text[end - 1] === ":" || text[end - 1] === "{")) end--;
+  while (end > start + 1 && " \t:{".includes(text.charAt(end - 1))) end--;
   return text.slice(start, end);
 }
 

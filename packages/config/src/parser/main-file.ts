@@ -1,4 +1,5 @@
 import type { KeyType } from "../catalogue/catalogue-key.ts";
+import { sectionOf } from "../catalogue/key-catalogue.ts";
 import { type FilePosition, LineError } from "../config-error.ts";
 import { type ConfigMap, MAX_KEY_CHARACTERS } from "../config-map.ts";
 import { type AccountLookup, storeAccount } from "./accounts.ts";
@@ -139,7 +140,8 @@ function keyType(path: string, state: FileState): KeyType {
     case "system":
     case "quorum":
     case "quorum.device":
-      return path.slice(0, path.lastIndexOf(".")) === state ? (NUMBER_KEYS.get(path) ?? "str") : "str";
+      if (sectionOf(path) !== state) return "str";
+      return NUMBER_KEYS.get(path) ?? "str";
     case "resources":
       return path.endsWith(".watchdog_timeout") ? "u32" : "str";
     case "resources.system":

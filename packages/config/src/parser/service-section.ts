@@ -16,16 +16,13 @@ const LEGACY_SERVICE_NAME = /^((corosync|openais)_.*|pacemaker|cman)$/;
 
 /** Gathers the keys of one `service` section. */
 export class ServiceSectionReader {
-  #name: string | null = null;
-  #position: FilePosition | null = null;
+  #nameLine: Pick<ServiceSection, "name" | "position"> | null = null;
   readonly #settings = new Map<string, string>();
 
   take(path: string, value: string, position: FilePosition): void {
     const key = displayText(path.slice("service.".length));
-    if (key === "name") {
-      this.#name = displayText(value);
-      this.#position = position;
-    } else this.#settings.set(key, displayText(value));
+    if (key === "name") this.#nameLine = { name: displayText(value), position };
+    else this.#settings.set(key, displayText(value));
   }
 
   /**
@@ -33,8 +30,9 @@ export class ServiceSectionReader {
    * the key `ver` or names a service of that time; 2.x and 3.x ignore it.
    */
   section(): ServiceSection | null {
-    const name = this.#name;
-    if (name === null || this.#settings.has("ver") || LEGACY_SERVICE_NAME.test(name)) return null;
-    return { name, settings: this.#settings, position: this.#position! };
+    if (this.#nameLine === null) return null;
+    const { name, position } = this.#nameLine;
+    if (this.#settings.has("ver") || LEGACY_SERVICE_NAME.test(name)) return null;
+    return { name, settings: this.#settings, position };
   }
 }

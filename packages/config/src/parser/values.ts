@@ -43,19 +43,17 @@ export function typedValue(key: string, text: string, type: KeyType): IcmapValue
   return numberValue(type, parseInteger(key, text, type));
 }
 
-const SIGNED_DECIMAL = /^[ \t\n\v\f\r]*([+-]?)([0-9]+)$/;
-const UNSIGNED_DECIMAL = /^[ \t\n\v\f\r]*\+?([0-9]+)$/;
+const SIGNED_DECIMAL = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/;
+const UNSIGNED_DECIMAL = /^[ \t\n\v\f\r]*\+?[0-9]+$/;
 const MAX_U64 = 0xffff_ffff_ffff_ffffn;
-/** More digits than any value in range has; longer ones need not be converted. */
-const MAX_DIGITS = 20;
 
-const RANGES: Readonly<Record<IntegerType, readonly [minimum: number, maximum: number]>> = {
-  i8: [-0x80, 0x7f],
-  u8: [0, 0xff],
-  i16: [-0x8000, 0x7fff],
-  u16: [0, 0xffff],
-  i32: [-0x8000_0000, 0x7fff_ffff],
-  u32: [0, 0xffff_ffff],
+const RANGES: Readonly<Record<IntegerType, { readonly min: number; readonly max: number }>> = {
+  i8: { min: -0x80, max: 0x7f },
+  u8: { min: 0, max: 0xff },
+  i16: { min: -0x8000, max: 0x7fff },
+  u16: { min: 0, max: 0xffff },
+  i32: { min: -0x8000_0000, max: 0x7fff_ffff },
+  u32: { min: 0, max: 0xffff_ffff },
 };
 
 /**
@@ -65,18 +63,17 @@ const RANGES: Readonly<Record<IntegerType, readonly [minimum: number, maximum: n
  * @throws LineError for invalid syntax and for a value out of range
  */
 export function parseInteger(key: string, text: string, type: IntegerType, maximum?: number): number {
-  const [min, typeMax] = RANGES[type];
-  const max = maximum ?? typeMax;
-  const match = SIGNED_DECIMAL.exec(text);
-  const digits = match?.[2]?.replace(/^0+(?=.)/, "") ?? "";
-  const value = match?.[1] === "-" ? -Number(digits) : Number(digits);
-  if (match === null || digits.length > MAX_DIGITS || value < min || value > max) {
+  const { min } = RANGES[type];
+  const max = maximum ?? RANGES[type].max;
+  const value = Number(text);
+  if (!SIGNED_DECIMAL.test(text) || value < min || value > max) {
     throw quotingError(
       "invalid-integer",
       `Value of key "${key}" is expected to be integer in range (${min}..${max}), but "${text}" was given`,
       { key, value: text, min, max },
     );
   }
+  // "-0" must not become JavaScript's negative zero.
   return value === 0 ? 0 : value;
 }
 
@@ -85,9 +82,8 @@ export function parseInteger(key: string, text: string, type: IntegerType, maxim
  * @throws LineError
  */
 export function parseUnsigned64(key: string, text: string): bigint {
-  const digits = UNSIGNED_DECIMAL.exec(text)?.[1]?.replace(/^0+(?=.)/, "");
-  if (digits !== undefined && digits.length <= MAX_DIGITS) {
-    const value = BigInt(digits);
+  if (UNSIGNED_DECIMAL.test(text)) {
+    const value = BigInt(text);
     if (value <= MAX_U64) return value;
   }
   throw quotingError(
@@ -146,7 +142,7 @@ const KEY_CHOICES: ReadonlyMap<string, Choices> = new Map<string, Choices>([
   ],
 ]);
 
-/** C's message would suggest a typing error. */
+/** Added to C's message about a CTR cipher, which alone would suggest a typing error. */
 const NO_CTR =
   ". The CTR ciphers of libknet are not supported. Corosync's main branch accepts them since August 2026, but no release does yet";
 

@@ -15,9 +15,11 @@ export function changedKeys(
   running: (key: string) => string | undefined,
   loaded: readonly string[],
 ): readonly string[] {
-  const changed = file
-    .keys()
-    .filter((key) => file.position(key) !== undefined && String(plainValue(file.get(key)!)) !== running(key));
+  const changed: string[] = [];
+  for (const [key, value] of file) {
+    const isFromFile = file.position(key) !== undefined;
+    if (isFromFile && String(plainValue(value)) !== running(key)) changed.push(key);
+  }
   const removed = loaded.filter((key) => file.get(key) === undefined && running(key) !== undefined);
   return [...changed, ...removed].filter((key) => COMPARED.test(key));
 }

@@ -35,7 +35,7 @@ const CRYPTO_KEYS: readonly string[] = [
 ];
 /** The keys with which the sockets of a link are made. */
 const INTERFACE_NAMES: readonly string[] = ["bindnetaddr", "broadcast", "mcastaddr", "mcastport", "ttl"];
-const INTERFACE_KEY = /^totem\.interface\.([0-9]+)\.(.+)$/;
+const INTERFACE_KEY = /^totem\.interface\.(?<link>[0-9]+)\.(?<name>.+)$/;
 
 /** The keys that cannot change while the daemon runs, with their values from the file that it started with. */
 export class FixedKeys {
@@ -65,7 +65,7 @@ export class FixedKeys {
       if (value === undefined) this.#started.delete(key);
       else this.#started.set(key, value);
     };
-    if (crypto) for (const key of CRYPTO_KEYS) take(key);
+    if (crypto) CRYPTO_KEYS.forEach(take);
     const numbers = links.map(({ linkNumber }) => linkNumber);
     for (const number of this.#links) if (!numbers.includes(number)) this.#links.delete(number);
     for (const number of numbers) {
@@ -92,8 +92,8 @@ export class FixedKeys {
   #interfaceKeys(next: ReadonlyConfigMap): readonly string[] {
     const keys = new Set([...this.#started.keys(), ...next.keysUnder("totem.interface.")]);
     return [...keys].sort().filter((key) => {
-      const [, link, name = ""] = INTERFACE_KEY.exec(key) ?? [];
-      return link !== undefined && this.#links.has(Number(link)) && INTERFACE_NAMES.includes(name);
+      const { link, name } = INTERFACE_KEY.exec(key)?.groups ?? {};
+      return name !== undefined && this.#links.has(Number(link)) && INTERFACE_NAMES.includes(name);
     });
   }
 }

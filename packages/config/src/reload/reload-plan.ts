@@ -1,6 +1,6 @@
 import type { Icmap, IcmapValue } from "@corosync/icmap";
 import type { ConfigMap } from "../config-map.ts";
-import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
+import { type IpAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { allAddresses, isHostName } from "../evaluation/addresses/name-resolution.ts";
 import type { Configuration, RingMember } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
@@ -65,18 +65,18 @@ export interface ReloadInput {
 
 /** Compares the files with the running configuration, without changing anything. */
 export function planReload(input: ReloadInput): ReloadPlan {
-  const plan = planWith(input, false);
+  const plan = planWith(input, { cryptoFixed: false });
   const { configuration } = plan.outcome;
   // Turning encryption on or off requires a period in which the ring accepts both kinds of packets.
   const switches = configuration !== null && encrypted(configuration) !== encrypted(input.running);
-  return switches && configuration.transport !== "knet" ? planWith(input, true) : plan;
+  return switches && configuration.transport !== "knet" ? planWith(input, { cryptoFixed: true }) : plan;
 }
 
 function encrypted({ crypto }: Configuration): boolean {
   return crypto.keySource.from !== "none";
 }
 
-function planWith(input: ReloadInput, cryptoFixed: boolean): ReloadPlan {
+function planWith(input: ReloadInput, { cryptoFixed }: Pick<ReloadPlan, "cryptoFixed">): ReloadPlan {
   const { files, running, behaviour } = input;
   const environment = withOwnAddresses(input.environment, running);
   const changed = changedFixedKeys(input, cryptoFixed);
@@ -106,26 +106,28 @@ function ownNames({
   cmap,
   localNode,
   links,
-}: Configuration): readonly (readonly [name: string, address: string])[] {
+}: Configuration): readonly { name: string; address: IpAddress }[] {
+  if (localNode === null) return [];
   return links.flatMap(({ linkNumber, localAddress }) => {
-    const name =
-      (localNode && cmap.string(`nodelist.node.${localNode.position}.ring${linkNumber}_addr`)) ?? "";
-    return isHostName(name) && localAddress !== null ? [[name, localAddress] as const] : [];
+    const name = cmap.string(`nodelist.node.${localNode.position}.ring${linkNumber}_addr`);
+    if (name === undefined || !isHostName(name) || localAddress === null) return [];
+    const address = parseIpAddress(localAddress);
+    return address === null ? [] : [{ name, address }];
   });
 }
 
 /** This node keeps its addresses until it restarts, so a reload does not depend on what its own names resolve to. */
 function withOwnAddresses(environment: ConfigEnvironment, running: Configuration): ConfigEnvironment {
-  const own = new Map(ownNames(running).map(([name, address]) => [name, [parseIpAddress(address)!]]));
+  const own = new Map(ownNames(running).map(({ name, address }) => [name, [address]]));
   return { ...environment, resolve: (name) => own.get(name) ?? environment.resolve(name) };
 }
 
 /** Returns a warning for each name of this node that has moved away from the address that the node uses. */
 export function ownAddressChanges(running: Configuration, environment: ConfigEnvironment): readonly string[] {
-  return ownNames(running).flatMap(([name, address]) => {
+  return ownNames(running).flatMap(({ name, address }) => {
     const answers = allAddresses(name, environment).map(({ text }) => text);
-    if (answers.length === 0 || answers.includes(address)) return [];
-    return `The name ${name} of this node resolves to ${answers.join(", ")}, but this node uses ${address} until it is restarted`;
+    if (answers.length === 0 || answers.includes(address.text)) return [];
+    return `The name ${name} of this node resolves to ${answers.join(", ")}, but this node uses ${address.text} until it is restarted`;
   });
 }
 
@@ -221,10 +223,10 @@ function addressChanges(
       const listed = before.members.find((member) => member.nodeId === nodeId);
       if (listed === undefined || (hostName !== null && hostName === listed.hostName)) continue;
       const addresses = current.find((member) => member.nodeId === nodeId)?.addresses;
-      const old =
-        listed.hostName === null
-          ? listed.address
-          : (addresses?.[running.transport === "knet" ? linkNumber : 0] ?? null);
+      // A name may have moved since the file was read. With udp and udpu, the ring numbers its only link 0.
+      const ringLink = running.transport === "knet" ? linkNumber : 0;
+      const inUse = addresses?.[ringLink] ?? null;
+      const old = listed.hostName === null ? listed.address : inUse;
       if (old === null || address === null || old === address) continue;
       changes.push(
         `new config has different address for link ${linkNumber} (addr changed from ${old} to ${address}). Internal value was NOT changed.`,

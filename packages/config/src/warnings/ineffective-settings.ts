@@ -120,8 +120,8 @@ function ofQuorum(map: ReadonlyConfigMap, key: string): Problem | null {
       "It sets how long last_man_standing waits before it lowers the expected votes.",
     );
   }
-  const votes = map.keysUnder("nodelist.node.").filter((name) => name.endsWith(".ring0_addr")).length;
-  if (key === "quorum.votes" && votes > 0) {
+  const hasNodelist = map.keysUnder("nodelist.node.").some((name) => name.endsWith(".ring0_addr"));
+  if (key === "quorum.votes" && hasNodelist) {
     const reason = "Set quorum_votes in the node's section instead.";
     return { at: "key", message: "has no effect with a nodelist", reason };
   }

@@ -36,7 +36,7 @@ function twoNodeWithMoreNodes(map: ReadonlyConfigMap): readonly RiskySetting[] {
 function longStall(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const effectiveMs = (name: string) => map.number(`runtime.config.totem.${name}`, "u32") ?? 0;
   const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? 0;
-  const stallMs = failureTimeoutMs || effectiveMs("token") + effectiveMs("consensus");
+  const stallMs = failureTimeoutMs > 0 ? failureTimeoutMs : effectiveMs("token") + effectiveMs("consensus");
   if (stallMs <= STALL_MAX_MS) return [];
   const names = failureTimeoutMs > 0 ? ["failure_timeout"] : ["token", "token_coefficient", "consensus"];
   const keys = names.map((name) => `totem.${name}`);
@@ -58,11 +58,12 @@ function missingCoefficient(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const keys = [...nodeKeys(map)].filter(({ name }) => /^ring[0-9]+_addr$/.test(name));
   const nodeCount = nodePositions(map).length;
   const hasLink0 = keys.some(({ name }) => name === "ring0_addr");
-  if (keys.length === 0 || hasLink0 || nodeCount <= 2 || map.number("totem.token_coefficient", "u32") === 0)
-    return [];
+  const isDisabled = map.number("totem.token_coefficient", "u32") === 0;
+  const firstAddress = keys[0];
+  if (firstAddress === undefined || hasLink0 || nodeCount <= 2 || isDisabled) return [];
   return [
     {
-      key: keys[0]!.key,
+      key: firstAddress.key,
       text: `token_coefficient is not applied, because no node has a ring0_addr: the token timeout is ${map.number("runtime.config.totem.token", "u32")} ms for ${nodeCount} nodes`,
       reason:
         "Only the nodes on link 0 are counted. Set totem.token to the value that you want, and token_coefficient to 0.",

@@ -46,16 +46,15 @@ function isOfService(map: ReadonlyConfigMap, key: string, { line }: FilePosition
 /** Returns the warnings about unused keys that are logged at startup. */
 export function unusedKeyWarnings(unused: readonly UnusedKey[]): readonly string[] {
   const named = ({ key, position }: UnusedKey) => `${key} (${position.file}:${position.line})`;
-  const past = unused.filter(({ kind }) => kind === "never");
-  const texts = past.map((one) => `${named(one)} has no effect: ${one.meaning}`);
-  const together: readonly (readonly [UnusedKey["kind"], string])[] = [
-    ["notYet", "This version does not use"],
-    ["unknown", "Unknown keys, which have no effect"],
-  ];
-  for (const [wanted, text] of together) {
+  const obsolete = unused.filter(({ kind }) => kind === "never");
+  const texts = obsolete.map((one) => `${named(one)} has no effect: ${one.meaning}`);
+  const listTogether = (wanted: UnusedKey["kind"], heading: string) => {
     const names = unused.filter(({ kind }) => kind === wanted).map(named);
+    if (names.length === 0) return;
     const more = names.length > NAMED_MAX ? ` and ${names.length - NAMED_MAX} more` : "";
-    if (names.length > 0) texts.push(`${text}: ${names.slice(0, NAMED_MAX).join(", ")}${more}`);
-  }
+    texts.push(`${heading}: ${names.slice(0, NAMED_MAX).join(", ")}${more}`);
+  };
+  listTogether("notYet", "This version does not use");
+  listTogether("unknown", "Unknown keys, which have no effect");
   return texts;
 }

@@ -303,21 +303,22 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     if (this.#sender === null) this.#refusal = error;
   }
 
-  /** Requests are answered in order: the answer to finalize means that all multicasts were taken. */
   #disconnect(): Promise<void> {
-    this.#finishing ??= Promise.resolve(this.#connection?.close(encodeBareRequest(REQUEST_ID.finalize))).then(
-      () => this.#session?.close(),
-    );
+    this.#finishing ??= this.#finalize();
     return this.#finishing;
+  }
+
+  /** Requests are answered in order: the answer to finalize means that all multicasts were taken. */
+  async #finalize(): Promise<void> {
+    await this.#connection?.close(encodeBareRequest(REQUEST_ID.finalize));
+    await this.#session?.close();
   }
 
   #connectionEnded(error: Error | null): void {
     const failure = this.#state === "closed" ? null : (this.#failure ?? error);
-    this.#refuse(
-      failure instanceof CsError
-        ? failure
-        : new CsError("CS_ERR_LIBRARY", "cpg multicast", failure === null ? {} : { cause: failure }),
-    );
+    const cause = failure === null ? {} : { cause: failure };
+    if (failure instanceof CsError) this.#refuse(failure);
+    else this.#refuse(new CsError("CS_ERR_LIBRARY", "cpg multicast", cause));
     this.#state = "closed";
     this.#stream.end(failure);
     this.#resolveClosed(failure);

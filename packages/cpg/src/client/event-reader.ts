@@ -1,11 +1,14 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import { decodeConfchg, decodeTotemConfchg, partialDeliverHeader } from "../protocol/events.ts";
+import { responseHeader } from "@corosync/service";
+import {
+  decodeConfchg,
+  decodeTotemConfchg,
+  deliverHeader,
+  partialDeliverHeader,
+} from "../protocol/events.ts";
 import { EVENT_ID } from "../protocol/message-ids.ts";
 import { Assemblies } from "./assemblies.ts";
 import { type CpgConfiguration, type CpgMember, type CpgMembership, changeOf } from "./cpg-event.ts";
-
-const DELIVER_DATA = 184;
-const PARTIAL_DELIVER_DATA = 200;
 
 /** Receives the events that an `EventReader` has decoded. */
 export interface GroupObserver {
@@ -55,7 +58,7 @@ export class EventReader {
 
   take(event: ByteSpan): void {
     try {
-      const id = event.i32(0);
+      const id = event.i32(responseHeader.at.id);
       if (id === EVENT_ID.deliver) this.#takeMessage(event);
       else if (id === EVENT_ID.partialDeliver) this.#takeFragment(event);
       else if (id === EVENT_ID.confchg) this.#takeMembership(event);
@@ -67,22 +70,24 @@ export class EventReader {
   }
 
   #takeMessage(event: ByteSpan): void {
-    const length = event.length - DELIVER_DATA;
-    if (length < 0 || event.u32(160) !== length) {
+    const length = event.length - deliverHeader.size;
+    if (length < 0 || event.u32(deliverHeader.at.messageLength) !== length) {
       this.#malformed++;
       return;
     }
-    this.#borrowed.pointAt(event.bytes, event.view, event.offset + DELIVER_DATA, length);
-    this.#observer.message(event.u32(168), event.u32(176), this.#borrowed, null);
+    this.#borrowed.pointAt(event.bytes, event.view, event.offset + deliverHeader.size, length);
+    const nodeId = event.u32(deliverHeader.at.nodeId);
+    const pid = event.u32(deliverHeader.at.pid);
+    this.#observer.message(nodeId, pid, this.#borrowed, null);
   }
 
   #takeFragment(event: ByteSpan): void {
     const fragment = partialDeliverHeader.decodeSpan(event);
-    if (fragment.fragmentLength !== event.length - PARTIAL_DELIVER_DATA) {
+    if (fragment.fragmentLength !== event.length - partialDeliverHeader.size) {
       this.#malformed++;
       return;
     }
-    const data = this.#assemblies.take(fragment, event, PARTIAL_DELIVER_DATA);
+    const data = this.#assemblies.take(fragment, event, partialDeliverHeader.size);
     if (data === "tooBig") this.#observer.tooBig();
     else if (data !== null) this.#observer.message(fragment.nodeId, fragment.pid, new ByteSpan(data), data);
   }

@@ -69,18 +69,18 @@ export interface GroupIterationOptions {
   readonly signal?: AbortSignal;
 }
 
+function iterationType({ group, namesOnly }: GroupIterationOptions): number {
+  if (group !== undefined) return ITERATION_TYPE.oneGroup;
+  return namesOnly === true ? ITERATION_TYPE.nameOnly : ITERATION_TYPE.all;
+}
+
 /** Yields the cluster's groups and processes in C's order, from a snapshot taken at the first step. */
 export async function* iterateGroups(
   connection: ClientConnection,
   options: GroupIterationOptions = {},
 ): AsyncGenerator<GroupEntry, void, undefined> {
-  const { group, namesOnly, signal } = options;
-  const type =
-    group !== undefined
-      ? ITERATION_TYPE.oneGroup
-      : namesOnly === true
-        ? ITERATION_TYPE.nameOnly
-        : ITERATION_TYPE.all;
+  const { group, signal } = options;
+  const type = iterationType(options);
   const name = groupNameBytes(group ?? "", "cpg iteration_initialize");
   const opening = encodeRequest(REQUEST_ID.iterationInitialize, iterationInitializeName, { name, type });
   const opened = ask(connection, opening, "cpg iteration_initialize");

@@ -1,5 +1,5 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { abortable, ask, CsError } from "@corosync/service";
+import { abortable, ask, CsError, requestHeader } from "@corosync/service";
 import { pause } from "@corosync/service/internal";
 import {
   MAX_ATOMIC_MESSAGE_BYTES,
@@ -7,9 +7,8 @@ import {
   PARTIAL_TYPE,
   REQUEST_ID,
 } from "../protocol/message-ids.ts";
-import { encodePartialMcastRequest } from "../protocol/requests.ts";
+import { encodePartialMcastRequest, mcastRequest } from "../protocol/requests.ts";
 
-const REQUEST_DATA = 40;
 /** The delivery guarantee to request. All guarantees result in agreed delivery. */
 const AGREED = 2;
 /** The retries of a fragment that finds the queue full, as in libcpg (spec services-cpg-sam 6). */
@@ -121,14 +120,14 @@ export class Sender {
 
   #write(bytes: Uint8Array): void {
     const { length } = bytes;
-    const span = this.connection.send(REQUEST_DATA + length);
+    const span = this.connection.send(mcastRequest.size + length);
     const { view, offset } = span;
-    span.bytes.fill(0, offset, offset + REQUEST_DATA);
-    view.setInt32(offset, REQUEST_ID.mcast, true);
-    view.setInt32(offset + 8, REQUEST_DATA + length, true);
-    view.setUint32(offset + 24, AGREED, true);
-    view.setUint32(offset + 32, length, true);
-    span.bytes.set(bytes, offset + REQUEST_DATA);
+    span.bytes.fill(0, offset, offset + mcastRequest.size);
+    view.setInt32(offset + requestHeader.at.id, REQUEST_ID.mcast, true);
+    view.setInt32(offset + requestHeader.at.size, mcastRequest.size + length, true);
+    view.setUint32(offset + mcastRequest.at.guarantee, AGREED, true);
+    view.setUint32(offset + mcastRequest.at.messageLength, length, true);
+    span.bytes.set(bytes, offset + mcastRequest.size);
   }
 
   /** Sends a message in fragments, and starts over if a change of the group interrupts it. */
@@ -150,7 +149,8 @@ export class Sender {
       signal?.throwIfAborted();
       const data = bytes.subarray(at, at + MAX_ATOMIC_MESSAGE_BYTES);
       const last = at + data.length === bytes.length;
-      const type = at === 0 ? PARTIAL_TYPE.first : last ? PARTIAL_TYPE.last : PARTIAL_TYPE.continued;
+      const laterType = last ? PARTIAL_TYPE.last : PARTIAL_TYPE.continued;
+      const type = at === 0 ? PARTIAL_TYPE.first : laterType;
       const fields = { guarantee: AGREED, messageLength: bytes.length, type };
       // The last fragment completes the message, so it cannot be aborted.
       await this.#sendFragment(encodePartialMcastRequest(fields, data), last ? undefined : signal);
@@ -183,10 +183,9 @@ export class Sender {
 
 /** Rejects strings and other arrays, whose elements would be silently coerced to bytes. */
 function requireBytes(bytes: Uint8Array): void {
-  if (!(bytes instanceof Uint8Array))
-    throw new TypeError(
-      `the message must be a Uint8Array, but is ${Object.prototype.toString.call(bytes).slice(8, -1)}`,
-    );
+  if (bytes instanceof Uint8Array) return;
+  const kind = Object.prototype.toString.call(bytes).slice("[object ".length, -1);
+  throw new TypeError(`the message must be a Uint8Array, but is ${kind}`);
 }
 
 function requirePossibleLength({ length }: Uint8Array): void {

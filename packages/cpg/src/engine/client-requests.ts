@@ -55,26 +55,28 @@ export class ClientRequests {
 
   /** Handlers by request id. */
   handlers(): readonly RequestHandler[] {
-    const keep = this.membership.behaviour.keepMulticastsWhileSynchronizing;
+    const waitsForRing = { flowControl: true };
+    const atOnce = { flowControl: false };
+    const mcastFlow = this.membership.behaviour.keepMulticastsWhileSynchronizing ? waitsForRing : atOnce;
     return [
-      this.#handler(true, (connection, request) => this.#join(connection, request)),
-      this.#handler(true, (connection, request) => this.#leave(connection, request)),
-      this.#handler(keep, (connection, request) => this.multicast.request(connection, request)),
-      this.#handler(false, (connection, request) => this.#membershipGet(connection, request)),
-      this.#handler(false, (connection) => this.#localGet(connection)),
-      this.#handler(false, (connection, request) => this.#iterationInitialize(connection, request)),
-      this.#handler(false, (connection, request) => this.#iterationNext(connection, request)),
-      this.#handler(false, (connection, request) => this.#iterationFinalize(connection, request)),
-      this.#handler(false, (connection) => this.#finalize(connection)),
-      this.#handler(false, (connection, request) => this.#zeroCopyAlloc(connection, request)),
-      this.#handler(false, zeroCopy),
-      this.#handler(false, zeroCopy),
-      this.#handler(true, (connection, request) => this.#partialMcast(connection, request)),
+      this.#handler(waitsForRing, (connection, request) => this.#join(connection, request)),
+      this.#handler(waitsForRing, (connection, request) => this.#leave(connection, request)),
+      this.#handler(mcastFlow, (connection, request) => this.multicast.request(connection, request)),
+      this.#handler(atOnce, (connection, request) => this.#membershipGet(connection, request)),
+      this.#handler(atOnce, (connection) => this.#localGet(connection)),
+      this.#handler(atOnce, (connection, request) => this.#iterationInitialize(connection, request)),
+      this.#handler(atOnce, (connection, request) => this.#iterationNext(connection, request)),
+      this.#handler(atOnce, (connection, request) => this.#iterationFinalize(connection, request)),
+      this.#handler(atOnce, (connection) => this.#finalize(connection)),
+      this.#handler(atOnce, (connection, request) => this.#zeroCopyAlloc(connection, request)),
+      this.#handler(atOnce, zeroCopy),
+      this.#handler(atOnce, zeroCopy),
+      this.#handler(waitsForRing, (connection, request) => this.#partialMcast(connection, request)),
     ];
   }
 
   #handler(
-    flowControl: boolean,
+    { flowControl }: Pick<RequestHandler, "flowControl">,
     handle: (connection: GroupConnection, request: ByteSpan) => RequestOutcome,
   ): RequestHandler {
     // Requests tend to come in runs from one connection, so caching the last one saves a lookup.
@@ -121,12 +123,8 @@ export class ClientRequests {
     const error = this.#leaveError(connection, fields.name);
     if (error !== null) return answer(connection.server, RESPONSE_ID.leave, error);
     const { host, behaviour } = this.membership;
-    const ours = behaviour.leaveOnlyJoinedGroup;
-    const message = procChange.encode({
-      name: ours ? connection.group!.name : fields.name,
-      pid: ours ? connection.pid : fields.pid,
-      reason: REASON.leave,
-    });
+    const pid = behaviour.leaveOnlyJoinedGroup ? connection.pid : fields.pid;
+    const message = procChange.encode({ name: fields.name, pid, reason: REASON.leave });
     if (!host.multicast(RING_FN.procLeave, new ByteSpan(message))) return "later";
     connection.state = "leaveStarted";
     return answer(connection.server, RESPONSE_ID.leave, null);
@@ -134,9 +132,9 @@ export class ClientRequests {
 
   #leaveError(connection: GroupConnection, name: Uint8Array): CsErrorName | null {
     if (connection.state === "joinStarted") return "CS_ERR_BUSY";
-    if (connection.state !== "joinCompleted") return "CS_ERR_NOT_EXIST";
+    if (connection.state !== "joinCompleted" || connection.group === null) return "CS_ERR_NOT_EXIST";
     if (!this.membership.behaviour.leaveOnlyJoinedGroup) return null;
-    return compareNames(connection.group!.name, name) === 0 ? null : "CS_ERR_NOT_EXIST";
+    return compareNames(connection.group.name, name) === 0 ? null : "CS_ERR_NOT_EXIST";
   }
 
   #partialMcast(connection: GroupConnection, request: ByteSpan): RequestOutcome {
@@ -177,8 +175,8 @@ export class ClientRequests {
     connection: GroupConnection,
     request: ByteSpan,
   ): { handle: bigint; error: CsErrorName | null } {
-    const type = tryDecode(iterationInitializeRequest, request)?.type ?? 0;
-    if (type < ITERATION_TYPE.nameOnly || type > ITERATION_TYPE.all)
+    const type = tryDecode(iterationInitializeRequest, request)?.type;
+    if (type === undefined || type < ITERATION_TYPE.nameOnly || type > ITERATION_TYPE.all)
       return { handle: 0n, error: "CS_ERR_INVALID_PARAM" };
     const oneGroup = type === ITERATION_TYPE.oneGroup;
     const name = oneGroup ? tryDecode(iterationInitializeName, request)?.name : undefined;
@@ -192,7 +190,8 @@ export class ClientRequests {
 
   #iterationNext(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const fields = tryDecode(iterationRequest, request);
-    const next = fields === null ? "unknown" : (connection.iterations?.next(fields.handle) ?? "unknown");
+    const { iterations } = connection;
+    const next = fields === null || iterations === null ? "unknown" : iterations.next(fields.handle);
     const id = RESPONSE_ID.iterationNext;
     if (typeof next !== "string") return answerWith(connection.server, id, iterationNextResponse, next);
     const error = next === "end" ? "CS_ERR_NO_SECTIONS" : "CS_ERR_LIBRARY";
@@ -208,8 +207,10 @@ export class ClientRequests {
   #zeroCopyAlloc(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const path = tryDecode(zeroCopyAllocRequest, request)?.path;
     const { credentials } = connection.server;
-    if (path !== undefined && credentials !== null)
-      this.removeBuffer?.(String.fromCharCode(...path).split("\0", 1)[0]!, credentials);
+    if (path !== undefined && credentials !== null) {
+      const [upToNul = ""] = String.fromCharCode(...path).split("\0", 1);
+      this.removeBuffer?.(upToNul, credentials);
+    }
     return zeroCopy(connection);
   }
 

@@ -90,6 +90,7 @@ class CpgEngine implements CpgServiceEngine {
       multicast,
       this.options.removeBuffer,
     ).handlers();
+    // In the order of `RING_FN`.
     this.messages = [
       (nodeId, message) => procJoinDelivered(membership, nodeId, message),
       (nodeId, message) => procLeaveDelivered(membership, departures, ringState, nodeId, message),
@@ -117,6 +118,7 @@ class CpgEngine implements CpgServiceEngine {
     const connection = this.#membership?.connections.get(server.id);
     if (this.#membership === null || connection === undefined) return;
     const { group, pid, state } = connection;
+    // C takes an empty group name to mean that the connection is in no group.
     const canLeave = this.behaviour.leaveOnlyJoinedGroup || (group?.name.length ?? 0) > 0;
     if (group !== null && state !== "leaveStarted" && canLeave) this.#departures?.add(pid, group);
     this.#membership.forget(connection);

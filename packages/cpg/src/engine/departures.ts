@@ -33,18 +33,18 @@ export class Departures {
 
   /** True between the end of a process and the delivery of its leave. */
   has(pid: number, group: Group): boolean {
-    const same = (d: Departure) => d.pid === pid && d.group === group;
+    const same = (departure: Departure) => departure.pid === pid && departure.group === group;
     return this.#unsent.some(same) || this.#inFlight.some(same);
   }
 
   /** Records that a PROCLEAVE from this node was delivered. */
   delivered(pid: number, name: Uint8Array): void {
     const group = this.membership.groups.findName(name);
-    const index = this.#inFlight.findIndex((d) => d.pid === pid && d.group === group);
-    if (index < 0) return;
-    const [{ group: left }] = this.#inFlight.splice(index, 1) as [Departure];
-    left.references--;
-    this.membership.groups.release(left);
+    const index = this.#inFlight.findIndex((departure) => departure.pid === pid && departure.group === group);
+    if (group === null || index < 0) return;
+    this.#inFlight.splice(index, 1);
+    group.references--;
+    this.membership.groups.release(group);
   }
 
   /** Sends as many pending leaves as possible. */

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
-import { CPG_NAME_MAX_BYTES, cpgName } from "../protocol/cpg-name.ts";
+import { CPG_NAME_DATA_AT, CPG_NAME_MAX_BYTES, cpgName } from "../protocol/cpg-name.ts";
 import { mcastHeader, partialMcastHeader } from "../protocol/ring-messages.ts";
 import type { Iterations } from "./iteration.ts";
 
@@ -71,7 +71,7 @@ export class Group {
   ) {
     this.encodedName = new Uint8Array(cpgName.size);
     cpgName.write(new DataView(this.encodedName.buffer), 0, name);
-    this.name = this.encodedName.subarray(8, 8 + name.length);
+    this.name = this.encodedName.subarray(CPG_NAME_DATA_AT, CPG_NAME_DATA_AT + name.length);
   }
 
   get unused(): boolean {
@@ -91,7 +91,7 @@ export class GroupTable {
   find(span: ByteSpan, at: number): Group | null {
     const length = span.u32(at);
     if (length > CPG_NAME_MAX_BYTES) return null;
-    const start = span.offset + at + 8;
+    const start = span.offset + at + CPG_NAME_DATA_AT;
     const last = this.#last;
     if (last !== null && equals(last.name, span.bytes, start, length)) return last;
     const bucket = this.#buckets.get(hashOf(span.bytes, start, length));
@@ -123,16 +123,17 @@ export class GroupTable {
 
   /** Returns the group whose `cpg_name` is at offset `at`, and creates it if necessary. */
   obtainAt(span: ByteSpan, at: number): Group {
-    return this.find(span, at) ?? this.obtain(span.copy(at + 8, at + 8 + span.u32(at)));
+    const start = at + CPG_NAME_DATA_AT;
+    return this.find(span, at) ?? this.obtain(span.copy(start, start + span.u32(at)));
   }
 
   /** Forgets the group if nothing is in it any more. */
   release(group: Group): void {
     if (!group.unused) return;
     if (this.#last === group) this.#last = null;
-    const bucket = this.#buckets.get(group.hash);
-    const index = bucket?.indexOf(group) ?? -1;
-    if (bucket === undefined || index < 0) return;
+    const bucket = this.#buckets.get(group.hash) ?? [];
+    const index = bucket.indexOf(group);
+    if (index < 0) return;
     bucket.splice(index, 1);
     if (bucket.length === 0) this.#buckets.delete(group.hash);
   }

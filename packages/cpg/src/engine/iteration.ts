@@ -8,9 +8,21 @@ export interface IterationEntry {
 /** The maximum number of open iterations per connection. */
 const MAX_ITERATIONS = 64;
 
+interface OpenIteration {
+  /** The random upper half of the handle. */
+  readonly check: number;
+  readonly entries: readonly IterationEntry[];
+  /** The index of the entry to return next. */
+  next: number;
+}
+
+function slotOf(handle: bigint): number {
+  return Number(BigInt.asUintN(32, handle));
+}
+
 /** The open iterations of one connection. A handle is a slot and 32 random bits that must match. */
 export class Iterations {
-  readonly #slots: ({ check: number; entries: readonly IterationEntry[]; next: number } | null)[] = [];
+  readonly #slots: (OpenIteration | null)[] = [];
 
   /** Opens an iteration and returns its handle, or null if the connection has too many open. */
   open(entries: readonly IterationEntry[], check: number): bigint | null {
@@ -25,20 +37,20 @@ export class Iterations {
 
   /** The next entry; "end" after the last; "unknown" for a handle that is not open. */
   next(handle: bigint): IterationEntry | "end" | "unknown" {
-    const open = this.#open(handle);
+    const open = this.#find(handle);
     if (open === null) return "unknown";
     return open.entries[open.next++] ?? "end";
   }
 
   /** Closes an iteration. Returns false if the handle was not open. */
   close(handle: bigint): boolean {
-    if (this.#open(handle) === null) return false;
-    this.#slots[Number(handle & 0xffffffffn)] = null;
+    if (this.#find(handle) === null) return false;
+    this.#slots[slotOf(handle)] = null;
     return true;
   }
 
-  #open(handle: bigint) {
-    const open = this.#slots[Number(handle & 0xffffffffn)] ?? null;
+  #find(handle: bigint): OpenIteration | null {
+    const open = this.#slots[slotOf(handle)] ?? null;
     return open !== null && open.check === Number(handle >> 32n) ? open : null;
   }
 }

@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
-import { joinlistEntryAt, joinlistLength } from "../protocol/ring-messages.ts";
+import { CPG_NAME_DATA_AT } from "../protocol/cpg-name.ts";
+import { joinlistEntry, joinlistEntryAt, joinlistLength } from "../protocol/ring-messages.ts";
 
 /** The limit per synchronization on joinlist entries, and also on recorded leaves. */
 const MAX_ENTRIES = 100_000;
@@ -48,8 +49,8 @@ export class Joinlists {
       if (nodeId === ownNodeId) continue;
       for (let i = joinlistLength(message) - 1; i >= 0; i--) {
         const at = joinlistEntryAt(i);
-        const pid = message.u32(at);
-        const nameAt = at + 8;
+        const pid = message.u32(at + joinlistEntry.at.pid);
+        const nameAt = at + joinlistEntry.at.name;
         if (this.#departed.size === 0 || !this.#hasDeparted(nodeId, pid, message, nameAt))
           take(nodeId, pid, message, nameAt);
       }
@@ -57,8 +58,9 @@ export class Joinlists {
   }
 
   #hasDeparted(nodeId: number, pid: number, message: ByteSpan, nameAt: number): boolean {
-    const nameEnd = nameAt + 8 + message.u32(nameAt);
-    return this.#departed.has(keyOf(nodeId, pid, message.subarray(nameAt + 8, nameEnd)));
+    const start = nameAt + CPG_NAME_DATA_AT;
+    const name = message.subarray(start, start + message.u32(nameAt));
+    return this.#departed.has(keyOf(nodeId, pid, name));
   }
 }
 

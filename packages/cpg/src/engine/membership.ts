@@ -1,4 +1,4 @@
-import type { ServiceHost, SyncStart } from "@corosync/service";
+import type { RingId, ServiceHost } from "@corosync/service";
 import { writeResponseHeader } from "@corosync/service/internal";
 import type { CpgBehaviour } from "../cpg-behaviour.ts";
 import type { ProcessAddress } from "../protocol/address-entry.ts";
@@ -32,7 +32,7 @@ export class GroupMembership {
   readonly #awaitingConfiguration = new Set<GroupConnection>();
   /** Members of the ring at the last completed activation. */
   viewMembers: readonly number[] = [];
-  ringId: SyncStart["ringId"] = { representative: 0, sequence: 0 };
+  ringId: RingId = { representative: 0, sequence: 0 };
 
   constructor(
     readonly host: ServiceHost,
@@ -189,7 +189,9 @@ function partsOf(change: MembershipChange, maxEntries: number): MembershipChange
   const changed = Math.max(left.length, joined.length);
   if (members.length <= maxEntries && changed <= maxEntries) return [change];
   const parts: MembershipChange[] = [];
-  for (let from = 0; from === 0 || from < changed; from += maxEntries) {
+  const partCount = Math.max(1, Math.ceil(changed / maxEntries));
+  for (let index = 0; index < partCount; index++) {
+    const from = index * maxEntries;
     const to = from + maxEntries;
     parts.push({
       ...change,
@@ -201,12 +203,12 @@ function partsOf(change: MembershipChange, maxEntries: number): MembershipChange
   return parts;
 }
 
-function byGroup(processes: readonly Process[], reason: number): [Group, ProcessAddress[]][] {
+function byGroup(processes: readonly Process[], reason: number): Map<Group, ProcessAddress[]> {
   const lists = new Map<Group, ProcessAddress[]>();
   for (const { group, nodeId, pid } of processes) {
     const list = lists.get(group);
     if (list === undefined) lists.set(group, [{ nodeId, pid, reason }]);
     else list.push({ nodeId, pid, reason });
   }
-  return [...lists].sort(([a], [b]) => compareNames(a.name, b.name));
+  return new Map([...lists].sort(([a], [b]) => compareNames(a.name, b.name)));
 }

@@ -1,8 +1,9 @@
 import { ByteSpan } from "@corosync/codec";
 import type { RequestOutcome } from "@corosync/ipc";
-import type { CsErrorName } from "@corosync/service";
+import { type CsErrorName, responseHeader } from "@corosync/service";
 import { CS_OK } from "@corosync/service/internal";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
+import { deliverHeader, partialDeliverHeader } from "../protocol/events.ts";
 import {
   EVENT_ID,
   MAX_ATOMIC_MESSAGE_BYTES,
@@ -10,16 +11,13 @@ import {
   PARTIAL_TYPE,
   RING_FN,
 } from "../protocol/message-ids.ts";
+import { mcastRequest, partialMcastRequest } from "../protocol/requests.ts";
+import { mcastHeader, partialMcastHeader } from "../protocol/ring-messages.ts";
 import type { Group, GroupConnection } from "./group.ts";
 import type { GroupMembership } from "./membership.ts";
 
-// Offsets of spec services-cpg-sam 4.2, 4.3, 5.1 and 5.3, spelled out because this is the hot path: no
-// object, string or view is made for a message. The tests compare with the declared layouts.
-const REQUEST_DATA = 40;
-const PARTIAL_REQUEST_DATA = 56;
-const DATA = 184;
-const PARTIAL_DATA = 200;
-const NAME = 16;
+// This is the hot path, so fields are read and written in place: no object, string or view is made for a message.
+// The layouts are those of spec services-cpg-sam 4.2, 4.3, 5.1 and 5.3.
 
 /** Below this many bytes a loop copies faster than a view can be made for `set`. */
 const LOOP_COPY_BYTES = 48;
@@ -34,8 +32,8 @@ export class Multicast {
   /** Handles an mcast request. It has no response, so an invalid message is logged and dropped, as in C. */
   request(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const { host, behaviour } = this.membership;
-    const length = request.length < REQUEST_DATA ? -1 : request.u32(32);
-    if (length < 0 || length > request.length - REQUEST_DATA) {
+    const dataBytes = request.length - mcastRequest.size;
+    if (dataBytes < 0 || request.u32(mcastRequest.at.messageLength) > dataBytes) {
       host.logRarely("warning", "mcast request", `mcast request of ${request.length} bytes is malformed`);
       return "done";
     }
@@ -47,7 +45,8 @@ export class Multicast {
       );
       return "done";
     }
-    if (length > MAX_ATOMIC_MESSAGE_BYTES || DATA + length > host.maxMessageBytes) {
+    const length = request.u32(mcastRequest.at.messageLength);
+    if (length > MAX_ATOMIC_MESSAGE_BYTES || mcastHeader.size + length > host.maxMessageBytes) {
       host.logRarely("warning", "mcast length", `mcast of ${length} bytes is too long and was dropped`);
       return "done";
     }
@@ -55,8 +54,8 @@ export class Multicast {
       host.logRarely("warning", "mcast sync", "mcast during a synchronization was dropped");
       return "done";
     }
-    connection.mcast.setU32(152, length);
-    this.#payload.pointAt(request.bytes, request.view, request.offset + REQUEST_DATA, length);
+    connection.mcast.setU32(mcastHeader.at.messageLength, length);
+    this.#payload.pointAt(request.bytes, request.view, request.offset + mcastRequest.size, length);
     return host.multicast(RING_FN.mcast, connection.mcast, this.#payload) ? "done" : "later";
   }
 
@@ -66,18 +65,19 @@ export class Multicast {
    */
   partialRequest(connection: GroupConnection, request: ByteSpan): CsErrorName | null | "later" {
     const { host } = this.membership;
-    const length = request.length < PARTIAL_REQUEST_DATA ? -1 : request.u32(40);
-    if (length < 0 || length > request.length - PARTIAL_REQUEST_DATA) return "CS_ERR_INVALID_PARAM";
-    const messageLength = request.u32(32);
+    if (request.length < partialMcastRequest.size) return "CS_ERR_INVALID_PARAM";
+    const length = request.u32(partialMcastRequest.at.fragmentLength);
+    if (length > request.length - partialMcastRequest.size) return "CS_ERR_INVALID_PARAM";
+    const messageLength = request.u32(partialMcastRequest.at.messageLength);
     if (length > messageLength) return "CS_ERR_INVALID_PARAM";
-    const type = request.u32(48);
+    const type = request.u32(partialMcastRequest.at.type);
     const error = this.#partialError(connection, messageLength, length, type);
     if (error !== null) return error;
     const header = connection.partialMcast;
-    header.setU32(152, messageLength);
-    header.setU32(160, length);
-    header.setU32(176, type);
-    this.#payload.pointAt(request.bytes, request.view, request.offset + PARTIAL_REQUEST_DATA, length);
+    header.setU32(partialMcastHeader.at.messageLength, messageLength);
+    header.setU32(partialMcastHeader.at.fragmentLength, length);
+    header.setU32(partialMcastHeader.at.type, type);
+    this.#payload.pointAt(request.bytes, request.view, request.offset + partialMcastRequest.size, length);
     return host.multicast(RING_FN.partialMcast, header, this.#payload) ? null : "later";
   }
 
@@ -91,7 +91,10 @@ export class Multicast {
     if (!isPartialType(type)) return "CS_ERR_INVALID_PARAM";
     if (!connection.sends) return "CS_ERR_NOT_EXIST";
     if (messageLength > MAX_MESSAGE_BYTES) return "CS_ERR_TOO_BIG";
-    if (length > MAX_ATOMIC_MESSAGE_BYTES || PARTIAL_DATA + length > this.membership.host.maxMessageBytes)
+    if (
+      length > MAX_ATOMIC_MESSAGE_BYTES ||
+      partialMcastHeader.size + length > this.membership.host.maxMessageBytes
+    )
       return "CS_ERR_TOO_BIG";
     if (type === PARTIAL_TYPE.first) connection.transitionsAtFirstFragment = connection.transitions;
     return connection.transitions === connection.transitionsAtFirstFragment ? null : "CS_ERR_INTERRUPT";
@@ -99,14 +102,14 @@ export class Multicast {
 
   /** Handles a delivered MCAST by sending a deliver event to every local connection of the group. */
   delivered(nodeId: number, message: ByteSpan): void {
-    if (message.length < DATA) {
+    if (message.length < mcastHeader.size) {
       this.#malformed(nodeId, message);
       return;
     }
     const group = this.#groupOf(nodeId, message);
     if (group === null || group.receivers.length === 0) return;
-    const length = message.u32(152);
-    if (length > message.length - DATA) {
+    const length = message.u32(mcastHeader.at.messageLength);
+    if (length > message.length - mcastHeader.size) {
       this.#malformed(nodeId, message);
       return;
     }
@@ -114,33 +117,32 @@ export class Multicast {
       this.#unknownSender(nodeId);
       return;
     }
-    const pid = message.u32(160);
+    const pid = message.u32(mcastHeader.at.pid);
     const receivers = group.receivers;
     for (let i = 0; i < receivers.length; i++) {
-      const event = receivers[i]!.server.event(DATA + length);
+      const event = receivers[i]!.server.event(deliverHeader.size + length);
       const { bytes, view, offset } = event;
       startEvent(event, group, EVENT_ID.deliver);
-      view.setUint32(offset + 160, length, true);
-      view.setUint32(offset + 164, 0, true);
-      view.setUint32(offset + 168, nodeId, true);
-      view.setUint32(offset + 172, 0, true);
-      view.setUint32(offset + 176, pid, true);
-      view.setUint32(offset + 180, 0, true);
-      copy(message.bytes, message.offset + DATA, bytes, offset + DATA, length);
+      writePaddedU32(view, offset + deliverHeader.at.messageLength, length);
+      writePaddedU32(view, offset + deliverHeader.at.nodeId, nodeId);
+      writePaddedU32(view, offset + deliverHeader.at.pid, pid);
+      copy(message.bytes, message.offset + mcastHeader.size, bytes, offset + deliverHeader.size, length);
     }
   }
 
   /** Passes a delivered PARTIAL_MCAST to the local clients, which reassemble the fragments themselves. */
   partialDelivered(nodeId: number, message: ByteSpan): void {
-    if (message.length < PARTIAL_DATA) {
+    if (message.length < partialMcastHeader.size) {
       this.#malformed(nodeId, message);
       return;
     }
     const group = this.#groupOf(nodeId, message);
     if (group === null || group.receivers.length === 0) return;
-    const length = message.u32(160);
-    const type = message.u32(176);
-    if (length > message.length - PARTIAL_DATA || length > message.u32(152) || !isPartialType(type)) {
+    const length = message.u32(partialMcastHeader.at.fragmentLength);
+    const messageLength = message.u32(partialMcastHeader.at.messageLength);
+    const pid = message.u32(partialMcastHeader.at.pid);
+    const type = message.u32(partialMcastHeader.at.type);
+    if (length > message.length - partialMcastHeader.size || length > messageLength || !isPartialType(type)) {
       this.#malformed(nodeId, message);
       return;
     }
@@ -149,22 +151,29 @@ export class Multicast {
       return;
     }
     for (const { server } of group.receivers) {
-      const event = server.event(PARTIAL_DATA + length);
+      const event = server.event(partialDeliverHeader.size + length);
       startEvent(event, group, EVENT_ID.partialDeliver);
-      event.bytes.fill(0, event.offset + 160, event.offset + PARTIAL_DATA);
-      event.setU32(160, message.u32(152));
-      event.setU32(168, length);
-      event.setU32(176, nodeId);
-      event.setU32(184, message.u32(168));
-      event.setU32(192, type);
-      copy(message.bytes, message.offset + PARTIAL_DATA, event.bytes, event.offset + PARTIAL_DATA, length);
+      const { bytes, view, offset } = event;
+      writePaddedU32(view, offset + partialDeliverHeader.at.messageLength, messageLength);
+      writePaddedU32(view, offset + partialDeliverHeader.at.fragmentLength, length);
+      writePaddedU32(view, offset + partialDeliverHeader.at.nodeId, nodeId);
+      writePaddedU32(view, offset + partialDeliverHeader.at.pid, pid);
+      writePaddedU32(view, offset + partialDeliverHeader.at.type, type);
+      copy(
+        message.bytes,
+        message.offset + partialMcastHeader.size,
+        bytes,
+        offset + partialDeliverHeader.size,
+        length,
+      );
     }
   }
 
   /** Returns the group that a message is for, or null if this node does not know it. */
   #groupOf(nodeId: number, message: ByteSpan): Group | null {
-    const group = this.membership.groups.find(message, NAME);
-    if (group === null && message.u32(NAME) > CPG_NAME_MAX_BYTES) this.#malformed(nodeId, message);
+    const group = this.membership.groups.find(message, mcastHeader.at.name);
+    if (group === null && message.u32(mcastHeader.at.name) > CPG_NAME_MAX_BYTES)
+      this.#malformed(nodeId, message);
     return group;
   }
 
@@ -188,13 +197,22 @@ function isPartialType(type: number): boolean {
 
 function startEvent(event: ByteSpan, group: Group, id: number): void {
   const { bytes, view, offset } = event;
-  view.setInt32(offset, id, true);
-  view.setInt32(offset + 8, event.length, true);
-  view.setInt32(offset + 16, CS_OK, true);
-  bytes.set(group.encodedName, offset + 24);
+  view.setInt32(offset + responseHeader.at.id, id, true);
+  view.setInt32(offset + responseHeader.at.size, event.length, true);
+  view.setInt32(offset + responseHeader.at.error, CS_OK, true);
+  bytes.set(group.encodedName, offset + deliverHeader.at.name);
+}
+
+/** C aligns these fields to 8 bytes. The padding is cleared, because the event's memory may have been used before. */
+function writePaddedU32(view: DataView, at: number, value: number): void {
+  view.setUint32(at, value, true);
+  view.setUint32(at + 4, 0, true);
 }
 
 function copy(from: Uint8Array, fromAt: number, to: Uint8Array, toAt: number, length: number): void {
-  if (length < LOOP_COPY_BYTES) for (let i = 0; i < length; i++) to[toAt + i] = from[fromAt + i]!;
-  else to.set(from.subarray(fromAt, fromAt + length), toAt);
+  if (length < LOOP_COPY_BYTES) {
+    for (let i = 0; i < length; i++) to[toAt + i] = from[fromAt + i]!;
+  } else {
+    to.set(from.subarray(fromAt, fromAt + length), toAt);
+  }
 }

@@ -41,15 +41,13 @@ export class ProcessList {
     this.version++;
     const gone = new Set(processes);
     const groups = new Set<Group>();
-    this.#all = this.#all.filter((process) => {
-      if (!gone.has(process)) return true;
-      groups.add(process.group);
-      const counts = process.group.processesOfNode;
-      const left = counts.get(process.nodeId)! - 1;
-      if (left === 0) counts.delete(process.nodeId);
-      else counts.set(process.nodeId, left);
-      return false;
-    });
+    for (const { group, nodeId } of this.#all.filter((process) => gone.has(process))) {
+      groups.add(group);
+      const count = group.processesOfNode.get(nodeId) ?? 0;
+      if (count > 1) group.processesOfNode.set(nodeId, count - 1);
+      else group.processesOfNode.delete(nodeId);
+    }
+    this.#all = this.#all.filter((process) => !gone.has(process));
     for (const group of groups) group.processes = group.processes.filter((process) => !gone.has(process));
   }
 
@@ -103,7 +101,7 @@ function snapshot(
  */
 export class Snapshots {
   readonly #kept = new Map<Group | number, readonly IterationEntry[]>();
-  #version = -1;
+  #version: number | null = null;
 
   constructor(readonly processes: ProcessList) {}
 

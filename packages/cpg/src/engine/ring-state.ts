@@ -69,10 +69,11 @@ export class RingState implements SyncCallbacks {
     );
     this.#takeJoinlists();
     const own = membership.host.nodeId;
-    for (const zombie of membership.processes.all.filter(
+    // A process that its node no longer lists has ended without this node hearing of it.
+    const unlisted = membership.processes.all.filter(
       (process) => process.nodeId !== own && process.listedIn !== this.#syncNumber,
-    ))
-      membership.removeTogether([zombie], REASON.procDown);
+    );
+    for (const process of unlisted) membership.removeTogether([process], REASON.procDown);
     this.#joinlists.clear();
     membership.sendConfigurationToAll();
   }
@@ -99,7 +100,8 @@ export class RingState implements SyncCallbacks {
   }
 
   joinlistDelivered(nodeId: number, message: ByteSpan): void {
-    if (this.#decode(nodeId, () => this.#joinlists.add(nodeId, message)) === false)
+    const isStored = this.#decode(nodeId, () => this.#joinlists.add(nodeId, message));
+    if (isStored === false)
       this.membership.host.logRarely("warning", "joinlist", `too many joinlist entries from node ${nodeId}`);
   }
 

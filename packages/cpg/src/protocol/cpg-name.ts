@@ -2,6 +2,8 @@ import { CodecError, type Field } from "@corosync/codec";
 
 /** A group name has 0 to 128 bytes, of any value. */
 export const CPG_NAME_MAX_BYTES = 128;
+/** The offset of the name's bytes within a `cpg_name`. */
+export const CPG_NAME_DATA_AT = 8;
 
 /**
  * A `cpg_name` of 136 bytes: u32 length, padding, and 128 bytes for the name. The bytes after the name may be
@@ -12,15 +14,15 @@ export const cpgName: Field<Uint8Array> = {
   read(view, at) {
     const length = view.getUint32(at, true);
     if (length > CPG_NAME_MAX_BYTES) throw new CodecError("cpg_name", "length", `${length} exceeds 128`);
-    return new Uint8Array(view.buffer, view.byteOffset + at + 8, length).slice();
+    return new Uint8Array(view.buffer, view.byteOffset + at + CPG_NAME_DATA_AT, length).slice();
   },
   write(view, at, name) {
     if (name.length > CPG_NAME_MAX_BYTES)
       throw new CodecError("cpg_name", "length", `${name.length} exceeds 128`);
-    const target = new Uint8Array(view.buffer, view.byteOffset + at, 136);
+    const target = new Uint8Array(view.buffer, view.byteOffset + at, cpgName.size);
     target.fill(0);
     view.setUint32(at, name.length, true);
-    target.set(name, 8);
+    target.set(name, CPG_NAME_DATA_AT);
   },
 };
 

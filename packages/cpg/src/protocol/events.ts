@@ -1,7 +1,7 @@
 import { ByteSpan, CodecError, list, struct, u32, u64 } from "@corosync/codec";
 import type { RingId } from "@corosync/service";
 import { addressEntry, type ProcessAddress } from "./address-entry.ts";
-import { cpgName } from "./cpg-name.ts";
+import { CPG_NAME_DATA_AT, cpgName } from "./cpg-name.ts";
 
 // Events (spec services-cpg-sam 5.3), 24-byte header included in the size.
 
@@ -37,15 +37,15 @@ export interface MembershipChange extends Omit<Confchg, "members"> {
 export function writeConfchg(event: ByteSpan, change: MembershipChange): void {
   const { name, members, left, joined } = change;
   clearBody(event);
-  event.setU32(24, name.length);
-  event.write(32, name);
-  event.setU32(160, members.length);
-  event.setU32(168, joined.length);
-  event.setU32(176, left.length);
+  event.setU32(confchgHeader.at.name, name.length);
+  event.write(confchgHeader.at.name + CPG_NAME_DATA_AT, name);
+  event.setU32(confchgHeader.at.memberCount, members.length);
+  event.setU32(confchgHeader.at.joinedCount, joined.length);
+  event.setU32(confchgHeader.at.leftCount, left.length);
   let at = confchgHeader.size;
   for (const { nodeId, pid } of members) {
     event.setU32(at, nodeId);
-    event.setU32(at + 8, pid);
+    event.setU32(at + addressEntry.at.pid, pid);
     at += addressEntry.size;
   }
   writeChanged(event, at, left);
@@ -63,8 +63,8 @@ function writeChanged(event: ByteSpan, start: number, changed: readonly ProcessA
   let at = start;
   for (const { nodeId, pid, reason } of changed) {
     event.setU32(at, nodeId);
-    event.setU32(at + 8, pid);
-    event.setU32(at + 16, reason);
+    event.setU32(at + addressEntry.at.pid, pid);
+    event.setU32(at + addressEntry.at.reason, reason);
     at += addressEntry.size;
   }
 }
@@ -127,21 +127,21 @@ export function totemConfchgLength(members: number): number {
 /** Writes all but the 24-byte header. */
 export function writeTotemConfchg(event: ByteSpan, { ringId, members }: TotemConfchg): void {
   clearBody(event);
-  event.setU32(24, ringId.representative);
-  u64.write(event.view, event.offset + 32, ringId.sequence);
-  event.setU32(40, members.length);
+  event.setU32(totemConfchgHeader.at.ringNodeId, ringId.representative);
+  u64.write(event.view, event.offset + totemConfchgHeader.at.ringSequence, ringId.sequence);
+  event.setU32(totemConfchgHeader.at.memberCount, members.length);
   members.forEach((nodeId, i) => {
-    event.setU32(44 + 4 * i, nodeId);
+    event.setU32(totemConfchgHeader.size + u32.size * i, nodeId);
   });
 }
 
 /** @throws CodecError when the count and the bytes disagree */
 export function decodeTotemConfchg(event: Uint8Array): TotemConfchg {
   const { ringNodeId, ringSequence, memberCount } = totemConfchgHeader.decode(event);
-  if (44 + 4 * memberCount > event.length)
+  if (totemConfchgHeader.size + u32.size * memberCount > event.length)
     throw new CodecError("cpg totem_confchg", "count", `${memberCount} nodes in ${event.length} bytes`);
   return {
     ringId: { representative: ringNodeId, sequence: ringSequence },
-    members: list(u32, event, 44, memberCount),
+    members: list(u32, event, totemConfchgHeader.size, memberCount),
   };
 }

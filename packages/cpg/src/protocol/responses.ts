@@ -21,6 +21,7 @@ export const iterationNextResponse = struct("cpg iteration_next response", 168, 
 
 /** Length of a membership_get response, whatever its count. */
 export const MEMBERSHIP_GET_RESPONSE_BYTES = 9248;
+const MEMBERSHIP_COUNT_AT = 24;
 const MEMBERSHIP_ENTRIES_AT = 32;
 /** The number of processes that fit into a membership_get response. */
 export const MEMBERSHIP_GET_MAX_ENTRIES =
@@ -30,7 +31,7 @@ export const MEMBERSHIP_GET_MAX_ENTRIES =
 export function writeMembership(response: Uint8Array, members: readonly ProcessAddress[]): void {
   const view = new DataView(response.buffer, response.byteOffset, response.byteLength);
   const count = Math.min(members.length, MEMBERSHIP_GET_MAX_ENTRIES);
-  view.setUint32(24, count, true);
+  view.setUint32(MEMBERSHIP_COUNT_AT, count, true);
   for (let i = 0; i < count; i++)
     addressEntry.write(view, MEMBERSHIP_ENTRIES_AT + i * addressEntry.size, members[i]!);
 }
@@ -38,8 +39,10 @@ export function writeMembership(response: Uint8Array, members: readonly ProcessA
 /** @throws CodecError when it counts more entries than it holds */
 export function decodeMembership(response: Uint8Array): ProcessAddress[] {
   const view = new DataView(response.buffer, response.byteOffset, response.byteLength);
-  const count = response.length >= MEMBERSHIP_ENTRIES_AT ? view.getUint32(24, true) : -1;
-  if (count < 0 || MEMBERSHIP_ENTRIES_AT + count * addressEntry.size > response.length)
+  if (response.length < MEMBERSHIP_ENTRIES_AT)
+    throw new CodecError("cpg membership_get response", "count", `missing in ${response.length} bytes`);
+  const count = view.getUint32(MEMBERSHIP_COUNT_AT, true);
+  if (MEMBERSHIP_ENTRIES_AT + count * addressEntry.size > response.length)
     throw new CodecError("cpg membership_get response", "count", `${count} in ${response.length} bytes`);
   return Array.from({ length: count }, (_, i) =>
     addressEntry.read(view, MEMBERSHIP_ENTRIES_AT + i * addressEntry.size),

@@ -66,7 +66,7 @@ export interface JoinlistEntry {
 }
 
 const JOINLIST_HEADER_BYTES = 24;
-const joinlistEntry = struct("joinlist entry", 144, { pid: [0, u32], name: [8, cpgName] });
+export const joinlistEntry = struct("joinlist entry", 144, { pid: [0, u32], name: [8, cpgName] });
 
 /** How many joinlist entries a message of `maxMessageBytes` can carry. */
 export function joinlistCapacity(maxMessageBytes: number): number {
@@ -92,17 +92,17 @@ export function encodeJoinlist(entries: readonly JoinlistEntry[]): Uint8Array {
 export function joinlistLength(message: ByteSpan): number {
   if (message.length < JOINLIST_HEADER_BYTES)
     throw new CodecError("joinlist", "header", `the message has ${message.length} bytes`);
-  const end = Math.min(message.i32(8), message.length);
+  const end = Math.min(message.i32(responseHeader.at.size), message.length);
   const length = Math.max(0, Math.floor((end - JOINLIST_HEADER_BYTES) / joinlistEntry.size));
   for (let i = 0; i < length; i++) {
-    const nameBytes = message.u32(joinlistEntryAt(i) + 8);
+    const nameBytes = message.u32(joinlistEntryAt(i) + joinlistEntry.at.name);
     if (nameBytes > CPG_NAME_MAX_BYTES)
       throw new CodecError("joinlist entry", "name", `${nameBytes} bytes exceed ${CPG_NAME_MAX_BYTES}`);
   }
   return length;
 }
 
-/** Where an entry begins: u32 pid at 0, `cpg_name` at 8. */
+/** Where an entry begins in a joinlist. */
 export function joinlistEntryAt(index: number): number {
   return JOINLIST_HEADER_BYTES + index * joinlistEntry.size;
 }

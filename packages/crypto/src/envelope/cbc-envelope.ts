@@ -118,20 +118,21 @@ export class CbcEnvelope implements PacketEnvelope {
     const blockBytes = this.#blockBytes;
     if (dataLength < blockBytes) return OpenFailure.TooShort;
     if (blockBytes !== 0 && dataLength % blockBytes !== 0) return OpenFailure.Padding;
-    const room = outOffset < 0 ? -1 : out.length - outOffset;
-    if (length > MAX_PACKET_BYTES || dataLength - blockBytes > room) return OpenFailure.TooLong;
+    const room = out.length - outOffset;
+    if (outOffset < 0 || length > MAX_PACKET_BYTES || dataLength - blockBytes > room)
+      return OpenFailure.TooLong;
 
     const scratch = this.#scratch;
     scratch.set(packet.subarray(offset, offset + authenticLength), this.#packetAt);
     this.#authenticator.digest(authenticLength, this.#digest);
-    if (!this.#digestStandsAt(packet, offset + authenticLength)) return OpenFailure.InvalidDigest;
+    if (!this.#digestMatches(packet, offset + authenticLength)) return OpenFailure.InvalidDigest;
     if (marked && (packet[offset + 2] !== 0 || packet[offset + 3] !== 0)) return OpenFailure.ReservedBits;
 
     let plainLength = dataLength;
     if (this.#cipher !== null) {
       this.#cipher.decrypt(dataLength);
       const padding = this.#paddingOf(dataLength);
-      if (padding < 0) return OpenFailure.Padding;
+      if (padding === null) return OpenFailure.Padding;
       plainLength -= padding;
     }
     if (plainLength > room) return OpenFailure.TooLong;
@@ -155,18 +156,18 @@ export class CbcEnvelope implements PacketEnvelope {
   }
 
   /** Compares in constant time, so that an attacker cannot find a digest byte by byte. */
-  #digestStandsAt(packet: Uint8Array, at: number): boolean {
+  #digestMatches(packet: Uint8Array, at: number): boolean {
     let difference = 0;
     for (let i = 0; i < this.#digestBytes; i++) difference |= packet[at + i]! ^ this.#digest[i]!;
     return difference === 0;
   }
 
-  /** Returns the length of the PKCS#7 padding in the scratch buffer, or -1 if the padding is invalid. */
-  #paddingOf(dataLength: number): number {
+  /** Returns the length of the PKCS#7 padding in the scratch buffer, or null if the padding is invalid. */
+  #paddingOf(dataLength: number): number | null {
     const end = DATA_AT + dataLength;
     const padding = this.#scratch[end - 1]!;
-    if (padding === 0 || padding > this.#blockBytes) return -1;
-    for (let at = end - padding; at < end; at++) if (this.#scratch[at] !== padding) return -1;
+    if (padding === 0 || padding > this.#blockBytes) return null;
+    for (let at = end - padding; at < end; at++) if (this.#scratch[at] !== padding) return null;
     return padding;
   }
 }

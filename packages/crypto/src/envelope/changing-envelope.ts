@@ -62,7 +62,9 @@ export class ChangingEnvelope implements PacketEnvelope {
     const other = this.#other;
     if (other === null) return this.#sealing.open(packet, offset, length, out, outOffset);
     // A packet counts as bare only when it does not authenticate, so the bare envelope is asked last.
-    const [first, second] = this.#sealing === BARE_ENVELOPE ? [other, this.#sealing] : [this.#sealing, other];
+    const isSealingBare = this.#sealing === BARE_ENVELOPE;
+    const first = isSealingBare ? other : this.#sealing;
+    const second = isSealingBare ? this.#sealing : other;
     const opened = first.open(packet, offset, length, out, outOffset);
     if (opened >= 0) return opened;
     const openedSecond = second.open(packet, offset, length, out, outOffset);

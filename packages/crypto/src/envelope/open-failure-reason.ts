@@ -26,12 +26,12 @@ export function openFailureReason(code: number, packet: Uint8Array, offset: numb
 }
 
 function probableSender(packet: Uint8Array, offset: number, length: number): string {
-  const first = length > 0 ? (packet[offset] ?? -1) : -1;
-  const second = length > 1 ? (packet[offset + 1] ?? -1) : -1;
+  const [first, second] = packet.subarray(offset, offset + length);
   // The magic of a bare 3.x packet, in either byte order (spec totem 2.1).
   if ((first === 0xc0 && second === 0x70) || (first === 0x70 && second === 0xc0)) return "Corosync 3.x";
   if (first === 0xff) return "Corosync 2.2";
   if (first === 0x01) return "unencrypted Kronosnet";
-  if (first >= 0 && first <= 5) return "unencrypted Corosync 2.0/2.1/1.x/OpenAIS";
+  // The oldest formats begin with the packet type.
+  if (first !== undefined && first <= 5) return "unencrypted Corosync 2.0/2.1/1.x/OpenAIS";
   return "encrypted Kronosnet/Corosync 2.0/2.1/1.x/OpenAIS or unknown";
 }

@@ -44,28 +44,33 @@ export function createEnvelope(options: EnvelopeOptions): PacketEnvelope | null 
   const { openssl = null } = options;
   return options.key.withBytes((key) => {
     const scratch = createPacketScratch();
-    const authenticator = offered(`hash ${suite.hash}`, () => {
-      const parts = [suite.hash, hmacKeyOf(key, suite.format), scratch, packetStart(suite.format)] as const;
-      return openssl === null ? new OpensslHmac(...parts) : new CalledHmac(openssl, ...parts);
+    const hmacKey = hmacKeyOf(key, suite.format);
+    const packetAt = packetStart(suite.format);
+    const authenticator = requireSupported(`hash ${suite.hash}`, () => {
+      if (openssl === null) return new NodeCryptoHmac(suite.hash, hmacKey, scratch, packetAt);
+      return new DirectHmac(openssl, suite.hash, hmacKey, scratch, packetAt);
     });
-    const { cipher: name } = suite;
-    const cipher =
-      name &&
-      offered(`cipher ${name}`, () => {
-        // The IV of 3DES is half of the salt, and needs its bytes moved.
-        if (openssl === null || name === "3des") return new OpensslCbc(name, key, scratch);
-        return new CalledCbc(
-          openssl,
-          OPENSSL_CIPHERS[name],
-          key.subarray(0, CIPHER_KEY_BYTES[name]),
-          scratch,
-        );
-      });
+    const cipher = suite.cipher === null ? null : createCipher(suite.cipher, key, scratch, openssl);
     return new CbcEnvelope(scratch, authenticator, cipher, options.fillRandom, suite.format);
   });
 }
 
-function offered<T>(what: string, create: () => T): T {
+function createCipher(
+  name: RealCipherName,
+  key: Uint8Array,
+  scratch: PacketScratch,
+  openssl: OpensslCalls | null,
+): PacketCipher {
+  return requireSupported(`cipher ${name}`, () => {
+    // The direct calls need an IV that fills the salt, but that of 3DES is only half as long.
+    if (openssl === null || name === "3des") return new NodeCryptoCbc(name, key, scratch);
+    const cipherKey = key.subarray(0, CIPHER_KEY_BYTES[name]);
+    return new DirectCbc(openssl, OPENSSL_CIPHERS[name], cipherKey, scratch);
+  });
+}
+
+/** Runs `create`, and reports its failure as an algorithm that OpenSSL lacks. */
+function requireSupported<T>(what: string, create: () => T): T {
   try {
     return create();
   } catch (error) {
@@ -81,7 +86,7 @@ function offered<T>(what: string, create: () => T): T {
  * the key blocks are hashed each time. Digests are returned as latin1 ("binary") strings, which cost half as much as a
  * Buffer. The inner key block stays in the scratch buffer, right before the packet.
  */
-class OpensslHmac implements PacketAuthenticator {
+class NodeCryptoHmac implements PacketAuthenticator {
   readonly digestBytes: number;
   readonly #hash: RealHashName;
   readonly #scratch: PacketScratch;
@@ -133,7 +138,7 @@ class OpensslHmac implements PacketAuthenticator {
  * ciphertext is equally random and unpredictable and is sent as the IV. For decryption, the IV is fed in as a block of
  * ciphertext, and its plaintext is discarded.
  */
-class OpensslCbc implements PacketCipher {
+class NodeCryptoCbc implements PacketCipher {
   readonly blockBytes: number;
   readonly #scratch: PacketScratch;
   #cipher: Cipher;
@@ -148,11 +153,11 @@ class OpensslCbc implements PacketCipher {
     this.#scratch = scratch;
     this.#ivAt = DATA_AT - this.blockBytes;
     const cipherKey = key.subarray(0, CIPHER_KEY_BYTES[name]);
-    const start = new Uint8Array(this.blockBytes);
+    const zeroIv = new Uint8Array(this.blockBytes);
     this.#name = OPENSSL_CIPHERS[name];
     this.#keyBytes = cipherKey.length;
-    this.#cipher = createCipheriv(this.#name, cipherKey, start).setAutoPadding(false);
-    this.#decipher = createDecipheriv(this.#name, cipherKey, start).setAutoPadding(false);
+    this.#cipher = createCipheriv(this.#name, cipherKey, zeroIv).setAutoPadding(false);
+    this.#decipher = createDecipheriv(this.#name, cipherKey, zeroIv).setAutoPadding(false);
   }
 
   encrypt(length: number): void {
@@ -172,15 +177,15 @@ class OpensslCbc implements PacketCipher {
 
   wipe(): void {
     // OpenSSL clears its copy of the key when a cipher object is freed, so both objects are replaced.
-    const nothing = new Uint8Array(this.#keyBytes);
-    const start = new Uint8Array(this.blockBytes);
-    this.#cipher = createCipheriv(this.#name, nothing, start).setAutoPadding(false);
-    this.#decipher = createDecipheriv(this.#name, nothing, start).setAutoPadding(false);
+    const zeroKey = new Uint8Array(this.#keyBytes);
+    const zeroIv = new Uint8Array(this.blockBytes);
+    this.#cipher = createCipheriv(this.#name, zeroKey, zeroIv).setAutoPadding(false);
+    this.#decipher = createDecipheriv(this.#name, zeroKey, zeroIv).setAutoPadding(false);
   }
 }
 
 /** Computes the HMAC directly on the scratch buffer. */
-class CalledHmac implements PacketAuthenticator {
+class DirectHmac implements PacketAuthenticator {
   readonly digestBytes: number;
   readonly #hmac: ReturnType<OpensslCalls["hmac"]>;
   readonly #packetAt: number;
@@ -210,7 +215,7 @@ class CalledHmac implements PacketAuthenticator {
  * Runs AES-CBC directly on the scratch buffer. The salt, a block of random bytes, is encrypted with the data and so
  * becomes an unpredictable IV. After decryption it is discarded.
  */
-class CalledCbc implements PacketCipher {
+class DirectCbc implements PacketCipher {
   readonly blockBytes = SALT_BYTES;
   readonly #encryption: ReturnType<OpensslCalls["cbc"]>;
   readonly #decryption: ReturnType<OpensslCalls["cbc"]>;

@@ -16,8 +16,9 @@ export function observeHost(): HostObserver {
     // The pause began at some time between two ticks.
     const lateMs = nowMs - tickedMs - TICK_MS / 2;
     tickedMs = nowMs;
-    if (lateMs >= PAUSE_MIN_MS && pauses.push({ endMs: nowMs, lengthMs: lateMs }) > PAUSES_MAX)
-      pauses.shift();
+    if (lateMs < PAUSE_MIN_MS) return;
+    pauses.push({ endMs: nowMs, lengthMs: lateMs });
+    if (pauses.length > PAUSES_MAX) pauses.shift();
   };
   const timer = setInterval(tick, TICK_MS).unref();
   return {
@@ -28,8 +29,7 @@ export function observeHost(): HostObserver {
       const interfaces = addresses.flatMap((address, link) => {
         // All of 127.0.0.0/8 belongs to the loopback interface, although it lists only one address.
         if (running === null || address === null || address.startsWith("127.")) return [];
-        const found = running.find(([, own]) => own?.some((one) => one.address === address));
-        const name = found?.[0].split(":")[0] ?? null;
+        const name = deviceWith(address, running);
         return { link, name, mtuBytes: Number(kernelFile(`/sys/class/net/${name}/mtu`)) };
       });
       return {
@@ -38,15 +38,31 @@ export function observeHost(): HostObserver {
           agoMs: Math.round(tickedMs - endMs),
           ms: Math.round(lengthMs),
         })),
-        cpuWaitMs: Math.round(Number(kernelFile("/proc/thread-self/schedstat")?.split(" ")[1] ?? 0) / 1e6),
+        cpuWaitMs: cpuWaitMs(),
       };
     },
   };
 }
 
-function runningInterfaces() {
+/** How long this thread has waited for a processor since it started; 0 if the system does not say. */
+function cpuWaitMs(): number {
+  const waitNs = kernelFile("/proc/thread-self/schedstat")?.split(" ")[1] ?? 0;
+  return Math.round(Number(waitNs) / 1e6);
+}
+
+type Interfaces = ReturnType<typeof networkInterfaces>;
+
+/** The name of the device that has an address. An alias, such as `eth0:1`, counts as its device. */
+function deviceWith(address: string, interfaces: Interfaces): string | null {
+  for (const [name, addresses] of Object.entries(interfaces)) {
+    if (addresses?.some((own) => own.address === address)) return name.replace(/:.*/, "");
+  }
+  return null;
+}
+
+function runningInterfaces(): Interfaces | null {
   try {
-    return Object.entries(networkInterfaces());
+    return networkInterfaces();
   } catch {
     // A sandbox may forbid listing the interfaces.
     return null;

@@ -20,10 +20,13 @@ export const machineLoad: MonEnvironment = {
  * @returns null if the total memory is missing
  */
 export function parseMemory(text: string): MemoryUse | null {
-  const kilobytes = new Map<string, number>();
-  for (const [, name, number] of text.matchAll(/^(\w+): +(\d+) kB$/gm)) kilobytes.set(name!, Number(number));
-  const bytes = (...names: string[]) =>
-    names.reduce((sum, name) => sum + (kilobytes.get(name) ?? 0), 0) * 1024;
-  if (!kilobytes.has("MemTotal")) return null;
-  return { total: bytes("MemTotal", "SwapTotal"), free: bytes("MemFree", "Cached", "SwapFree") };
+  if (!/^MemTotal: +\d+ kB$/m.test(text)) return null;
+  const bytes = (name: string) => {
+    const kilobytes = new RegExp(`^${name}: +(\\d+) kB$`, "m").exec(text)?.[1] ?? 0;
+    return Number(kilobytes) * 1024;
+  };
+  return {
+    total: bytes("MemTotal") + bytes("SwapTotal"),
+    free: bytes("MemFree") + bytes("Cached") + bytes("SwapFree"),
+  };
 }

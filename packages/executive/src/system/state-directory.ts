@@ -61,7 +61,7 @@ export class StateDirectory {
     this.#publish();
   }
 
-  /** Like `watch`, for a file that the node needs. If the directory is made again, so is the attempt. */
+  /** Runs and watches a write. With `ifRemoved: "create"`, a failed one is repeated after creating the directory. */
   write(path: string, attempt: () => Promise<void>): Promise<void> {
     const written = attempt().catch(async (error: unknown) => {
       if (this.#mode === null || this.#realPath === null) throw error;
@@ -125,17 +125,21 @@ export class StateDirectory {
 
   #disk(): string {
     const mounts = orNull(() => readFileSync("/proc/self/mounts", "utf8"));
-    return (mounts && this.#realPath && describeMount(mounts, this.#realPath)) ?? "its disk";
+    if (mounts === null || this.#realPath === null) return "its disk";
+    return describeMount(mounts, this.#realPath) ?? "its disk";
   }
 }
 
 /** Names the file system that holds a path. @param mounts a table in the format of fstab(5), oldest mount first */
 export function describeMount(mounts: string, path: string): string | null {
-  const holder = mounts
-    .split("\n")
-    .map((line) => line.split(" ").map(unescapeOctal))
-    .findLast(([, point]) => point === "/" || (point !== undefined && `${path}/`.startsWith(`${point}/`)));
-  return holder === undefined ? null : `${holder[0]} (${holder[2]}, mounted on ${holder[1]})`;
+  // A later mount hides an earlier one.
+  for (const line of mounts.split("\n").reverse()) {
+    const [device, mountPoint, type] = line.split(" ").map(unescapeOctal);
+    if (mountPoint === undefined) continue;
+    const holdsPath = mountPoint === "/" || `${path}/`.startsWith(`${mountPoint}/`);
+    if (holdsPath) return `${device} (${type}, mounted on ${mountPoint})`;
+  }
+  return null;
 }
 
 function unescapeOctal(field: string): string {

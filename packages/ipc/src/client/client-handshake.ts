@@ -42,8 +42,8 @@ export class ClientHandshake implements ByteSink {
   readonly #channel: ByteChannel;
   readonly #options: ClientHandshakeOptions;
   readonly #answer = new Uint8Array(LIBQB_REPLY_BYTES);
-  #answerLength = 0;
-  #answerBytes = 0;
+  /** How much of the answer has arrived. */
+  #receivedBytes = 0;
   #maxMessageBytes = 0;
   #reader: FrameReader | null = null;
   #challenge: Uint8Array | null = null;
@@ -84,9 +84,14 @@ export class ClientHandshake implements ByteSink {
   gone(): void {}
 
   #receiveAnswer(bytes: Uint8Array): void {
-    const rest = this.#takeAnswer(bytes);
-    if (this.#answerBytes === 0 || this.#answerLength < this.#answerBytes) return;
-    const answer = decodeAnswer(this.#answer.subarray(0, this.#answerBytes));
+    const afterHead = this.#fillAnswer(bytes, ANSWER_HEAD_BYTES);
+    if (this.#receivedBytes < ANSWER_HEAD_BYTES) return;
+    const length = answerLength(this.#answer);
+    if (length === null)
+      throw new ProtocolError("invalid handshake response: the server is not a Corosync daemon");
+    const rest = this.#fillAnswer(afterHead, length);
+    if (this.#receivedBytes < length) return;
+    const answer = decodeAnswer(this.#answer.subarray(0, length));
     if (answer.error < 0) this.#refused(answer.error);
     else if (answer.kind === "stream") this.#accepted(answer, rest);
     else if (answer.connectionType === SHARED_MEMORY_CONNECTION_TYPE) {
@@ -98,21 +103,13 @@ export class ClientHandshake implements ByteSink {
     }
   }
 
-  /** Collects the answer's bytes; returns those after it. */
-  #takeAnswer(bytes: Uint8Array): Uint8Array {
-    let at = 0;
-    while (at < bytes.length) {
-      const wanted = this.#answerBytes || ANSWER_HEAD_BYTES;
-      const count = Math.min(wanted - this.#answerLength, bytes.length - at);
-      this.#answer.set(bytes.subarray(at, at + count), this.#answerLength);
-      this.#answerLength += count;
-      at += count;
-      if (this.#answerLength < wanted || this.#answerBytes !== 0) break;
-      this.#answerBytes = answerLength(this.#answer);
-      if (this.#answerBytes === 0)
-        throw new ProtocolError("invalid handshake response: the server is not a Corosync daemon");
-    }
-    return bytes.subarray(at);
+  /** Appends to the answer until it has `wantedBytes`. Returns the bytes that were not needed. */
+  #fillAnswer(bytes: Uint8Array, wantedBytes: number): Uint8Array {
+    const missingBytes = Math.max(0, wantedBytes - this.#receivedBytes);
+    const taken = bytes.subarray(0, missingBytes);
+    this.#answer.set(taken, this.#receivedBytes);
+    this.#receivedBytes += taken.length;
+    return bytes.subarray(taken.length);
   }
 
   #accepted(answer: StreamAnswer, rest: Uint8Array): void {

@@ -70,18 +70,18 @@ export class IpcClient implements ClientConnection, ByteSink {
   #paused = false;
   #serverGone = false;
   #channelPaused = false;
-  #awake = false;
+  #turnScheduled = false;
   #error: Error | null = null;
   #resolveClosed!: (error: Error | null) => void;
   /** Cancels the timer that waits either for the program to read events or, after `close`, for the server. */
   #cancelTimer: (() => void) | null = null;
   readonly #turn = (): void => {
-    this.#awake = false;
+    this.#turnScheduled = false;
     this.#work();
   };
-  #sending = false;
+  #sendScheduled = false;
   readonly #sendBuffered = (): void => {
-    this.#sending = false;
+    this.#sendScheduled = false;
     this.#work();
   };
 
@@ -154,7 +154,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   /** Reads the remaining data even while paused, so that the end of the connection is reached. */
-  readOn(): void {
+  peerDisconnected(): void {
     this.#serverGone = true;
     this.#wake();
   }
@@ -175,7 +175,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   /** Sends a last request and waits for the response. Aborts the connection if the server stalls for too long. */
   async #sendLastRequest(request: Uint8Array): Promise<void> {
     const response = this.request(request);
-    let cancel: () => void;
+    let cancel: () => void = () => undefined;
     const watch = (before: number): void => {
       cancel = this.#loop.setTimer(this.#limits.stallTimeoutMs, () => {
         if (this.pendingBytes < before) {
@@ -189,7 +189,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     };
     watch(this.pendingBytes);
     await response.catch(() => undefined);
-    cancel!();
+    cancel();
   }
 
   /** Aborts a closing connection when the server neither reads the remaining data nor disconnects in time. */
@@ -241,16 +241,16 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   #wake(): void {
-    if (this.#awake || this.#state !== "open") return;
-    this.#awake = true;
+    if (this.#turnScheduled || this.#state !== "open") return;
+    this.#turnScheduled = true;
     this.#loop.schedule(this.#turn);
   }
 
   /** Sends the buffered messages in one batch as soon as the program yields. */
   #sendSoon(): void {
     if (this.#loop.soon === undefined) this.#wake();
-    else if (!this.#sending) {
-      this.#sending = true;
+    else if (!this.#sendScheduled) {
+      this.#sendScheduled = true;
       this.#loop.soon(this.#sendBuffered);
     }
   }
@@ -263,7 +263,8 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   #takeFrames(): void {
     try {
-      while (this.#state === "open" && this.#takeFrame());
+      let mayHaveMore = true;
+      while (mayHaveMore && this.#state === "open") mayHaveMore = this.#takeFrame();
     } catch (error) {
       this.#break(error instanceof Error ? error : new Error(String(error)));
     }

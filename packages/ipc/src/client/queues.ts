@@ -1,5 +1,8 @@
 import { ByteSpan } from "@corosync/codec";
 
+/** The list of waiters is compacted when this many of them have been resolved. */
+const COMPACT_AT = 4096;
+
 interface Waiter {
   readonly resolve: (response: Uint8Array) => void;
   readonly reject: (error: Error) => void;
@@ -23,7 +26,7 @@ export class ResponseQueue {
     const waiter = this.#waiters[this.#next];
     if (waiter === undefined) return false;
     this.#next++;
-    if (this.#next === this.#waiters.length || this.#next === 4096) {
+    if (this.#next === this.#waiters.length || this.#next === COMPACT_AT) {
       this.#waiters = this.#waiters.slice(this.#next);
       this.#next = 0;
     }

@@ -7,7 +7,7 @@ export interface ByteSink {
   /** The bytes of the oldest `write` have been sent, and their memory may be reused. */
   written(): void;
   /** The peer has disconnected. The sink must now read all remaining data, even if it is paused. */
-  readOn?(): void;
+  peerDisconnected?(): void;
   /** Called once when nothing more will be received: the peer closed (`error` is null), or the channel broke. */
   ended(error: Error | null): void;
   /** Both directions are closed. This is the last call to the sink. */

@@ -43,6 +43,11 @@ const CODES = new Map<CsErrorName, CsErrorCode>(
   Object.entries(CS_ERROR_NAMES).map(([code, name]) => [name, Number(code) as CsErrorCode]),
 );
 
+/** An unknown number counts as CS_ERR_LIBRARY. */
+function csErrorName(code: number): CsErrorName {
+  return CS_ERROR_NAMES[code as CsErrorCode] ?? "CS_ERR_LIBRARY";
+}
+
 /** The number of an error name, for responses. */
 export function csErrorCode(name: CsErrorName): CsErrorCode {
   return CODES.get(name)!;
@@ -66,10 +71,10 @@ export class CsError extends Error {
     operation: string,
     options: ErrorOptions & { readonly advice?: string } = {},
   ) {
-    const code =
-      typeof error === "string" ? error : (CS_ERROR_NAMES[error as CsErrorCode] ?? "CS_ERR_LIBRARY");
+    const code = typeof error === "string" ? error : csErrorName(error);
     const { advice } = options;
-    super(`${operation}: ${code}${advice === undefined ? "" : `. ${advice}`}`, options);
+    const summary = `${operation}: ${code}`;
+    super(advice === undefined ? summary : `${summary}. ${advice}`, options);
     this.code = code;
     this.number = typeof error === "string" ? csErrorCode(error) : error;
   }

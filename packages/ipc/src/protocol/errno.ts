@@ -61,7 +61,8 @@ const NAMES: ReadonlyMap<number, ErrnoName> = new Map(
 /** The `cs_error_t` that Corosync's libraries show for an errno, given by name or (positive) number. */
 export function csErrorOfErrno(errno: string | number): CsErrorName {
   const name = typeof errno === "number" ? NAMES.get(errno) : (errno as ErrnoName);
-  return (name === undefined ? undefined : CS_ERRORS[name]) ?? "CS_ERR_LIBRARY";
+  if (name === undefined) return "CS_ERR_LIBRARY";
+  return CS_ERRORS[name] ?? "CS_ERR_LIBRARY";
 }
 
 /** Returns the negative errno of a system error, or -EINVAL if it has none. */

@@ -108,9 +108,9 @@ describe("handshake of the stream transport", () => {
 
   it("recognizes unknown protocols", () => {
     expect(decodeHello(Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n"))).toMatchObject({ kind: "unknown" });
-    expect(answerLength(Buffer.from("HTTP/1.1 400 Bad Request"))).toBe(0);
+    expect(answerLength(Buffer.from("HTTP/1.1 400 Bad Request"))).toBeNull();
     const wrongSize = encodeStreamAnswer({ error: 0, features: 0, maxMessageBytes: 1, connectionNumber: 1 });
     wrongSize[8] = 41;
-    expect(answerLength(wrongSize)).toBe(0);
+    expect(answerLength(wrongSize)).toBeNull();
   });
 });

@@ -20,6 +20,17 @@ const MAGIC = 0x50495354; // "TSIP"
 const STREAM_CONNECTION_TYPE = 0x5453;
 /** The type of a connection whose messages go through shared memory. */
 export const SHARED_MEMORY_CONNECTION_TYPE = 1;
+
+/** The offsets of the fields with which every hello and answer begins. libqb has padding for magic and version. */
+const HeadAt = { id: 0, magic: 4, size: 8, version: 12 } as const;
+const HelloAt = { maxMessageBytes: 16, features: 20 } as const;
+const AnswerAt = {
+  error: 16,
+  features: 20,
+  connectionType: 24,
+  maxMessageBytes: 28,
+  connectionNumber: 32,
+} as const;
 const LIBQB_PATHS_AT = 40;
 const LIBQB_PATH_BYTES = 4096;
 
@@ -34,29 +45,33 @@ export type Hello =
   | { readonly kind: "libqb"; readonly maxMessageBytes: number }
   | { readonly kind: "unknown"; readonly id: number };
 
+function writeStreamHead(view: DataView): void {
+  view.setInt32(HeadAt.id, AUTHENTICATE, true);
+  view.setUint32(HeadAt.magic, MAGIC, true);
+  view.setInt32(HeadAt.size, view.byteLength, true);
+  view.setUint32(HeadAt.version, STREAM_VERSION, true);
+}
+
 export function encodeHello(maxMessageBytes: number, features: number): Uint8Array {
   const bytes = new Uint8Array(HELLO_BYTES);
   const view = new DataView(bytes.buffer);
-  view.setInt32(0, AUTHENTICATE, true);
-  view.setUint32(4, MAGIC, true);
-  view.setInt32(8, HELLO_BYTES, true);
-  view.setUint32(12, STREAM_VERSION, true);
-  view.setUint32(16, maxMessageBytes, true);
-  view.setUint32(20, features, true);
+  writeStreamHead(view);
+  view.setUint32(HelloAt.maxMessageBytes, maxMessageBytes, true);
+  view.setUint32(HelloAt.features, features, true);
   return bytes;
 }
 
 /** Reads the 24 bytes of a hello. libqb checks nothing but the id, and never looks at padding. */
 export function decodeHello(bytes: Uint8Array): Hello {
   const view = new DataView(bytes.buffer, bytes.byteOffset, HELLO_BYTES);
-  const id = view.getInt32(0, true);
+  const id = view.getInt32(HeadAt.id, true);
   if (id !== AUTHENTICATE) return { kind: "unknown", id };
-  const maxMessageBytes = Math.max(view.getUint32(16, true), MIN_MESSAGE_LIMIT_BYTES);
-  if (view.getUint32(4, true) !== MAGIC) return { kind: "libqb", maxMessageBytes };
+  const maxMessageBytes = Math.max(view.getUint32(HelloAt.maxMessageBytes, true), MIN_MESSAGE_LIMIT_BYTES);
+  if (view.getUint32(HeadAt.magic, true) !== MAGIC) return { kind: "libqb", maxMessageBytes };
   return {
     kind: "stream",
-    version: view.getUint32(12, true),
-    features: view.getUint32(20, true),
+    version: view.getUint32(HeadAt.version, true),
+    features: view.getUint32(HelloAt.features, true),
     maxMessageBytes,
   };
 }
@@ -72,16 +87,12 @@ export interface StreamAnswer {
 export function encodeStreamAnswer(answer: StreamAnswer): Uint8Array {
   const bytes = new Uint8Array(STREAM_ANSWER_BYTES);
   const view = new DataView(bytes.buffer);
-  view.setInt32(0, AUTHENTICATE, true);
-  view.setUint32(4, MAGIC, true);
-  view.setInt32(8, STREAM_ANSWER_BYTES, true);
-  view.setUint32(12, STREAM_VERSION, true);
-  view.setInt32(16, answer.error, true);
-  view.setUint32(20, answer.features, true);
-  view.setUint32(24, STREAM_CONNECTION_TYPE, true);
-  view.setUint32(28, answer.maxMessageBytes, true);
-  view.setUint32(32, answer.connectionNumber >>> 0, true);
-  view.setUint32(36, Math.floor(answer.connectionNumber / 0x1_0000_0000), true);
+  writeStreamHead(view);
+  view.setInt32(AnswerAt.error, answer.error, true);
+  view.setUint32(AnswerAt.features, answer.features, true);
+  view.setUint32(AnswerAt.connectionType, STREAM_CONNECTION_TYPE, true);
+  view.setUint32(AnswerAt.maxMessageBytes, answer.maxMessageBytes, true);
+  view.setBigUint64(AnswerAt.connectionNumber, BigInt(answer.connectionNumber), true);
   return bytes;
 }
 
@@ -107,10 +118,9 @@ export interface LibqbReply {
 /** libqb's answer that accepts a client. */
 export function encodeLibqbReply({ maxMessageBytes, connectionNumber, paths }: LibqbReply): Uint8Array {
   const { bytes, view } = libqbAnswer(0);
-  view.setUint32(24, SHARED_MEMORY_CONNECTION_TYPE, true);
-  view.setUint32(28, maxMessageBytes, true);
-  view.setUint32(32, connectionNumber >>> 0, true);
-  view.setUint32(36, Math.floor(connectionNumber / 0x1_0000_0000), true);
+  view.setUint32(AnswerAt.connectionType, SHARED_MEMORY_CONNECTION_TYPE, true);
+  view.setUint32(AnswerAt.maxMessageBytes, maxMessageBytes, true);
+  view.setBigUint64(AnswerAt.connectionNumber, BigInt(connectionNumber), true);
   const text = new TextEncoder();
   [paths.request, paths.response, paths.event].forEach((path, index) => {
     text.encodeInto(path, bytes.subarray(LIBQB_PATHS_AT + index * LIBQB_PATH_BYTES));
@@ -127,9 +137,9 @@ function pathAt(bytes: Uint8Array, index: number): string {
 function libqbAnswer(error: number): { bytes: Uint8Array; view: DataView } {
   const bytes = new Uint8Array(LIBQB_REPLY_BYTES);
   const view = new DataView(bytes.buffer);
-  view.setInt32(0, AUTHENTICATE, true);
-  view.setInt32(8, LIBQB_REPLY_BYTES, true);
-  view.setInt32(16, error, true);
+  view.setInt32(HeadAt.id, AUTHENTICATE, true);
+  view.setInt32(HeadAt.size, LIBQB_REPLY_BYTES, true);
+  view.setInt32(AnswerAt.error, error, true);
   return { bytes, view };
 }
 
@@ -138,33 +148,34 @@ export type Answer =
   | ({ readonly kind: "stream" } & StreamAnswer)
   | ({ readonly kind: "libqb"; readonly error: number; readonly connectionType: number } & LibqbReply);
 
-/** Returns the total length of the answer that starts with these 16 bytes, or 0 if they are invalid. */
-export function answerLength(head: Uint8Array): number {
+/** Returns the total length of the answer that starts with these 16 bytes, or null if they are invalid. */
+export function answerLength(head: Uint8Array): number | null {
   const view = new DataView(head.buffer, head.byteOffset, ANSWER_HEAD_BYTES);
-  const size = view.getInt32(8, true);
-  if (view.getInt32(0, true) !== AUTHENTICATE) return 0;
-  const expected = view.getUint32(4, true) === MAGIC ? STREAM_ANSWER_BYTES : LIBQB_REPLY_BYTES;
-  return size === expected ? size : 0;
+  const size = view.getInt32(HeadAt.size, true);
+  if (view.getInt32(HeadAt.id, true) !== AUTHENTICATE) return null;
+  const expected = view.getUint32(HeadAt.magic, true) === MAGIC ? STREAM_ANSWER_BYTES : LIBQB_REPLY_BYTES;
+  return size === expected ? size : null;
 }
 
 /** Decodes a complete answer, whose length is given by `answerLength`. */
 export function decodeAnswer(bytes: Uint8Array): Answer {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  const error = view.getInt32(16, true);
+  const error = view.getInt32(AnswerAt.error, true);
+  const connectionNumber = Number(view.getBigUint64(AnswerAt.connectionNumber, true));
   if (bytes.length === LIBQB_REPLY_BYTES)
     return {
       kind: "libqb",
       error,
-      connectionType: view.getInt32(24, true),
-      maxMessageBytes: view.getUint32(28, true),
-      connectionNumber: view.getUint32(32, true) + view.getUint32(36, true) * 0x1_0000_0000,
+      connectionType: view.getInt32(AnswerAt.connectionType, true),
+      maxMessageBytes: view.getUint32(AnswerAt.maxMessageBytes, true),
+      connectionNumber,
       paths: { request: pathAt(bytes, 0), response: pathAt(bytes, 1), event: pathAt(bytes, 2) },
     };
   return {
     kind: "stream",
     error,
-    features: view.getUint32(20, true),
-    maxMessageBytes: view.getUint32(28, true),
-    connectionNumber: view.getUint32(32, true) + view.getUint32(36, true) * 0x1_0000_0000,
+    features: view.getUint32(AnswerAt.features, true),
+    maxMessageBytes: view.getUint32(AnswerAt.maxMessageBytes, true),
+    connectionNumber,
   };
 }

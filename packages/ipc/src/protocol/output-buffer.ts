@@ -1,4 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, invariantViolated } from "@corosync/codec";
 import { FRAME_HEADER_BYTES, type FrameType, writeFrameHeader } from "./frame.ts";
 
 /** A buffer that collects the output for one write. */
@@ -20,6 +20,10 @@ function newChunk(lengthBytes: number): Chunk {
   return { bytes, view: new DataView(bytes.buffer), used: 0 };
 }
 
+function ceilLog2(value: number): number {
+  return 32 - Math.clz32(value - 1);
+}
+
 const CHUNK_BYTES = 64 * 1024;
 const MAX_FREE_BYTES = 4 * 1024 * 1024;
 
@@ -34,7 +38,7 @@ export class ChunkPool {
 
   /** Returns an empty chunk that is at least as large as both `minBytes` and `defaultBytes`. */
   take(minBytes: number, defaultBytes = CHUNK_BYTES): Chunk {
-    const bits = 32 - Math.clz32(Math.max(minBytes, defaultBytes) - 1);
+    const bits = ceilLog2(Math.max(minBytes, defaultBytes));
     const chunk = this.#free[bits]!.pop();
     if (chunk === undefined) return newChunk(1 << bits);
     this.#freeBytes -= chunk.bytes.length;
@@ -47,7 +51,7 @@ export class ChunkPool {
     chunk.bytes.fill(0, 0, chunk.used);
     chunk.used = 0;
     this.#freeBytes += lengthBytes;
-    this.#free[31 - Math.clz32(lengthBytes)]!.push(chunk);
+    this.#free[ceilLog2(lengthBytes)]!.push(chunk);
   }
 }
 
@@ -139,11 +143,9 @@ export class OutputBuffer {
   }
 
   #handOver(): void {
-    let chunk = this.#full.shift();
-    if (chunk === undefined) {
-      chunk = this.#filling!;
-      this.#filling = null;
-    }
+    const chunk = this.#full.shift() ?? this.#filling;
+    if (chunk === null) invariantViolated(`${this.#queuedBytes} bytes are queued, but no chunk holds them`);
+    if (chunk === this.#filling) this.#filling = null;
     this.#queuedBytes -= chunk.used;
     this.#unsentBytes += chunk.used;
     this.#unsent.push(chunk);
@@ -159,7 +161,7 @@ export class OutputBuffer {
       this.#full.push(filling);
       this.#filling = this.#pool.take(frameBytes);
     }
-    return this.#filling!;
+    return this.#filling;
   }
 
   /** Moves the bytes of a small chunk to one of the usual size, so that they stay one write. */

@@ -9,6 +9,7 @@ import {
   FRAME_HEADER_BYTES,
   FrameType,
   frameTypeName,
+  MessageHeader,
   ProtocolError,
   REQUEST_HEADER_BYTES,
   RESPONSE_HEADER_BYTES,
@@ -73,7 +74,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   #deferred = false;
   #paused = false;
   readonly #throttle: RequestThrottle;
-  #awake = false;
+  #turnScheduled = false;
   /** The flow-control word that was last sent to the client. */
   #sentFlowControl = 0;
   #requestsLeft: number;
@@ -152,14 +153,14 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
 
   /** Schedules a turn for this connection. */
   wake(): void {
-    if (this.#awake) return;
-    this.#awake = true;
+    if (this.#turnScheduled) return;
+    this.#turnScheduled = true;
     this.#server.wake(this);
   }
 
   /** The connection's share of one turn of the event loop. */
   turn(): void {
-    this.#awake = false;
+    this.#turnScheduled = false;
     const { limits, turnShare } = this.#server;
     this.#requestsLeft = limits.requestsPerTurn * turnShare;
     this.#bytesLeft = limits.bytesPerTurn * turnShare;
@@ -237,11 +238,12 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
       this.#drop(error instanceof Error ? error.message : String(error));
     }
     if (this.#state === "closing" || this.#state === "closed") return;
-    if (left !== "none") {
-      this.#setPaused(true);
-      if (left === "more") this.wake();
-    } else if (this.#state === "draining") this.#finish();
-    else this.#setPaused(false);
+    if (left === "none" && this.#state === "draining") {
+      this.#finish();
+      return;
+    }
+    this.#setPaused(left !== "none");
+    if (left === "more") this.wake();
   }
 
   /** @returns whether requests remain: `more` for the next turn, `waiting` if they are blocked, or `none` */
@@ -272,7 +274,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     if (type !== FrameType.request)
       throw new ProtocolError(`unexpected ${frameTypeName(type)} frame from a client`);
     checkMessage("request", request, REQUEST_HEADER_BYTES);
-    const id = request.i32(0);
+    const id = request.i32(MessageHeader.idAt);
     if (id === DISCONNECT_ID) throw new ProtocolError("it requested the disconnect");
     if (id < 0) throw new ProtocolError(`request has the reserved id ${id}`);
   }

@@ -29,7 +29,8 @@ export class BacklogLimit implements Backlog {
     if (this.bytes <= roomBytes) return;
     const advice =
       this.setting === undefined ? "" : `. If the program works as intended, raise ${this.setting}.`;
-    for (const reader of [...this.readers].sort((a, b) => b.pendingBytes - a.pendingBytes)) {
+    const longestQueueFirst = [...this.readers].sort((a, b) => b.pendingBytes - a.pendingBytes);
+    for (const reader of longestQueueFirst) {
       reader.disconnect(
         `it does not read its events in time: ${reader.pendingBytes} bytes are queued for it, and the limit for all clients is ${this.limitBytes}${advice}`,
       );

@@ -60,8 +60,9 @@ export class IpcServer implements TransportServer {
   readonly #connectionLimit: ConnectionLimit;
   readonly #handshakes = new Set<ServerHandshake>();
   readonly #connections = new Set<AcceptedConnection>();
-  #awake: AcceptedConnection[] = [];
-  #turning: AcceptedConnection[] = [];
+  /** The connections that get the next turn, and those of the current one. The two arrays are swapped and reused. */
+  #nextTurn: AcceptedConnection[] = [];
+  #currentTurn: AcceptedConnection[] = [];
   readonly #runTurns = (): void => this.#turns();
   /** Resolves the promise of `close` when the last peer has gone. */
   #onAllClosed: (() => void) | null = null;
@@ -130,8 +131,8 @@ export class IpcServer implements TransportServer {
 
   /** Gives the connection a share of the next turn. */
   wake(connection: AcceptedConnection): void {
-    this.#awake.push(connection);
-    if (this.#awake.length === 1) this.loop.schedule(this.#runTurns);
+    this.#nextTurn.push(connection);
+    if (this.#nextTurn.length === 1) this.loop.schedule(this.#runTurns);
   }
 
   /** Asks the handler whether to let a client in: 0 or a negative errno. */
@@ -193,10 +194,10 @@ export class IpcServer implements TransportServer {
   }
 
   #turns(): void {
-    const turning = this.#awake;
-    this.#awake = this.#turning;
-    this.#turning = turning;
-    for (const connection of turning) connection.turn();
-    turning.length = 0;
+    const due = this.#nextTurn;
+    this.#nextTurn = this.#currentTurn;
+    this.#currentTurn = due;
+    for (const connection of due) connection.turn();
+    due.length = 0;
   }
 }

@@ -14,11 +14,15 @@ export class RequestThrottle {
   readonly #release: () => void;
   /** Whether the client's requests are being delayed. */
   #holding = false;
-  #mayReadLater = false;
-  #tookSome = false;
+  /** Whether the client has stopped reading, so that its requests are let through. */
+  #isStalled = false;
+  #hasReadSinceTimerStart = false;
   #cancelTimer: (() => void) | null = null;
 
-  /** @param limitBytes the queue size above which requests wait @param release schedules the delayed requests */
+  /**
+   * @param limitBytes the queue size above which requests wait
+   * @param release schedules the delayed requests
+   */
   constructor(limitBytes: number, loop: TaskScheduler, release: () => void) {
     this.#limitBytes = limitBytes;
     this.#loop = loop;
@@ -27,15 +31,15 @@ export class RequestThrottle {
 
   /** Whether requests must wait, given the number of bytes queued for the client. */
   holds(queuedBytes: number): boolean {
-    this.#holding = queuedBytes > this.#limitBytes && !this.#mayReadLater;
+    this.#holding = queuedBytes > this.#limitBytes && !this.#isStalled;
     if (this.#holding) this.#watch();
     return this.#holding;
   }
 
   /** Records that the client has read some output. */
   taken(): void {
-    this.#tookSome = true;
-    this.#mayReadLater = false;
+    this.#hasReadSinceTimerStart = true;
+    this.#isStalled = false;
     if (this.#holding) this.#release();
   }
 
@@ -47,15 +51,15 @@ export class RequestThrottle {
 
   #watch(): void {
     if (this.#cancelTimer !== null) return;
-    this.#tookSome = false;
+    this.#hasReadSinceTimerStart = false;
     this.#cancelTimer = this.#loop.setTimer(STALL_TIMEOUT_MS, () => {
       this.#cancelTimer = null;
       if (!this.#holding) return;
-      if (this.#tookSome) {
+      if (this.#hasReadSinceTimerStart) {
         this.#watch();
         return;
       }
-      this.#mayReadLater = true;
+      this.#isStalled = true;
       this.#release();
     });
   }

@@ -31,7 +31,13 @@ const MAX_PROOF_BYTES = 64;
  * `hello`: waiting for the client's first bytes; `proof`: waiting for its proof of identity; `checking`: checking the
  * proof or creating the ring buffers; `over`: the client was admitted or refused.
  */
-type State = "hello" | "proof" | "checking" | "over";
+type State = { readonly name: "hello" | "checking" | "over" } | AwaitingProof;
+
+interface AwaitingProof {
+  readonly name: "proof";
+  readonly identity: IdentityCheck;
+  readonly challenge: Uint8Array;
+}
 
 type StreamHello = Extract<Hello, { kind: "stream" }>;
 
@@ -60,9 +66,8 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   readonly #credentials: PeerCredentials | null;
   readonly #hello = new Uint8Array(HELLO_BYTES);
   #helloLength = 0;
-  #state: State = "hello";
+  #state: State = { name: "hello" };
   #maxMessageBytes = 0;
-  #challenge: Uint8Array | null = null;
   readonly #reader = new FrameReader(MAX_PROOF_BYTES);
   readonly #cancelTimeout: () => void;
 
@@ -75,9 +80,9 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   }
 
   received(bytes: Uint8Array): void {
-    if (this.#state === "hello") this.#receiveHello(bytes);
-    else if (this.#state === "proof") this.#receiveProof(bytes);
-    else if (this.#state === "checking") this.#drop("it sent more data before it was identified");
+    if (this.#state.name === "hello") this.#receiveHello(bytes);
+    else if (this.#state.name === "proof") this.#receiveProof(bytes, this.#state);
+    else if (this.#state.name === "checking") this.#drop("it sent more data before it was identified");
   }
 
   written(): void {}
@@ -87,7 +92,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   }
 
   gone(): void {
-    this.#state = "over";
+    this.#state = { name: "over" };
     this.#cancelTimeout();
     this.#server.forget(this);
   }
@@ -99,7 +104,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   /** Aborts the connection, whatever the state. */
   break(): void {
-    this.#state = "over";
+    this.#state = { name: "over" };
     this.#channel.destroy();
   }
 
@@ -135,7 +140,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
       return;
     }
     this.#maxMessageBytes = Math.min(maxMessageBytes, limits.maxMessageBytes);
-    this.#state = "checking";
+    this.#state = { name: "checking" };
     libqb({ id: this.#id, credentials, maxMessageBytes: this.#maxMessageBytes }).then(
       (connection) => this.#attachLibqb(connection, credentials),
       (error: unknown) =>
@@ -144,12 +149,12 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   }
 
   #attachLibqb(connection: LibqbConnection, credentials: PeerCredentials): void {
-    if (this.#state !== "checking") connection.close();
+    if (this.#state.name !== "checking") connection.close();
     else this.#admit(connection.reply, credentials, connection);
   }
 
   #refuseLibqb(reason: string, error: number): void {
-    if (this.#state === "over") return;
+    if (this.#state.name === "over") return;
     this.#server.logClientError(`client ${this.#id} refused: ${reason}: ${describeErrno(error)}`);
     this.#refuse(encodeLibqbRefusal(error));
   }
@@ -160,10 +165,10 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     const identity = credentials === null ? this.#server.identity : null;
     if (hello.version === 0) this.#refuse(this.#answer(-Errno.EINVAL, 0));
     else if (identity !== null && (hello.features & FEATURE_PROVE_IDENTITY) !== 0) {
-      this.#challenge = identity.challenge();
-      this.#state = "proof";
+      const challenge = identity.challenge();
+      this.#state = { name: "proof", identity, challenge };
       this.#channel.write(this.#answer(0, FEATURE_PROVE_IDENTITY));
-      this.#channel.write(encodeFrame(FrameType.identityChallenge, this.#challenge));
+      this.#channel.write(encodeFrame(FrameType.identityChallenge, challenge));
     } else {
       const error = this.#server.authorize(credentials);
       if (error !== 0) this.#refuse(this.#answer(error, 0));
@@ -171,7 +176,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     }
   }
 
-  #receiveProof(bytes: Uint8Array): void {
+  #receiveProof(bytes: Uint8Array, { identity, challenge }: AwaitingProof): void {
     try {
       this.#reader.push(bytes);
       if (!this.#reader.peek()) return;
@@ -188,15 +193,15 @@ export class ServerHandshake implements ByteSink, PendingConnection {
       this.#drop("it sent more data before it was identified");
       return;
     }
-    this.#state = "checking";
-    this.#server.identity!.owner(this.#challenge!).then(
+    this.#state = { name: "checking" };
+    identity.owner(challenge).then(
       (credentials) => this.#identified(credentials),
       (error: unknown) => this.#drop(`cannot check its identity: ${String(error)}`),
     );
   }
 
   #identified(credentials: PeerCredentials | null): void {
-    if (this.#state !== "checking") return;
+    if (this.#state.name !== "checking") return;
     const error = this.#server.authorize(credentials);
     const verdict = new Uint8Array(4);
     new DataView(verdict.buffer).setInt32(0, error, true);
@@ -216,7 +221,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   /** The answer goes out before the handler learns of the connection (spec ipc 3.6). */
   #admit(answer: Uint8Array, credentials: PeerCredentials | null, libqb?: LibqbConnection): void {
-    this.#state = "over";
+    this.#state = { name: "over" };
     this.#cancelTimeout();
     this.#channel.write(answer);
     const channel = libqb?.attach(this.#channel) ?? this.#channel;
@@ -230,19 +235,19 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   /** Sends a refusal. The peer has until the handshake timeout to read it and disconnect. */
   #refuse(answer: Uint8Array): void {
-    this.#state = "over";
+    this.#state = { name: "over" };
     this.#channel.write(answer);
     this.#channel.end();
   }
 
   #timedOut(): void {
-    if (this.#state !== "over")
+    if (this.#state.name !== "over")
       this.#server.logClientError(`client ${this.#id} disconnected: handshake timed out`);
     this.break();
   }
 
   #drop(reason: string): void {
-    if (this.#state === "over") return;
+    if (this.#state.name === "over") return;
     this.#server.logClientError(`client ${this.#id} disconnected: ${reason}`);
     this.break();
   }

@@ -13,11 +13,12 @@ export type Output = Pick<
 /** @param backlog a shared total to which the queued bytes are added */
 export function outputTo(channel: ByteChannel, pool: ChunkPool, backlog: Backlog): Output {
   const events = new OutputBuffer(pool, (bytes) => channel.write(bytes), backlog);
-  if (channel.writeResponses === undefined) return events;
+  const writeResponses = channel.writeResponses?.bind(channel);
+  if (writeResponses === undefined) return events;
   const responses = new OutputBuffer(pool, (bytes) => {
     // Flush events first, so that a client that has its response also finds the events that its request caused.
     events.flush();
-    channel.writeResponses!(bytes);
+    writeResponses(bytes);
     responses.written();
   });
   return new SplitOutput(events, responses);

@@ -37,6 +37,12 @@ interface Session {
   readonly quorum: QuorumWatch | null;
 }
 
+/** What an instance has once it has called `register`. */
+interface Registration extends InstanceInfo {
+  readonly channel: SupervisorChannel;
+  readonly heartbeat: Heartbeat;
+}
+
 /**
  * The Simple Availability Manager as an application sees it (spec services 10.2). A call at the wrong time
  * fails with CS_ERR_BAD_HANDLE. There is one for each process: `sam`.
@@ -44,8 +50,7 @@ interface Session {
 export class Sam {
   #status: Status = "new";
   #session: Session | null = null;
-  #channel: SupervisorChannel | null = null;
-  #beat: Heartbeat | null = null;
+  #registration: Registration | null = null;
   #data: Uint8Array = new Uint8Array(0);
   #warnSignal = constants.signals.SIGTERM as number;
   /** Serializes the commands that expect a reply. */
@@ -80,39 +85,42 @@ export class Sam {
    *   connecting to the daemon
    */
   async register(): Promise<{ readonly instanceId: number }> {
-    const { instance } = this.#sessionFor("sam register", "initialized");
-    return instance === null ? this.#becomeSupervisor() : this.#becomeInstance(instance);
+    this.#require("sam register", "initialized");
+    const session = this.#session;
+    if (session === null) throw new CsError("CS_ERR_BAD_HANDLE", "sam register");
+    if (session.instance === null) return this.#becomeSupervisor(session);
+    return this.#becomeInstance(session.instance, session.options);
   }
 
   /** Starts the health checks. With `quorum` it resolves when this node's partition is quorate. */
   async start(): Promise<void> {
     const operation = "sam start";
-    const { policy, onDemand } = this.#instanceFor(operation, "registered");
+    const { policy, onDemand, heartbeat } = this.#registrationFor(operation, "registered");
     await this.#enqueue(operation, ["registered"], async (channel) => {
       if (policy.quorum || policy.cmap) await channel.ask(operation, encodeCommand.start());
       else await channel.send(operation, encodeCommand.start());
       this.#require(operation, "registered");
       this.#status = "started";
-      if (!onDemand) this.#beat?.start();
+      if (!onDemand) heartbeat.start();
     });
   }
 
   /** Stops the health checks. After that, hanging or exiting does not count as a failure. */
   async stop(): Promise<void> {
     const operation = "sam stop";
-    const { policy } = this.#instanceFor(operation, "started");
+    const { policy, heartbeat } = this.#registrationFor(operation, "started");
     await this.#enqueue(operation, ["started"], async (channel) => {
       if (policy.cmap) await channel.ask(operation, encodeCommand.stop());
       else await channel.send(operation, encodeCommand.stop());
-      this.#beat?.stop();
+      heartbeat.stop();
       this.#status = "registered";
     });
   }
 
   /** Reports to the supervisor that this program is healthy. */
   async hcSend(): Promise<void> {
-    this.#instanceFor("sam hc send", "started");
-    await this.#channel!.send("sam hc send", encodeCommand.heartbeat());
+    const { channel } = this.#registrationFor("sam hc send", "started");
+    await channel.send("sam hc send", encodeCommand.heartbeat());
   }
 
   /**
@@ -122,10 +130,10 @@ export class Sam {
    * @throws CsError CS_ERR_INVALID_PARAM if the interval is 0, or for null if no callback is registered
    */
   async hcCallbackRegister(callback: HealthCallback | null): Promise<void> {
-    const { intervalMs } = this.#instanceFor("sam hc callback register", "registered");
-    if (intervalMs === 0 || (callback === null && !this.#beat!.known))
+    const { intervalMs, heartbeat } = this.#registrationFor("sam hc callback register", "registered");
+    if (intervalMs === 0 || (callback === null && !heartbeat.known))
       throw new CsError("CS_ERR_INVALID_PARAM", "sam hc callback register");
-    this.#beat!.set(callback);
+    heartbeat.set(callback);
   }
 
   /**
@@ -137,8 +145,9 @@ export class Sam {
     this.#require("sam data store", "initialized", "registered", "started");
     const copy = Uint8Array.from(data ?? []);
     if (copy.length > MAX_STORED_BYTES) throw new CsError("CS_ERR_TOO_BIG", "sam data store");
-    if (this.#channel !== null) {
-      const parts = [encodeCommand.storeData(copy.length), ...(copy.length > 0 ? [copy] : [])];
+    if (this.#registration !== null) {
+      const parts = [encodeCommand.storeData(copy.length)];
+      if (copy.length > 0) parts.push(copy);
       await this.#ask("sam data store", ...parts);
     }
     this.#data = copy;
@@ -165,7 +174,8 @@ export class Sam {
     const number = typeof signal === "number" ? signal : constants.signals[signal];
     if (!Number.isInteger(number) || number < 0 || number > MAX_SIGNAL)
       throw new CsError("CS_ERR_INVALID_PARAM", "sam warn signal set");
-    if (this.#channel !== null) await this.#ask("sam warn signal set", encodeCommand.setWarnSignal(number));
+    if (this.#registration !== null)
+      await this.#ask("sam warn signal set", encodeCommand.setWarnSignal(number));
     this.#warnSignal = number;
   }
 
@@ -175,9 +185,9 @@ export class Sam {
    * @throws CsError CS_ERR_INVALID_PARAM without the policy `cmap`
    */
   async markFailed(): Promise<void> {
-    const { policy } = this.#instanceFor("sam mark failed", "registered", "started");
+    const { policy, channel } = this.#registrationFor("sam mark failed", "registered", "started");
     if (!policy.cmap) throw new CsError("CS_ERR_INVALID_PARAM", "sam mark failed");
-    await this.#channel!.send("sam mark failed", encodeCommand.markFailed());
+    await channel.send("sam mark failed", encodeCommand.markFailed());
   }
 
   /** Ends the supervision. The program goes on without it. No other call may follow. */
@@ -188,8 +198,7 @@ export class Sam {
     await this.#session?.quorum?.close();
   }
 
-  async #becomeSupervisor(): Promise<never> {
-    const { options, quorum } = this.#session!;
+  async #becomeSupervisor({ options, quorum }: Session): Promise<never> {
     const args = [...process.execArgv, ...process.argv.slice(1)];
     const supervisor = await startSupervisor(quorum, {
       ...options,
@@ -210,18 +219,23 @@ export class Sam {
     process.exit(exitCode);
   }
 
-  async #becomeInstance(instance: InstanceInfo): Promise<{ readonly instanceId: number }> {
+  async #becomeInstance(
+    instance: InstanceInfo,
+    options: SamOptions,
+  ): Promise<{ readonly instanceId: number }> {
     removeInstanceVariables(process.env);
-    this.#beat = new Heartbeat(instance.intervalMs, () => this.#sendBeat());
+    const heartbeat = new Heartbeat(instance.intervalMs, () => this.#sendBeat());
+    let channel: SupervisorChannel;
     try {
-      this.#channel = new SupervisorChannel(instance.fd, {
-        checkRequested: () => this.#checkRequested(),
-        lost: () => this.#supervisorLost(),
+      channel = new SupervisorChannel(instance.fd, {
+        checkRequested: () => this.#checkRequested(heartbeat),
+        lost: () => this.#supervisorLost(options),
       });
     } catch (error) {
       throw new CsError("CS_ERR_LIBRARY", "sam register", { cause: error });
     }
-    const { data, warnSignal } = await this.#channel.initialState;
+    this.#registration = { ...instance, channel, heartbeat };
+    const { data, warnSignal } = await channel.initialState;
     this.#data = data;
     this.#warnSignal = warnSignal;
     this.#status = "registered";
@@ -233,13 +247,12 @@ export class Sam {
     if (this.#status === "started") this.hcSend().catch(() => {});
   }
 
-  #checkRequested(): void {
-    if (this.#status === "started") void this.#beat!.answer();
+  #checkRequested(heartbeat: Heartbeat): void {
+    if (this.#status === "started") void heartbeat.answer();
   }
 
-  #supervisorLost(): void {
+  #supervisorLost({ onSupervisorLost }: SamOptions): void {
     if (this.#status === "finalized") return;
-    const { onSupervisorLost } = this.#session!.options;
     if (onSupervisorLost === undefined) process.exit(LOST_EXIT_CODE);
     else onSupervisorLost();
   }
@@ -261,8 +274,8 @@ export class Sam {
     });
     await before;
     try {
-      this.#require(operation, ...allowed);
-      await action(this.#channel!);
+      const { channel } = this.#registrationFor(operation, ...allowed);
+      await action(channel);
     } finally {
       done();
     }
@@ -272,16 +285,10 @@ export class Sam {
     if (!allowed.includes(this.#status)) throw new CsError("CS_ERR_BAD_HANDLE", operation);
   }
 
-  #sessionFor(operation: string, ...allowed: readonly Status[]): Session {
+  #registrationFor(operation: string, ...allowed: readonly Status[]): Registration {
     this.#require(operation, ...allowed);
-    if (this.#session === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
-    return this.#session;
-  }
-
-  #instanceFor(operation: string, ...allowed: readonly Status[]): InstanceInfo {
-    const { instance } = this.#sessionFor(operation, ...allowed);
-    if (instance === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
-    return instance;
+    if (this.#registration === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
+    return this.#registration;
   }
 }
 

@@ -11,7 +11,8 @@ const RECONNECT = { initialMs: 50, maxMs: 2_000 };
 export function daemonCluster(options: ConnectOptions = {}): SamCluster {
   const open = async (service: string) => {
     // As in libsam, the call fails if no daemon runs. With `reconnect` it would wait for one.
-    await (await connect({ ...options, services: [service] })).close();
+    const probe = await connect({ ...options, services: [service] });
+    await probe.close();
     return await connect({ ...options, reconnect: RECONNECT, services: [service] });
   };
   return {

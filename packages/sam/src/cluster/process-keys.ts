@@ -4,6 +4,8 @@ import type { RecoveryPolicy } from "../recovery-policy.ts";
 import type { ProcessState } from "../supervision/supervision-environment.ts";
 import type { ProcessKeyValue, ProcessMap, SamCluster } from "./sam-cluster.ts";
 
+/** The result of a write that succeeded, or that is repeated when the daemon is back. */
+const NO_ERROR = 0;
 const CS_ERR_LIBRARY = 2;
 /** The maximum number of writes that wait for a slow daemon. Beyond it the oldest is dropped. */
 const MAX_WAITING = 64;
@@ -58,7 +60,7 @@ export class ProcessKeys {
       keys.#set("recovery", { type: "str", value: recovery }),
       keys.#set("poll_period", { type: "u64", value: BigInt(intervalMs) }),
     ]);
-    const error = errors.find((one) => one !== 0);
+    const error = errors.find((one) => one !== NO_ERROR);
     if (error === undefined) return keys;
     await keys.remove();
     throw new CsError(error, "sam register");
@@ -73,7 +75,7 @@ export class ProcessKeys {
   touch(): void {
     if (this.#touchWaiting) return;
     this.#touchWaiting = true;
-    this.#pump();
+    this.#startWriting();
   }
 
   /** Deletes the keys after the program has ended normally. */
@@ -105,26 +107,26 @@ export class ProcessKeys {
   }
 
   #enqueue(key: string, value: ProcessKeyValue | null): Promise<number> {
-    if (this.#map === null) return Promise.resolve(0);
+    if (this.#map === null) return Promise.resolve(NO_ERROR);
     return new Promise((done) => {
       this.#waiting.push({ key, value, done });
-      if (this.#waiting.length > MAX_WAITING) this.#waiting.shift()?.done(0);
-      this.#pump();
+      if (this.#waiting.length > MAX_WAITING) this.#waiting.shift()?.done(NO_ERROR);
+      this.#startWriting();
     });
   }
 
   #mapChanged(map: ProcessMap | null): void {
     this.#map = map;
-    const given = this.#waiting;
+    const abandoned = this.#waiting;
     this.#waiting = [];
-    for (const { done } of given) done(0);
+    for (const { done } of abandoned) done(NO_ERROR);
     if (map === null) return;
     // A restarted daemon has lost the keys, so all of them are written again.
     for (const [key, value] of this.#wanted) this.#waiting.push({ key, value, done: () => {} });
-    this.#pump();
+    this.#startWriting();
   }
 
-  #pump(): void {
+  #startWriting(): void {
     if (this.#writing === this.#map || this.#map === null) return;
     this.#writing = this.#map;
     void this.#writeAll(this.#map);
@@ -151,11 +153,11 @@ export class ProcessKeys {
     try {
       if (value === null) await map.delete(this.#prefix + key);
       else await map.set(this.#prefix + key, value);
-      return 0;
+      return NO_ERROR;
     } catch (error) {
       // A broken connection fails its requests before it reports the loss. The key is rewritten on reconnect.
       await nextTurn();
-      if (this.#map !== map) return 0;
+      if (this.#map !== map) return NO_ERROR;
       return error instanceof CsError ? error.number : CS_ERR_LIBRARY;
     }
   }

@@ -37,8 +37,11 @@ export function removeInstanceVariables(environment: Variables): void {
 
 /** @returns null if the variables are missing or invalid */
 export function readInstanceVariables(environment: Variables): InstanceInfo | null {
-  const numbers = NAMES.map((name) => wholeNumber(environment[name]));
-  const [instanceId, fd, policyCode, intervalMs, onDemand] = numbers;
+  const instanceId = wholeNumber(environment[INSTANCE]);
+  const fd = wholeNumber(environment[FD]);
+  const policyCode = wholeNumber(environment[POLICY]);
+  const intervalMs = wholeNumber(environment[INTERVAL]);
+  const onDemand = wholeNumber(environment[ON_DEMAND]);
   if (instanceId === undefined || fd === undefined || policyCode === undefined) return null;
   if (intervalMs === undefined || onDemand === undefined) return null;
   const policy = policyOfNumber(policyCode);

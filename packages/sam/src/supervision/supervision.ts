@@ -2,6 +2,7 @@ import type { CommandReceiver } from "../protocol/commands.ts";
 import type {
   FailureReason,
   InstanceExit,
+  SupervisionEnd,
   SupervisionEnvironment,
   SupervisionSettings,
   SupervisionTimer,
@@ -173,10 +174,11 @@ export class Supervision implements CommandReceiver {
     const started = this.#started || this.#markedFailed;
     this.#forgetInstance();
     if (this.#phase === "ended") return;
-    if (this.#terminating || !started) this.#finish(false, exit);
-    else if (this.#markedFailed) this.#finish(true, exit);
-    else if (policy.recovery === "quit") this.#finish(!(plain && exit.code === 0), exit);
-    else if (this.#restarts >= maxRestarts) this.#finish(true, exit);
+    const hasCompleted = plain && exit.code === 0;
+    if (this.#terminating || !started) this.#finish({ failed: false, exit });
+    else if (this.#markedFailed) this.#finish({ failed: true, exit });
+    else if (policy.recovery === "quit") this.#finish({ failed: !hasCompleted, exit });
+    else if (this.#restarts >= maxRestarts) this.#finish({ failed: true, exit });
     else this.#recover();
   }
 
@@ -189,7 +191,7 @@ export class Supervision implements CommandReceiver {
     this.#forgetInstance();
     const again = outOfResources && this.#restarts > 0 && this.#restarts < this.#settings.maxRestarts;
     if (again && !this.#terminating) this.#recover(SPAWN_RETRY_MS);
-    else this.#finish(this.#restarts > 0, null);
+    else this.#finish({ failed: this.#restarts > 0, exit: null });
   }
 
   timerExpired(timer: SupervisionTimer): void {
@@ -210,7 +212,7 @@ export class Supervision implements CommandReceiver {
     this.#terminating = true;
     this.#clearTimers();
     if (this.#phase === "idle" || this.#phase === "pause" || this.#phase === "awaitingSpawn") {
-      this.#finish(false, null);
+      this.#finish({ failed: false, exit: null });
       return;
     }
     this.#environment.signal(signal, "shutdown");
@@ -253,7 +255,9 @@ export class Supervision implements CommandReceiver {
 
   /** Publishes a state. With the cmap policy, the next step waits for the confirmation. */
   #publishConfirmed(state: "running" | "stopped"): void {
-    this.#environment.publish(state, this.#settings.policy.cmap ? ++this.#publication : null);
+    const needsConfirmation = this.#settings.policy.cmap;
+    if (needsConfirmation) this.#publication++;
+    this.#environment.publish(state, needsConfirmation ? this.#publication : null);
   }
 
   #run(firstCheckMs: number): void {
@@ -324,7 +328,7 @@ export class Supervision implements CommandReceiver {
     else this.#environment.setTimer("restart", pauseMs);
   }
 
-  #finish(failed: boolean, exit: InstanceExit | null): void {
+  #finish({ failed, exit }: Omit<SupervisionEnd, "restarts">): void {
     this.#phase = "ended";
     this.#clearTimers();
     this.#environment.finish({ failed, exit, restarts: this.#restarts });

@@ -1,6 +1,8 @@
 /** Checks whether a program is healthy, and gives up when the signal aborts. Rejecting counts as unhealthy. */
 export type HealthProbe = (signal: AbortSignal) => Promise<boolean>;
 
+const PROBES_PER_INTERVAL = 4;
+
 /** Probes a program from outside four times per interval, the heartbeat rate of libsam's callback thread. */
 export class HealthProbes {
   readonly #probe: HealthProbe;
@@ -31,7 +33,8 @@ export class HealthProbes {
   }
 
   #schedule(generation: number): void {
-    this.#timer = setTimeout(() => void this.#run(generation), Math.max(1, Math.floor(this.#intervalMs / 4)));
+    const delayMs = Math.max(1, Math.floor(this.#intervalMs / PROBES_PER_INTERVAL));
+    this.#timer = setTimeout(() => void this.#run(generation), delayMs);
   }
 
   async #run(generation: number): Promise<void> {

@@ -12,6 +12,9 @@ import { CHANNEL_FD, InstanceProcess } from "./instance-process.ts";
 import { SupervisionTimers } from "./supervision-timers.ts";
 import type { CompleteOptions, SupervisionEvent } from "./supervisor-options.ts";
 
+const SIGTERM = 15;
+/** Shells report a process that a signal has ended as this number plus the signal's. */
+const SIGNAL_EXIT_BASE = 128;
 const LINE_END = 0x0a;
 /** The spawn errors that mean a temporary lack of resources. */
 const OUT_OF_RESOURCES: ReadonlySet<unknown> = new Set(["EAGAIN", "ENOMEM", "EMFILE", "ENFILE"]);
@@ -102,7 +105,7 @@ export class Supervisor {
    * Ends the supervision. The instance gets the signal, and SIGKILL if it still runs after `killAfterMs`.
    * @param signal a signal number, by default that of SIGTERM
    */
-  terminate(signal = 15): Promise<SupervisionOutcome> {
+  terminate(signal: number = SIGTERM): Promise<SupervisionOutcome> {
     this.#supervision.terminate(signal);
     return this.outcome;
   }
@@ -209,7 +212,7 @@ export class Supervisor {
     if (end.failed) onEvent({ type: "state", state: "failed" });
     await Promise.all([quorum?.close(), end.failed ? keys?.leaveFailed() : keys?.remove()]);
     const { code, signal } = end.exit ?? { code: 0, signal: null };
-    const ofSignal = signalExitCode && signal !== null ? 128 + signal : 0;
+    const ofSignal = signalExitCode && signal !== null ? SIGNAL_EXIT_BASE + signal : 0;
     return { ...end, exitCode: code ?? ofSignal, spawnError: this.#spawnError };
   }
 }

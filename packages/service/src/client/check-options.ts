@@ -28,9 +28,10 @@ export function checkOptions(options: unknown, schemas: Readonly<Record<string, 
   if (kindOf(options) !== "Object")
     throw new TypeError(`options must be an object with ${namesOf(schemas)}, but is ${show(options)}`);
   for (const [name, value] of Object.entries(options as object)) {
-    if (!Object.hasOwn(schemas, name))
+    const schema = Object.hasOwn(schemas, name) ? schemas[name] : undefined;
+    if (schema === undefined)
       throw new TypeError(`"${name}" is not an option; the options are ${namesOf(schemas)}`);
-    if (value !== undefined) checkArgument(name, value, schemas[name]!);
+    if (value !== undefined) checkArgument(name, value, schema);
   }
 }
 
@@ -44,7 +45,10 @@ function kindOf(value: unknown): string {
 
 function show(value: unknown): string {
   if (typeof value === "string") return JSON.stringify(value);
-  if (Array.isArray(value))
-    return `[${value.map((item) => (Array.isArray(item) ? "[…]" : show(item))).join(", ")}]`;
-  return Object(value) === value ? `an instance of ${kindOf(value)}` : String(value);
+  if (Array.isArray(value)) {
+    const items = value.map((item) => (Array.isArray(item) ? "[…]" : show(item)));
+    return `[${items.join(", ")}]`;
+  }
+  const isObject = Object(value) === value;
+  return isObject ? `an instance of ${kindOf(value)}` : String(value);
 }

@@ -42,6 +42,13 @@ export class SharedConnection {
   }
 }
 
+/** The error for the callers of a session that has ended. `cause` is null after a `close`. */
+function errorOfEnd(cause: Error | null): CsError {
+  if (cause === null) return new CsError("CS_ERR_BAD_HANDLE", "the connection was closed");
+  if (cause instanceof CsError) return cause;
+  return new CsError("CS_ERR_LIBRARY", "connect", { cause, advice: `${cause.message}.` });
+}
+
 /** One session of a `SharedConnection`, including its reconnects. After it ends, a new session replaces it. */
 class SharedSession implements SessionHandler {
   connection: Promise<ClientConnection>;
@@ -74,12 +81,7 @@ class SharedSession implements SessionHandler {
     if (this.#isEnded) return;
     this.#isEnded = true;
     this.#forget();
-    const closed = new CsError("CS_ERR_BAD_HANDLE", "the connection was closed");
-    const failed =
-      cause instanceof CsError
-        ? cause
-        : new CsError("CS_ERR_LIBRARY", "connect", { cause, advice: `${cause?.message}.` });
-    const error = cause === null ? closed : failed;
+    const error = errorOfEnd(cause);
     this.#reject(error);
     this.#options.lost?.(error);
   }

@@ -3,6 +3,9 @@ import type { PeerCredentials, ServerConnection } from "@corosync/ipc";
 import type { ServiceEngine } from "../engine.ts";
 import { requestHeader, responseHeader } from "../message-header.ts";
 
+/** Messages start at an odd offset of their buffer, to catch an engine that assumes 0 or an alignment. */
+const ODD_OFFSET = 3;
+
 let connections = 0;
 
 /** A client that calls an engine directly, without a transport, and records its responses and events. */
@@ -33,12 +36,15 @@ export class TestClient implements ServerConnection {
   /** Sends a request. @returns the bytes of the response, "later", or null when there is none yet */
   ask(bytes: Uint8Array): Uint8Array | "later" | null {
     const before = this.responses.length;
-    const borrowed = new ByteSpan(new Uint8Array(bytes.length + 3), 3);
+    const borrowed = new ByteSpan(new Uint8Array(bytes.length + ODD_OFFSET), ODD_OFFSET);
     borrowed.write(0, bytes);
-    const outcome = this.engine.requests[requestHeader.decode(bytes).id]!.handle(this, borrowed);
+    const { id } = requestHeader.decode(bytes);
+    const handler = this.engine.requests[id];
+    if (handler === undefined) throw new Error(`${this.engine.name} has no request ${id}`);
+    const outcome = handler.handle(this, borrowed);
     borrowed.bytes.fill(0xdd); // the bytes were valid only during the call
     if (outcome === "later") return "later";
-    return this.responses.length === before ? null : this.responses.at(-1)!.copy();
+    return this.responses.length === before ? null : this.#latestResponse();
   }
 
   /** Sends a request. @returns the error of the response (1 is success), "later", or null when there is none yet */
@@ -49,7 +55,13 @@ export class TestClient implements ServerConnection {
 
   /** The error of the latest response. */
   error(): number {
-    return checkedHeader(this.responses.at(-1)!.copy()).error;
+    return checkedHeader(this.#latestResponse()).error;
+  }
+
+  #latestResponse(): Uint8Array {
+    const response = this.responses.at(-1);
+    if (response === undefined) throw new Error("the engine has not responded");
+    return response.copy();
   }
 
   /** Takes the events since the last call. */
@@ -71,8 +83,8 @@ function checkedHeader(bytes: Uint8Array) {
 
 /** Reserves memory that looks recycled: only the header is zeroed, which is all that a transport promises. */
 function reserve(written: ByteSpan[], length: number): ByteSpan {
-  const span = new ByteSpan(new Uint8Array(length + 5).fill(0xee), 5, length);
-  span.bytes.fill(0, 5, 29);
+  const span = new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(0xee), ODD_OFFSET, length);
+  span.bytes.fill(0, ODD_OFFSET, ODD_OFFSET + responseHeader.size);
   written.push(span);
   return span;
 }

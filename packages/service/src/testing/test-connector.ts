@@ -34,7 +34,9 @@ export class TestConnector implements ServiceConnector {
       soleConnection(await this.#connect()).session(
         {
           resume: (connection, closing) => handler.resume(connection, closing),
-          ended: (error) => this.#breaking || handler.ended(error),
+          ended: (error) => {
+            if (!this.#breaking) handler.ended(error);
+          },
         },
         signal,
       );
@@ -86,7 +88,9 @@ export class TestConnector implements ServiceConnector {
       connectionOpened: (connection) => engine.connectionOpened?.(connection),
       request: (connection, request) => {
         const id = request.i32(0);
-        const outcome = engine.requests[id]!.handle(connection, request);
+        const handler = engine.requests[id];
+        if (handler === undefined) throw new Error(`${engine.name} has no request ${id}`);
+        const outcome = handler.handle(connection, request);
         this.#handled(id);
         return outcome;
       },

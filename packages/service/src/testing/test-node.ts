@@ -88,7 +88,9 @@ export class TestNode implements OrderedNode<RingMessage> {
     const engine = service === undefined ? this.engines[0] : this.engines.find(({ id }) => id === service);
     const span = new ByteSpan(new Uint8Array(bytes.length + 3), 3);
     span.write(0, bytes);
-    engine!.messages[fn]!(sender, span);
+    const handler = engine?.messages[fn];
+    if (handler === undefined) throw new Error(`node ${this.nodeId} has no handler for message ${fn}`);
+    handler(sender, span);
   }
 
   /** Hands bytes to the first engine, as a message from another node. */
@@ -125,7 +127,8 @@ export class TestNode implements OrderedNode<RingMessage> {
   pass(ms: number): void {
     const end = this.nowMs + ms;
     for (;;) {
-      const next = this.timers.filter(({ atMs }) => atMs <= end).sort((a, b) => a.atMs - b.atMs)[0];
+      const due = this.timers.filter(({ atMs }) => atMs <= end);
+      const next = due.sort((a, b) => a.atMs - b.atMs)[0];
       if (next === undefined) break;
       this.timers.splice(this.timers.indexOf(next), 1);
       this.nowMs = next.atMs;

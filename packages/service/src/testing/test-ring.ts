@@ -1,6 +1,9 @@
 import type { RingMessage, TestNode } from "./test-node.ts";
 import { TotalOrder } from "./total-order.ts";
 
+/** A service that needs more rotations than this to send its state counts as stuck. */
+const MAX_ROTATIONS = 10_000;
+
 /** A pause in a synchronization: a service has exchanged its state, but has not activated it yet. */
 export interface Exchanged {
   readonly service: string;
@@ -12,28 +15,33 @@ export interface Exchanged {
 export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Node> {
   /** These nodes form a ring and synchronize, whatever rings they were in. */
   form(...members: readonly number[]): void {
-    for (const _ of this.change(...members));
+    for (const _pause of this.change(...members)) {
+      // Go on at once.
+    }
   }
 
   /** Like `form`, but pauses once for each service. */
   *change(...members: readonly number[]): Generator<Exchanged, void, undefined> {
-    this.install(members);
-    const nodes = members.map((nodeId) => this.nodes.get(nodeId)!);
-    for (const { engines, transitional, ring } of nodes)
-      for (const { sync } of engines) sync?.init({ transitional, members: ring!.members, ringId: ring!.id });
+    const ring = this.install(members);
+    const nodes = members.map((nodeId) => this.addedNode(nodeId));
+    for (const { engines, transitional } of nodes) {
+      for (const { sync } of engines) sync?.init({ transitional, members: ring.members, ringId: ring.id });
+    }
     const services = [...nodes[0]!.engines].sort((a, b) => a.id - b.id);
     for (const { id, name: service } of services) {
       const states = nodes.map(({ nodeId, engines }) => {
-        const sync = engines.find((engine) => engine.id === id)!.sync;
+        const engine = engines.find((candidate) => candidate.id === id);
+        if (engine === undefined) throw new Error(`node ${nodeId} does not have ${service}`);
+        const { sync } = engine;
         return { nodeId, sync, ready: sync?.process() ?? true };
       });
       this.settle();
-      yield { service, waiting: states.filter(({ ready }) => !ready).map(({ nodeId }) => nodeId) };
       let waiting = states.filter(({ ready }) => !ready);
+      yield { service, waiting: waiting.map(({ nodeId }) => nodeId) };
       for (let rotations = 0; waiting.length > 0; rotations++) {
-        if (rotations === 10_000)
+        if (rotations === MAX_ROTATIONS)
           throw new Error(`${service} on node ${waiting[0]!.nodeId} did not finish synchronizing`);
-        waiting = waiting.filter(({ sync }) => !sync!.process());
+        waiting = waiting.filter(({ sync }) => sync !== null && !sync.process());
         this.settle();
       }
       for (const { sync } of states) sync?.activate();

@@ -66,7 +66,8 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
     for (const queue of usable) {
       for (const message of queue.messages.splice(0, left)) {
         left--;
-        this.ring!.log.push({ sender: this.nodeId, message });
+        if (this.ring === null) throw new Error(`node ${this.nodeId} sends without a ring`);
+        this.ring.log.push({ sender: this.nodeId, message });
         this.#account(-cost(message.bytes.length), queue);
       }
     }
@@ -103,9 +104,11 @@ function cost(bytes: number): number {
 export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<GroupMessage, Node> {
   /** One rotation of every ring's token; a ring that has node `first` starts there. */
   rotate(first?: number): void {
-    const rings = new Set([...this.nodes.values()].map(({ ring }) => ring).filter((ring) => ring !== null));
+    const rings = new Set([...this.nodes.values()].map(({ ring }) => ring));
     for (const ring of rings) {
-      const start = Math.max(0, ring.members.indexOf(first ?? 0));
+      if (ring === null) continue;
+      const hasFirst = first !== undefined && ring.members.includes(first);
+      const start = hasFirst ? ring.members.indexOf(first) : 0;
       for (const nodeId of [...ring.members.slice(start), ...ring.members.slice(0, start)]) {
         const node = this.nodes.get(nodeId);
         if (node?.ring === ring) this.visit(node);

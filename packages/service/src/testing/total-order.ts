@@ -1,5 +1,8 @@
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 
+/** Totem numbers its rings in steps of four. */
+const RING_SEQUENCE_STEP = 4;
+
 /** A ring of nodes in memory. */
 export interface OrderedRing<Message> {
   readonly id: RingId;
@@ -52,10 +55,11 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
    * Forms a ring of these nodes. The first `safe` messages of their old rings (by default all) count as received by
    * everyone. Later messages reach only the nodes that move to the new ring together with the sender.
    */
-  install(nodeIds: readonly number[], safe = Number.POSITIVE_INFINITY): void {
+  install(nodeIds: readonly number[], safe = Number.POSITIVE_INFINITY): OrderedRing<Message> {
     const members = [...nodeIds].sort((a, b) => a - b);
-    const nodes = members.map((nodeId) => this.nodes.get(nodeId)!);
-    const sequence = 4 + Math.max(...members.map((nodeId) => this.#sequences.get(nodeId) ?? 0));
+    const nodes = members.map((nodeId) => this.addedNode(nodeId));
+    const lastSequences = members.map((nodeId) => this.#sequences.get(nodeId) ?? 0);
+    const sequence = Math.max(...lastSequences) + RING_SEQUENCE_STEP;
     for (const nodeId of members) this.#sequences.set(nodeId, sequence);
     const ring = { id: { representative: members[0]!, sequence }, members, log: [] };
     const moves = nodes.map((node) => {
@@ -71,6 +75,14 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
       const joined = members.filter((nodeId) => !survivors.includes(nodeId));
       node.configurationChanged({ kind: "regular", members, left: [], joined, ringId: ring.id });
     }
+    return ring;
+  }
+
+  /** @throws Error for a node that was not added */
+  protected addedNode(nodeId: number): Node {
+    const node = this.nodes.get(nodeId);
+    if (node === undefined) throw new Error(`node ${nodeId} was not added`);
+    return node;
   }
 }
 
@@ -79,7 +91,10 @@ function behind({ ring, delivered }: OrderedNode<unknown>): number {
 }
 
 function deliverNext<Message>(node: OrderedNode<Message>, from?: readonly number[]): void {
-  const { sender, message } = node.ring!.log[node.delivered++]!;
+  const next = node.ring?.log[node.delivered];
+  if (next === undefined) throw new Error(`node ${node.nodeId} has no message to deliver`);
+  node.delivered++;
+  const { sender, message } = next;
   if (from === undefined || from.includes(sender)) node.deliver(sender, message);
 }
 

@@ -48,7 +48,9 @@ export class EventDispatcher {
       throw new RingError("CS_ERR_INVALID_PARAM", "cannot iterate over a ring that has listeners");
     }
     this.#mode = "iterated";
-    for (let event = await this.#queue.next(signal); event !== null; event = await this.#queue.next(signal)) {
+    for (;;) {
+      const event = await this.#queue.next(signal);
+      if (event === null) return;
       yield event;
     }
   }

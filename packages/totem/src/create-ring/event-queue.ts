@@ -35,6 +35,8 @@ export interface RingEvents {
 
 /** The size of an event besides its data. */
 const EVENT_BYTES = 128;
+/** The list is compacted when this many of its events have been read. */
+const COMPACT_AT = 1024;
 
 /** @throws RangeError when the limit is not an integer, or is too low for even one event */
 export function checkQueuedBytes(maxQueuedBytes: number): void {
@@ -108,7 +110,7 @@ export class EventQueue {
   #take(): RingEvent {
     const event = this.#events[this.#taken++]!;
     this.#bytes -= sizeOf(event);
-    if (this.#taken === this.#events.length || this.#taken >= 1024) {
+    if (this.#taken === this.#events.length || this.#taken >= COMPACT_AT) {
       this.#events.splice(0, this.#taken);
       this.#taken = 0;
     }

@@ -62,7 +62,7 @@ export class MulticastQueue {
         this.#waiting.add(waiting);
         forget = whenAborted(signal, () => {
           // Remove it at once, so that an aborted message is never sent.
-          if (this.#waiting.delete(waiting)) reject(signal!.reason);
+          if (this.#waiting.delete(waiting)) reject(signal?.reason);
         });
       });
     } finally {

@@ -6,32 +6,39 @@ const TIMEOUT_MIN_MS = 30;
 /** A shorter failure timeout leaves no room to repeat a lost probe. */
 const FAILURE_TIMEOUT_MIN_MS = 200;
 
-/** The minimum and maximum of each numeric setting. */
-const LIMITS: {
-  readonly [K in keyof TotemConfig as TotemConfig[K] extends number ? K : never]: readonly [number, number];
-} = {
-  tokenTimeoutMs: [TIMEOUT_MIN_MS, U32_MAX],
-  failureTimeoutMs: [0, U32_MAX],
-  tokenWarningPercent: [0, 100],
-  tokenRetransmitMs: [TIMEOUT_MIN_MS, U32_MAX],
-  tokenRetransmitsBeforeLossConst: [1, U32_MAX],
-  holdMs: [14, U32_MAX],
-  joinMs: [TIMEOUT_MIN_MS, U32_MAX],
-  sendJoinMs: [0, U32_MAX],
-  consensusMs: [TIMEOUT_MIN_MS, U32_MAX],
-  mergeMs: [TIMEOUT_MIN_MS, U32_MAX],
-  downcheckMs: [TIMEOUT_MIN_MS, U32_MAX],
-  failRecvConst: [1, U32_MAX],
-  seqnoUnchangedConst: [1, U32_MAX],
-  missCountConst: [1, U32_MAX],
-  windowSizePackets: [1, 16_384],
-  maxMessagesPackets: [1, 16_384],
-  heartbeatFailuresAllowed: [0, U32_MAX],
-  maxNetworkDelayMs: [TIMEOUT_MIN_MS, U32_MAX],
-  netMtuBytes: [576, 65_500],
+/** The names of the settings that have this type. */
+type SettingOfType<Type> = {
+  [Name in keyof TotemConfig]-?: TotemConfig[Name] extends Type ? Name : never;
+}[keyof TotemConfig];
+
+interface Limits {
+  readonly min: number;
+  readonly max: number;
+}
+
+const LIMITS: Readonly<Record<SettingOfType<number>, Limits>> = {
+  tokenTimeoutMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
+  failureTimeoutMs: { min: 0, max: U32_MAX },
+  tokenWarningPercent: { min: 0, max: 100 },
+  tokenRetransmitMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
+  tokenRetransmitsBeforeLossConst: { min: 1, max: U32_MAX },
+  holdMs: { min: 14, max: U32_MAX },
+  joinMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
+  sendJoinMs: { min: 0, max: U32_MAX },
+  consensusMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
+  mergeMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
+  downcheckMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
+  failRecvConst: { min: 1, max: U32_MAX },
+  seqnoUnchangedConst: { min: 1, max: U32_MAX },
+  missCountConst: { min: 1, max: U32_MAX },
+  windowSizePackets: { min: 1, max: 16_384 },
+  maxMessagesPackets: { min: 1, max: 16_384 },
+  heartbeatFailuresAllowed: { min: 0, max: U32_MAX },
+  maxNetworkDelayMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
+  netMtuBytes: { min: 576, max: 65_500 },
 };
 
-type Switch = { [K in keyof TotemConfig]-?: TotemConfig[K] extends boolean ? K : never }[keyof TotemConfig];
+type Switch = SettingOfType<boolean>;
 
 const SWITCHES: Readonly<Record<Switch, true>> = {
   cancelTokenHoldOnRetransmit: true,
@@ -64,18 +71,12 @@ function checkLimits(config: TotemConfig): void {
   for (const [name, limits] of Object.entries(LIMITS)) {
     checkWholeNumber(name, config[name as keyof typeof LIMITS], limits);
   }
-  checkWholeNumber("sequenceOrigin", config.sequenceOrigin ?? 0, [0, U32_MAX]);
+  checkWholeNumber("sequenceOrigin", config.sequenceOrigin ?? 0, { min: 0, max: U32_MAX });
 }
 
-function checkWholeNumber(
-  name: string,
-  value: number,
-  [least, greatest]: readonly [least: number, greatest: number],
-): void {
-  if (Number.isInteger(value) && value >= least && value <= greatest) return;
-  throw new RangeError(
-    `settings: ${name} must be an integer between ${least} and ${greatest}, but is ${value}`,
-  );
+function checkWholeNumber(name: string, value: number, { min, max }: Limits): void {
+  if (Number.isInteger(value) && value >= min && value <= max) return;
+  throw new RangeError(`settings: ${name} must be an integer between ${min} and ${max}, but is ${value}`);
 }
 
 function checkRelations(config: TotemConfig): void {

@@ -53,15 +53,17 @@ export class Assembly {
       this.#deliverWhole(packet, fragmented, message, deliver);
     } else if (fragmented === 0) {
       this.#release();
+    } else if (this.#skipToWholePacket) {
+      this.#throwAway = true;
     } else {
-      if (!this.#skipToWholePacket) this.#skipAsC(packet, fragmented);
-      else this.#throwAway = true;
+      this.#skipAsC(packet, fragmented);
     }
   }
 
   /** Keeps the last piece although its beginning is unknown, and assumes that fragment 1 begins a message. */
   #skipAsC({ bytes, view, offset, length }: ByteSpan, fragmented: number): void {
-    this.#throwAway = !(this.#throwAway && fragmented === 1);
+    const resumes = this.#throwAway && fragmented === 1;
+    this.#throwAway = !resumes;
     const count = view.getUint16(offset + TotempgHeader.countAt, true);
     const lastBytes = view.getUint16(offset + TotempgHeader.lengthsAt + 2 * (count - 1), true);
     if (count > 1) this.#keptBytes = 0;

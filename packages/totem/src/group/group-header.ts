@@ -2,16 +2,21 @@ import type { ByteSpan } from "@corosync/codec";
 
 /** The most groups that one message may name (spec totem 14.2). */
 const GROUPS_MAX = 32;
+/** A group list is a count, the length of each name, and then the names. */
+const COUNT_BYTES = 2;
+const LENGTH_BYTES = 2;
+/** The offset of the name in a list of one group. */
+const SOLE_NAME_AT = COUNT_BYTES + LENGTH_BYTES;
 
 /** The group list that starts a message to one group: count u16, length u16, name. */
 export function groupPrefix(name: string): Uint8Array {
   const bytes = new TextEncoder().encode(name);
   if (bytes.length === 0 || bytes.length > 0xffff)
     throw new RangeError(`a group name must be between 1 and 65535 bytes long, but is ${bytes.length}`);
-  const prefix = new Uint8Array(4 + bytes.length);
+  const prefix = new Uint8Array(SOLE_NAME_AT + bytes.length);
   new DataView(prefix.buffer).setUint16(0, 1, true);
-  new DataView(prefix.buffer).setUint16(2, bytes.length, true);
-  prefix.set(bytes, 4);
+  new DataView(prefix.buffer).setUint16(COUNT_BYTES, bytes.length, true);
+  prefix.set(bytes, SOLE_NAME_AT);
   return prefix;
 }
 
@@ -23,25 +28,26 @@ export function startsWithPrefix(message: ByteSpan, prefix: Uint8Array): boolean
   return true;
 }
 
-/** Length of the group list of a message to any number of groups, or -1 when it does not fit the message. */
-export function groupListLength(message: ByteSpan): number {
+/** Length of the group list of a message to any number of groups, or null when it does not fit the message. */
+export function groupListLength(message: ByteSpan): number | null {
   const { view, offset, length } = message;
-  if (length < 2) return -1;
+  if (length < COUNT_BYTES) return null;
   const count = view.getUint16(offset, true);
-  if (count === 0 || count > GROUPS_MAX || length < 2 + 2 * count) return -1;
-  let total = 2 + 2 * count;
-  for (let i = 0; i < count; i++) total += view.getUint16(offset + 2 + 2 * i, true);
-  return total <= length ? total : -1;
+  let total = COUNT_BYTES + LENGTH_BYTES * count;
+  if (count === 0 || count > GROUPS_MAX || length < total) return null;
+  for (let i = 0; i < count; i++) total += view.getUint16(offset + COUNT_BYTES + LENGTH_BYTES * i, true);
+  return total <= length ? total : null;
 }
 
 /** Whether the group list of a message, checked by `groupListLength`, names the group of `prefix`. */
 export function namesGroup(message: ByteSpan, prefix: Uint8Array): boolean {
   const { bytes, view, offset } = message;
   const count = view.getUint16(offset, true);
-  let at = offset + 2 + 2 * count;
+  let at = offset + COUNT_BYTES + LENGTH_BYTES * count;
   for (let i = 0; i < count; i++) {
-    const length = view.getUint16(offset + 2 + 2 * i, true);
-    if (length === prefix.length - 4 && bytesEqual(bytes, at, prefix, 4, length)) return true;
+    const length = view.getUint16(offset + COUNT_BYTES + LENGTH_BYTES * i, true);
+    if (length === prefix.length - SOLE_NAME_AT && bytesEqual(bytes, at, prefix, SOLE_NAME_AT, length))
+      return true;
     at += length;
   }
   return false;

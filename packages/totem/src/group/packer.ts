@@ -2,11 +2,16 @@ import type { ByteSpan } from "@corosync/codec";
 
 /** Header of a totempg packet before its lengths (spec totem 14.1). */
 export const TotempgHeader = {
+  versionAt: 0,
+  typeAt: 2,
   fragmentedAt: 4,
   continuationAt: 5,
   countAt: 6,
   lengthsAt: 8,
 } as const;
+
+/** The size of each entry in a packet's list of lengths. */
+const LENGTH_BYTES = 2;
 
 /** Fragment numbers run from 1 to 255; 0 means that no message continues. */
 const FRAGMENT_MAX = 255;
@@ -93,26 +98,30 @@ export class Packer {
     let fragmented = 0;
     while (count < fifo.count && fragmented === 0) {
       const length = fifo.lengthOf(count);
-      const room = budget - used - 2;
+      const room = budget - used - LENGTH_BYTES;
       if (room <= 0) break;
-      // A message that must stay whole waits for the next packet. It is split only if no packet can hold it.
-      if (length > room && count > 0 && fifo.isWhole(count) && length <= budget - 2) break;
-      if (length > room && !(count === 0 && this.midMessage) && !canBegin(length, room)) break;
+      if (length > room) {
+        // A message that must stay whole waits for the next packet. It is split only if no packet can hold it.
+        const fitsEmptyPacket = length <= budget - LENGTH_BYTES;
+        if (count > 0 && fifo.isWhole(count) && fitsEmptyPacket) break;
+        const isBegun = count === 0 && this.midMessage;
+        if (!isBegun && !canBegin(length, room)) break;
+      }
       const piece = Math.min(length, room);
-      view.setUint16(offset + TotempgHeader.lengthsAt + 2 * count, piece, true);
+      view.setUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * count, piece, true);
       if (piece < length) fragmented = (this.#continuation % FRAGMENT_MAX) + 1;
       count++;
-      used += 2 + piece;
+      used += LENGTH_BYTES + piece;
       dataBytes += piece;
       if (this.#continuesOldMessage && count === 1) break;
     }
     if (count === 0) return 0;
-    view.setInt16(offset, 0, true);
-    view.setInt16(offset + 2, 0, true);
+    view.setInt16(offset + TotempgHeader.versionAt, 0, true);
+    view.setInt16(offset + TotempgHeader.typeAt, 0, true);
     view.setUint8(offset + TotempgHeader.fragmentedAt, fragmented);
     view.setUint8(offset + TotempgHeader.continuationAt, this.#continuation);
     view.setUint16(offset + TotempgHeader.countAt, count, true);
-    const headerBytes = TotempgHeader.lengthsAt + 2 * count;
+    const headerBytes = TotempgHeader.lengthsAt + LENGTH_BYTES * count;
     fifo.take(target, offset + headerBytes, dataBytes);
     this.#continuation = fragmented;
     if (fragmented === 0) this.#continuesOldMessage = false;
@@ -233,8 +242,8 @@ export class MessageFifo {
   }
 
   #addEntry(length: number, whole: boolean): void {
-    this.#lengths[(this.#messageHead + this.#messageCount) & (this.#lengths.length - 1)] =
-      length + (whole ? WHOLE : 0);
+    const tail = (this.#messageHead + this.#messageCount) & (this.#lengths.length - 1);
+    this.#lengths[tail] = length + (whole ? WHOLE : 0);
     this.#messageCount++;
   }
 

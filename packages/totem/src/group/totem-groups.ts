@@ -174,7 +174,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     const length = header.length + (payload?.length ?? 0);
     const { fifo } = this.#queueInUse;
     if (length > MESSAGE_BYTES_MAX || fifo.byteLength + prefix.length + length > QUEUE_BYTES) return false;
-    fifo.push(prefix, header, payload, payload === undefined && this.#transitions === "synchronized");
+    const staysWhole = payload === undefined && this.#transitions === "synchronized";
+    fifo.push(prefix, header, payload, staysWhole);
     this.#updateLevel();
     this.ring.wakeHeldToken();
     return true;
@@ -286,7 +287,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   #deliverToNamedGroups(nodeId: number): void {
     const { bytes, view, offset, length } = this.#message;
     const listLength = groupListLength(this.#message);
-    if (listLength < 0) {
+    if (listLength === null) {
       this.ring.malformed(
         `node ${nodeId}`,
         `totempg: group list does not fit in the message of ${length} bytes`,

@@ -101,8 +101,8 @@ export class VirtualNetwork {
 
   send(from: number, to: number, bytes: Uint8Array): void {
     if (from !== to) {
-      if (this.#partition && !this.#partition.some((side) => side.includes(from) && side.includes(to)))
-        return;
+      const areConnected = this.#partition?.some((side) => side.includes(from) && side.includes(to)) ?? true;
+      if (!areConnected) return;
       if (!this.filter({ from, to, bytes })) return;
       if (this.random() < this.loss) return;
     }
@@ -153,13 +153,14 @@ export class VirtualNetwork {
 
   /** Whether all these nodes are in one stable ring of exactly themselves. */
   isRing(nodeIds: readonly number[]): boolean {
-    const nodes = nodeIds.map((id) => this.nodes.get(id)!);
-    const first = nodes[0]!.totem;
-    return nodes.every(
-      ({ totem }) =>
-        totem.state === "operational" &&
-        totem.ringId.sequence === first.ringId.sequence &&
-        totem.members.join() === [...nodeIds].sort((a, b) => a - b).join(),
+    const members = nodeIds.toSorted((a, b) => a - b).join();
+    const totems = nodeIds.map((id) => this.nodes.get(id)?.totem);
+    const sequence = totems[0]?.ringId.sequence;
+    return totems.every(
+      (totem) =>
+        totem?.state === "operational" &&
+        totem.ringId.sequence === sequence &&
+        totem.members.join() === members,
     );
   }
 }
@@ -196,7 +197,7 @@ export class VirtualNode implements RingEnvironment {
       },
       configurationChanged: ({ reason, ...change }) => {
         this.seen.push({ kind: "change", change });
-        if (change.kind === "regular") this.reasons.push(reason!);
+        if (change.kind === "regular" && reason !== undefined) this.reasons.push(reason);
         if (change.kind === "regular" && this.acknowledge) {
           network.schedule(network.nowMs, () => this.totem.groups.acknowledgeTransition());
         }

@@ -114,7 +114,7 @@ export class KnetTransport implements Transport {
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    // C receivers expect their own id in the header of a unicast packet.
+    // C receivers expect their own id in the header of a unicast packet. It is little-endian, and set without a DataView.
     const packet = token.slice(0, length);
     for (let i = 0; i < 4; i++) packet[TARGET_NODE_ID_AT + i] = nodeId >>> (8 * i);
     this.knet.send(nodeId, packet);

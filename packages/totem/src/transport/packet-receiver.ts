@@ -22,7 +22,9 @@ export class PacketReceiver {
   readonly #removed = new Set<string>();
   /** The last address of each former member. */
   readonly #removedNodes = new Map<number, string>();
+  /** All packets from these addresses are dropped. */
   #unheard: ReadonlySet<string> = new Set();
+  /** The addresses of the nodes whose packets are dropped although a member that is heard shares the address. */
   #unheardNodes: ReadonlyMap<number, string> = new Map();
   #closed = false;
   /** The receiver of the packets. Packets that arrive before it is set are lost. */
@@ -53,9 +55,11 @@ export class PacketReceiver {
 
   /** Replaces the peers. Packets from former members are dropped until they are listed again. */
   setPeers(peers: readonly Peer[]): void {
-    for (const { nodeId, address } of this.#blocksRemoved ? this.#peers : []) {
-      this.#removed.add(address);
-      this.#removedNodes.set(nodeId, address);
+    if (this.#blocksRemoved) {
+      for (const { nodeId, address } of this.#peers) {
+        this.#removed.add(address);
+        this.#removedNodes.set(nodeId, address);
+      }
     }
     for (const { nodeId, address } of peers) {
       this.#removed.delete(address);
@@ -68,17 +72,23 @@ export class PacketReceiver {
   }
 
   #refilter(): void {
-    const blocked = this.#peers.filter(({ nodeId }) => this.#blocked.includes(nodeId));
-    const heard = new Set(
-      this.#peers.filter((peer) => !blocked.includes(peer)).map(({ address }) => address),
-    );
-    const nodes = [
-      ...this.#removedNodes,
-      ...blocked.map(({ nodeId, address }) => [nodeId, address] as const),
-    ];
-    const addresses = [...this.#removed, ...blocked.map(({ address }) => address)];
-    this.#unheard = new Set(addresses.filter((address) => !heard.has(address)));
-    this.#unheardNodes = new Map(nodes.filter(([, address]) => heard.has(address)));
+    const addresses = new Set(this.#removed);
+    const nodes = new Map(this.#removedNodes);
+    const heard = new Set<string>();
+    for (const { nodeId, address } of this.#peers) {
+      if (this.#blocked.includes(nodeId)) {
+        addresses.add(address);
+        nodes.set(nodeId, address);
+      } else {
+        heard.add(address);
+      }
+    }
+    for (const address of heard) addresses.delete(address);
+    for (const [nodeId, address] of nodes) {
+      if (!heard.has(address)) nodes.delete(nodeId);
+    }
+    this.#unheard = addresses;
+    this.#unheardNodes = nodes;
   }
 
   close(): void {
@@ -93,7 +103,8 @@ export class PacketReceiver {
     // An empty datagram only tests whether the port is open.
     if (length === 0) return;
     const { receiver } = this;
-    if (receiver === null || this.#closed || (this.#unheard.size > 0 && this.#unheard.has(from))) return;
+    if (receiver === null || this.#closed) return;
+    if (this.#unheard.size > 0 && this.#unheard.has(from)) return;
     if (this.#envelope === null || this.#opened === null) {
       if (bytes !== this.#span.bytes)
         this.#span.pointAt(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), 0, 0);

@@ -15,7 +15,13 @@ const BARE: PacketSeal = {
   seal: (packet, length) => packet.slice(0, length),
 };
 
-/** @param capacity see `SealedSender`, also for `packetBytes` */
+/** How many sealed batches can be in use at a time. */
+const BUFFER_COUNT = 4;
+
+/**
+ * @param capacity the number of packets in the largest batch
+ * @param packetBytes the length of the longest packet that this node makes
+ */
 export function packetSeal(
   envelope: PacketEnvelope | null,
   capacity: number,
@@ -44,7 +50,7 @@ class SealedSender implements PacketSeal {
     this.#envelope = envelope;
     this.#packetBytes = packetBytes;
     this.#slotBytes = envelope.sealedLength(packetBytes);
-    this.#buffers = Array.from({ length: 4 }, () => this.#newBuffer(capacity));
+    this.#buffers = Array.from({ length: BUFFER_COUNT }, () => this.#newBuffer(capacity));
   }
 
   #newBuffer(capacity: number): PacketBatch {
@@ -67,7 +73,8 @@ class SealedSender implements PacketSeal {
     slots.count = 0;
     for (let i = 0; i < plain.count; i++) {
       const at = i * this.#slotBytes;
-      slots.add(at, this.#envelope.seal(plain.bytes, plain.offsets[i]!, plain.lengths[i]!, slots.bytes, at));
+      const length = this.#envelope.seal(plain.bytes, plain.offsets[i]!, plain.lengths[i]!, slots.bytes, at);
+      slots.add(at, length);
     }
     return slots;
   }

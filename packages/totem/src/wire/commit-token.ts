@@ -4,8 +4,16 @@ import { PacketType, writeHeader } from "./header.ts";
 import { PROCESSOR_COUNT_MAX } from "./join.ts";
 import { NO_RING, readRingId, writeRingId } from "./ring-id-field.ts";
 
+const TOKEN_SEQ_AT = 13;
+const RING_ID_AT = 17;
+const MEMBER_INDEX_AT = 33;
+const COUNT_AT = 37;
 const ADDRESSES_AT = 41;
 const ADDRESS_BYTES = 4;
+/** Offsets within an entry, which begins with a ring id. */
+const ENTRY_ARU_AT = 12;
+const ENTRY_HIGH_DELIVERED_AT = 16;
+const ENTRY_RECEIVED_AT = 20;
 const ENTRY_BYTES = 24;
 
 /** The part of the commit token in which a member describes its old ring. */
@@ -41,8 +49,8 @@ export function decodeCommitToken({ view, offset, length }: ByteSpan): CommitTok
   };
   if (length < ADDRESSES_AT)
     fault("length", `${length} bytes is too short; expected at least ${ADDRESSES_AT}`);
-  const memberIndex = view.getInt32(offset + 33, true);
-  const count = view.getInt32(offset + 37, true);
+  const memberIndex = view.getInt32(offset + MEMBER_INDEX_AT, true);
+  const count = view.getInt32(offset + COUNT_AT, true);
   if (count < 1 || count > PROCESSOR_COUNT_MAX)
     fault("addr_entries", `must be between 1 and ${PROCESSOR_COUNT_MAX}, but is ${count}`);
   if (memberIndex < 0 || memberIndex > count)
@@ -62,14 +70,14 @@ export function decodeCommitToken({ view, offset, length }: ByteSpan): CommitTok
     entries.push({
       // Entries that nobody has filled may hold anything after a byte order conversion (spec totem 2.8).
       ringId: i < memberIndex ? readRingId(view, at, "memb_commit_token") : NO_RING,
-      aru: view.getUint32(at + 12, true),
-      highDelivered: view.getUint32(at + 16, true),
-      received: view.getUint32(at + 20, true) !== 0,
+      aru: view.getUint32(at + ENTRY_ARU_AT, true),
+      highDelivered: view.getUint32(at + ENTRY_HIGH_DELIVERED_AT, true),
+      received: view.getUint32(at + ENTRY_RECEIVED_AT, true) !== 0,
     });
   }
   return {
-    tokenSeq: view.getUint32(offset + 13, true),
-    ringId: readRingId(view, offset + 17, "memb_commit_token"),
+    tokenSeq: view.getUint32(offset + TOKEN_SEQ_AT, true),
+    ringId: readRingId(view, offset + RING_ID_AT, "memb_commit_token"),
     memberIndex,
     members,
     entries,
@@ -82,18 +90,18 @@ export function encodeCommitToken(token: CommitToken, nodeId: number): Uint8Arra
   const bytes = new Uint8Array(ADDRESSES_AT + count * (ADDRESS_BYTES + ENTRY_BYTES));
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.commitToken, 0, nodeId);
-  view.setUint32(13, token.tokenSeq, true);
-  writeRingId(view, 17, token.ringId);
-  view.setInt32(33, token.memberIndex, true);
-  view.setInt32(37, count, true);
+  view.setUint32(TOKEN_SEQ_AT, token.tokenSeq, true);
+  writeRingId(view, RING_ID_AT, token.ringId);
+  view.setInt32(MEMBER_INDEX_AT, token.memberIndex, true);
+  view.setInt32(COUNT_AT, count, true);
   for (let i = 0; i < count; i++) {
     const entry = token.entries[i]!;
     view.setUint32(ADDRESSES_AT + ADDRESS_BYTES * i, token.members[i]!, true);
     const at = ADDRESSES_AT + ADDRESS_BYTES * count + ENTRY_BYTES * i;
     writeRingId(view, at, entry.ringId);
-    view.setUint32(at + 12, entry.aru, true);
-    view.setUint32(at + 16, entry.highDelivered, true);
-    view.setUint32(at + 20, entry.received ? 1 : 0, true);
+    view.setUint32(at + ENTRY_ARU_AT, entry.aru, true);
+    view.setUint32(at + ENTRY_HIGH_DELIVERED_AT, entry.highDelivered, true);
+    view.setUint32(at + ENTRY_RECEIVED_AT, entry.received ? 1 : 0, true);
   }
   return bytes;
 }

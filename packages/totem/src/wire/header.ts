@@ -10,8 +10,9 @@ const MAGIC = 0xc070;
 const MAGIC_SWAPPED = 0x70c0;
 const VERSION = 3;
 
+const VERSION_AT = 2;
 export const TYPE_AT = 3;
-const ENCAPSULATED_AT = 4;
+export const ENCAPSULATED_AT = 4;
 export const NODE_ID_AT = 5;
 /** The offset of the receiver's node id, which only knet sets; 0 means all nodes. */
 export const TARGET_NODE_ID_AT = 9;
@@ -39,7 +40,7 @@ export function checkHeader(view: DataView, offset: number, length: number): num
   if (length < HEADER_BYTES) return HeaderFault.tooShort;
   const magic = view.getUint16(offset, true);
   if (magic !== MAGIC) return magic === MAGIC_SWAPPED ? HeaderFault.otherByteOrder : HeaderFault.badMagic;
-  if (view.getInt8(offset + 2) !== VERSION) return HeaderFault.badVersion;
+  if (view.getInt8(offset + VERSION_AT) !== VERSION) return HeaderFault.badVersion;
   const type = view.getInt8(offset + TYPE_AT);
   return type >= PacketType.orfToken && type <= PacketType.holdCancel ? type : HeaderFault.badType;
 }
@@ -64,7 +65,7 @@ export function writeHeader(
   nodeId: number,
 ): void {
   view.setUint16(offset, MAGIC, true);
-  view.setInt8(offset + 2, VERSION);
+  view.setInt8(offset + VERSION_AT, VERSION);
   view.setInt8(offset + TYPE_AT, type);
   view.setInt8(offset + ENCAPSULATED_AT, encapsulated);
   view.setUint32(offset + NODE_ID_AT, nodeId, true);
@@ -79,7 +80,7 @@ export function describeHeaderFault(fault: number, packet: ByteSpan): string {
     case HeaderFault.otherByteOrder:
       return "message in the other byte order: mixed-endian clusters are not supported";
     case HeaderFault.badVersion:
-      return `message has unsupported version ${packet.view.getInt8(packet.offset + 2)}`;
+      return `message has unsupported version ${packet.view.getInt8(packet.offset + VERSION_AT)}`;
     case HeaderFault.badType:
       return `message has wrong type ${packet.view.getInt8(packet.offset + TYPE_AT)}`;
     default:

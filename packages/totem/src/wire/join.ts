@@ -5,7 +5,12 @@ import { readRingSequence, writeRingSequence } from "./ring-id-field.ts";
 /** The most members of a ring, and the most entries in each list of a join. */
 export const PROCESSOR_COUNT_MAX = 384;
 
+const PROCESSOR_COUNT_AT = 17;
+const FAILED_COUNT_AT = 21;
+const RING_SEQUENCE_AT = 25;
 const LISTS_AT = 33;
+/** The size of a node id, and of a count. */
+const WORD_BYTES = 4;
 /** The node id that marks a join as a leave message (spec totem 2.6). */
 const LEAVE_NODE_ID = 0;
 
@@ -29,12 +34,12 @@ export interface Join {
 
 function readNodeIds(view: DataView, offset: number, count: number): number[] {
   const ids = new Array<number>(count);
-  for (let i = 0; i < count; i++) ids[i] = view.getUint32(offset + 4 * i, true);
+  for (let i = 0; i < count; i++) ids[i] = view.getUint32(offset + WORD_BYTES * i, true);
   return ids;
 }
 
 function writeNodeIds(view: DataView, offset: number, ids: readonly number[]): void {
-  for (let i = 0; i < ids.length; i++) view.setUint32(offset + 4 * i, ids[i]!, true);
+  for (let i = 0; i < ids.length; i++) view.setUint32(offset + WORD_BYTES * i, ids[i]!, true);
 }
 
 /** @throws CodecError naming the field at fault */
@@ -45,8 +50,8 @@ export function decodeJoin({ view, offset, length }: ByteSpan): Join {
       "length",
       `${length} bytes is too short; expected at least ${LISTS_AT}`,
     );
-  const processors = view.getUint32(offset + 17, true);
-  const failed = view.getUint32(offset + 21, true);
+  const processors = view.getUint32(offset + PROCESSOR_COUNT_AT, true);
+  const failed = view.getUint32(offset + FAILED_COUNT_AT, true);
   if (processors > PROCESSOR_COUNT_MAX)
     throw new CodecError(
       "memb_join",
@@ -59,42 +64,50 @@ export function decodeJoin({ view, offset, length }: ByteSpan): Join {
       "failed_list_entries",
       `must be at most ${PROCESSOR_COUNT_MAX}, but is ${failed}`,
     );
-  if (LISTS_AT + 4 * (processors + failed) > length) {
+  if (LISTS_AT + WORD_BYTES * (processors + failed) > length) {
     throw new CodecError(
       "memb_join",
       "lists",
       `${processors} + ${failed} entries do not fit in ${length} bytes`,
     );
   }
-  const listsEnd = LISTS_AT + 4 * (processors + failed);
-  // The extension holds the number of unlisted nodes, their ids, and then the ids of the unheard nodes.
-  const extensionIds = ((length - listsEnd) >> 2) - 1;
-  const unlisted =
-    extensionIds < 0
-      ? 0
-      : Math.min(view.getUint32(offset + listsEnd, true), extensionIds, PROCESSOR_COUNT_MAX);
-  const unheard = Math.min(Math.max(0, extensionIds - unlisted), PROCESSOR_COUNT_MAX);
+  const listsEnd = LISTS_AT + WORD_BYTES * (processors + failed);
+  const { unlisted, unheard } = readExtension(view, offset + listsEnd, length - listsEnd);
   return {
     systemFrom: view.getUint32(offset + HEADER_BYTES, true),
     leave: view.getUint32(offset + NODE_ID_AT, true) === LEAVE_NODE_ID,
-    ringSequence: readRingSequence(view, offset + 25, "memb_join"),
+    ringSequence: readRingSequence(view, offset + RING_SEQUENCE_AT, "memb_join"),
     processors: readNodeIds(view, offset + LISTS_AT, processors),
-    failed: readNodeIds(view, offset + LISTS_AT + 4 * processors, failed),
-    unlisted: extensionIds < 0 ? null : readNodeIds(view, offset + listsEnd + 4, unlisted),
-    unheard: readNodeIds(view, offset + listsEnd + 4 * (1 + unlisted), unheard),
+    failed: readNodeIds(view, offset + LISTS_AT + WORD_BYTES * processors, failed),
+    unlisted,
+    unheard,
+  };
+}
+
+/** The extension holds the number of unlisted nodes, their ids, and then the ids of the unheard nodes. */
+function readExtension(view: DataView, offset: number, length: number): Pick<Join, "unlisted" | "unheard"> {
+  if (length < WORD_BYTES) return { unlisted: null, unheard: [] };
+  const idsAt = offset + WORD_BYTES;
+  const idCount = Math.floor(length / WORD_BYTES) - 1;
+  const unlistedCount = Math.min(view.getUint32(offset, true), idCount, PROCESSOR_COUNT_MAX);
+  const unheardCount = Math.min(idCount - unlistedCount, PROCESSOR_COUNT_MAX);
+  return {
+    unlisted: readNodeIds(view, idsAt, unlistedCount),
+    unheard: readNodeIds(view, idsAt + WORD_BYTES * unlistedCount, unheardCount),
   };
 }
 
 export function encodeJoin(join: Join): Uint8Array {
   const { processors, failed, unlisted, unheard } = join;
-  const lists = [processors, failed, ...(unlisted === null ? [] : [[unlisted.length], unlisted, unheard])];
-  const bytes = new Uint8Array(LISTS_AT + 4 * lists.reduce((sum, { length }) => sum + length, 0));
+  const extension = unlisted === null ? [] : [unlisted.length, ...unlisted, ...unheard];
+  const words = [...processors, ...failed, ...extension];
+  const bytes = new Uint8Array(LISTS_AT + WORD_BYTES * words.length);
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.join, 0, join.leave ? LEAVE_NODE_ID : join.systemFrom);
   view.setUint32(HEADER_BYTES, join.systemFrom, true);
-  view.setUint32(17, processors.length, true);
-  view.setUint32(21, failed.length, true);
-  writeRingSequence(view, 25, join.ringSequence);
-  writeNodeIds(view, LISTS_AT, lists.flat());
+  view.setUint32(PROCESSOR_COUNT_AT, processors.length, true);
+  view.setUint32(FAILED_COUNT_AT, failed.length, true);
+  writeRingSequence(view, RING_SEQUENCE_AT, join.ringSequence);
+  writeNodeIds(view, LISTS_AT, words);
   return bytes;
 }

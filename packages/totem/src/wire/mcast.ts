@@ -1,5 +1,5 @@
 import type { RingId } from "@corosync/virtual-synchrony";
-import { PacketType, writeHeader } from "./header.ts";
+import { ENCAPSULATED_AT, PacketType, writeHeader } from "./header.ts";
 import { writeRingId } from "./ring-id-field.ts";
 
 /** A mcast: 45 bytes, then the payload (spec totem 2.4). Stored and retransmitted as it was sent. */
@@ -8,6 +8,7 @@ export const Mcast = {
   seqAt: 17,
   thisSeqnoAt: 21,
   ringIdAt: 25,
+  unusedNodeIdAt: 37,
   guaranteeAt: 41,
   payloadAt: 45,
 } as const;
@@ -23,7 +24,7 @@ export function mcastFault(view: DataView, offset: number, length: number): stri
   if (length < Mcast.payloadAt)
     return `mcast: ${length} bytes is too short; expected at least ${Mcast.payloadAt}`;
   if (length > FRAME_BYTES_MAX) return `mcast: ${length} bytes exceeds the limit of ${FRAME_BYTES_MAX}`;
-  const encapsulated = view.getInt8(offset + 4);
+  const encapsulated = view.getInt8(offset + ENCAPSULATED_AT);
   if (encapsulated !== Encapsulated.recovery && encapsulated !== Encapsulated.normal) {
     return `mcast.encapsulated: ${encapsulated}`;
   }
@@ -44,6 +45,6 @@ export function writeMcastHeader(
   view.setUint32(offset + Mcast.seqAt, seq, true);
   view.setInt32(offset + Mcast.thisSeqnoAt, thisSeqno, true);
   writeRingId(view, offset + Mcast.ringIdAt, ringId);
-  view.setUint32(offset + 37, 0, true);
+  view.setUint32(offset + Mcast.unusedNodeIdAt, 0, true);
   view.setInt32(offset + Mcast.guaranteeAt, 0, true);
 }

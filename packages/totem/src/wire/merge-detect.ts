@@ -1,8 +1,10 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { HEADER_BYTES, PacketType, writeHeader } from "./header.ts";
+import { PacketType, writeHeader } from "./header.ts";
 import { readRingId, writeRingId } from "./ring-id-field.ts";
 
+const SYSTEM_FROM_AT = 13;
+const RING_ID_AT = 17;
 const LENGTH = 29;
 
 /** Announces a ring to the nodes outside it (spec totem 2.5). */
@@ -20,8 +22,8 @@ export function decodeMergeDetect({ view, offset, length }: ByteSpan): MergeDete
       `${length} bytes is too short; expected at least ${LENGTH}`,
     );
   return {
-    systemFrom: view.getUint32(offset + HEADER_BYTES, true),
-    ringId: readRingId(view, offset + 17, "memb_merge_detect"),
+    systemFrom: view.getUint32(offset + SYSTEM_FROM_AT, true),
+    ringId: readRingId(view, offset + RING_ID_AT, "memb_merge_detect"),
   };
 }
 
@@ -29,7 +31,7 @@ export function encodeMergeDetect({ systemFrom, ringId }: MergeDetect): Uint8Arr
   const bytes = new Uint8Array(LENGTH);
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.mergeDetect, 0, systemFrom);
-  view.setUint32(HEADER_BYTES, systemFrom, true);
-  writeRingId(view, 17, ringId);
+  view.setUint32(SYSTEM_FROM_AT, systemFrom, true);
+  writeRingId(view, RING_ID_AT, ringId);
   return bytes;
 }

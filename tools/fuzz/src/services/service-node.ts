@@ -172,7 +172,7 @@ export class ServiceNode {
     const known = this.#handlers.get(service);
     if (known !== undefined) return known;
     const { ring } = this;
-    const endpoint = new ServiceEndpoint(service, {
+    const endpoint = new ServiceEndpoint(service.ipcName ?? service.name, service, {
       isRingBusy: () => this.#executive.synchronizing || ring.queueLevel === "critical",
       accept: () => 0,
       requestWaits: () => undefined,

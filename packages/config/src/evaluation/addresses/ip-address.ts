@@ -1,5 +1,9 @@
 import { isIPv4, isIPv6 } from "node:net";
 
+const IPV6_GROUPS = 8;
+/** The first bytes of an IPv4-mapped IPv6 address. */
+const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
+
 /** Version of the internet protocol. */
 export type IpFamily = "ipv4" | "ipv6";
 
@@ -32,15 +36,14 @@ export function sameAddress(a: IpAddress, b: IpAddress): boolean {
 
 /** Extracts the IPv4 address from an IPv4-mapped IPv6 address (`::ffff:192.0.2.1`), or returns null. */
 export function mappedIpv4({ family, bytes }: IpAddress): IpAddress | null {
-  const mapped =
-    family === "ipv6" && bytes.subarray(0, 12).every((byte, at) => byte === (at < 10 ? 0 : 0xff));
-  return mapped ? ipAddress(bytes.subarray(12)) : null;
+  const mapped = family === "ipv6" && MAPPED_PREFIX.every((byte, at) => bytes[at] === byte);
+  return mapped ? ipAddress(bytes.subarray(MAPPED_PREFIX.length)) : null;
 }
 
 /** Whether two addresses are in the network that a mask defines, all of one family. */
 export function sameNetwork(a: IpAddress, b: IpAddress, mask: IpAddress): boolean {
   if (a.family !== b.family || a.family !== mask.family) return false;
-  return mask.bytes.every((bits, index) => ((a.bytes[index]! ^ b.bytes[index]!) & bits) === 0);
+  return mask.bytes.every((bits, index) => (a.bytes[index]! & bits) === (b.bytes[index]! & bits));
 }
 
 /** Whether the address is in 127.0.0.0/8. */
@@ -54,18 +57,19 @@ export function isLoopback(address: string | null): boolean {
 }
 
 function ipv6Bytes(text: string): Uint8Array {
-  const [head, tail = []] = shortened(text)
-    .split("::")
-    .map((half) => half.split(":").filter((group) => group !== ""));
-  const zeros = new Array<string>(8 - head!.length - tail.length).fill("0");
-  const groups = [...head!, ...zeros, ...tail].map((group) => Number.parseInt(group, 16));
+  const groupsIn = (part: string) => (part === "" ? [] : part.split(":"));
+  const [head = [], tail = []] = shortened(text).split("::").map(groupsIn);
+  const zeros = new Array<string>(IPV6_GROUPS - head.length - tail.length).fill("0");
+  const groups = [...head, ...zeros, ...tail].map((group) => Number.parseInt(group, 16));
   return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & 0xff]));
 }
 
 function ipv6Text(bytes: Uint8Array): string {
-  const groups = Array.from({ length: 8 }, (_, i) => (bytes[2 * i]! << 8) | bytes[2 * i + 1]!);
-  const text = shortened(groups.map((group) => group.toString(16)).join(":"));
-  return /^::ffff:[^:]+:[^:]+$/.test(text) ? `::ffff:${bytes.subarray(12).join(".")}` : text;
+  if (MAPPED_PREFIX.every((byte, at) => bytes[at] === byte))
+    return `::ffff:${bytes.subarray(MAPPED_PREFIX.length).join(".")}`;
+  const view = new DataView(bytes.buffer, bytes.byteOffset);
+  const groups = Array.from({ length: IPV6_GROUPS }, (_, index) => view.getUint16(2 * index));
+  return shortened(groups.map((group) => group.toString(16)).join(":"));
 }
 
 /** Uses the URL parser to get the canonical form: hexadecimal groups without the longest run of zeros (RFC 5952). */

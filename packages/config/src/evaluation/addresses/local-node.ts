@@ -1,7 +1,7 @@
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { nodeKeys } from "../node-keys.ts";
-import { sameAddress } from "./ip-address.ts";
+import { type IpAddress, sameAddress } from "./ip-address.ts";
 import { allAddresses } from "./name-resolution.ts";
 
 interface Candidate {
@@ -52,19 +52,20 @@ function byHostName(candidates: readonly Candidate[], hostName: string): number 
 
 function byInterface(candidates: readonly Candidate[], environment: ConfigEnvironment): number | null {
   for (const { address, hostName: name } of environment.interfaces) {
-    const found =
-      (name === null ? null : (positionOf(candidates, name) ?? positionOf(candidates, firstLabel(name)))) ??
-      positionOf(candidates, address.text);
-    if (found !== null) return found;
+    const spellings = name === null ? [address.text] : [name, firstLabel(name), address.text];
+    for (const spelling of spellings) {
+      const found = positionOf(candidates, spelling);
+      if (found !== null) return found;
+    }
   }
   return null;
 }
 
 function byResolution(candidates: readonly Candidate[], environment: ConfigEnvironment): number | null {
-  const local = environment.interfaces;
-  const isLocal = ({ text }: Candidate): boolean =>
-    allAddresses(text, environment).some((found) => local.some(({ address }) => sameAddress(address, found)));
-  return candidates.find(isLocal)?.position ?? null;
+  const isOwn = (found: IpAddress) =>
+    environment.interfaces.some(({ address }) => sameAddress(address, found));
+  const local = candidates.find(({ text }) => allAddresses(text, environment).some(isOwn));
+  return local?.position ?? null;
 }
 
 function firstLabel(name: string): string {

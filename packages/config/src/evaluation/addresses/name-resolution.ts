@@ -72,9 +72,8 @@ export function automaticNodeId(
 /** The node id that comes from an IPv4 address; null for IPv6. */
 export function nodeIdOfAddress({ family, bytes }: IpAddress, map: ReadonlyConfigMap): number | null {
   if (family !== "ipv4") return null;
-  const [a = 0, b = 0, c = 0, d = 0] = bytes;
+  const number = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
   const clearHighBit = map.string("totem.clear_node_high_bit") === "yes";
-  const high = clearHighBit ? a & 0x7f : a;
-  const nodeId = ((high << 24) | (b << 16) | (c << 8) | d) >>> 0;
+  const nodeId = clearHighBit ? number & 0x7fff_ffff : number;
   return nodeId === 0xffff_ffff ? null : nodeId;
 }

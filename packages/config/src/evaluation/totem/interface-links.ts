@@ -12,7 +12,7 @@ import {
   totemError,
 } from "./totem-draft.ts";
 
-const LINK_KEY = /^totem\.interface\.([^.]+)\.(.+)$/;
+const LINK_KEY = /^totem\.interface\.(?<number>[^.]+)\.(?<name>.+)$/;
 
 /**
  * Gives each link of this node its `bindnetaddr` from the nodelist, which wins over a configured one
@@ -30,8 +30,9 @@ export function bindLinksFromNodelist(map: ConfigMap, localPosition: number): vo
  */
 export function readInterfaceLinks(draft: TotemDraft): void {
   for (const key of draft.map.keysUnder("totem.interface.")) {
-    const [, number = "", name = ""] = LINK_KEY.exec(key) ?? [];
-    if (name === "" || (draft.transport === "udp" && name !== "bindnetaddr")) continue;
+    const { number, name } = LINK_KEY.exec(key)?.groups ?? {};
+    if (number === undefined) continue;
+    if (draft.transport === "udp" && name !== "bindnetaddr") continue;
     const link = draft.link(linkNumber(number));
     // The first key of a link causes the whole link to be read.
     if (!link.configured) readLink(draft, link);
@@ -126,8 +127,8 @@ function publishMulticast({ map, configuredLinks }: TotemDraft): void {
  */
 function automaticMulticastAddress(clusterName: Uint8Array, linkNumber: number, family: IpFamily): IpAddress {
   let sum = 0;
-  for (const byte of clusterName) sum = ((sum << 1) + ((byte << 24) >> 24)) | 0;
-  const id = ((sum & 0xffff) + linkNumber) & 0xffff;
+  for (const signedByte of Int8Array.from(clusterName)) sum = (2 * sum + signedByte) & 0xffff;
+  const id = (sum + linkNumber) & 0xffff;
   // C uses "% 0xFF", so the last byte is never 255.
   if (family === "ipv4") return ipAddress(Uint8Array.of(239, 192, id >> 8, id % 0xff));
   const bytes = new Uint8Array(16);

@@ -26,9 +26,9 @@ function readLocalNodeId(draft: TotemDraft, position: number): void {
   if (transport === "knet")
     throw missingNodeId(position, "Knet requires an explicit nodeid for the local node");
   // If bindnetaddr is set and the node has no address, C uses the node's name as its address.
-  const fallback = map.string("totem.interface.0.bindnetaddr") === undefined ? "ring0_addr" : "name";
-  const address =
-    map.string(`nodelist.node.${position}.ring0_addr`) ?? map.string(`nodelist.node.${position}.${fallback}`);
+  let address = map.string(`nodelist.node.${position}.ring0_addr`);
+  if (map.string("totem.interface.0.bindnetaddr") !== undefined)
+    address ??= map.string(`nodelist.node.${position}.name`);
   const nodeId = automaticNodeId(address, map, environment);
   if (nodeId === null) throw missingNodeId(position, "An IPV6 network requires that a node ID be specified");
   draft.nodeId = nodeId;

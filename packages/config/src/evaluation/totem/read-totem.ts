@@ -97,12 +97,13 @@ function readListedNodes(draft: TotemDraft): void {
   if (map.number("totem.nodeid", "u32") !== undefined) draft.warnings.add("nodeIdSet");
   const nodeIsListed = map.string("nodelist.node.0.ring0_addr") !== undefined;
   const bindIsConfigured = map.string("totem.interface.0.bindnetaddr") !== undefined;
-  const localPosition = publishLocalNode(draft, nodeIsListed || !bindIsConfigured);
+  // C does not search for this node when only an interface section says what to bind.
+  const localPosition = nodeIsListed || !bindIsConfigured ? publishLocalNode(draft) : null;
   if (bindIsConfigured && nodeIsListed) draft.warnings.add("bindnetaddrIgnored");
   if (localPosition !== null) bindLinksFromNodelist(map, localPosition);
   readInterfaceLinks(draft);
   if (nodeIsListed || map.string("nodelist.node.0.name") !== undefined) {
-    readNodelist(draft, localPosition ?? publishLocalNode(draft, true));
+    readNodelist(draft, localPosition ?? publishLocalNode(draft));
   }
 }
 
@@ -119,10 +120,8 @@ function readTransport(map: ConfigMap, withoutNodelist: boolean): TransportName 
 /**
  * Finds this node and writes its position into the map. If it is not listed, we continue with the last node, as C does,
  * so errors in that node are reported before validation notices that this one is missing.
- * @param wanted false when only an interface section says what to bind, in which case C does not search
  */
-function publishLocalNode({ map, environment }: TotemDraft, wanted: boolean): number | null {
-  if (!wanted) return null;
+function publishLocalNode({ map, environment }: TotemDraft): number | null {
   const position = findLocalNode(map, environment);
   if (position === null) return nodePositions(map).at(-1) ?? null;
   map.setNumber("nodelist.local_node_pos", "u32", position);

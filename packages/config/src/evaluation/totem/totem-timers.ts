@@ -19,17 +19,19 @@ const KNET_NET_MTU_BYTES = 65536;
  * @param memberCount nodes that have an address on link 0
  */
 export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boolean) {
+  /** Reads a key, and publishes the value that takes effect. For most keys 0 stands for the default. */
   const u32 = (name: string, fallback: number, zero: "default" | "valid" = "default"): number => {
     const configured = map.number(`totem.${name}`, "u32");
-    const value =
-      configured === undefined || (configured === 0 && zero === "default") ? fallback : configured;
+    const isUnset = configured === undefined || (configured === 0 && zero === "default");
+    const value = isUnset ? fallback : configured;
     map.setNumber(`runtime.config.totem.${name}`, "u32", value);
     return value;
   };
   const tokenRetransmitsBeforeLossConst = u32("token_retransmits_before_loss_const", 4);
   const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? 0;
+  const scaledTokenMs = scaledToken(map, u32("token", 3000), memberCount);
   // The token timeout must not expire before the failure timeout.
-  const tokenTimeoutMs = Math.max(scaledToken(map, u32("token", 3000), memberCount), failureTimeoutMs);
+  const tokenTimeoutMs = Math.max(scaledTokenMs, failureTimeoutMs);
   map.setNumber("runtime.config.totem.token", "u32", tokenTimeoutMs);
   const tokenRetransmitMs = u32(
     "token_retransmit",
@@ -59,7 +61,7 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     netMtuBytes: map.number("totem.netmtu", "u32") || (knet ? KNET_NET_MTU_BYTES : UDP_NET_MTU_BYTES),
     cancelTokenHoldOnRetransmit: yesNo(map, "cancel_token_hold_on_retransmit", false),
     blockUnlistedIps: yesNo(map, "block_unlisted_ips", true),
-    // These are not keys of the C daemon.
+    // This is not a key of the C daemon.
     trustPortUnreachable: map.string("totem.trust_port_unreachable") === "yes",
   };
 }
@@ -95,7 +97,7 @@ function publishKnetGlobals(map: ConfigMap, u32: (name: string, fallback: number
 
 function yesNo(map: ConfigMap, name: string, fallback: boolean): boolean {
   const word = map.string(`totem.${name}`);
-  const value = word === "yes" || (word !== "no" && fallback);
+  const value = fallback ? word !== "no" : word === "yes";
   map.setNumber(`runtime.config.totem.${name}`, "u32", value ? 1 : 0);
   return value;
 }

@@ -113,7 +113,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   written(): void {}
 
   ended(error: Error | null): void {
-    this.sink.readOn?.();
+    this.sink.peerDisconnected?.();
     this.#paused = false;
     this.#poll();
     this.sink.ended(error);

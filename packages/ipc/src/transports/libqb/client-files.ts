@@ -129,12 +129,18 @@ class IncomingRingBuffer extends OpenedRingBuffer {
     this.#released = nextWord;
   }
 
-  /** Advances the read position by changing a single byte, if the result lies between the old and new positions. */
+  /**
+   * Advances the read position part of the way to `nextWord`. Only the write of a single byte is atomic, so one byte of
+   * the position is replaced, provided that the result lies between the old position and the new one.
+   */
   protected releaseSome(nextWord: number): void {
     const maxSteps = (nextWord - this.#released + this.wordCount) % this.wordCount;
+    // The more significant byte frees more room, so it is tried first.
     for (const byte of [2, 1]) {
-      const value = (nextWord >>> (8 * byte)) & 0xff;
-      const word = (this.#released & ~(0xff << (8 * byte))) | (value << (8 * byte));
+      const shift = 8 * byte;
+      const value = (nextWord >>> shift) & 0xff;
+      const otherBytes = this.#released & ~(0xff << shift);
+      const word = otherBytes | (value << shift);
       const steps = (word - this.#released + this.wordCount) % this.wordCount;
       if (steps === 0 || steps > maxSteps || word >= this.wordCount) continue;
       this.setHeaderByte(RingBufferHeader.readWord + byte, value);

@@ -9,6 +9,8 @@ const MESSAGE_COUNT = RingBufferHeader.messageCount / 4;
 /** A semaphore stores the number of waiting processes in the word after its value. */
 const WAITERS = MESSAGE_COUNT + 1;
 const FLOW_CONTROL = RingBufferHeader.flowControl / 4;
+/** The unit of `blocks` in the result of stat(2). */
+const BLOCK_BYTES = 512;
 const NOTHING = new Uint8Array(0);
 
 /**
@@ -100,7 +102,7 @@ export class MappedRingBuffer extends FileRingBuffer {
     if (this.#data !== null) return this.#bytes !== NOTHING;
     this.#data = this.#mapData();
     const { blocks, size } = fstatSync(this.#dataFile);
-    if (blocks * 512 >= size) this.#bytes = new Uint8Array(this.#data.memory());
+    if (blocks * BLOCK_BYTES >= size) this.#bytes = new Uint8Array(this.#data.memory());
     return this.#bytes !== NOTHING;
   }
 }

@@ -29,9 +29,9 @@ export function checkedPaths(announced: RingBufferPaths): RingBufferPaths {
   // Older daemons send names without a folder.
   if (folder === ".")
     return {
-      request: named(announced.request),
-      response: named(announced.response),
-      event: named(announced.event),
+      request: pathOfBareName(announced.request),
+      response: pathOfBareName(announced.response),
+      event: pathOfBareName(announced.event),
     };
   for (const kind of ["request", "response", "event"] as const) {
     const name = announced[kind].slice(folder.length + 1);
@@ -62,15 +62,18 @@ export function removeLeftovers(buffers: RingBufferPaths): void {
 /** Whether a process is alive. One that is exiting or a zombie still exists, but does not count. */
 function isRunning(pid: number): boolean {
   try {
+    const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
     // The command name may contain any character, and ends at the last parenthesis.
-    const fields = readFileSync(`/proc/${pid}/stat`, "latin1").split(") ").at(-1)!.split(" ");
-    return fields[0] !== "Z" && (Number(fields[6]) & EXITING) === 0;
+    const afterName = stat.slice(stat.lastIndexOf(") ") + 2).split(" ");
+    const state = afterName[0];
+    const flags = Number(afterName[6]);
+    return state !== "Z" && (flags & EXITING) === 0;
   } catch {
     return processExists(pid);
   }
 }
 
-function named(name: string): string {
+function pathOfBareName(name: string): string {
   if (name.includes("/")) throw foreignFile(name);
   return `/dev/shm/qb-${name}`;
 }

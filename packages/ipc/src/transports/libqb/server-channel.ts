@@ -218,10 +218,11 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
 
   /** Schedules a check for room, which clients do not signal. @param moved the number of messages just written */
   #schedulePoll(moved: number): void {
-    // Also when the queues are empty now: the connection may have more, which it hands over in its next turn.
+    // Progress restarts the back-off even if the queues are empty now, because the connection may hand over more.
     if (moved > 0) this.#pollMs = 0;
     if (this.#cancelPoll !== null || (this.#responses.isEmpty && this.#events.isEmpty)) return;
-    this.#pollMs = Math.min(2 * this.#pollMs || MIN_POLL_MS, MAX_POLL_MS);
+    const doubledMs = Math.max(2 * this.#pollMs, MIN_POLL_MS);
+    this.#pollMs = Math.min(doubledMs, MAX_POLL_MS);
     this.#cancelPoll = this.#loop.setTimer(this.#pollMs, () => {
       this.#cancelPoll = null;
       this.#guard(() => {

@@ -35,6 +35,8 @@ export function createLibqbConnection(
   };
 }
 
+/** What libqb writes to the first word of a new ring buffer (spec ipc 5.3). */
+const FRESH_BUFFER_WORD = 5;
 /** Where C programs and their daemon share memory. */
 const SHM_DIRECTORY = "/dev/shm";
 
@@ -136,7 +138,7 @@ function initRingBuffer(
   wordCount: number,
   semaphoreShared: number,
 ): void {
-  writeWord(data, 0, 5);
+  writeWord(data, 0, FRESH_BUFFER_WORD);
   writeWord(header, RingBufferHeader.wordCount, wordCount);
   writeWord(header, RingBufferHeader.referenceCount, 1);
   writeWord(header, RingBufferHeader.semaphoreShared, semaphoreShared);

@@ -76,8 +76,8 @@ export class MemoryChannel implements ByteChannel {
   sink: ByteSink = NO_SINK;
   #other: MemoryChannel = this;
   readonly #loop: TaskScheduler;
-  /** Bytes from the other end that were not received yet; null is the end of the stream. */
-  #inbox: (Uint8Array | null)[] = [];
+  /** Bytes from the other end that were not received yet, and the end of the stream. */
+  #inbox: (Uint8Array | "end")[] = [];
   #slab = new Uint8Array(0);
   #slabAt = 0;
   #paused = false;
@@ -130,7 +130,7 @@ export class MemoryChannel implements ByteChannel {
   end(): void {
     if (this.#endSent) return;
     this.#endSent = true;
-    this.#other.#put(null);
+    this.#other.#put("end");
     this.#schedule();
   }
 
@@ -141,7 +141,7 @@ export class MemoryChannel implements ByteChannel {
     this.#schedule();
   }
 
-  #put(item: Uint8Array | null): void {
+  #put(item: Uint8Array | "end"): void {
     if (this.#endReceived) return;
     this.#inbox.push(item);
     this.#schedule();
@@ -155,9 +155,10 @@ export class MemoryChannel implements ByteChannel {
 
   #deliver(): void {
     this.#scheduled = false;
-    while (!this.#paused && this.#inbox.length > 0) {
-      const item = this.#inbox.shift()!;
-      if (item === null) {
+    while (!this.#paused) {
+      const item = this.#inbox.shift();
+      if (item === undefined) break;
+      if (item === "end") {
         this.#endReceived = true;
         this.#inbox = [];
         this.sink.ended(null);

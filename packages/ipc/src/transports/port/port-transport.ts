@@ -54,21 +54,21 @@ export function connectPort(
   });
 }
 
-/** Data, the end of the stream (null), or the number of writes that the other end has received. */
-type PortMessage = Uint8Array | null | number;
+/** Data, the end of the stream, or the number of writes that the other end has received. */
+type PortMessage = Uint8Array | "end" | number;
 
 /** A message port as a byte channel, for two threads of one program. */
 class PortChannel implements ByteChannel {
   sink: ByteSink = NO_SINK;
   readonly #port: MessagePort;
   /** Messages that arrived while the channel was paused. */
-  #inbox: (Uint8Array | null)[] = [];
+  #inbox: (Uint8Array | "end")[] = [];
   #paused = false;
   #endSent = false;
   #endReceived = false;
   #closed = false;
   /** The number of writes received in this turn. They are acknowledged together. */
-  #taken = 0;
+  #unacknowledged = 0;
 
   constructor(port: MessagePort) {
     this.#port = port;
@@ -77,7 +77,7 @@ class PortChannel implements ByteChannel {
       this.#closed = true;
       this.#paused = false;
       // The other thread may have exited without ending the stream.
-      if (!this.#endReceived) this.#inbox.push(null);
+      if (!this.#endReceived) this.#inbox.push("end");
       this.#deliver();
       this.sink.gone();
     });
@@ -102,7 +102,7 @@ class PortChannel implements ByteChannel {
   end(): void {
     if (this.#endSent) return;
     this.#endSent = true;
-    this.#port.postMessage(null);
+    this.#port.postMessage("end");
     if (this.#endReceived) this.#port.close();
   }
 
@@ -115,27 +115,30 @@ class PortChannel implements ByteChannel {
   }
 
   readonly #receive = (message: PortMessage): void => {
-    if (typeof message === "number") for (let i = 0; i < message; i++) this.sink.written();
-    else {
+    if (typeof message === "number") {
+      for (let i = 0; i < message; i++) this.sink.written();
+    } else {
       this.#inbox.push(message);
       this.#deliver();
     }
   };
 
   #deliver(): void {
-    while (!this.#paused && this.#inbox.length > 0) {
-      const bytes = this.#inbox.shift()!;
-      if (bytes === null) this.#end();
+    while (!this.#paused) {
+      const bytes = this.#inbox.shift();
+      if (bytes === undefined) break;
+      if (bytes === "end") this.#end();
       else {
-        if (this.#taken++ === 0) setImmediate(() => this.#acknowledge());
+        if (this.#unacknowledged === 0) setImmediate(() => this.#acknowledge());
+        this.#unacknowledged++;
         this.sink.received(bytes);
       }
     }
   }
 
   #acknowledge(): void {
-    if (!this.#closed) this.#port.postMessage(this.#taken);
-    this.#taken = 0;
+    if (!this.#closed) this.#port.postMessage(this.#unacknowledged);
+    this.#unacknowledged = 0;
   }
 
   #end(): void {

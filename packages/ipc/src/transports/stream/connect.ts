@@ -117,7 +117,7 @@ export function performHandshake(
       }
       const client = new IpcClient(transport, outcome, clientLoop, options.limits);
       transport.sink = client;
-      onCloseWhilePaused(socket, () => client.readOn());
+      onCloseWhilePaused(socket, () => client.peerDisconnected());
       done(client);
     },
   });

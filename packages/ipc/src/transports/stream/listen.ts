@@ -63,7 +63,7 @@ export async function listenStream(options: ListenStreamOptions): Promise<Transp
     options.maxMessageBytes === undefined
       ? options.limits
       : { ...options.limits, maxMessageBytes: options.maxMessageBytes };
-  const end = new IpcServer({
+  const server = new IpcServer({
     service: options.service,
     handler: options.handler,
     loop: nodeLoop,
@@ -76,39 +76,39 @@ export async function listenStream(options: ListenStreamOptions): Promise<Transp
     nextConnectionId,
   });
   const listener = createServer({ allowHalfOpen: true }, (socket) =>
-    end.accept(new SocketChannel(socket, NO_SINK), socketPeer(socket, getPeerCredentials)),
+    server.accept(new SocketChannel(socket, NO_SINK), socketPeer(socket, getPeerCredentials)),
   );
   await listenOn(listener, options.address);
   listener.on("error", (error) => log("error", `ipc ${options.service}: ${error.message}`));
-  return new StreamServer(end, listener);
+  return new StreamServer(server, listener);
 }
 
 class StreamServer implements TransportServer {
-  readonly #end: IpcServer;
+  readonly #server: IpcServer;
   readonly #listener: Server;
 
-  constructor(end: IpcServer, listener: Server) {
-    this.#end = end;
+  constructor(server: IpcServer, listener: Server) {
+    this.#server = server;
     this.#listener = listener;
   }
 
   setFlowControl(word: 0 | 1 | 2): void {
-    this.#end.setFlowControl(word);
+    this.#server.setFlowControl(word);
   }
 
   setTurnShare(share: number): void {
-    this.#end.setTurnShare(share);
+    this.#server.setTurnShare(share);
   }
 
   resume(): void {
-    this.#end.resume();
+    this.#server.resume();
   }
 
   async close(): Promise<void> {
     const stopped = new Promise<void>((resolve) => {
       this.#listener.close(() => resolve());
     });
-    await Promise.all([this.#end.close(), stopped]);
+    await Promise.all([this.#server.close(), stopped]);
   }
 }
 

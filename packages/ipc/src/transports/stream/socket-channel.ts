@@ -65,8 +65,9 @@ export type GetPeerCredentials = (descriptor: number) => PeerCredentials;
 
 /** The process at the other end of a socket; null when the system does not report it. */
 export function socketPeer(socket: Socket, ask: GetPeerCredentials | null): PeerCredentials | null {
-  const descriptor = ask === null ? null : socketDescriptor(socket);
-  if (ask === null || descriptor === null) return null;
+  if (ask === null) return null;
+  const descriptor = socketDescriptor(socket);
+  if (descriptor === null) return null;
   try {
     return ask(descriptor);
   } catch {
