@@ -9,13 +9,14 @@ const HELP = `
 Commands:
   list         prints the voters, the other instances, and a change that is requested but not yet made
   set NAME...  makes these instances the voters; a majority and all new ones must run. When it succeeds, the others may be stopped
+  init         founds an empty cluster of the instances that run. Use it once, and only if no absent instance has data
   recover      goes on without a lost majority, and without the writes that only it had. The voters that run stay
 
 Each command prints the list. COROSYNC_SOCKET_DIR must name the option socketDirectory of a running instance.`;
 
 async function main(): Promise<void> {
   const program = new Command("corosync-peers")
-    .addArgument(new Argument("<command>").choices(["list", "set", "recover"]))
+    .addArgument(new Argument("<command>").choices(["list", "set", "init", "recover"]))
     .argument("[name...]", "as in the option peers, separated by spaces or commas")
     .option("--wait <ms>", "gives up after this time", "60000")
     .addHelpText("after", HELP)
@@ -36,6 +37,9 @@ async function main(): Promise<void> {
     const absent = awaitedPeers(names, before);
     if (absent.length > 0) console.error(`corosync-peers: waiting for ${absent.join(", ")} to run`);
     await client.setVoters(names);
+  } else if (verb === "init") {
+    await client.found();
+    await client.setVoters(members);
   } else if (verb === "recover") {
     if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
     if (voters.length === 0) throw new Error("this instance has no data; use one that has");

@@ -56,8 +56,12 @@ export const PEER_STATUS = v.object({
 });
 export type PeerStatus = v.InferOutput<typeof PEER_STATUS>;
 
-/** A client's request. It may ask for other voters, or to go on without a majority. */
-export const PEERS_REQUEST = v.object({ names: v.optional(NAMES), isForced: v.optional(v.boolean()) });
+/** A client's request. It may ask for other voters, to go on without a majority, or to found a cluster. */
+export const PEERS_REQUEST = v.object({
+  names: v.optional(NAMES),
+  isForced: v.optional(v.boolean()),
+  founds: v.optional(v.boolean()),
+});
 export type PeersRequest = v.InferOutput<typeof PEERS_REQUEST>;
 
 /** The answer to each request. */

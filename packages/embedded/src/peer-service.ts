@@ -51,6 +51,27 @@ export interface PeerEnvironment {
   later(work: (node: ClusterNode) => void): void;
 }
 
+/** Where an instance stands with its store. */
+type Phase =
+  /** It has no store. It joins a cluster, or founds one with all other listed instances. */
+  | "empty"
+  /** It has no store, and was told to found a cluster without the instances that are absent. */
+  | "founding"
+  /** It has a store that has not been in sync since the start, so its list of voters may be out of date. */
+  | "joining"
+  | "member"
+  /** It was told to go on without a majority. That holds only until its store is open. */
+  | "recovering";
+
+/** The present ring. */
+interface Ring {
+  readonly sequence: number;
+  readonly members: readonly number[];
+  readonly statuses: Map<number, PeerStatus>;
+  /** Whether the statuses are incomplete or out of date, so that this node asks for another ring. */
+  isObsolete: boolean;
+}
+
 const idOf = (name: string) => parsePeer(name, "peers").nodeId;
 
 /** The last term of each epoch. There are several only when clusters that began apart have met. */
@@ -86,21 +107,17 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   readonly messages = [messageHandler(this, (nodeId, bytes) => this.#receive(nodeId, bytes))];
   readonly sync = this;
   host!: ServiceHost;
-  readonly #statuses = new Map<number, PeerStatus>();
-  /** Whether the store has been in sync since the start. */
-  hasOpened = false;
-  #ring = 0;
-  #members: readonly number[] = [];
-  #needsRing = false;
-  #mayCreate = false;
-  #isForced = false;
-  #hasRecordedAddress = false;
+  #phase: Phase = "empty";
+  #ring: Ring = { sequence: 0, members: [], statuses: new Map(), isObsolete: false };
+  /** The address that this run has found or put in the store. */
+  #recordedAddress: string | null = null;
+  /** The node list in the node's map, as JSON. */
   #published = "";
 
   constructor(readonly environment: PeerEnvironment) {}
 
   get isQuorate(): boolean {
-    return this.#hasAllStatuses && isQuorate(this.#statuses);
+    return this.#hasAllStatuses && isQuorate(this.#ring.statuses);
   }
 
   /** The instances that the node should list, with their recorded addresses. */
@@ -109,7 +126,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const addresses = recordedAddresses(store.state);
     const votes = store.state.lastTerm === null ? [] : allVotes(store.state.lastTerm.voters);
     const voting = [...addresses.keys()].filter((name) => votes.some(([id]) => id === idOf(name)));
-    const members = [...this.#statuses.values()].map(({ name }) => name);
+    const members = [...this.#ring.statuses.values()].map(({ name }) => name);
     const names = [self, ...option, ...voting, ...(requestedVoters(store.state) ?? []), ...members];
     return new Map(names.sort().map((name) => [name, addresses.get(name) ?? null]));
   }
@@ -122,10 +139,9 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   }
 
   init({ members, ringId }: SyncStart): void {
-    this.#ring = ringId.sequence;
-    this.#members = members;
-    this.#statuses.clear();
-    this.#needsRing = !this.host.multicast(0, new ByteSpan(writeJson(this.#status(), requestHeader.size)));
+    this.#ring = { sequence: ringId.sequence, members, statuses: new Map(), isObsolete: false };
+    const status = new ByteSpan(writeJson(this.#status(), requestHeader.size));
+    this.#ring.isObsolete = !this.host.multicast(0, status);
   }
 
   process(): boolean {
@@ -137,19 +153,19 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   abort(): void {}
 
   synchronized(): void {
-    if (this.#needsRing) this.environment.later(({ ring }) => ring.totem.requestRing());
+    if (this.#ring.isObsolete) this.environment.later(({ ring }) => ring.totem.requestRing());
     this.#update();
   }
 
   get #hasAllStatuses(): boolean {
-    return this.#statuses.size > 0 && this.#statuses.size === this.#members.length;
+    return this.#ring.statuses.size > 0 && this.#ring.statuses.size === this.#ring.members.length;
   }
 
   #status(): PeerStatus {
     const { self, option, store } = this.environment;
     const { lastTerm } = store.state;
     const term = lastTerm && { epoch: lastTerm.epoch, term: lastTerm.term, voters: lastTerm.voters };
-    return { ring: this.#ring, name: self, option, term };
+    return { ring: this.#ring.sequence, name: self, option, term };
   }
 
   #state(): PeersState {
@@ -157,11 +173,13 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const { lastTerm, isOpen, members: holders } = store.state;
     const { current = [], previous = null } = lastTerm?.voters ?? {};
     const names = new Map([...this.knownPeers.keys()].map((name) => [idOf(name), name]));
-    const hasVotes = current.every(([id, holder]) => !this.#members.includes(id) || holders.includes(holder));
+    const hasVotes = current.every(
+      ([id, holder]) => !this.#ring.members.includes(id) || holders.includes(holder),
+    );
     return {
       self,
       voters: current.map(([id]) => names.get(id) ?? `node ${id}`).sort(),
-      members: this.#hasAllStatuses ? [...this.#statuses.values()].map(({ name }) => name).sort() : [],
+      members: this.#hasAllStatuses ? [...this.#ring.statuses.values()].map(({ name }) => name).sort() : [],
       requested: requestedVoters(store.state),
       isOpen,
       isSettled: isOpen && previous === null && hasVotes,
@@ -172,7 +190,8 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const status = readJson(PEER_STATUS, bytes.subarray(requestHeader.size));
     if (status === null || idOf(status.name) !== nodeId)
       throw new CodecError("peer status", "status", "is malformed");
-    if (status.ring === this.#ring && this.#members.includes(nodeId)) this.#statuses.set(nodeId, status);
+    if (status.ring === this.#ring.sequence && this.#ring.members.includes(nodeId))
+      this.#ring.statuses.set(nodeId, status);
   }
 
   /** A request for other voters is answered when it is in the log, or with CS_ERR_TRY_AGAIN. */
@@ -180,11 +199,15 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const request = readJson(PEERS_REQUEST, bytes.subarray(requestHeader.size));
     if (request === null) return "CS_ERR_INVALID_PARAM";
     const { store } = this.environment;
-    const { names, isForced } = request;
+    const { names, isForced, founds } = request;
     const state = this.#state();
     const response = () => writeJson(this.#state(), responseHeader.size);
-    this.#isForced ||= isForced === true && !state.isOpen;
-    if (isForced) this.#update();
+    if (founds && this.#knowsOfCluster) return "CS_ERR_EXIST";
+    if (founds && !this.#hasAllStatuses) return "CS_ERR_TRY_AGAIN";
+    if (founds || isForced) {
+      this.#phase = founds ? "founding" : "recovering";
+      this.#update();
+    }
     if (names === undefined) return response();
     if (!state.isOpen || awaitedPeers(names, state).length > 0) return "CS_ERR_TRY_AGAIN";
     store.propose(
@@ -195,55 +218,105 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     return "pending";
   }
 
+  /** The statuses of the ring's members, with this node's as it is now. */
+  get #currentStatuses(): Map<number, PeerStatus> {
+    return new Map(this.#ring.statuses).set(this.host.nodeId, this.#status());
+  }
+
+  get #knowsOfCluster(): boolean {
+    return this.environment.discovery.hearsCluster || latestTerms(this.#currentStatuses.values()).length > 0;
+  }
+
   #update(): void {
-    const { self, option, store, discovery, problems, later } = this.environment;
+    const { store, discovery } = this.environment;
     const state = this.#state();
-    const own = this.#status();
-    const statuses = new Map(this.#statuses).set(this.host.nodeId, own);
+    this.#phase = this.#nextPhase();
+    this.#configureStore(state);
+    discovery.setOwn([...this.knownPeers.keys()], store.state.lastTerm !== null);
+    this.#recordAddress(state);
+    if (this.host.synchronizing && this.#ring.sequence !== 0) return;
+    this.#publishNodeList(state);
+    if (!this.#hasAllStatuses) return;
+    this.#replaceObsoleteRing();
+    this.#reportProblems(state);
+  }
+
+  #nextPhase(): Phase {
+    const { lastTerm, isOpen } = this.environment.store.state;
+    const phase = this.#phase;
+    if (isOpen) return "member";
+    if (lastTerm === null) return phase === "founding" && !this.#knowsOfCluster ? phase : "empty";
+    return phase === "member" || phase === "recovering" ? phase : "joining";
+  }
+
+  /** An instance that is silent may have the data, however long it takes. So each must have said that it has none. */
+  #mayFound(absent: Names): boolean {
+    const { option, discovery } = this.environment;
+    if (this.#phase === "founding") return true;
+    if (this.#knowsOfCluster || absent.length > 0) return false;
+    // A list of one is always complete. If its cluster has grown since, the others get time to find this instance.
+    return option.length > 1 || isLoopback(discovery.address) || discovery.hasWaited;
+  }
+
+  #configureStore({ members, requested, isOpen }: PeersState): void {
+    const { option, store } = this.environment;
     const peers = [...this.knownPeers.keys()].map((name) => parsePeer(name, "peers"));
-    const [latest] = latestTerms(statuses.values());
-    if (own.term === null) {
-      const isNew = this.#hasAllStatuses && latest === undefined && !discovery.hearsCluster;
-      // A list of one is always complete, also when its instance has lost its directory and the cluster has grown.
-      const mayHurry = option.length > 1 || isLoopback(discovery.address);
-      const isComplete = mayHurry && option.every((name) => state.members.includes(name));
-      this.#mayCreate = isNew && (discovery.hasWaited || isComplete);
-    }
-    this.hasOpened ||= state.isOpen;
-    this.#isForced &&= !state.isOpen;
+    const absent = option.filter((name) => !members.includes(name));
+    const [latest] = latestTerms(this.#currentStatuses.values());
+    // An option that is out of date must not let a minority recover, so it counts only for a new cluster.
     const voters = latest?.voters.current.map(([nodeId]) => nodeId) ?? option.map(idOf);
-    const nodes = state.isOpen ? (state.requested?.map(idOf) ?? null) : null;
+    const isForced = this.#phase === "recovering";
     store.setNodeList({
       addresses: new Map(peers.map(({ nodeId, host }) => [nodeId, host])),
       names: new Map(peers.map(({ nodeId, name }) => [nodeId, name])),
-      // An option that is out of date must not let a minority recover, so it counts only for a new cluster.
-      voters: this.#isForced ? [this.host.nodeId] : voters,
-      mayCreate: this.#mayCreate,
-      request: { termId: store.state.lastTerm?.id ?? null, nodes, isForced: this.#isForced },
+      voters: isForced || this.#phase === "founding" ? [this.host.nodeId] : voters,
+      mayCreate: this.#mayFound(absent),
+      absent: absent.map(idOf),
+      request: {
+        termId: store.state.lastTerm?.id ?? null,
+        nodes: isOpen ? (requested?.map(idOf) ?? null) : null,
+        isForced,
+      },
     });
-    discovery.setOwn([...this.knownPeers.keys()], own.term !== null);
-    if (state.isOpen && state.voters.includes(self) && !this.#hasRecordedAddress) {
-      this.#hasRecordedAddress = true;
-      if (this.knownPeers.get(self) !== discovery.address)
-        store.propose(recordCommand(ADDRESS_PREFIX + self, discovery.address), false, () => undefined);
-    }
-    if (this.host.synchronizing && this.#ring !== 0) return;
-    const shown = { ...state, voters: own.term === null ? option : state.voters };
-    const listed = peers.filter(({ name }) => [self, ...shown.voters, ...state.members].includes(name));
-    if (this.#published !== JSON.stringify([listed, shown.voters])) {
-      this.#published = JSON.stringify([listed, shown.voters]);
-      publishNodeList(this.host.map, listed, shown);
-      later(({ votequorum }) => votequorum.readNodeList());
-    }
-    if (!this.#hasAllStatuses) return;
-    // The quorum of a ring is decided at its start.
-    const reported = this.#statuses.get(this.host.nodeId)!.term;
-    if ((reported !== null && reported.epoch !== own.term?.epoch) || isQuorate(statuses) !== this.isQuorate) {
-      if (!this.#needsRing) later(({ ring }) => ring.totem.requestRing());
-      this.#needsRing = true;
-    }
+  }
+
+  #recordAddress({ self, voters, isOpen }: PeersState): void {
+    const { store, discovery } = this.environment;
+    if (!isOpen || !voters.includes(self) || this.#recordedAddress === discovery.address) return;
+    this.#recordedAddress = discovery.address;
+    if (this.knownPeers.get(self) !== discovery.address)
+      store.propose(recordCommand(ADDRESS_PREFIX + self, discovery.address), false, () => undefined);
+  }
+
+  #publishNodeList(state: PeersState): void {
+    const { self, option, store, later } = this.environment;
+    const voters = store.state.lastTerm === null ? option : state.voters;
+    const names = [...this.knownPeers.keys()].filter((name) =>
+      [self, ...voters, ...state.members].includes(name),
+    );
+    const text = JSON.stringify([names, voters]);
+    if (text === this.#published) return;
+    this.#published = text;
+    const peers = names.map((name) => parsePeer(name, "peers"));
+    publishNodeList(this.host.map, peers, { ...state, voters });
+    later(({ votequorum }) => votequorum.readNodeList());
+  }
+
+  /** The quorum of a ring is decided at its start, so news that would change it needs another ring. */
+  #replaceObsoleteRing(): void {
+    const { store, later } = this.environment;
+    if (this.#ring.isObsolete) return;
+    const reported = this.#ring.statuses.get(this.host.nodeId)!.term;
+    const hasOtherEpoch = reported !== null && reported.epoch !== store.state.lastTerm?.epoch;
+    this.#ring.isObsolete = hasOtherEpoch || isQuorate(this.#currentStatuses) !== this.isQuorate;
+    if (this.#ring.isObsolete) later(({ ring }) => ring.totem.requestRing());
+  }
+
+  #reportProblems(state: PeersState): void {
+    const { option, discovery, problems } = this.environment;
     // A new instance has no problem until the others have had time to answer.
-    if (own.term !== null || discovery.hasWaited)
-      problems.replace("peers.", listProblems(state, option, [...statuses.values()], this));
+    if (this.#phase === "empty" && !discovery.hasWaited) return;
+    const node = { isQuorate: this.isQuorate, hasOpened: this.#phase === "member" };
+    problems.replace("peers.", listProblems(state, option, [...this.#currentStatuses.values()], node));
   }
 }

@@ -37,6 +37,15 @@ export class PeersClient {
     }
   }
 
+  /** Founds a cluster whose only voter is this node. @throws Error if the node knows of a cluster */
+  async found(): Promise<void> {
+    await this.ask({ founds: true }).catch((cause: CsError) => {
+      throw cause.code === "CS_ERR_EXIST" ? new Error("a cluster exists already", { cause }) : cause;
+    });
+    const { self, voters } = await this.ask({}, (state) => state.isOpen);
+    if (`${voters}` !== self) throw new Error("this instance has joined a cluster meanwhile");
+  }
+
   /** Does the work of `EmbeddedCluster.setPeers`. */
   async setVoters(names: Names): Promise<void> {
     await this.ask({ names });

@@ -214,13 +214,20 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
   });
 
   it.for([false, true])(
-    "begin with a majority after a wait, and meet a cluster that began apart; writes on both: %s",
+    "begin without a listed instance only by command, and meet a cluster that began apart; writes on both: %s",
     async (hasWrites, context) => {
-      const { list, start } = network(context);
+      const { list, name, start } = network(context);
       const first = await start(1);
       await (await replicatedMap(first.cluster, "m")).set("key", "first");
       await first.cluster.close();
       const [b, c] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
+      await b.reaches(2, false);
+      await context
+        .expect(replicatedMap(b.cluster, "m", { waitMs: 3000 }))
+        .rejects.toThrow(`waiting for node ${name(1)}, which may have it`);
+      await new PeersClient(await b.open("peers")).found();
+      await b.setPeers(list(2, 3));
+      await context.expect(new PeersClient(await c.open("peers")).found()).rejects.toThrow("exists already");
       const map = await replicatedMap(b.cluster, "m");
       if (hasWrites) await map.set("key", "second");
       const nodes = [await start(1, list(1, 2, 3)), b, c];

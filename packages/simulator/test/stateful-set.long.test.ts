@@ -36,6 +36,30 @@ describe("peers under a StatefulSet", { timeout: 60_000 }, () => {
     },
   );
 
+  it.for(Array.from({ length: RUNS }, (_, run) => SEED + run))(
+    "found no second cluster when volumes are lost and the other pods start slowly, with seed %i",
+    async (seed) => {
+      const set = await started(3, seed, seed % 2 === 0 ? CACHE_MS : 0);
+      await set.restartAll([set.random.below(3)], 6000);
+      // The option still lists three, so two of those are a majority of it, and a minority of the voters.
+      await resize(set, 5);
+      const kept = set.random.below(3);
+      await set.restartAll(
+        [0, 1, 2].filter((at) => at !== kept),
+        10_000,
+      );
+      await set.checkSettled();
+    },
+  );
+
+  it("wait for the operator when most volumes are lost and the last pod starts slowly", async () => {
+    const set = await started(3, SEED, 0);
+    await set.restartAll([0, 1], 30_000);
+    expect(set.pods.map(({ process }) => process.replica.readOnlyReason?.code)).toEqual(
+      Array(3).fill("copiesGone"),
+    );
+  });
+
   it("are replaced twice within the time for which DNS caches their addresses", async () => {
     const set = await started(3);
     await set.rollOut();

@@ -11,6 +11,7 @@ const SENTENCES = {
   noMajority: (nodes) => `there is no majority; waiting for ${nodes}`,
   noVoters: () =>
     "there is no majority; waiting for a peer that has the store, or for the peers to agree on their list",
+  notFounded: (nodes) => `there is no store here; waiting for ${nodes}, which may have it`,
   noProgram: (nodes) => `there is no majority; waiting for a program on ${nodes}`,
   otherOptions: (nodes) =>
     `there is no majority; waiting for a program on ${nodes}, with the same options nodes and storage`,

@@ -212,7 +212,8 @@ export class Replica {
   setNodes(nodes: readonly number[], mayCreate = true, request: VoterRequest | null = null): void {
     this.#group.request = request && { ...request, nodes: request.nodes && sorted(request.nodes) };
     if (request?.isForced) this.setRecovering(true);
-    if (sorted(nodes).join() === this.#nodes.join() && mayCreate === this.#mayCreate) return;
+    const changesCreation = mayCreate !== this.#mayCreate && this.lastTerm === null;
+    if (sorted(nodes).join() === this.#nodes.join() && !changesCreation) return;
     this.#nodes = sorted(nodes);
     this.#mayCreate = mayCreate;
     this.#requestView();

@@ -13,6 +13,8 @@ export interface NodeList {
   readonly voters: readonly number[];
   /** False while a store may exist on nodes that are not in the ring yet, so that none must be created. */
   readonly mayCreate: boolean;
+  /** The listed nodes that are not in the ring, and so keep a store from being created. */
+  readonly absent?: readonly number[];
   /** With this, `voters` counts only when the store is created or recovered. */
   readonly request?: VoterRequest;
   /** The names of the nodes by id, where users know them by name and not by id. */

@@ -124,6 +124,9 @@ export class Store {
 
   get readOnlyReason(): ReadOnlyReason | null {
     const reason = this.#phase === "waiting" ? because("diskFull") : this.replica.readOnlyReason;
+    const { absent = [], names } = this.#nodeList ?? {};
+    if (reason?.code === "noVoters" && absent.length > 0)
+      return describe(because("notFounded", absent), names);
     return reason && describe(reason, this.#nodeList?.names);
   }
 

@@ -91,6 +91,27 @@ export class StatefulSet implements PodContext {
     );
   }
 
+  /**
+   * Stops all pods, and starts them in a random order. Each takes up to `slowMs` longer than the one before it, as an
+   * instance does that checks a large file.
+   * @param lost the pods whose volumes are lost meanwhile. They have nothing to check, and so come first.
+   */
+  async restartAll(lost: readonly number[], slowMs: number): Promise<void> {
+    this.log("operator", `restarts all pods, and loses the volumes of [${lost}]`);
+    await this.#await(Promise.all(this.pods.map((pod) => this.#stop(pod))), READY_MS, "pods do not stop");
+    for (const at of lost) {
+      this.volumes[at] = new Volume();
+      await this.#start(at);
+    }
+    const kept = [...this.pods.keys()].filter((at) => !lost.includes(at));
+    while (kept.length > 0) {
+      await this.pass(slowMs / 2 + this.random.below(slowMs / 2));
+      await this.#start(kept.splice(this.random.below(kept.length), 1)[0]!);
+    }
+    if (2 * lost.length >= this.pods.length) await this.pass(this.dnsCacheMs + READY_MS);
+    else await this.#awaitReady(this.pods, this.dnsCacheMs + 3 * READY_MS);
+  }
+
   /** Makes the first `count` pods the voters, by a command in any pod. */
   async setVoters(count: number): Promise<void> {
     this.log("operator", `sets ${count} voters`);
