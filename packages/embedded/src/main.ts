@@ -38,8 +38,7 @@ async function main(): Promise<void> {
     if (absent.length > 0) console.error(`corosync-peers: waiting for ${absent.join(", ")} to run`);
     await client.setVoters(names);
   } else if (verb === "init") {
-    await client.found();
-    await client.setVoters(members);
+    await client.found(members);
   } else if (verb === "recover") {
     if (isOpen) throw new Error("the cluster has its majority, so there is nothing to recover");
     if (voters.length === 0) throw new Error("this instance has no data; use one that has");

@@ -30,6 +30,7 @@ export async function connectThread(
   store.worker.on("error", ({ message }) =>
     process.emitWarning(`The thread of the store has failed: ${message}`, "ReplicaWarning"),
   );
+  const storeExited = new Promise((resolve) => store.worker.once("exit", resolve));
   let worker: Worker;
   try {
     worker = startThread(thread, { options, queuedLines, store: store.ring } satisfies ThreadData, [
@@ -75,7 +76,8 @@ export async function connectThread(
   try {
     await abortable(ready, signal);
   } catch (error) {
-    await Promise.all([worker.terminate(), store.worker.terminate()]);
+    // The store's thread closes its database and ends by itself, once its port has closed with the node's thread.
+    await Promise.all([worker.terminate(), storeExited]);
     throw error;
   }
   const post = (message: ToThread) => worker.postMessage(message, "port" in message ? [message.port] : []);

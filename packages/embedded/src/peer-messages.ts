@@ -61,6 +61,8 @@ export const PEERS_REQUEST = v.object({
   names: v.optional(NAMES),
   isForced: v.optional(v.boolean()),
   founds: v.optional(v.boolean()),
+  /** The first list is no write, so that a cluster which was founded by mistake gives way to one with data. */
+  isFirstList: v.optional(v.boolean()),
 });
 export type PeersRequest = v.InferOutput<typeof PEERS_REQUEST>;
 

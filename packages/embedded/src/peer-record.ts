@@ -9,15 +9,18 @@ const REQUEST = v.object({ epoch: COUNT, names: NAMES });
 
 /** The last list that was asked for. A recovery begins another epoch, and so cancels it. */
 export function requestedVoters({ records, lastTerm }: MemberState): Names | null {
-  const request = readJson(REQUEST, Buffer.from(records.find(([key]) => key === VOTERS_KEY)?.[1] ?? ""));
+  const request = readJson(REQUEST, Buffer.from(records.find(({ key }) => key === VOTERS_KEY)?.value ?? ""));
   return request !== null && request.epoch === lastTerm?.epoch ? request.names : null;
 }
 
 /** The last address of each instance that has been a voter, by name. */
 export function recordedAddresses({ records }: MemberState): Map<string, string | null> {
-  const entries = records.filter(([key]) => key.startsWith(ADDRESS_PREFIX));
+  const entries = records.filter(({ key }) => key.startsWith(ADDRESS_PREFIX));
   return new Map(
-    entries.map(([key, text]) => [key.slice(ADDRESS_PREFIX.length), readJson(ADDRESS, Buffer.from(text))]),
+    entries.map(({ key, value }) => [
+      key.slice(ADDRESS_PREFIX.length),
+      readJson(ADDRESS, Buffer.from(value)),
+    ]),
   );
 }
 

@@ -199,7 +199,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const request = readJson(PEERS_REQUEST, bytes.subarray(requestHeader.size));
     if (request === null) return "CS_ERR_INVALID_PARAM";
     const { store } = this.environment;
-    const { names, isForced, founds } = request;
+    const { names, isForced, founds, isFirstList } = request;
     const state = this.#state();
     const response = () => writeJson(this.#state(), responseHeader.size);
     if (founds && this.#knowsOfCluster) return "CS_ERR_EXIST";
@@ -212,7 +212,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     if (!state.isOpen || awaitedPeers(names, state).length > 0) return "CS_ERR_TRY_AGAIN";
     store.propose(
       recordCommand(VOTERS_KEY, { epoch: store.state.lastTerm!.epoch, names }),
-      true,
+      !isFirstList,
       (isApplied) => sendResponse(connection, 0, isApplied ? response() : "CS_ERR_TRY_AGAIN"),
     );
     return "pending";

@@ -37,18 +37,19 @@ export class PeersClient {
     }
   }
 
-  /** Founds a cluster whose only voter is this node. @throws Error if the node knows of a cluster */
-  async found(): Promise<void> {
+  /** Founds a cluster of the members of the ring. @throws Error if the node knows of a cluster */
+  async found(members: Names): Promise<void> {
     await this.ask({ founds: true }).catch((cause: CsError) => {
       throw cause.code === "CS_ERR_EXIST" ? new Error("a cluster exists already", { cause }) : cause;
     });
     const { self, voters } = await this.ask({}, (state) => state.isOpen);
     if (`${voters}` !== self) throw new Error("this instance has joined a cluster meanwhile");
+    await this.setVoters(members, true);
   }
 
   /** Does the work of `EmbeddedCluster.setPeers`. */
-  async setVoters(names: Names): Promise<void> {
-    await this.ask({ names });
+  async setVoters(names: Names, isFirstList = false): Promise<void> {
+    await this.ask({ names, isFirstList });
     await this.ask({}, ({ voters, requested, isSettled }) => {
       if (`${requested}` === `${names}`) return isSettled && `${voters}` === `${names}`;
       const advice = `Another change has replaced the list with ${(requested ?? voters).join(", ")}.`;

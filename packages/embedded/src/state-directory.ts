@@ -21,7 +21,7 @@ export async function openStateDirectory(path: string, self: Peer, store: StoreL
 /** Explains why a store has stopped while it ran. */
 export function stopReason(path: string, { settings, stopped }: StoreLink): Error {
   if (existsSync(`${settings.storage}`)) return stopped.reason;
-  const advice = "Restart this instance, and it will fetch the data from the others.";
+  const advice = "Put back its files or its volume if you can, and restart this instance.";
   return new Error(`stateDirectory: ${path} was emptied or removed while in use. ${advice}`);
 }
 

@@ -225,9 +225,10 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       await context
         .expect(replicatedMap(b.cluster, "m", { waitMs: 3000 }))
         .rejects.toThrow(`waiting for node ${name(1)}, which may have it`);
-      await new PeersClient(await b.open("peers")).found();
-      await b.setPeers(list(2, 3));
-      await context.expect(new PeersClient(await c.open("peers")).found()).rejects.toThrow("exists already");
+      await new PeersClient(await b.open("peers")).found([name(2), name(3)]);
+      await context
+        .expect(new PeersClient(await c.open("peers")).found([name(2), name(3)]))
+        .rejects.toThrow("exists already");
       const map = await replicatedMap(b.cluster, "m");
       if (hasWrites) await map.set("key", "second");
       const nodes = [await start(1, list(1, 2, 3)), b, c];

@@ -110,7 +110,7 @@ describe("the state directory", () => {
     );
     expect(readFileSync(log)).toEqual(before);
     writeFileSync(log, "some text");
-    await expect(open()).rejects.toThrow(/^stateDirectory: .* is damaged: .* Move the directory away/);
+    await expect(open()).rejects.toThrow(/^stateDirectory: .* is damaged: .* Keep the directory/);
     expect(readFileSync(log, "utf8")).toBe("some text");
   });
 });

@@ -4,20 +4,24 @@
  */
 import { fileURLToPath } from "node:url";
 import { isMainThread, MessageChannel, workerData } from "node:worker_threads";
+import { ExitLock } from "./storage/exit-lock.ts";
+import { useExitLock } from "./storage/sqlite.ts";
 import { answerCheck, checkInProcess } from "./store/check-database.ts";
 import { runStore } from "./store/run-store.ts";
 import { linkStore } from "./store/store-link.ts";
 import type { WorkerData } from "./store/store-messages.ts";
 
-const data = workerData as WorkerData;
-const check = (file: string) =>
-  checkInProcess(import.meta.url ? fileURLToPath(import.meta.url) : __filename, file);
+const check = (file: string, signal: AbortSignal) =>
+  checkInProcess(import.meta.url ? fileURLToPath(import.meta.url) : __filename, file, signal);
 
-if (isMainThread) answerCheck(process.argv[2]!);
-else if ("ring" in data) runStore(data.ring, check);
-else {
+function runThread({ endpoint, exitLock }: WorkerData): void {
+  useExitLock(new ExitLock(exitLock));
+  if ("ring" in endpoint) return void runStore(endpoint.ring, check);
   const { port1, port2 } = new MessageChannel();
   runStore(port1, check);
-  const connecting = import("@corosync/client").then(({ connect }) => connect(data.connectOptions));
-  void linkStore(port2, data, connecting).then(() => process.exit());
+  const connecting = import("@corosync/client").then(({ connect }) => connect(endpoint.connectOptions));
+  void linkStore(port2, endpoint, connecting).then(() => process.exit());
 }
+
+if (isMainThread) answerCheck(process.argv[2]!);
+else runThread(workerData);

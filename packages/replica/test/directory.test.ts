@@ -168,7 +168,7 @@ describe("the check of a database", () => {
     const bytes = readFileSync(file);
     encodeKey("F").copy(bytes, bytes.lastIndexOf(encodeKey("first key")));
     writeFileSync(file, bytes);
-    await expect(checkInProcess(PROGRAM, file)).rejects.toThrow(/damaged: .*index.* Move the directory away/);
+    await expect(checkInProcess(PROGRAM, file)).rejects.toThrow(/damaged: .*index.* Keep the directory/);
   });
 
   it("fails, and this program goes on, if that process is killed", async () => {

@@ -2,6 +2,7 @@ import { execFile } from "node:child_process";
 import { setTimeout as pause } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { connect } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { storeOf } from "../src/api/store-client.ts";
 import { type MapChange, type MapOptions, replicatedMap } from "../src/index.ts";
@@ -66,7 +67,7 @@ describe("a store", () => {
   it("follows a change of the configuration's nodes", async () => {
     const [one] = await Promise.all([mapOn(1), mapOn(2), mapOn(3)]);
     for (const { map } of nodes) map.delete("nodelist.node.2.nodeid");
-    await expect.poll(() => one.replicated.voters, { timeout: 10_000 }).toEqual([1, 2]);
+    await waitFor(() => expect(one.replicated.voters).toEqual([1, 2]));
   });
 
   it("takes a large state from another member when the first one dies half-way", async () => {
@@ -135,9 +136,7 @@ describe("every wait can be ended", () => {
     const stop = new AbortController();
     const waiting = mapOn(1, { signal: stop.signal });
     // A store that is still starting gives another reason, so the short wait begins when it has started.
-    await expect
-      .poll(() => storeOf(nodes[0]!.cluster)?.readOnlyReason?.code, { timeout: 10_000 })
-      .toBe("noProgram");
+    await waitFor(() => expect(storeOf(nodes[0]!.cluster)?.readOnlyReason?.code).toBe("noProgram"));
     await expect(mapOn(1, { waitMs: 200 })).rejects.toThrow(
       /CS_ERR_TRY_AGAIN.*waiting for a program on nodes 2, 3/,
     );
@@ -151,13 +150,13 @@ describe("every wait can be ended", () => {
   it("in writes and reads without a majority, which then have no effect", async () => {
     const [one, two] = await twoMaps<number>();
     await two.close();
-    await expect
-      .poll(() => one.replicated.readOnlyReason)
-      .toEqual({
+    await waitFor(() =>
+      expect(one.replicated.readOnlyReason).toEqual({
         code: "noMajority",
         nodes: [2, 3],
         message: "there is no majority; waiting for nodes 2, 3",
-      });
+      }),
+    );
     const stop = new AbortController();
     const aborted = one.set("a", 1, { signal: stop.signal });
     stop.abort(new Error("enough"));
@@ -200,6 +199,7 @@ describe("a replicated map", () => {
     const [first] = await twoMaps<number>();
     await Promise.all(Array.from({ length: 100 }, (_, i) => replicatedMap(cluster, `map ${i}`)));
     const multicast = vi.spyOn(await joining.mock.results[0]!.value, "multicast");
+    // biome-ignore lint/plugin: the messages of one second are counted
     await pause(1000);
     expect([joining.mock.calls.length, first.replicated.writable]).toEqual([1, true]);
     expect(multicast.mock.calls.length).toBeLessThan(5);
@@ -270,7 +270,7 @@ describe("a replicated map", () => {
     expect(two.getEntry("a")).toMatchObject({ value: 2, expiresAtMs });
     const changes = two.changes();
     expect([await two.touch("a", 50), await two.touch("b", 50)]).toEqual([true, false]);
-    await pause(60);
+    await waitFor(() => !two.has("a"));
     expect([two.get("a"), two.has("a"), two.size, [...two]]).toEqual([undefined, false, 0, []]);
     expect((await changes.next()).value).toEqual({ type: "expire", key: "a", was: 2 });
   });

@@ -1,8 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
-import { type AddressInfo, createServer, Socket } from "node:net";
-import { setTimeout as delay, setImmediate as nextTurn } from "node:timers/promises";
+import { type AddressInfo, createServer, Server, Socket } from "node:net";
+import { setImmediate as nextTurn } from "node:timers/promises";
 import type { Cluster } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { decodeMessage, type Offer } from "../src/protocol/messages.ts";
 import { ringAddress } from "../src/store/node-list.ts";
@@ -48,7 +49,7 @@ it("sends the first megabyte through the group and the rest on a connection, whi
     ),
   );
   await sender.send(1, MESSAGES);
-  await vi.waitFor(() => expect(byConnection).toHaveLength(5));
+  await waitFor(() => expect(byConnection).toHaveLength(5));
   expect([...byGroup, ...byConnection]).toEqual(ALL);
   expect([stolen, warnings]).toEqual([[], []]);
 });
@@ -65,7 +66,7 @@ it("connects to the address that the ring uses for a node that is listed by name
   }
   await sender.send(1, MESSAGES);
   expect(warnings).toEqual([]);
-  await vi.waitFor(() => expect(byConnection).toHaveLength(5));
+  await waitFor(() => expect(byConnection).toHaveLength(5));
 });
 
 it("uses the group, and says why, when the receiver does not connect", async () => {
@@ -89,7 +90,7 @@ it("offers a connection again while it uses the group", async () => {
     yield* MESSAGES.slice(3);
   }
   await sender.send(1, slowly());
-  await vi.waitFor(() => expect(byConnection).toHaveLength(4));
+  await waitFor(() => expect(byConnection).toHaveLength(4));
   expect([[...byGroup, ...byConnection], warnings.length]).toEqual([ALL, 1]);
 });
 
@@ -113,8 +114,10 @@ it.for([true, false])(
     const { port } = other.address() as AddressInfo;
     const ports: number[] = [];
     const { sender, warnings } = transports(port, async (offer) => ports.push(offer.port));
+    const listen = vi.spyOn(Server.prototype, "listen");
+    onTestFinished(() => listen.mockRestore());
     const sending = sender.send(1, MESSAGES);
-    await (isReleased ? delay(200) : sending);
+    await (isReleased ? waitFor(() => listen.mock.calls.length > 1) : sending);
     other.close();
     await sending;
     expect([ports.map((one) => one === port), warnings]).toEqual([[isReleased], []]);

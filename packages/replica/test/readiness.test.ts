@@ -1,3 +1,4 @@
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, expect, it, vi } from "vitest";
 import { replicatedMap } from "../src/index.ts";
 import { InProcessDaemons } from "./in-process-daemons.ts";
@@ -23,7 +24,7 @@ it("is ready only while a replicated state is writable, or once it is closed", a
   const [map, other] = await Promise.all([opening, replicatedMap(two.cluster, "orders")]);
   expect(await cluster.health(patiently)).toEqual(READY);
   await other.close();
-  await vi.waitFor(() => expect(map.replicated.writable).toBe(false), { timeout: 5000 });
+  await waitFor(() => expect(map.replicated.writable).toBe(false));
   expect(await cluster.health(patiently)).toEqual(notReady(/"default" is read-only: .*node 2/));
   await map.close();
   expect(await cluster.health(patiently)).toEqual(READY);
@@ -69,7 +70,7 @@ it("warns before the store is full, refuses writes with a code when it is, and t
   const value = "x".repeat(100_000);
   for (let i = 0; i < 9; i++) await map.set(`${i}`, value);
   const warnings = ['the store "default" has 0.9 MiB of its limit of 1.0 MiB'];
-  await expect.poll(() => cluster.health(patiently)).toEqual({ ...READY, warnings });
+  await waitFor(async () => expect(await cluster.health(patiently)).toEqual({ ...READY, warnings }));
   await map.set("9", value);
   await expect(map.set("10", value)).rejects.toThrow(/CS_ERR_NO_SPACE.* limit of 1.0 MiB. Delete entries/);
   expect(await map.clear()).toBe(10);
@@ -77,5 +78,5 @@ it("warns before the store is full, refuses writes with a code when it is, and t
   for (let i = 0; i < 30; i++) await cache.set(`${i}`, value);
   await map.set("9", value);
   expect([...cache.keys()]).toEqual(["21", "22", "23", "24", "25", "26", "27", "28", "29"]);
-  await expect.poll(() => cluster.health(patiently)).toEqual(READY);
+  await waitFor(async () => expect(await cluster.health(patiently)).toEqual(READY));
 });

@@ -13,6 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { type Cluster, connect } from "@corosync/client";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { type ReplicatedMap, replicatedMap } from "../src/index.ts";
 import { StoreDirectory } from "../src/storage/directory.ts";
@@ -54,7 +55,9 @@ it("restores all writes after a full shutdown, as soon as a majority is up", asy
   await Promise.all(maps.map((map) => map.close()));
   const alone = open(1);
   const reasons = async () => (await nodes[0]!.cluster.health()).reasons.join();
-  await expect.poll(reasons, { timeout: 20_000 }).toContain("there is no majority; waiting for nodes 2, 3");
+  await waitFor(async () =>
+    expect(await reasons()).toContain("there is no majority; waiting for nodes 2, 3"),
+  );
   const [one] = await Promise.all([alone, open(3)]);
   expect(Object.fromEntries(one)).toEqual({ "key 0": 0, "key 1": 1, "key 2": 2 });
   expect([one.replicated.id, one.replicated.created]).toEqual([maps[0].replicated.id, false]);
@@ -96,7 +99,7 @@ it("tells a watcher of a key that had expired here when its touch was applied", 
     held.push(() => receive.apply(this, event));
   });
   const touching = Promise.all([map.touch("early", null), map.touch("late", null)]);
-  await expect.poll(() => map.has("late"), { timeout: 5000 }).toBe(false);
+  await waitFor(() => expect(map.has("late")).toBe(false));
   const changes = map.changes();
   behind.mockRestore();
   for (const deliver of held) deliver();
@@ -154,7 +157,9 @@ it("forms no majority from a lagging member and one whose files were overwritten
   for (const [path, bytes] of backup) writeFileSync(path, bytes);
   const reopened = [open(2), open(3)];
   const reasons = async () => (await nodes[1]!.cluster.health()).reasons.join();
-  await expect.poll(reasons, { timeout: 20_000 }).toContain("there is no majority; waiting for nodes 1, 3");
+  await waitFor(async () =>
+    expect(await reasons()).toContain("there is no majority; waiting for nodes 1, 3"),
+  );
   for (const map of await Promise.all([open(1), ...reopened])) expect(await map.read("key")).toBe(2);
 });
 
@@ -192,7 +197,7 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   connection.exec("PRAGMA store.max_page_count = 1");
   const keys = Array.from({ length: 500 }, (_, i) => `key ${i}`);
   await Promise.all(keys.map((key, i) => one.set(key, i)));
-  await expect.poll(() => three.replicated.readOnlyReason?.code).toBe("diskFull");
+  await waitFor(() => expect(three.replicated.readOnlyReason?.code).toBe("diskFull"));
   await expect(three.set("refused", "")).rejects.toMatchObject({ name: "StoreFullError" });
   expect([three.get("before"), warning.mock.calls[0]![0]]).toEqual([
     "kept",
@@ -200,7 +205,7 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   ]);
   await two.close();
   const [writing, reading] = [one.set("after", 1), three.read("key 499")];
-  await expect.poll(() => one.replicated.writable, { timeout: 5000 }).toBe(false);
+  await waitFor(() => expect(one.replicated.writable).toBe(false));
   connection.exec("PRAGMA store.max_page_count = 1000000");
   hasRoom.mockRestore();
   expect([await reading, await writing, three.replicated.id]).toEqual([499, 502, id]);
@@ -222,12 +227,12 @@ it("drops a member from the group that takes none of its messages, and lets it c
     this: Outbox<unknown>,
     message,
   ) {
-    if ((message as unknown[])[0] === "taken") held.push(() => post.call(this, message));
+    if ((message as { type: string }).type === "taken") held.push(() => post.call(this, message));
     else post.call(this, message);
   });
   const large = one as ReplicatedMap<unknown>;
   for (let i = 0; i < 10; i++) await large.set("large", `${i}`.repeat(4_000_000));
-  await expect.poll(() => one.replicated.members.length).toBe(2);
+  await waitFor(() => expect(one.replicated.members.length).toBe(2));
   hanging.mockRestore();
   silent.mockRestore();
   for (const deliver of held) deliver();

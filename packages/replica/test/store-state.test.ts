@@ -19,7 +19,7 @@ function stateWith(limitBytes = NO_LIMIT, database = new Database(openSqlite(nul
   const run = (name: string, operation: Operation, timeMs = 0) => apply([name, operation], [], timeMs);
   const set = (name: string, key: string, value = "v", ttlMs: number | null = null) =>
     apply([name, ["set", [key, ttlMs]]], [value]);
-  const keysOf = (name: string) => state.entriesOf(name).map(([key]) => key);
+  const keysOf = (name: string) => state.entriesOf(name).map(({ key }) => key);
   const rows = () => database.connection.all("SELECT * FROM entries ORDER BY id");
   /** Commits, and checks the checksums and counts. */
   const commit = () => {
@@ -55,7 +55,7 @@ it("behaves like a Map for any keys and lengths of values, counts its bytes, and
     const { state } = stateWith(NO_LIMIT, database);
     let bytes = 2 * mapBytes("a");
     for (const [name, map] of Object.entries(maps)) {
-      expect(state.entriesOf(name).map(([key, value]) => [key, value])).toEqual([...map]);
+      expect(state.entriesOf(name).map(({ key, value }) => [key, value])).toEqual([...map]);
       for (const entry of map) bytes += sizeOf(...entry);
     }
     expect(state.tables.bytes).toBe(bytes);

@@ -170,13 +170,14 @@ export class Namespace implements Replication, StoreUser {
     const limit = { signal: aborter.signal, waitMs: Number.POSITIVE_INFINITY };
     const waiting = () => `${this.name} is waiting: ${this.readOnlyReason?.message ?? "no answer yet"}`;
     // The error at the end of a short wait gives the same reason.
-    const warning =
+    const cancelWarning =
       waitMs !== undefined && waitMs <= 2 * WARNING_MS
         ? undefined
-        : setTimeout(() => process.emitWarning(waiting(), "ReplicaWarning"), WARNING_MS);
+        : this.#client.clock.setTimer(WARNING_MS, () => process.emitWarning(waiting(), "ReplicaWarning"));
     let forget: (() => void) | null = null;
     try {
       forget = onLimit(
+        this.#client.clock,
         given,
         waitMs,
         () => timeoutError(this),
@@ -195,7 +196,7 @@ export class Namespace implements Replication, StoreUser {
       throw error;
     } finally {
       forget?.();
-      clearTimeout(warning);
+      cancelWarning?.();
     }
   }
 
@@ -246,9 +247,10 @@ export class Namespace implements Replication, StoreUser {
 
   /** For a call of several steps: returns a function that gives the options of the next. That throws when time is over. */
   deadline<Options extends WaitOptions>(options: Options | undefined): () => Partial<Options> & WaitOptions {
-    const endMs = performance.now() + (options?.waitMs ?? this.waitMs ?? Number.POSITIVE_INFINITY);
+    const endMs =
+      this.#client.clock.monotonicMs() + (options?.waitMs ?? this.waitMs ?? Number.POSITIVE_INFINITY);
     return () => {
-      const waitMs = endMs - performance.now();
+      const waitMs = endMs - this.#client.clock.monotonicMs();
       if (waitMs <= 0) throw timeoutError(this);
       return { ...(options as Options), waitMs };
     };
@@ -277,9 +279,9 @@ export class Namespace implements Replication, StoreUser {
 
   async recover(options?: WaitOptions): Promise<void> {
     checkOptions(options, WAIT_OPTIONS);
-    this.#client.post(["recover", "now"]);
+    this.#client.post({ type: "recover", when: "now" });
     await this.until(() => this.#client.readOnlyReason === null, options).finally(() =>
-      this.#client.post(["recover", "no"]),
+      this.#client.post({ type: "recover", when: "no" }),
     );
   }
 
@@ -295,7 +297,7 @@ export class Namespace implements Replication, StoreUser {
     checkOptions(options, WAIT_OPTIONS);
     const { signal, waitMs = this.waitMs ?? LEAVE_MS } = options;
     const limit = new AbortController();
-    const forget = onLimit(signal, waitMs, Error, () => limit.abort());
+    const forget = onLimit(this.#client.clock, signal, waitMs, Error, () => limit.abort());
     this.handle(new ClosedError(new CsError("CS_ERR_BAD_HANDLE", `${this.name} was closed`)));
     await this.#client.remove(this, this.#stopped.signal.reason, limit.signal).finally(forget);
   }
@@ -332,6 +334,7 @@ export class Namespace implements Replication, StoreUser {
         else if (holds()) end(resolve);
       };
       const forget = onLimit(
+        this.#client.clock,
         signal,
         waitMs,
         () => timeoutError(this),

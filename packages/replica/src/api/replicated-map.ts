@@ -182,8 +182,8 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
   async read(key: string, options?: WaitOptions): Promise<Value | undefined> {
     checkArgument("key", key, STRING);
     const namespace = this.#namespace;
-    const remaining = namespace.deadline(options);
     await namespace.sync(options);
+    const remaining = namespace.deadline(options);
     // A `touch` that is on its way could still prolong an entry that has expired by the clock. Once a command with a later
     // time has been applied, none can.
     for (let appliedMs = 0; ; appliedMs = await namespace.repeat(["expire", []], remaining())) {
@@ -255,9 +255,9 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     let count = 0;
     let next: ClearResult[1] = null;
     do {
-      const result: ClearResult = await step(["clear", [options?.prefix ?? "", next]]);
-      count += result[0];
-      next = result[1];
+      const [deleted, rest]: ClearResult = await step(["clear", [options?.prefix ?? "", next]]);
+      count += deleted;
+      next = rest;
     } while (next !== null);
     return count;
   }
@@ -442,11 +442,11 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
 
   /** Returns a function that sends the next step of a large delete. */
   #steps(options: WriteOptions | undefined): <Result>(operation: Operation) => Promise<Result> {
-    const remaining = this.#namespace.deadline(options);
     let steps = 0;
     return async (operation) => {
+      steps++;
       try {
-        return await this.#namespace.write(operation, [], "shrinks", steps++ === 0 ? options : remaining());
+        return await this.#namespace.write(operation, [], "shrinks", options);
       } catch (cause) {
         if (steps === 1) throw cause;
         const advice = `Only some of the keys were deleted: ${(cause as Error).message}`;

@@ -1,16 +1,15 @@
 import { join, resolve } from "node:path";
-import { MessageChannel, type MessagePort, type Worker } from "node:worker_threads";
+import { MessageChannel, type MessagePort } from "node:worker_threads";
 import type { Cluster, Unready } from "@corosync/client";
-import { startThread } from "@corosync/ipc/internal";
 import { CsError, whenAborted } from "@corosync/service";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, describe, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { SharedClock } from "../protocol/shared-clock.ts";
-import { DamageError } from "../storage/database.ts";
+import { damageOf } from "../storage/database.ts";
+import { type Clock, SYSTEM_CLOCK } from "../store/clock.ts";
 import { inMib } from "../store/store-limits.ts";
 import { linkStore } from "../store/store-link.ts";
 import {
-  type Answer,
   type CommandKind,
   type Gap,
   type MapChange,
@@ -21,9 +20,9 @@ import {
   type StoreStatus,
   sizeOfChange,
   UNREAD_BYTES,
-  type WorkerData,
 } from "../store/store-messages.ts";
 import { type StoreOptions, type StoreSettings, storeSettings } from "../store/store-settings.ts";
+import { type Call, CallQueue, type Refusal } from "./call-queue.ts";
 import {
   ClosedError,
   LockLostError,
@@ -33,7 +32,8 @@ import {
   TooLargeError,
 } from "./store-errors.ts";
 import { StoreReader } from "./store-reader.ts";
-import { onLimit, type WaitOptions } from "./wait-limit.ts";
+import { startStoreThread, startWorker } from "./store-thread.ts";
+import type { WaitOptions } from "./wait-limit.ts";
 
 /** The key under which the result of `openCluster` has a `StoreHost`. It is the same in every copy of this package. */
 export const STORE_HOST = Symbol.for("@corosync/replica.host");
@@ -41,6 +41,7 @@ export const STORE_HOST = Symbol.for("@corosync/replica.host");
 /** A node in another thread that has opened the store by itself. */
 export interface StoreHost {
   readonly settings: StoreSettings;
+  readonly clock?: Clock;
   connect(port: MessagePort): void;
 }
 
@@ -54,30 +55,12 @@ export interface StoreUser {
   close(): Promise<void>;
 }
 
-interface Call {
-  readonly user: StoreUser;
-  /** The size of its command; 0 for a read. */
-  readonly bytes: number;
-  /** Passes it to the store's thread. */
-  send(): void;
-  /** Ends the wait. @param error for a call that will have no effect */
-  giveUp(error: unknown): void;
-  settle(answer: Answer): void;
-}
-
-/** How long a call that is given up waits to hear whether its command was sent. */
-const WITHDRAW_MS = 200;
 /** How long `close` waits for a store, after its own limit, to release its directory. */
 const RELEASE_MS = 2000;
 /** `health` warns when a store has this share of its limit. */
 const NEARLY_FULL = 0.8;
-/** The most that waits in the queue, and the memory that a call takes there beside its command. */
-const [QUEUE_BYTES, CALL_BYTES] = [64 * 1024 * 1024, 256];
-/**
- * The most of a program's commands that are sent and not yet applied. Renewals of leases, health checks and the writes
- * of other programs wait only behind these.
- */
-const [WINDOW_BYTES, WINDOW_COMMANDS] = [256 * 1024, 1000];
+/** The most that waits in the queue. */
+const QUEUE_BYTES = 64 * 1024 * 1024;
 
 const clients = new WeakMap<Cluster, StoreClient>();
 
@@ -95,11 +78,9 @@ export class StoreClient {
   error: ClosedError | null = null;
   #reader: StoreReader | null = null;
   readonly #outbox: Outbox<Request>;
-  readonly #clock = new SharedClock(() => performance.now());
-  /** The calls that wait for their turn, in order, and those that the store's thread has. */
-  readonly #queue = new Set<Call>();
-  readonly #calls = new Map<number, Call>();
-  readonly #reads = new Map<number, Call>();
+  readonly clock: Clock;
+  readonly #sharedClock = new SharedClock(() => this.clock.monotonicMs());
+  readonly #calls: CallQueue;
   readonly #watches = new Map<number, (change: MapChange<string> | Gap) => void>();
   /** Resolves when the store has released its directory. */
   readonly #released: Promise<unknown>;
@@ -107,8 +88,7 @@ export class StoreClient {
   #overdue: Promise<unknown>;
   readonly #removeCheck: () => void;
   readonly #removeHook: () => void;
-  #queuedBytes = 0;
-  #sentBytes = 0;
+  /** Of watches and dumps. */
   #lastId = 0;
 
   /** @param previous a client that has ended, and may still hold the directory */
@@ -117,11 +97,13 @@ export class StoreClient {
     readonly settings: StoreSettings,
     previous: StoreClient | undefined,
   ) {
+    this.clock = hostOf(cluster)?.clock ?? SYSTEM_CLOCK;
+    this.#calls = new CallQueue(this.clock, (request) => this.post(request));
     const { port1, port2 } = new MessageChannel();
     port1.on("message", (reports: Reports) => this.#receive(reports));
     this.#outbox = new Outbox((requests) => {
-      const lastRead = requests.findLast(([type]) => type === "read");
-      port1.postMessage(requests.filter((request) => request[0] !== "read" || request === lastRead));
+      const lastRead = requests.findLast(({ type }) => type === "read");
+      port1.postMessage(requests.filter((request) => request.type !== "read" || request === lastRead));
     });
     const lost = (cause?: unknown) => {
       const advice = cause instanceof Error ? cause.message : "The thread of the store has ended.";
@@ -153,25 +135,27 @@ export class StoreClient {
     );
     const client = known?.error === null ? known : new StoreClient(cluster, settings, known);
     clients.set(cluster, client);
-    if (options.recover === true) client.post(["recover", "always"]);
+    if (options.recover === true) client.post({ type: "recover", when: "always" });
     return client;
   }
 
-  /** Reads the database, also after the store has stopped. If that fails, the member stops. @throws ClosedError */
+  /** Reads the database, also after the store has stopped. If it is damaged, the member stops. @throws ClosedError then; otherwise CsError */
   query<Result>(read: (reader: StoreReader) => Result): Result {
     if (this.#reader === null) throw this.error;
     try {
       return read(this.#reader);
     } catch (cause) {
-      const { message } = cause instanceof DamageError ? cause : new DamageError((cause as Error).message);
-      this.post(["damaged", message]);
-      const options = { advice: `${message}.`, cause };
-      throw new ClosedError(new CsError("CS_ERR_FAILED_OPERATION", `store ${this.settings.store}`, options));
+      const damage = damageOf(cause);
+      const options = { advice: `${(damage ?? (cause as Error)).message}.`, cause };
+      const error = new CsError("CS_ERR_FAILED_OPERATION", `store ${this.settings.store}`, options);
+      if (damage === null) throw error;
+      this.post({ type: "damaged", message: damage.message });
+      throw new ClosedError(error);
     }
   }
 
   get timeMs(): number {
-    return this.#clock.nowMs();
+    return this.#sharedClock.nowMs();
   }
 
   get readOnlyReason(): ReadOnlyReason | null {
@@ -183,8 +167,12 @@ export class StoreClient {
   }
 
   /** Resolves when the reader has every write that was acknowledged before, and those that this program has queued. */
-  read(user: StoreUser, options: WaitOptions | undefined, isQueued = true): Promise<void> {
-    return this.#call(user, this.#reads, 0, isQueued, options, (id) => ["read", id]);
+  read(
+    user: StoreUser,
+    options: WaitOptions | undefined,
+    kind: "read" | "healthRead" = "read",
+  ): Promise<void> {
+    return this.#call(user, kind, 0, options, (id) => ({ type: "read", id }));
   }
 
   /** Yields the lines of a map's dump. */
@@ -192,11 +180,16 @@ export class StoreClient {
     const dump = ++this.#lastId;
     const limit = { waitMs: Number.POSITIVE_INFINITY };
     const next = () =>
-      this.#call<string[] | null>(user, this.#calls, 0, false, limit, (id) => ["dump", id, dump, user.name]);
+      this.#call<string[] | null>(user, "dump", 0, limit, (id) => ({
+        type: "dump",
+        id,
+        dump,
+        map: user.name,
+      }));
     try {
       for (let lines = await next(); lines !== null; lines = await next()) yield* lines;
     } finally {
-      this.post(["endDump", dump]);
+      this.post({ type: "endDump", dump });
     }
   }
 
@@ -213,11 +206,11 @@ export class StoreClient {
       const advice = `The write has ${bytes} bytes, but the limit for one write is ${maxWriteBytes} bytes (${inMib(maxWriteBytes)}). Split the value, or keep it elsewhere.`;
       return Promise.reject(new TooLargeError(`write to ${user.name}`, advice));
     }
-    if (this.#queuedBytes + bytes > QUEUE_BYTES) {
+    if (this.#calls.queuedBytes + bytes > QUEUE_BYTES) {
       const advice = `The write was not applied, because ${inMib(QUEUE_BYTES)} of writes are waiting already. Await some before you make more.`;
       return Promise.reject(new NotAppliedError(`write to ${user.name}`, advice));
     }
-    return this.#call(user, this.#calls, bytes, true, options, (id) => ["propose", id, command, kind]);
+    return this.#call(user, "write", bytes, options, (id) => ({ type: "propose", id, command, kind }));
   }
 
   /**
@@ -231,30 +224,27 @@ export class StoreClient {
       if (typeof change !== "string") Atomics.sub(counters, UNREAD_BYTES, sizeOfChange(change));
       changed(change);
     });
-    this.post(["watch", id, name, counters]);
+    this.post({ type: "watch", id, map: name, counters });
     whenAborted(signal, () => {
       this.#watches.delete(id);
-      this.post(["unwatch", id]);
+      this.post({ type: "unwatch", id });
     });
     return counters;
   }
 
   /** Gives up the calls of a user. After the last one, closes the store. @param limit ends the wait for a successor */
   async remove(user: StoreUser, error: ClosedError, limit: AbortSignal): Promise<void> {
-    const giveUp = (calls: Iterable<Call>) => {
-      for (const call of [...calls]) if (call.user === user) call.giveUp(error);
-    };
     this.users.delete(user);
-    giveUp(this.#queue);
+    this.#calls.giveUpAll(user, "queued", error);
     if (this.users.size === 0) {
       this.#removeCheck();
       this.error ??= error;
       this.#reader?.close();
       this.#reader = null;
-      this.post(["close", true]);
+      this.post({ type: "close", handsOver: true });
       const overdue = new Promise((resolve) =>
         whenAborted(limit, () => {
-          this.post(["close", false]);
+          this.post({ type: "close", handsOver: false });
           setTimeout(resolve, RELEASE_MS).unref();
         }),
       );
@@ -262,83 +252,29 @@ export class StoreClient {
       await Promise.race([this.#released, overdue]);
       this.#removeHook();
     }
-    giveUp([...this.#reads.values(), ...this.#calls.values()]);
+    this.#calls.giveUpAll(user, "sent", error);
   }
 
   #call<Result>(
     user: StoreUser,
-    calls: Map<number, Call>,
+    kind: Call["kind"],
     bytes: number,
-    isQueued: boolean,
     { signal, waitMs = user.waitMs }: WaitOptions = {},
-    request: (id: number) => Request,
+    request: Call["request"],
   ): Promise<Result> {
-    return new Promise((resolve, reject) => {
-      signal?.throwIfAborted();
-      if (this.error !== null) throw this.error;
-      /** 0 while the call is in the queue. */
-      let id = 0;
-      let reason: unknown;
-      const send = () => {
-        id = ++this.#lastId;
-        calls.set(id, call);
-        this.#sentBytes += bytes;
-        this.post(request(id));
-      };
-      const settle = (answer: Answer) => {
-        if (calls.delete(id)) this.#sentBytes -= bytes;
-        else if (!this.#dequeue(call)) return;
-        forget?.();
-        if (answer === "withdrawn" || (answer === "unknown" && bytes === 0)) reject(reason ?? this.error);
-        else if (typeof answer === "string") reject(this.#refusal(user, answer));
-        else resolve((calls === this.#reads ? undefined : answer) as Result);
-      };
-      const giveUp = (error: unknown) => {
-        const end = (answer: Answer) => {
-          settle(answer);
-          // Other calls that end at the same moment should not be sent first.
-          if (this.#queue.size > 0) setImmediate(() => this.#sendQueued());
-        };
-        reason ??= error;
-        if (id === 0 || bytes === 0) return end("withdrawn");
-        this.post(["withdraw", id]);
-        // The store's thread may hang.
-        setTimeout(end, WITHDRAW_MS, "unknown");
-      };
-      const timeout = () =>
-        timeoutError(user, bytes === 0 ? "Timed out after waitMs" : "The write was not applied");
-      const forget = onLimit(signal, waitMs, timeout, giveUp);
-      const call = { user, bytes, send, giveUp, settle };
-      if (!isQueued || (this.#queue.size === 0 && this.#hasRoom(call))) return send();
-      this.#queue.add(call);
-      this.#queuedBytes += bytes + CALL_BYTES;
-    });
+    if (this.error !== null) return Promise.reject(this.error);
+    const errorFor: Call["errorFor"] = (why) => {
+      if (why !== "timeout") return this.#refusal(user, why);
+      return kind === "write" ? timeoutError(user, "The write was not applied") : timeoutError(user);
+    };
+    return this.#calls.add(
+      { kind, owner: user, bytes, request, errorFor },
+      signal,
+      waitMs,
+    ) as Promise<Result>;
   }
 
-  #hasRoom({ bytes }: Call): boolean {
-    if (bytes === 0 || this.#sentBytes === 0) return true;
-    const windowBytes = Math.min(WINDOW_BYTES, this.status!.usage.maxWriteBytes);
-    return this.#sentBytes + bytes <= windowBytes && this.#calls.size < WINDOW_COMMANDS;
-  }
-
-  #dequeue(call: Call): boolean {
-    const wasQueued = this.#queue.delete(call);
-    if (wasQueued) this.#queuedBytes -= call.bytes + CALL_BYTES;
-    return wasQueued;
-  }
-
-  #sendQueued(): void {
-    for (const call of this.#queue) {
-      if (!this.#hasRoom(call)) return;
-      this.#dequeue(call);
-      call.send();
-    }
-  }
-
-  #refusal(
-    { name, readOnlyReason }: StoreUser,
-    answer: Exclude<Extract<Answer, string>, "withdrawn">,
-  ): Error {
+  #refusal({ name, readOnlyReason }: StoreUser, answer: Refusal): Error {
     const operation = `write to ${name}`;
     const notApplied = (why: string) => `The write was not applied, because ${why}.`;
     const store = `the store "${this.settings.store}"`;
@@ -372,50 +308,49 @@ export class StoreClient {
     }
   }
 
-  #receive([timeMs, reports]: Reports): void {
+  #receive({ timeMs, reports }: Reports): void {
     for (const report of reports)
-      if (report[0] === "status" && report[1].epoch !== this.status?.epoch) this.#clock.reset();
-    this.#clock.observe(timeMs);
+      if (report.type === "status" && report.status.epoch !== this.status?.epoch) this.#sharedClock.reset();
+    this.#sharedClock.observe(timeMs);
     // The answers to withdrawn commands come before the reason.
-    for (const report of reports) if (report[0] === "stopped") this.error ??= new ClosedError(report[1]);
+    for (const report of reports) if (report.type === "stopped") this.error ??= new ClosedError(report.error);
     for (const report of reports) this.#handle(report);
-    this.#sendQueued();
+    this.#calls.sendQueued();
   }
 
   #handle(report: Report): void {
-    switch (report[0]) {
+    switch (report.type) {
       case "answer":
-        this.#calls.get(report[1])?.settle(report[2]);
+        this.#calls.answered(report.id, report.answer, this.error);
         return;
       case "read":
-        for (const [id, call] of this.#reads)
-          if (id > report[1]) break;
-          else call.settle(true);
+        this.#calls.readsServed(report.id);
         return;
       case "change":
-        this.#watches.get(report[1])?.(report[2]);
+        this.#watches.get(report.watch)?.(report.change);
         return;
       case "opened":
-        if (this.error === null) this.#openReader(report[1]);
+        if (this.error === null) this.#openReader(report.file);
         return;
       case "status":
-        this.status = report[1];
+        this.status = report.status;
+        this.#calls.maxWriteBytes = report.status.usage.maxWriteBytes;
         for (const user of [...this.users]) user.handle("status");
         return;
       case "event":
-        for (const user of [...this.users]) user.handle(report[1]);
+        for (const user of [...this.users]) user.handle(report.event);
         return;
       case "warning":
-        process.emitWarning(report[1], "ReplicaWarning");
+        process.emitWarning(report.text, "ReplicaWarning");
         return;
       case "stopped":
-        if (report[1].code === "CS_ERR_FAILED_OPERATION" && this.status !== undefined)
+        if (report.error.code === "CS_ERR_FAILED_OPERATION" && this.status !== undefined)
           process.emitWarning(
-            `The store "${this.settings.store}" has stopped: ${report[1].message}`,
+            `The store "${this.settings.store}" has stopped: ${report.error.message}`,
             "ReplicaWarning",
           );
         // The store has answered every command that it had received.
-        for (const call of this.#calls.values()) call.settle("withdrawn");
+        this.#calls.close(this.error!, "notApplied");
         this.#stop(this.error!);
         return;
     }
@@ -424,7 +359,7 @@ export class StoreClient {
   #openReader(file: string): void {
     try {
       this.#reader = new StoreReader(file);
-      this.post(["reading"]);
+      this.post({ type: "reading" });
     } catch (cause) {
       const advice = `${(cause as Error).message}.`;
       this.#stop(
@@ -436,8 +371,7 @@ export class StoreClient {
   #stop(error: ClosedError): void {
     this.error ??= error;
     for (const user of [...this.users]) user.handle(this.error);
-    for (const call of [...this.#queue, ...this.#reads.values()]) call.settle("withdrawn");
-    for (const call of this.#calls.values()) call.settle("unknown");
+    this.#calls.close(this.error, "unknown");
   }
 
   /** A store whose disk has failed keeps the program from being live, because a restart helps once the disk is usable. */
@@ -448,17 +382,23 @@ export class StoreClient {
     if (this.error !== null) return `${subject} has stopped: ${this.error.message}`;
     let reason = this.readOnlyReason?.message;
     // `readOnlyReason` takes up to 2 s to notice a silent majority, so a read asks it now.
-    reason ??= await this.read([...this.users][0]!, { signal, waitMs: Number.POSITIVE_INFINITY }, false).then(
+    reason ??= await this.read(
+      [...this.users][0]!,
+      { signal, waitMs: Number.POSITIVE_INFINITY },
+      "healthRead",
+    ).then(
       () => undefined,
       () =>
         this.users.size === 0
           ? undefined
           : (this.readOnlyReason?.message ?? "a majority did not answer in time"),
     );
-    const usage = this.status?.usage;
+    const { usage, diskWarning } = this.status ?? {};
     if (usage !== undefined && usage.volumeBytes < usage.neededVolumeBytes)
       return `the volume of ${subject} is too small: it has ${inMib(usage.volumeBytes)}, but the limit of ${inMib(usage.limitBytes)} needs ${inMib(usage.neededVolumeBytes)}. Enlarge it, or lower the limit with setLimit`;
-    if (reason !== undefined) return `${subject} is read-only: ${reason}`;
+    if (reason !== undefined)
+      return `${subject} is read-only: ${reason}${diskWarning ? `. It ${diskWarning}` : ""}`;
+    if (diskWarning) return { warning: `${subject} ${diskWarning}` };
     // A full store is still ready: all members are as full, and they serve reads and deletes.
     const { permanentBytes, limitBytes, isDiskFull } = usage!;
     if (isDiskFull)
@@ -490,23 +430,6 @@ function connectStore(
     worker.on("error", failed);
     void linkStore(ring, { port, settings }, cluster);
   }
-}
-
-/** Starts the thread of a store. `ring` is the port for its `StoreLink`; the thread ends when that is closed. */
-export function startStoreThread(): { readonly worker: Worker; readonly ring: MessagePort } {
-  const { port1, port2 } = new MessageChannel();
-  return { worker: startWorker({ ring: port2 }, port2), ring: port1 };
-}
-
-function startWorker(workerData: WorkerData, port: MessagePort): Worker {
-  // This path is valid both from the sources and from the build.
-  const installed = import.meta.url && new URL("../../dist/thread-main.js", import.meta.url);
-  const thread = {
-    packageName: "@corosync/replica",
-    installed: installed || "",
-    bundledName: "corosync-store",
-  } as const;
-  return startThread(thread, workerData, [port]);
 }
 
 /** The directory of the store under the `stateDirectory` of an embedded node. */

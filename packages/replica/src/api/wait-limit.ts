@@ -1,12 +1,16 @@
 import { whenAborted } from "@corosync/service";
 import { type OptionSchemas, POSITIVE, SIGNAL } from "@corosync/service/internal";
+import type { Clock } from "../store/clock.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 /** Ways to end a wait. */
 export interface WaitOptions {
-  /** The longest time that the call may take, in milliseconds. By default there is no limit. */
+  /**
+   * How long the call may wait without progress, in milliseconds. The time begins anew with each of its steps, and
+   * whenever an earlier write of this program is applied. By default there is no limit. For a fixed one, use `signal`.
+   */
   readonly waitMs?: number;
   /** Ends the wait when it aborts. */
   readonly signal?: AbortSignal;
@@ -16,20 +20,28 @@ export const WAIT_OPTIONS: OptionSchemas<WaitOptions> = { waitMs: POSITIVE, sign
 
 /**
  * Calls `reached` when the signal aborts or the time is over.
+ * @param progressMs returns the time of the last progress, from which `waitMs` counts again
  * @returns a function that cancels this, or null if there is no limit
  */
 export function onLimit(
+  clock: Clock,
   signal: AbortSignal | undefined,
   waitMs: number | undefined,
   timeout: () => Error,
   reached: (reason: unknown) => void,
+  progressMs: () => number = () => Number.NEGATIVE_INFINITY,
 ): (() => void) | null {
   if (signal === undefined && waitMs === undefined) return null;
-  const timer =
-    waitMs === undefined || waitMs > TIMER_MAX_MS ? undefined : setTimeout(() => reached(timeout()), waitMs);
+  let cancelTimer: (() => void) | undefined;
+  const expire = () => {
+    const leftMs = progressMs() + waitMs! - clock.monotonicMs();
+    if (leftMs > 0) cancelTimer = clock.setTimer(leftMs, expire);
+    else reached(timeout());
+  };
+  if (waitMs !== undefined && waitMs <= TIMER_MAX_MS) cancelTimer = clock.setTimer(waitMs, expire);
   const forget = whenAborted(signal, () => reached(signal!.reason));
   return () => {
-    clearTimeout(timer);
+    cancelTimer?.();
     forget();
   };
 }

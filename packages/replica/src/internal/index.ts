@@ -3,8 +3,8 @@ export { MAP_OPTIONS } from "../api/replicated-map.ts";
 export {
   STORE_HOST,
   type StoreHost,
-  startStoreThread,
   storeDirectory,
   storeOf,
 } from "../api/store-client.ts";
+export { startStoreThread } from "../api/store-thread.ts";
 export { type StoreSettings, storeSettings } from "../store/store-settings.ts";

@@ -762,6 +762,7 @@ function sorted(nodes: readonly number[]): number[] {
 function conflict(): CsError {
   const advice =
     "This copy holds writes that the other members do not have, so it was left unchanged. " +
-    "Save the data that you need, then restart without this copy to join the others.";
+    "Keep it, because it may be the only copy of them. Save both sides with dumpLocal() or by copying their directories, " +
+    "and decide which side goes on.";
   return new CsError("CS_ERR_EXIST", "replica", { advice });
 }

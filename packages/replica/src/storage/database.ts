@@ -1,15 +1,21 @@
 import { crc32 } from "node:zlib";
-import type { Connection, SqlValue } from "./sqlite.ts";
+import { type Connection, codeOf, type SqlValue } from "./sqlite.ts";
 
 export const PAGE_BYTES = 4096;
 
-/** Data that has failed a check. */
+/** Data that has failed a check. Every member may report it at once, so the advice must not cost the last copy. */
 export class DamageError extends Error {
   constructor(what: string) {
     super(
-      `the database is damaged: ${what}. Move the directory away, and the member will fetch the state from the others`,
+      `the database is damaged: ${what}. Keep the directory, which may have the last copy of some data. Only if the other members accept writes without this one, rename it and restart; the member then fetches the data from them`,
     );
   }
+}
+
+/** Returns the damage that an error proves, or null if it is no failed check, neither of ours nor of SQLite's. */
+export function damageOf(error: unknown): DamageError | null {
+  if (error instanceof DamageError) return error;
+  return /^SQLITE_(CORRUPT|NOTADB)/.test(codeOf(error)) ? new DamageError((error as Error).message) : null;
 }
 
 /** The checksum of a row: its numbers as text, and its blobs. SQLite itself does not notice most damage to values. */
@@ -25,7 +31,11 @@ export function checksumOf(numbers: string, ...blobs: Uint8Array[]): number {
 export class Database {
   hasChanges = false;
 
-  constructor(readonly connection: Connection) {}
+  /** @param beforeCommit may refuse a transaction by throwing */
+  constructor(
+    readonly connection: Connection,
+    readonly beforeCommit: () => void = () => undefined,
+  ) {}
 
   /** Creates the tables of a new database. */
   define(schema: string): void {
@@ -59,7 +69,15 @@ export class Database {
 
   /** Makes the changes visible to readers. It does not wait until they are durable. */
   commit(): void {
-    if (this.hasChanges) this.connection.exec("COMMIT");
+    if (!this.hasChanges) return;
+    this.beforeCommit();
+    this.connection.exec("COMMIT");
+    this.hasChanges = false;
+  }
+
+  /** Commits without `beforeCommit`, so that a database whose tables exist can be opened on a full disk. */
+  commitSchema(): void {
+    this.connection.exec("COMMIT");
     this.hasChanges = false;
   }
 

@@ -1,20 +1,34 @@
+import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
 import { mkdir, open, realpath, rename, rm } from "node:fs/promises";
-import { tmpdir } from "node:os";
+import { constants, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { lockDirectory, syncDirectory } from "@corosync/ipc/internal";
 import { CsError } from "@corosync/service";
+import { CheckpointReserve } from "./checkpoint-reserve.ts";
 import { PAGE_BYTES } from "./database.ts";
-import { type Connection, isOutOfRoom, openSqlite } from "./sqlite.ts";
+import { BUSY_MS, type Connection, codeOf, openSqlite } from "./sqlite.ts";
 
 export const DATABASE = "store.db";
 const WAL = `${DATABASE}-wal`;
-const OWN_FILES = /^(store\.db|stamp|synced$|lost\+found$|\.)/;
+const OWN_FILES = /^(store\.db|stamp|synced$|reserve$|lost\+found$|\.)/;
 /** Longer than a tick of the clock with which the kernel dates files. */
 const FILE_CLOCK_MS = 20;
 const CACHE_KIB = 8192;
 const LEAST_ROOM_BYTES = 256 * 1024;
+const NO_ROOM = ["SQLITE_FULL", "ENOSPC", "EFBIG"];
+const PROBE_BYTES = 64 * 1024;
+
+/** The room on a volume, in bytes. */
+export interface Volume {
+  readonly volumeBytes: number;
+  /** What no file has taken. */
+  readonly freeBytes: number;
+  /** By how much the data can grow: the free bytes, and all that the store's files have beyond their data. */
+  readonly roomBytes: number;
+  readonly walBytes: number;
+}
 
 /** No copy of a file has both its inode and its birth time, which is "" if unknown. */
 export type FileIdentity = { readonly inode: string; readonly birth: string };
@@ -43,6 +57,9 @@ export class StoreDirectory implements Directory {
   readonly #seen = new Map<string, fs.BigIntStats>();
   /** SQLite has no locks on the write-ahead log, so a second descriptor cannot release them. */
   #wal: number | null = null;
+  readonly #reserve: CheckpointReserve;
+  /** The database file and the reserve together have at least this size. */
+  #securedBytes = 0;
 
   private constructor(
     readonly path: string,
@@ -52,6 +69,7 @@ export class StoreDirectory implements Directory {
   ) {
     // SQLite gives its other files the permissions of this one. Closing a file would release this process's locks on it.
     if (this.identity(DATABASE) === null) fs.writeFileSync(join(path, DATABASE), "", { mode: 0o600 });
+    this.#reserve = new CheckpointReserve(join(path, "reserve"));
     this.connection = openSqlite(join(path, DATABASE));
     // With "normal", SQLite syncs only around a checkpoint. `sync` does the rest, without blocking this thread.
     this.connection.exec(`
@@ -77,7 +95,10 @@ export class StoreDirectory implements Directory {
       const other = names.find((name) => !OWN_FILES.test(name));
       if (names.includes(DATABASE)) await check(join(path, DATABASE));
       else if (other !== undefined)
-        throw refusal(path, `it has no file "${DATABASE}", but contains "${other}"; use an empty directory`);
+        throw refusal(
+          path,
+          `it has no file "${DATABASE}", but contains "${other}"; name a directory that only the store uses`,
+        );
       return new StoreDirectory(path, false, hasBirth, unlock);
     } catch (error) {
       await unlock();
@@ -96,31 +117,87 @@ export class StoreDirectory implements Directory {
     if (this.isTemporary) fs.rmSync(this.path, { recursive: true, force: true });
   }
 
-  /** The size of the volume, and by how much the database and its write-ahead log can grow on it. */
-  measure(): { readonly volumeBytes: number; readonly roomBytes: number } {
+  measure(): Volume {
     const { bavail, blocks, bsize } = fs.statfsSync(this.isTemporary ? dirname(this.path) : this.path);
+    const walBytes = this.#sizeOf(WAL);
+    const unlimited = Number.MAX_SAFE_INTEGER;
     // Some file systems report no size at all.
-    if (blocks === 0) return { volumeBytes: Number.MAX_SAFE_INTEGER, roomBytes: Number.MAX_SAFE_INTEGER };
-    const bytesOf = (pragma: string) =>
-      PAGE_BYTES * this.connection.get<[number]>(`PRAGMA store.${pragma}`)![0];
+    if (blocks === 0) return { volumeBytes: unlimited, freeBytes: unlimited, roomBytes: unlimited, walBytes };
+    const databaseBytes = this.#pagesInBytes("page_count");
     const allocatedBytes = this.isTemporary
-      ? bytesOf("page_count")
-      : Number(this.#stat(DATABASE)?.size ?? 0) + Number(this.#stat(WAL)?.size ?? 0);
-    const usedBytes = bytesOf("page_count") - bytesOf("freelist_count");
-    return { volumeBytes: blocks * bsize, roomBytes: bavail * bsize + allocatedBytes - usedBytes };
+      ? databaseBytes
+      : this.#sizeOf(DATABASE) + walBytes + this.#reserve.bytes;
+    const usedBytes = databaseBytes - this.#pagesInBytes("freelist_count");
+    const freeBytes = bavail * bsize;
+    return {
+      volumeBytes: blocks * bsize,
+      freeBytes,
+      roomBytes: freeBytes + allocatedBytes - usedBytes,
+      walBytes,
+    };
   }
 
-  /** Whether the write-ahead log can be emptied, and there is some room beyond that. */
+  /** Sets the length of the write-ahead log at which SQLite copies it to the database file, and begins it anew. */
+  setCheckpointBytes(bytes: number): void {
+    this.connection.exec(`PRAGMA wal_autocheckpoint = ${Math.ceil(bytes / PAGE_BYTES)}`);
+  }
+
+  /** Call it before each commit; see `CheckpointReserve`. @throws the system's error if there is no room */
+  reserveForCheckpoint(): void {
+    if (this.isTemporary) return;
+    const neededBytes = this.#pagesInBytes("page_count");
+    if (neededBytes <= this.#securedBytes) return;
+    const fileBytes = this.#sizeOf(DATABASE);
+    this.#securedBytes = fileBytes + this.#reserve.growTo(neededBytes - fileBytes);
+  }
+
+  /**
+   * Empties the write-ahead log, and gives its room back. No transaction may be open.
+   * @param waitMs how long to wait for readers of an earlier state
+   * @returns false if there still is such a reader
+   */
+  checkpoint(waitMs: number): boolean {
+    // Afterwards a log that something else has truncated would look like one that was emptied here.
+    this.checkInPlace();
+    this.connection.exec(`PRAGMA busy_timeout = ${waitMs}`);
+    try {
+      return this.#truncateWal();
+    } catch (error) {
+      if (!this.isOutOfRoom(error)) throw error;
+      this.#releaseReserve();
+      return this.#truncateWal();
+    } finally {
+      this.connection.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
+    }
+  }
+
+  /** Whether there is some room, after the write-ahead log has been emptied if that is possible. */
   hasRoom(): boolean {
     try {
-      this.connection.exec("PRAGMA store.wal_checkpoint(TRUNCATE)");
+      const isEmpty = this.checkpoint(0);
+      return (isEmpty ? this.measure().roomBytes : this.measure().freeBytes) >= LEAST_ROOM_BYTES;
     } catch (error) {
-      if (isOutOfRoom(error)) return false;
+      if (this.isOutOfRoom(error)) return false;
       throw error;
-    } finally {
-      this.#seen.delete(WAL);
     }
-    return this.measure().roomBytes >= LEAST_ROOM_BYTES;
+  }
+
+  /**
+   * Whether an error means that there is no room. SQLite has one code for an exceeded quota, a limit on the size of files
+   * and a failing disk, so for that code a write of our own has to show the reason.
+   */
+  isOutOfRoom(error: unknown): boolean {
+    if (!["SQLITE_IOERR_WRITE", "SQLITE_IOERR_SHMSIZE"].includes(codeOf(error))) return saysNoRoom(error);
+    const probe = join(this.path, ".probe");
+    try {
+      fs.writeFileSync(probe, randomBytes(PROBE_BYTES));
+      fs.truncateSync(probe, Math.max(this.#sizeOf(DATABASE), this.#sizeOf(WAL)) + PROBE_BYTES);
+      return false;
+    } catch (refusal) {
+      return saysNoRoom(refusal);
+    } finally {
+      fs.rmSync(probe, { force: true });
+    }
   }
 
   async sync(): Promise<void> {
@@ -140,7 +217,7 @@ export class StoreDirectory implements Directory {
       const [before, now] = [this.#seen.get(name), this.#stat(name)];
       if (now === undefined || (before !== undefined && (now.ino !== before.ino || now.size < before.size)))
         throw new Error(
-          `The file "${name}" was deleted, moved, truncated or replaced while it was in use. Restart the program with an empty directory, and it will fetch the state from the others`,
+          `The file "${name}" was deleted, moved, truncated or replaced while it was in use, as by VACUUM or a checkpoint from outside. Keep the directory as it is, and restart the program, which then checks it`,
         );
       this.#seen.set(name, now);
     }
@@ -184,15 +261,44 @@ export class StoreDirectory implements Directory {
     if (this.#wal !== null) fs.closeSync(this.#wal);
     try {
       this.connection.close();
+      if (this.#sizeOf(WAL) === 0) this.#releaseReserve();
     } finally {
       this.unlink();
       await this.unlock();
     }
   }
 
+  #truncateWal(): boolean {
+    const [isBlocked] = this.connection.get<[number]>("PRAGMA store.wal_checkpoint(TRUNCATE)")!;
+    if (isBlocked) return false;
+    this.#seen.delete(WAL);
+    this.#releaseReserve();
+    return true;
+  }
+
+  #releaseReserve(): void {
+    this.#reserve.release();
+    this.#securedBytes = 0;
+  }
+
+  #pagesInBytes(pragma: "page_count" | "freelist_count"): number {
+    return PAGE_BYTES * this.connection.get<[number]>(`PRAGMA store.${pragma}`)![0];
+  }
+
+  #sizeOf(name: string): number {
+    return Number(this.#stat(name)?.size ?? 0);
+  }
+
   #stat(name: string): fs.BigIntStats | undefined {
     return fs.statSync(join(this.path, name), { bigint: true, throwIfNoEntry: false });
   }
+}
+
+function saysNoRoom(error: unknown): boolean {
+  // Node 20 has no name for an exceeded quota.
+  return (
+    NO_ROOM.includes(codeOf(error)) || (error as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
+  );
 }
 
 /** Where the system call statx is missing or forbidden, Node reports the time of the last change as the birth time. */
@@ -213,6 +319,11 @@ export function refusal(path: string, why: string): CsError {
 
 /** Turns any error of a directory into one that names it. */
 export function storageError(path: string, cause: unknown): CsError {
+  if (codeOf((cause as Error).cause ?? cause).startsWith("SQLITE_BUSY")) {
+    const advice =
+      "Another program has locked the database, as VACUUM does. Keep the directory as it is, and restart this program when the other has ended.";
+    return new CsError("CS_ERR_FAILED_OPERATION", `storage ${path}`, { advice });
+  }
   if (cause instanceof CsError) return cause;
   const advice = `${(cause as Error).message.replace(/\.$/, "")}.`;
   return new CsError("CS_ERR_FAILED_OPERATION", `storage ${path}`, { advice, cause });

@@ -2,6 +2,7 @@
 import { createRequire } from "node:module";
 import { pathToFileURL } from "node:url";
 import type Libsql from "libsql";
+import { ExitLock } from "./exit-lock.ts";
 
 export type SqlValue = number | Uint8Array | null;
 
@@ -19,43 +20,58 @@ export interface Connection {
 }
 
 /** A reader waits only while another connection recovers or removes the write-ahead log. */
-const BUSY_MS = 5000;
+export const BUSY_MS = 5000;
+
+type Statement = Libsql.Statement<[SqlValue[]]>;
+
+let exitLock = new ExitLock();
+
+/** Sets the lock that this thread holds during each call of the binding. */
+export function useExitLock(lock: ExitLock): void {
+  exitLock = lock;
+}
 
 /** @param path null for a database in this thread's memory */
 export function openSqlite(path: string | null, access: "rwc" | "ro" = "rwc"): Connection {
   // libsql keeps a connection open until its statements are garbage-collected, but detaching closes the file at once.
-  const database = new (loadLibsql())(":memory:", { timeout: BUSY_MS });
-  database
-    .prepare("ATTACH ? AS store")
-    .run([path === null ? ":memory:" : `${pathToFileURL(path)}?mode=${access}`]);
-  const statements = new Map<string, Libsql.Statement<[SqlValue[]]>>();
-  const prepared = (sql: string, hasRows: boolean) => {
-    let statement = statements.get(sql);
-    if (statement === undefined) {
-      statement = database.prepare<[SqlValue[]]>(sql);
-      statements.set(sql, hasRows ? statement.raw() : statement);
-    }
+  const database = exitLock.hold(() => new (loadLibsql())(":memory:", { timeout: BUSY_MS }));
+  const location = path === null ? ":memory:" : `${pathToFileURL(path)}?mode=${access}`;
+  exitLock.hold(() => database.prepare("ATTACH ? AS store").run([location]));
+  const statements = new Map<string, Statement>();
+  const prepare = (sql: string, hasRows: boolean): Statement => {
+    const statement = database.prepare<[SqlValue[]]>(sql);
+    statements.set(sql, hasRows ? statement.raw() : statement);
     return statement;
   };
+  const call = (method: "get" | "all" | "run", sql: string, parameters: SqlValue[]): unknown => {
+    try {
+      return exitLock.hold(() => (statements.get(sql) ?? prepare(sql, method !== "run"))[method](parameters));
+    } catch (error) {
+      // A statement that has failed takes no new parameters until it is reset, which the binding does not offer.
+      statements.delete(sql);
+      throw error;
+    }
+  };
+  const exec = (sql: string) => void exitLock.hold(() => database.exec(sql));
   const rollBack = () => {
-    if (database.inTransaction) database.exec("ROLLBACK");
+    if (exitLock.hold(() => database.inTransaction)) exec("ROLLBACK");
   };
   return {
-    exec: (sql) => void database.exec(sql),
-    get: <Row>(sql: string, ...parameters: SqlValue[]) => prepared(sql, true).get(parameters) as Row,
-    all: <Row>(sql: string, ...parameters: SqlValue[]) => prepared(sql, true).all(parameters) as Row[],
-    run: (sql, ...parameters) => void prepared(sql, false).run(parameters),
+    exec,
+    get: <Row>(sql: string, ...parameters: SqlValue[]) => call("get", sql, parameters) as Row,
+    all: <Row>(sql: string, ...parameters: SqlValue[]) => call("all", sql, parameters) as Row[],
+    run: (sql, ...parameters) => void call("run", sql, parameters),
     rollBack,
     close: () => {
       rollBack();
-      database.exec("DETACH store");
+      exec("DETACH store");
     },
   };
 }
 
-/** Whether the file system has refused a write. SQLite reports an exceeded quota as a plain failure to write. */
-export function isOutOfRoom(error: unknown): boolean {
-  return ["SQLITE_FULL", "SQLITE_IOERR_WRITE"].includes(`${(error as { code?: unknown } | undefined)?.code}`);
+/** Returns the code of an error of SQLite or of the system, or "". */
+export function codeOf(error: unknown): string {
+  return (error as NodeJS.ErrnoException | undefined)?.code ?? "";
 }
 
 /** A native module cannot be bundled, so it is loaded in a way that bundlers leave alone. */

@@ -2,7 +2,7 @@
 import { fork } from "node:child_process";
 import { once } from "node:events";
 import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
-import { DamageError, Database } from "../storage/database.ts";
+import { DamageError, Database, damageOf } from "../storage/database.ts";
 import { readLog } from "../storage/log-storage.ts";
 import { openSqlite } from "../storage/sqlite.ts";
 import { checkTables } from "./tables.ts";
@@ -21,7 +21,7 @@ export function checkDatabase(file: string): void {
     const unreadable = unreadableFormat(
       database.record<{ format: number }>("owner")?.format ?? FORMATS.oldest,
     );
-    if (unreadable !== null) throw Object.assign(new Error(`the database ${unreadable}`), { code: "FORMAT" });
+    if (unreadable !== null) throw new Error(`the database ${unreadable}`);
     readLog(database);
     checkTables(database);
   } finally {
@@ -35,24 +35,22 @@ export function answerCheck(file: string): void {
   try {
     checkDatabase(file);
   } catch (error) {
-    const { code = "", message } = error as NodeJS.ErrnoException;
-    const isOther = error instanceof DamageError || /^FORMAT$|CANTOPEN|READONLY|BUSY|FULL|IOERR/.test(code);
-    answer = isOther ? message : new DamageError(message).message;
+    answer = (damageOf(error) ?? (error as Error)).message;
   }
   process.send!({ answer }, () => process.exit());
 }
 
 /** @param program a file that calls `answerCheck` with its argument. @throws Error that says what is wrong */
-export async function checkInProcess(program: string, file: string): Promise<void> {
-  const child = fork(program, [file], { execArgv: [], stdio: ["ignore", "ignore", "ignore", "ipc"] });
+export async function checkInProcess(program: string, file: string, signal?: AbortSignal): Promise<void> {
+  const child = fork(program, [file], { signal, execArgv: [], stdio: ["ignore", "ignore", "ignore", "ipc"] });
   let answer: string | null | undefined;
   child.on("message", (message: { answer: string | null }) => {
     answer = message.answer;
   });
-  const [status, signal] = await once(child, "close");
+  const [status, killer] = await once(child, "close");
   if (answer === undefined)
     throw new Error(
-      `the process that checks the database has ended with ${signal ?? `status ${status}`}. If that happens again, the database is damaged: move the directory away, and the member will fetch the state from the others`,
+      `the process that checks the database has ended with ${killer ?? `status ${status}`}. Keep the directory, make sure that there is enough memory, and restart the program`,
     );
   if (answer !== null) throw new Error(answer);
 }

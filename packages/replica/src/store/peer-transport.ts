@@ -1,5 +1,6 @@
 import { isIP, type Socket } from "node:net";
 import { encodeMessage, type Offer } from "../protocol/messages.ts";
+import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
 import type { Receive } from "./tls-connection.ts";
 
 /** A transfer goes through the group up to this size, so that small states need no connection. */
@@ -35,6 +36,7 @@ export class PeerTransport {
     readonly port: number | false,
     readonly multicast: (message: Uint8Array) => Promise<void>,
     readonly warn: (text: string) => void,
+    readonly clock: Clock = SYSTEM_CLOCK,
   ) {}
 
   /** Sends a transfer. It ends early when the engine or the connection is lost; the receiver then asks again. */
@@ -45,9 +47,12 @@ export class PeerTransport {
     try {
       for (const message of messages) {
         bytes += message.length;
-        if (socket === null && bytes > GROUP_BYTES && performance.now() >= retry.dueMs) {
+        if (socket === null && bytes > GROUP_BYTES && this.clock.monotonicMs() >= retry.dueMs) {
           socket = await this.#open(transfer, retry.attempts === 0);
-          retry = { attempts: retry.attempts + 1, dueMs: performance.now() + RETRY_MS * 2 ** retry.attempts };
+          retry = {
+            attempts: retry.attempts + 1,
+            dueMs: this.clock.monotonicMs() + RETRY_MS * 2 ** retry.attempts,
+          };
         }
         if (this.#isClosed) return;
         if (socket !== null) await (await loadTls()).sendFrame(socket, message);

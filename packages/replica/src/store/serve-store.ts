@@ -53,7 +53,7 @@ export class StoreServer implements StoreListener {
     readonly store: Store,
     readonly isOwner: boolean,
   ) {
-    this.#reports = [["opened", join(store.directory.path, DATABASE)]];
+    this.#reports = [{ type: "opened", file: join(store.directory.path, DATABASE) }];
     store.listeners.add(this);
     port.on("message", (requests: Request[]) => {
       for (const request of requests) this.#handle(request);
@@ -61,15 +61,15 @@ export class StoreServer implements StoreListener {
     });
     const forget = whenAborted(store.stopped, () => {
       for (const id of this.#proposals.keys()) this.#withdraw(id, store.replica);
-      this.#reports = this.#reports.filter(([type]) => type !== "opened");
-      this.#reports.push(["stopped", saveError(store.stopped.reason)]);
+      this.#reports = this.#reports.filter(({ type }) => type !== "opened");
+      this.#reports.push({ type: "stopped", error: saveError(store.stopped.reason) });
       this.#post();
       void store.released.finally(() => port.close());
     });
     port.on("close", () => {
       forget();
       for (const id of this.#proposals.keys()) this.#withdraw(id, store.replica);
-      for (const id of this.#dumps.keys()) this.#handle(["endDump", id]);
+      for (const id of this.#dumps.keys()) this.#handle({ type: "endDump", dump: id });
       store.listeners.delete(this);
       if (isOwner) this.#stop();
     });
@@ -78,13 +78,13 @@ export class StoreServer implements StoreListener {
 
   notify(event: ReplicaEvent): void {
     this.#updateStatus();
-    this.#reports.push(["event", event]);
+    this.#reports.push({ type: "event", event });
     this.store.flushSoon();
   }
 
   /** The link passes on the warnings of a store that no program owns. */
   warn(text: string): void {
-    if (this.isOwner) this.#reports.push(["warning", text]);
+    if (this.isOwner) this.#reports.push({ type: "warning", text });
   }
 
   committed(changes: readonly (StateChange | null)[], isTick: boolean): void {
@@ -96,7 +96,7 @@ export class StoreServer implements StoreListener {
     if (isTick || urgent.some((part, i) => part !== this.#urgent[i])) this.#updateStatus();
     this.#urgent = urgent;
     for (const [round, id] of this.#reads)
-      if (round <= replica.servedRead && this.#reads.delete(round)) this.#reports.push(["read", id]);
+      if (round <= replica.servedRead && this.#reads.delete(round)) this.#reports.push({ type: "read", id });
     this.#post();
     if (this.#isLeaving && replica.hasLeft) this.#stop();
   }
@@ -105,61 +105,66 @@ export class StoreServer implements StoreListener {
     for (const id of this.#proposals.keys()) this.#withdraw(id, old, "diskFull");
     const lastRead = [...this.#reads.values()].at(-1);
     this.#reads.clear();
-    if (lastRead !== undefined) this.#handle(["read", lastRead]);
+    if (lastRead !== undefined) this.#handle({ type: "read", id: lastRead });
     for (const dump of this.#dumps.values()) dump.scan = null;
   }
 
   #handle(request: Request): void {
     const { store } = this;
     const { replica } = store;
-    switch (request[0]) {
+    switch (request.type) {
       case "propose": {
-        const [, id, command, kind] = request;
+        const { id, command, kind } = request;
         // In the log, it would pass for a command of a later release, and stop every member.
-        if (!isValidCommand(command)) return void this.#reports.push(["answer", id, "malformed"]);
+        if (!isValidCommand(command))
+          return void this.#reports.push({ type: "answer", id, answer: "malformed" });
         if (kind === "grows" && !store.makeRoom(command)) {
           this.#updateStatus();
-          return void this.#reports.push(["answer", id, "diskFull"]);
+          return void this.#reports.push({ type: "answer", id, answer: "diskFull" });
         }
         const proposal = store.propose(command, kind !== "bookkeeping", (outcome) => {
           this.#proposals.delete(id);
-          this.#reports.push(["answer", id, outcome === "unknown" ? outcome : (outcome.value as Answer)]);
+          this.#reports.push({
+            type: "answer",
+            id,
+            answer: outcome === "unknown" ? outcome : (outcome.value as Answer),
+          });
         });
         return void this.#proposals.set(id, proposal);
       }
       case "withdraw":
-        return void this.#withdraw(request[1], replica);
+        return void this.#withdraw(request.id, replica);
       case "read":
-        return void this.#reads.set(replica.read(), request[1]);
+        return void this.#reads.set(replica.read(), request.id);
       case "damaged":
-        return void store.fail(new Error(request[1]));
+        return void store.fail(new Error(request.message));
       case "reading":
         return void store.directory.unlink();
       case "dump": {
         let answer: Answer = "dumpLost";
         store.guard(() => {
-          answer = this.#dump(request[2], request[3]);
+          answer = this.#dump(request.dump, request.map);
         });
-        return void this.#reports.push(["answer", request[1], answer]);
+        return void this.#reports.push({ type: "answer", id: request.id, answer });
       }
       case "endDump":
-        this.#dumps.get(request[1])?.scan?.return();
-        return void this.#dumps.delete(request[1]);
+        this.#dumps.get(request.dump)?.scan?.return();
+        return void this.#dumps.delete(request.dump);
       case "watch":
-        return void this.#watches.set(request[1], {
-          map: request[2],
-          counters: request[3],
+        return void this.#watches.set(request.id, {
+          map: request.map,
+          counters: request.counters,
           hasDropped: false,
         });
       case "unwatch":
-        return void this.#watches.delete(request[1]);
+        return void this.#watches.delete(request.id);
       case "recover":
-        if (request[1] === "always") replica.recovers = true;
-        else replica.setRecovering(request[1] === "now");
+        if (request.when === "always") replica.recovers = true;
+        else replica.setRecovering(request.when === "now");
         return;
       case "close":
         if (!this.isOwner) return void this.port.close();
-        if (!request[1]) return void this.#stop();
+        if (!request.handsOver) return void this.#stop();
         this.#isLeaving = true;
         return void replica.leave();
     }
@@ -168,25 +173,25 @@ export class StoreServer implements StoreListener {
   #withdraw(id: number, replica: Replica, ifUnsent: Answer = "withdrawn"): void {
     const proposal = this.#proposals.get(id);
     if (this.#proposals.delete(id))
-      this.#reports.push(["answer", id, replica.withdraw(proposal!) ? ifUnsent : "unknown"]);
+      this.#reports.push({ type: "answer", id, answer: replica.withdraw(proposal!) ? ifUnsent : "unknown" });
   }
 
   #report(id: number, watch: Watch, changes: readonly (StateChange | null)[]): void {
     for (const change of changes) {
-      if (change === null) this.#reports.push(["change", id, "snapshot"]);
+      if (change === null) this.#reports.push({ type: "change", watch: id, change: "snapshot" });
       if (change?.map !== watch.map) continue;
       // A reader may have taken the entry for expired before the touch arrived here, so it is reported as set again.
       if (change.type === "touch" && change.wasExpiringMs > this.store.replica.timeMs) continue;
       if (change.type === "dropped") {
-        this.#reports.push(["change", id, "overflow"]);
+        this.#reports.push({ type: "change", watch: id, change: "overflow" });
         continue;
       }
       const drops = Atomics.load(watch.counters, UNREAD_BYTES) > UNREAD_BYTES_MAX;
       if (!drops) {
         const decoded = decodeChange(change);
         Atomics.add(watch.counters, UNREAD_BYTES, sizeOfChange(decoded));
-        this.#reports.push(["change", id, decoded]);
-      } else if (!watch.hasDropped) this.#reports.push(["change", id, "overflow"]);
+        this.#reports.push({ type: "change", watch: id, change: decoded });
+      } else if (!watch.hasDropped) this.#reports.push({ type: "change", watch: id, change: "overflow" });
       watch.hasDropped = drops;
     }
   }
@@ -208,17 +213,17 @@ export class StoreServer implements StoreListener {
   }
 
   #updateStatus(): void {
-    const { replica, readOnlyReason, usage } = this.store;
+    const { replica, readOnlyReason, usage, diskWarning } = this.store;
     const { id, members, voters, epoch, isReady } = replica;
-    const status: StoreStatus = { id, members, voters, epoch, isReady, readOnlyReason, usage };
+    const status: StoreStatus = { id, members, voters, epoch, isReady, readOnlyReason, usage, diskWarning };
     const text = JSON.stringify(status);
-    if (text !== this.#status) this.#reports.push(["status", status]);
+    if (text !== this.#status) this.#reports.push({ type: "status", status });
     this.#status = text;
   }
 
   #post(): void {
     if (this.#reports.length === 0) return;
-    this.port.postMessage([this.store.replica.timeMs, this.#reports] satisfies Reports);
+    this.port.postMessage({ timeMs: this.store.replica.timeMs, reports: this.#reports } satisfies Reports);
     this.#reports = [];
   }
 

@@ -5,6 +5,7 @@
  */
 import type { MessagePort } from "node:worker_threads";
 import type { Cluster, CpgGroup } from "@corosync/client";
+import { invariantViolated } from "@corosync/codec";
 import { CsError } from "@corosync/service";
 import { followNodeList, type NodeList, ringAddress } from "./node-list.ts";
 import {
@@ -54,7 +55,7 @@ export class StoreLink {
     this.#outbox = new Outbox((messages) => port.postMessage(messages, portsOf(messages)));
     port.on("message", (messages: FromStore[]) => {
       for (const message of messages) this.#handle(message);
-      if (messages.some(([type]) => type === "state" || type === "outcome")) this.changed();
+      if (messages.some(({ type }) => type === "state" || type === "outcome")) this.changed();
     });
     this.released = new Promise((resolve) => port.once("close", resolve)).then(async () => {
       this.#stopped.abort(
@@ -76,7 +77,7 @@ export class StoreLink {
    *   CS_ERR_FAILED_OPERATION when it is damaged or cannot be used
    */
   async open(node: StoreNode): Promise<void> {
-    this.#outbox.post(["open", this.settings, node]);
+    this.#outbox.post({ type: "open", settings: this.settings, node });
     await new Promise<void>((resolve) => {
       this.changed = resolve;
       if (this.stopped.aborted) resolve();
@@ -87,38 +88,38 @@ export class StoreLink {
   }
 
   setNodeList(nodeList: NodeList): void {
-    this.#outbox.post(["nodes", nodeList]);
+    this.#outbox.post({ type: "nodes", nodeList });
   }
 
   /** Has the store join its group. If that fails, or the engine is lost for good, the store stops. */
   join(cluster: Cluster): void {
     this.#cluster = cluster;
-    this.#outbox.post(["start"]);
+    this.#outbox.post({ type: "start" });
   }
 
   /** Has the store serve a program. @param isOwner whether the store stops when the program closes it */
   connect(port: MessagePort, isOwner: boolean): void {
     if (this.stopped.aborted) port.close();
-    else this.#outbox.post(["connect", port, isOwner]);
+    else this.#outbox.post({ type: "connect", port, isOwner });
   }
 
   /** @param command a `CommandHead` in JSON, and its values. @param settle gets false if the outcome is unknown */
   propose(command: readonly string[], isWrite: boolean, settle: (isApplied: boolean) => void): void {
     this.#proposals.set(++this.#lastId, settle);
-    this.#outbox.post(["propose", this.#lastId, command, isWrite]);
+    this.#outbox.post({ type: "propose", id: this.#lastId, command, isWrite });
   }
 
   /** Stops the store without handing over a vote. */
   stop(error: CsError): void {
-    this.#outbox.post(["stop", saveError(error)]);
+    this.#outbox.post({ type: "stop", error: saveError(error) });
     this.#stopped.abort(error);
   }
 
   #handle(message: FromStore): void {
-    switch (message[0]) {
+    switch (message.type) {
       case "send": {
-        const [, bytes, id] = message;
-        const sent = (isSent: boolean) => id !== 0 && this.#outbox.post(["sent", id, isSent]);
+        const { bytes, id } = message;
+        const sent = (isSent: boolean) => id !== null && this.#outbox.post({ type: "sent", id, isSent });
         // A multicast fails when the engine is lost, which the replica hears of by itself, or when it is refused.
         const failed = (error: CsError) => {
           if (error.code === "CS_ERR_TOO_BIG" || error.code === "CS_ERR_INTERRUPT") this.stop(error);
@@ -130,23 +131,25 @@ export class StoreLink {
         return;
       }
       case "taken":
-        this.#unreadBytes -= message[1] + MESSAGE_BYTES * message[2];
+        this.#unreadBytes -= message.bytes + MESSAGE_BYTES * message.count;
+        if (this.#unreadBytes < 0)
+          invariantViolated(`the store has taken ${-this.#unreadBytes} bytes more than it was given`);
         return;
       case "join":
-        this.#group = this.#join(message[1]);
+        this.#group = this.#join(message.pid);
         return;
       case "leave":
         return void this.#leave();
       case "state":
-        this.state = message[1];
+        this.state = message.state;
         return;
       case "outcome":
-        this.#proposals.get(message[1])!(message[2]);
-        return void this.#proposals.delete(message[1]);
+        this.#proposals.get(message.id)!(message.isApplied);
+        return void this.#proposals.delete(message.id);
       case "warning":
-        return void this.warn(message[1]);
+        return void this.warn(message.text);
       case "stopped":
-        return void this.#stopped.abort(restoreError(message[1]));
+        return void this.#stopped.abort(restoreError(message.error));
     }
   }
 
@@ -154,15 +157,15 @@ export class StoreLink {
     const left = this.#leave();
     this.#membership = new AbortController();
     const { signal } = this.#membership;
-    const post = (event: GroupEvent) => !signal.aborted && this.#outbox.post(["group", pid, event]);
+    const post = (event: GroupEvent) => !signal.aborted && this.#outbox.post({ type: "group", pid, event });
     const message = (nodeId: number, sender: number, bytes: Uint8Array) => {
       if (signal.aborted) return;
       this.#unreadBytes += bytes.length + MESSAGE_BYTES;
       const overflows = this.#unreadBytes > UNREAD_BYTES_MAX;
       // A view would be cloned with its whole buffer.
-      post(["message", nodeId, sender, new Uint8Array(bytes)]);
+      post({ type: "message", sender: { nodeId, pid: sender }, bytes: new Uint8Array(bytes) });
       if (!overflows) return;
-      post(["overflow"]);
+      post({ type: "overflow" });
       void this.#leave();
     };
     const name = `store:${this.settings.store}`;
@@ -174,13 +177,19 @@ export class StoreLink {
         receiver: {
           message: (nodeId, sender, data) => message(nodeId, sender, data.subarray()),
           membership: ({ members }) =>
-            post(["membership", members.map(({ nodeId, pid }) => ({ nodeId, pid }))]),
+            post({ type: "membership", processes: members.map(({ nodeId, pid }) => ({ nodeId, pid })) }),
           configuration: ({ ringId, members }) => {
-            post(["configuration", `${ringId.representative}.${ringId.sequence}`, members]);
+            post({
+              type: "configuration",
+              ring: `${ringId.representative}.${ringId.sequence}`,
+              nodes: members,
+            });
             for (const nodeId of members)
-              void ringAddress(this.#cluster, nodeId).then((address) => post(["address", nodeId, address]));
+              void ringAddress(this.#cluster, nodeId).then((address) =>
+                post({ type: "address", nodeId, address }),
+              );
           },
-          disconnected: () => post(["disconnected"]),
+          disconnected: () => post({ type: "disconnected" }),
         },
       });
       const advice = "The connection to this node's engine was lost.";
@@ -210,7 +219,7 @@ export class StoreLink {
 }
 
 function portsOf(messages: readonly ToStore[]): MessagePort[] {
-  return messages.flatMap((message) => (message[0] === "connect" ? [message[1]] : []));
+  return messages.flatMap((message) => (message.type === "connect" ? [message.port] : []));
 }
 
 /**

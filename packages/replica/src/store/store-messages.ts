@@ -17,9 +17,15 @@ export interface StoreConnection {
 }
 
 /** What a store's thread starts with: a port to its `StoreLink`, or what it needs to be its own link beside a daemon. */
-export type WorkerData =
+export type StoreEndpoint =
   | { readonly ring: MessagePort }
   | (StoreConnection & { readonly connectOptions: ConnectOptions });
+
+export interface WorkerData {
+  readonly endpoint: StoreEndpoint;
+  /** The word of its `ExitLock`. */
+  readonly exitLock: Int32Array;
+}
 
 /** Collects messages, and sends them together after all pending promise callbacks. */
 export class Outbox<Message> {
@@ -73,40 +79,45 @@ export interface MemberState {
   readonly isOpen: boolean;
   readonly members: readonly string[];
   /** The entries of the map `NODE_MAP`. */
-  readonly records: readonly (readonly [key: string, value: string, revision: number])[];
+  readonly records: readonly { readonly key: string; readonly value: string }[];
 }
 
 export type GroupEvent =
-  | readonly ["message", nodeId: number, pid: number, Uint8Array]
-  | readonly ["membership", readonly Process[]]
-  | readonly ["configuration", ring: string, nodes: readonly number[]]
-  | readonly ["address", nodeId: number, address: string | undefined]
-  | readonly ["disconnected"]
+  | { readonly type: "message"; readonly sender: Process; readonly bytes: Uint8Array }
+  | { readonly type: "membership"; readonly processes: readonly Process[] }
+  | { readonly type: "configuration"; readonly ring: string; readonly nodes: readonly number[] }
+  | { readonly type: "address"; readonly nodeId: number; readonly address: string | undefined }
+  | { readonly type: "disconnected" }
   /** The store was too far behind, so the link has left the group. */
-  | readonly ["overflow"];
+  | { readonly type: "overflow" };
 
 export type ToStore =
-  | readonly ["open", StoreSettings, StoreNode]
-  | readonly ["nodes", NodeList]
-  | readonly ["start"]
+  | { readonly type: "open"; readonly settings: StoreSettings; readonly node: StoreNode }
+  | { readonly type: "nodes"; readonly nodeList: NodeList }
+  | { readonly type: "start" }
   /** `pid` is the one under which the store has joined. */
-  | readonly ["group", pid: number, GroupEvent]
-  | readonly ["sent", id: number, isSent: boolean]
-  | readonly ["connect", MessagePort, isOwner: boolean]
-  | readonly ["propose", id: number, command: readonly string[], isWrite: boolean]
-  | readonly ["stop", SavedError];
+  | { readonly type: "group"; readonly pid: number; readonly event: GroupEvent }
+  | { readonly type: "sent"; readonly id: number; readonly isSent: boolean }
+  | { readonly type: "connect"; readonly port: MessagePort; readonly isOwner: boolean }
+  | {
+      readonly type: "propose";
+      readonly id: number;
+      readonly command: readonly string[];
+      readonly isWrite: boolean;
+    }
+  | { readonly type: "stop"; readonly error: SavedError };
 
 export type FromStore =
-  | readonly ["join", pid: number]
-  | readonly ["leave"]
-  /** Unless the id is 0, "sent" follows when the group has room for more. */
-  | readonly ["send", Uint8Array, id: number]
+  | { readonly type: "join"; readonly pid: number }
+  | { readonly type: "leave" }
+  /** Unless the id is null, "sent" follows when the group has room for more. */
+  | { readonly type: "send"; readonly bytes: Uint8Array; readonly id: number | null }
   /** Of the group's messages. */
-  | readonly ["taken", bytes: number, count: number]
-  | readonly ["state", MemberState]
-  | readonly ["outcome", id: number, isApplied: boolean]
-  | readonly ["warning", text: string]
-  | readonly ["stopped", SavedError];
+  | { readonly type: "taken"; readonly bytes: number; readonly count: number }
+  | { readonly type: "state"; readonly state: MemberState }
+  | { readonly type: "outcome"; readonly id: number; readonly isApplied: boolean }
+  | { readonly type: "warning"; readonly text: string }
+  | { readonly type: "stopped"; readonly error: SavedError };
 
 // ---- Between the program and the store ----
 
@@ -138,21 +149,26 @@ export type CommandKind = "grows" | "shrinks" | "bookkeeping";
 
 export type Request =
   /** The program has opened the database. */
-  | readonly ["reading"]
-  /** The program could not read it. */
-  | readonly ["damaged", message: string]
-  | readonly ["propose", id: number, command: readonly string[], kind: CommandKind]
-  | readonly ["withdraw", id: number]
+  | { readonly type: "reading" }
+  /** The program has found damage in it. */
+  | { readonly type: "damaged"; readonly message: string }
+  | {
+      readonly type: "propose";
+      readonly id: number;
+      readonly command: readonly string[];
+      readonly kind: CommandKind;
+    }
+  | { readonly type: "withdraw"; readonly id: number }
   /** Stands for all reads up to this id. */
-  | readonly ["read", id: number]
+  | { readonly type: "read"; readonly id: number }
   /** Asks for the next lines of a dump. */
-  | readonly ["dump", id: number, dump: number, map: string]
-  | readonly ["endDump", dump: number]
-  | readonly ["watch", id: number, map: string, counters: Int32Array]
-  | readonly ["unwatch", id: number]
-  | readonly ["recover", when: "always" | "now" | "no"]
+  | { readonly type: "dump"; readonly id: number; readonly dump: number; readonly map: string }
+  | { readonly type: "endDump"; readonly dump: number }
+  | { readonly type: "watch"; readonly id: number; readonly map: string; readonly counters: Int32Array }
+  | { readonly type: "unwatch"; readonly id: number }
+  | { readonly type: "recover"; readonly when: "always" | "now" | "no" }
   /** With `handsOver`, a member without a directory first gives its vote to another. */
-  | readonly ["close", handsOver: boolean];
+  | { readonly type: "close"; readonly handsOver: boolean };
 
 /** The state of the member, as a program sees it. */
 export interface StoreStatus {
@@ -163,6 +179,8 @@ export interface StoreStatus {
   readonly isReady: boolean;
   readonly readOnlyReason: ReadOnlyReason | null;
   readonly usage: StoreUsage;
+  /** The end of a sentence about the store, if its disk needs the operator. */
+  readonly diskWarning: string | null;
 }
 
 /** How full a store is. */
@@ -186,14 +204,17 @@ export interface StoreUsage {
 export type Answer = CommandResult | "unknown" | "withdrawn" | "diskFull" | "dumpLost" | string[] | null;
 
 export type Report =
-  | readonly ["opened", file: string]
-  | readonly ["status", StoreStatus]
-  | readonly ["answer", id: number, Answer]
-  | readonly ["read", id: number]
-  | readonly ["change", watch: number, MapChange<string> | Gap]
-  | readonly ["event", ReplicaEvent]
-  | readonly ["warning", text: string]
-  | readonly ["stopped", SavedError];
+  | { readonly type: "opened"; readonly file: string }
+  | { readonly type: "status"; readonly status: StoreStatus }
+  | { readonly type: "answer"; readonly id: number; readonly answer: Answer }
+  | { readonly type: "read"; readonly id: number }
+  | { readonly type: "change"; readonly watch: number; readonly change: MapChange<string> | Gap }
+  | { readonly type: "event"; readonly event: ReplicaEvent }
+  | { readonly type: "warning"; readonly text: string }
+  | { readonly type: "stopped"; readonly error: SavedError };
 
 /** The shared time, and what has happened. */
-export type Reports = readonly [timeMs: number, readonly Report[]];
+export interface Reports {
+  readonly timeMs: number;
+  readonly reports: readonly Report[];
+}

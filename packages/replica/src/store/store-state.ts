@@ -121,9 +121,9 @@ export class StoreState implements Application {
   }
 
   /** Returns the entries of a small map. */
-  entriesOf(name: string): [key: string, value: string, revision: number][] {
+  entriesOf(name: string): { key: string; value: string }[] {
     const entries = [...this.tables.scan(this.tables.maps.get(name)?.id ?? 0)].flat();
-    return entries.map(({ key, value, revision }) => [decodeKey(key), `${value}`, revision]);
+    return entries.map(({ key, value }) => ({ key: decodeKey(key), value: `${value}` }));
   }
 
   apply(command: Buffer, timeMs: number, limitBytes: number): CommandResult {

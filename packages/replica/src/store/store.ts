@@ -1,18 +1,19 @@
 import { randomInt } from "node:crypto";
-import { setTimeout as delay } from "node:timers/promises";
+import { invariantViolated } from "@corosync/codec";
 import type { CsError } from "@corosync/service";
 import { joinFields } from "../protocol/fields.ts";
-import type { ReplicaEvent, ReplicaHost } from "../protocol/host.ts";
+import type { Process, ReplicaEvent, ReplicaHost } from "../protocol/host.ts";
 import type { Outcome, Proposal } from "../protocol/proposals.ts";
 import { because, describe, type ReadOnlyCause, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { Replica, TICK_MS } from "../protocol/replica.ts";
 import { Database, PAGE_BYTES } from "../storage/database.ts";
 import { type StoreDirectory, storageError } from "../storage/directory.ts";
 import { LogStorage } from "../storage/log-storage.ts";
-import { isOutOfRoom } from "../storage/sqlite.ts";
+import { type Clock, Timer } from "./clock.ts";
+import { DiskSpace } from "./disk-space.ts";
 import type { NodeList } from "./node-list.ts";
 import { PeerTransport } from "./peer-transport.ts";
-import { defaultLimitBytes, inMib, limitsOf, WRITE_COPIES } from "./store-limits.ts";
+import { defaultLimitBytes, inMib, WRITE_COPIES } from "./store-limits.ts";
 import type { GroupEvent, StoreNode, StoreUsage } from "./store-messages.ts";
 import type { StoreSettings } from "./store-settings.ts";
 import { type CommandHead, NODE_MAP, type Operation, type StateChange, StoreState } from "./store-state.ts";
@@ -46,7 +47,24 @@ interface Member {
   readonly state: StoreState;
   readonly storage: LogStorage | null;
   readonly transport: PeerTransport;
+  /** Its command to remove expired entries, while that is on its way. */
+  expiry: Proposal | null;
 }
+
+type Phase =
+  | "running"
+  /** The database has refused something, so the open transaction may have half a command. */
+  | "failed"
+  /** The member has been read from the database again, and stays out of the group until the disk has room. */
+  | "waitingForRoom"
+  | "stopped";
+
+const NEXT_PHASES: Readonly<Record<Phase, readonly Phase[]>> = {
+  running: ["failed", "stopped"],
+  failed: ["waitingForRoom", "stopped"],
+  waitingForRoom: ["running", "failed", "stopped"],
+  stopped: [],
+};
 
 /** How long an acknowledgement that is probably not needed is held back. A write waits this long if it was needed. */
 const HOLD_BACK_MS = 10;
@@ -71,24 +89,18 @@ export class Store {
   readonly #addresses = new Map<number, string | undefined>();
   /** The limit that this member asks for if the store is created. */
   readonly #askedLimitBytes: number;
+  /** The option `maxStoreBytes`, until it has been compared with the cluster's limit. */
+  #expectedLimitBytes: number | null;
+  readonly #space: DiskSpace;
+  readonly #timers: Readonly<Record<"tick" | "flush" | "ack" | "expiry" | "rejoin", Timer>>;
   #member: Member;
-  /** A member that has "failed" may have half a command in its transaction. One that is "waiting" has left the group. */
-  #phase: "running" | "failed" | "waiting" = "running";
+  #phase: Phase = "running";
   #nodeList: NodeList | null = null;
-  /** Those of the open transaction, and the size of the old values among them. */
-  #changes: (StateChange | null)[] = [];
-  #changedBytes = 0;
-  /** The sizes that follow from the cluster's limit, and the same for what this member's volume can hold of it. */
-  #limits = limitsOf(0);
-  #ownLimits = limitsOf(0);
-  #disk: ReturnType<StoreDirectory["measure"]>;
+  /** The changes of the open transaction, and the size of the old values among them. */
+  #uncommitted = { changes: [] as (StateChange | null)[], oldBytes: 0 };
+  /** The size of the messages that have arrived since the disk was measured. */
   #unmeasuredBytes = 0;
-  #retry = { delayMs: RETRY_MS, joinedMs: Number.NEGATIVE_INFINITY };
-  #isFlushDue = false;
-  #isTickDue = false;
-  #holdsBack = false;
-  #isExpiring = false;
-  #hasComparedLimit = false;
+  readonly #retry = { delayMs: RETRY_MS, joinedMs: Number.NEGATIVE_INFINITY };
   #release!: (released: Promise<void>) => void;
   /** Resolves when the store has stopped and released its directory. */
   readonly released = new Promise<void>((resolve) => {
@@ -101,10 +113,19 @@ export class Store {
     readonly node: StoreNode,
     readonly directory: StoreDirectory,
     readonly group: StoreGroup,
+    readonly clock: Clock,
   ) {
-    this.#database = new Database(directory.connection);
-    this.#disk = directory.measure();
-    this.#askedLimitBytes = settings.maxStoreBytes ?? defaultLimitBytes(this.#disk.volumeBytes);
+    this.#database = new Database(directory.connection, () => directory.reserveForCheckpoint());
+    this.#space = new DiskSpace(directory, (text) => this.#warn(text));
+    this.#expectedLimitBytes = settings.maxStoreBytes;
+    this.#askedLimitBytes = settings.maxStoreBytes ?? defaultLimitBytes(this.#space.volume.volumeBytes);
+    this.#timers = {
+      tick: new Timer(clock, () => this.#tick()),
+      flush: new Timer(clock, () => this.#flush()),
+      ack: new Timer(clock, () => this.guard(() => this.#sendHeldAck())),
+      expiry: new Timer(clock, () => this.guard(() => this.#expire())),
+      rejoin: new Timer(clock, () => this.guard(() => this.#rejoin())),
+    };
     this.#member = this.#load();
     this.#followLimit();
   }
@@ -123,19 +144,25 @@ export class Store {
   }
 
   get readOnlyReason(): ReadOnlyReason | null {
-    const reason = this.#phase === "waiting" ? because("diskFull") : this.replica.readOnlyReason;
+    const reason = this.#phase === "waitingForRoom" ? because("diskFull") : this.replica.readOnlyReason;
+    if (reason === null) return null;
     const { absent = [], names } = this.#nodeList ?? {};
-    if (reason?.code === "noVoters" && absent.length > 0)
-      return describe(because("notFounded", absent), names);
-    return reason && describe(reason, this.#nodeList?.names);
+    const waitsForAbsent = reason.code === "noVoters" && absent.length > 0;
+    const described = describe(waitsForAbsent ? because("notFounded", absent) : reason, names);
+    return described;
+  }
+
+  /** What the operator should do about the disk before it is full, if anything. */
+  get diskWarning(): string | null {
+    return this.#space.warning;
   }
 
   get usage(): StoreUsage {
-    const { limitBytes, maxWriteBytes, neededVolumeBytes } = this.#limits;
+    const { limitBytes, maxWriteBytes, neededVolumeBytes } = this.#space.limits;
     const { bytes } = this.state.tables;
     const permanentBytes = bytes - this.state.cacheBytes;
-    const isDiskFull = this.#phase === "waiting" || this.replica.isDiskFull || this.replica.lacksRoom;
-    const { volumeBytes } = this.#disk;
+    const isDiskFull = this.#phase === "waitingForRoom" || this.replica.isDiskFull || this.replica.lacksRoom;
+    const { volumeBytes } = this.#space.volume;
     return { bytes, permanentBytes, limitBytes, maxWriteBytes, isDiskFull, volumeBytes, neededVolumeBytes };
   }
 
@@ -148,7 +175,7 @@ export class Store {
 
   /** Joins the store's group. */
   start(): void {
-    const timer = setInterval(() => (this.stopped.aborted ? clearInterval(timer) : this.#tick()), TICK_MS);
+    this.#timers.tick.start(TICK_MS);
     if (this.#phase === "running") this.group.join(this.#member.pid);
   }
 
@@ -156,17 +183,27 @@ export class Store {
   receive(pid: number, event: GroupEvent): void {
     const member = this.#member;
     const { replica } = member;
-    if (pid !== member.pid || this.stopped.aborted) return;
-    if (event[0] === "message" && event[2] === pid) member.transport.delivered(event[3]);
-    if (event[0] === "message") this.#receive(member, event[1], event[2], event[3]);
-    else if (event[0] === "membership") replica.membership(event[1]);
-    else if (event[0] === "configuration") replica.configuration(event[1], event[2]);
-    else if (event[0] === "address") this.#addresses.set(event[1], event[2]);
-    else {
-      replica.disconnected();
-      member.transport.disconnected();
+    if (pid !== member.pid || this.#phase !== "running") return;
+    switch (event.type) {
+      case "message":
+        if (event.sender.pid === pid) member.transport.delivered(event.bytes);
+        this.#receive(member, event.sender, event.bytes);
+        break;
+      case "membership":
+        replica.membership(event.processes);
+        break;
+      case "configuration":
+        replica.configuration(event.ring, event.nodes);
+        break;
+      case "address":
+        this.#addresses.set(event.nodeId, event.address);
+        break;
+      case "disconnected":
+      case "overflow":
+        replica.disconnected();
+        member.transport.disconnected();
+        if (event.type === "overflow") this.group.join(pid);
     }
-    if (event[0] === "overflow" && this.#phase === "running") this.group.join(pid);
     this.flushSoon();
   }
 
@@ -176,9 +213,9 @@ export class Store {
    */
   makeRoom(command: readonly string[]): boolean {
     const bytes = command.reduce((sum, text) => sum + Buffer.byteLength(text), 0);
-    const { roomBytes } = this.#disk;
-    if (this.#phase === "waiting" || roomBytes < WRITE_COPIES * bytes) return false;
-    if (!this.replica.lacksRoom) return roomBytes >= this.#ownLimits.reserveBytes;
+    const { roomBytes } = this.#space;
+    if (this.#phase === "waitingForRoom" || roomBytes < WRITE_COPIES * bytes) return false;
+    if (!this.replica.lacksRoom) return roomBytes >= this.#space.ownLimits.reserveBytes;
     if (this.state.cacheBytes < bytes) return false;
     this.#maintain(["evict", [2 * bytes + PAGE_BYTES]], () => undefined);
     return true;
@@ -194,18 +231,13 @@ export class Store {
 
   /** Flushes after the messages that are waiting for this thread, so that they share a transaction. */
   flushSoon(): void {
-    if (this.#isFlushDue) return;
-    this.#isFlushDue = true;
-    setImmediate(() => {
-      this.#isFlushDue = false;
-      this.#flush();
-    });
+    this.#timers.flush.start(0);
   }
 
   /** Runs work on the database, and handles its failure. */
   guard(work: () => void): void {
     try {
-      if (this.#phase !== "failed" && !this.stopped.aborted) work();
+      if (this.#phase === "running" || this.#phase === "waitingForRoom") work();
     } catch (error) {
       this.fail(error);
     }
@@ -213,15 +245,18 @@ export class Store {
 
   /** Stops without handing over a vote; see `Replica.leave`. */
   stop(error: CsError): void {
-    if (this.stopped.aborted) return;
+    if (this.#phase === "stopped") return;
     const { storage, transport } = this.#member;
+    const wasRunning = this.#phase === "running";
+    this.#enter("stopped");
+    for (const timer of Object.values(this.#timers)) timer.stop();
     this.#stopped.abort(error);
     transport.close();
     this.group.leave();
     const release = async () => {
       await storage?.idle();
       storage?.persistence.requestCommitIndex();
-      if (this.#phase === "running") this.#commit();
+      if (wasRunning && !storage?.failure) this.#commit();
       await storage?.idle();
     };
     // What a last write fails to save was never acknowledged.
@@ -234,25 +269,35 @@ export class Store {
     );
   }
 
+  #enter(phase: Phase): void {
+    if (!NEXT_PHASES[this.#phase].includes(phase))
+      invariantViolated(`a store that is ${this.#phase} becomes ${phase}`);
+    this.#phase = phase;
+  }
+
   #load(): Member {
-    const { settings, node, directory } = this;
+    const { settings, node, directory, clock } = this;
     const pid = randomInt(...PIDS);
     const state = new StoreState(this.#database, (change) => this.#collect(change));
     const multicast = (message: Uint8Array) => this.group.multicast(message);
-    const transport = new PeerTransport(node.nodeId, settings.tcpPort, multicast, (text) => this.#warn(text));
+    const transport = new PeerTransport(
+      node.nodeId,
+      settings.tcpPort,
+      multicast,
+      (text) => this.#warn(text),
+      clock,
+    );
     transport.ringAddress = async (nodeId) => this.#addresses.get(nodeId);
     const host: ReplicaHost = {
       send: (message) => this.group.send(message),
       stream: (messages, transfer) =>
         void transport.send(transfer, this.#guarded(messages)).then(() => this.flushSoon()),
       offered: (sender, offer) =>
-        transport.receive(sender.nodeId, offer, (bytes) =>
-          this.#receive(member, sender.nodeId, sender.pid, bytes),
-        ),
+        transport.receive(sender.nodeId, offer, (bytes) => this.#receive(member, sender, bytes)),
       notify: (event) => queueMicrotask(() => this.#notify(event)),
       failed: (error) => this.fail(error),
-      monotonicMs: () => performance.now(),
-      wallClockMs: () => Date.now(),
+      monotonicMs: () => clock.monotonicMs(),
+      wallClockMs: () => clock.wallClockMs(),
       random: () => randomInt(2 ** 48 - 1),
     };
     const replica = new Replica(state, { nodeId: node.nodeId, pid }, host, {
@@ -260,25 +305,26 @@ export class Store {
       nodes: settings.nodes ?? [],
       returnMs: node.reconnectMs + JOIN_MS,
       limitBytes: this.#askedLimitBytes,
-      keptBytes: this.#ownLimits.keptBytes,
+      keptBytes: this.#space.ownLimits.keptBytes,
     });
     const storage =
       replica.persistence &&
       new LogStorage(directory, this.#database, replica.persistence, {
         owner: `the store "${settings.store}" of ${node.name}`,
-        nowMs: () => performance.now(),
+        nowMs: () => clock.monotonicMs(),
         synced: () => this.#flush(),
         failed: (error) => this.fail(storageError(directory.path, error)),
       });
-    this.#database.commit();
-    const member = { pid, replica, state, storage, transport };
+    this.#database.commitSchema();
+    const member: Member = { pid, replica, state, storage, transport, expiry: null };
     return member;
   }
 
   #collect(change: StateChange | null): void {
-    this.#changedBytes += change?.was?.length ?? 0;
-    if (change?.was === undefined || this.#changedBytes <= CHANGED_BYTES) this.#changes.push(change);
-    else this.#changes.push({ type: "dropped", map: change.map, key: change.key, was: undefined });
+    const uncommitted = this.#uncommitted;
+    uncommitted.oldBytes += change?.was?.length ?? 0;
+    if (change?.was === undefined || uncommitted.oldBytes <= CHANGED_BYTES) uncommitted.changes.push(change);
+    else uncommitted.changes.push({ type: "dropped", map: change.map, key: change.key, was: undefined });
   }
 
   /** A snapshot that meets a damaged entry stops this member, and is not passed on. */
@@ -286,7 +332,7 @@ export class Store {
     try {
       for (const message of messages) {
         yield message;
-        if (this.#phase !== "running" || this.stopped.aborted) return;
+        if (this.#phase !== "running") return;
       }
     } catch (error) {
       if (!(error instanceof SnapshotLostError)) this.fail(error);
@@ -294,7 +340,7 @@ export class Store {
   }
 
   #notify(facts: ReplicaEvent<ReadOnlyCause>): void {
-    if (this.#phase === "failed") return;
+    if (this.#phase !== "running") return;
     const names = this.#nodeList?.names;
     const event = "reason" in facts ? { ...facts, reason: describe(facts.reason, names) } : facts;
     // These may mean lost writes, so they are reported even if the program does not listen.
@@ -306,79 +352,79 @@ export class Store {
     for (const listener of this.listeners) listener.notify?.(event);
   }
 
-  #receive(member: Member, nodeId: number, pid: number, message: Uint8Array): void {
-    if (member !== this.#member || this.#phase !== "running" || this.stopped.aborted) return;
+  #receive(member: Member, { nodeId, pid }: Process, message: Uint8Array): void {
+    if (member !== this.#member || this.#phase !== "running") return;
     member.replica.message(nodeId, pid, message);
     this.#unmeasuredBytes += message.length;
-    if (this.#unmeasuredBytes >= Math.min(TRANSACTION_BYTES, this.#ownLimits.maxWriteBytes)) this.#flush();
+    if (this.#isMeasureDue) this.#flush();
     else this.flushSoon();
   }
 
+  get #isMeasureDue(): boolean {
+    return this.#unmeasuredBytes >= Math.min(TRANSACTION_BYTES, this.#space.ownLimits.maxWriteBytes);
+  }
+
   #tick(): void {
+    if (this.#phase === "stopped") return;
+    this.#timers.tick.start(TICK_MS);
     this.guard(() => {
       this.replica.tick();
-      this.#isTickDue = true;
       this.#expire();
-      this.flushSoon();
     });
+    this.#flush(true);
   }
 
   /** Reads hide expired entries at once, but only a command removes them. Like any, it also evicts what is over the limit. */
   #expire(): void {
-    const { replica, state } = this;
-    if (replica.readOnlyReason !== null || this.#isExpiring) return;
-    const isOver = state.tables.bytes > this.#limits.limitBytes && state.cacheBytes > 0;
-    if (!isOver && !state.hasExpired(replica.timeMs - EXPIRY_MS * replica.members.indexOf(replica.id)))
-      return;
-    this.#isExpiring = true;
-    this.#maintain(["expire", []], () => {
-      this.#isExpiring = false;
-      setImmediate(() => this.guard(() => this.#expire()));
+    const member = this.#member;
+    const { replica, state } = member;
+    if (replica.readOnlyReason !== null || member.expiry !== null) return;
+    const isOver = state.tables.bytes > this.#space.limits.limitBytes && state.cacheBytes > 0;
+    const ownDelayMs = EXPIRY_MS * replica.members.indexOf(replica.id);
+    if (!isOver && !state.hasExpired(replica.timeMs - ownDelayMs)) return;
+    member.expiry = this.#maintain(["expire", []], () => {
+      member.expiry = null;
+      this.#timers.expiry.start(0);
     });
   }
 
-  #maintain(operation: Operation, done: () => void): void {
-    this.propose([JSON.stringify([NODE_MAP, operation] satisfies CommandHead)], false, done);
+  #maintain(operation: Operation, done: () => void): Proposal {
+    return this.propose([JSON.stringify([NODE_MAP, operation] satisfies CommandHead)], false, done);
   }
 
-  #flush(): void {
+  /** Ends the open transaction, and reports it. */
+  #flush(isTick = false): void {
     this.guard(() => {
       const { replica, state } = this;
-      const isTick = this.#isTickDue;
-      this.#isTickDue = false;
       if (this.#phase === "running") this.#advance();
       if (this.#phase === "failed") return;
-      if (isTick || this.#unmeasuredBytes >= Math.min(TRANSACTION_BYTES, this.#ownLimits.maxWriteBytes)) {
-        this.#disk = this.directory.measure();
-        this.#unmeasuredBytes = 0;
-        // The others hear of it, and caches give way, before this member has to refuse anything.
-        replica.isDiskFull = this.#disk.roomBytes < 1.5 * this.#ownLimits.reserveBytes;
-      }
+      if (this.#database.hasChanges)
+        invariantViolated("results are reported before their transaction has ended");
       this.#followLimit();
-      const changes = this.#changes;
-      this.#changes = [];
-      this.#changedBytes = 0;
+      const { changes } = this.#uncommitted;
+      this.#uncommitted = { changes: [], oldBytes: 0 };
       for (const listener of this.listeners) listener.committed(changes, isTick);
-      if (replica.hasBacklog || (this.#phase === "running" && state.tables.hasObsolete)) this.flushSoon();
+      if (this.#phase !== "running") return;
+      if (isTick || this.#isMeasureDue) this.#measure();
+      if (replica.hasBacklog || state.tables.hasObsolete) this.flushSoon();
     });
   }
 
   #advance(): void {
     const { replica, state } = this;
-    const holdsBack = replica.flush();
+    const holdsAckBack = replica.flush();
     if (this.#phase === "failed") return;
     // The other members write to their disks while this one does.
     this.group.flush();
     if (replica.isOpen) state.tables.abandonSnapshot();
     state.tables.deleteObsolete();
     this.#commit();
-    if (!holdsBack || this.#holdsBack) return;
-    this.#holdsBack = true;
-    setTimeout(() => {
-      this.#holdsBack = false;
-      this.guard(() => replica.flush(true));
-      this.flushSoon();
-    }, HOLD_BACK_MS);
+    if (holdsAckBack) this.#timers.ack.start(HOLD_BACK_MS);
+  }
+
+  #sendHeldAck(): void {
+    this.replica.flush(true);
+    this.flushSoon();
   }
 
   #commit(): void {
@@ -387,66 +433,69 @@ export class Store {
     (storage ?? this.#database).commit();
   }
 
+  #measure(): void {
+    this.#unmeasuredBytes = 0;
+    this.#space.measure();
+    this.replica.isDiskFull = this.#space.isNearlyFull;
+  }
+
   #followLimit(): void {
-    const { replica, state, settings } = this;
+    const { replica, state } = this;
     const limitBytes =
       state.tables.totals.limitBytes ?? replica.lastTerm?.limitBytes ?? this.#askedLimitBytes;
-    if (replica.isOpen && !this.#hasComparedLimit && limitBytes !== (settings.maxStoreBytes ?? limitBytes))
+    this.#space.setLimit(limitBytes);
+    replica.setKeptBytes(this.#space.ownLimits.keptBytes);
+    if (!replica.isOpen || this.#expectedLimitBytes === null) return;
+    if (limitBytes !== this.#expectedLimitBytes)
       this.#warn(
-        `has a limit of ${inMib(limitBytes)}. The option maxStoreBytes, which is ${inMib(this.#askedLimitBytes)}, counts only for a new store; call setLimit to change the limit`,
+        `has a limit of ${inMib(limitBytes)}. The option maxStoreBytes, which is ${inMib(this.#expectedLimitBytes)}, counts only for a new store; call setLimit to change the limit`,
       );
-    this.#hasComparedLimit ||= replica.isOpen;
-    const ownBytes = Math.min(limitBytes, Math.floor(this.#disk.volumeBytes / 2.5));
-    if (limitBytes === this.#limits.limitBytes && ownBytes === this.#ownLimits.limitBytes) return;
-    this.#limits = limitsOf(limitBytes);
-    this.#ownLimits = limitsOf(ownBytes);
-    replica.setKeptBytes(this.#ownLimits.keptBytes);
-    // The reserve has room for a write-ahead log of this length.
-    const pages = Math.ceil(this.#ownLimits.maxWriteBytes / PAGE_BYTES);
-    this.directory.connection.exec(`PRAGMA wal_autocheckpoint = ${pages}`);
+    this.#expectedLimitBytes = null;
   }
 
   /** Stops the member for an error of its database, or starts it again if the disk merely lacks room. */
   fail(error: unknown): void {
-    if (this.#phase === "failed") return;
-    this.#phase = "failed";
-    const mayReturn = this.#member.storage !== null && isOutOfRoom((error as Error).cause ?? error);
+    if (this.#phase === "failed" || this.#phase === "stopped") return;
+    this.#enter("failed");
     // This may be called from within the replica.
     queueMicrotask(() => {
-      const stop = (cause: unknown) => this.stop(storageError(this.directory.path, cause));
-      if (mayReturn) this.#restart().catch(stop);
-      else stop(error);
+      this.#restartAfter(error).catch((cause) => this.stop(storageError(this.directory.path, cause)));
     });
   }
 
   /**
    * The replica is ahead of a database that has refused a transaction. So it starts again from the database, as after a
    * crash, and stays out of the group until there is room. The program goes on reading meanwhile.
+   * @throws the error, unless it means that there is no room
    */
-  async #restart(): Promise<void> {
+  async #restartAfter(error: unknown): Promise<void> {
     const old = this.#member;
+    if (old.storage === null || !this.directory.isOutOfRoom((error as Error).cause ?? error)) throw error;
     old.transport.close();
     this.group.leave();
     this.#database.rollBack();
-    await old.storage!.idle();
-    if (old.storage!.failure !== null) throw old.storage!.failure;
-    if (this.stopped.aborted) return;
-    this.#changes = [];
-    this.#isExpiring = false;
+    await old.storage.idle();
+    if (old.storage.failure !== null) throw old.storage.failure;
+    if (this.#phase === "stopped") return;
+    this.#uncommitted = { changes: [], oldBytes: 0 };
     this.#member = this.#load();
-    this.#phase = "waiting";
+    this.#enter("waitingForRoom");
     this.replica.recovers = old.replica.recovers;
     if (this.#nodeList !== null) this.setNodeList(this.#nodeList);
     for (const listener of this.listeners) listener.restarted(old.replica);
-    const isRepeated = performance.now() - this.#retry.joinedMs < 2 * RETRY_MAX_MS;
+    const retry = this.#retry;
+    const isRepeated = this.clock.monotonicMs() - retry.joinedMs < 2 * RETRY_MAX_MS;
     if (!isRepeated)
       this.#warn("has left the others until there is room on its disk, which has refused a write");
-    const delayMs = isRepeated ? Math.min(2 * this.#retry.delayMs, RETRY_MAX_MS) : RETRY_MS;
-    await delay(delayMs);
-    while (!this.stopped.aborted && !this.directory.hasRoom()) await delay(RETRY_MS);
-    if (this.stopped.aborted) return;
-    this.#retry = { delayMs, joinedMs: performance.now() };
-    this.#phase = "running";
+    retry.delayMs = isRepeated ? Math.min(2 * retry.delayMs, RETRY_MAX_MS) : RETRY_MS;
+    this.#timers.rejoin.start(retry.delayMs);
+  }
+
+  #rejoin(): void {
+    if (!this.directory.hasRoom()) return void this.#timers.rejoin.start(RETRY_MS);
+    this.#retry.joinedMs = this.clock.monotonicMs();
+    this.#enter("running");
+    this.#measure();
     this.group.join(this.#member.pid);
   }
 

@@ -151,7 +151,7 @@ export class ReplicaProcess<Node extends ReplicaNode = SimulatedNode> implements
 
   /** The serialized values of the map. */
   get values(): ReadonlyMap<string, string> {
-    return new Map(this.entriesOf(MAP).map(([key, value]) => [key, value]));
+    return new Map(this.entriesOf(MAP).map(({ key, value }) => [key, value]));
   }
 
   entriesOf(map: string) {
