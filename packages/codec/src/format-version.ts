@@ -9,8 +9,8 @@ export interface Formats {
   readonly newest: number;
 }
 
-/** Format 1 is that of release 0.3. */
-export const FORMATS: Formats = { oldest: 1, newest: 1 };
+/** Format 2 differs from format 1 only in the store: in its rows and its snapshots. */
+export const FORMATS: Formats = { oldest: 1, newest: 2 };
 
 /** A stamp is the format in which a message is written, and the newest one that its sender has, in a byte each. */
 export const STAMP_BYTES = 2;

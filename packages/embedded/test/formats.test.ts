@@ -30,7 +30,7 @@ async function mixedRing(formats: Formats) {
 }
 
 it("a release that also has the next format works with this one", async () => {
-  const { present, future, errors } = await mixedRing({ oldest: 1, newest: 2 });
+  const { present, future, errors } = await mixedRing({ oldest: 1, newest: 3 });
   await using lock = await present.service(locks).acquire("job");
   expect(await future.service(locks).status("job")).toMatchObject({ holder: { token: lock.token } });
   await present.service(ledger).open(1);
@@ -39,10 +39,11 @@ it("a release that also has the next format works with this one", async () => {
 });
 
 it("a release without a common format is named in the log, and no service goes on with it", async () => {
-  const { present, future, errors } = await mixedRing({ oldest: 2, newest: 3 });
-  const newer = "has format 2, which is from a newer release. This release reads format 1; upgrade this one.";
+  const { present, future, errors } = await mixedRing({ oldest: 3, newest: 4 });
+  const newer =
+    "has format 3, which is from a newer release. This release reads formats 1 to 2; upgrade this one.";
   const older =
-    "has format 1, which is from an older release. This release reads formats 2 to 3; upgrade the other first";
+    "has format 1, which is from an older release. This release reads formats 3 to 4; upgrade the other first";
   expect(errors).toContainEqual(`A message of node 2 for the service corosync_lock ${newer}`);
   expect(errors).toContainEqual(expect.stringContaining(`node 1 for the service corosync_lock ${older}`));
   expect((await present.health()).services).toMatchObject([{ problem: expect.stringContaining(newer) }]);

@@ -1,3 +1,4 @@
+import { FORMATS } from "@corosync/service";
 import { expect, it } from "vitest";
 import { EVENT, type Format, MESSAGE, REQUEST, STATUS_ANSWER } from "../src/protocol.ts";
 
@@ -24,6 +25,8 @@ it("writes and reads the recorded messages of format 1, which must not be record
       Object.entries(kinds as Record<string, Format<object>>).map(([kind, format]) => {
         const bytes = format.encode(FIELDS);
         expect(FIELDS).toMatchObject(format.decode(bytes));
+        // This byte of a stamp is the newest format of the sender, not that of the message.
+        if (bytes[5] === FORMATS.newest) bytes[5] = 1;
         return `${group}.${kind} ${Buffer.from(bytes).toString("hex")}\n`;
       }),
   );

@@ -10,7 +10,7 @@ import fs, {
   writeFileSync,
 } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
-import { tmpdir } from "node:os";
+import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
@@ -171,10 +171,58 @@ describe("the check of a database", () => {
     await expect(checkInProcess(PROGRAM, file)).rejects.toThrow(/damaged: .*index.* Keep the directory/);
   });
 
+  it("does not call it damage when it could not be made", async () => {
+    const program = join(folder, "without-libsql.mjs");
+    writeFileSync(
+      program,
+      `process.dlopen = () => { throw new Error("no addons") }; await import("${PROGRAM}")`,
+    );
+    await expect(checkInProcess(program, file)).rejects.toThrow(
+      /^The package libsql cannot be loaded.*program$/,
+    );
+  });
+
   it("fails, and this program goes on, if that process is killed", async () => {
     writeFileSync(join(folder, "dies.cjs"), "process.kill(process.pid, 'SIGKILL')");
     await expect(checkInProcess(join(folder, "dies.cjs"), file)).rejects.toThrow("has ended with SIGKILL");
   });
+});
+
+it.each([
+  [{ code: "ENOSPC" }, true],
+  [{ code: "EFBIG" }, true],
+  [{ errno: -constants.errno.EDQUOT }, true],
+  [{ code: "EIO" }, false],
+])("tells a full disk from a failing one when its own write gets %j", async (fields, isFull) => {
+  const { directory } = await open();
+  vi.spyOn(fs, "truncateSync").mockImplementation(() => {
+    throw Object.assign(new Error("refused"), fields);
+  });
+  syncBuiltinESMExports();
+  expect([
+    directory.isOutOfRoom({ code: "SQLITE_IOERR_WRITE" }),
+    fs.existsSync(join(path, ".probe")),
+  ]).toEqual([isFull, false]);
+  await directory.close();
+});
+
+it("reserves the room for a checkpoint, and releases it when the checkpoint finds no other", async () => {
+  const { directory } = await open();
+  const { connection } = directory;
+  connection.exec("CREATE TABLE store.filler AS SELECT zeroblob(500000)");
+  directory.reserveForCheckpoint();
+  const reserve = join(path, "reserve");
+  const securedBytes = statSync(reserve).size + statSync(file).size;
+  const { get } = connection;
+  vi.spyOn(connection, "get").mockImplementation((sql) => {
+    if (sql.includes("checkpoint") && fs.existsSync(reserve))
+      throw Object.assign(new Error("full"), { code: "SQLITE_FULL" });
+    return get(sql);
+  });
+  expect([directory.hasRoom(), directory.measure().walBytes]).toEqual([true, 0]);
+  const spareBytes = securedBytes - statSync(file).size;
+  expect([spareBytes >= 0, spareBytes < 65_536]).toEqual([true, true]);
+  await directory.close();
 });
 
 it("refuses a directory that is in use or holds something else", async () => {

@@ -22,9 +22,10 @@ class List implements Application {
     return this.items.push(Number(`${command}`));
   }
 
+  /** The state is in the last chunk, as the moment "last" of the present format requires. */
   *snapshot() {
-    const text = JSON.stringify(this.items);
-    yield* [text.slice(0, 10), `${text.slice(10)} `].map((part) => Buffer.from(part));
+    yield Buffer.from(" ");
+    yield Buffer.from(JSON.stringify(this.items));
   }
 
   openSnapshot() {

@@ -3,19 +3,20 @@ import { describe, expect, it } from "vitest";
 import { Database, joinFields, openSqlite, StoreState } from "../src/internal/engine.ts";
 import { PAGE_BYTES } from "../src/storage/database.ts";
 import { decodeKey, encodeKey, entryBytes } from "../src/store/entry.ts";
+import { SnapshotLostError } from "../src/store/snapshot.ts";
 import type { ClearResult, CommandHead, Operation } from "../src/store/store-state.ts";
-import { checkTables, mapBytes, SnapshotLostError } from "../src/store/tables.ts";
+import { checkTables, mapBytes } from "../src/store/tables.ts";
 
 const NO_LIMIT = 2 ** 30;
 const sizeOf = (key: string, value: string) => entryBytes(encodeKey(key), Buffer.from(value));
 
-function stateWith(limitBytes = NO_LIMIT, database = new Database(openSqlite(null))) {
+function stateWith(limitBytes = NO_LIMIT, database = new Database(openSqlite(null)), format = 2) {
   const changes: string[] = [];
   const state = new StoreState(database, (change) =>
     changes.push(change === null ? "snapshot" : `${change.type} ${decodeKey(change.key)}`),
   );
   const apply = (head: CommandHead, values: string[] = [], timeMs = 0) =>
-    state.apply(joinFields([JSON.stringify(head), ...values]), timeMs, limitBytes);
+    state.apply(joinFields([JSON.stringify(head), ...values]), timeMs, limitBytes, format);
   const run = (name: string, operation: Operation, timeMs = 0) => apply([name, operation], [], timeMs);
   const set = (name: string, key: string, value = "v", ttlMs: number | null = null) =>
     apply([name, ["set", [key, ttlMs]]], [value]);
@@ -47,8 +48,7 @@ it("behaves like a Map for any keys and lengths of values, counts its bytes, and
     const maps = { a: new Map<string, string>(), b: new Map<string, string>() };
     for (const name of ["a", "b"]) run(name, ["open", [null]]);
     for (const [at, [name, key, length]] of steps.entries()) {
-      const was = maps[name].delete(key);
-      if (length === null) expect(run(name, ["delete", [key]])).toBe(was);
+      if (length === null) expect(run(name, ["delete", [key]])).toBe(maps[name].delete(key));
       else set(name, key, maps[name].set(key, "".padEnd(length, `${at}.`)).get(key));
     }
     commit();
@@ -75,6 +75,83 @@ it.each([
   expect(Math.abs(usedBytes() / state.tables.bytes - 1)).toBeLessThan(0.2);
 });
 
+it.each([
+  [1, false, ["b", "a"]],
+  [2, false, ["a", "b"]],
+  [2, true, ["b", "a"]],
+])(
+  "moves the row of an overwritten key only in format 1 or in a cache: format %i, cache %s",
+  (format, isCache, order) => {
+    const { run, set, keysOf } = stateWith(NO_LIMIT, undefined, format);
+    run("m", ["open", [isCache]]);
+    for (const key of "aba") set("m", key);
+    expect(keysOf("m")).toEqual(order);
+  },
+);
+
+describe("a snapshot that follows the writes", () => {
+  it("has the state at its last chunk, whatever happens between its chunks, and beside another", () => {
+    const key = fc.nat(14).map(String);
+    const step = fc.tuple(
+      fc.constantFrom("set", "set", "delete", "touch", 0, 1),
+      fc.constantFrom("m", "cache"),
+      key,
+    );
+    const property = fc.property(fc.array(step, { minLength: 60, maxLength: 90 }), (steps) => {
+      const { state, run, set } = stateWith();
+      run("cache", ["open", [true]]);
+      for (let i = 0; i < 20; i++) set(i % 2 ? "m" : "cache", `${i >> 1}`, "x".repeat(30_000));
+      const summaryOf = ({ tables }: StoreState) => JSON.stringify([tables.totals, [...tables.maps]]);
+      const transfers = [0, 1].map(() => ({
+        source: state.snapshot("last")[Symbol.iterator](),
+        chunks: [] as Uint8Array[],
+        expected: "",
+      }));
+      const advance = (transfer: (typeof transfers)[number]) => {
+        const { done, value } = transfer.source.next();
+        if (done) return false;
+        transfer.chunks.push(value);
+        transfer.expected = summaryOf(state);
+        return true;
+      };
+      for (const [verb, name, key] of steps) {
+        if (verb === "set") set(name, key);
+        else if (verb === "delete") run(name, [verb, [key]]);
+        else if (verb === "touch") run(name, [verb, [key, 1000]]);
+        else advance(transfers[Number(verb)]!);
+      }
+      for (const transfer of transfers) {
+        while (advance(transfer));
+        const copy = stateWith();
+        take(copy.state, transfer.chunks).install();
+        copy.commit();
+        expect(summaryOf(copy.state)).toBe(transfer.expected);
+      }
+      expect(state.tables.observers.size).toBe(0);
+    });
+    fc.assert(property, { numRuns: 8 });
+  });
+
+  it("ends although more is overwritten between its steps than a usual chunk has", () => {
+    const { state, set } = stateWith();
+    let writes = 0;
+    const write = () => set("m", `${writes++ % 20}`, "x".repeat(40_000));
+    while (writes < 20) write();
+    for (const chunk of state.snapshot("last")) {
+      for (let i = 0; i < 5; i++) write();
+      expect([writes < 150, chunk.length < 400_000]).toEqual([true, true]);
+    }
+  });
+
+  it("ends with an error when its source takes a snapshot itself", () => {
+    const { state } = stateWith();
+    const snapshot = state.snapshot("last")[Symbol.iterator]();
+    snapshot.next();
+    take(state, stateWith().state.snapshot("last")).install();
+    expect(() => snapshot.next()).toThrow(SnapshotLostError);
+  });
+});
+
 describe("a snapshot", () => {
   it("has the state as it was when it began, and shows only when it is installed", () => {
     const { state, run, set, rows } = stateWith();
@@ -82,7 +159,7 @@ describe("a snapshot", () => {
     run("", ["limit", [2 ** 29]]);
     for (let i = 2500; i > 0; i--) set("m", `key\n${i}`, `"${i}"`, i % 2 === 0 ? null : i);
     const [before, { bytes }] = [rows(), state.tables];
-    const snapshot = state.snapshot()[Symbol.iterator]();
+    const snapshot = state.snapshot("first")[Symbol.iterator]();
     const first = [snapshot.next().value, snapshot.next().value];
     run("m", ["touch", ["key\n1", 9]]);
     for (const key of ["key\n2", "key\n2", "key\n2500", "new"]) set("m", key, "later");
@@ -102,8 +179,8 @@ describe("a snapshot", () => {
   it("leaves the replaced state, and one that was interrupted, to be deleted in slices", () => {
     const [source, copy] = [stateWith(), stateWith()];
     for (const { set } of [source, copy]) for (let i = 0; i < 3; i++) set("m", `${i}`, "x".repeat(600_000));
-    take(copy.state, source.state.snapshot()).install();
-    take(copy.state, source.state.snapshot());
+    take(copy.state, source.state.snapshot("first")).install();
+    take(copy.state, source.state.snapshot("first"));
     copy.commit();
     const { tables } = stateWith(NO_LIMIT, copy.database).state;
     let steps = 0;
@@ -114,19 +191,21 @@ describe("a snapshot", () => {
   it("is refused if a chunk is missing", () => {
     const { state, set } = stateWith();
     for (const key of "abc") set("m", key, "x".repeat(100_000));
-    expect(take(stateWith().state, [...state.snapshot()].slice(0, -1)).install).toThrow("wrong checksum");
+    expect(take(stateWith().state, [...state.snapshot("first")].slice(0, -1)).install).toThrow(
+      "wrong checksum",
+    );
   });
 
   it("ends when too much has changed ahead of it, or at an entry that is damaged", () => {
     const { state, database, set } = stateWith();
     const fill = () => Array.from({ length: 9 }, (_, i) => set("m", `${i}`, "x".repeat(4_000_000)));
     fill();
-    const snapshot = state.snapshot()[Symbol.iterator]();
+    const snapshot = state.snapshot("first")[Symbol.iterator]();
     snapshot.next();
     fill();
     expect(() => snapshot.next()).toThrow(SnapshotLostError);
     database.write("UPDATE entries SET revision = 0 WHERE revision = 10");
-    expect(() => [...state.snapshot()]).toThrow("has a wrong checksum");
+    expect(() => [...state.snapshot("first")]).toThrow("has a wrong checksum");
   });
 });
 
@@ -169,7 +248,7 @@ describe("in slices", () => {
     }
     expect([counts, keysOf("m")]).toEqual([
       [1000, 1000, 499],
-      ["j", "l", "k999"],
+      ["k999", "j", "l"],
     ]);
   });
 
@@ -229,7 +308,7 @@ it("changes nothing for a command that is malformed", () => {
     "{",
   ];
   const commands = [...heads.map((head) => joinFields([head])), Buffer.from([9, 0, 0, 0]), Buffer.alloc(1)];
-  for (const command of commands) expect(state.apply(command, 0, NO_LIMIT)).toBe("malformed");
+  for (const command of commands) expect(state.apply(command, 0, NO_LIMIT, 2)).toBe("malformed");
   expect(state.tables.bytes).toBe(0);
 });
 
@@ -288,7 +367,7 @@ describe("at the limit", () => {
     const [first, second] = [stateWith(50 * SIZE), stateWith(50 * SIZE)];
     for (const name of ["m", "n"]) first.run(name, ["open", [true]]);
     for (let i = 0; i < 300; i++) {
-      if (i === 150) take(second.state, first.state.snapshot()).install();
+      if (i === 150) take(second.state, first.state.snapshot("last")).install();
       for (const { set } of i < 150 ? [first] : [first, second]) set(i % 3 ? "m" : "n", `${(i * i) % 211}`);
     }
     expect(second.rows()).toEqual(first.rows());

@@ -59,11 +59,11 @@ it("drops a message beside the ring that is in a newer format, and says so", asy
   const malformed = vi.spyOn(driver.totem, "malformed");
   const payloads: number[][] = [];
   driver.channel.on("announcement", (_nodeId, payload) => payloads.push([...payload]));
-  for (const format of [1, 2])
-    driver.receive(new ByteSpan(encodeOutOfBand(2, Uint8Array.of(format, 2, 5, format))), "192.0.2.9");
+  for (const format of [1, 9])
+    driver.receive(new ByteSpan(encodeOutOfBand(2, Uint8Array.of(format, 9, 5, format))), "192.0.2.9");
   expect(payloads).toEqual([[1]]);
   expect(malformed.mock.calls).toEqual([
-    ["192.0.2.9", expect.stringContaining("has format 2, which is from a newer release")],
+    ["192.0.2.9", expect.stringContaining("has format 9, which is from a newer release")],
   ]);
 });
 

@@ -31,7 +31,7 @@ const acknowledged = ({ log }: LabProcess) =>
   log.lines.flatMap((line) => /^acknowledged (.*)/.exec(line)?.[1] ?? []);
 
 it.each(["daemons", "instances"])(
-  "%s are upgraded one by one under load, and downgraded again, and no write fails or is lost",
+  "%s are upgraded one by one under load, and downgraded before the last, and no write fails or is lost",
   { timeout: 600_000 },
   async (kind) => {
     await using lab = await createLab(3);
@@ -61,8 +61,13 @@ it.each(["daemons", "instances"])(
 
     const members = await Promise.all(lab.hosts.map((host) => start(host, pinned)));
     await allWrite();
-    for (const checkout of [PRESENT, pinned])
-      for (const [index, host] of lab.hosts.entries()) {
+    // Once all three have run this release together, the store has its format, and there is no way back.
+    for (const [checkout, count] of [
+      [PRESENT, 2],
+      [pinned, 2],
+      [PRESENT, 3],
+    ] as const)
+      for (const [index, host] of lab.hosts.slice(0, count).entries()) {
         expect(await members[index]!.kill("SIGTERM")).toMatchObject({ code: 0 });
         if (kind === "daemons") await host.node.stop();
         members[index] = await start(host, checkout);

@@ -20,7 +20,8 @@ it("reads and writes a recorded message of format 1", () => {
     '[{"namespace":"/","command":{"kind":"emit","data":["file",null]}},[[["command","data","1"],2]]]';
   const recorded = Buffer.concat([Buffer.of(1, 1, text.length, 0, 0, 0), Buffer.from(text), Buffer.of(7, 8)]);
   expect(decodeMessage(recorded)).toEqual(emit("file", Buffer.of(7, 8)));
-  expect(encodeMessage(emit("file", Buffer.of(7, 8)))).toEqual(recorded);
+  // The second byte announces the newest format of the sender.
+  expect(Buffer.from(encodeMessage(emit("file", Buffer.of(7, 8)))).fill(1, 1, 2)).toEqual(recorded);
 });
 
 it("refuses a message that is cut short or too long, and never throws for a changed byte", () => {

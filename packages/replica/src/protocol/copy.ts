@@ -4,21 +4,28 @@ import { type CommandsEntry, isWrite, Log, type Position, sizeOf } from "./log.t
 import { parseSnapshotHead, type SnapshotHead } from "./messages.ts";
 import type { Proposals } from "./proposals.ts";
 
+/**
+ * Whether a snapshot has the state as it is when its first chunk is read, or its last. With "last", which needs format 2,
+ * the source keeps neither old values nor its log for the receiver, however long the transfer takes.
+ */
+export type SnapshotMoment = "first" | "last";
+
 /** The state to which a replica applies its log. It must be deterministic. */
 export interface Application {
   /**
    * Returns what the command's proposer gets. It must not throw for a command that is malformed.
    * @param limitBytes the size limit with which the state was created
+   * @param format that of the command's term
    */
-  apply(command: Buffer, timeMs: number, limitBytes: number): unknown;
-  /** Yields one chunk or more, with the state as it is when the first is read. Commands may be applied meanwhile. */
-  snapshot(): Iterable<Uint8Array>;
+  apply(command: Buffer, timeMs: number, limitBytes: number, format: number): unknown;
+  /** Yields one chunk or more. Commands may be applied meanwhile. */
+  snapshot(moment: SnapshotMoment): Iterable<Uint8Array>;
   /** Begins to build another state from the chunks of a snapshot. `install` makes it the state. */
   openSnapshot(): { add(chunk: Buffer): void; install(): void };
 }
 
 /** A snapshot whose chunks are taken in as they arrive, to avoid one long pause at the end. */
-export type IncomingSnapshot = ReturnType<Application["openSnapshot"]> & { readonly head: SnapshotHead };
+export type IncomingSnapshot = ReturnType<Application["openSnapshot"]> & { head: SnapshotHead };
 
 /** One member's log, and the state to which it applies the committed entries. */
 export class Copy {
@@ -57,15 +64,28 @@ export class Copy {
     }
   }
 
-  /** Yields a head and the chunks of the state, as they are when the head is read. */
-  *snapshot(): Generator<Uint8Array, void, undefined> {
-    const { appliedIndex, timeMs, lastWrite } = this;
-    let head: SnapshotHead | null = { ...this.log.prefix(appliedIndex), timeMs, lastWrite };
-    for (const chunk of this.application.snapshot()) {
-      if (head !== null) yield Buffer.from(JSON.stringify(head));
-      head = null;
+  /** The kind of snapshot that all members can read. */
+  get snapshotMoment(): SnapshotMoment {
+    return this.log.lastTerm!.format >= 2 ? "last" : "first";
+  }
+
+  /**
+   * Yields a head and the chunks of the state. Returns the head that replaces the first, if there is one.
+   * @param reached is called with each index at which the snapshot may turn out to end
+   */
+  *snapshot(reached: (index: number) => void): Generator<Uint8Array, Uint8Array | undefined, undefined> {
+    const moment = this.snapshotMoment;
+    let head: SnapshotHead | null = null;
+    for (const chunk of this.application.snapshot(moment)) {
+      const isFirst = head === null;
+      if (isFirst || moment === "last") {
+        head = { ...this.log.prefix(this.appliedIndex), timeMs: this.timeMs, lastWrite: this.lastWrite };
+        reached(head.index);
+      }
+      if (isFirst) yield Buffer.from(JSON.stringify(head));
       yield chunk;
     }
+    return moment === "last" ? Buffer.from(JSON.stringify(head)) : undefined;
   }
 
   /** @throws SyntaxError for an invalid head */
@@ -85,10 +105,10 @@ export class Copy {
 
   #apply(entry: CommandsEntry): void {
     const { application, log, appliedIndex } = this;
-    const { limitBytes } = log.termAt(appliedIndex);
+    const { limitBytes, format } = log.termAt(appliedIndex);
     this.timeMs = Math.max(this.timeMs, entry.timeMs);
     const results = (splitFields(entry.body) ?? []).map((each) =>
-      application.apply(each, this.timeMs, limitBytes),
+      application.apply(each, this.timeMs, limitBytes, format),
     );
     if (isWrite(entry)) this.lastWrite = log.positionOf(appliedIndex);
     if (entry.session === this.session) this.proposals.applied(entry.sequence, results);

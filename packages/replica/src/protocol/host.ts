@@ -22,6 +22,8 @@ export interface GroupMember extends Process {
   heardMs: number;
   /** The last transfer that it asked for. */
   transfer: number;
+  /** While it catches up, it may ask this member for the entries after this index. By default it may ask for any. */
+  neededIndex?: number;
 }
 
 /**

@@ -200,14 +200,15 @@ export class Log {
 
   /**
    * When the log exceeds its limit, drops the oldest entries up to `index` until it is within half of it.
-   * @param isAwaited whether a member that catches up may still need them
+   * @param neededIndex a member that catches up may need the entries after it, so they have a higher limit
    */
-  compact(index: number, isAwaited: boolean): void {
-    if (this.#bytes <= (isAwaited ? CATCH_UP_FACTOR : 1) * this.keptBytes) return;
+  compact(index: number, neededIndex = Number.POSITIVE_INFINITY): void {
+    if (this.#bytes <= this.keptBytes) return;
     if (index > this.#commitIndex)
       invariantViolated(`compaction to ${index} of a log committed to ${this.#commitIndex}`);
+    const lastIndex = this.#bytes > CATCH_UP_FACTOR * this.keptBytes ? index : Math.min(index, neededIndex);
     let count = 0;
-    while (this.#startIndex + count < index && this.#bytes > this.keptBytes / 2)
+    while (this.#startIndex + count < lastIndex && this.#bytes > this.keptBytes / 2)
       this.#bytes -= sizeOf(this.#entries[count++]!);
     this.#entries.splice(0, count);
     this.#digests.splice(0, count);

@@ -28,6 +28,12 @@ export class ReplicaMembership {
     return this.members.flatMap(({ status, nodeId }) => (status === null ? [] : { ...status, nodeId }));
   }
 
+  /** The index after which members that catch up may need this member's log. */
+  get neededIndex(): number {
+    const behind = this.members.filter(({ matchIndex }) => matchIndex === 0);
+    return Math.min(...behind.map(({ neededIndex = 0 }) => neededIndex));
+  }
+
   find(nodeId: number, pid: number): GroupMember | undefined {
     return this.members.find((member) => member.nodeId === nodeId && member.pid === pid);
   }

@@ -11,6 +11,7 @@ import {
   type Fetch,
   type Message,
   type Part,
+  parseSnapshotHead,
   parseTransferHead,
   type TransferHead,
 } from "./messages.ts";
@@ -18,27 +19,34 @@ import {
 /** Long chunks are cut at this length, so that a receiver on a slow link sees that its transfer is moving. */
 const PART_BYTES = 256 * 1024;
 
-/** Makes the messages of a transfer. It ends early when `isWanted` returns false. */
+/** Makes the messages of a transfer. It ends early when `isWanted` returns false. The last has what `chunks` returns. */
 function* transferMessages(
   transfer: number,
   head: TransferHead,
-  chunks: Iterable<Uint8Array>,
+  chunks: Generator<Uint8Array, Uint8Array | undefined, undefined>,
   isWanted: () => boolean,
 ): Generator<Uint8Array, void, undefined> {
   let number = 0;
   const part = (ends: Part["ends"], body: Uint8Array) =>
     encodeMessage({ kind: "part", transfer, number: number++, ends, body });
+  function* partsOf(bytes: Uint8Array, ends: Part["ends"]) {
+    let at = 0;
+    for (; at + PART_BYTES < bytes.length; at += PART_BYTES)
+      yield part(ENDS.nothing, bytes.subarray(at, at + PART_BYTES));
+    yield part(ends, bytes.subarray(at));
+  }
   yield part(ENDS.chunk, Buffer.from(JSON.stringify(head)));
-  for (const bytes of chunks) {
-    for (let at = 0; at < bytes.length; at += PART_BYTES) {
+  let lastBody: Uint8Array | undefined;
+  function* remembered() {
+    lastBody = yield* chunks;
+  }
+  for (const bytes of remembered()) {
+    for (const message of partsOf(bytes, ENDS.chunk)) {
       if (!isWanted()) return;
-      yield part(
-        at + PART_BYTES < bytes.length ? ENDS.nothing : ENDS.chunk,
-        bytes.subarray(at, at + PART_BYTES),
-      );
+      yield message;
     }
   }
-  yield part(ENDS.transfer, new Uint8Array(0));
+  yield* partsOf(lastBody ?? new Uint8Array(0), ENDS.transfer);
 }
 
 /** Returns the request for what a log lacks of the term `term`. */
@@ -71,12 +79,19 @@ export function transferHead({ log }: Copy, request: Fetch): TransferHead {
 }
 
 /** Makes the messages that answer a request. Entries are those that the log has now; a later snapshot will do. */
-export function answer(copy: Copy, request: Fetch, head: TransferHead, isWanted: () => boolean) {
-  const chunks = head.holds === "entries" ? chunksOf(copy.log.entriesAfter(request.index)) : copy.snapshot();
+export function answer(
+  copy: Copy,
+  request: Fetch,
+  head: TransferHead,
+  isWanted: () => boolean,
+  reached: (index: number) => void = () => undefined,
+) {
+  const chunks =
+    head.holds === "entries" ? chunksOf(copy.log.entriesAfter(request.index)) : copy.snapshot(reached);
   return transferMessages(request.transfer, head, chunks, isWanted);
 }
 
-function* chunksOf(entries: readonly Entry[]): Generator<Uint8Array, void, undefined> {
+function* chunksOf(entries: readonly Entry[]): Generator<Uint8Array, undefined, undefined> {
   for (let at = 0; at < entries.length; ) {
     const fields: Uint8Array[] = [];
     for (let bytes = 0; bytes < PART_BYTES && at < entries.length; bytes += fields.at(-1)!.length)
@@ -120,9 +135,11 @@ export class IncomingTransfer {
     this.#nextPart++;
     this.movedMs = nowMs;
     if (ends === ENDS.nothing) this.#unfinished.push(body);
-    else if (ends === ENDS.transfer)
+    else if (ends === ENDS.transfer) {
+      if (this.snapshot !== null && body.length > 0)
+        this.snapshot.head = parseSnapshotHead(Buffer.concat([...this.#unfinished, body]));
       this.isComplete = this.head?.holds === "entries" || this.snapshot !== null;
-    else {
+    } else {
       const chunk = Buffer.concat([...this.#unfinished.splice(0), body]);
       if (this.head === null) this.head = parseTransferHead(chunk);
       else if (this.head.holds === "entries")

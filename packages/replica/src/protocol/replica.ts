@@ -301,7 +301,10 @@ export class Replica {
   tick(): void {
     this.#guard(() => {
       const nowMs = this.#host.monotonicMs();
-      this.#group.extendTimeouts(Math.max(0, nowMs - this.#tickMs - 2 * TICK_MS));
+      const busyMs = Math.max(0, nowMs - this.#tickMs - 2 * TICK_MS);
+      this.#group.extendTimeouts(busyMs);
+      // A transfer has not stalled merely because this member has waited for its own disk.
+      if (this.#transfer !== null) this.#transfer.movedMs = Math.min(this.#transfer.movedMs + busyMs, nowMs);
       this.#tickMs = nowMs;
       this.persistence?.requestCommitIndex();
       const phase = this.#phase;
@@ -572,8 +575,7 @@ export class Replica {
     copy.applyCommitted(APPLY_BYTES);
     if (copy.appliedIndex > before) {
       if (this.#clock.isSet) this.#clock.observe(copy.timeMs);
-      const isAwaited = this.#group.members.some(({ matchIndex }) => matchIndex === 0);
-      log.compact(copy.appliedIndex, isAwaited);
+      log.compact(copy.appliedIndex, this.#group.neededIndex);
     }
     if (phase.name !== "normal" || phase.isOpen || copy.appliedIndex < phase.term.index) return;
     phase.isOpen = true;
@@ -655,7 +657,7 @@ export class Replica {
     else if (message.transfer === transfer?.id) transfer.held = [];
   }
 
-  #fetch(phase: Recovery): void {
+  #fetch(phase: Recovery, preferred?: GroupMember): void {
     const { members, self, isResponsive } = this.#group;
     const hasLog = (member: GroupMember) =>
       !phase.failedSources.has(member) && (member.matchIndex > 0 || isSameLog(member.status!, phase.base));
@@ -665,7 +667,8 @@ export class Replica {
       this.#requestView();
       return;
     }
-    const source = sources[this.#host.random() % sources.length]!;
+    const source =
+      sources.find((member) => member === preferred) ?? sources[this.#host.random() % sources.length]!;
     const { commitIndex } = this.#copy.log;
     const id = this.#host.random();
     this.#transfer = new IncomingTransfer(id, source, phase.term.id, commitIndex, this.#host.monotonicMs());
@@ -684,6 +687,9 @@ export class Replica {
     const copy = this.#copy;
     const head = transferHead(copy, request);
     receiver.transfer = request.transfer;
+    // After such a snapshot, the receiver asks the same source for the entries that follow it.
+    const needsOnlySource = head.holds === "snapshot" && copy.snapshotMoment === "last";
+    receiver.neededIndex = needsOnlySource ? Number.POSITIVE_INFINITY : 0;
     if (!head.hasLastWrite) this.#host.notify({ type: "conflict", nodeId: receiver.nodeId });
     if (request.source !== this.id) return;
     const { generation } = copy;
@@ -691,7 +697,10 @@ export class Replica {
       receiver.transfer === request.transfer &&
       this.#group.members.includes(receiver) &&
       generation === copy.generation;
-    this.#host.stream(answer(copy, request, head, isWanted), request.transfer);
+    const reached = (index: number) => {
+      if (isWanted()) receiver.neededIndex = index;
+    };
+    this.#host.stream(answer(copy, request, head, isWanted, reached), request.transfer);
   }
 
   /** The log changes only in a term, because a status must stay true until its election is over. */
@@ -709,7 +718,7 @@ export class Replica {
       if (!head.isFork && snapshot.head.index < log.startIndex) return;
       this.#copy.restore(snapshot, head.isFork);
       this.#apply();
-      this.#fetch(phase);
+      this.#fetch(phase, transfer.source);
     } else if (held !== null) {
       log.truncate(transfer.index);
       for (const entry of transfer.entries) log.append(entry);

@@ -8,6 +8,7 @@
  * the log grows, so it also reveals a backup that was written over the existing files.
  */
 
+import { invariantViolated } from "@corosync/codec";
 import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
 import type { Entry, LogPrefix } from "../protocol/log.ts";
 import { decodeEntry, encodeEntry } from "../protocol/messages.ts";
@@ -41,6 +42,9 @@ export class LogStorage {
   /** Why a sync has failed. The kernel may have dropped the data then, so no other is tried. */
   failure: unknown = null;
   #progress: Progress = ["", 0];
+  /** The format of the file, and the index of the last row of the table `log`. */
+  #format: number;
+  #lastIndex: number;
   #syncing: Promise<void> | null = null;
   #stamping: Promise<void> | null = null;
   #stampedMs = Number.NEGATIVE_INFINITY;
@@ -62,6 +66,8 @@ export class LogStorage {
     if (unreadable !== null) throw refusal(directory.path, `it ${unreadable}`);
     if (owner !== own.owner) throw refusal(directory.path, `it belongs to ${owner}, not to ${own.owner}`);
     const saved = readLog(database);
+    this.#format = format;
+    this.#lastIndex = saved?.head.lastIndex ?? 0;
     // A stamp is written only once the first record is durable.
     if (saved === null && directory.read("stamp") !== null)
       throw new DamageError("it is empty or missing, but was in use");
@@ -83,7 +89,11 @@ export class LogStorage {
         database.setRecord("prefix", prefix);
         database.write("DELETE FROM log WHERE id <= ?", prefix.index);
       }
-      database.write("DELETE FROM log WHERE id > ?", from);
+      if (from > Math.max(this.#lastIndex, prefix?.index ?? 0))
+        invariantViolated(`entries after ${from} are written to a log that ends at ${this.#lastIndex}`);
+      if (from < this.#lastIndex) database.write("DELETE FROM log WHERE id > ?", from);
+      this.#lastIndex = head.lastIndex;
+      this.#followFormat();
       for (const [i, entry] of entries.entries()) {
         const [index, bytes] = [from + 1 + i, encodeEntry(entry)];
         database.write("INSERT INTO log VALUES (?, ?, ?)", index, bytes, checksumOf(`${index}`, bytes));
@@ -98,6 +108,14 @@ export class LogStorage {
   /** Resolves when the disk is no longer in use. */
   async idle(): Promise<void> {
     while (this.#syncing !== null || this.#stamping !== null) await (this.#syncing ?? this.#stamping);
+  }
+
+  /** The file has the format of its log's last term, so an older release can open it until the whole store has moved on. */
+  #followFormat(): void {
+    const format = this.persistence.copy.log.lastTerm?.format ?? 0;
+    if (format <= this.#format) return;
+    this.#format = format;
+    this.database.setRecord("owner", { format, owner: this.host.owner });
   }
 
   async #sync(): Promise<void> {

@@ -6,7 +6,7 @@ import type { Connection } from "../storage/sqlite.ts";
 export const SLICE_ENTRIES = 1000;
 
 export interface Entry {
-  /** Grows with every entry that is set or touched, so it is the order of eviction. It is the same on all members. */
+  /** The order of eviction, which is the same on all members. In a cache, each write or touch gives the entry a new one. */
   readonly id: number;
   readonly mapId: number;
   readonly key: Buffer;
@@ -16,7 +16,7 @@ export interface Entry {
   readonly checksum: number;
 }
 
-type Row = [number, number, Buffer, number, number | null, number, Buffer];
+export type Row = [number, number, Buffer, number, number | null, number, Buffer];
 
 export function entryChecksum({
   id,
@@ -36,10 +36,17 @@ export function findEntry(
   ...parameters: (number | Buffer)[]
 ): Entry | undefined {
   const row = connection.get<Row>(`SELECT * FROM entries WHERE ${condition} LIMIT 1`, ...parameters);
-  if (row === undefined) return undefined;
-  const [id, mapId, key, revision, expiresAtMs, checksum, value] = row;
-  const entry = { id, mapId, key, revision, expiresAtMs, value, checksum };
-  if (checksum !== entryChecksum(entry)) throw new DamageError(`entry ${id} has a wrong checksum`);
+  return row && checked(entryOf(row));
+}
+
+export function entryOf([id, mapId, key, revision, expiresAtMs, checksum, value]: Row): Entry {
+  return { id, mapId, key, revision, expiresAtMs, value, checksum };
+}
+
+/** @throws DamageError */
+export function checked(entry: Entry): Entry {
+  if (entry.checksum !== entryChecksum(entry))
+    throw new DamageError(`entry ${entry.id} has a wrong checksum`);
   return entry;
 }
 

@@ -6,6 +6,7 @@ import type { Proposal } from "../protocol/proposals.ts";
 import type { Replica } from "../protocol/replica.ts";
 import { DATABASE } from "../storage/directory.ts";
 import { decodeKey, dumpLines, type Entry } from "./entry.ts";
+import { SnapshotLostError, scanEntries } from "./snapshot.ts";
 import type { Store, StoreListener } from "./store.ts";
 import {
   type Answer,
@@ -21,7 +22,6 @@ import {
 } from "./store-messages.ts";
 import type { StateChange } from "./store-state.ts";
 import { isValidCommand } from "./store-state.ts";
-import { SnapshotLostError } from "./tables.ts";
 
 /** How many bytes of changes may be on their way to a program that is busy. */
 const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
@@ -200,7 +200,7 @@ export class StoreServer implements StoreListener {
     const { state, replica } = this.store;
     const dump = this.#dumps.get(id) ?? {
       timeMs: replica.timeMs,
-      scan: state.tables.scan(state.tables.maps.get(name)?.id ?? 0),
+      scan: scanEntries(state.tables, state.tables.maps.get(name)?.id ?? 0),
     };
     this.#dumps.set(id, dump);
     try {

@@ -2,7 +2,7 @@
 import { CsError } from "@corosync/service";
 import { VALUES } from "@corosync/service/internal";
 import * as v from "valibot";
-import type { Application } from "../protocol/copy.ts";
+import type { Application, SnapshotMoment } from "../protocol/copy.ts";
 import { splitFields } from "../protocol/fields.ts";
 import type { Database } from "../storage/database.ts";
 import {
@@ -15,8 +15,10 @@ import {
   keyAfter,
   SLICE_ENTRIES,
 } from "./entry.ts";
+import { scanEntries, snapshotChunks } from "./snapshot.ts";
 import { LIMIT_BYTES } from "./store-limits.ts";
-import { type MapRow, mapBytes, SLICE_BYTES, Tables } from "./tables.ts";
+import { type EntryContent, mapBytes, SLICE_BYTES, Tables } from "./tables.ts";
+import type { MapRow } from "./tables-head.ts";
 
 /** A change to a map, before it is decoded for a watcher. */
 export type StateChange = { readonly map: string; readonly key: Buffer; readonly was: Buffer | undefined } & (
@@ -91,11 +93,15 @@ const LOCKS_MAP = "locks";
 /** A write is refused this long after its lock was seen to be held, so a later token need not be remembered for longer. */
 const TOKEN_MS = 600_000;
 
+const lockHolder = (name: string, token: string, heldMs: number) => ({ key: encodeKey(name), token, heldMs });
+type LockHolder = ReturnType<typeof lockHolder>;
+
 /** All members apply the same commands at the same shared times, so they also refuse and evict the same. */
 export class StoreState implements Application {
   readonly tables: Tables;
-  /** The time of the command that is being applied, and its limit. */
+  /** The time of the command that is being applied, its format, and its limit. */
   #nowMs = 0;
+  #format = 0;
   #limitBytes = 0;
   #createsCache = false;
 
@@ -122,11 +128,11 @@ export class StoreState implements Application {
 
   /** Returns the entries of a small map. */
   entriesOf(name: string): { key: string; value: string }[] {
-    const entries = [...this.tables.scan(this.tables.maps.get(name)?.id ?? 0)].flat();
+    const entries = [...scanEntries(this.tables, this.tables.maps.get(name)?.id ?? 0)].flat();
     return entries.map(({ key, value }) => ({ key: decodeKey(key), value: `${value}` }));
   }
 
-  apply(command: Buffer, timeMs: number, limitBytes: number): CommandResult {
+  apply(command: Buffer, timeMs: number, limitBytes: number, format: number): CommandResult {
     const [first, ...values] = splitFields(command) ?? [];
     const head = parseHead(first, values.length);
     if (head === null) return "malformed";
@@ -137,28 +143,24 @@ export class StoreState implements Application {
     }
     const [name, operation, { isCache = false, lock } = {}] = head;
     this.#nowMs = timeMs;
+    this.#format = format;
     this.#limitBytes = this.tables.totals.limitBytes ?? limitBytes;
     this.#createsCache = isCache;
-    const known = lock && this.#live(LOCKS_MAP, encodeKey(lock[0]));
-    if (lock !== undefined && timeMs >= lock[2] + TOKEN_MS) return "lockLost";
-    if (known !== undefined && BigInt(`${known.value}`) > BigInt(lock![1])) return "lockLost";
+    const holder = lock && lockHolder(...lock);
+    const lastToken = holder && this.#live(LOCKS_MAP, holder.key);
+    if (holder !== undefined && this.#hasLost(holder, lastToken)) return "lockLost";
     const allowedBytes = Math.max(this.tables.bytes, this.#limitBytes);
     const result = this.#run(name, operation, values);
     this.#createsCache = false;
-    if (
-      lock !== undefined &&
-      result !== "full" &&
-      (`${known?.value}` !== lock[1] || hasExpired(known!, timeMs + TOKEN_MS))
-    )
-      this.#set(LOCKS_MAP, encodeKey(lock[0]), Buffer.from(lock[1]), 1.5 * TOKEN_MS, known);
+    if (holder !== undefined && result !== "full") this.#rememberToken(holder, lastToken);
     // A write makes all the room that it needs, so its size bounds this step. After a lower limit, slices do the rest.
     this.#evict(this.#limitBytes);
     this.#evictAll(allowedBytes);
     return result;
   }
 
-  snapshot(): Iterable<Uint8Array> {
-    return this.tables.snapshot();
+  snapshot(moment: SnapshotMoment): Iterable<Uint8Array> {
+    return snapshotChunks(this.tables, moment);
   }
 
   openSnapshot() {
@@ -170,6 +172,16 @@ export class StoreState implements Application {
         this.changed(null);
       },
     };
+  }
+
+  #hasLost({ token, heldMs }: LockHolder, lastToken: Entry | undefined): boolean {
+    if (this.#nowMs >= heldMs + TOKEN_MS) return true;
+    return lastToken !== undefined && BigInt(`${lastToken.value}`) > BigInt(token);
+  }
+
+  #rememberToken({ key, token }: LockHolder, lastToken: Entry | undefined): void {
+    if (`${lastToken?.value}` !== token || hasExpired(lastToken!, this.#nowMs + TOKEN_MS))
+      this.#set(LOCKS_MAP, key, Buffer.from(token), 1.5 * TOKEN_MS, lastToken);
   }
 
   #run(name: string, [verb, args]: Operation, values: Buffer[]): CommandResult {
@@ -203,7 +215,7 @@ export class StoreState implements Application {
         const was = this.#live(name, encodeKey(args[0]));
         if (was === undefined) return false;
         const { key, value, revision, expiresAtMs: wasExpiringMs } = was;
-        tables.put(map!, { ...was, expiresAtMs: this.#expiryOf(args[1], was) }, was);
+        this.#put(map!, { ...was, expiresAtMs: this.#expiryOf(args[1], was) }, was);
         if (wasExpiringMs !== null)
           this.changed({ type: "touch", map: name, key, value, revision, was: value, wasExpiringMs });
         return true;
@@ -272,7 +284,7 @@ export class StoreState implements Application {
   /** Returns the entry of a key. One that has expired is removed instead. */
   #live(name: string, key: Buffer): Entry | undefined {
     const map = this.tables.maps.get(name);
-    const entry = map && this.tables.find("map = ? AND key = ?", map.id, key);
+    const entry = map && this.tables.entry(map, key);
     if (entry === undefined || !hasExpired(entry, this.#nowMs)) return entry;
     this.#remove(map!, entry, "expire");
     return undefined;
@@ -315,9 +327,15 @@ export class StoreState implements Application {
     const { tables } = this;
     const map = tables.maps.get(name) ?? tables.createMap(name, this.#createsCache);
     const revision = ++tables.totals.revision;
-    tables.put(map, { key, revision, expiresAtMs: this.#expiryOf(ttl, was), value }, was);
+    this.#put(map, { key, revision, expiresAtMs: this.#expiryOf(ttl, was), value }, was);
     this.changed({ type: "set", map: name, key, value, revision, was: was?.value });
     return revision;
+  }
+
+  /** A new id moves a row in its table and in two indexes. Only caches need that, for their order of eviction. */
+  #put(map: MapRow, content: EntryContent, was: Entry | undefined): void {
+    if (was !== undefined && !map.isCache && this.#format >= 2) this.tables.update(map, content, was);
+    else this.tables.put(map, content, was);
   }
 
   #delete(name: string, key: string): boolean {

@@ -13,11 +13,11 @@ import { type Clock, Timer } from "./clock.ts";
 import { DiskSpace } from "./disk-space.ts";
 import type { NodeList } from "./node-list.ts";
 import { PeerTransport } from "./peer-transport.ts";
+import { SnapshotLostError } from "./snapshot.ts";
 import { defaultLimitBytes, inMib, WRITE_COPIES } from "./store-limits.ts";
 import type { GroupEvent, StoreNode, StoreUsage } from "./store-messages.ts";
 import type { StoreSettings } from "./store-settings.ts";
 import { type CommandHead, NODE_MAP, type Operation, type StateChange, StoreState } from "./store-state.ts";
-import { SnapshotLostError } from "./tables.ts";
 
 /** A store's process group, which is in another thread. */
 export interface StoreGroup {
@@ -149,7 +149,10 @@ export class Store {
     const { absent = [], names } = this.#nodeList ?? {};
     const waitsForAbsent = reason.code === "noVoters" && absent.length > 0;
     const described = describe(waitsForAbsent ? because("notFounded", absent) : reason, names);
-    return described;
+    const { incoming } = this.state.tables;
+    if (reason.code !== "catchingUp" || incoming === null) return described;
+    const progress = `has ${inMib(incoming.receivedBytes)} of about ${inMib(incoming.expectedBytes)}`;
+    return { ...described, message: `${described.message}, and ${progress}` };
   }
 
   /** What the operator should do about the disk before it is full, if anything. */
@@ -489,6 +492,7 @@ export class Store {
       this.#warn("has left the others until there is room on its disk, which has refused a write");
     retry.delayMs = isRepeated ? Math.min(2 * retry.delayMs, RETRY_MAX_MS) : RETRY_MS;
     this.#timers.rejoin.start(retry.delayMs);
+    this.flushSoon();
   }
 
   #rejoin(): void {

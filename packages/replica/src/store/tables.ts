@@ -1,68 +1,47 @@
 /**
- * The tables `maps` and `entries`, their totals, and their snapshots.
+ * The tables `maps` and `entries`, and their totals.
  *
- * A snapshot is read in the order of the ids, while commands go on. Each write gives its entry a new id, so the snapshot
- * consists of the ids up to the last one at its start, and an entry that goes before it was read is kept for it in memory.
  * A snapshot that arrives is written to a table of its own, which one transaction then renames to `entries`. The table
  * that it replaces is deleted in slices.
  */
-import { joinFields, splitFields } from "../protocol/fields.ts";
+import { invariantViolated } from "@corosync/codec";
 import { checksumOf, DamageError, type Database } from "../storage/database.ts";
 import {
+  checked,
   decodeKey,
   type Entry,
   encodeKey,
   entryBytes,
   entryChecksum,
+  entryOf,
   findEntry,
+  type Row,
   SLICE_ENTRIES,
 } from "./entry.ts";
+import { decodeChunk } from "./snapshot-chunk.ts";
+import type { MapRow, TablesHead, Totals } from "./tables-head.ts";
 
-export interface MapRow {
-  readonly id: number;
-  readonly name: string;
-  /** Whether its entries are evicted to make room. */
-  isCache: boolean;
-  count: number;
-  bytes: number;
+export type EntryContent = Omit<Entry, "id" | "mapId" | "checksum">;
+
+/** Is called with an entry before its row is updated or removed. */
+export type RowObserver = (entry: Entry, change: "update" | "remove") => void;
+
+/** A snapshot that is arriving. Its sizes are those of `entryBytes`. */
+interface Incoming {
+  readonly table: string;
+  receivedBytes: number;
+  expectedBytes: number;
 }
-
-/** What the store has only once. */
-interface Totals {
-  lastId: number;
-  /** Grows with every value that is set. */
-  revision: number;
-  /** Null until a command changes the limit with which the store was created. */
-  limitBytes: number | null;
-  /** The sum of the checksums of all entries, which reveals a missing or an old one. */
-  checksum: number;
-}
-
-/** The first chunk of a snapshot. The others have the numbers of their entries in JSON, and then keys and values. */
-type SnapshotHead = [Totals, MapRow[]];
-type EntryNumbers = Omit<Entry, "key" | "value">;
-
-/** A snapshot that is being read. */
-interface Scan {
-  readonly mapId: number | null;
-  readonly lastId: number;
-  readId: number;
-  readonly kept: Entry[];
-  keptBytes: number;
-}
-
-/** Ends a snapshot that cannot be completed. */
-export class SnapshotLostError extends Error {}
 
 /** One step deletes entries of about this size. */
 export const SLICE_BYTES = 1024 * 1024;
-const CHUNK_BYTES = 64 * 1024;
-/** How much is kept for a snapshot, of entries that have gone before it has read them. */
-const KEPT_BYTES = 32 * 1024 * 1024;
 const CHECKSUM_MODULUS = 2 ** 48;
 
 const MAPS = `CREATE TABLE IF NOT EXISTS store.maps (
   id INTEGER PRIMARY KEY, name BLOB UNIQUE, is_cache INTEGER, count INTEGER, bytes INTEGER, checksum INTEGER)`;
+
+const SAVE_MAP = `INSERT INTO maps VALUES (?1, ?2, ?3, ?4, ?5, ?6)
+  ON CONFLICT (id) DO UPDATE SET is_cache = ?3, count = ?4, bytes = ?5, checksum = ?6`;
 
 /** The value comes last, so that the other columns can be read without its pages. Indexes keep their names for life. */
 const entriesSchema = (table: string, generation: number) => `
@@ -79,9 +58,12 @@ export class Tables {
   /** The size of all maps and their entries. */
   bytes = 0;
   readonly #changed = new Set<MapRow>();
-  readonly #scans = new Set<Scan>();
-  /** The table of the snapshot that is arriving, and those that wait to be deleted. */
-  #incoming: string | null = null;
+  /** The size of all entries that were written since the start. */
+  writtenBytes = 0;
+  /** Those of the snapshots that are being read. A snapshot that is installed removes them all. */
+  readonly observers = new Set<RowObserver>();
+  incoming: Incoming | null = null;
+  /** The tables that wait to be deleted. */
   readonly #obsolete: string[];
   #savedTotals: string;
 
@@ -113,6 +95,19 @@ export class Tables {
     return findEntry(this.database.connection, condition, ...parameters);
   }
 
+  /** Every write begins with this, so it does not read the columns that it knows. */
+  entry({ id: mapId }: MapRow, key: Buffer): Entry | undefined {
+    const sql = "SELECT id, revision, expires, checksum, value FROM entries WHERE map = ? AND key = ?";
+    const row = this.database.connection.get<[number, number, number | null, number, Buffer]>(
+      sql,
+      mapId,
+      key,
+    );
+    if (row === undefined) return undefined;
+    const [id, revision, expiresAtMs, checksum, value] = row;
+    return checked({ id, mapId, key, revision, expiresAtMs, value, checksum });
+  }
+
   createMap(name: string, isCache: boolean): MapRow {
     const map = { id: ++this.totals.lastId, name, isCache, count: 0, bytes: 0 };
     this.maps.set(name, map);
@@ -126,85 +121,45 @@ export class Tables {
     this.#changed.add(map);
   }
 
-  /** @param map must be empty */
   deleteMap(map: MapRow): void {
+    if (map.count !== 0 || map.bytes !== 0)
+      invariantViolated(`map ${map.id} is deleted with ${map.count} entries of ${map.bytes} bytes`);
     this.maps.delete(map.name);
     this.bytes -= mapBytes(map.name);
     this.#changed.delete(map);
     this.database.write("DELETE FROM maps WHERE id = ?", map.id);
   }
 
-  /** @param replaced the entry that the key has now */
-  put(
-    map: MapRow,
-    { key, revision, expiresAtMs, value }: Omit<Entry, "id" | "mapId" | "checksum">,
-    replaced?: Entry,
-  ): void {
-    if (replaced !== undefined) this.#forget(map, replaced);
-    const entry = { id: ++this.totals.lastId, mapId: map.id, key, revision, expiresAtMs, value, checksum: 0 };
-    entry.checksum = entryChecksum(entry);
+  /** Writes an entry under a new id. @param replaced the entry that the key has now */
+  put(map: MapRow, content: EntryContent, replaced?: Entry): void {
+    const entry = newEntry(++this.totals.lastId, map, content);
+    this.#account(map, replaced, entry);
     this.#insert("entries", entry);
-    this.#count(map, entry, 1);
+  }
+
+  /** Changes an entry in its row, which for a small one writes a single page. */
+  update(map: MapRow, content: EntryContent, was: Entry): void {
+    const entry = newEntry(was.id, map, content);
+    const { id, revision, expiresAtMs, checksum, value } = entry;
+    this.#account(map, was, entry);
+    const sql = "UPDATE entries SET revision = ?, expires = ?, checksum = ?, value = ? WHERE id = ?";
+    this.database.write(sql, revision, expiresAtMs, checksum, value, id);
   }
 
   remove(map: MapRow, entry: Entry): void {
-    this.#forget(map, entry);
+    this.#account(map, entry, undefined);
     this.database.write("DELETE FROM entries WHERE id = ?", entry.id);
   }
 
   save(): void {
     for (const map of this.#changed) {
       const row = [map.id, encodeKey(map.name), Number(map.isCache), map.count, map.bytes, mapChecksum(map)];
-      this.database.write("REPLACE INTO maps VALUES (?, ?, ?, ?, ?, ?)", ...row);
+      this.database.write(SAVE_MAP, ...row);
     }
     this.#changed.clear();
     const totals = JSON.stringify(this.totals);
     if (totals !== this.#savedTotals) this.database.setRecord("totals", this.totals);
     this.#savedTotals = totals;
-  }
-
-  /** Yields the entries of one map or of all, as they are at the first step, which yields none. @throws SnapshotLostError */
-  *scan(mapId: number | null): Generator<Entry[], void, undefined> {
-    const scan: Scan = { mapId, lastId: this.totals.lastId, readId: 0, kept: [], keptBytes: 0 };
-    const next = () => {
-      const entry =
-        mapId === null
-          ? this.find("id > ? AND id <= ? ORDER BY id", scan.readId, scan.lastId)
-          : this.find("map = ? AND id > ? AND id <= ? ORDER BY id", mapId, scan.readId, scan.lastId);
-      scan.readId = entry?.id ?? scan.lastId;
-      return entry;
-    };
-    this.#scans.add(scan);
-    try {
-      yield [];
-      while (scan.readId < scan.lastId || scan.kept.length > 0) {
-        if (!this.#scans.has(scan)) throw new SnapshotLostError();
-        const entries: Entry[] = [];
-        for (let bytes = 0; bytes < CHUNK_BYTES; ) {
-          const kept = scan.kept.pop();
-          const entry = kept ?? next();
-          if (entry === undefined) break;
-          const size = entryBytes(entry.key, entry.value);
-          if (kept !== undefined) scan.keptBytes -= size;
-          bytes += size;
-          entries.push(entry);
-        }
-        yield entries;
-      }
-    } finally {
-      this.#scans.delete(scan);
-    }
-  }
-
-  /** @throws SnapshotLostError */
-  *snapshot(): Generator<Uint8Array, void, undefined> {
-    let head: string | null = JSON.stringify([this.totals, [...this.maps.values()]] satisfies SnapshotHead);
-    for (const entries of this.scan(null)) {
-      const numbers = entries.map(({ key: _key, value: _value, ...rest }): EntryNumbers => rest);
-      const blobs = entries.flatMap(({ key, value }) => [key, value]);
-      yield joinFields([head ?? JSON.stringify(numbers), ...blobs]);
-      head = null;
-    }
   }
 
   /** Begins to take in a snapshot, in place of an earlier one. Readers see none of it before `install`. */
@@ -215,41 +170,52 @@ export class Tables {
     const table = `entries_${generation}`;
     database.setRecord("generation", generation);
     database.define(entriesSchema(table, generation));
-    this.#incoming = table;
-    let head: SnapshotHead | undefined;
+    const incoming = { table, receivedBytes: 0, expectedBytes: 0 };
+    this.incoming = incoming;
+    let head: TablesHead | undefined;
     let checksum = 0;
-    const add = (chunk: Buffer) => {
-      const [first, ...blobs] = splitFields(chunk)!;
-      if (head === undefined) head = JSON.parse(`${first}`);
-      else
-        for (const [i, numbers] of (JSON.parse(`${first}`) as EntryNumbers[]).entries()) {
-          const entry = { ...numbers, key: blobs[2 * i]!, value: blobs[2 * i + 1]! };
-          checksum = (checksum + entryChecksum(entry)) % CHECKSUM_MODULUS;
-          this.#insert(table, entry);
-        }
+    const count = (entry: Omit<Entry, "checksum">, sign: 1 | -1) => {
+      checksum = addChecksum(checksum, sign * entryChecksum(entry));
+      incoming.receivedBytes += sign * entryBytes(entry.key, entry.value);
+    };
+    const add = (bytes: Buffer) => {
+      const chunk = decodeChunk(bytes, head === undefined);
+      head = chunk.head ?? head;
+      incoming.expectedBytes = head!.maps.reduce((sum, map) => sum + map.bytes, 0);
+      for (const id of chunk.removedIds) {
+        const row = database.connection.get<Row>(`SELECT * FROM ${table} WHERE id = ?`, id);
+        if (row !== undefined) count(entryOf(row), -1);
+        database.write(`DELETE FROM ${table} WHERE id = ?`, id);
+      }
+      for (const entry of chunk.entries) {
+        count(entry, 1);
+        this.#insert(table, entry);
+      }
     };
     const install = () => {
-      const [totals, maps] = head!;
+      if (this.incoming !== incoming)
+        invariantViolated(`snapshot ${generation} is installed after it was given up`);
+      const { totals, maps } = head!;
       if (checksum !== totals.checksum)
         throw new Error("the snapshot of another member has a wrong checksum");
       const replaced = `entries_before_${generation}`;
       database.define(`
         ALTER TABLE store.entries RENAME TO ${replaced}; ALTER TABLE store.${table} RENAME TO entries; DELETE FROM maps`);
-      this.#incoming = null;
+      this.incoming = null;
       this.#obsolete.push(replaced);
       this.totals = totals;
       this.#setMaps(maps);
       this.#changed.clear();
       for (const map of maps) this.#changed.add(map);
-      this.#scans.clear();
+      this.observers.clear();
     };
     return { add, install };
   }
 
   /** Gives up the snapshot that is arriving, if there is one. */
   abandonSnapshot(): void {
-    if (this.#incoming !== null) this.#obsolete.push(this.#incoming);
-    this.#incoming = null;
+    if (this.incoming !== null) this.#obsolete.push(this.incoming.table);
+    this.incoming = null;
   }
 
   /** Deletes a slice of the tables that are no longer needed. */
@@ -276,24 +242,35 @@ export class Tables {
     this.database.write(sql, id, mapId, key, revision, expiresAtMs, checksum, value);
   }
 
-  #forget(map: MapRow, entry: Entry): void {
-    this.#count(map, entry, -1);
-    for (const scan of this.#scans) {
-      if (entry.id <= scan.readId || entry.id > scan.lastId || (scan.mapId ?? map.id) !== map.id) continue;
-      scan.kept.push(entry);
-      scan.keptBytes += entryBytes(entry.key, entry.value);
-      if (scan.keptBytes > KEPT_BYTES) this.#scans.delete(scan);
-    }
-  }
-
-  #count(map: MapRow, { key, value, checksum }: Entry, sign: 1 | -1): void {
-    const bytes = sign * entryBytes(key, value);
-    map.count += sign;
-    map.bytes += bytes;
-    this.bytes += bytes;
-    this.totals.checksum = (this.totals.checksum + CHECKSUM_MODULUS + sign * checksum) % CHECKSUM_MODULUS;
+  /** Tells the observers, the map and the totals that one entry takes the place of another. */
+  #account(map: MapRow, before: Entry | undefined, after: Entry | undefined): void {
+    if (before !== undefined)
+      for (const observe of this.observers) observe(before, before.id === after?.id ? "update" : "remove");
+    const bytesAfter = after === undefined ? 0 : entryBytes(after.key, after.value);
+    const growthBytes = bytesAfter - (before === undefined ? 0 : entryBytes(before.key, before.value));
+    this.totals.checksum = addChecksum(
+      this.totals.checksum,
+      (after?.checksum ?? 0) - (before?.checksum ?? 0),
+    );
+    this.writtenBytes += bytesAfter;
+    if (growthBytes === 0) return;
+    this.bytes += growthBytes;
+    map.bytes += growthBytes;
+    map.count += Number(after !== undefined) - Number(before !== undefined);
+    if (map.count < 0 || map.bytes < 0)
+      invariantViolated(`map ${map.id} has ${map.count} entries of ${map.bytes} bytes`);
     this.#changed.add(map);
   }
+}
+
+function newEntry(id: number, map: MapRow, { key, revision, expiresAtMs, value }: EntryContent): Entry {
+  const entry = { id, mapId: map.id, key, revision, expiresAtMs, value, checksum: 0 };
+  entry.checksum = entryChecksum(entry);
+  return entry;
+}
+
+function addChecksum(sum: number, change: number): number {
+  return (sum + CHECKSUM_MODULUS + change) % CHECKSUM_MODULUS;
 }
 
 /** Reads all entries, and compares them with their maps and the totals. @throws DamageError */
@@ -302,7 +279,7 @@ export function checkTables(database: Database): void {
   const after = (id: number) => findEntry(database.connection, "id > ? ORDER BY id", id);
   let checksum = 0;
   for (let entry = after(0); entry !== undefined; entry = after(entry.id)) {
-    checksum = (checksum + entry.checksum) % CHECKSUM_MODULUS;
+    checksum = addChecksum(checksum, entry.checksum);
     counts.set(entry.mapId, (counts.get(entry.mapId) ?? 0) - 1);
   }
   if (

@@ -85,6 +85,6 @@ it.each([
   ["limit", '["",["limit",[0]]]'],
 ])("a command of a later release is neither skipped nor applied in part: %s in %s", (verb, ...fields) => {
   const state = new StoreState(new Database(openSqlite(null)));
-  expect(() => state.apply(joinFields(fields), 0, 2 ** 20)).toThrow(`The log has the command "${verb}"`);
+  expect(() => state.apply(joinFields(fields), 0, 2 ** 20, 2)).toThrow(`The log has the command "${verb}"`);
   expect(state.tables.bytes).toBe(0);
 });

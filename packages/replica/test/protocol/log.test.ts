@@ -16,7 +16,7 @@ const terms = (count: number) => Array.from({ length: count }, (_, i) => term(i 
 it("finds entries, digests and terms by their indexes, also after a compaction", () => {
   const log = logOf(FIVE, 3);
   const digests = [3, 4, 5].map((index) => log.digestAt(index));
-  log.compact(2, false);
+  log.compact(2);
   expect([indexes(log), log.at(3), log.entriesAfter(3)]).toEqual([[2, 3, 3, 5], FIVE[2], FIVE.slice(3)]);
   expect([log.lastDigests, log.digestAt(1)]).toEqual([digests, undefined]);
   expect([log.termAt(3).index, log.termAt(4).index, log.lastTerm!.index]).toEqual([1, 4, 4]);
@@ -51,7 +51,7 @@ it("counts commands as writes only if they say so, and their bytes", () => {
 describe("a truncation", () => {
   it("takes back all that is known of the entries, but never a committed one", () => {
     const log = logOf(FIVE, 2);
-    log.compact(1, false);
+    log.compact(1);
     log.certainTo(5);
     log.writtenIndex = log.durableIndex = 5;
     log.truncate(4);
@@ -88,16 +88,16 @@ describe("a compaction", () => {
   ])("of %i entries with room for 4, awaited: %s, drops %i", (count, isAwaited, dropped) => {
     const log = logOf(terms(count + 2), count, 4 * 256);
     log.truncate(count);
-    log.compact(count, isAwaited);
+    log.compact(count, isAwaited ? 0 : count);
     expect(log.startIndex).toBe(dropped);
   });
 
   it("drops only committed entries, up to the index", () => {
     const log = logOf(FIVE, 3);
-    log.compact(1, false);
-    log.compact(2, false);
+    log.compact(1);
+    log.compact(2);
     expect(log.startIndex).toBe(2);
-    expect(() => log.compact(4, false)).toThrow(VIOLATION);
+    expect(() => log.compact(4)).toThrow(VIOLATION);
   });
 
   it("remembers 256 terms, and those of all entries that it keeps", () => {
@@ -108,9 +108,9 @@ describe("a compaction", () => {
         .slice(4)
         .map(({ term }) => term),
     );
-    log.compact(2, false);
+    log.compact(2);
     expect(oldest()).toBe(2);
-    log.compact(260, false);
+    log.compact(260);
     expect(oldest()).toBe(5);
   });
 });

@@ -111,7 +111,7 @@ it("leaves out the entries that the log has dropped before they were written", (
   for (const sequence of [3, 4]) log.append(write(sequence));
   log.commitTo(4);
   copy.applyCommitted(Number.POSITIVE_INFINITY);
-  log.compact(4, false);
+  log.compact(4);
   expect(persistence.takeRecord()).toMatchObject({ prefix: log.prefix(4), from: 4, entries: [write(4)] });
 });
 

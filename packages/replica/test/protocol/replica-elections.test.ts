@@ -47,7 +47,7 @@ describe("a new member", () => {
     expect([termOf(a), holdersOf(a), new Set(sessions).size]).toEqual([1, members, 3]);
   });
 
-  it("creates none while it may not, but lists the nodes once it has a log", () => {
+  it("creates none while it may not, and needs no election for that once it has a log", () => {
     const group = new SteppedGroup("memory");
     const a = group.start(1, { nodes: [1] });
     a.replica.setNodes([1], false);
@@ -57,7 +57,7 @@ describe("a new member", () => {
     group.run();
     a.replica.setNodes([1], false);
     group.run();
-    expect([termOf(a), a.all("status").at(-1)!.nodes]).toEqual([2, [1]]);
+    expect([termOf(a), a.all("status").at(-1)!.nodes]).toEqual([1, [1]]);
   });
 
   it("stops if the others keep the state in another way, unless it is a learner", () => {

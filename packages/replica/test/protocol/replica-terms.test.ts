@@ -335,8 +335,8 @@ describe("the log in memory", () => {
 
 describe("a member that is behind", () => {
   /** Member c has missed three writes, and its transfer has stopped after the head. */
-  function begin(holds: "entries" | "snapshot") {
-    const all = threeMembers("memory", { keptBytes: holds === "entries" ? 2 ** 20 : 600 });
+  function begin(holds: "entries" | "snapshot", mode: "memory" | "disk" = "memory") {
+    const all = threeMembers(mode, { keptBytes: holds === "entries" ? 2 ** 20 : 600 });
     const { group, c, write } = all;
     write("w");
     group.remove(c);
@@ -378,7 +378,7 @@ describe("a member that is behind", () => {
     group.members = group.members.filter((member) => member !== c);
     write("y");
     group.members.push(c);
-    a.replica.setNodes([1, 2, 3], false);
+    a.replica.setNodes([1, 2, 3, 4]);
     c.holds = "fetch";
     group.run();
     group.pass(100);
@@ -502,7 +502,7 @@ describe("a member that is behind", () => {
         timeMs: 0,
         lastWrite: null,
       });
-      part(2, ENDS.transfer, "");
+      c.receive(a, { kind: "part", transfer, number: 2, ends: ENDS.transfer, body: new Uint8Array(0) });
       expect([c.replica.persistence!.copy.generation, c.errors]).toEqual([count, []]);
     },
   );
@@ -546,6 +546,36 @@ describe("a member that is behind", () => {
     expect(itemsOf(c)).toBe("wxyz");
   });
 
+  it("needs one snapshot however much is written during it, and no member keeps its log for that", () => {
+    const { group, a, b, c, write, source, resume } = begin("snapshot", "disk");
+    const sendPart = () => source.host.send(source.streams[0]!.next().value);
+    for (let i = 0; i < 30; i++) {
+      sendPart();
+      write(`${i}`);
+      expect(
+        Math.max(
+          ...[a, b]
+            .map((member) => member.replica.persistence!.copy.log)
+            .map((log) => log.lastIndex - log.startIndex),
+        ),
+      ).toBeLessThan(5);
+    }
+    c.holds = "fetch";
+    resume();
+    write(..."later");
+    c.holds = null;
+    group.run();
+    expect(c.application.items).toEqual(a.application.items);
+    expect(c.all("fetch").map((fetch) => fetch.source)).toEqual([source.replica.id, source.replica.id]);
+  });
+
+  it("does not give up a transfer for the time in which it was busy itself", () => {
+    const { group, c } = begin("snapshot");
+    group.nowMs += 5000;
+    group.pass(100);
+    expect(c.all("fetch")).toHaveLength(1);
+  });
+
   it("asks again if more was delivered meanwhile than it may hold", () => {
     const { group, a, c, write } = threeMembers("memory", { keptBytes: 1000 });
     group.remove(c);
@@ -575,6 +605,6 @@ describe("a member that is behind", () => {
     group.join(alone);
     group.run();
     expect([itemsOf(alone), a.events]).toEqual(["z", [{ type: "conflict", nodeId: 4 }]]);
-    expect(alone.errors[0]!.message).toMatch(/replica.*CS_ERR_EXIST.*was left unchanged. Save the data/);
+    expect(alone.errors[0]!.message).toMatch(/replica.*CS_ERR_EXIST.*was left unchanged. Keep it/);
   });
 });

@@ -24,7 +24,7 @@ function receive(receiver: Copy, parts: readonly Part[]): IncomingTransfer {
 
 function compacted(entries = LOG) {
   const copy = copyOf(entries, entries.length, 0);
-  copy.log.compact(3, false);
+  copy.log.compact(3);
   return copy;
 }
 
@@ -46,7 +46,7 @@ describe("a copy", () => {
   it("skips a malformed entry, and applies nothing that is not in the log or not committed", () => {
     const copy = copyOf([term(1), write(1, { body: Buffer.of(1) })], 2, 0);
     expect(copy.application.items).toEqual([]);
-    copy.log.compact(2, false);
+    copy.log.compact(2);
     for (const index of [1, 3]) {
       copy.appliedIndex = index;
       expect(() => copy.applyCommitted(1)).toThrow(VIOLATION);

@@ -75,7 +75,7 @@ it("replaces truncated entries, and deletes those that the log has dropped", asy
   next.log.commitTo(3);
   next.copy.applyCommitted(Number.POSITIVE_INFINITY);
   next.log.keptBytes = 0;
-  next.log.compact(3, false);
+  next.log.compact(3);
   await next.append();
   expect(next.database.connection.all("SELECT id FROM log")).toEqual([[4]]);
   const last = open(disk);
@@ -217,4 +217,12 @@ it("refuses a database of another owner or format", async () => {
   );
   member.database.setRecord("owner", { format: 4 });
   expect(() => open(disk)).toThrow("it has format 4, which is from a newer release");
+});
+
+it("gives the file a newer format only with the first term that has it", async () => {
+  const { member } = await usedDisk();
+  expect(member.database.record("owner")).toMatchObject({ format: 1 });
+  member.log.append(term(2, { format: 2 }));
+  await member.append();
+  expect(member.database.record("owner")).toEqual({ format: 2, owner: "the store of node 1" });
 });

@@ -40,15 +40,15 @@ class OrderedState implements Application {
     this.order = database.connection.all<[number]>("SELECT id FROM writes ORDER BY rowid").flat();
   }
 
-  apply(write: Buffer, timeMs: number, limitBytes: number): unknown {
+  apply(write: Buffer, timeMs: number, limitBytes: number, format: number): unknown {
     const [id, command] = splitFields(write)!;
     this.#append(Number(`${id}`));
-    return this.store.apply(command!, timeMs, limitBytes);
+    return this.store.apply(command!, timeMs, limitBytes, format);
   }
 
-  *snapshot(): Generator<Uint8Array, void, undefined> {
+  *snapshot(moment: Parameters<Application["snapshot"]>[0]): Generator<Uint8Array, void, undefined> {
     const order = Buffer.from(JSON.stringify(this.order));
-    yield* this.store.snapshot();
+    yield* this.store.snapshot(moment);
     yield order;
   }
 

@@ -1,0 +1,286 @@
+import { ByteSpan } from "@corosync/codec";
+import type { MemberState } from "@corosync/replica/internal/link";
+import { CsError, requestHeader, responseHeader } from "@corosync/service";
+import { TestNode } from "@corosync/service/testing";
+import { describe, expect, it, vi } from "vitest";
+import { parsePeer } from "../src/peer-list.ts";
+import { type PeersRequest, writeJson } from "../src/peer-messages.ts";
+import { type PeerEnvironment, PeerService } from "../src/peer-service.ts";
+import { PROBLEM_PREFIX, Problems } from "../src/problems.ts";
+
+type Store = PeerEnvironment["store"];
+type Term = MemberState["lastTerm"];
+
+const ERRORS = ["CS_ERR_EXIST", "CS_ERR_TRY_AGAIN", "CS_ERR_INVALID_PARAM"] as const;
+
+/** Instances are letters, and "a" is the one under test. */
+const namesOf = (letters: string) => [...letters].map((letter) => `${letter}:5405`);
+const idsOf = (letters: string) => namesOf(letters).map((name) => parsePeer(name, "peers").nodeId);
+const votesOf = (letters: string) => idsOf(letters).map((id, at) => [id, letters[at]!] as const);
+
+function termOf(voters: string, { term = 1, epoch = 1, previous = "" } = {}): Term {
+  const lists = { current: votesOf(voters), previous: previous === "" ? null : votesOf(previous) };
+  return { id: 100 + term, term, epoch, voters: lists } as unknown as Term;
+}
+
+function instance(option = "abc", state: Partial<MemberState> = {}) {
+  const node = new TestNode(idsOf("a")[0]!);
+  const store = {
+    state: { lastTerm: null, isOpen: false, members: [], records: [], ...state },
+    stopped: new AbortController().signal,
+    changed: () => undefined,
+    setNodeList: vi.fn<Store["setNodeList"]>(),
+    propose: vi.fn<Store["propose"]>(),
+  };
+  const discovery = { address: "192.0.2.1", hearsCluster: false, hasWaited: true, setOwn: vi.fn() };
+  const [requestRing, readNodeList] = [vi.fn(), vi.fn()];
+  const problems = new Problems(() => undefined);
+  problems.publishIn(node.map);
+  const later: PeerEnvironment["later"] = (work) =>
+    work({ ring: { totem: { requestRing } }, votequorum: { readNodeList } } as never);
+  const service = node.start(
+    new PeerService({ self: "a:5405", option: namesOf(option), problems, store, discovery, later }),
+  );
+  let sequence = 0;
+  const report = (from: string, fields: object) => {
+    const status = { ring: sequence, name: namesOf(from)[0], option: namesOf(option), term: null, ...fields };
+    node.receive(idsOf(from)[0]!, 0, writeJson(status, requestHeader.size));
+  };
+  return {
+    ...{ node, store, discovery, service, requestRing, readNodeList, report },
+    nodeList: () => store.setNodeList.mock.lastCall![0],
+    problems: () => [...node.map.keys(PROBLEM_PREFIX)].map((key) => key.split(".").at(-1)),
+    /** Forms a ring with other instances, which report these terms; with undefined, nothing. */
+    ring(others: Record<string, Term | undefined>) {
+      const members = idsOf(`a${Object.keys(others).join("")}`);
+      service.init({ members, transitional: members, ringId: { representative: 1, sequence: ++sequence } });
+      node.flush();
+      for (const [from, term] of Object.entries(others)) if (term !== undefined) report(from, { term });
+      service.synchronized();
+    },
+    change(changes: Partial<MemberState> = {}) {
+      store.state = { ...store.state, ...changes };
+      store.changed();
+    },
+    ask(request: PeersRequest) {
+      const responses: Buffer[] = [];
+      const respond = (size: number) => {
+        responses.push(Buffer.alloc(size));
+        return new ByteSpan(responses[0]!);
+      };
+      service.requests[0]!.handle({ respond } as never, new ByteSpan(writeJson(request, requestHeader.size)));
+      const [response] = responses;
+      if (response === undefined) return "pending";
+      if (response.length > responseHeader.size)
+        return JSON.parse(`${response.subarray(responseHeader.size)}`);
+      return ERRORS.find((code) => new CsError(code, "").number === responseHeader.decode(response).error);
+    },
+  };
+}
+
+describe("a cluster is founded", () => {
+  it("only while every listed instance has said that it is empty, however long that takes", () => {
+    const a = instance();
+    a.ring({ b: null, d: null });
+    expect([a.nodeList(), a.problems()]).toMatchObject([
+      { mayCreate: false, absent: idsOf("c") },
+      ["absent"],
+    ]);
+    a.ring({ b: null, c: undefined });
+    expect(a.nodeList().mayCreate).toBe(false);
+    a.discovery.hasWaited = false;
+    a.ring({ b: null, c: null });
+    expect(a.nodeList()).toMatchObject({ mayCreate: true, voters: idsOf("abc"), absent: [] });
+    a.ring({ b: null });
+    expect(a.nodeList().mayCreate).toBe(false);
+  });
+
+  it.each(["in the ring", "heard"])(
+    "neither so nor by command while an instance with data is %s",
+    (where) => {
+      const a = instance("ab");
+      a.discovery.hearsCluster = where === "heard";
+      a.ring({ b: null, d: where === "heard" ? null : termOf("abd") });
+      expect([a.ask({ founds: true }), a.nodeList().mayCreate]).toEqual(["CS_ERR_EXIST", false]);
+    },
+  );
+
+  it("by a list of one at once on loopback, and otherwise when others could have found it", () => {
+    const a = instance("a");
+    const mayCreate = (address: string, hasWaited: boolean) => {
+      Object.assign(a.discovery, { address, hasWaited });
+      a.ring({});
+      return a.nodeList().mayCreate;
+    };
+    expect([
+      mayCreate("127.0.0.1", false),
+      mayCreate("192.0.2.1", false),
+      mayCreate("192.0.2.1", true),
+    ]).toEqual([true, false, true]);
+  });
+
+  it("by a command, which ends when another cluster is heard", () => {
+    const a = instance();
+    expect(a.ask({ founds: true })).toBe("CS_ERR_TRY_AGAIN");
+    a.ring({ b: null });
+    a.ask({ founds: true });
+    expect(a.nodeList()).toMatchObject({ mayCreate: true, voters: idsOf("a"), request: { isForced: false } });
+    for (const hearsCluster of [true, false]) {
+      a.discovery.hearsCluster = hearsCluster;
+      a.change();
+      expect(a.nodeList()).toMatchObject({ mayCreate: false, voters: idsOf("abc") });
+    }
+  });
+});
+
+describe("a forced recovery", () => {
+  it("holds until the store is open, and not for a later loss of the majority", () => {
+    const a = instance("ab", { lastTerm: termOf("abc") });
+    a.ask({});
+    expect(a.nodeList().request?.isForced).toBe(false);
+    a.ask({ isForced: true });
+    a.change();
+    expect(a.nodeList()).toMatchObject({ voters: idsOf("a"), request: { isForced: true } });
+    a.change({ isOpen: true });
+    a.change({ isOpen: false });
+    expect(a.nodeList()).toMatchObject({ voters: idsOf("abc"), request: { isForced: false } });
+  });
+
+  it.each([{}, { lastTerm: termOf("abc"), isOpen: true }])(
+    "is ignored by an empty instance and an open one: %#",
+    (state) => {
+      const a = instance("abc", state);
+      a.ask({ isForced: true });
+      a.change({ lastTerm: termOf("abc"), isOpen: false });
+      expect(a.nodeList().request?.isForced).toBe(false);
+    },
+  );
+});
+
+describe("the quorum of a ring", () => {
+  it.each([
+    [null, true],
+    [undefined, false],
+    [termOf("bde", { term: 1 }), true],
+    [termOf("bde", { term: 3 }), false],
+    [termOf("bde", { term: 1, epoch: 2 }), false],
+  ])("needs all statuses, and a majority of the last term of each epoch: %#", (other, isQuorate) => {
+    const a = instance("abc", { lastTerm: termOf("abc", { term: 2 }) });
+    a.ring({ b: other });
+    expect([a.service.isQuorate, a.requestRing.mock.calls.length]).toEqual([isQuorate, 0]);
+  });
+
+  it("counts no status of another ring, of a stranger, or under another name", () => {
+    const a = instance("abc", { lastTerm: termOf("abc") });
+    a.ring({ b: undefined });
+    a.report("b", { ring: 7 });
+    a.report("c", {});
+    a.report("b", { name: "c:5405" });
+    a.report("b", { option: 1 });
+    expect(a.service.isQuorate).toBe(false);
+  });
+
+  it.each([
+    [null, termOf("abc")],
+    [termOf("abc"), termOf("abc", { epoch: 2 })],
+  ])("is decided anew, once, when the store has news: %#", (lastTerm, next) => {
+    const a = instance("abc", { lastTerm });
+    a.ring({ b: null });
+    expect(a.requestRing).not.toHaveBeenCalled();
+    a.change({ lastTerm: next });
+    a.change();
+    expect(a.requestRing).toHaveBeenCalledOnce();
+  });
+
+  it("is decided anew when there was no room for the status", () => {
+    const a = instance();
+    a.node.room = 0;
+    a.ring({});
+    expect(a.requestRing).toHaveBeenCalledOnce();
+  });
+});
+
+describe("a change of the voters", () => {
+  it("is written once the store is open and the new voters run", () => {
+    const a = instance("b", { lastTerm: termOf("b") });
+    a.ring({ b: null });
+    const names = namesOf("ab");
+    expect([a.ask({ names }), a.ask({ names: [] })]).toEqual(["CS_ERR_TRY_AGAIN", "CS_ERR_INVALID_PARAM"]);
+    a.change({ isOpen: true });
+    expect([a.ask({ names: namesOf("abc") }), a.ask({ names }), a.ask({ names, isFirstList: true })]).toEqual(
+      ["CS_ERR_TRY_AGAIN", "pending", "pending"],
+    );
+    const value = JSON.stringify({ epoch: 1, names });
+    expect(a.store.propose.mock.calls.map(([[, text], isWrite]) => [text, isWrite])).toEqual([
+      [value, true],
+      [value, false],
+    ]);
+    a.change({ records: [{ key: "voters", value }] });
+    expect(a.nodeList().request).toMatchObject({ termId: 101, nodes: idsOf("ab") });
+    a.change({ isOpen: false });
+    expect(a.nodeList().request?.nodes).toBeNull();
+  });
+
+  it.each([
+    [{}, true],
+    [{ isOpen: false }, false],
+    [{ members: ["a"] }, false],
+    [{ lastTerm: termOf("cba", { previous: "a" }) }, false],
+  ])("is settled when it is complete, and each voter in the ring holds its vote: %#", (state, isSettled) => {
+    const a = instance("abc", { lastTerm: termOf("cba"), isOpen: true, members: ["a", "b"], ...state });
+    a.ring({ d: null, b: null });
+    expect(a.ask({})).toMatchObject({ isSettled, voters: namesOf("abc"), members: namesOf("abd") });
+  });
+});
+
+it.each([
+  ["192.0.2.1", 0],
+  ["192.0.2.9", 1],
+])("records its address once, unless the store has it: %s", (address, count) => {
+  const a = instance("a", {
+    lastTerm: termOf("a"),
+    records: [{ key: "address a:5405", value: `"${address}"` }],
+  });
+  expect(a.store.propose).not.toHaveBeenCalled();
+  a.change({ isOpen: true });
+  a.change();
+  expect(a.store.propose.mock.calls.map(([, isWrite]) => isWrite)).toEqual(Array(count).fill(false));
+});
+
+it("looks for voters that its option lacks, but not for former ones", () => {
+  const records = namesOf("bd").map((name) => ({ key: `address ${name}`, value: '"192.0.2.7"' }));
+  const a = instance("ac", { lastTerm: termOf("ab"), records });
+  expect(a.discovery.setOwn).toHaveBeenLastCalledWith(namesOf("abc"), true);
+  expect([[...a.nodeList().names.values()], [...a.nodeList().addresses.values()]]).toEqual([
+    namesOf("abc"),
+    [..."abc"],
+  ]);
+  expect(instance("a").discovery.setOwn).toHaveBeenLastCalledWith(namesOf("a"), false);
+});
+
+it("publishes the voters and members when they change, but not during a synchronization", () => {
+  const a = instance();
+  const published = () => [
+    [...a.node.map.keys("nodelist.node.")].filter((key) => key.endsWith(".nodeid")).length,
+    a.readNodeList.mock.calls.length,
+  ];
+  a.ring({});
+  a.node.synchronizing = true;
+  a.change({ lastTerm: termOf("ab") });
+  expect(published()).toEqual([3, 1]);
+  a.node.synchronizing = false;
+  a.change();
+  expect(published()).toEqual([2, 2]);
+});
+
+it("reports an option that is out of date only once the store has been in sync", () => {
+  const a = instance();
+  a.discovery.hasWaited = false;
+  a.ring({});
+  expect(a.problems()).toEqual([]);
+  a.change({ lastTerm: termOf("ab") });
+  expect(a.problems()).toEqual(["absent"]);
+  a.change({ isOpen: true });
+  a.change({ isOpen: false });
+  expect(a.problems()).toEqual(["absent", "option"]);
+});

@@ -1,0 +1,242 @@
+import { statSync } from "node:fs";
+import { describe, expect, it, vi } from "vitest";
+import { StoreReader } from "../../src/api/store-reader.ts";
+import { replicatedMap } from "../../src/index.ts";
+import { openSqlite } from "../../src/storage/sqlite.ts";
+import { StoreGroup } from "./store-group.ts";
+
+const LARGE = "x".repeat(100_000);
+const failWith = (code: string) => () => {
+  throw Object.assign(new Error(`it has failed with ${code}`), { code });
+};
+
+async function alone() {
+  const group = new StoreGroup();
+  const opened = await group.open();
+  const set = (key: string, value: unknown) => group.run(opened.map.set(key, value), 0);
+  await set("first", 1);
+  return { group, set, ...opened };
+}
+
+it("has its writes after a restart, and leaves no timer and no member behind", async () => {
+  const { group, map } = await alone();
+  await group.run(map.close(), 0);
+  await group.pass(100);
+  expect([group.clock.timers.size, group.joined, group.warnings]).toEqual([0, [], []]);
+  const again = await group.open(1, { maxStoreBytes: 2 ** 21 });
+  await group.pass(200);
+  expect([await group.run(again.map.read("first"), 0), again.map.replicated.id]).toEqual([
+    1,
+    map.replicated.id,
+  ]);
+  expect(group.warnings).toEqual([expect.stringContaining("counts only for a new store")]);
+});
+
+it("reports the changes of a map to its watcher, and removes expired entries", async () => {
+  const { group, map, cluster, set } = await alone();
+  const other = await group.run(replicatedMap(cluster, "other"));
+  const changes = map.changes();
+  await group.run(other.set("first", 0));
+  await set("first", 2);
+  for (const ttlMs of [5000, 300]) await group.run(map.touch("first", ttlMs));
+  expect((await group.run(changes.next())).value).toMatchObject({ type: "set", value: 2, was: 1 });
+  expect((await group.run(changes.next(), 300)).value).toEqual({ type: "expire", key: "first", was: 2 });
+});
+
+it("dumps a map as it was at one moment, and forgets a dump that is given up", async () => {
+  const { group, map, set } = await alone();
+  for (const key of "abc") await set(key, LARGE);
+  const dump = map.dump();
+  const nextLine = async () => JSON.parse((await group.run(dump.next())).value!);
+  await nextLine();
+  expect(await nextLine()).toMatchObject({ key: "first" });
+  await set("b", "short");
+  expect([(await nextLine()).key, (await nextLine()).value.length > LARGE.length]).toEqual(["a", true]);
+  await group.run(dump.return());
+  expect(group.store().state.tables.observers.size).toBe(0);
+});
+
+describe("waitMs", () => {
+  it("does not end a burst of writes while they are being applied", async () => {
+    const { group, map } = await alone();
+    group.onMessage = () => group.clock.advance(50);
+    const startMs = group.clock.monotonicMs();
+    await group.run(Promise.all(Array.from({ length: 12 }, () => map.set("key", LARGE, { waitMs: 400 }))));
+    expect(group.clock.monotonicMs() - startMs).toBeGreaterThan(400);
+  });
+
+  it("counts for each step of clear", async () => {
+    const { group, map } = await alone();
+    await group.run(map.update({ set: Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [i, i])) }));
+    group.onMessage = (bytes) => group.clock.advance(Buffer.from(bytes).includes("clear") ? 600 : 0);
+    expect(await group.run(map.clear({ waitMs: 1000 }))).toBe(1001);
+  });
+
+  it("ends the calls of a store that makes no progress, and says which write may be applied", async () => {
+    const { group, map } = await alone();
+    group.joined = [];
+    const limit = { waitMs: 500 };
+    const calls = [map.set("sent", LARGE, limit), map.set("queued", LARGE, limit), map.sync(limit)];
+    const names = await group.run(Promise.all(calls.map((call) => call.catch(({ name }) => name))), 500);
+    expect(names).toEqual(["OutcomeUnknownError", "NotAppliedError", "NotAppliedError"]);
+  });
+});
+
+describe("a new member", () => {
+  it("takes one snapshot while the store is overwritten, and reports its progress", async () => {
+    const { group, map, set } = await alone();
+    for (let i = 0; i < 8; i++) await set(`${i}`, LARGE);
+    const messages = new Set<string | undefined>();
+    let writes = 0;
+    const write = async () => {
+      while (writes < 25) {
+        await map.set(`${writes++ % 8}`, `${writes}${LARGE}`);
+        group.clock.advance(100);
+        messages.add(group.store(2).readOnlyReason?.message);
+      }
+    };
+    group.onMessage = () => void (writes === 0 && group.joined.length === 2 && write());
+    const late = await group.open(2);
+    expect(await group.run(late.map.read("0"))).toBe(`25${LARGE}`);
+    expect([...messages].join()).toMatch(/catching up, and has 0\.[1-7] MiB of about 0\.8 MiB/);
+    const { tables } = group.store(2).state;
+    expect([tables.database.record("generation"), tables.hasObsolete]).toEqual([1, false]);
+  });
+
+  it("takes over the vote of one without a directory that closes", async () => {
+    const group = new StoreGroup();
+    const first = await group.open(1, { storage: false });
+    const second = await group.open(1, { storage: false });
+    await group.run(first.map.set("key", 1));
+    await group.run(first.map.close());
+    expect(await group.run(second.map.increment("key"))).toBe(2);
+  });
+});
+
+it("goes on without a lost majority once for each call of recover", async () => {
+  const group = new StoreGroup();
+  const nodes = [1, 2];
+  const [one, two] = await Promise.all([group.open(1, { nodes }), group.open(2, { nodes })]);
+  let other = two.map;
+  for (const volume of ["second", "third"]) {
+    await group.run(other.close());
+    await group.pass(200);
+    await expect(group.run(one.map.set("key", 1, { waitMs: 100 }))).rejects.toMatchObject({
+      name: "NotAppliedError",
+    });
+    const lost = new Promise((resolve) => one.map.replicated.on("majorityLost", resolve));
+    const opening = group.open(2, { nodes, storage: `${group.folder}/${volume}` });
+    await group.run(lost);
+    await group.pass(300);
+    expect([one.map.replicated.readOnlyReason?.code, group.warnings.join()]).toEqual([
+      "copiesGone",
+      expect.stringContaining("has lost its majority"),
+    ]);
+    await group.run(one.map.replicated.recover());
+    other = (await opening).map;
+    expect(group.warnings.splice(0).join()).toContain("continues without its majority");
+  }
+});
+
+describe("another program", () => {
+  it("that holds the write-ahead log is warned of once, and the room comes back when it has gone", async () => {
+    const { group, set, health } = await alone();
+    const reader = openSqlite(group.file(), "ro");
+    reader.exec("BEGIN");
+    reader.get("SELECT * FROM entries");
+    for (let i = 0; i < 10; i++) await set("key", `${i}`.repeat(100_000));
+    await group.pass(200);
+    const warning = expect.stringContaining("until a reader of its database");
+    expect([group.warnings, await health()]).toEqual([[warning], { warning }]);
+    reader.close();
+    await group.pass(200);
+    await set("key", 1);
+    expect([await health(), statSync(group.file("store.db-wal")).size < 300_000]).toEqual([null, true]);
+  });
+
+  it.each(["", "VACUUM store;"])(
+    "that runs %s a checkpoint costs a restart, but neither data nor the vote",
+    async (sql) => {
+      const { group, map, set } = await alone();
+      const shell = openSqlite(group.file());
+      shell.exec(`${sql} PRAGMA store.wal_checkpoint(TRUNCATE)`);
+      shell.close();
+      await expect(set("key", 1)).rejects.toThrow();
+      expect(group.warnings).toEqual([expect.stringContaining("Keep the directory as it is, and restart")]);
+      await group.run(map.close());
+      const again = (await group.open()).map;
+      expect([again.get("first"), again.replicated.id]).toEqual([1, map.replicated.id]);
+    },
+  );
+});
+
+describe("an error", () => {
+  it("of a read stops the member only if it proves damage", async () => {
+    const { group, map, set } = await alone();
+    const entry = vi.spyOn(StoreReader.prototype, "entry").mockImplementation(failWith("SQLITE_NOMEM"));
+    expect(() => map.get("first")).toThrow(/OPERATION\. it has failed with SQLITE_NOMEM\.$/);
+    await set("key", 1);
+    entry.mockImplementation(failWith("SQLITE_CORRUPT"));
+    expect(() => map.get("first")).toThrow("is damaged");
+    expect((await group.run(map.replicated.ended)).message).toContain("Keep the directory");
+  });
+
+  it.each([
+    ["SQLITE_IOERR_WRITE", "it has failed"],
+    ["SQLITE_BUSY", "Another program has locked"],
+  ])("%s on a disk that has room stops the member, and half a command is not saved", async (code, text) => {
+    const { group, map } = await alone();
+    vi.spyOn(group.store().state.tables, "put").mockImplementationOnce(failWith(code));
+    await expect(group.run(map.update({ delete: ["first"], set: { key: 1 } }))).rejects.toThrow(
+      "may or may not",
+    );
+    expect([(await group.run(map.replicated.ended)).message, map.get("first")]).toEqual([
+      expect.stringContaining(text),
+      1,
+    ]);
+  });
+});
+
+describe("a full disk", () => {
+  it("keeps the member out until there is room, and for longer each time", async () => {
+    const { group, map, set } = await alone();
+    const { directory } = group.store();
+    const reserve = vi.spyOn(directory, "reserveForCheckpoint");
+    vi.spyOn(directory, "hasRoom").mockReturnValueOnce(false);
+    const pausesMs: number[] = [];
+    for (let i = 0; i < 3; i++) {
+      reserve.mockImplementationOnce(failWith("ENOSPC"));
+      await expect(set("key", i)).rejects.toMatchObject({ name: "OutcomeUnknownError" });
+      await expect(set("key", i)).rejects.toMatchObject({ name: "StoreFullError" });
+      expect([group.joined, map.replicated.readOnlyReason?.code, map.replicated.usage.isDiskFull]).toEqual([
+        [],
+        "diskFull",
+        true,
+      ]);
+      const startMs = group.clock.monotonicMs();
+      expect(await group.run(map.read("first"))).toBe(1);
+      pausesMs.push(group.clock.monotonicMs() - startMs);
+    }
+    expect([pausesMs, group.warnings.length]).toEqual([[1000, 1000, 2000], 1]);
+  });
+
+  it("makes caches give way, then refuses writes that add data, and takes deletes", async () => {
+    const { group, map, cluster, set } = await alone();
+    const cache = await group.run(replicatedMap(cluster, "cache", { evict: true }));
+    await group.run(cache.set("page", LARGE));
+    const { directory } = group.store();
+    const volume = { ...directory.measure(), roomBytes: 2 ** 21 };
+    const measure = vi.spyOn(directory, "measure").mockReturnValue(volume);
+    await group.pass(300);
+    await set("second", 2);
+    await expect(set("third", 3)).rejects.toMatchObject({ name: "StoreFullError" });
+    expect([cache.size, await group.run(map.delete("first")), map.replicated.usage.isDiskFull]).toEqual([
+      0,
+      true,
+      true,
+    ]);
+    measure.mockRestore();
+    await group.pass(300);
+    await set("third", 3);
+  });
+});
