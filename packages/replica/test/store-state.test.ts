@@ -11,6 +11,7 @@ const NO_LIMIT = 2 ** 30;
 const sizeOf = (key: string, value: string) => entryBytes(encodeKey(key), Buffer.from(value));
 
 function stateWith(limitBytes = NO_LIMIT, database = new Database(openSqlite(null)), format = 2) {
+  database.connection.exec(`PRAGMA store.page_size = ${PAGE_BYTES}`);
   const changes: string[] = [];
   const state = new StoreState(database, (change) =>
     changes.push(change === null ? "snapshot" : `${change.type} ${decodeKey(change.key)}`),
@@ -64,7 +65,7 @@ it("behaves like a Map for any keys and lengths of values, counts its bytes, and
 });
 
 it.each([
-  ...[10, 300, 2100, 4500, 8000, 100_000].map((length) => [0, length]),
+  ...[10, 300, 520, 2100, 4500, 8000, 100_000].map((length) => [0, length]),
   [200, 10],
   [505, 10],
   [3000, 10],
@@ -88,6 +89,15 @@ it.each([
     expect(keysOf("m")).toEqual(order);
   },
 );
+
+it("goes on counting by the pages of format 1 in a store that was created in it", () => {
+  const old = stateWith(NO_LIMIT, undefined, 1);
+  old.set("m", "a", "x".repeat(2100));
+  old.commit();
+  const { state, set } = stateWith(NO_LIMIT, old.database);
+  set("m", "b", "x".repeat(2100));
+  expect(state.tables.maps.get("m")!.bytes).toBe(2 * 4147);
+});
 
 describe("a snapshot that follows the writes", () => {
   it("has the state at its last chunk, whatever happens between its chunks, and beside another", () => {

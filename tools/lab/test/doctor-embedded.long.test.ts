@@ -14,7 +14,7 @@ it("corosync-doctor examines nodes inside a program, which have no file", { time
   const folder = mkdtempSync(join(tmpdir(), "corosync-doctor-"));
   const network = `127.${randomInt(1, 255)}.${randomInt(0, 256)}`;
   const peers = [1, 2, 3].map((host) => `${network}.${host}:5405`);
-  const options = peers.slice(0, 2).map((self, index) => ({
+  const options = peers.map((self, index) => ({
     ...{ self, peers, secret: "s".repeat(32) },
     stateDirectory: mkdtempSync(join(folder, "state-")),
     socketDirectory: join(folder, `sockets${index}`),
@@ -22,8 +22,12 @@ it("corosync-doctor examines nodes inside a program, which have no file", { time
   writeFileSync(
     join(folder, "program.mjs"),
     `import { openCluster } from "${EMBEDDED}";
-    const [node] = await Promise.all(${JSON.stringify(options)}.map((one) => openCluster(one)));
-    for await (const event of (await node.quorum.track()).events()) if (event.quorate) console.log("quorate");`,
+    const [node, , third] = await Promise.all(${JSON.stringify(options)}.map((one) => openCluster(one)));
+    for await (const event of (await node.quorum.track()).events()) if (event.quorate) break;
+    await node.setPeers(${JSON.stringify(peers)});
+    await third.close();
+    for await (const event of (await node.quorum.track()).events())
+      if (event.quorate && event.members.length === 2) console.log("quorate");`,
   );
   const program = new LabProcess([process.execPath, join(folder, "program.mjs")]);
   onTestFinished(async () => {

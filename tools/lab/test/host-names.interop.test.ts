@@ -98,9 +98,8 @@ describe("embedded nodes that are listed by host name", () => {
     // A pod's own name appears only after the pod has started.
     for (const host of ALL) start(host);
     await running.get(1)!.errors.waitFor(/self: waiting for the name web-1.web to resolve/);
-    names.publish([1, 2]);
-    for (const key of ["a", "b", "c", "d"]) await store(1, key);
     names.publish(ALL);
+    for (const key of ["a", "b", "c", "d"]) await store(1, key);
     await expectAllKeys(3);
 
     // A rolling restart: the name of a pod is gone while the pod is.

@@ -182,10 +182,16 @@ function termEntry(input: ElectionInput, base: Report, epoch: number, mode: Mode
   return { kind: "term", term, id: base.nonce, epoch, mode, voters, limitBytes, format, timeMs };
 }
 
-/** The format rises only when no member would be left behind, so a voter that is away holds it back. */
+/**
+ * The format rises only when no member would be left behind. So a voter that is away holds it back, but a node that has
+ * never had a member does not.
+ */
 function formatOf({ reports, isComplete }: ElectionInput, base: Report, voters: Voters): number {
   const format = base.lastTerm?.format ?? base.formats.oldest;
-  if (!isComplete || !allVotes(voters).every(([, id]) => reports.some((report) => report.id === id)))
+  if (
+    !isComplete ||
+    !allVotes(voters).every(([, id]) => id === "" || reports.some((report) => report.id === id))
+  )
     return format;
   return Math.max(base.lastTerm?.format ?? 0, Math.min(...reports.map(({ formats }) => formats.newest)));
 }

@@ -57,6 +57,7 @@ export class StoreDirectory implements Directory {
   readonly #seen = new Map<string, fs.BigIntStats>();
   /** SQLite has no locks on the write-ahead log, so a second descriptor cannot release them. */
   #wal: number | null = null;
+  readonly #pageBytes: number;
   readonly #reserve: CheckpointReserve;
   /** The database file and the reserve together have at least this size. */
   #securedBytes = 0;
@@ -73,9 +74,11 @@ export class StoreDirectory implements Directory {
     this.connection = openSqlite(join(path, DATABASE));
     // With "normal", SQLite syncs only around a checkpoint. `sync` does the rest, without blocking this thread.
     this.connection.exec(`
+      PRAGMA store.page_size = ${PAGE_BYTES};
       PRAGMA store.journal_mode = wal;
       PRAGMA store.synchronous = ${isTemporary ? "off" : "normal"};
       PRAGMA store.cache_size = -${CACHE_KIB}`);
+    [this.#pageBytes] = this.connection.get<[number]>("PRAGMA store.page_size")!;
   }
 
   /**
@@ -139,7 +142,7 @@ export class StoreDirectory implements Directory {
 
   /** Sets the length of the write-ahead log at which SQLite copies it to the database file, and begins it anew. */
   setCheckpointBytes(bytes: number): void {
-    this.connection.exec(`PRAGMA wal_autocheckpoint = ${Math.ceil(bytes / PAGE_BYTES)}`);
+    this.connection.exec(`PRAGMA wal_autocheckpoint = ${Math.ceil(bytes / this.#pageBytes)}`);
   }
 
   /** Call it before each commit; see `CheckpointReserve`. @throws the system's error if there is no room */
@@ -282,7 +285,7 @@ export class StoreDirectory implements Directory {
   }
 
   #pagesInBytes(pragma: "page_count" | "freelist_count"): number {
-    return PAGE_BYTES * this.connection.get<[number]>(`PRAGMA store.${pragma}`)![0];
+    return this.#pageBytes * this.connection.get<[number]>(`PRAGMA store.${pragma}`)![0];
   }
 
   #sizeOf(name: string): number {

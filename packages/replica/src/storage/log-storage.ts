@@ -60,7 +60,7 @@ export class LogStorage {
     readonly host: StorageHost,
   ) {
     database.define(SCHEMA);
-    const own = { format: FORMATS.oldest, owner: host.owner };
+    const own = { format: FORMATS.newest, owner: host.owner };
     const { format, owner } = database.record<typeof own>("owner") ?? own;
     const unreadable = unreadableFormat(format);
     if (unreadable !== null) throw refusal(directory.path, `it ${unreadable}`);
@@ -110,7 +110,7 @@ export class LogStorage {
     while (this.#syncing !== null || this.#stamping !== null) await (this.#syncing ?? this.#stamping);
   }
 
-  /** The file has the format of its log's last term, so an older release can open it until the whole store has moved on. */
+  /** An older file takes the format of its log's last term, so its release can open it until the whole store has moved on. */
   #followFormat(): void {
     const format = this.persistence.copy.log.lastTerm?.format ?? 0;
     if (format <= this.#format) return;

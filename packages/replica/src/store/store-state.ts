@@ -4,17 +4,8 @@ import { VALUES } from "@corosync/service/internal";
 import * as v from "valibot";
 import type { Application, SnapshotMoment } from "../protocol/copy.ts";
 import { splitFields } from "../protocol/fields.ts";
-import type { Database } from "../storage/database.ts";
-import {
-  decodeKey,
-  type Entry,
-  encodeKey,
-  entryBytes,
-  hasExpired,
-  hasPrefix,
-  keyAfter,
-  SLICE_ENTRIES,
-} from "./entry.ts";
+import { type Database, PAGE_BYTES } from "../storage/database.ts";
+import { decodeKey, type Entry, encodeKey, hasExpired, hasPrefix, keyAfter, SLICE_ENTRIES } from "./entry.ts";
 import { scanEntries, snapshotChunks } from "./snapshot.ts";
 import { LIMIT_BYTES } from "./store-limits.ts";
 import { type EntryContent, mapBytes, SLICE_BYTES, Tables } from "./tables.ts";
@@ -144,6 +135,7 @@ export class StoreState implements Application {
     const [name, operation, { isCache = false, lock } = {}] = head;
     this.#nowMs = timeMs;
     this.#format = format;
+    if (format >= 2 && this.tables.totals.lastId === 0) this.tables.totals.pageBytes = PAGE_BYTES;
     this.#limitBytes = this.tables.totals.limitBytes ?? limitBytes;
     this.#createsCache = isCache;
     const holder = lock && lockHolder(...lock);
@@ -196,7 +188,7 @@ export class StoreState implements Application {
       case "set": {
         const key = encodeKey(args[0]);
         const was = this.#live(name, key);
-        if (!this.#fits(name, entryBytes(key, values[0]!), [was])) return "full";
+        if (!this.#fits(name, tables.bytesOf(key, values[0]!), [was])) return "full";
         return this.#set(name, key, values[0]!, args[1], was);
       }
       case "delete":
@@ -207,7 +199,7 @@ export class StoreState implements Application {
         const number = was === undefined ? 0 : parseNumber(was.value);
         if (number === null) return "notNumber";
         const sum = Buffer.from(VALUES.stringify(number + by));
-        if (!this.#fits(name, entryBytes(key, sum), [was])) return "full";
+        if (!this.#fits(name, tables.bytesOf(key, sum), [was])) return "full";
         this.#set(name, key, sum, was === undefined ? ttl : "keep", was);
         return number + by;
       }
@@ -256,7 +248,10 @@ export class StoreState implements Application {
       if (revision === null ? !entry?.value.equals(values[at++]!) : revision !== (entry?.revision ?? 0))
         return false;
     }
-    const added = keys.reduce((bytes, key, i) => bytes + entryBytes(encodeKey(key), values[at + i]!), 0);
+    const added = keys.reduce(
+      (bytes, key, i) => bytes + this.tables.bytesOf(encodeKey(key), values[at + i]!),
+      0,
+    );
     if (keys.length > 0 && !this.#fits(name, added, mapLazily(new Set([...keys, ...deleted]), live)))
       return "full";
     for (const key of deleted) this.#delete(name, key);
@@ -297,7 +292,7 @@ export class StoreState implements Application {
     const added = bytes + (map === undefined ? mapBytes(name) : 0);
     if (name === NODE_MAP || tables.bytes + added <= this.#limitBytes) return true;
     let freed = 0;
-    for (const entry of replaced) freed += entry === undefined ? 0 : entryBytes(entry.key, entry.value);
+    for (const entry of replaced) freed += entry === undefined ? 0 : tables.bytesOf(entry.key, entry.value);
     return (
       added <= freed ||
       tables.bytes - this.cacheBytes + added - (map?.isCache ? 0 : freed) <= this.#limitBytes

@@ -20,6 +20,8 @@ export interface Totals {
   revision: number;
   /** Null until a command changes the limit with which the store was created. */
   limitBytes: number | null;
+  /** The size of the pages by which entries are counted. A store that was created in format 1 has none. */
+  pageBytes?: number;
   /** The sum of the checksums of all entries, which reveals a missing or an old one. */
   checksum: number;
 }

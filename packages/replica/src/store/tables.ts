@@ -5,7 +5,7 @@
  * that it replaces is deleted in slices.
  */
 import { invariantViolated } from "@corosync/codec";
-import { checksumOf, DamageError, type Database } from "../storage/database.ts";
+import { checksumOf, DamageError, type Database, FORMAT_1_PAGE_BYTES } from "../storage/database.ts";
 import {
   checked,
   decodeKey,
@@ -89,6 +89,11 @@ export class Tables {
   /** Whether `deleteObsolete` has work to do. */
   get hasObsolete(): boolean {
     return this.#obsolete.length > 0;
+  }
+
+  /** What an entry counts for, the same on all members whatever pages their files have. */
+  bytesOf(key: Buffer, value: Buffer, { pageBytes = FORMAT_1_PAGE_BYTES } = this.totals): number {
+    return entryBytes(key, value, pageBytes);
   }
 
   find(condition: string, ...parameters: (number | Buffer)[]): Entry | undefined {
@@ -176,7 +181,7 @@ export class Tables {
     let checksum = 0;
     const count = (entry: Omit<Entry, "checksum">, sign: 1 | -1) => {
       checksum = addChecksum(checksum, sign * entryChecksum(entry));
-      incoming.receivedBytes += sign * entryBytes(entry.key, entry.value);
+      incoming.receivedBytes += sign * this.bytesOf(entry.key, entry.value, head!.totals);
     };
     const add = (bytes: Buffer) => {
       const chunk = decodeChunk(bytes, head === undefined);
@@ -246,8 +251,8 @@ export class Tables {
   #account(map: MapRow, before: Entry | undefined, after: Entry | undefined): void {
     if (before !== undefined)
       for (const observe of this.observers) observe(before, before.id === after?.id ? "update" : "remove");
-    const bytesAfter = after === undefined ? 0 : entryBytes(after.key, after.value);
-    const growthBytes = bytesAfter - (before === undefined ? 0 : entryBytes(before.key, before.value));
+    const bytesAfter = after === undefined ? 0 : this.bytesOf(after.key, after.value);
+    const growthBytes = bytesAfter - (before === undefined ? 0 : this.bytesOf(before.key, before.value));
     this.totals.checksum = addChecksum(
       this.totals.checksum,
       (after?.checksum ?? 0) - (before?.checksum ?? 0),

@@ -3,7 +3,7 @@ import { joinFields } from "../../src/protocol/fields.ts";
 import { Database } from "../../src/storage/database.ts";
 import { openSqlite } from "../../src/storage/sqlite.ts";
 import { StoreState } from "../../src/store/store-state.ts";
-import { type Member, threeMembers } from "./stepped-group.ts";
+import { type Member, SteppedGroup, threeMembers } from "./stepped-group.ts";
 
 const PRESENT = { oldest: 1, newest: 1 };
 const NEXT = { oldest: 1, newest: 2 };
@@ -40,6 +40,13 @@ it("the format rises when the last voter has it, and not while that one is away"
   restart(c, NEXT);
   expect(formats()).toEqual([2, 2, 2]);
   expect(group.members.flatMap(({ errors }) => errors)).toEqual([]);
+});
+
+it("a node that has never had a member does not hold the format back", () => {
+  const group = new SteppedGroup("disk");
+  const [a] = [1, 2].map((nodeId) => group.start(nodeId, { formats: NEXT }));
+  group.run();
+  expect(a!.replica.lastTerm!.format).toBe(2);
 });
 
 it("a member that lacks the store's format stops, and the others go on", () => {
