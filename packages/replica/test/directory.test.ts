@@ -207,7 +207,8 @@ it.each([
 });
 
 it("reserves the room for a checkpoint, and releases it when the checkpoint finds no other", async () => {
-  const { directory } = await open();
+  const { directory, member } = await open();
+  member.database.commit();
   const { connection } = directory;
   connection.exec("CREATE TABLE store.filler AS SELECT zeroblob(500000)");
   directory.reserveForCheckpoint();

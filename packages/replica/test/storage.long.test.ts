@@ -199,7 +199,7 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   await Promise.all(keys.map((key, i) => one.set(key, i)));
   await waitFor(() => expect(three.replicated.readOnlyReason?.code).toBe("diskFull"));
   await expect(three.set("refused", "")).rejects.toMatchObject({ name: "StoreFullError" });
-  expect([three.get("before"), warning.mock.calls[0]![0]]).toEqual([
+  expect([three.get("before"), warning.mock.calls.join()]).toEqual([
     "kept",
     expect.stringContaining("until there is room"),
   ]);

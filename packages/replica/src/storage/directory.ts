@@ -20,6 +20,8 @@ const LEAST_ROOM_BYTES = 256 * 1024;
 const NO_ROOM = ["SQLITE_FULL", "ENOSPC", "EFBIG"];
 const PROBE_BYTES = 64 * 1024;
 
+type CheckpointMode = "RESTART" | "TRUNCATE";
+
 /** The room on a volume, in bytes. */
 export interface Volume {
   readonly volumeBytes: number;
@@ -155,20 +157,21 @@ export class StoreDirectory implements Directory {
   }
 
   /**
-   * Empties the write-ahead log, and gives its room back. No transaction may be open.
+   * Empties the write-ahead log. No transaction may be open.
+   * @param mode "TRUNCATE" gives the room of the log back to the volume, and "RESTART" keeps it
    * @param waitMs how long to wait for readers of an earlier state
    * @returns false if there still is such a reader
    */
-  checkpoint(waitMs: number): boolean {
+  checkpoint(mode: CheckpointMode, waitMs: number): boolean {
     // Afterwards a log that something else has truncated would look like one that was emptied here.
     this.checkInPlace();
     this.connection.exec(`PRAGMA busy_timeout = ${waitMs}`);
     try {
-      return this.#truncateWal();
+      return this.#emptyWal(mode);
     } catch (error) {
       if (!this.isOutOfRoom(error)) throw error;
       this.#releaseReserve();
-      return this.#truncateWal();
+      return this.#emptyWal(mode);
     } finally {
       this.connection.exec(`PRAGMA busy_timeout = ${BUSY_MS}`);
     }
@@ -177,7 +180,7 @@ export class StoreDirectory implements Directory {
   /** Whether there is some room, after the write-ahead log has been emptied if that is possible. */
   hasRoom(): boolean {
     try {
-      const isEmpty = this.checkpoint(0);
+      const isEmpty = this.checkpoint("TRUNCATE", 0);
       return (isEmpty ? this.measure().roomBytes : this.measure().freeBytes) >= LEAST_ROOM_BYTES;
     } catch (error) {
       if (this.isOutOfRoom(error)) return false;
@@ -271,9 +274,9 @@ export class StoreDirectory implements Directory {
     }
   }
 
-  #truncateWal(): boolean {
-    const [isBlocked] = this.connection.get<[number]>("PRAGMA store.wal_checkpoint(TRUNCATE)")!;
-    if (isBlocked) return false;
+  #emptyWal(mode: CheckpointMode): boolean {
+    const [isBlocked] = this.connection.get<[number]>(`PRAGMA store.wal_checkpoint(${mode})`)!;
+    if (isBlocked || mode === "RESTART") return !isBlocked;
     this.#seen.delete(WAL);
     this.#releaseReserve();
     return true;

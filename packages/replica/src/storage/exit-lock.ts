@@ -5,6 +5,8 @@
 
 /** The bits of the lock's one word. */
 const [IN_CALL, EXITING] = [1, 2];
+/** Longer than a call takes. A thread that has died in one must not keep the program from exiting. */
+const CALL_MS = 30_000;
 
 export class ExitLock {
   /** @param word is shared between the thread and the one that has started it */
@@ -24,6 +26,6 @@ export class ExitLock {
   /** Waits for the end of the present call, as Node would, and allows no other. */
   takeForExit(): void {
     Atomics.or(this.word, 0, EXITING);
-    Atomics.wait(this.word, 0, IN_CALL | EXITING);
+    Atomics.wait(this.word, 0, IN_CALL | EXITING, CALL_MS);
   }
 }

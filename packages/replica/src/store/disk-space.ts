@@ -43,14 +43,16 @@ export class DiskSpace {
     this.directory.setCheckpointBytes(this.ownLimits.maxWriteBytes);
   }
 
-  /** Measures the volume, and empties the write-ahead log if it is too long, or its room is needed. No transaction may be open. */
+  /** Measures the volume, and empties the write-ahead log if it is too long, or could not grow much. No transaction may be open. */
   measure(): void {
     const { directory } = this;
     this.volume = directory.measure();
     const { walBytes, freeBytes } = this.volume;
+    // A log of the usual length keeps its room, so that deletes go on while another program fills the volume.
+    const mode = walBytes > this.ownLimits.reserveBytes ? "TRUNCATE" : "RESTART";
     if (directory.isTemporary || walBytes <= Math.min(this.ownLimits.reserveBytes, freeBytes))
       this.warning = null;
-    else if (directory.checkpoint(this.warning === null ? READER_MS : 0)) {
+    else if (directory.checkpoint(mode, this.warning === null ? READER_MS : 0)) {
       this.warning = null;
       this.volume = directory.measure();
     } else if (this.warning === null) {
