@@ -30,7 +30,8 @@ export function buildDebianPackage(options: SystemPackageOptions, stage: string)
   // The architecture of this machine, for whose processor npm has installed koffi.
   const architecture = execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim();
   layOutSystemFiles(options, stage, "lib/systemd/system");
-  // The installation copies this example where there is no file. If the package owned corosync.conf, dpkg would ask
+  stageFile(stage, LOGROTATE_RULE, template("deployment/corosync.logrotate"));
+  // The installation copies this example on a new host. If the package owned corosync.conf, dpkg would ask
   // whether to replace one that an administrator wrote for Debian's `corosync`. The example has another name because
   // crm_report takes the first corosync.conf that it finds.
   stageFile(stage, `${PROGRAM_FOLDER}/corosync.conf.example`, template("deployment/corosync.conf.example"));

@@ -1,9 +1,10 @@
 import { execFileSync } from "node:child_process";
-import { copyFileSync, readdirSync, writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { copyrightText } from "./copyright.ts";
 import { NODE_VERSION } from "./node-runtime.ts";
 import {
+  LOGROTATE_RULE,
   layOutSystemFiles,
   MAINTAINER,
   normalizeModes,
@@ -24,6 +25,12 @@ export function buildRpmPackage(options: SystemPackageOptions, work: string): st
   const { root, npmPackage, koffi, destination, epoch, compress } = options;
   const stage = join(work, "stage");
   layOutSystemFiles(options, stage, "usr/lib/systemd/system");
+  // pcs writes files that log there.
+  mkdirSync(join(stage, "var/log/cluster"));
+  stageFile(stage, LOGROTATE_RULE, template("rpm/corosync.logrotate"));
+  // If no package owned this file, rpm would rename an edited one when it erases the distribution's corosync.
+  stageFile(stage, "etc/sysconfig/corosync", template("rpm/corosync.sysconfig"));
+  stageFile(stage, "etc/corosync/corosync.conf.example", template("deployment/corosync.conf.example"));
   const packages = [...npmPackage.packages, ...koffi];
   const copyright = copyrightText(root, packages);
   stageFile(stage, `usr/share/licenses/${PACKAGE_NAME}/COPYRIGHT`, copyright);

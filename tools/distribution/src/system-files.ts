@@ -55,7 +55,6 @@ export function layOutSystemFiles(options: SystemPackageOptions, stage: string, 
   layOutKoffi(options.koffi, stage);
   layOutManPages(options.manPages, stage);
   stageFile(stage, `${unitFolder}/corosync.service`, deployed("corosync.service"));
-  stageFile(stage, LOGROTATE_RULE, deployed("corosync.logrotate"));
   for (const folder of ["etc/corosync/uidgid.d", "var/lib/corosync", "var/log/corosync"])
     mkdirSync(join(stage, folder), { recursive: true });
   const changelog = readFileSync(join(npmPackage.folder, "CHANGELOG.md"));
@@ -67,12 +66,14 @@ export function layOutSystemFiles(options: SystemPackageOptions, stage: string, 
 function layOutPrograms({ folder, programs }: NpmPackage, stage: string): void {
   for (const part of ["bin", "dist", "node_modules", "package.json", "programs"])
     cpSync(join(folder, part), join(stage, PROGRAM_FOLDER, part), { recursive: true });
-  mkdirSync(join(stage, "usr/sbin"), { recursive: true });
   for (const [name, file] of programs) {
     const path = join(stage, PROGRAM_FOLDER, file);
     // Without `env`, the shebang line also has room for an option.
     writeFileSync(path, readFileSync(path, "utf8").replace(/^#!\/usr\/bin\/env (-S )?node/, `#!/${RUNTIME}`));
-    symlinkSync(join("../lib", PACKAGE_NAME, file), join(stage, "usr/sbin", name));
+    // The paths are those of C Corosync's packages.
+    const linkFolder = join(stage, name === "corosync-blackbox" ? "usr/bin" : "usr/sbin");
+    mkdirSync(linkFolder, { recursive: true });
+    symlinkSync(join("../lib", PACKAGE_NAME, file), join(linkFolder, name));
   }
 }
 

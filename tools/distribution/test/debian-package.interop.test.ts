@@ -13,12 +13,13 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { PACKAGE_NAME } from "../src/index.ts";
 import { debianDependenciesOf, NODE_VERSION } from "../src/node-runtime.ts";
 import { billOfMaterials } from "../src/sbom.ts";
 import { buildDistribution, root } from "./build-distribution.ts";
 import { expectLintianAccepts } from "./lintian.ts";
+import { undocumentedLosses } from "./replaced-files.ts";
 import { unpackedProgram } from "./unpacked-program.ts";
 
 const RUNTIME = `usr/lib/${PACKAGE_NAME}/runtime`;
@@ -195,6 +196,23 @@ describe("the Debian package", () => {
     } finally {
       rmSync(work, { recursive: true, force: true });
     }
+  });
+
+  it("has every file of Debian's corosync, or the guide says that it is missing", () => {
+    const replaced = execFileSync("dpkg", ["--listfiles", "corosync"], { encoding: "utf8" }).match(
+      /^\/\w.*/gm,
+    )!;
+    const installed = readdirSync(system, { recursive: true, encoding: "utf8" }).map((path) => `/${path}`);
+    expect(undocumentedLosses(replaced, installed)).toEqual([]);
+  });
+
+  it("does not bring back a deleted corosync.conf when it is installed again", () => {
+    const configuration = join(system, "etc/corosync/corosync.conf");
+    const content = readFileSync(configuration);
+    onTestFinished(() => writeFileSync(configuration, content));
+    rmSync(configuration);
+    dpkg("--install", file);
+    expect(existsSync(configuration)).toBe(false);
   });
 
   it("leaves only its configuration when it is removed, and nothing when it is purged", () => {

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
+import { undocumentedLosses } from "./replaced-files.ts";
 
 let folder: string;
 let file: string;
@@ -61,6 +62,13 @@ describe("the RPM package, as far as Debian's tools can check it", { timeout: 30
     expect(newest(/GLIBCXX_3\.4\.(\d+)/)).toBeLessThanOrEqual(25);
   });
 
+  it("has every file of C Corosync's package, or the guide says that it is missing", () => {
+    const replaced = readFileSync(join(import.meta.dirname, "replaced-rpm-files.txt"), "utf8").match(
+      /^\/.*/gm,
+    )!;
+    expect(undocumentedLosses(replaced, query("--list"))).toEqual([]);
+  });
+
   it("conflicts with the distribution's corosync, and satisfies what depends on that", () => {
     const provides = query("--requires").filter((need) => !/^(rpmlib|config)\(/.test(need));
     provideEmptyPackage(
@@ -76,6 +84,11 @@ describe("the RPM package, as far as Debian's tools can check it", { timeout: 30
     rpm("--erase --nodeps corosync");
     rpm("--install /tmp/ours.rpm");
     expect(rpm("--verify pacemaker corosync-js")).toBe("");
+  });
+
+  it("rotates the log in /var/log/cluster, also while no daemon runs", () => {
+    sh("echo line >/var/log/cluster/corosync.log; logrotate --force /etc/logrotate.d/corosync");
+    expect(sh("zcat /var/log/cluster/corosync.log.1.gz")).toBe("line\n");
   });
 
   it("sets up a cluster with its own Node, and leaves only the cluster's files when it is erased", () => {

@@ -52,7 +52,10 @@ if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
 %files
 %dir /etc/corosync
 %dir /etc/corosync/uidgid.d
+%config(noreplace) /etc/corosync/corosync.conf.example
 %config(noreplace) /etc/logrotate.d/corosync
+%config(noreplace) /etc/sysconfig/corosync
+/usr/bin/*
 /usr/lib/@NAME@
 /usr/lib/systemd/system/corosync.service
 /usr/sbin/*
@@ -60,6 +63,7 @@ if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
 %license /usr/share/licenses/@NAME@
 %doc /usr/share/man/man*/*
 %dir /var/lib/corosync
+%dir /var/log/cluster
 %dir /var/log/corosync
 
 %changelog
