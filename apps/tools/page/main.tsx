@@ -3,25 +3,26 @@ import { useEffect, useState } from "preact/hooks";
 import { Activity } from "./activity.tsx";
 import { Groups } from "./groups.tsx";
 import { History } from "./history.tsx";
-import { EMPTY_VIEW, followExporter, type LiveView } from "./live-view.ts";
+import { EMPTY_VIEW, followExporter, isCurrent, type LiveView } from "./live-view.ts";
 import { Nodes } from "./nodes.tsx";
 import { RingPicture } from "./ring-picture.tsx";
 import { Services } from "./services.tsx";
 import { Votes } from "./votes.tsx";
-import { type Fates, nextFate } from "./what-if.ts";
+import { criticalText, type Fates, nextFate } from "./what-if.ts";
 
 function Page() {
   const [view, change] = useState(EMPTY_VIEW);
   const [fates, setFates] = useState<Fates>(new Map());
   useEffect(() => followExporter(change), []);
-  const { cluster, live, error } = view;
+  const { cluster } = view;
+const verdict = verdictOf(view).text;
   useEffect(() => {
     if (cluster !== null)
-      document.title = `${cluster.name || "Corosync"}: ${cluster.quorate ? "quorate" : "not quorate"}`;
-  }, [cluster?.name, cluster?.quorate]);
+      document.title = `${cluster.name || "Corosync"}: ${verdict}`;
+  }, [cluster?.name, verdict]);
   const turn = (nodeId: number) =>
     setFates(new Map(fates).set(nodeId, nextFate(fates.get(nodeId) ?? "stays")));
-  const isFresh = live && error === null;
+  const isFresh = isCurrent(view);
   return (
     <>
       <Header view={view} />
@@ -43,17 +44,21 @@ function Page() {
   );
 }
 
-function Header({ view: { cluster, live, error } }: { readonly view: LiveView }) {
+function verdictOf(view: LiveView): { readonly text: string; readonly style: string } {
+  if (!isCurrent(view)) return { text: "unknown", style: "unknown" };
+  return view.cluster?.quorate ? { text: "quorate", style: "good" } : { text: "not quorate", style: "bad" };
+}
+
+function Header({ view }: { readonly view: LiveView }) {
+  const { cluster, live, error, readMs, critical } = view;
   const own = cluster?.nodes.find(({ isLocal }) => isLocal);
-  const isFresh = live && error === null;
+  const verdict = verdictOf(view);
   return (
     <header>
       <h1>
         <bdi>{cluster?.name || "Corosync"}</bdi>
         {cluster !== null && (
-          <span class={`verdict ${isFresh ? (cluster.quorate ? "good" : "bad") : "unknown"}`}>
-            {isFresh ? (cluster.quorate ? "quorate" : "not quorate") : "unknown"}
-          </span>
+          <span class={`verdict ${verdict.style}`}>{verdict.text}</span>
         )}
       </h1>
       {own !== undefined && (
@@ -72,10 +77,15 @@ function Header({ view: { cluster, live, error } }: { readonly view: LiveView })
         {live && error !== null && (
           <p class="error">
             <strong>The daemon is not responding.</strong>
-            {cluster !== null && " Showing the last known state."}
             <br />
             <small>{error}</small>
           </p>
+        )}
+        {!isCurrent(view) && readMs !== null && (
+          <p class="warning">Showing the last known state, of {new Date(readMs).toLocaleString()}.</p>
+        )}
+        {isCurrent(view) && cluster !== null && critical !== null && (
+          <p class="warning">{criticalText(cluster.nodes, critical)}</p>
         )}
       </div>
     </header>

@@ -1,4 +1,4 @@
-import type { PageNode, RingForecast } from "../src/exporter/page-state.ts";
+import type { CriticalVoters, PageNode, RingForecast } from "../src/exporter/page-state.ts";
 
 /** The things that can happen to a node in a what-if scenario. */
 export const FATES = ["stays", "cut off", "dies"] as const;
@@ -43,4 +43,13 @@ export function forecastText({ members, quorate, withDevice, votes, needed }: Ri
   if (withDevice.length === members.length) return `quorate only if the quorum device votes for it: ${count}`;
   if (quorate.length === 0) return `not quorate: ${count}`;
   return `only ${quorate.join(", ")} quorate: ${count}`;
+}
+
+/** Warns of the voters that the quorum depends on. */
+export function criticalText(nodes: readonly PageNode[], { nodeIds, device }: CriticalVoters): string {
+  const members = nodes.filter(({ isMember }) => isMember);
+  const names = members.filter(({ nodeId }) => nodeIds.includes(nodeId)).map(({ name }) => name);
+  const voters = names.length > 1 && names.length === members.length ? ["any member"] : names;
+  if (device) voters.push("the quorum device");
+  return `One more failure would cost the quorum: that of ${voters.join(" or ")}.`;
 }

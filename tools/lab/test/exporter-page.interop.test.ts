@@ -1,8 +1,8 @@
 import { chmodSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { waitFor } from "@corosync/lab-process";
+import { type LabProcess, waitFor } from "@corosync/lab-process";
 import { type Browser, chromium, type Page } from "playwright-core";
-import { afterAll, describe, expect, it } from "vitest";
+import { afterAll, describe, expect, it, onTestFinished } from "vitest";
 import { type Host, startStress } from "../src/index.ts";
 import { sharedCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
@@ -48,6 +48,7 @@ describe("the page of an exporter on a C daemon", () => {
   });
   let browser: Browser | null = null;
   let page: Page;
+  let exporter: LabProcess;
   const troubles: string[] = [];
   const shows = (text: string | RegExp) => page.getByText(text).first().waitFor({ timeout: TIMEOUT_MS });
   afterAll(() => browser?.close());
@@ -56,7 +57,7 @@ describe("the page of an exporter on a C daemon", () => {
     const { lab } = cluster();
     await cluster().startAll();
     await startStress(lab.host(3), "ts", { group: GROUP, seed: 1 });
-    const exporter = lab.host(1).spawn([...toolCommand("ts", "corosync-exporter"), "--ui"], "exporter");
+    exporter = lab.host(1).spawn([...toolCommand("ts", "corosync-exporter"), "--ui"], "exporter");
     const line = await exporter.errors.waitFor(/^The page is at /);
     browser = await startBrowser(lab.host(1));
     page = await browser.newPage({ viewport: { width: 360, height: 740 } });
@@ -137,10 +138,19 @@ describe("the page of an exporter on a C daemon", () => {
     await expectMetrics(2, 1);
   });
 
+  it("marks its view as old while the exporter hangs", { timeout: LIMIT_MS }, async () => {
+    process.kill(exporter.pid, "SIGSTOP");
+    onTestFinished(() => void process.kill(exporter.pid, "SIGCONT"));
+    await shows(/^Showing the last known state, of .*\d/);
+    expect(await page.locator("main.stale").count()).toBe(1);
+    expect(await page.locator("h1 .verdict").textContent()).toBe("unknown");
+  });
+
   it("shows nodes and daemons that fail and recover", { timeout: LIMIT_MS }, async () => {
     await cluster().node(3).kill("SIGKILL");
     await shows("2 of 3 votes present, 2 needed.");
     await shows(/ left$/);
+    await shows("One more failure would cost the quorum: that of any member.");
     await cluster().node(1).kill("SIGKILL");
     await shows("The daemon is not responding.");
     cluster().start(1);

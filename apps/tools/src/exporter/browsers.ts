@@ -13,14 +13,15 @@ export class Browsers {
     return this.#responses.size;
   }
 
-  /** @param message the first message for this browser */
+  /** @param message the first message for this browser, or null if it is to wait for the next broadcast */
   add(response: ServerResponse, message: unknown): void {
     if (this.count >= BROWSERS_MAX) {
       response.writeHead(503, { "content-type": "text/plain" }).end("Too many pages are open.\n");
       return;
     }
     response.writeHead(200, { "content-type": "text/event-stream", "cache-control": "no-store" });
-    response.write(eventText(message));
+    if (message === null) response.flushHeaders();
+    else response.write(eventText(message));
     response.on("close", () => this.#responses.delete(response));
     this.#responses.add(response);
   }

@@ -33,7 +33,7 @@ describe("what a page shows of a cluster", () => {
     expect(shown.nodes[0]!.links).toEqual([]);
     expect(shown.nodes[1]!.links).toEqual([
       { link: 0, address: "10.0.0.2", connected: true, latencyMs: 0.25, lossPercent: 7 },
-      { link: 1, address: "10.0.1.2", connected: false, latencyMs: 1, lossPercent: null },
+      { link: 1, address: "10.0.1.2", connected: false, latencyMs: null, lossPercent: null },
     ]);
   });
 
@@ -44,6 +44,18 @@ describe("what a page shows of a cluster", () => {
     const shown = pageCluster(state({ transport: "udpu", nodes }));
     expect(shown.nodes[1]!.links.map(({ connected }) => connected)).toEqual([null, null]);
     expect(shown.votes!.device).toEqual({ name: "QD", votes: 2, casts: true });
+  });
+
+  it("charts no latency for a link that is down", () => {
+    const links = [link(2, { latencyMs: 0.3 }), link(2, { link: 1, connected: false, latencyMs: 9 })];
+    const reading = { timeMs: 1000, state: state({ links }) };
+    expect(sampleBetween(reading, reading).latencyMs).toEqual([0.3, null]);
+  });
+
+  it("charts a link under its number when link 0 has been removed", () => {
+    const nodes = [node(1), { ...SECOND, addresses: SECOND.addresses.slice(1) }];
+    const reading = { timeMs: 1000, state: state({ nodes, links: [link(2, { link: 1, latencyMs: 9 })] }) };
+    expect(sampleBetween(reading, reading).latencyMs).toEqual([null, 9]);
   });
 
   it("has rates between two readings, except across a daemon restart", () => {

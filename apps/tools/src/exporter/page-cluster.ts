@@ -39,7 +39,14 @@ function linksTo({ nodeId, addresses }: NodeStatus["nodes"][number], { links }: 
       latencyMs = null,
       lossPercent = null,
     } = links.find((one) => one.nodeId === nodeId && one.link === link) ?? {};
-    return { link, address: used ?? configured, connected, latencyMs, lossPercent };
+    // The daemon keeps the last latency of a link that is down.
+    return {
+      link,
+      address: used ?? configured,
+      connected,
+      latencyMs: connected === false ? null : latencyMs,
+      lossPercent,
+    };
   });
 }
 
@@ -61,15 +68,16 @@ export function sampleBetween(before: TimedState, after: TimedState): Sample {
   const others = after.state.nodes.filter(
     ({ nodeId, isMember }) => isMember && nodeId !== after.state.nodeId,
   );
-  const links = Math.min(LINKS_MAX, Math.max(0, ...others.map(({ addresses }) => addresses.length)));
+  const links = others.flatMap((node) => linksTo(node, after.state));
+  const linkCount = Math.min(LINKS_MAX, Math.max(0, ...links.map(({ link }) => link + 1)));
   return {
     timeMs: after.timeMs,
     sentPerSecond: rate("srp.mcast_tx"),
     receivedPerSecond: rate("srp.mcast_rx"),
     resentPerSecond: rate("srp.mcast_retx"),
     rotationMs: value("srp.mtt_rx_token"),
-    latencyMs: Array.from({ length: links }, (_, link) => {
-      const latencies = others.flatMap((node) => linksTo(node, after.state)[link]?.latencyMs ?? []);
+    latencyMs: Array.from({ length: linkCount }, (_, link) => {
+      const latencies = links.filter((one) => one.link === link).flatMap(({ latencyMs }) => latencyMs ?? []);
       return latencies.length === 0 ? null : Math.max(...latencies);
     }),
   };

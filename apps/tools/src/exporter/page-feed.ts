@@ -6,6 +6,8 @@ import { readGroups } from "./group-reading.ts";
 import { pageCluster, sampleBetween, type TimedState } from "./page-cluster.ts";
 import type { PageMessage } from "./page-state.ts";
 import type { RingWatch } from "./ring-watch.ts";
+import { readVoteSituation } from "./vote-situation.ts";
+import { criticalVoters } from "./what-if.ts";
 
 const INTERVAL_MS = 1000;
 /** The additional pause between readings while no page is open. */
@@ -13,7 +15,7 @@ const UNWATCHED_INTERVAL_MS = 15_000;
 const GROUPS_INTERVAL_MS = 5000;
 /** The pause per request, so that a large cluster is polled less often. A request costs the daemon about 10 µs. */
 const PAUSE_PER_REQUEST_MS = 2;
-const REQUESTS_PER_NODE = 6;
+const REQUESTS_PER_NODE = 16;
 const REQUESTS_PER_LINK = 10;
 const SAMPLES_MAX = 600;
 
@@ -23,8 +25,18 @@ export class PageFeed {
   readonly #ring: RingWatch;
   readonly #readState: () => Promise<NodeStatus | null>;
   readonly #browsers = new Browsers();
-  #view: Required<PageMessage> = { error: null, cluster: null, samples: [], history: [], groups: null };
+  #view: Required<PageMessage> = {
+    error: null,
+    cluster: null,
+    readMs: null,
+    critical: null,
+    samples: [],
+    history: [],
+    groups: null,
+  };
   #before: TimedState | null = null;
+  /** Whether the view is too old to show. Browsers then get all of it after the next reading. */
+  #isOutdated = false;
   #groupsDueMs = 0;
   #isClosed = false;
   #endPause: (reason: "opened" | "closed") => void = () => undefined;
@@ -46,14 +58,21 @@ export class PageFeed {
         await this.#readGroups();
       }
       await this.#pause(Math.max(INTERVAL_MS, requests * PAUSE_PER_REQUEST_MS));
-      if (this.#browsers.count === 0) await this.#pause(UNWATCHED_INTERVAL_MS, true);
+      if (this.#browsers.count === 0) await this.#pauseUnwatched();
     }
+  }
+
+  #pauseUnwatched(): Promise<void> {
+    this.#isOutdated = true;
+    // The groups are read only while a page is open.
+    this.#view = { ...this.#view, groups: null };
+    this.#groupsDueMs = 0;
+    return this.#pause(UNWATCHED_INTERVAL_MS, true);
   }
 
   /** Sends a browser the current view, followed by updates. */
   open(response: ServerResponse): void {
-    this.#browsers.add(response, this.#view);
-    // The last reading may be old when nobody has watched.
+    this.#browsers.add(response, this.#isOutdated ? null : this.#view);
     this.#endPause("opened");
   }
 
@@ -79,9 +98,14 @@ export class PageFeed {
   /** @returns the approximate number of requests that the daemon answered */
   async #readCluster(): Promise<number> {
     const state = await this.#readState();
-    const update: Writable<PageMessage> = { error: this.#connection.error };
     const now = state && { timeMs: Date.now(), state };
-    if (now !== null) update.cluster = pageCluster(now.state);
+    const situation = state?.quorate ? await this.#connection.ask(readVoteSituation) : null;
+    const update: Writable<PageMessage> = { error: this.#connection.error };
+    if (now !== null) {
+      update.cluster = pageCluster(now.state);
+      update.readMs = now.timeMs;
+      update.critical = situation && criticalVoters(situation, this.#ring.isC);
+    }
     if (now !== null && this.#before !== null) update.samples = [sampleBetween(this.#before, now)];
     this.#before = now;
     if (this.#ring.rings !== this.#view.history) update.history = this.#ring.rings;
@@ -102,7 +126,8 @@ export class PageFeed {
   #publish(update: PageMessage): void {
     const samples = [...this.#view.samples, ...(update.samples ?? [])].slice(-SAMPLES_MAX);
     this.#view = { ...this.#view, ...update, samples };
-    this.#browsers.broadcast(update);
+    this.#browsers.broadcast(this.#isOutdated ? this.#view : update);
+    this.#isOutdated = false;
   }
 }
 

@@ -119,12 +119,23 @@ export interface RingForecast {
   readonly needed: number;
 }
 
+/** The voters of a quorate ring of which each, by failing alone, would cost the others their quorum. */
+export interface CriticalVoters {
+  readonly nodeIds: readonly number[];
+  /** Whether the quorum device is one of them. */
+  readonly device: boolean;
+}
+
 /** An update for a browser. Omitted fields are unchanged, and `samples` are appended to the earlier ones. */
 export interface PageMessage {
   /** Why the daemon does not answer; null when it does. */
   readonly error: string | null;
   /** The last known state, even while the daemon does not answer. It is null before the first answer. */
   readonly cluster?: PageCluster | null;
+  /** When `cluster` was read, in milliseconds since 1970. */
+  readonly readMs?: number | null;
+  /** Null if there are none, or if the quorum cannot be predicted. */
+  readonly critical?: CriticalVoters | null;
   readonly samples?: readonly Sample[];
   /** The rings, newest first. */
   readonly history?: readonly PageRing[];

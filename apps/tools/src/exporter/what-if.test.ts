@@ -2,7 +2,7 @@ import type { CmapValue, VoteInformation } from "@corosync/client";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
 import type { VoteSituation } from "@corosync/votequorum";
 import { describe, expect, it } from "vitest";
-import { forecast, readRings, WhatIfError } from "./what-if.ts";
+import { criticalVoters, forecast, readRings, WhatIfError } from "./what-if.ts";
 
 interface Cluster {
   readonly nodes: number;
@@ -116,5 +116,36 @@ describe("what if the members formed other rings", () => {
     expect(readRings(three, ["2,1", "3"])).toEqual([[1, 2], [3]]);
     for (const rings of [["1,4"], ["1,2", "2"], ["1,1"], [""], ["x"], ["1,,2"]])
       expect(() => readRings(three, rings)).toThrow(WhatIfError);
+  });
+});
+
+describe("the voters whose failure would cost the quorum", () => {
+  const withDevice = (castsVote: boolean, members = [1, 2]): VoteSituation => {
+    const device = { registered: true, castsVote } as VoteInformation["device"];
+    const pair = situation({ nodes: 2, members, now: { expectedVotes: 3, device } });
+    const configuration = new Map(pair.configuration)
+      .set("quorum.device.model", stringValue("net"))
+      .set("quorum.device.votes", numberValue("u32", 1));
+    return { ...pair, configuration };
+  };
+
+  it.each<[string, Cluster, number[] | undefined]>([
+    ["three of three nodes", { nodes: 3 }, undefined],
+    ["two of three nodes", { nodes: 3, members: [1, 2] }, [1, 2]],
+    ["a ring without quorum", { nodes: 3, members: [1], now: { quorate: false } }, undefined],
+    ["two_node", { nodes: 2, quorum: { two_node: 1 } }, undefined],
+    ["a tie breaker", { nodes: 2, quorum: { auto_tie_breaker: 1 } }, [1]],
+    ["unequal votes", { nodes: 3, votes: { 3: 3 }, now: { expectedVotes: 5 } }, [3]],
+  ])("are found for %s", (_what, cluster, nodeIds) => {
+    expect(criticalVoters(situation(cluster), false)?.nodeIds).toEqual(nodeIds);
+  });
+
+  it("depend on whether the quorum device votes", () => {
+    expect(criticalVoters(withDevice(true), false)).toBeNull();
+    expect(criticalVoters(withDevice(false), false)).toEqual({ nodeIds: [1, 2], device: false });
+  });
+
+  it("include the quorum device", () => {
+    expect(criticalVoters(withDevice(true, [1]), false)).toEqual({ nodeIds: [1], device: true });
   });
 });

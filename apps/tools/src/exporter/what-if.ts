@@ -1,6 +1,6 @@
 import { forecastRings, type VoteSituation } from "@corosync/votequorum";
 import { C_VOTEQUORUM_BEHAVIOUR, VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
-import type { RingForecast } from "./page-state.ts";
+import type { CriticalVoters, RingForecast } from "./page-state.ts";
 
 /** An invalid what-if request. The message gives the reason. */
 export class WhatIfError extends Error {}
@@ -30,4 +30,20 @@ export function forecast(
   isC: boolean,
 ): readonly RingForecast[] | null {
   return forecastRings(situation, rings, isC ? C_VOTEQUORUM_BEHAVIOUR : VOTEQUORUM_BEHAVIOUR);
+}
+
+/** Returns the voters that the quorum depends on, or null if there are none or there is no forecast. */
+export function criticalVoters(situation: VoteSituation, isC: boolean): CriticalVoters | null {
+  const all = situation.members.map(({ nodeId }) => nodeId);
+  // A device that votes now is taken to vote for the survivors too.
+  const deviceVotes = situation.members.some(({ device }) => device.castsVote);
+  const isQuorate = (members: readonly number[], hasDevice: boolean): boolean => {
+    const ring = members.length === 0 ? undefined : forecast(situation, [members], isC)?.[0];
+    return ring !== undefined && (hasDevice ? ring.withDevice : ring.quorate).length > 0;
+  };
+  if (!isQuorate(all, deviceVotes)) return null;
+  const without = (failed: number) => all.filter((nodeId) => nodeId !== failed);
+  const nodeIds = all.filter((failed) => !isQuorate(without(failed), deviceVotes));
+  const device = !isQuorate(all, false);
+  return nodeIds.length > 0 || device ? { nodeIds, device } : null;
 }
