@@ -10,6 +10,10 @@ import { type Difference, evidence, ring, SHARED, traffic } from "./doctor-evide
 import { checkLine } from "./json-lines.ts";
 import { link, node, status, VOTES } from "./node-status.ts";
 
+const RARE_PINGS = {
+  settings: { "totem.interface.0.knet_ping_interval": "5000", "totem.interface.0.knet_ping_timeout": "1500" },
+};
+
 const withFile = (digest: string, isCommitted: boolean) => ({
   file: { path: "/c", notLoaded: [], error: null, keyError: null, origin: { digest, isCommitted } },
 });
@@ -149,6 +153,11 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     "key-not-loaded",
     "a replaced key",
     { reports: { 3: { file: { path: "/c", notLoaded: [], error: null, keyError: "other" } } } },
+  ],
+  [
+    "timer-conflict",
+    "pings that are rarer than their timeout",
+    { reports: { 1: RARE_PINGS, 2: RARE_PINGS, 3: RARE_PINGS } },
   ],
   ["token-short", "a short token timeout", { reports: { 1: { tokenMs: 250 } } }],
   [

@@ -25,3 +25,4 @@ export {
   type ReloadReport,
   type ReloadTarget,
 } from "./reload/node-reload.ts";
+export { timerConflicts, timerConflictsInFile } from "./warnings/timer-conflicts.ts";

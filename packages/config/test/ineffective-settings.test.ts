@@ -147,6 +147,33 @@ describe("risky settings", () => {
     ]);
   });
 
+  it.each([
+    {
+      lines: ring("knet_ping_interval: 2000"),
+      finding: /^warning 5: .*0.knet_ping_interval .2000 ms.*0.knet_ping_timeout .1500 ms/,
+    },
+    {
+      lines: ring("knet_ping_timeout: 750"),
+      finding: /^warning 5: .*0.knet_ping_interval .750 ms.*0.knet_ping_timeout .750 ms/,
+    },
+    {
+      lines: "token_retransmit: 3000",
+      finding: /^warning 3: totem.token_retransmit .3000 ms.* totem.token .3000 ms/,
+    },
+    { lines: "hold: 4000", finding: /^warning 3: totem.hold .4000 ms.* totem.token .3000 ms/ },
+    { lines: "send_join: 4000", finding: /^warning 3: totem.send_join .4000 ms.* totem.consensus .3600 ms/ },
+  ])("names both timers that contradict each other with $lines", ({ lines, finding }) => {
+    expect(read(totem(lines) + nodes(2)).summaries).toEqual([expect.stringMatching(finding)]);
+  });
+
+  it("compares a timer with the timeout that follows from the number of nodes", () => {
+    expect(read(totem(ring("knet_ping_interval: 2000")) + nodes(8)).risks).toEqual([]);
+  });
+
+  it("ignores the ping times of udpu", () => {
+    expect(read(totem(`transport: udpu\n${ring("knet_ping_interval: 2000")}`) + nodes(2)).risks).toEqual([]);
+  });
+
   it("accepts two_node with two nodes", () => {
     expect(read(`${twoNode}${nodes(2)}`)).toMatchObject({ risks: [], summaries: [] });
   });

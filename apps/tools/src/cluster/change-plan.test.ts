@@ -372,3 +372,20 @@ describe("the plan of a change while a node is away", () => {
     expect(plan(SECURE, () => text, { members: [1, 2] }).hazards).toEqual([]);
   });
 });
+
+describe("timers that contradict each other", () => {
+  const slowPings = setting("totem", "interface {\nlinknumber: 0\nknet_ping_interval: 2000\n}");
+  const conflict = expect.stringMatching(/knet_ping_interval \(2000 ms\).*knet_ping_timeout \(1825 ms\)/);
+
+  it("are refused, with both keys", () => {
+    expect(plan(cluster(3), slowPings).hazards).toEqual([conflict]);
+  });
+
+  it("are refused when they follow from the removal of a node", () => {
+    expect(plan(slowPings(cluster(4)), without("delta")).hazards).toEqual([conflict]);
+  });
+
+  it("do not block another change if the cluster already has them", () => {
+    expect(plan(slowPings(cluster(3)), setting("totem", "max_messages: 20")).hazards).toEqual([]);
+  });
+});

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { type NodeVote, type RolloutState, supersedes } from "@corosync/cfg/internal";
 import type { ConfigMap } from "@corosync/config";
-import { inlineKey } from "@corosync/config/internal";
+import { inlineKey, timerConflictsInFile } from "@corosync/config/internal";
 import type { VoteSituation } from "@corosync/votequorum";
 import { configVersion, listNodes, withConfigVersion } from "./edit-configuration.ts";
 import { planLinks } from "./link-plan.ts";
@@ -137,6 +137,7 @@ export function planChange(input: PlanInput): ChangePlan {
     ...links.hazards,
     ...quorum.hazards,
     ...lostProtections(old, next),
+    ...newTimerConflicts(old, next),
   ];
   const warnings = [...links.warnings, ...quorum.warnings, ...restartWarnings(changes)];
   const away = nodes.filter((node) => node.state === "away").map(({ nodeId }) => nodeId);
@@ -227,6 +228,14 @@ function lostProtections(old: ConfigMap, next: ConfigMap): readonly string[] {
       "Without totem.crypto_hash, anyone on the network could pose as a node, and this command could not undo the change.",
     );
   return hazards;
+}
+
+/** The trial of a file can be too short to show these. One that the cluster already has does not block other changes. */
+function newTimerConflicts(old: ConfigMap, next: ConfigMap): readonly string[] {
+  const known = timerConflictsInFile(old).map(({ text }) => text);
+  return timerConflictsInFile(next)
+    .filter(({ text }) => !known.includes(text))
+    .map(({ text, reason }) => `${text}. ${reason}`);
 }
 
 function changesCrypto(old: ConfigMap, next: ConfigMap): boolean {

@@ -48,6 +48,7 @@ export const CAUSES = {
   "quorum-device": "votes",
   // Causes of a ring that works badly.
   "settings-mismatch": "present",
+  "timer-conflict": "present",
   "token-short": "past",
   scheduling: "present",
   latency: "present",

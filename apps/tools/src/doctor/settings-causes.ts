@@ -1,3 +1,4 @@
+import { timerConflicts } from "@corosync/config/internal";
 import { advice, type Cause, editFile, onNode, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
 import { hasMember, isDown, reportsOf } from "./peer-link.ts";
@@ -33,6 +34,7 @@ export function causesInSettings(evidence: Evidence): readonly Cause[] {
     ...mtuMismatch(evidence, daemon),
     ...otherClusterNames(evidence, daemon),
     ...otherVersions(evidence, daemon),
+    ...conflictingTimers(evidence, daemon),
     ...shortToken(evidence, daemon),
   ];
 }
@@ -174,6 +176,23 @@ function otherVersions(evidence: Evidence, { nodes }: DaemonAnswers): readonly C
       ),
     ),
   ];
+}
+
+/** Names the conflicts of the first node that has any. Nodes that differ from it are a `settings-mismatch`. */
+function conflictingTimers(evidence: Evidence, daemon: DaemonAnswers): readonly Cause[] {
+  for (const { nodeId, settings, transport } of reportsOf(daemon)) {
+    const timersMs = new Map(Object.entries(settings).map(([key, value]) => [key, Number(value)]));
+    const causes = timerConflicts(timersMs, transport).map(({ text, reason }) =>
+      problem(
+        "timer-conflict",
+        `Two timers contradict each other. ${text}.`,
+        [reason],
+        ...editFile(evidence, "correct them on all nodes, then: corosync-cfgtool -R", nodeId),
+      ),
+    );
+    if (causes.length > 0) return causes;
+  }
+  return [];
 }
 
 function shortToken(evidence: Evidence, { nodes, tokenMs }: DaemonAnswers): readonly Cause[] {

@@ -1,5 +1,6 @@
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
+import { timerConflictsInFile } from "./timer-conflicts.ts";
 
 /** The longest advisable time without a ring. Common watchdogs fire after 60 s, and the new ring needs time too. */
 const STALL_MAX_MS = 45_000;
@@ -16,7 +17,20 @@ export interface RiskySetting {
 
 /** Returns the risky settings of an evaluated configuration. */
 export function riskySettings(map: ReadonlyConfigMap): readonly RiskySetting[] {
-  return [...twoNodeWithMoreNodes(map), ...longStall(map), ...missingCoefficient(map)];
+  return [
+    ...twoNodeWithMoreNodes(map),
+    ...longStall(map),
+    ...missingCoefficient(map),
+    ...conflictingTimers(map),
+  ];
+}
+
+function conflictingTimers(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  return timerConflictsInFile(map).map(({ shorter, longer, text, reason }) => ({
+    key: map.position(shorter) === undefined ? longer : shorter,
+    text,
+    reason,
+  }));
 }
 
 function twoNodeWithMoreNodes(map: ReadonlyConfigMap): readonly RiskySetting[] {

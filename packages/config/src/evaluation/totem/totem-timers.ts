@@ -66,12 +66,22 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
   };
 }
 
-/** Ping times that were not configured follow from the token, for every transport (spec config 4.1). */
+type PingTimers = Pick<Link, "pongCount" | "pingTimeoutMs" | "pingIntervalMs">;
+
+/** Ping times that are not configured, and therefore 0, follow from the token (spec config 4.1). */
+export function pingTimers(configured: PingTimers, tokenTimeoutMs: number): PingTimers {
+  const pongCount = configured.pongCount || 2;
+  return {
+    pongCount,
+    pingTimeoutMs: configured.pingTimeoutMs || Math.trunc(tokenTimeoutMs / pongCount),
+    pingIntervalMs: configured.pingIntervalMs || Math.trunc(tokenTimeoutMs / (pongCount * 2)),
+  };
+}
+
+/** Completes and publishes the ping times of the links, for every transport. */
 export function readPingTimers(map: ConfigMap, links: readonly Link[], tokenTimeoutMs: number): void {
   for (const link of links) {
-    link.pongCount ||= 2;
-    link.pingTimeoutMs ||= Math.trunc(tokenTimeoutMs / link.pongCount);
-    link.pingIntervalMs ||= Math.trunc(tokenTimeoutMs / (link.pongCount * 2));
+    Object.assign(link, pingTimers(link, tokenTimeoutMs));
     const prefix = `runtime.config.totem.interface.${link.linkNumber}.`;
     map.setNumber(`${prefix}knet_ping_timeout`, "u32", link.pingTimeoutMs);
     map.setNumber(`${prefix}knet_ping_interval`, "u32", link.pingIntervalMs);

@@ -1,0 +1,83 @@
+import type { ReadonlyConfigMap } from "../config-map.ts";
+import { nodeKeys } from "../evaluation/node-keys.ts";
+import { pingTimers } from "../evaluation/totem/totem-timers.ts";
+import { volatileTotem } from "../evaluation/totem/totem-validation.ts";
+
+const LINKS_MAX = 8;
+
+/** Two timers, each valid by itself, that cannot work together. C Corosync accepts them. */
+export interface TimerConflict {
+  /** The cmap key of the timer that must be the shorter one. */
+  readonly shorter: string;
+  readonly longer: string;
+  /** Both keys with their values, and what follows from them. */
+  readonly text: string;
+  /** What to change. */
+  readonly reason: string;
+}
+
+const RING_RULES = [
+  { shorter: "totem.token_retransmit", longer: "totem.token", effect: "one lost packet can end the ring" },
+  { shorter: "totem.hold", longer: "totem.token", effect: "an idle ring can lose its token" },
+  {
+    shorter: "totem.send_join",
+    longer: "totem.consensus",
+    effect: "a node can be excluded while it waits to send its join",
+  },
+];
+
+const LINK_RULES = Array.from({ length: LINKS_MAX }, (_, link) => ({
+  shorter: `totem.interface.${link}.knet_ping_interval`,
+  longer: `totem.interface.${link}.knet_ping_timeout`,
+  effect: `link ${link} can go down between two pings`,
+}));
+
+/**
+ * Returns the conflicts among the timers of a node.
+ * @param timersMs the values in effect, configured or derived, by keys such as `totem.token`
+ */
+export function timerConflicts(
+  timersMs: ReadonlyMap<string, number>,
+  transport: string,
+): readonly TimerConflict[] {
+  const rules = transport === "knet" ? [...RING_RULES, ...LINK_RULES] : RING_RULES;
+  return rules.flatMap(({ shorter, longer, effect }) => {
+    const shorterMs = timersMs.get(shorter);
+    const longerMs = timersMs.get(longer);
+    if (shorterMs === undefined || longerMs === undefined || shorterMs < longerMs) return [];
+    return {
+      shorter,
+      longer,
+      text: `${shorter} (${shorterMs} ms) is not less than ${longer} (${longerMs} ms): ${effect}`,
+      reason: "Make the first at most half of the second.",
+    };
+  });
+}
+
+/** Returns the conflicts among the timers that a file sets or implies. It need not be the file of this host. */
+export function timerConflictsInFile(map: ReadonlyConfigMap): readonly TimerConflict[] {
+  const transport = map.string("totem.transport") ?? "knet";
+  const names = [...nodeKeys(map)].map(({ name }) => name);
+  const nodesOn = (link: number) => names.filter((name) => name === `ring${link}_addr`).length;
+  const { totem } = volatileTotem(map, nodesOn(0), transport === "knet");
+  const timersMs = new Map([
+    ["totem.token", totem.tokenTimeoutMs],
+    ["totem.token_retransmit", totem.tokenRetransmitMs],
+    ["totem.hold", totem.holdMs],
+    ["totem.send_join", totem.sendJoinMs],
+    ["totem.consensus", totem.consensusMs],
+  ]);
+  for (let link = 0; link < LINKS_MAX; link++) {
+    if (nodesOn(link) === 0) continue;
+    const prefix = `totem.interface.${link}.`;
+    const configured = {
+      pingIntervalMs: map.number(`${prefix}knet_ping_interval`, "u32") ?? 0,
+      pingTimeoutMs: map.number(`${prefix}knet_ping_timeout`, "u32") ?? 0,
+      pongCount: map.number(`${prefix}knet_pong_count`, "u32") ?? 0,
+    };
+    const { pingIntervalMs, pingTimeoutMs } = pingTimers(configured, totem.tokenTimeoutMs);
+    timersMs.set(`${prefix}knet_ping_interval`, pingIntervalMs);
+    timersMs.set(`${prefix}knet_ping_timeout`, pingTimeoutMs);
+  }
+  return timerConflicts(timersMs, transport);
+}
