@@ -301,7 +301,7 @@ function configurationExit(error: ConfigError | null): DaemonExit {
 /** @param realtime whether real-time scheduling is lost as well */
 function withoutNativeText(realtime: boolean, reason: string): string {
   const missing = realtime ? "No real-time scheduling, no locked memory" : "No locked memory";
-  return `${missing}, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (${reason})`;
+  return `${missing}, no priority or ip_dscp for packets, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (${reason})`;
 }
 
 function enterStateDirectory(path: string): void {

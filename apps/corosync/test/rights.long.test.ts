@@ -135,7 +135,7 @@ describe("priority and memory", { timeout: START_MS }, () => {
     expect(code).toBe(0);
     // As in C, the watchdog service warns at every start if it is not configured.
     expect(stderr.match(/^(warning|error) +\[(?!WD ).*$/gm)).toEqual([
-      "warning [MAIN  ] No locked memory, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (no such package)",
+      "warning [MAIN  ] No locked memory, no priority or ip_dscp for packets, no lock on the pid file and no C programs as clients: the optional package koffi is not usable (no such package)",
     ]);
   });
 });

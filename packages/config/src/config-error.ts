@@ -39,6 +39,7 @@ export type ConfigErrorCode =
   | "missing-key"
   // Single values
   | "invalid-integer"
+  | "invalid-dscp"
   | "invalid-choice"
   | "invalid-port"
   | "invalid-percentage"

@@ -8,3 +8,4 @@ export type { OpenDatagramSocket } from "./sockets/native-peer-socket.ts";
 export { boundSocket, closeSocket, isCongested } from "./sockets/node-socket.ts";
 export { openPeerSocket } from "./sockets/open-peer-socket.ts";
 export type { PeerSocket, SendOutcome } from "./sockets/peer-socket.ts";
+export { trafficClassOf } from "./sockets/traffic-class.ts";

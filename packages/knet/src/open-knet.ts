@@ -1,4 +1,4 @@
-import { SocketAddress } from "node:net";
+import { isIPv4, SocketAddress } from "node:net";
 import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
@@ -17,11 +17,14 @@ import { interfaceMtuBytes } from "./sockets/local-end.ts";
 import type { OpenDatagramSocket } from "./sockets/native-peer-socket.ts";
 import { openPeerSocket } from "./sockets/open-peer-socket.ts";
 import type { Endpoint, PeerSocket } from "./sockets/peer-socket.ts";
+import { trafficClassOf } from "./sockets/traffic-class.ts";
 
 /** The interval between attempts to bind an address that this machine does not have yet. */
 const ADDRESS_RETRY_MS = 1000;
 /** As in libknet (spec knet 4.3). */
 const SOCKET_BUFFER_BYTES = 8 * 1024 * 1024;
+/** The type of service that libknet gives to IPv4 packets without a code point. */
+const IPTOS_LOWDELAY = 0x10;
 
 /** One network that connects the hosts. All hosts use the same settings for it. */
 export interface KnetLink extends Partial<LinkTimes> {
@@ -63,8 +66,10 @@ export interface KnetOptions extends KnetNetwork, HostEvents {
   readonly oneWay?: (hostId: number, link: number, isOneWay: boolean) => void;
   /** Takes log lines; without it there is no log. */
   readonly log?: (level: LogLevel, text: string) => void;
-  /** `openDatagramSocket` of `@corosync/native`; without it Node's own sockets are used. */
+  /** `openDatagramSocket` of `@corosync/native`; without it Node's own sockets are used, which have no priority. */
   readonly openDatagramSocket?: OpenDatagramSocket | null;
+  /** The differentiated services code point of the packets, 1 to 63. It needs `openDatagramSocket`. Default: none. */
+  readonly dscp?: number;
 }
 
 const DEFAULT_TIMES: LinkTimes = {
@@ -78,7 +83,7 @@ const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, threshold
 
 /**
  * Opens the sockets of a host. If this machine lacks the address of a link, the link opens when the address appears.
- * @throws RangeError for invalid hosts, links or addresses
+ * @throws RangeError for invalid hosts, links, addresses or `dscp`
  * @throws CompressionError when the compression format is not available
  * @throws the system's error when a port is in use
  */
@@ -106,6 +111,7 @@ export class Knet implements AsyncDisposable {
   /** The protocol core, which holds the counters and the state of hosts and links. */
   readonly core: KnetCore;
   readonly #options: KnetOptions;
+  readonly #trafficClass: number;
   readonly #log: KnetEnvironment["log"];
   readonly #links: (LocalLink | undefined)[] = [];
   readonly #ticks: NodeJS.Timeout;
@@ -119,6 +125,7 @@ export class Knet implements AsyncDisposable {
   /** Use `openKnet`. */
   constructor(options: KnetOptions) {
     this.#options = options;
+    this.#trafficClass = trafficClassOf(options.dscp ?? 0, Boolean(options.openDatagramSocket));
     this.#log = options.log ?? (() => {});
     const compression = createCompression(options.compression ?? NO_COMPRESSION, options.findCodec);
     const envelope = options.envelope ?? BARE_ENVELOPE;
@@ -254,6 +261,8 @@ export class Knet implements AsyncDisposable {
           address: link.address,
           port: link.port,
           bufferBytes: SOCKET_BUFFER_BYTES,
+          trafficClass:
+            this.#trafficClass === 0 && isIPv4(link.address) ? IPTOS_LOWDELAY : this.#trafficClass,
           fixedSourcePort: true,
           received: (bytes, offset, length, from) => {
             if (!this.#closed && !this.#isBlocked(number, from))

@@ -96,6 +96,8 @@ export function linuxNative(): Native {
 
     openDatagramSocket: datagrams === null ? null : (options) => new LinuxDatagramSocket(datagrams, options),
 
+    prioritizeSocket: datagrams?.prioritizeBound ?? null,
+
     openPacketTap: datagrams === null ? null : () => openPacketTap(library),
 
     compressionCodec,

@@ -1,5 +1,6 @@
 import type { CompressionCodec, CompressionLibrary } from "./compression-libraries.ts";
 import type { DatagramSocket, DatagramSocketOptions } from "./datagrams/datagram-socket.ts";
+import type { SocketPriority } from "./datagrams/socket-priority.ts";
 import type { Openssl } from "./openssl.ts";
 import type { PacketTap } from "./packet-tap.ts";
 
@@ -102,6 +103,12 @@ export interface Native {
    * address or port is unavailable. The field is null on systems whose structures have a different layout.
    */
   readonly openDatagramSocket: ((options: DatagramSocketOptions) => DatagramSocket) | null;
+
+  /**
+   * Gives one of Node's own UDP sockets a traffic class, and the priority that those of `openDatagramSocket` have. It
+   * throws if there is no such socket, or the system refuses. The field is null where `openDatagramSocket` is.
+   */
+  readonly prioritizeSocket: ((socket: SocketPriority) => void) | null;
 
   /**
    * Passively captures the UDP and ICMP packets that this machine sends and receives. It throws the system's error,

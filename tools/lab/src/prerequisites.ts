@@ -17,10 +17,12 @@ const PROGRAMS: readonly Requirement[] = [
   { program: "gcc", debianPackage: "gcc" },
 ];
 
-/** Programs that only a few tests need: the Pacemaker tests and the test of the exporter's page. */
+/** Programs that only a few tests need. */
 const SINGLE_TESTS: readonly Requirement[] = [
   { program: "pacemakerd", debianPackage: "pacemaker" },
   { program: "crm_mon", debianPackage: "pacemaker-cli-utils" },
+  { program: "nft", debianPackage: "nftables" },
+  { program: "strace", debianPackage: "strace" },
   { program: "chromium", debianPackage: "chromium" },
 ];
 

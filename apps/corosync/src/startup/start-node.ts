@@ -181,16 +181,27 @@ function ringTransport(
 ): OpenTransport {
   const { transport, port, multicast } = file;
   const openDatagramSocket = native?.openDatagramSocket ?? null;
-  if (transport === "udpu") return udpu({ bindAddress, port, envelope, openDatagramSocket });
+  // The log has already said that ip_dscp has no effect without koffi.
+  const dscp = openDatagramSocket === null ? 0 : file.dscp;
+  if (transport === "udpu") return udpu({ bindAddress, port, envelope, openDatagramSocket, dscp });
   if (multicast !== null) {
     const { address, ttl, broadcast } = multicast;
-    return udp({ bindAddress, port, envelope, group: broadcast ? "broadcast" : address, ttl });
+    return udp({
+      bindAddress,
+      port,
+      envelope,
+      group: broadcast ? "broadcast" : address,
+      ttl,
+      dscp,
+      prioritizeSocket: native?.prioritizeSocket ?? null,
+    });
   }
   return knet({
     ...knetLinks(file),
     compression: knetCompression(file),
     envelope,
     openDatagramSocket,
+    dscp,
     findCodec: native?.compressionCodec ?? (() => null),
     log: logs.subsystem("KNET"),
   });

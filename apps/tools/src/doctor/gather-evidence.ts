@@ -187,7 +187,9 @@ function notLoaded({ cmap }: Configuration, keys: NonNullable<Asked["keys"]>): r
   const fromFile = [...keys.keys()].filter(
     (key) => parseNodeKey(key) !== null || /^quorum\.(?!cancel_wait_for_all)/.test(key),
   );
-  return changedKeys(cmap, (key) => keys.get(key)?.toString(), fromFile);
+  const changed = changedKeys(cmap, (key) => keys.get(key)?.toString(), fromFile);
+  // Before 3.1.10, C keeps the text of this key, such as "af41", and does not use it.
+  return changed.filter((key) => key !== "totem.ip_dscp" || typeof keys.get(key) !== "string");
 }
 
 /** Reads how our daemon's last runs ended. */

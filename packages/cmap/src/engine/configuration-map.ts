@@ -113,6 +113,7 @@ const KEYS = [
     "key",
     "secauth",
     "ip_version",
+    "ip_dscp",
     "rrp_mode",
     "transport",
     "cluster_name",

@@ -25,11 +25,13 @@ export interface CatalogueKey {
   readonly choices?: readonly string[];
   /** The maximum value, if it is lower than the maximum of the type. */
   readonly maximum?: number;
+  /** The release of C Corosync that introduced the key, if it is later than 3.1.7. */
+  readonly since?: string;
   readonly use: KeyUse;
 }
 
 /** A key within its section. Without `fallback` it has no default, and without `use` it has that of the section. */
-interface SectionKey extends Pick<CatalogueKey, "type" | "meaning" | "choices" | "maximum"> {
+interface SectionKey extends Pick<CatalogueKey, "type" | "meaning" | "choices" | "maximum" | "since"> {
   readonly name: string;
   readonly fallback?: string;
   readonly use?: KeyUse;

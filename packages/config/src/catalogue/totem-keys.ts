@@ -31,6 +31,14 @@ const CLUSTER = section("totem", [
     choices: ["ipv4", "ipv6", "ipv4-6", "ipv6-4"],
   },
   {
+    name: "ip_dscp",
+    type: "u8",
+    fallback: "0",
+    meaning: "differentiated services code point of the packets; 0 sets none",
+    maximum: 63,
+    since: "3.1.10",
+  },
+  {
     name: "clear_node_high_bit",
     type: "str",
     fallback: "no",

@@ -83,6 +83,8 @@ export interface Configuration {
   /** The port of the first link. */
   readonly port: number;
   readonly ipVersion: IpVersion;
+  /** The differentiated services code point of `totem.ip_dscp`, or 0 for none. */
+  readonly dscp: number;
   readonly linkMode: "passive" | "active" | "rr";
   readonly links: readonly LinkSettings[];
   /** The multicast settings, or null unless the transport is udp. */

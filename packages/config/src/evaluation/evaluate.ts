@@ -96,6 +96,7 @@ export function configuration(
     wantedBindAddress: wanted?.text ?? null,
     port: first.port,
     ipVersion: draft.ipVersion,
+    dscp: map.number("totem.ip_dscp", "u8") ?? 0,
     linkMode: linkMode(map),
     links: configuredLinks.map((link) => linkSettings(map, link)),
     multicast: transport === "udp" ? multicast(first, draft.broadcast) : null,

@@ -127,6 +127,9 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
       `${name} must be a decimal integer between ${min} and ${max}, but is "${value}".${describe(key)}`,
     suggestion: nearestNumber,
   },
+  "invalid-dscp": {
+    reason: "ip_dscp must be a number between 0 and 63, or one of cs0 to cs7, af11 to af43 and ef.",
+  },
   "invalid-choice": {
     reason: ({ name, value, allowed = [] }) =>
       `${name} must be one of ${allowed.join(", ")}, but is "${value}".`,

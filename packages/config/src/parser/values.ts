@@ -4,6 +4,7 @@ import type { IntegerType, KeyType } from "../catalogue/catalogue-key.ts";
 import { KEY_CATALOGUE } from "../catalogue/key-catalogue.ts";
 import { LineError, quotingError } from "../config-error.ts";
 import { rawString } from "./byte-text.ts";
+import { parseDscp } from "./dscp.ts";
 
 /** Keys that are not strings, by their path in the file (spec config 2). */
 export const NUMBER_KEYS: ReadonlyMap<string, Exclude<KeyType, "str">> = new Map(
@@ -40,6 +41,7 @@ export const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
 export function typedValue(key: string, text: string, type: KeyType): IcmapValue {
   if (type === "str") return rawString(text);
   if (type === "u64") return bigValue(type, parseUnsigned64(key, text));
+  if (key === "totem.ip_dscp") return numberValue(type, parseDscp(key, text));
   return numberValue(type, parseInteger(key, text, type));
 }
 

@@ -9,6 +9,7 @@ const FIXED_KEYS: readonly string[] = [
   "totem.threads",
   "totem.ip_version",
   "totem.rrp_mode",
+  "totem.ip_dscp",
   "totem.netmtu",
   "totem.transport",
   "totem.cluster_name",

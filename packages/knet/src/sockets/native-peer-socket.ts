@@ -31,6 +31,7 @@ export type OpenDatagramSocket = (options: {
   readonly address: string;
   readonly port: number;
   readonly bufferBytes: number;
+  readonly trafficClass: number;
   readonly received: DatagramReceiver;
   readonly portUnreachable: PortUnreachable;
   readonly failed: (reason: string) => void;
@@ -48,12 +49,13 @@ export class NativePeerSocket implements PeerSocket {
   #group: { readonly peerIds: readonly number[]; readonly count: number } = { peerIds: [], count: 0 };
 
   constructor(options: PeerSocketOptions, open: OpenDatagramSocket) {
-    const { address, port, bufferBytes, received, portUnreachable, log } = options;
+    const { address, port, bufferBytes, trafficClass, received, portUnreachable, log } = options;
     this.#local = localEnd(address);
     this.#socket = open({
       address: this.#local.address,
       port,
       bufferBytes,
+      trafficClass,
       received,
       portUnreachable,
       failed: (reason) => log("error", `UDP socket of ${address}: ${reason}`),

@@ -25,6 +25,8 @@ export type SendOutcome = (error: NodeJS.ErrnoException | null) => void;
 export interface PeerSocketOptions extends Endpoint {
   /** The size to request for each of the kernel's buffers. */
   readonly bufferBytes: number;
+  /** IPv4's type of service, or IPv6's traffic class. Node's own sockets can set neither that nor a priority. */
+  readonly trafficClass: number;
   /** Whether datagrams must leave from `port`. Otherwise they may leave from any port. */
   readonly fixedSourcePort: boolean;
   readonly received: DatagramReceiver;

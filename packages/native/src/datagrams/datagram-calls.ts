@@ -1,6 +1,8 @@
 import koffi from "koffi";
 import { systemError } from "../system-error.ts";
 import type { DatagramCalls } from "./linux-datagram-socket.ts";
+import type { AddressCalls } from "./socket-addresses.ts";
+import { type PriorityCalls, priorityCalls } from "./socket-priority.ts";
 
 const AF_INET6 = 10;
 const SOCK_DGRAM = 2;
@@ -22,7 +24,7 @@ const IPV6_V6ONLY = 26;
 const TEXT_BYTES = 46;
 
 /** The calls as glibc and musl declare them. @throws what koffi throws when one is missing */
-export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramCalls {
+export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramCalls & PriorityCalls {
   const socket = library.func("socket", "int", ["int", "int", "int"]);
   const bind = library.func("bind", "int", ["int", "void *", "uint32_t"]);
   const close = library.func("close", "int", ["int"]);
@@ -64,7 +66,19 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
     }
   };
 
+  const addresses: AddressCalls = {
+    parse,
+    format(family, bytes) {
+      const text = new Uint8Array(TEXT_BYTES);
+      format(family, bytes, text, text.length);
+      return new TextDecoder().decode(text.subarray(0, text.indexOf(0)));
+    },
+    interfaceIndex,
+  };
+
   return {
+    ...addresses,
+    ...priorityCalls(library, addresses),
     addressOf: (memory) => koffi.address(memory),
     open,
     close: (descriptor) => void close(descriptor),
@@ -73,13 +87,6 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
       receiveMessages(descriptor, headers, count, flags, null),
     errno: () => koffi.errno(),
     systemError,
-    parse,
-    format(family, bytes) {
-      const text = new Uint8Array(TEXT_BYTES);
-      format(family, bytes, text, text.length);
-      return new TextDecoder().decode(text.subarray(0, text.indexOf(0)));
-    },
-    interfaceIndex,
     watch,
   };
 }

@@ -19,16 +19,18 @@ export interface DatagramSocketOptions {
   readonly port: number;
   /** The buffer size requested from the kernel for each direction. */
   readonly bufferBytes: number;
+  /** IPv4's type of service, or IPv6's traffic class: 0 to 255. Default 0. */
+  readonly trafficClass?: number;
   readonly received: DatagramReceiver;
   /** Called when the host at this numeric address has answered a datagram to this port with ICMP "port unreachable". */
   readonly portUnreachable?: (address: string, port: number) => void;
-  /** Called for an asynchronous socket error. The socket keeps working. */
+  /** Called for an asynchronous socket error, or if the priority is refused. The socket keeps working. */
   readonly failed: (reason: string) => void;
   /** Called when the kernel refuses UDP segmentation. From then on, each datagram is sent separately. */
   readonly segmentationFailed: (reason: string) => void;
 }
 
-/** A UDP socket that sends and receives many datagrams in one system call. */
+/** A UDP socket that sends and receives many datagrams in one system call, with SO_PRIORITY 6. */
 export interface DatagramSocket {
   /** Whether datagrams are queued because the kernel has no room for them. */
   readonly congested: boolean;

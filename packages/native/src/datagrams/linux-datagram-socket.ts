@@ -3,6 +3,7 @@ import { ErrorQueue } from "./error-queue.ts";
 import { type AddressOf, fixedMemory, MessageHeaders, Vectors } from "./message-headers.ts";
 import { SegmentedRun } from "./segmented-run.ts";
 import { ADDRESS_BYTES, type AddressCalls, AddressTexts, writeAddress } from "./socket-addresses.ts";
+import type { PriorityCalls } from "./socket-priority.ts";
 import { type Errno, sendMessages, WaitingDatagrams } from "./waiting-datagrams.ts";
 
 const MSG_DONTWAIT = 0x40;
@@ -20,7 +21,7 @@ const SEGMENT_BYTES_AT = 16;
 const SLOT_BYTES = 65_536 + 17 * 64;
 
 /** The C library functions that the socket needs, and their helpers. */
-export interface DatagramCalls extends AddressCalls {
+export interface DatagramCalls extends AddressCalls, Pick<PriorityCalls, "prioritize"> {
   addressOf: AddressOf;
   /** @returns the descriptor of a bound socket that does not block; throws the system's error */
   open(address: Uint8Array, addressBytes: number, bufferBytes: number): number;
@@ -67,6 +68,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     this.#options = options;
     this.#texts = new AddressTexts(calls);
     this.#descriptor = opened(calls, options);
+    this.#prioritize();
     this.#waiting = new WaitingDatagrams(calls, this.#descriptor);
     this.#errors = new ErrorQueue(calls, this.#descriptor, this.#texts);
     this.#run = new SegmentedRun(calls.addressOf);
@@ -83,6 +85,16 @@ export class LinuxDatagramSocket implements DatagramSocket {
       this.#incoming.setVectors(i, vectors + i * 16, 1);
     }
     this.#watch = calls.watch(this.#descriptor, (hasError) => this.#ready(hasError));
+  }
+
+  /** Some sandboxes lack these options. The socket works without them. */
+  #prioritize(): void {
+    const { address, port, trafficClass = 0, failed } = this.#options;
+    try {
+      this.#calls.prioritize(this.#descriptor, { address, port, trafficClass });
+    } catch (error) {
+      failed(`Could not set traffic priority: ${(error as Error).message}`);
+    }
   }
 
   get congested(): boolean {

@@ -6,6 +6,7 @@ import {
   isCongested,
   type LocalEnd,
   localEnd,
+  trafficClassOf,
   withoutZone,
 } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
@@ -33,15 +34,22 @@ export interface UdpSettings extends SocketSettings {
   readonly group: string;
   /** The time to live of multicasts, 0 to 255. The default, 1, keeps them in the local network. */
   readonly ttl?: number;
+  /** Gives the packets priority over other traffic: pass `prioritizeSocket` of `@corosync/native`. */
+  readonly prioritizeSocket?:
+    | ((socket: { address: string; port: number; trafficClass: number }) => void)
+    | null;
+  /** The differentiated services code point of the packets, 1 to 63. It needs `prioritizeSocket`. Default: none. */
+  readonly dscp?: number;
 }
 
 /**
  * Multicast or broadcast UDP: one datagram for all members, tokens by unicast. The port below
  * `port` is used too. Opening throws RangeError as `udpu` does, and for a group of another family.
- * @throws RangeError for an invalid port, group or ttl
+ * @throws RangeError for an invalid port, group, ttl or `dscp`
  */
 export function udp(settings: UdpSettings): OpenTransport {
-  const { group, ttl = 1, port } = settings;
+  const { group, ttl = 1, port, dscp = 0, prioritizeSocket } = settings;
+  const trafficClass = trafficClassOf(dscp, Boolean(prioritizeSocket));
   checkPort(port, 2);
   if (!Number.isInteger(ttl) || ttl < 0 || ttl > 255) {
     throw new RangeError(`udp: ttl must be an integer between 0 and 255, but is ${ttl}`);
@@ -58,7 +66,14 @@ export function udp(settings: UdpSettings): OpenTransport {
         `udp: group ${group} and address ${options.bindAddress} belong to different address families`,
       );
     }
-    return UdpTransport.open({ ...options, group: broadcast ? BROADCAST_ADDRESS : group, ttl, broadcast });
+    return UdpTransport.open({
+      ...options,
+      group: broadcast ? BROADCAST_ADDRESS : group,
+      ttl,
+      broadcast,
+      trafficClass,
+      prioritizeSocket,
+    });
   };
 }
 
@@ -74,6 +89,8 @@ interface GroupOptions extends UdpOptions {
   readonly group: string;
   readonly ttl: number;
   readonly broadcast: boolean;
+  readonly trafficClass: number;
+  readonly prioritizeSocket: UdpSettings["prioritizeSocket"];
 }
 
 interface UdpSockets {
@@ -234,6 +251,7 @@ class UdpLayout {
       const token = await bind(this.local.address, port);
       const sender = await bind(this.local.address, port - 1);
       this.#prepareSender(sender);
+      this.#prioritize(sender);
       const group = await bind(this.groupAddress, port);
       this.#joinGroup(group);
       return { group, token, sender };
@@ -252,6 +270,16 @@ class UdpLayout {
       } catch {
         // The interface is still down, or the socket is still in the group (EADDRINUSE).
       }
+    }
+  }
+
+  /** Some sandboxes lack these options. The socket works without them. */
+  #prioritize(sender: Socket): void {
+    const { prioritizeSocket, trafficClass, log } = this.#options;
+    try {
+      prioritizeSocket?.({ address: this.local.address, port: sender.address().port, trafficClass });
+    } catch (error) {
+      log("warning", `Could not set traffic priority: ${(error as Error).message}`);
     }
   }
 

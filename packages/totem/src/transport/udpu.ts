@@ -1,4 +1,9 @@
-import { type OpenDatagramSocket, openPeerSocket, type PeerSocket } from "@corosync/knet/internal";
+import {
+  type OpenDatagramSocket,
+  openPeerSocket,
+  type PeerSocket,
+  trafficClassOf,
+} from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
 import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
@@ -20,9 +25,12 @@ import {
 export interface UdpuSettings extends SocketSettings {
   /**
    * Opens a socket that sends and receives many datagrams per system call: pass `openDatagramSocket` of
-   * `@corosync/native`. By default Node's own sockets are used, which make one system call per datagram.
+   * `@corosync/native`. By default Node's own sockets are used, which make one system call per datagram, and
+   * whose packets have no priority over other traffic.
    */
   readonly openDatagramSocket?: OpenDatagramSocket | null;
+  /** The differentiated services code point of the packets, 1 to 63. It needs `openDatagramSocket`. Default: none. */
+  readonly dscp?: number;
   /**
    * Accepts out-of-band datagrams from all senders, even from those that are not listed or were removed. Their other
    * packets are dropped, whatever `blockUnlistedIps` says. Default false.
@@ -35,13 +43,15 @@ export interface UdpuSettings extends SocketSettings {
 /**
  * Unicast UDP: one datagram to each member. Opening throws RangeError for addresses that are not
  * numeric or not of one family.
- * @throws RangeError for an invalid port
+ * @throws RangeError for an invalid port or `dscp`
  */
 export function udpu(settings: UdpuSettings): OpenTransport {
   checkPort(settings.port, 1);
+  const trafficClass = trafficClassOf(settings.dscp ?? 0, Boolean(settings.openDatagramSocket));
   return (input) =>
     UdpuTransport.open({
       ...udpOptions(settings, input),
+      trafficClass,
       members: input.members,
       blockUnlistedIps: input.config.blockUnlistedIps,
       hearsAll: settings.hearsAll ?? false,
@@ -54,6 +64,7 @@ interface UdpuOptions extends UdpOptions {
   readonly members: readonly Member[];
   /** Whether to drop datagrams that do not come from a member's address (spec totem 15.1). */
   readonly blockUnlistedIps: boolean;
+  readonly trafficClass: number;
   readonly hearsAll: boolean;
   readonly onRefused: UdpuSettings["onRefused"];
   readonly openDatagramSocket: OpenDatagramSocket | null;
@@ -100,6 +111,7 @@ class UdpuTransport implements Transport {
         address: options.bindAddress,
         port: options.port,
         bufferBytes: SOCKET_BUFFER_BYTES,
+        trafficClass: options.trafficClass,
         fixedSourcePort: false,
         received: transport.#datagram,
         portUnreachable: transport.#portUnreachable,

@@ -1,3 +1,4 @@
+import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { ConfigOptions, Lab } from "@corosync/lab";
 
@@ -36,6 +37,7 @@ export interface Victim {
   kill(): Promise<unknown>;
 }
 
+const BULK_SENDER = join(import.meta.dirname, "../../dist/faults/bulk-sender.js");
 const TWO_LINKS = { links: 2 };
 const others = ({ hosts }: Lab, { number }: Victim) =>
   hosts.map((host) => host.number).filter((one) => one !== number);
@@ -102,6 +104,19 @@ export const FAULT_CASES: readonly FaultCase[] = [
     title: "the only link to one node loses 10 %",
     seconds: 30,
     inject: (lab, { number }) => lab.linkLoss(number, 0, 0.1),
+  },
+  {
+    title: "other traffic fills one node's line of 10 Mbit/s",
+    figures: ["median delay", "stall", "rings"],
+    seconds: 20,
+    async inject(lab, { number }) {
+      const host = lab.host(number);
+      const addQueue = (queue: string) => host.run(`tc qdisc add dev eth0 ${queue}`.split(" "));
+      await addQueue("root handle 1: tbf rate 10mbit burst 16k limit 2m");
+      await addQueue("parent 1:1 pfifo_fast");
+      const sender = host.spawn([process.execPath, BULK_SENDER, lab.host(1).address, "20"], "bulk sender");
+      await sender.waitForLog(/^ready$/);
+    },
   },
   {
     title: "the link in use is removed by a reload",

@@ -92,8 +92,8 @@ function loggingSection(random: SeededRandom): Line[] {
 function keysOf(section: string, random: SeededRandom): Line[] {
   const lines: Line[] = [];
   for (const key of KEY_CATALOGUE) {
-    // C does not know the keys that we added.
-    if (key.use === "own") continue;
+    // 3.1.7 does not know the keys that we or later releases added.
+    if (key.use === "own" || key.since !== undefined) continue;
     if (!key.path.startsWith(`${section}.`) || !random.chance(CHANCES[section] ?? 0.1)) continue;
     lines.push(...keyLines(key, key.path.slice(section.length + 1), random));
   }

@@ -1,0 +1,33 @@
+import { quotingError } from "../config-error.ts";
+
+const DSCP_MAX = 63;
+const EXPEDITED_FORWARDING = 46;
+
+/**
+ * Reads a differentiated services code point as corosync 3.1.10 does: a name, or a number in C's syntax.
+ * @throws LineError with that release's message
+ */
+export function parseDscp(key: string, text: string): number {
+  const dscp = namedDscp(text) ?? integerInC(text);
+  if (dscp !== null && dscp <= DSCP_MAX) return dscp;
+  throw quotingError(
+    "invalid-dscp",
+    `Value of key "${key}" is expected to be number (0..63) or symbolical dscp value, but "${text}" was given`,
+    { key, value: text },
+  );
+}
+
+/** The class selectors of RFC 2474, assured forwarding of RFC 2597, and expedited forwarding of RFC 3246. */
+function namedDscp(name: string): number | null {
+  if (/^cs[0-7]$/.test(name)) return 8 * Number(name[2]);
+  if (/^af[1-4][1-3]$/.test(name)) return 8 * Number(name[2]) + 2 * Number(name[3]);
+  return name === "ef" ? EXPEDITED_FORWARDING : null;
+}
+
+/** Reads what `strtol` with base 0 takes for a number that is not negative. For it, an empty text is 0. */
+function integerInC(text: string): number | null {
+  if (text === "" || /^-0+$/.test(text)) return 0;
+  if (/^\+?0x[0-9a-f]+$/i.test(text)) return Number.parseInt(text, 16);
+  if (/^\+?0[0-7]*$/.test(text)) return Number.parseInt(text, 8);
+  return /^\+?[1-9][0-9]*$/.test(text) ? Number(text) : null;
+}
