@@ -10,6 +10,7 @@ import { type Difference, evidence, ring, SHARED, traffic } from "./doctor-evide
 import { checkLine } from "./json-lines.ts";
 import { link, node, status, VOTES } from "./node-status.ts";
 
+const LONG_HOLD = { settings: { "totem.hold": "4000", "totem.token": "3000" } };
 const RARE_PINGS = {
   settings: { "totem.interface.0.knet_ping_interval": "5000", "totem.interface.0.knet_ping_timeout": "1500" },
 };
@@ -155,9 +156,14 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
     { reports: { 3: { file: { path: "/c", notLoaded: [], error: null, keyError: "other" } } } },
   ],
   [
-    "timer-conflict",
+    "ping-timer-conflict",
     "pings that are rarer than their timeout",
     { reports: { 1: RARE_PINGS, 2: RARE_PINGS, 3: RARE_PINGS } },
+  ],
+  [
+    "ring-timer-conflict",
+    "a hold that is longer than the token timeout",
+    { reports: { 1: LONG_HOLD, 2: LONG_HOLD, 3: LONG_HOLD } },
   ],
   ["token-short", "a short token timeout", { reports: { 1: { tokenMs: 250 } } }],
   [

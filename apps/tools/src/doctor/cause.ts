@@ -48,7 +48,8 @@ export const CAUSES = {
   "quorum-device": "votes",
   // Causes of a ring that works badly.
   "settings-mismatch": "present",
-  "timer-conflict": "present",
+  "ping-timer-conflict": "present",
+  "ring-timer-conflict": "past",
   "token-short": "past",
   scheduling: "present",
   latency: "present",

@@ -182,9 +182,10 @@ function otherVersions(evidence: Evidence, { nodes }: DaemonAnswers): readonly C
 function conflictingTimers(evidence: Evidence, daemon: DaemonAnswers): readonly Cause[] {
   for (const { nodeId, settings, transport } of reportsOf(daemon)) {
     const timersMs = new Map(Object.entries(settings).map(([key, value]) => [key, Number(value)]));
-    const causes = timerConflicts(timersMs, transport).map(({ text, reason }) =>
+    const causes = timerConflicts(timersMs, transport).map(({ shorter, text, reason }) =>
       problem(
-        "timer-conflict",
+        // The ring's timers explain why it broke, but not why a link is down or a node stays away.
+        shorter.endsWith("knet_ping_interval") ? "ping-timer-conflict" : "ring-timer-conflict",
         `Two timers contradict each other. ${text}.`,
         [reason],
         ...editFile(evidence, "correct them on all nodes, then: corosync-cfgtool -R", nodeId),
