@@ -9,7 +9,7 @@ const APPENDIX = readFileSync(new URL("../../../docs/compatibility-appendix.md",
 
 /** Returns the text of the appendix's columns "only C" and "only here", from the rows that concern this network. */
 function documentedDifferences(transport: string, family: string): Record<DaemonKind, string> {
-  const section = /^## Requests to the kernel$[^#]*/m.exec(APPENDIX)?.[0] ?? "";
+  const section = /^## Requests to the kernel$.*?^#/ms.exec(APPENDIX)?.[0] ?? "";
   const scopes = ["all", transport, `${transport} over ${family}`];
   const columns = { c: "", ts: "" };
   for (const row of section.split("\n")) {
