@@ -15,10 +15,9 @@ function Page() {
   const [fates, setFates] = useState<Fates>(new Map());
   useEffect(() => followExporter(change), []);
   const { cluster } = view;
-const verdict = verdictOf(view).text;
+  const verdict = verdictOf(view).text;
   useEffect(() => {
-    if (cluster !== null)
-      document.title = `${cluster.name || "Corosync"}: ${verdict}`;
+    if (cluster !== null) document.title = `${cluster.name || "Corosync"}: ${verdict}`;
   }, [cluster?.name, verdict]);
   const turn = (nodeId: number) =>
     setFates(new Map(fates).set(nodeId, nextFate(fates.get(nodeId) ?? "stays")));
@@ -57,9 +56,7 @@ function Header({ view }: { readonly view: LiveView }) {
     <header>
       <h1>
         <bdi>{cluster?.name || "Corosync"}</bdi>
-        {cluster !== null && (
-          <span class={`verdict ${verdict.style}`}>{verdict.text}</span>
-        )}
+        {cluster !== null && <span class={`verdict ${verdict.style}`}>{verdict.text}</span>}
       </h1>
       {own !== undefined && (
         <p class="quiet">
