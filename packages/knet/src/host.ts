@@ -82,6 +82,11 @@ export class Host {
     return true;
   }
 
+  /** Whether messages to the host have seemed to be lost within the longest interval between additional pings. */
+  isBeingChecked(nowMs: number): boolean {
+    return nowMs - this.#checkedMs < UNANSWERED_CHECK_MAX_MS;
+  }
+
   /** Records that the host has answered the ping of `sentMs`. It is alive, so its other links must now answer theirs. */
   answered(sentMs: number, nowMs: number): void {
     if (sentMs >= this.#checkedMs) this.#checkIntervalMs = CHECK_MS;

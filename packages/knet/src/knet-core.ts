@@ -21,7 +21,7 @@ import { Host, LINKS_MAX, type LinkPolicy } from "./host.ts";
 import { KnetCounters } from "./knet-counters.ts";
 import { count, Link, type LinkTimes, type Route, TICK_MS } from "./link.ts";
 import { type MessageCompression, ZSTD } from "./message-compression.ts";
-import { PathMtu } from "./path-mtu.ts";
+import { PathMtu, PROOF_INTERVAL_MS } from "./path-mtu.ts";
 
 /** At each multiple of this message number all hosts are pinged, so that idle ones keep up (spec knet 5.1). */
 const FORCED_PING_SEQUENCES = 8191;
@@ -29,6 +29,8 @@ const FORCED_PING_SEQUENCES = 8191;
 const CONNECTED_PING_MS = Number.POSITIVE_INFINITY;
 /** The number of a link's failures whose times are kept. */
 const FAILURES_KEPT = 32;
+/** With more hosts than this, they take turns in having their path MTU confirmed. */
+const CONFIRMED_HOSTS_MAX = 5;
 /** The maximum length of a UDP datagram. */
 const DATAGRAM_BYTES_MAX = 65_507;
 /** For each IP version, the size of the IP and UDP headers, and the minimum MTU including those headers. */
@@ -145,6 +147,8 @@ export class KnetCore {
   #datagramBytes = 0;
   #loggedMtuBytes = 0;
   #tickedMs: number;
+  /** The host whose turn it is to have its path MTU confirmed. */
+  #hostInTurn: Host | undefined;
 
   /** @param envelope an envelope in the format "knet"; a `ChangingEnvelope` may be changed while in use */
   constructor(
@@ -533,6 +537,7 @@ export class KnetCore {
     const nowMs = this.#environment.now();
     const pauseMs = nowMs - this.#tickedMs - TICK_MS;
     this.#tickedMs = nowMs;
+    this.#hostInTurn = [...this.#hosts.values()][Math.floor(nowMs / PROOF_INTERVAL_MS) % this.#hosts.size];
     // A change of cipher or hash changes the room that is left for data.
     this.#logMtu();
     this.#eachLink((link) => {
@@ -612,13 +617,22 @@ export class KnetCore {
 
   /** Sends the next probe, followed by a ping, if a probe is due. Returns whether it sent one. */
   #probe(link: Link, nowMs: number): boolean {
-    const bytes = link.mtu.nextProbe(nowMs);
+    const bytes = link.mtu.nextProbe(nowMs, this.#mayConfirmMtu(link, nowMs));
     if (bytes === 0) return false;
     const { hostId } = this.#topology;
     const frame = probeFrame(hostId, link.number, bytes, this.#envelope.plainLimit(bytes));
     for (let i = 0; i < link.mtu.copies; i++) this.#sendFrame(link, "pmtu", frame);
     this.#ping(link, true);
     return true;
+  }
+
+  /**
+   * A confirmation takes four datagrams, so after a long multicast it would cost four times as much as the message.
+   * Among many hosts only the one in turn gets it, and those that seem to lose messages.
+   */
+  #mayConfirmMtu({ hostId }: Link, nowMs: number): boolean {
+    const host = this.#hosts.get(hostId)!;
+    return this.#hosts.size <= CONFIRMED_HOSTS_MAX || host === this.#hostInTurn || host.isBeingChecked(nowMs);
   }
 
   /** @param kind the counter for this frame; answers to probes are not counted, as in C */

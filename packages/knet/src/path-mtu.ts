@@ -4,8 +4,8 @@ const LOSSES_MAX = 3;
 const REPEAT_COPIES = 5;
 /** A search ends when the result is exact to this many bytes. */
 const PRECISION_BYTES = 16;
-/** While long datagrams are sent, a probe of their size is sent at least this often. */
-const PROOF_INTERVAL_MS = 500;
+/** While long datagrams are sent, a probe of their size is due this often. */
+export const PROOF_INTERVAL_MS = 500;
 
 /** The limits of the search. Lengths exclude the IP and UDP headers. */
 export interface PathMtuLimits {
@@ -52,11 +52,14 @@ export class PathMtu {
     this.passingBytes = limits.leastBytes;
   }
 
-  /** The length of the probe to send now, or 0. Send a ping right behind it. */
-  nextProbe(nowMs: number): number {
+  /**
+   * The length of the probe to send now, or 0. Send a ping right behind it.
+   * @param mayConfirm false postpones the test of the length in use, but not a search
+   */
+  nextProbe(nowMs: number, mayConfirm = true): number {
     const { leastBytes, mostBytes } = this.#limits;
     if (this.#waiting || leastBytes >= mostBytes) return 0;
-    if (this.#losses === 0) this.#probedBytes = this.#nextLength(nowMs);
+    if (this.#losses === 0) this.#probedBytes = this.#nextLength(nowMs, mayConfirm);
     if (this.#probedBytes === 0) return 0;
     this.#waiting = true;
     this.#overtaken = false;
@@ -69,8 +72,8 @@ export class PathMtu {
     return this.#losses === 0 ? 1 : REPEAT_COPIES;
   }
 
-  #nextLength(nowMs: number): number {
-    if (this.#used && nowMs - this.#provenMs >= PROOF_INTERVAL_MS) return this.passingBytes;
+  #nextLength(nowMs: number, mayConfirm: boolean): number {
+    if (mayConfirm && this.#used && nowMs - this.#provenMs >= PROOF_INTERVAL_MS) return this.passingBytes;
     if (!this.#searching) {
       if (nowMs < this.#nextSearchMs) return 0;
       this.#searching = true;

@@ -356,6 +356,23 @@ describe("the path MTU", () => {
     },
   );
 
+  it("is confirmed for many hosts in turn, and at once for one that seems to lose messages", () => {
+    const network = new VirtualLinks(9, 1);
+    network.run(3000);
+    const { core } = network.host(1);
+    const links = [...core.hosts.values()].map(({ links }) => links[0]!);
+    for (const { counters } of links) counters.clear();
+    const unconfirmed = () => links.filter(({ counters }) => counters.tx.pmtu.packets === 0);
+    core.multicast(pattern(1000));
+    network.run(400);
+    expect(unconfirmed()).toHaveLength(7);
+    core.checkLinks(unconfirmed()[3]!.hostId);
+    network.run(1);
+    expect(unconfirmed()).toHaveLength(6);
+    network.run(4000);
+    expect(unconfirmed()).toHaveLength(0);
+  });
+
   it("is discovered when it is below the interface MTU", () => {
     const network = new VirtualLinks(2, 1);
     network.links[0]!.passesBytes = 1272;
