@@ -54,19 +54,19 @@ function isOpen(core: RingCore, token: DataView, at: number, seq: number): boole
 /** The number of rotations to wait for a retransmission while no other node sends anything. */
 const SILENT_ROTATIONS = 5;
 /**
- * How long a request may stay open while the token shows that others are sending. The wait is long because they may be
- * retransmitting the message over a lossy path that drops every packet of its length. It is limited because the token's
- * count may be wrong.
+ * The least time for which a request may stay open while the token shows that others are sending. The wait is long
+ * because they may be retransmitting the message over a path that drops every packet of its length. It is limited
+ * because the token's count may be wrong.
  */
-const UNANSWERED_MAX_MS = 15_000;
+const UNANSWERED_MIN_MS = 15_000;
 
 /**
- * Whether no member has the first message that this node lacks, although the token counts it. This never happens among
- * correct nodes, because a sender keeps its messages until all have them. Without this check, the members would wait
- * until all have failed to receive, which takes an idle ring 20 minutes (spec totem 13.2).
+ * Returns why to give up on the first message that this node lacks, or null to go on waiting. A sender keeps its
+ * messages until all have them, but a damaged token can count one that was never sent. Without this check, the members
+ * would then wait until all have failed to receive, which takes an idle ring 20 minutes (spec totem 13.2).
  */
-export function isHeldByNobody(core: RingCore, token: DataView): boolean {
-  const { messages, rotation } = core;
+export function unansweredRequest(core: RingCore, token: DataView): string | null {
+  const { messages, rotation, config } = core;
   const entries = token.getInt32(OrfToken.rtrEntriesAt, true);
   const missing = (messages.aru + 1) >>> 0;
   const asked =
@@ -77,10 +77,11 @@ export function isHeldByNobody(core: RingCore, token: DataView): boolean {
   // A rotation with new messages does not count: the window may have had no room for a retransmission.
   rotation.silentRotations =
     asked && rotation.seqUnchanged > 0 && !othersSend ? rotation.silentRotations + 1 : 0;
-  return (
-    rotation.silentRotations > SILENT_ROTATIONS ||
-    core.nowMs - rotation.unansweredSinceMs >= UNANSWERED_MAX_MS
-  );
+  if (rotation.silentRotations > SILENT_ROTATIONS) return `No member has message ${missing.toString(16)}`;
+  // The loss of some packets must not end a ring sooner than the loss of all would.
+  const limitMs = Math.max(UNANSWERED_MIN_MS, config.tokenTimeoutMs + config.consensusMs);
+  if (core.nowMs - rotation.unansweredSinceMs < limitMs) return null;
+  return `Message ${missing.toString(16)} was requested for ${limitMs} ms and has not arrived`;
 }
 
 /**

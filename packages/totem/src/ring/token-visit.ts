@@ -10,7 +10,7 @@ import { abandonRecovery } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
-import { answerRequests, isHeldByNobody, requestMissing } from "./retransmission.ts";
+import { answerRequests, requestMissing, unansweredRequest } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 import { armRetransmit, awaitToken, requestToken, sendTokenAgain, tokenReturned } from "./token-timing.ts";
@@ -77,8 +77,9 @@ function visit(core: RingCore, token: DataView): void {
   const { rotation, hold } = core;
   const lastAru = rotation.lastAru;
   rotation.lastAru = token.getUint32(OrfToken.aruAt, true);
-  if (isHeldByNobody(core, token)) {
-    reformRing(core);
+  const unanswered = unansweredRequest(core, token);
+  if (unanswered !== null) {
+    reformRing(core, unanswered);
     return;
   }
 
@@ -196,11 +197,8 @@ function hasFailedToReceive(core: RingCore, token: DataView): boolean {
 }
 
 /** Forms a new ring with the same members, to get past messages that no node has. */
-function reformRing(core: RingCore): void {
-  core.log(
-    "error",
-    `No member has message ${((core.messages.aru + 1) >>> 0).toString(16)}, forming new configuration.`,
-  );
+function reformRing(core: RingCore, reason: string): void {
+  core.log("error", `${reason}, forming new configuration.`);
   if (core.state === "recovery") abandonRecovery(core);
   else core.transitions.gather(GatherReason.failedToReceive);
 }

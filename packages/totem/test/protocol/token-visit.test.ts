@@ -279,8 +279,7 @@ describe("requests for retransmission (spec totem 10.3)", () => {
 });
 
 describe("a message that no node retransmits", () => {
-  const visits = (fcc: number, seconds: number): ScriptedRing => {
-    const ring = ringIn("operational");
+  const visits = (fcc: number, seconds: number, ring = ringIn("operational")): ScriptedRing => {
     for (let i = 0; i < 10 * seconds && ring.ring.state === "operational"; i++) {
       ring.token({ seq: 1, aru: 0, aruAddr: 1, fcc, requests: [1] }).pass(100);
     }
@@ -296,6 +295,14 @@ describe("a message that no node retransmits", () => {
   it("is awaited while others send, because a lossy path rarely passes long packets", () => {
     expect(visits(1, 14).ring.state).toBe("operational");
     expect(visits(1, 16).ring.state).toBe("gather");
+  });
+
+  it("is awaited for token plus consensus if that is longer (spec totem 13.2)", () => {
+    const ring = ringIn("operational", { settings: { tokenTimeoutMs: 30_000, consensusMs: 36_000 } });
+    expect(visits(1, 65, ring).ring.state).toBe("operational");
+    expect(visits(1, 2, ring).logs).toContain(
+      "error Message 1 was requested for 66000 ms and has not arrived, forming new configuration.",
+    );
   });
 });
 
