@@ -44,6 +44,8 @@ export interface TotemBehaviour {
    * C restarts them and answers at once.
    */
   readonly answerOnlyNews: boolean;
+  /** In a large cluster most joins go only to the representative (spec totem 6.2). In C all go to every node. */
+  readonly paceJoins: boolean;
   /**
    * A join is dropped if it arrives after packets of its sender's next ring. C treats its failed list as current, so
    * two nodes that have just separated count each other as failed again. That repeats after every consensus timeout for
@@ -103,6 +105,7 @@ export const TOTEM_BEHAVIOUR: TotemBehaviour = {
   skipToWholePacket: true,
   keepMessageInItsQueue: true,
   answerOnlyNews: true,
+  paceJoins: true,
   dropOvertakenJoins: true,
   takeBackFailed: true,
   awaitInstallation: true,
@@ -126,6 +129,7 @@ export const C_TOTEM_BEHAVIOUR: TotemBehaviour = {
   skipToWholePacket: false,
   keepMessageInItsQueue: false,
   answerOnlyNews: false,
+  paceJoins: false,
   dropOvertakenJoins: false,
   takeBackFailed: false,
   awaitInstallation: false,

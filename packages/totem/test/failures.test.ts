@@ -51,6 +51,7 @@ describe("a liveness probe (spec totem 2.10)", () => {
     sender: 7,
     isAnswer: true,
     tokenOverdue: false,
+    needsWitnesses: false,
     ringId: { representative: 2, sequence: 2 ** 33 },
     sentMs: 1234.5,
     failureTimeoutMs: 800,

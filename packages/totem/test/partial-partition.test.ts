@@ -191,6 +191,33 @@ describe("a node that the others exclude (spec totem 6.7)", () => {
     network.runUntil(() => network.isRing([1, 2]));
     expect(network.isRing([3])).toBe(true);
   });
+
+  /** Node 2 has just been excluded because it does not reach node 3. It still hears node 1. */
+  function afterExclusion(): VirtualNetwork {
+    const network = cluster({ 1: [1, 2, 3], 2: [1, 2, 3], 3: [1, 2, 3] });
+    network.runUntil(() => network.isRing([1, 2, 3]));
+    network.filter = ({ from, to }) => from + to !== 5;
+    network.runUntil(() => network.isRing([2]) && network.isRing([1, 3]));
+    return network;
+  }
+
+  it("does not wait for the ring that ignores it, and renews its own ring once", () => {
+    const network = afterExclusion();
+    const nodes = [...network.nodes.values()];
+    const before = nodes.map(rings);
+    expect(shareOfRing(network, [2], 30_000)).toBeGreaterThan(0.999);
+    expect(nodes.map((node, i) => rings(node) - before[i]!)).toEqual([0, 1, 0]);
+  });
+
+  it("merges with a node that it has itself excluded, once that is alone too", () => {
+    const network = afterExclusion();
+    network.nodes.get(3)!.crash();
+    network.split([1], [2]);
+    network.runUntil(() => network.isRing([1]));
+    network.heal();
+    network.run(1000);
+    expect(network.isRing([1, 2])).toBe(true);
+  });
 });
 
 describe("nodes that do not all hear each other (spec totem 6.7)", () => {

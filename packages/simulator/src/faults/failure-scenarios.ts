@@ -8,6 +8,8 @@ export interface FailureScenario extends Scenario {
   /** F1: the longest stall, and the longest median delay. */
   readonly stallMaxMs?: number;
   readonly medianDelayMaxMs?: number;
+  /** F1: the longest stall on a node that has been left alone. */
+  readonly aloneStallMaxMs?: number;
   /** F2: no node installs a ring before this time. */
   readonly sameRingForMs?: number;
   /** F2: the first sender installs no ring after this time. */
@@ -18,6 +20,8 @@ export interface FailureScenario extends Scenario {
   readonly bothQuorateMaxMs?: number;
   /** F4: the most token retransmissions, as a fraction of all tokens. */
   readonly retransmissionsMax?: number;
+  /** F4: the most packets that a node sends, on average. */
+  readonly packetsMax?: number;
   /** F5: texts that a log must contain, and texts that none may contain. */
   readonly logged?: readonly string[];
   readonly notLogged?: readonly string[];
@@ -261,6 +265,18 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       senders: links === 0 ? [1, 3] : [1],
       stallMaxMs: 2 * 800,
     },
+    ...ALL.map((one) => {
+      const next = (one % ALL.length) + 1;
+      return {
+        title: `nodes ${one} and ${next} do not reach each other, and the programs of the excluded one go on`,
+        faults: [cut(one, next), cut(next, one)],
+        seconds: 16,
+        senders: ALL,
+        sendIntervalMs: 200,
+        aloneStallMaxMs: 10,
+        bothQuorateMaxMs: 10,
+      };
+    }),
     {
       title: "a node stops receiving, and another is cut off as the first is excluded",
       nodeCount: 5,
@@ -427,11 +443,76 @@ const ON_LINKS: readonly FailureScenario[] = [
   },
 ];
 
+/** In a large ring, joins, probes and tests of the path MTU do not go from all to all. */
+function inLargeRing(): readonly FailureScenario[] {
+  const all = Array.from({ length: 16 }, (_, i) => i + 1);
+  const scenarios: readonly FailureScenario[] = [
+    {
+      title: "one stops and returns while all are slow",
+      profile: { packetMs: 1 },
+      faults: [{ kind: "leave", node: 16, atMs: FAULT_MS, forMs: 1000 }],
+      seconds: 3,
+      stallMaxMs: 600,
+      packetsMax: 600,
+    },
+    {
+      title: "one is killed",
+      faults: [kill(16)],
+      seconds: 8,
+      stallMaxMs: 6700,
+      packetsMax: 950,
+    },
+    {
+      title: "a firewall rejects all packets to one, and lets its own pass",
+      profile: { trustPortUnreachable: 1 },
+      faults: [reject(all, [9])],
+      seconds: 2,
+      sameRingForMs: WHOLE_RUN,
+    },
+    {
+      title: "the preferred link of all is cut",
+      profile: { links: 2 },
+      faults: [lose(1, all, 1)],
+      seconds: 1,
+      senders: [2, 7, 12],
+      sameRingForMs: WHOLE_RUN,
+      stallMaxMs: 400,
+    },
+    {
+      title: "the path to one begins to drop long datagrams",
+      faults: [{ kind: "link", link: 0, nodes: [9], passesBytes: 1000, ...PERMANENT }],
+      seconds: 1,
+      senders: [2, 9],
+      messageBytes: 2000,
+      sameRingForMs: WHOLE_RUN,
+      stallMaxMs: 800,
+    },
+    ...[
+      [cut(13, 14), cut(14, 13)],
+      [cut(2, 3), cut(3, 2), cut(10, 14), cut(14, 10)],
+    ].map((faults) => ({
+      title: `${faults.length} of them do not reach one other`,
+      faults,
+      seconds: 9,
+      bothQuorateMaxMs: 10,
+    })),
+  ];
+  return scenarios.map((one) => ({
+    nodeCount: all.length,
+    senders: [2],
+    sendIntervalMs: 200,
+    ...one,
+    title: `16 nodes: ${one.title}`,
+    profile: { links: 1, tokenTimeoutMs: 3000, ...one.profile },
+  }));
+}
+
 /** The faults that the failure detector, the retransmission of tokens and the choice of links must cope with. */
 export const FAILURE_SCENARIOS: readonly FailureScenario[] = [
   ...onAnyTransport(0),
   ...onAnyTransport(2),
   ...ON_LINKS,
+  ...inLargeRing(),
 ];
 
 /**
@@ -446,6 +527,8 @@ export async function checkScenario(scenario: FailureScenario): Promise<Scenario
     throw new Violation("F1", `the stall is ${Math.round(stallMs)} ms, but the limit is ${stallMaxMs} ms`);
   if (outcome.medianDelayMs > (scenario.medianDelayMaxMs ?? WHOLE_RUN))
     throw new Violation("F1", `the median delay is ${Math.round(outcome.medianDelayMs)} ms`);
+  if (outcome.aloneStallMs > (scenario.aloneStallMaxMs ?? WHOLE_RUN))
+    throw new Violation("F1", `a node that is alone stalls for ${Math.round(outcome.aloneStallMs)} ms`);
   const [first] = rings;
   if (first !== undefined && first.atMs < sameRingForMs)
     throw new Violation(
@@ -467,6 +550,8 @@ export async function checkScenario(scenario: FailureScenario): Promise<Scenario
     throw new Violation("F3", `a node is quorate for ${outcome.bothQuorateMs} ms after its exclusion`);
   if (retransmissionsMax < 1 && tokenRetransmissions > retransmissionsMax * tokens)
     throw new Violation("F4", `${tokenRetransmissions} of ${tokens} tokens are retransmitted`);
+  if (outcome.packetsPerNode > (scenario.packetsMax ?? Number.POSITIVE_INFINITY))
+    throw new Violation("F4", `a node sends ${Math.round(outcome.packetsPerNode)} packets`);
   const isLogged = (wanted: string): boolean => log.some(({ text }) => text.includes(wanted));
   const missing = scenario.logged?.find((text) => !isLogged(text));
   if (missing !== undefined) throw new Violation("F5", `no node logs "${missing}"`);

@@ -43,6 +43,8 @@ export interface Scenario {
 export interface ScenarioOutcome {
   /** The longest time for which a program had sent a message and got none of its own back. */
   readonly stallMs: number;
+  /** The same, counting only the time for which its node had a ring of one. */
+  readonly aloneStallMs: number;
   /** The median time after which a program got its own message back. */
   readonly medianDelayMs: number;
   /** The messages that the programs received, summed over all programs. */
@@ -52,6 +54,8 @@ export interface ScenarioOutcome {
   /** The rings that nodes installed, in order. */
   readonly rings: readonly { readonly atMs: number; readonly nodeId: number; readonly members: string }[];
   readonly log: readonly { readonly atMs: number; readonly nodeId: number; readonly text: string }[];
+  /** The packets that one node sent, on average. */
+  readonly packetsPerNode: number;
   /** The tokens that nodes received, and those that they sent again. */
   readonly tokens: number;
   readonly tokenRetransmissions: number;
@@ -103,6 +107,8 @@ interface Program {
 class Observer implements Workload {
   readonly outcome = {
     stallMs: 0,
+    aloneStallMs: 0,
+    packetsPerNode: 0,
     medianDelayMs: 0,
     deliveries: 0,
     bothQuorateMs: 0,
@@ -116,6 +122,9 @@ class Observer implements Workload {
   #excludedMs = new Map<number, number>();
   readonly #programs = new Map<number, Program>();
   readonly #delaysMs: number[] = [];
+  /** Since when each node that has left the others has had a ring of one. */
+  readonly #aloneSinceMs = new Map<number, number>();
+  #packetsBeforeFaults = 0;
   #pids = 0;
   #cluster!: Cluster;
   readonly #scenario: Scenario;
@@ -156,6 +165,7 @@ class Observer implements Workload {
     for (const nodeId of receivers) every(JOIN_MS, 500, () => this.#clientOf(nodeId));
     scheduler.queue.after(FAULT_MS, () => {
       for (const { totem } of cluster.nodes) totem.clearCounters();
+      this.#packetsBeforeFaults = cluster.context.counts.packets;
       this.#sampleQuorum();
     });
   }
@@ -202,14 +212,20 @@ class Observer implements Workload {
       const sentMs = program.sentMs.shift()!;
       if (atMs >= 0) this.#delaysMs.push(nowMs - sentMs);
       this.#noteWait(program, nowMs);
-    } else if (atMs >= 0 && kind === "regular")
-      this.outcome.rings.push({ atMs, nodeId, members: text.split(": ")[1]! });
-    else if (atMs >= 0 && kind === "log") this.outcome.log.push({ atMs, nodeId, text });
+    } else if (atMs >= 0 && kind === "regular") {
+      const members = text.split(": ")[1]!;
+      this.outcome.rings.push({ atMs, nodeId, members });
+      if (members !== String(nodeId)) this.#aloneSinceMs.delete(nodeId);
+      else if (!this.#aloneSinceMs.has(nodeId)) this.#aloneSinceMs.set(nodeId, nowMs);
+    } else if (atMs >= 0 && kind === "log") this.outcome.log.push({ atMs, nodeId, text });
   }
 
   #noteWait(program: Program, nowMs: number): void {
     const { outcome } = this;
     if (nowMs >= FAULT_MS) outcome.stallMs = Math.max(outcome.stallMs, nowMs - program.waitsSinceMs);
+    const aloneSinceMs = this.#aloneSinceMs.get(program.node.nodeId) ?? nowMs;
+    const aloneMs = nowMs - Math.max(program.waitsSinceMs, aloneSinceMs);
+    outcome.aloneStallMs = Math.max(outcome.aloneStallMs, aloneMs);
     program.waitsSinceMs = nowMs;
   }
 
@@ -222,7 +238,9 @@ class Observer implements Workload {
       for (const sentMs of program.sentMs) this.#delaysMs.push(nowMs - sentMs);
     }
     outcome.medianDelayMs = this.#delaysMs.sort((a, b) => a - b)[this.#delaysMs.length >> 1] ?? 0;
-    for (const { totem } of this.#cluster.nodes) {
+    const { context, nodes } = this.#cluster;
+    outcome.packetsPerNode = (context.counts.packets - this.#packetsBeforeFaults) / nodes.length;
+    for (const { totem } of nodes) {
       outcome.tokens += totem.counters.orf_token_rx;
       outcome.tokenRetransmissions += totem.counters.token_retx;
     }

@@ -6,7 +6,12 @@ const NOBODY = new Map<number, number>();
 /** The failure timeout of most tests. */
 const T = 1200;
 
-const member = (nodeId: number): WatchedNode => ({ nodeId, answersProbes: true, isMember: true });
+const member = (nodeId: number): WatchedNode => ({
+  nodeId,
+  answersProbes: true,
+  isMember: true,
+  isProbedFirst: true,
+});
 const cNode = (nodeId: number): WatchedNode => ({ ...member(nodeId), answersProbes: false });
 const candidate = (nodeId: number): WatchedNode => ({ ...member(nodeId), isMember: false });
 const members = (count: number) => Array.from({ length: count }, (_, at) => member(at + 2));

@@ -9,6 +9,9 @@
  *   suspicion, because ICMP is not authenticated and a firewall can send it too;
  * - it has been silent for the failure timeout, if all members have one.
  *
+ * A token is most often late because the nodes are busy, and probes from all to all would add to that. So each node
+ * probes only a few others, until one has evidence and asks for witnesses, or the failure timeout draws near.
+ *
  * A node that others still hear has not failed, but no ring can include both it and this node: see `unanswering`.
  *
  * A node that is cut off has to notice first. It therefore counts from when it *sent* the last packet that was
@@ -54,6 +57,8 @@ export interface WatchedNode {
   readonly answersProbes: boolean | null;
   /** Whether it is in the last ring that this node has installed. */
   readonly isMember: boolean;
+  /** Whether an overdue token is reason enough to probe it. */
+  readonly isProbedFirst: boolean;
 }
 
 /** A probe to send. */
@@ -67,6 +72,7 @@ export interface Probe {
 class NodeRecord {
   answersProbes: boolean | null = null;
   isMember = false;
+  isProbedFirst = false;
   /** When this node sent the last packet that the other is known to have received. */
   confirmedMs: number;
   probedMs = -NEVER;
@@ -115,6 +121,8 @@ export class FailureDetector {
   #lastIdleUntilMs = -NEVER;
   #announcesSinceMs = NEVER;
   #pollMs = NEVER;
+  /** Whether an overdue token makes this node probe all others. It lasts until the token returns. */
+  #probesAll = false;
 
   /** @param timeoutMs this node's failure timeout, or 0 for none */
   constructor(timeoutMs: number) {
@@ -139,11 +147,12 @@ export class FailureDetector {
   /** Replaces the nodes to watch: the other members of the ring, or the candidates for the next. */
   watch(nodes: readonly WatchedNode[], nowMs: number): void {
     this.#applyRotation();
-    this.#watched = nodes.map(({ nodeId, answersProbes, isMember }) => {
+    this.#watched = nodes.map(({ nodeId, answersProbes, isMember, isProbedFirst }) => {
       const record = this.#records.get(nodeId) ?? new NodeRecord(nodeId, nowMs);
       this.#records.set(nodeId, record);
       record.answersProbes = answersProbes;
       record.isMember = isMember;
+      record.isProbedFirst = isProbedFirst;
       if (answersProbes === false) record.timeoutMs = 0;
       return record;
     });
@@ -192,6 +201,7 @@ export class FailureDetector {
     this.#rotationStartMs = sentMs;
     this.#rotationEndMs = nowMs;
     this.#isRotationApplied = false;
+    this.#probesAll = false;
   }
 
   #applyRotation(): void {
@@ -241,6 +251,16 @@ export class FailureDetector {
     record.evidenceMs = nowMs;
   }
 
+  /** Whether there is evidence against a watched node. */
+  get hasEvidence(): boolean {
+    return this.#watched.some(({ nodeId }) => this.evidenceAgainst(nodeId) !== null);
+  }
+
+  /** Records that another node has evidence, and cannot act on it without this node's report. */
+  witnessNeeded(): void {
+    this.#probesAll = true;
+  }
+
   /** Records what a probe or an answer says. Returns false if its sender is not watched. */
   reported(nodeId: number, timeoutMs: number, report: ReadonlyMap<number, number>, nowMs: number): boolean {
     const record = this.#watched.find((one) => one.nodeId === nodeId);
@@ -273,6 +293,7 @@ export class FailureDetector {
     if (this.#isPollLate(nowMs)) this.#excusePause(nowMs);
     this.#pollMs = NEVER;
     if (!this.#watched.some(({ needsTimeout }) => needsTimeout)) this.#announcesSinceMs = NEVER;
+    if (this.hasEvidence) this.#probesAll = true;
     const { suspects, dissenters } = this.#verdict(nowMs);
     const suspectedMs = Math.max(...suspects.map((record) => this.#quietSinceMs(record)));
     const due = this.#watched.filter(
@@ -336,6 +357,7 @@ export class FailureDetector {
     if (record.needsTimeout) return true;
     if (this.timeoutMs > 0 && nowMs - record.confirmedMs >= RENEW_PART * this.timeoutMs)
       return this.#mayRepeat(record, nowMs, nowMs);
+    if (!record.isProbedFirst && !this.#probesAll) return false;
     // A node that has answered is asked again at growing intervals, in case it fails while the ring is stalled.
     const intervalMs = Math.max(this.#verifyMs, 2 * record.rttMs, (nowMs - this.#overdueMs) / 2);
     return (

@@ -3,17 +3,20 @@ import { invariantViolated } from "@corosync/codec";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import { Timer } from "./deadlines.ts";
+import { nextJoinMs, sendPacedJoin } from "./join-pacing.ts";
 import { GATHER_PART, watchNodes } from "./liveness.ts";
 import { addAll, ascending, isSubset, sameNodes, without } from "./node-set.ts";
 import {
   candidatesToExclude,
   excludeUnreachable,
+  isExcludedBy,
   isFutile,
   isKeptOut,
   isRemoved,
   noteHeard,
   noteProposal,
   noteSilent,
+  peerOf,
   reportUnreachable,
   unresponsive,
 } from "./partial-partition.ts";
@@ -28,16 +31,18 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   const { deadlines, config, nowMs, gather } = core;
   core.hold.isEarly = false;
   addAll(gather.processors, [core.nodeId]);
-  if (core.state !== "gather") gather.enteredMs = nowMs;
+  if (core.state !== "gather") {
+    gather.enteredMs = nowMs;
+    gather.joinToAllMs = Number.NEGATIVE_INFINITY;
+  }
+  gather.changedMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
   excludeUnreachable(core);
   core.detector.tokenNeeded(nowMs);
   watchNodes(core, without(gather.processors, gather.failed));
   sendJoinSoon(core);
   deadlines.arm(Timer.join, nowMs + config.joinMs);
-  // With a failure timeout, silent nodes are gone after half of this time. What is left are nodes that cannot agree.
-  const consensusMs = Math.min(config.consensusMs, 2 * core.detector.timeoutMs || Infinity);
-  deadlines.arm(Timer.consensus, nowMs + consensusMs);
+  deadlines.arm(Timer.consensus, nowMs + core.consensusMs);
   deadlines.cancel(Timer.token);
   deadlines.cancel(Timer.tokenWarning);
   deadlines.cancel(Timer.tokenRetransmit);
@@ -58,14 +63,15 @@ function endRing(core: RingCore, reason: GatherReason, by: number): void {
   gather.lastTokenMs = core.rotation.lastReceivedMs;
 }
 
-/** Multicasts a join with the present lists (spec totem 6.2). */
+/** Sends a join with the present lists (spec totem 6.2). */
 export function sendJoin(core: RingCore): void {
   const { processors, failed, failedToReceive } = core.gather;
   // The others would exclude this node because it says so itself. After its leave message that is intended.
   if (failed.includes(core.nodeId) && !failedToReceive && core.started)
     invariantViolated(`node ${core.nodeId} is on its own failed list: ${failed.join(", ")}`);
   core.counters.memb_join_tx++;
-  core.environment.multicastControl(
+  sendPacedJoin(
+    core,
     encodeJoin({
       systemFrom: core.nodeId,
       leave: false,
@@ -88,7 +94,7 @@ function sendJoinSoon(core: RingCore): void {
 
 export function joinTimerExpired(core: RingCore): void {
   sendJoinSoon(core);
-  core.deadlines.arm(Timer.join, core.nowMs + core.config.joinMs);
+  core.deadlines.arm(Timer.join, nextJoinMs(core));
 }
 
 /** Whether every node that has not failed wants the same ring as this one. */
@@ -140,6 +146,9 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       else if (isFutile(core, join)) {
         refuse(core, join.systemFrom);
         return;
+      } else if (isExcludedBy(core, join.systemFrom)) {
+        proposeMerge(core, join.systemFrom);
+        return;
       }
       noteProposal(core, join);
       processJoin(core, join);
@@ -190,11 +199,40 @@ function isOutdated({ gather }: RingCore, { processors, failed }: Join): boolean
  * be quorate in its old ring, and would otherwise stay so until its consensus timeout.
  */
 function refuse(core: RingCore, nodeId: number): void {
+  sendJoinOutsideRing(core, nodeId, [nodeId]);
+}
+
+/**
+ * Proposes a merge to a node that will probably ignore it, without ending the ring. If it agrees, its join starts GATHER
+ * here. Without this, two nodes that have excluded each other would never merge.
+ */
+function proposeMerge(core: RingCore, nodeId: number): void {
+  const peer = peerOf(core, nodeId);
+  if (core.nowMs - peer.proposedMs < core.config.mergeMs) return;
+  peer.proposedMs = core.nowMs;
+  sendJoinOutsideRing(core, nodeId, []);
+}
+
+/**
+ * Replaces this node's ring of one, which takes no waiting, when another ring has ignored it for the consensus timeout.
+ * A member there may have wrongly concluded that this node does not hear it, and tries again only when it hears a new
+ * ring. Such conclusions are drawn when a ring forms, so once for each ring is enough.
+ */
+function renewRingIfIgnored(core: RingCore, nodeId: number, ringSequence: number): void {
+  const { gather, reachability, nowMs } = core;
+  for (const peer of reachability.peers.values()) if (peer.renewedForSequence === ringSequence) return;
+  gather.ignoredSinceMs ??= nowMs;
+  if (nowMs - gather.ignoredSinceMs < core.consensusMs) return;
+  peerOf(core, nodeId).renewedForSequence = ringSequence;
+  core.transitions.gather(GatherReason.mergeInOperational, nodeId);
+}
+
+function sendJoinOutsideRing(core: RingCore, nodeId: number, failed: readonly number[]): void {
   const join = encodeJoin({
     systemFrom: core.nodeId,
     leave: false,
     processors: [...core.members, nodeId],
-    failed: [nodeId],
+    failed,
     ringSequence: core.ringId.sequence,
     ...reportUnreachable(core),
   });
@@ -367,12 +405,19 @@ export function foreignTraffic(
     gather.heardSequences.set(systemFrom, Math.max(heard, ringSequence));
   if (core.state === "operational") {
     if (isBeingInstalled(core) && !core.members.includes(systemFrom)) return;
+    if (isExcludedBy(core, systemFrom)) {
+      proposeMerge(core, systemFrom);
+      renewRingIfIgnored(core, systemFrom, ringSequence);
+      return;
+    }
     addAll(gather.processors, [systemFrom]);
     core.transitions.gather(
       isMerge ? GatherReason.mergeInOperational : GatherReason.foreignMessageInOperational,
       systemFrom,
     );
   } else if (core.state === "gather") {
+    // A renewal of the ring must not become a wait for the nodes that ignore this one.
+    if (gather.processors.length === 1 && isExcludedBy(core, systemFrom)) return;
     if (!addAll(gather.processors, [systemFrom])) return;
     core.transitions.gather(isMerge ? GatherReason.mergeInGather : GatherReason.foreignMessageInGather);
   }

@@ -3,7 +3,7 @@ import { decodeLivenessProbe, encodeLivenessProbe, type LivenessProbe } from "..
 import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import type { Evidence, Failure } from "./failure-detector.ts";
-import { addAll, without } from "./node-set.ts";
+import { addAll, ascending, without } from "./node-set.ts";
 import { isOurNode, noteSilent } from "./partial-partition.ts";
 import { failureCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
@@ -15,17 +15,32 @@ import { expectReleasedToken, sendHoldCancel, sendTokenAgain, tokenMissed } from
 const TOKEN_MISMATCH_FACTOR = 1.25;
 /** The part of the failure timeout in which a join reaches a node by way of another. It is the longest round trip. */
 export const GATHER_PART = 1 / 4;
+/** In a ring of up to this size, an overdue token makes each node probe all others, which saves a step. */
+const SMALL_RING_NODES = 6;
+/** In a larger ring each probes this many of our nodes. They are its witnesses if it can send but not receive. */
+const PROBED_SUCCESSORS = 2;
 
 /** Updates the detector with the nodes that this one is in a ring with, or wants to be. */
 export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
   if (!core.behaviour.detectFailures) return;
+  const first = probedFirst(core, ascending(nodeIds));
   const nodes = without(nodeIds, [core.nodeId]).map((nodeId) => ({
     nodeId,
     answersProbes: isOurNode(core, nodeId),
     isMember: core.members.includes(nodeId),
+    isProbedFirst: first.includes(nodeId),
   }));
   core.detector.watch(nodes, core.nowMs);
   core.armProbe();
+}
+
+/** The nodes to probe whenever the token is overdue: the representative, which may hold it, and the next in the ring. */
+function probedFirst(core: RingCore, ring: readonly number[]): readonly number[] {
+  if (ring.length <= SMALL_RING_NODES) return ring;
+  const successors = [...ring.filter((id) => id > core.nodeId), ...ring.filter((id) => id < core.nodeId)];
+  // C nodes probe nobody, so this node covers all up to the next ones of ours.
+  const last = successors.filter((id) => isOurNode(core, id) !== false)[PROBED_SUCCESSORS - 1];
+  return last === undefined ? ring : [ring[0]!, ...successors.slice(0, successors.indexOf(last) + 1)];
 }
 
 /** Passes on the transport's evidence that a node's daemon has ended. */
@@ -63,6 +78,7 @@ function probeOf(core: RingCore, isAnswer: boolean, sentMs: number): LivenessPro
     sender: core.nodeId,
     isAnswer,
     tokenOverdue: core.state === "operational" && detector.isTokenOverdue(nowMs),
+    needsWitnesses: detector.hasEvidence,
     ringId: core.ringId,
     sentMs,
     failureTimeoutMs: config.failureTimeoutMs,
@@ -77,6 +93,7 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   const { sender, sentMs } = probe;
   // A node that is not watched gets no answer. It has been excluded, or it is probing this daemon's predecessor.
   if (!core.detector.reported(sender, probe.failureTimeoutMs, probe.unresponsive, core.nowMs)) return;
+  if (probe.needsWitnesses) core.detector.witnessNeeded();
   if (probe.isAnswer) core.detector.answered(sender, sentMs, core.nowMs);
   else {
     const answer = encodeLivenessProbe(probeOf(core, true, sentMs));

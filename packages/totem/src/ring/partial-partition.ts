@@ -1,4 +1,5 @@
 import { type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
+import { joinSpacingMs } from "./join-pacing.ts";
 import { addAll, without } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
 import type { Peer, Unreachable } from "./ring-state.ts";
@@ -37,7 +38,8 @@ export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, 
     retry(core, (id) => (reachability.unreachable.get(id)?.cause ?? "unlisted") !== "unlisted");
 }
 
-function peerOf(core: RingCore, nodeId: number): Peer {
+/** Returns what is known about a node, and begins a record if nothing is. */
+export function peerOf(core: RingCore, nodeId: number): Peer {
   const { reachability } = core;
   const known = reachability.peers.get(nodeId);
   if (known !== undefined) return known;
@@ -53,6 +55,9 @@ function peerOf(core: RingCore, nodeId: number): Peer {
     unlisted: [],
     unheard: [],
     failed: [],
+    excludedUsMs: null,
+    renewedForSequence: null,
+    proposedMs: Number.NEGATIVE_INFINITY,
     leftToOthersMs: 0,
   };
   reachability.peers.set(nodeId, peer);
@@ -74,6 +79,7 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
   const excluded = peer.unheard.filter((id) => core.gather.failed.includes(id) && !failed.includes(id));
   peer.unheard = [...unheard, ...without(excluded, unheard)];
   peer.failed = failed;
+  noteExclusion(core, peer, join);
   peer.gaveUp = !leave && failed.includes(systemFrom);
   // Our nodes list the nodes that they do not hear. For a C node, the failed list serves instead.
   const notHeard = unlisted === null ? failed : unheard;
@@ -81,6 +87,31 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
   peer.answeredMs = answers ? core.nowMs : 0;
   if (answers && core.reachability.loggedOneWay.delete(systemFrom))
     core.log("notice", `Node ${systemFrom} receives our packets again.`);
+}
+
+/** Records which nodes go on without this one, and when one of them wants it again. */
+function noteExclusion(core: RingCore, peer: Peer, { processors, failed }: Join): void {
+  const { nodeId, members, nowMs, config } = core;
+  if (failed.includes(nodeId)) {
+    // A node that has just started is on the failed list because of its predecessor.
+    if (core.state === "operational" && members.length === 1) return;
+    for (const id of without(processors, failed)) peerOf(core, id).excludedUsMs = nowMs;
+  } else if (peer.excludedUsMs !== null && processors.includes(nodeId)) {
+    // The excluding join may have overtaken this one.
+    if (nowMs - peer.excludedUsMs >= config.joinMs) peer.excludedUsMs = null;
+  }
+}
+
+/**
+ * Whether this node is alone because a node of ours has excluded it. That node probably still keeps it out, so a GATHER
+ * would only stall the programs here until the consensus timeout.
+ */
+export function isExcludedBy(core: RingCore, nodeId: number): boolean {
+  return (
+    core.members.length === 1 &&
+    isOurNode(core, nodeId) === true &&
+    peerOf(core, nodeId).excludedUsMs !== null
+  );
 }
 
 /**
@@ -216,8 +247,9 @@ function isAwaited(core: RingCore, id: number): boolean {
 }
 
 /** Since when a candidate in GATHER must have been heard. */
-function lastJoinsMs({ nowMs, config }: RingCore): number {
-  return nowMs - JOINS_LOST_MAX * config.joinMs - config.sendJoinMs;
+function lastJoinsMs(core: RingCore, spacingMs = joinSpacingMs(core)): number {
+  const { joinMs, sendJoinMs } = core.config;
+  return core.nowMs - JOINS_LOST_MAX * (joinMs + spacingMs) - sendJoinMs;
 }
 
 /** Returns the candidates among these that send no joins. */
@@ -231,7 +263,8 @@ function isResponsive(core: RingCore, nodeId: number): boolean {
   const sinceMs = lastJoinsMs(core);
   return (
     (reachability.peers.get(nodeId)?.heardMs ?? 0) > sinceMs ||
-    (members.includes(nodeId) && gather.enteredMs > sinceMs)
+    // The first join of a GATHER goes to all without delay.
+    (members.includes(nodeId) && gather.enteredMs > lastJoinsMs(core, 0))
   );
 }
 

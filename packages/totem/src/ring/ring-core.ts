@@ -217,6 +217,14 @@ export class RingCore {
     return Math.min(this.config.tokenTimeoutMs, this.detector.timeoutMs || Number.POSITIVE_INFINITY);
   }
 
+  /**
+   * The consensus timeout in effect. With a failure timeout, silent nodes are gone after half of this time. What is left
+   * are nodes that cannot agree.
+   */
+  get consensusMs(): number {
+    return Math.min(this.config.consensusMs, 2 * this.detector.timeoutMs || Number.POSITIVE_INFINITY);
+  }
+
   get isRepresentative(): boolean {
     return this.ringId.representative === this.nodeId;
   }

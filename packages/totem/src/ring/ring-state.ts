@@ -27,6 +27,8 @@ export class GatherState {
   readonly takenBack = new Set<number>();
   /** Nodes whose leave message was heard, for the log of the next membership. */
   readonly leavers = new Set<number>();
+  /** Since when this node, which is alone, has proposed a merge in vain. */
+  ignoredSinceMs: number | null = null;
   /** Why this node left its ring; null while it has one. */
   cause: Reason<CauseKind> | null = null;
   /** When this node left its ring, and when it last had that ring's token. */
@@ -34,6 +36,10 @@ export class GatherState {
   lastTokenMs = 0;
   /** When this node last entered GATHER from another state. */
   enteredMs = 0;
+  /** When it last entered GATHER from any state, as it does whenever its lists change. */
+  changedMs = 0;
+  /** When a join last went to all nodes, unless that was before `enteredMs`. */
+  joinToAllMs = Number.NEGATIVE_INFINITY;
 
   constructor(members: readonly number[]) {
     this.processors = [...members];
@@ -222,6 +228,12 @@ export interface Peer {
   unheard: readonly number[];
   /** The failed list of its latest join since this node installed its ring. */
   failed: readonly number[];
+  /** When a join last showed that the peer goes on without this node; null once it proposes a ring with this node. */
+  excludedUsMs: number | null;
+  /** When this node last proposed a merge to the peer without entering GATHER. */
+  proposedMs: number;
+  /** The sequence of the peer's ring for which this node has last renewed its ring of one. */
+  renewedForSequence: number | null;
   /** When this node began to wait for a C member to propose the peer; 0 if it has not, infinite once logged. */
   leftToOthersMs: number;
 }

@@ -14,6 +14,7 @@ const ENTRIES_AT = 56;
 const ENTRY_BYTES = 8;
 const IS_ANSWER = 1;
 const TOKEN_OVERDUE = 2;
+const NEEDS_WITNESSES = 4;
 
 /**
  * Asks a node whether it is alive, or answers that question (spec totem 2.10). On the wire it is a hold cancel for a
@@ -24,6 +25,8 @@ export interface LivenessProbe {
   readonly isAnswer: boolean;
   /** Whether the sender has waited too long for the token of `ringId`. */
   readonly tokenOverdue: boolean;
+  /** Whether the sender has evidence that a daemon has ended, which every other node has to confirm. */
+  readonly needsWitnesses: boolean;
   readonly ringId: RingId;
   /** When the question was sent, on the clock of the node that asked. An answer repeats it. */
   readonly sentMs: number;
@@ -62,6 +65,7 @@ export function decodeLivenessProbe({ view, offset, length }: ByteSpan): Livenes
     sender: view.getUint32(offset + NODE_ID_AT, true),
     isAnswer: (flags & IS_ANSWER) !== 0,
     tokenOverdue: (flags & TOKEN_OVERDUE) !== 0,
+    needsWitnesses: (flags & NEEDS_WITNESSES) !== 0,
     ringId: readRingId(view, offset + RING_ID_AT, "liveness_probe"),
     sentMs: view.getFloat64(offset + SENT_AT, true),
     failureTimeoutMs: view.getUint32(offset + FAILURE_TIMEOUT_AT, true),
@@ -75,7 +79,12 @@ export function encodeLivenessProbe(probe: LivenessProbe): Uint8Array {
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.holdCancel, 0, probe.sender);
   writeRingId(view, HEADER_BYTES, NO_RING);
-  view.setUint8(FLAGS_AT, (probe.isAnswer ? IS_ANSWER : 0) | (probe.tokenOverdue ? TOKEN_OVERDUE : 0));
+  view.setUint8(
+    FLAGS_AT,
+    (probe.isAnswer ? IS_ANSWER : 0) |
+      (probe.tokenOverdue ? TOKEN_OVERDUE : 0) |
+      (probe.needsWitnesses ? NEEDS_WITNESSES : 0),
+  );
   writeRingId(view, RING_ID_AT, probe.ringId);
   view.setFloat64(SENT_AT, probe.sentMs, true);
   view.setUint32(FAILURE_TIMEOUT_AT, probe.failureTimeoutMs, true);

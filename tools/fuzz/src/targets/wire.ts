@@ -17,6 +17,7 @@ const probes = [[], [2, 3]].map((nodeIds) =>
   wire.livenessProbe.encodeLivenessProbe({
     sender: 1,
     isAnswer: nodeIds.length > 0,
+    needsWitnesses: nodeIds.length > 1,
     tokenOverdue: nodeIds.length > 0,
     ringId: { representative: 1, sequence: 9 },
     sentMs: 1234.5,
