@@ -4,6 +4,7 @@ import { runProgram } from "@corosync/lab";
 import { cClientsCommand } from "./commands/c-clients.ts";
 import { faultsCommand } from "./commands/faults.ts";
 import { loadCommand } from "./commands/load.ts";
+import { membersCommand } from "./commands/members.ts";
 import { ringCommand } from "./commands/ring.ts";
 import { serviceCommand } from "./commands/service.ts";
 import { startupCommand } from "./commands/startup.ts";
@@ -15,6 +16,7 @@ const program = new Command("npm run bench --")
   .addCommand(throughputCommand, { isDefault: true })
   .addCommand(serviceCommand)
   .addCommand(loadCommand)
+  .addCommand(membersCommand)
   .addCommand(faultsCommand)
   .addCommand(ringCommand)
   .addCommand(cClientsCommand)

@@ -14,15 +14,12 @@ import { keepOnProcessors, usableProcessors } from "../clients/processors.ts";
 import { processorMs } from "../processor-time.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
-/**
- * The coefficient is Proxmox's. Real-time daemons that are overloaded would leave no time for their clients. At the
- * default interval of joins, 32 of our daemons on two processors cannot keep up with them, and may form no ring.
- */
-const CONFIG: ConfigOptions = {
+/** The coefficient is Proxmox's. Real-time daemons that are overloaded would leave no time for their clients. */
+export const LARGE_CLUSTER: ConfigOptions = {
   transport: "knet",
   crypto: { cipher: "aes256", hash: "sha256" },
   votequorum: true,
-  totem: { token_coefficient: 125, join: 500 },
+  totem: { token_coefficient: 125 },
   system: { priority: -10 },
 };
 const MESSAGE_BYTES = 1000;
@@ -49,7 +46,7 @@ async function measure(lab: Lab, rate: number, seconds: number) {
 
 async function measureCluster(kind: DaemonKind, nodeCount: number, seconds: number): Promise<Sample[]> {
   await using lab = await createLab(nodeCount);
-  lab.writeConfig(CONFIG);
+  lab.writeConfig(LARGE_CLUSTER);
   const nodes = lab.hosts.map((host) => host.start(kind));
   await lab.waitForRing(lab.numbers, 120_000);
   const offer = (deliveries: number) => measure(lab, deliveries / nodeCount ** 2, seconds);
