@@ -30,7 +30,9 @@ const CONNECTED_PING_MS = Number.POSITIVE_INFINITY;
 /** The number of a link's failures whose times are kept. */
 const FAILURES_KEPT = 32;
 /** With more hosts than this, they take turns in having their path MTU confirmed. */
-const CONFIRMED_HOSTS_MAX = 5;
+const FEW_HOSTS = 5;
+/** What each further host adds to the wait before a ping is repeated. All hosts repeat theirs to one that is busy. */
+const REPEAT_PER_HOST_MS = 20;
 /** The maximum length of a UDP datagram. */
 const DATAGRAM_BYTES_MAX = 65_507;
 /** For each IP version, the size of the IP and UDP headers, and the minimum MTU including those headers. */
@@ -538,6 +540,7 @@ export class KnetCore {
     const pauseMs = nowMs - this.#tickedMs - TICK_MS;
     this.#tickedMs = nowMs;
     this.#hostInTurn = [...this.#hosts.values()][Math.floor(nowMs / PROOF_INTERVAL_MS) % this.#hosts.size];
+    const repeatMs = REPEAT_PER_HOST_MS * Math.max(0, this.#hosts.size - FEW_HOSTS);
     // A change of cipher or hash changes the room that is left for data.
     this.#logMtu();
     this.#eachLink((link) => {
@@ -546,7 +549,7 @@ export class KnetCore {
       if (link.isLost(nowMs)) this.#linkDown(link);
       this.#changeMtu(link, () => link.mtu.judgeProbe());
       const hasPinged = link.answers && this.#probe(link, nowMs);
-      if (hasPinged || !link.isPingDue(nowMs)) return;
+      if (hasPinged || !link.isPingDue(nowMs, repeatMs)) return;
       this.#ping(link, true);
       if (link.connected && !link.acceptsConnected) this.#pingConnected(link);
     });
@@ -632,7 +635,7 @@ export class KnetCore {
    */
   #mayConfirmMtu({ hostId }: Link, nowMs: number): boolean {
     const host = this.#hosts.get(hostId)!;
-    return this.#hosts.size <= CONFIRMED_HOSTS_MAX || host === this.#hostInTurn || host.isBeingChecked(nowMs);
+    return this.#hosts.size <= FEW_HOSTS || host === this.#hostInTurn || host.isBeingChecked(nowMs);
   }
 
   /** @param kind the counter for this frame; answers to probes are not counted, as in C */

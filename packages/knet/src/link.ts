@@ -156,10 +156,12 @@ export class Link {
    * Whether to ping in this tick, because the interval would end before the next one. An unanswered ping is repeated at
    * once; otherwise a single lost packet would take the link down, as it does in C. A link that has never been up is
    * pinged on every tick once the host answers, so that a starting cluster gets its links quickly.
+   * @param repeatMs the least wait for an answer; at most a third of the interval applies
    */
-  isPingDue(nowMs: number): boolean {
-    if (!this.connected && this.#answers > 0 && this.counters.ups === 0) return true;
+  isPingDue(nowMs: number, repeatMs: number): boolean {
     const waitedMs = nowMs - this.#pingedMs;
+    if (this.#unanswered && waitedMs < Math.min(repeatMs, this.times.pingIntervalMs / 3)) return false;
+    if (!this.connected && this.#answers > 0 && this.counters.ups === 0) return true;
     if (this.connected && this.#unanswered && waitedMs > (2 * this.latencyUs) / 1000) return true;
     return waitedMs + TICK_MS > this.times.pingIntervalMs;
   }

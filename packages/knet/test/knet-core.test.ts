@@ -338,6 +338,23 @@ describe("links", () => {
   });
 });
 
+describe("an unanswered ping", () => {
+  it.each([
+    [6, 10],
+    [20, 5],
+  ])("among %i hosts is sent %i times in two seconds", (count, pings) => {
+    const times = { priority: 1, pingIntervalMs: 2000, pongTimeoutMs: 8000, pongCount: 2, latencySamples: 8 };
+    const network = new VirtualLinks(count, 1, { links: [{ ...times, interfaceMtuBytes: 1500 }] });
+    network.run(1000);
+    network.links[0]!.dropsTo.add(2);
+    network.run(2000);
+    const { counters } = network.host(1).core.hosts.get(2)!.links[0]!;
+    counters.clear();
+    network.run(2000);
+    expect(counters.tx.ping.packets).toBe(pings);
+  });
+});
+
 describe("the path MTU", () => {
   it.each(vectors("mtu").rows as [string, 4 | 6, number, number][])(
     "%s on IPv%d of %d carries %d bytes of a message (spec knet 7.1)",

@@ -42,6 +42,12 @@ describe("joins in a large ring (spec totem 6.2)", () => {
     expect([sentTo(9), sentTo(1)]).toEqual([10, 13]);
   });
 
+  it("are not sent for each node that starts", () => {
+    const network = new VirtualNetwork(1);
+    for (const node of ALL.map((id) => network.add(id, ALL))) node.start();
+    expect(joinsOfNode5(network, 60)(1)).toBe(6);
+  });
+
   it("go to the representative and to a node that is being excluded every 50 ms", () => {
     const network = afterCrash();
     const untilExclusionMs = TIMEOUTS.tokenTimeoutMs + TIMEOUTS.consensusMs;

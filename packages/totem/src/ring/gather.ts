@@ -69,7 +69,6 @@ export function sendJoin(core: RingCore): void {
   // The others would exclude this node because it says so itself. After its leave message that is intended.
   if (failed.includes(core.nodeId) && !failedToReceive && core.started)
     invariantViolated(`node ${core.nodeId} is on its own failed list: ${failed.join(", ")}`);
-  core.counters.memb_join_tx++;
   sendPacedJoin(
     core,
     encodeJoin({

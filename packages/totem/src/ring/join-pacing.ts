@@ -28,9 +28,9 @@ export function joinSpacingMs(core: RingCore): number {
   return Math.min(SPACING_PER_NODE_MS * furtherNodes, timeoutMs / SPACINGS_PER_TIMEOUT);
 }
 
-/** The nodes on the failed list that have not left of their own accord. */
-function excludedNodes({ gather }: RingCore): readonly number[] {
-  return gather.failed.filter((id) => !gather.leavers.has(id));
+/** The members on the failed list that have not left of their own accord, and so may still be quorate. */
+function excludedNodes({ gather, members }: RingCore): readonly number[] {
+  return gather.failed.filter((id) => members.includes(id) && !gather.leavers.has(id));
 }
 
 /** When to repeat a join. While the lists stay the same, the interval doubles from `join` to the spacing (RFC 6206). */
@@ -53,9 +53,13 @@ export function sendPacedJoin(core: RingCore, join: Uint8Array): void {
   const isDue = nowMs >= gather.joinToAllMs + joinSpacingMs(core);
   if (isDue || isNewExclusion || representative === core.nodeId) {
     gather.joinToAllMs = nowMs;
+    core.counters.memb_join_tx++;
     environment.multicastControl(join);
     return;
   }
+  // When many nodes start, the lists change once for each. The join timer sends the result.
+  if (gather.changedMs === nowMs) return;
+  core.counters.memb_join_tx++;
   // An excluded node keeps its quorum until each node that it hears has told it.
   for (const nodeId of [representative, ...excluded]) environment.sendToken(nodeId, join, join.length);
 }
