@@ -57,7 +57,7 @@ describe("joins in a large ring (spec totem 6.2)", () => {
   });
 
   it.each([[[]], [[1]], [[7, 8, 23]]])(
-    "exclude only the dead node when 30 %% are lost, with C on %j",
+    "exclude only the dead node when three in ten are lost, with C on %j",
     (cNodes) => {
       const network = afterCrash(cNodes);
       network.filter = ({ bytes }) => bytes[TYPE_AT] !== PacketType.join || network.random() > 0.3;
