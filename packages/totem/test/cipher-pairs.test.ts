@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
-import { expect, it } from "vitest";
-import { cleanups, type Node, openNodes } from "./socket-ring.ts";
+import { expect, it, onTestFinished } from "vitest";
+import { type Node, openNodes } from "./socket-ring.ts";
 
 const TOKEN_MS = 200;
 /** The number of bits to flip, one in each copy: the first, the last, and some in between. */
@@ -28,7 +28,7 @@ function altered(packet: Buffer, bit: number): Buffer {
 /** Opens a bare socket at a member's address, which receives the packets sent to all members. */
 async function listener(address: string, port: number): Promise<Socket> {
   const socket = createSocket("udp4");
-  cleanups.push(() => void socket.close());
+  onTestFinished(() => void socket.close());
   socket.bind(port, address);
   await once(socket, "listening");
   return socket;

@@ -1,6 +1,6 @@
 import { Authkey, createEnvelope, fillSystemRandom } from "@corosync/crypto";
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, vi, onTestFinished } from "vitest";
 import {
   createMemoryNetwork,
   createRing,
@@ -10,7 +10,7 @@ import {
   udp,
   udpu,
 } from "../src/index.ts";
-import { cleanups, freePort } from "./socket-ring.ts";
+import { freePort } from "./socket-ring.ts";
 
 const SETTINGS: TotemSettings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
 const member = (nodeId: number, network = "10.0.0") => ({ nodeId, addresses: [`${network}.${nodeId}`] });
@@ -23,7 +23,7 @@ async function open(
 ): Promise<JoinedRing> {
   const members = listed.map((id) => member(id, network));
   const ring = await createRing({ nodeId, members, transport, settings: SETTINGS });
-  cleanups.push(() => ring.close());
+  onTestFinished(() => ring.close());
   return ring;
 }
 

@@ -1,9 +1,8 @@
 import { getEventListeners } from "node:events";
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { createMemoryNetwork, createRing, type JoinedRing, type OpenTransport } from "../src/index.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
-import { cleanups } from "./socket-ring.ts";
 
 const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
 
@@ -13,7 +12,7 @@ async function openTwo(
   const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [""] }));
   const open = async (nodeId: number): Promise<JoinedRing> => {
     const ring = await createRing({ nodeId, members, transport, settings });
-    cleanups.push(() => ring.close());
+    onTestFinished(() => ring.close());
     return ring;
   };
   const [one, two] = await Promise.all([open(1), open(2)]);

@@ -2,7 +2,7 @@ import { CRYPTO_LIBRARIES } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createRing, knet, type OpenTransport, udpu } from "../src/index.ts";
-import { cleanups, envelope, freePort, openTransport } from "./socket-ring.ts";
+import { envelope, freePort, openTransport } from "./socket-ring.ts";
 
 const [SECRET, OTHER] = ["s".repeat(32), "o".repeat(32)];
 const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
@@ -19,7 +19,7 @@ describe("createRing with a secret", () => {
     const transport = TRANSPORTS[name]!(await freePort("127.0.0.1"));
     const open = async (nodeId: number, options: { secret?: string | string[] }) => {
       const ring = await createRing({ nodeId, members, transport, settings, ...options });
-      cleanups.push(() => ring.close());
+      onTestFinished(() => ring.close());
       return ring;
     };
     const strangers = [await open(3, { secret: OTHER }), await open(4, {})];

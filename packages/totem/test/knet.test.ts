@@ -3,10 +3,10 @@ import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "
 import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { knet, openTotem, type TotemDriver, totemConfig } from "../src/index.ts";
 import type { KnetTransport } from "../src/transport/knet.ts";
-import { cleanups, freePort } from "./socket-ring.ts";
+import { freePort } from "./socket-ring.ts";
 
 const openDatagramSocket = (await loadNative())?.openDatagramSocket ?? null;
 
@@ -61,7 +61,7 @@ async function openNodes(
       log: (_level, text) => logs.push(text),
       onFatal: ({ message }) => logs.push(message),
     });
-    cleanups.push(() => driver.close());
+    onTestFinished(() => driver.close());
     const { groups } = driver.totem;
     const group = groups.join("a", {
       deliver: (_, message) => messages.push(Buffer.from(message.copy()).toString()),

@@ -1,14 +1,14 @@
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, vi, onTestFinished } from "vitest";
 import { knet, type Member, type OpenTransport, totemConfig, udp, udpu } from "../src/index.ts";
 import { HEADER_BYTES, NODE_ID_AT } from "../src/wire/header.ts";
-import { cleanups, freePort, MULTICAST_GROUP, openDatagramSocket, SOCKET_KINDS } from "./socket-ring.ts";
+import { freePort, MULTICAST_GROUP, openDatagramSocket, SOCKET_KINDS } from "./socket-ring.ts";
 
 const ADDRESS = `127.${20 + (process.pid % 200)}.251.1`;
 
 async function openEnd(open: OpenTransport, nodeId: number, members: readonly Member[]) {
   const transport = await open({ nodeId, members, config: totemConfig(members.length), log: () => {} });
-  cleanups.push(() => transport.close());
+  onTestFinished(() => transport.close());
   const senders: number[] = [];
   const suspect = vi.fn();
   const unlisted = vi.fn();

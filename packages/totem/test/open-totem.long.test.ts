@@ -4,10 +4,9 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { openTotem, RingIdFile, totemConfig, udpu } from "../src/index.ts";
 import {
-  cleanups,
   envelope,
   freePort,
   MULTICAST_GROUP,
@@ -66,7 +65,7 @@ describe("openTotem", () => {
     const { nodes, port, network } = await openNodes(1, () => null, { configured: 2 });
     await waitFor(() => nodes[0]!.totem.state === "operational");
     const socket = createSocket("udp4");
-    cleanups.push(() => void socket.close());
+    onTestFinished(() => void socket.close());
     socket.bind(0, `${network}.2`);
     await once(socket, "listening");
     for (let i = 0; i < 50; i++) socket.send(Buffer.alloc(i, i), port, `${network}.1`);
@@ -81,7 +80,7 @@ describe("openTotem", () => {
   it("ignores packets from addresses that are not members", async () => {
     const { nodes, port, network } = await openNodes(1, () => null);
     const socket = createSocket("udp4");
-    cleanups.push(() => void socket.close());
+    onTestFinished(() => void socket.close());
     socket.bind(0, `${network}.77`);
     await once(socket, "listening");
     socket.send(Buffer.alloc(60, 1), port, `${network}.1`);
@@ -106,7 +105,7 @@ describe("openTotem", () => {
     const { nodes, port, network } = await openNodes(1, () => null, { transport: "udp" });
     await waitFor(() => nodes[0]!.totem.state === "operational");
     const socket = createSocket("udp4");
-    cleanups.push(() => void socket.close());
+    onTestFinished(() => void socket.close());
     socket.bind(0, `${network}.77`);
     await once(socket, "listening");
     socket.setMulticastInterface(`${network}.77`);
@@ -117,7 +116,7 @@ describe("openTotem", () => {
 
   it("forms an encrypted ring of one on an IPv6 address", async () => {
     const directory = mkdtempSync(join(tmpdir(), "totem-"));
-    cleanups.push(() => rmSync(directory, { recursive: true }));
+    onTestFinished(() => rmSync(directory, { recursive: true }));
     const driver = await openTotem({
       transport: udpu({ port: await freePort("::1"), envelope: envelope(1) }),
       config: totemConfig(1),
@@ -127,7 +126,7 @@ describe("openTotem", () => {
       log: () => {},
       onFatal: () => {},
     });
-    cleanups.push(() => driver.close());
+    onTestFinished(() => driver.close());
     driver.start();
     const { totem } = driver;
     await waitFor(() => totem.state === "operational");

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { ByteSpan } from "@corosync/codec";
 import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { loadNative } from "@corosync/native";
-import { afterEach } from "vitest";
+import { onTestFinished } from "vitest";
 import {
   type Member,
   type OpenTransport,
@@ -21,12 +21,6 @@ import {
   udp,
   udpu,
 } from "../src/index.ts";
-
-/** Run after the test, newest first. */
-export const cleanups: (() => Promise<void> | void)[] = [];
-afterEach(async () => {
-  for (const cleanup of cleanups.splice(0).reverse()) await cleanup();
-});
 
 export function envelope(keyByte: number): PacketEnvelope {
   const key = new Authkey(new Uint8Array(128).fill(keyByte));
@@ -97,7 +91,7 @@ export async function openNodes(
     addresses: [`${network}.${i + 1}`],
   }));
   const directory = mkdtempSync(join(tmpdir(), "totem-"));
-  cleanups.push(() => rmSync(directory, { recursive: true }));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
   const batches = (i: number) => sockets === "native" || (sockets === "both" && i % 2 === 0);
   /** Opens node `i + 1`, optionally with a member list of its own. */
   const openNode = async (
@@ -120,7 +114,7 @@ export async function openNodes(
       log: (level, text) => logs.push(`${level} ${text}`),
       onFatal: ({ message }) => logs.push(`fatal ${message}`),
     });
-    cleanups.push(() => driver.close());
+    onTestFinished(() => driver.close());
     const { totem } = driver;
     const group = totem.groups.join("a", {
       deliver: (_, message) => messages.push(Buffer.from(message.copy()).toString()),

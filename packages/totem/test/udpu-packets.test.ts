@@ -1,17 +1,17 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it, vi } from "vitest";
+import { describe, expect, it, vi, onTestFinished } from "vitest";
 import { totemConfig, udpu } from "../src/index.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { encodeOutOfBand } from "../src/wire/out-of-band.ts";
-import { cleanups, envelope, openNodes, SOCKET_KINDS } from "./socket-ring.ts";
+import { envelope, openNodes, SOCKET_KINDS } from "./socket-ring.ts";
 
 /** Opens a bare socket in place of a configured node. `types` lists the types of the packets that it receives. */
 async function silentMember(address: string, port: number) {
   const types: number[] = [];
   const socket = createSocket("udp4");
-  cleanups.push(() => void socket.close());
+  onTestFinished(() => void socket.close());
   socket.on("message", (bytes) => types.push(bytes[TYPE_AT]!));
   socket.bind(port, address);
   await once(socket, "listening");
@@ -85,7 +85,7 @@ it("passes on only the out-of-band datagrams of an unlisted address with hearsAl
   await nodes[0]!.driver.close();
   const input = { nodeId: 1, members, config: totemConfig(1), log: vi.fn() };
   const transport = await udpu({ port, hearsAll: true })(input);
-  cleanups.push(() => transport.close());
+  onTestFinished(() => transport.close());
   const lengths: number[] = [];
   const ignored = {
     refused: vi.fn(),
