@@ -59,7 +59,9 @@ function saveLogs(test: RunnerTask, unfinished: readonly Error[]): void {
   mkdirSync(LOGS_FOLDER, { recursive: true });
   const folder = mkdtempSync(join(LOGS_FOLDER, `${basename(test.file.name)}-`));
 
-  const errors = (test.result?.errors ?? []).map(({ message, stack, diff = "" }) => `${message}\n${stack}\n${diff}`);
+  const errors = (test.result?.errors ?? []).map(
+    ({ message, stack, diff = "" }) => `${message}\n${stack}\n${diff}`,
+  );
   const waits = unfinished.map(({ stack, cause = "" }) => `${stack}\n${cause}`);
   const failure = [test.fullName, `TEST_SEED=${process.env["TEST_SEED"]}`, ...errors, ...waits];
   writeFileSync(join(folder, "failure.txt"), `${failure.join("\n\n")}\n`);

@@ -9,7 +9,8 @@ describe("reconnect delays", () => {
 
   it("are shortened at random by up to half", () => {
     const backOff = new BackOff({ initialMs: 10 }, () => 0);
-    expect([backOff.next(), backOff.next()]).toEqual([5, 10]);
+    expect(backOff.next()).toBe(5);
+    expect(backOff.next()).toBe(10);
   });
 
   it("get a consistent default when only one limit is given", () => {

@@ -39,11 +39,16 @@ const EAGAIN = -11;
 const EACCES = -13;
 
 describe("connect", () => {
-  it("shares one connection for requests and closes it with the cluster", async () => {
+  it("shares one connection for requests", async () => {
     const service = new NodeIdService();
-    const cluster = await connect({ open: service.open });
+    await using cluster = await connect({ open: service.open });
     expect(await Promise.all([cluster.cpg.localNodeId(), cluster.cpg.localNodeId()])).toEqual([42, 42]);
     expect(service.opened).toBe(1);
+  });
+
+  it("closes its connection with the cluster", async () => {
+    const service = new NodeIdService();
+    const cluster = await connect({ open: service.open });
     await cluster.close();
     expect(service.closed).toBe(1);
     await expect(cluster.cpg.localNodeId()).rejects.toThrow("CS_ERR_");
@@ -57,11 +62,15 @@ describe("connect", () => {
     );
   });
 
-  it("waits for an executive that does not accept clients yet, unless waitUntilReady is false", async () => {
+  it("waits for an executive that does not accept clients yet", async () => {
     const service = new NodeIdService();
     service.refusals.push(EAGAIN, EAGAIN);
     await using cluster = await connect({ open: service.open });
     expect(await cluster.cpg.localNodeId()).toBe(42);
+  });
+
+  it("does not wait if waitUntilReady is false", async () => {
+    const service = new NodeIdService();
     service.refusals.push(EAGAIN);
     await expect(connect({ open: service.open, waitUntilReady: false })).rejects.toMatchObject({
       code: "CS_ERR_TRY_AGAIN",

@@ -8,7 +8,7 @@ import { DaemonRing } from "./daemon-ring.ts";
 
 const README = readFileSync(new URL("../README.md", import.meta.url), "utf8");
 
-it("starts a load, unless the signal has aborted", async () => {
+it("starts no load if the signal has aborted", async () => {
   const ring = new DaemonRing([]);
   const node = ring.start(1, createCmapEngine(), createPloadEngine({ endHard: () => undefined }));
   ring.form(1);
@@ -16,6 +16,13 @@ it("starts a load, unless the signal has aborted", async () => {
   const aborted = cluster.pload.start({ count: 4, signal: AbortSignal.abort(new Error("enough")) });
   await expect(aborted).rejects.toThrow("enough");
   expect(node.log.splice(0)).not.toContain("warning Starting pload!");
+});
+
+it("starts a load", async () => {
+  const ring = new DaemonRing([]);
+  const node = ring.start(1, createCmapEngine(), createPloadEngine({ endHard: () => undefined }));
+  ring.form(1);
+  await using cluster = await connect({ open: node.open });
   await cluster.pload.start({ count: 3, bytes: 100 });
   expect(node.log.splice(0)).toContain("info node 1 starts a load of 3 messages of 100 bytes");
 });

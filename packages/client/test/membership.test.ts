@@ -44,7 +44,8 @@ async function take(membership: Membership, count: number): Promise<string[]> {
 describe("membership events", () => {
   it("follow the documented order, and groups the order in which they were given", async () => {
     const ring = new DaemonRing([1, 2]);
-    const [here, there] = [ring.start(1), ring.start(2)];
+    const here = ring.start(1);
+    const there = ring.start(2);
     ring.form(1, 2);
     const cluster = await connected({ open: here.open });
     const other = await connected({ open: there.open });

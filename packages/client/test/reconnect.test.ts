@@ -9,16 +9,16 @@ const FAST = { initialMs: 1, maxMs: 4 };
 const EAGAIN = -11;
 const EACCES = -13;
 
-interface Number {
+interface NumberEvent {
   readonly type: "number";
   readonly value: number;
 }
 
 /** A subscription to the numbers that the executive sends. */
-const numbers: ServiceClient<ReturnType<typeof subscribe<Number>>> = {
+const numbers: ServiceClient<ReturnType<typeof subscribe<NumberEvent>>> = {
   ipcName: "numbers",
   createClient: (connector) =>
-    subscribe<Number>(connector, {
+    subscribe<NumberEvent>(connector, {
       start: async (connection, signal) => {
         await ask(connection, encodeBareRequest(0), "numbers start", signal);
       },
@@ -48,7 +48,7 @@ function nextEvent(cluster: Cluster, type: "disconnected" | "reconnected"): Prom
 }
 
 async function take(
-  subscription: Subscription<SubscriptionEvent<Number>>,
+  subscription: Subscription<SubscriptionEvent<NumberEvent>>,
   count: number,
 ): Promise<unknown[]> {
   const seen: unknown[] = [];
@@ -63,7 +63,8 @@ describe("a cluster that reconnects", () => {
   it("emits disconnected and reconnected, and serves requests again", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
-    expect([await cluster.cpg.localNodeId(), cluster.connected]).toEqual([1, true]);
+    expect(await cluster.cpg.localNodeId()).toBe(1);
+    expect(cluster.connected).toBe(true);
     const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
@@ -72,7 +73,8 @@ describe("a cluster that reconnects", () => {
     const back = nextEvent(cluster, "reconnected");
     executive.start();
     await back;
-    expect([await cluster.cpg.localNodeId(), cluster.connected]).toEqual([2, true]);
+    expect(await cluster.cpg.localNodeId()).toBe(2);
+    expect(cluster.connected).toBe(true);
   });
 
   it("holds a request until the executive is back or the signal aborts", async () => {
@@ -190,10 +192,10 @@ describe("a cluster that reconnects", () => {
     const cluster = await connect({ open: executive.open, reconnect: { initialMs: 100, maxMs: 100 } });
     clusters.push(cluster);
     let refuses = false;
-    const stubborn: ServiceClient<ReturnType<typeof subscribe<Number>>> = {
+    const stubborn: ServiceClient<ReturnType<typeof subscribe<NumberEvent>>> = {
       ipcName: "numbers",
       createClient: (connector) =>
-        subscribe<Number>(connector, {
+        subscribe<NumberEvent>(connector, {
           start: () => (refuses ? Promise.reject(new CsError("CS_ERR_EXIST", "start")) : Promise.resolve()),
           decode: () => null,
         }),
@@ -224,7 +226,8 @@ describe("a cluster that reconnects", () => {
     const asking = cluster.cpg.localNodeId();
     await cluster.close();
     await expect(asking).rejects.toMatchObject({ code: "CS_ERR_BAD_HANDLE" });
-    expect([await subscription.closed, cluster.connected]).toEqual([null, false]);
+    expect(await subscription.closed).toBeNull();
+    expect(cluster.connected).toBe(false);
     await expect(cluster.service(numbers)).rejects.toMatchObject({ code: "CS_ERR_BAD_HANDLE" });
   });
 
@@ -255,7 +258,8 @@ describe("a cluster that does not reconnect", () => {
     await expect(take(subscription, 1)).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
     expect(await subscription.closed).toBeInstanceOf(CsError);
     executive.start();
-    expect([await cluster.cpg.localNodeId(), cluster.connected]).toEqual([2, true]);
+    expect(await cluster.cpg.localNodeId()).toBe(2);
+    expect(cluster.connected).toBe(true);
   });
 });
 

@@ -34,11 +34,14 @@ function isAsInC(configCase: ConfigCase): boolean {
 }
 
 describe("the recorded configurations", () => {
-  it("give the C daemon's results, except for documented differences", () => {
+  it("give the C daemon's results, except for the known differences", () => {
     const differing = configCases.filter((configCase) => !isAsInC(configCase)).map(({ id }) => id);
     const same = configCases.length - differing.length;
     console.log(`${same} of ${configCases.length} configurations as in C, ${differing.length} as documented`);
     expect(differing.sort()).toEqual(Object.keys(knownDifferences).sort());
+  });
+
+  it("differ from C only in ways that are documented", () => {
     const documentation = readFileSync(COMPATIBILITY, "utf8");
     for (const { documented } of Object.values(knownDifferences)) {
       expect(documentation).toContain(`\n| ${documented}`);

@@ -120,10 +120,13 @@ sytem {
     ]);
   });
 
-  it("names the unclosed section, and the name and addresses of this host", () => {
+  it("names the unclosed section", () => {
     expect(findingsIn("totem {\n\nlogging {\n}\n").at(0)?.reason).toContain(
       "The section totem, opened on line 1, is never closed.",
     );
+  });
+
+  it("gives the name and addresses of a host that is not in the nodelist", () => {
     const nobody = findingsIn(`totem {\nversion: 2\n}\n${NODELIST.replace("10.66.0.1", "10.66.0.9")}`);
     expect(nobody[0]?.reason).toContain("is called g1");
     expect(nobody[0]?.reason).toContain("10.66.0.1, 10.66.1.1");
@@ -182,9 +185,13 @@ sytem {
       expect(one?.reason).toContain("A # begins a comment only at the start of a line");
   });
 
-  it("accepts the keys of pcs, and suggests nodeid for id", () => {
+  it("accepts the keys of pcs", () => {
     const text = `totem {\nversion: 2\ntransport: udpu\ncluster_uuid: 0123abcd\n}\n${NODELIST}`;
     expect(findingsIn(text)).toEqual([]);
+  });
+
+  it("suggests nodeid for id", () => {
+    const text = `totem {\nversion: 2\ntransport: udpu\ncluster_uuid: 0123abcd\n}\n${NODELIST}`;
     expect(short(findingsIn(text.replace("nodeid", "id")))).toEqual([
       "warning 9:1+2: unknown key nodelist.node.0.id -> nodeid",
     ]);
@@ -250,17 +257,18 @@ sytem {
     expect(findingsIn(`${better}${NODELIST}`).filter((one) => one.line === 3)).toEqual([]);
   });
 
-  it("shows the lines of the nodes that are at fault", () => {
-    const second = (lines: string) => NODELIST.replace(/}\n$/, `node {\nnodeid: 2\n${lines}\n}\n}\n`);
-    const shown = (nodes: string) => {
-      const found = findingsIn(`totem {\nversion: 2\n}\n${nodes}`).filter((one) => one.severity === "error");
-      return found.map(({ text, line, source, reason }) => [
-        text.split(" ").slice(0, 3).join(" "),
-        line,
-        source,
-        reason,
-      ]);
-    };
+  const second = (lines: string) => NODELIST.replace(/}\n$/, `node {\nnodeid: 2\n${lines}\n}\n}\n`);
+  const shown = (nodes: string) => {
+    const found = findingsIn(`totem {\nversion: 2\n}\n${nodes}`).filter((one) => one.severity === "error");
+    return found.map(({ text, line, source, reason }) => [
+      text.split(" ").slice(0, 3).join(" "),
+      line,
+      source,
+      reason,
+    ]);
+  };
+
+  it("shows the addresses of all nodes if none is this host", () => {
     const otherHosts = second("ring0_addr: 10.66.0.8").replace("10.66.0.1", "10.66.0.9");
     expect(shown(otherHosts)).toEqual([
       [
@@ -275,6 +283,9 @@ sytem {
     expect(shown(second("ring0_addr: localhost").replace("10.66.0.1", "fd66::9")).join()).toContain(
       "ring0_addr localhost (line 11, resolves to 127.0.0.1)",
     );
+  });
+
+  it("shows the nodes whose address families differ", () => {
     expect(shown(second("ring0_addr: fd66::9"))).toEqual([
       [
         "Nodes for link",
@@ -283,6 +294,9 @@ sytem {
         expect.stringContaining("ring0_addr 10.66.0.1 (line 6), ring0_addr fd66::9 (line 11)."),
       ],
     ]);
+  });
+
+  it("shows the node that has several links but no name", () => {
     const links = second("name: g2\nring0_addr: 10.66.0.2\nring1_addr: 10.66.1.2").replace(
       "nodeid: 1",
       "nodeid: 1\nring1_addr: 10.66.1.1",
@@ -315,20 +329,37 @@ sytem {
     expect(short(found)).toEqual(["note 8:1+12: unknown key nodelist.node.0.datacenterid"]);
   });
 
-  it("truncates a long line, and handles arbitrary bytes", () => {
-    const long = findingsIn(`# ${"x".repeat(1 << 20)}\n\xff\xfe: 1\n`);
-    expect(long[0]).toMatchObject({ line: 1, column: 511, length: 1, text: "Line too long" });
-    expect(long[1]?.text).toContain("Can't store key");
+  it("points at the first character beyond the limit of a line", () => {
+    const [finding] = findingsIn(`# ${"x".repeat(1 << 20)}\n`);
+    expect(finding).toMatchObject({ line: 1, column: 511, length: 1, text: "Line too long" });
+  });
+
+  it("reports a key name that is not ASCII", () => {
+    expect(findingsIn("\xff\xfe: 1\n")[0]?.text).toContain("Can't store key");
   });
 
   it("finds an error exactly where the daemon does, in any file", () => {
     const lines = fc.constantFrom(
-      ..."totem {|}|version: 2|token: 5|token: x|transport: udp|transport: knet|nodelist {|node {|nodeid: 1|logging {".split(
-        "|",
-      ),
-      ..."ring0_addr: 10.66.0.1|ring0_addr: nowhere|ring9_addr: 1|interface {|bindnetaddr: 10.66.0.0|{|a b: c|debug: x|".split(
-        "|",
-      ),
+      "totem {",
+      "}",
+      "version: 2",
+      "token: 5",
+      "token: x",
+      "transport: udp",
+      "transport: knet",
+      "nodelist {",
+      "node {",
+      "nodeid: 1",
+      "logging {",
+      "ring0_addr: 10.66.0.1",
+      "ring0_addr: nowhere",
+      "ring9_addr: 1",
+      "interface {",
+      "bindnetaddr: 10.66.0.0",
+      "{",
+      "a b: c",
+      "debug: x",
+      "",
     );
     fc.assert(
       fc.property(fc.array(lines, { maxLength: 30 }), (chosen) => {

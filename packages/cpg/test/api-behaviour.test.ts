@@ -3,6 +3,7 @@ import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR, type CpgBehaviour, protocol } from "@co
 import { encodeRequest } from "@corosync/service";
 import { afterAll, describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
+import { BUSY, NOT_EXIST, OK } from "./result-codes.ts";
 
 interface Row {
   readonly step: string;
@@ -63,7 +64,7 @@ describe("responses match those of C", () => {
     const client = new CpgNode().client(5);
     expect(client.leave("g")).toBe(recorded("fresh", "cpg_leave"));
     expect(client.mcast(nameBytes("x"))).toBeNull(); // accepted, then logged and dropped
-    expect(recorded("fresh", "cpg_mcast_joined")).toBe(1);
+    expect(recorded("fresh", "cpg_mcast_joined")).toBe(OK);
     const request = encodeRequest(REQUEST_ID.membershipGet, protocol.membershipGetRequest, {
       name: nameBytes("h"),
     });
@@ -104,10 +105,10 @@ describe("responses match those of C", () => {
       client.leave("g");
       node.flush();
       expect(client.leave("g")).toBe(recorded(after, "cpg_leave"));
-      if (behaviour === CPG_BEHAVIOUR) expect(client.join("g")).toBe(1);
+      if (behaviour === CPG_BEHAVIOUR) expect(client.join("g")).toBe(OK);
       else {
         expect(client.join("g")).toBe(recorded(after, "cpg_join(g)"));
-        expect(client.join("h")).toBe(10); // libcpg retries forever on this error
+        expect(client.join("h")).toBe(BUSY); // libcpg retries forever on this error
         expect(recorded(after, "cpg_join(h)")).toBeNull();
       }
     }
@@ -116,7 +117,7 @@ describe("responses match those of C", () => {
   it("for a leave of another group: identical with C's behaviour, refused with ours (D2)", () => {
     const answer = recorded("cpg_leave with another", "cpg_leave(h) while joined to g");
     expect(joined(C_CPG_BEHAVIOUR).client.leave("h")).toBe(answer);
-    expect(joined().client.leave("h")).toBe(12);
+    expect(joined().client.leave("h")).toBe(NOT_EXIST);
   });
 
   it("for invalid and exhausted iterations", () => {
@@ -126,10 +127,10 @@ describe("responses match those of C", () => {
         encodeRequest(REQUEST_ID.iterationInitialize, protocol.iterationInitializeRequest, { type }),
       );
     expect(open(7)).toBe(recorded("bad handles", "cpg_iteration_initialize(7)"));
-    expect(open(ITERATION_TYPE.all)).toBe(1);
+    expect(open(ITERATION_TYPE.all)).toBe(OK);
     const { handle } = protocol.iterationInitializeResponse.decode(client.responses.at(-1)!.copy());
     const next = encodeRequest(REQUEST_ID.iterationNext, protocol.iterationRequest, { handle });
-    expect(client.request(next)).toBe(1);
+    expect(client.request(next)).toBe(OK);
     expect(client.request(next)).toBe(recorded("bad handles", "cpg_iteration_next at the end"));
   });
 });

@@ -5,6 +5,7 @@ import { protocol } from "@corosync/cpg/internal";
 import { CsError, soleConnection } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { FakeConnection } from "./fake-connection.ts";
+import { BUSY, EXIST, INTERRUPT, OK, TOO_BIG, TRY_AGAIN } from "./result-codes.ts";
 
 const { PARTIAL_TYPE, REQUEST_ID } = protocol;
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text));
@@ -31,7 +32,8 @@ describe("a join", () => {
       pid: 5,
       flags: 1,
     });
-    expect([group.nodeId, group.pid]).toEqual([1, 5]);
+    expect(group.nodeId).toBe(1);
+    expect(group.pid).toBe(5);
     expect(await take(group, 1)).toEqual([
       {
         type: "membership",
@@ -44,18 +46,21 @@ describe("a join", () => {
 
   it("is retried while a former process is leaving", async () => {
     const connection = new FakeConnection();
-    connection.errors.set(REQUEST_ID.join, [6, 10, 1]);
+    connection.errors.set(REQUEST_ID.join, [TRY_AGAIN, BUSY, OK]);
     await CpgGroup.join(soleConnection(connection), "g", { pid: 5 });
     expect(connection.requests.filter(({ id }) => id === REQUEST_ID.join)).toHaveLength(3);
   });
 
   it("fails with the executive's error and closes the connection", async () => {
     const connection = new FakeConnection();
-    connection.errors.set(REQUEST_ID.join, [14]);
+    connection.errors.set(REQUEST_ID.join, [EXIST]);
     await expect(CpgGroup.join(soleConnection(connection), "g", { pid: 5 })).rejects.toMatchObject({
       code: "CS_ERR_EXIST",
     });
     expect(connection.closing).toBe(true);
+  });
+
+  it("refuses a name that is too long without asking the executive", async () => {
     const other = new FakeConnection();
     await expect(CpgGroup.join(soleConnection(other), "x".repeat(129), { pid: 5 })).rejects.toThrow(
       "CS_ERR_NAME_TOO_LONG",
@@ -67,7 +72,7 @@ describe("a join", () => {
     const connection = new FakeConnection();
     connection.errors.set(
       REQUEST_ID.join,
-      Array.from({ length: 500 }, () => 6),
+      Array.from({ length: 500 }, () => TRY_AGAIN),
     );
     const abort = new AbortController();
     const joining = CpgGroup.join(soleConnection(connection), "g", { pid: 5, signal: abort.signal });
@@ -168,7 +173,7 @@ describe("multicast", () => {
 
   it("retries a fragment when the queue is full, and a message that a group change interrupted", async () => {
     const { connection, group } = await joined();
-    connection.errors.set(REQUEST_ID.partialMcast, [1, 6, 16, 1, 1]);
+    connection.errors.set(REQUEST_ID.partialMcast, [OK, TRY_AGAIN, INTERRUPT, OK, OK]);
     await group.multicast(new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1));
     const types = connection.requests
       .filter(({ id }) => id === REQUEST_ID.partialMcast)
@@ -180,10 +185,10 @@ describe("multicast", () => {
   it("can abort a long message before its last fragment, but not after", async () => {
     const { first, last } = PARTIAL_TYPE;
     const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
-    for (const [abortedAt, isSent, sent] of [
+    for (const { abortedAt, isSent, sent } of [
       // Receivers drop an incomplete message when the next one begins, here an empty one.
-      [1, false, [`${first} of ${long.length}`, `${first} of 0`]],
-      [2, true, [`${first} of ${long.length}`, `${last} of ${long.length}`]],
+      { abortedAt: 1, isSent: false, sent: [`${first} of ${long.length}`, `${first} of 0`] },
+      { abortedAt: 2, isSent: true, sent: [`${first} of ${long.length}`, `${last} of ${long.length}`] },
     ] as const) {
       const { connection, group } = await joined();
       const abort = new AbortController();
@@ -202,14 +207,19 @@ describe("multicast", () => {
     }
   });
 
-  it("fails on other errors, and after too many group changes", async () => {
+  it("fails with the executive's error for a fragment", async () => {
     const { connection, group } = await joined();
     const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
-    connection.errors.set(REQUEST_ID.partialMcast, [26]);
+    connection.errors.set(REQUEST_ID.partialMcast, [TOO_BIG]);
     await expect(group.multicast(long)).rejects.toThrow("CS_ERR_TOO_BIG");
+  });
+
+  it("fails after too many group changes", async () => {
+    const { connection, group } = await joined();
+    const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
     connection.errors.set(
       REQUEST_ID.partialMcast,
-      Array.from({ length: 16 }, () => 16),
+      Array.from({ length: 16 }, () => INTERRUPT),
     );
     await expect(group.multicast(long)).rejects.toThrow("CS_ERR_INTERRUPT");
   });
@@ -261,7 +271,7 @@ describe("events", () => {
     await expect(take(group, 1)).rejects.toThrow("CS_ERR_INVALID_PARAM");
   });
 
-  it("are reassembled per sender, and inconsistent fragments are dropped", async () => {
+  it("are reassembled per sender", async () => {
     const { connection, group } = await joined();
     await take(group, 1);
     const { first, continued, last } = PARTIAL_TYPE;
@@ -273,12 +283,23 @@ describe("events", () => {
     connection.fragment(100, last, 4, bytes("d"));
     const texts = (await take(group, 2)).map((e) => (e.type === "message" ? `${Buffer.from(e.data)}` : ""));
     expect(texts).toEqual(["AB", "abcd"]);
+  });
+
+  it("in inconsistent fragments are dropped and counted", async () => {
+    const { connection, group } = await joined();
+    const { first, last } = PARTIAL_TYPE;
     connection.fragment(100, first, 2, bytes("abc")); // more than announced
     connection.fragment(100, first, 4, bytes("a"));
     connection.fragment(100, last, 4, bytes("b")); // less than announced
     connection.fragment(100, first, 2, bytes("a"));
     connection.fragment(100, last, 3, bytes("b")); // another message
     expect(group.malformedEvents).toBe(3);
+  });
+
+  it("in fragments are dropped when their sender leaves", async () => {
+    const { connection, group } = await joined();
+    await take(group, 1);
+    const { first, last } = PARTIAL_TYPE;
     connection.fragment(100, first, 2, bytes("a"));
     connection.change([5], [100], []);
     connection.fragment(100, last, 2, bytes("b")); // of a process that left
@@ -327,7 +348,7 @@ describe("events", () => {
 
   it("of the ring are ignored before the process's own join", async () => {
     const connection = new FakeConnection();
-    connection.errors.set(REQUEST_ID.join, [6]); // leaves time for an event before the join
+    connection.errors.set(REQUEST_ID.join, [TRY_AGAIN]); // leaves time for an event before the join
     const joining = CpgGroup.join(soleConnection(connection), "g", { pid: 5 });
     await nextTurn();
     const ring = new Uint8Array(protocol.totemConfchgLength(1));

@@ -55,8 +55,12 @@ export class CpgTestClient extends TestClient {
     if (id === protocol.EVENT_ID.totemConfchg) return `totem ${protocol.decodeTotemConfchg(bytes).members}`;
     if (id !== protocol.EVENT_ID.confchg) return `event ${id} of ${size}`;
     const { members, left, joined } = protocol.decodeConfchg(bytes);
-    const list = (entries: typeof left) => entries.map((p) => `${p.nodeId}:${p.pid}/${p.reason}`);
-    return `m ${list(members)} l ${list(left)} j ${list(joined)}`;
+    const reasonName = (reason: number) =>
+      Object.entries(protocol.REASON).find(([, code]) => code === reason)?.[0];
+    const changes = (entries: typeof left) =>
+      entries.map(({ nodeId, pid, reason }) => `${nodeId}:${pid} ${reasonName(reason)}`);
+    const addresses = members.map(({ nodeId, pid }) => `${nodeId}:${pid}`);
+    return `members [${addresses}] left [${changes(left)}] joined [${changes(joined)}]`;
   }
 }
 
@@ -78,6 +82,14 @@ export class CpgNode extends TestNode {
   /** A join or leave of a process on another node. */
   remote(nodeId: number, fn: number, group: string, pid: number, reason: number): void {
     this.receive(nodeId, fn, protocol.procChange.encode({ name: nameBytes(group), pid, reason }));
+  }
+
+  /** A client whose join of the group has been delivered. */
+  member(pid: number, group: string): CpgTestClient {
+    const client = this.client(pid);
+    client.join(group);
+    this.flush();
+    return client;
   }
 
   client(pid: number, library?: "libqb"): CpgTestClient {

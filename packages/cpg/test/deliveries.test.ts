@@ -2,23 +2,14 @@ import { protocol } from "@corosync/cpg/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
+import { INTERRUPT, INVALID_PARAM, OK } from "./result-codes.ts";
 
 const { PARTIAL_TYPE, REASON, RING_FN } = protocol;
-const OK = 1;
-const INVALID_PARAM = 7;
-const INTERRUPT = 16;
-
-function joined(node: CpgNode, pid: number, group: string): CpgTestClient {
-  const client = node.client(pid);
-  client.join(group);
-  node.flush();
-  return client;
-}
 
 describe("messages", () => {
   it("match the declared layouts on the ring and to clients, at every size", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "group");
+    const client = node.member(5, "group");
     for (const size of [0, 1, 47, 48, 49, 500, protocol.MAX_ATOMIC_MESSAGE_BYTES]) {
       const data = Uint8Array.from({ length: size }, (_, i) => i & 0xff);
       expect(client.mcast(data)).toBeNull();
@@ -34,9 +25,9 @@ describe("messages", () => {
     }
   });
 
-  it("in fragments match them too, and a group change interrupts them (4.8)", () => {
+  it("in fragments match the declared layout", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     const data = nameBytes("fragment");
     expect(client.partial(PARTIAL_TYPE.first, 20, data)).toBe(OK);
     node.flush();
@@ -45,18 +36,31 @@ describe("messages", () => {
     const expected = protocol.partialDeliverHeader.encode(fields, 8);
     expected.set(data, 200);
     expect(event.subarray(24)).toEqual(expected.subarray(24));
+  });
+
+  it("in fragments are interrupted by a group change, and can begin again (4.8)", () => {
+    const node = new CpgNode();
+    const client = node.member(5, "g");
+    const data = nameBytes("fragment");
+    client.partial(PARTIAL_TYPE.first, 20, data);
     expect(client.partial(PARTIAL_TYPE.continued, 20, data)).toBe(OK);
     node.remote(2, RING_FN.procJoin, "g", 7, REASON.join);
     expect(client.partial(PARTIAL_TYPE.last, 20, data)).toBe(INTERRUPT);
     expect(client.partial(PARTIAL_TYPE.first, 20, data)).toBe(OK);
     expect(client.partial(PARTIAL_TYPE.last, 20, data)).toBe(OK);
+  });
+
+  it("in fragments of an unknown type are refused", () => {
+    const node = new CpgNode();
+    const client = node.member(5, "g");
+    const data = nameBytes("fragment");
     expect(client.partial(4, 20, data)).toBe(INVALID_PARAM);
     expect(client.response().id).toBe(protocol.RESPONSE_ID.partialSend);
   });
 
   it("from a node without a process in the group are not delivered", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     const fields = { name: nameBytes("g"), messageLength: 0, pid: 9, sourceNodeId: 2 };
     node.receive(2, RING_FN.mcast, protocol.mcastHeader.encode(fields));
     expect(client.events).toHaveLength(1);
@@ -66,19 +70,24 @@ describe("messages", () => {
     expect(client.lastEvent()).toBe("event 5 of 184");
   });
 
-  it("are dropped when truncated or too long", () => {
+  it("of a client are dropped when truncated or too long", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     client.mcast(nameBytes("abc"), 4);
     client.mcast(nameBytes("abc"), 0xffffffff);
     client.mcast(new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1));
     expect(node.sent).toEqual([]);
     expect(node.log).toHaveLength(3);
-    const lie = protocol.mcastHeader.encode(
+  });
+
+  it("on the ring are dropped when truncated", () => {
+    const node = new CpgNode();
+    const client = node.member(5, "g");
+    const truncated = protocol.mcastHeader.encode(
       { name: nameBytes("g"), messageLength: 1, pid: 5, sourceNodeId: 1 },
       0,
     );
-    node.receive(1, RING_FN.mcast, lie);
+    node.receive(1, RING_FN.mcast, truncated);
     expect(client.events).toHaveLength(1);
   });
 
@@ -88,7 +97,7 @@ describe("messages", () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 6 }), fc.nat(255), (group, byte) => {
         const pid = clients.size + 1;
-        if (!clients.has(group)) clients.set(group, joined(node, pid, group));
+        if (!clients.has(group)) clients.set(group, node.member(pid, group));
         const client = clients.get(group)!;
         const before = [...clients.values()].reduce((sum, c) => sum + c.events.length, 0);
         const own = client.events.length;
@@ -106,7 +115,11 @@ describe("messages from peers", () => {
   const mcast = protocol.mcastHeader.encode({ name, messageLength: 0, pid: 5, sourceNodeId: 1 });
   const partial = (type: number) =>
     protocol.partialMcastHeader.encode({
-      ...{ name, messageLength: 0, fragmentLength: 0, pid: 5, sourceNodeId: 1 },
+      name,
+      messageLength: 0,
+      fragmentLength: 0,
+      pid: 5,
+      sourceNodeId: 1,
       type,
     });
   const leave = (reason: number) => protocol.procChange.encode({ name, pid: 5, reason });
@@ -126,15 +139,15 @@ describe("messages from peers", () => {
   for (const [what, fn, message, logged] of cases)
     it(`with ${what} are dropped and logged (D7)`, () => {
       const node = new CpgNode();
-      const client = joined(node, 5, "g");
+      const client = node.member(5, "g");
       node.receive(1, fn, message);
       expect(client.events).toHaveLength(1);
       expect(node.log).toEqual([`warning ${logged} from node 1 is malformed`]);
     });
 
-  it("from peers is dropped and never throws", () => {
+  it("with arbitrary bytes are dropped without an exception", () => {
     const node = new CpgNode();
-    joined(node, 5, "g");
+    node.member(5, "g");
     const seed = protocol.procChange.encode({ name: nameBytes("g"), pid: 5, reason: 1 });
     fc.assert(
       fc.property(fc.nat(6), fc.uint8Array({ maxLength: 260 }), fc.nat(168), (fn, bytes, cut) => {

@@ -58,11 +58,19 @@ describe("the membership of a group", () => {
 });
 
 describe("group iteration", () => {
-  it("lists all processes in reverse group order, the processes of one group, or names only", async () => {
+  it("lists all processes in reverse group order", async () => {
     const executive = connection();
     expect(await listed(executive)).toEqual(["b 3:30", "a 2:20", "a 2:21"]);
+  });
+
+  it("lists the processes of one group", async () => {
+    const executive = connection();
     expect(await listed(executive, { group: "a" })).toEqual(["a 2:20", "a 2:21"]);
     expect(await listed(executive, { group: "c" })).toEqual([]);
+  });
+
+  it("lists only the names if asked to", async () => {
+    const executive = connection();
     expect(await listed(executive, { namesOnly: true })).toEqual(["b 0:0", "a 0:0"]);
   });
 

@@ -3,16 +3,31 @@ import { encodeRequest, requestHeader } from "@corosync/service";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
+import {
+  INVALID_PARAM,
+  LIBRARY,
+  NAME_TOO_LONG,
+  NO_RESOURCES,
+  NOT_EXIST,
+  NOT_SUPPORTED,
+  OK,
+  TOO_BIG,
+} from "./result-codes.ts";
 
 const { ITERATION_TYPE, PARTIAL_TYPE, REQUEST_ID, RESPONSE_ID, RING_FN } = protocol;
-const OK = 1;
-const LIBRARY = 2;
-const INVALID_PARAM = 7;
-const NAME_TOO_LONG = 13;
-const NOT_EXIST = 12;
-const NO_RESOURCES = 18;
-const NOT_SUPPORTED = 19;
-const TOO_BIG = 26;
+
+const ZERO_COPY_RESPONSE_ID = 14;
+/** The offsets of fields in requests. */
+const AT = {
+  nameLength: 16,
+  pid: 152,
+  flags: 160,
+  iterationType: 152,
+  guarantee: 24,
+  messageLength: 32,
+  fragmentLength: 40,
+  fragmentType: 48,
+};
 
 /** A request of `size` bytes, filled with 0xff after its header. */
 function raw(id: number, size: number, fields: Record<number, number> = {}): Uint8Array {
@@ -31,36 +46,72 @@ function member(node: CpgNode, pid = 5): CpgTestClient {
 }
 
 /** Sends a request and returns the id and error of its response. */
-function answer(client: CpgTestClient, request: Uint8Array): [number, number] {
+function answer(client: CpgTestClient, request: Uint8Array): { id: number; error: number } {
   const before = client.responses.length;
   client.request(request);
   expect(client.responses).toHaveLength(before + 1);
   const { id, error } = client.response();
-  return [id, error];
+  return { id, error };
 }
 
 describe("a request that is too short for its fields", () => {
-  const cases: [string, number, number, number, number][] = [
-    ["join", REQUEST_ID.join, protocol.joinRequest.size, RESPONSE_ID.join, INVALID_PARAM],
-    ["leave", REQUEST_ID.leave, protocol.leaveRequest.size, RESPONSE_ID.leave, INVALID_PARAM],
-    ["membership_get", REQUEST_ID.membershipGet, 152, RESPONSE_ID.membershipGet, INVALID_PARAM],
-    [
-      "iteration_initialize",
-      REQUEST_ID.iterationInitialize,
-      160,
-      RESPONSE_ID.iterationInitialize,
-      INVALID_PARAM,
-    ],
-    ["iteration_next", REQUEST_ID.iterationNext, 24, RESPONSE_ID.iterationNext, LIBRARY],
-    ["iteration_finalize", REQUEST_ID.iterationFinalize, 24, RESPONSE_ID.iterationFinalize, LIBRARY],
-    ["partial_mcast", REQUEST_ID.partialMcast, 56, RESPONSE_ID.partialSend, INVALID_PARAM],
+  const cases = [
+    {
+      name: "join",
+      id: REQUEST_ID.join,
+      size: protocol.joinRequest.size,
+      responseId: RESPONSE_ID.join,
+      error: INVALID_PARAM,
+    },
+    {
+      name: "leave",
+      id: REQUEST_ID.leave,
+      size: protocol.leaveRequest.size,
+      responseId: RESPONSE_ID.leave,
+      error: INVALID_PARAM,
+    },
+    {
+      name: "membership_get",
+      id: REQUEST_ID.membershipGet,
+      size: 152,
+      responseId: RESPONSE_ID.membershipGet,
+      error: INVALID_PARAM,
+    },
+    {
+      name: "iteration_initialize",
+      id: REQUEST_ID.iterationInitialize,
+      size: 160,
+      responseId: RESPONSE_ID.iterationInitialize,
+      error: INVALID_PARAM,
+    },
+    {
+      name: "iteration_next",
+      id: REQUEST_ID.iterationNext,
+      size: 24,
+      responseId: RESPONSE_ID.iterationNext,
+      error: LIBRARY,
+    },
+    {
+      name: "iteration_finalize",
+      id: REQUEST_ID.iterationFinalize,
+      size: 24,
+      responseId: RESPONSE_ID.iterationFinalize,
+      error: LIBRARY,
+    },
+    {
+      name: "partial_mcast",
+      id: REQUEST_ID.partialMcast,
+      size: 56,
+      responseId: RESPONSE_ID.partialSend,
+      error: INVALID_PARAM,
+    },
   ];
-  for (const [name, id, size, responseId, error] of cases)
+  for (const { name, id, size, responseId, error } of cases)
     it(`${name}: is refused at every length, and nothing is multicast`, () => {
       const node = new CpgNode();
       const client = member(node);
       for (let length = 16; length < size; length++)
-        expect(answer(client, raw(id, length)), `${length} bytes`).toEqual([responseId, error]);
+        expect(answer(client, raw(id, length)), `${length} bytes`).toEqual({ id: responseId, error });
       expect(node.sent).toEqual([]);
     });
 
@@ -80,31 +131,37 @@ describe("the length of a name", () => {
     it(`of ${length}: is refused in join, leave, membership_get and iteration_initialize`, () => {
       const node = new CpgNode();
       const client = member(node);
-      expect(answer(client, raw(REQUEST_ID.join, 168, { 16: length }))).toEqual([
-        RESPONSE_ID.join,
-        NAME_TOO_LONG,
-      ]);
-      expect(answer(client, raw(REQUEST_ID.leave, 160, { 16: length }))).toEqual([
-        RESPONSE_ID.leave,
-        NAME_TOO_LONG,
-      ]);
-      expect(answer(client, raw(REQUEST_ID.membershipGet, 152, { 16: length }))).toEqual([
-        RESPONSE_ID.membershipGet,
-        NAME_TOO_LONG,
-      ]);
-      const iteration = raw(REQUEST_ID.iterationInitialize, 160, {
-        16: length,
-        152: ITERATION_TYPE.oneGroup,
+      expect(answer(client, raw(REQUEST_ID.join, 168, { [AT.nameLength]: length }))).toEqual({
+        id: RESPONSE_ID.join,
+        error: NAME_TOO_LONG,
       });
-      expect(answer(client, iteration)).toEqual([RESPONSE_ID.iterationInitialize, INVALID_PARAM]);
+      expect(answer(client, raw(REQUEST_ID.leave, 160, { [AT.nameLength]: length }))).toEqual({
+        id: RESPONSE_ID.leave,
+        error: NAME_TOO_LONG,
+      });
+      expect(answer(client, raw(REQUEST_ID.membershipGet, 152, { [AT.nameLength]: length }))).toEqual({
+        id: RESPONSE_ID.membershipGet,
+        error: NAME_TOO_LONG,
+      });
+      const iteration = raw(REQUEST_ID.iterationInitialize, 160, {
+        [AT.nameLength]: length,
+        [AT.iterationType]: ITERATION_TYPE.oneGroup,
+      });
+      expect(answer(client, iteration)).toEqual({
+        id: RESPONSE_ID.iterationInitialize,
+        error: INVALID_PARAM,
+      });
       expect(node.sent).toEqual([]);
     });
 
   it("is ignored for an iteration without a name", () => {
     const client = member(new CpgNode());
     for (const type of [ITERATION_TYPE.nameOnly, ITERATION_TYPE.all]) {
-      const request = raw(REQUEST_ID.iterationInitialize, 160, { 16: 0xffff_ffff, 152: type });
-      expect(answer(client, request)).toEqual([RESPONSE_ID.iterationInitialize, OK]);
+      const request = raw(REQUEST_ID.iterationInitialize, 160, {
+        [AT.nameLength]: 0xffff_ffff,
+        [AT.iterationType]: type,
+      });
+      expect(answer(client, request)).toEqual({ id: RESPONSE_ID.iterationInitialize, error: OK });
     }
   });
 });
@@ -113,8 +170,12 @@ describe("join", () => {
   it("accepts any pid and any flags, and uses only bit 0", () => {
     const node = new CpgNode();
     const client = node.client(0);
-    const request = raw(REQUEST_ID.join, 168, { 16: 1, 152: 0xffff_ffff, 160: 0xffff_fffe });
-    expect(answer(client, request)).toEqual([RESPONSE_ID.join, OK]);
+    const request = raw(REQUEST_ID.join, 168, {
+      [AT.nameLength]: 1,
+      [AT.pid]: 0xffff_ffff,
+      [AT.flags]: 0xffff_fffe,
+    });
+    expect(answer(client, request)).toEqual({ id: RESPONSE_ID.join, error: OK });
     expect(protocol.procChange.decode(node.sent[0]!.bytes).pid).toBe(0xffff_ffff);
     node.flush();
     expect(client.events).toHaveLength(1);
@@ -136,7 +197,7 @@ describe("mcast", () => {
   for (const [what, claimed] of [
     ["one byte more than there is", 4],
     ["almost 4 GiB", 0xffff_ffff],
-    ["2 GiB, which is negative to some", 0x8000_0000],
+    ["2 GiB, which is negative as an int32", 0x8000_0000],
   ] as const)
     it(`that claims ${what} is dropped and logged`, () => {
       const node = new CpgNode();
@@ -164,7 +225,7 @@ describe("mcast", () => {
     const node = new CpgNode();
     const client = member(node);
     for (const guarantee of [0, 3, 4, 0xffff_ffff])
-      client.request(raw(REQUEST_ID.mcast, 41, { 24: guarantee, 32: 1 }));
+      client.request(raw(REQUEST_ID.mcast, 41, { [AT.guarantee]: guarantee, [AT.messageLength]: 1 }));
     expect(node.sent).toHaveLength(4);
   });
 });
@@ -172,7 +233,12 @@ describe("mcast", () => {
 describe("partial_mcast", () => {
   const partial = (fields: { type?: number; message?: number; fragment?: number; bytes?: number }) => {
     const { type = PARTIAL_TYPE.first, message = 100, fragment = 10, bytes = 10 } = fields;
-    return raw(REQUEST_ID.partialMcast, 56 + bytes, { 24: 2, 32: message, 40: fragment, 48: type });
+    return raw(REQUEST_ID.partialMcast, 56 + bytes, {
+      [AT.guarantee]: 2,
+      [AT.messageLength]: message,
+      [AT.fragmentLength]: fragment,
+      [AT.fragmentType]: type,
+    });
   };
   const cases: [string, Uint8Array, number][] = [
     ["claims a fragment longer than its bytes", partial({ fragment: 11 }), INVALID_PARAM],
@@ -190,13 +256,13 @@ describe("partial_mcast", () => {
   for (const [what, request, error] of cases)
     it(`that ${what} is refused`, () => {
       const node = new CpgNode();
-      expect(answer(member(node), request)).toEqual([RESPONSE_ID.partialSend, error]);
+      expect(answer(member(node), request)).toEqual({ id: RESPONSE_ID.partialSend, error });
       expect(node.sent).toEqual([]);
     });
 
   it("from a connection without a group is refused", () => {
     const node = new CpgNode();
-    expect(answer(node.client(1), partial({}))).toEqual([RESPONSE_ID.partialSend, NOT_EXIST]);
+    expect(answer(node.client(1), partial({}))).toEqual({ id: RESPONSE_ID.partialSend, error: NOT_EXIST });
   });
 });
 
@@ -211,7 +277,7 @@ describe("iterations", () => {
       expect(open(member(new CpgNode()), type)).toBe(INVALID_PARAM);
     });
 
-  it("are limited to 64 per connection, and share one process list", () => {
+  it("are limited to 64 per connection", () => {
     const client = member(new CpgNode());
     for (let i = 0; i < 64; i++) expect(open(client, ITERATION_TYPE.all)).toBe(OK);
     expect(open(client, ITERATION_TYPE.all)).toBe(NO_RESOURCES);
@@ -246,14 +312,14 @@ describe("zero copy", () => {
     it(`${name}: is not supported, whatever its path, size and address (5.4)`, () => {
       const client = member(new CpgNode());
       for (const size of [16, 24, 32, 152])
-        expect(answer(client, raw(id, size))).toEqual([14, NOT_SUPPORTED]);
+        expect(answer(client, raw(id, size))).toEqual({ id: ZERO_COPY_RESPONSE_ID, error: NOT_SUPPORTED });
     });
 
   it("removes the buffer file that libcpg leaves behind", () => {
     const node = new CpgNode();
     const request = raw(REQUEST_ID.zcAlloc, protocol.zeroCopyAllocRequest.size);
     request.set(nameBytes("/dev/shm/a buffer\0"), 24);
-    expect(answer(member(node), request)).toEqual([14, NOT_SUPPORTED]);
+    expect(answer(member(node), request)).toEqual({ id: ZERO_COPY_RESPONSE_ID, error: NOT_SUPPORTED });
     expect(node.removed).toEqual(["/dev/shm/a buffer of 1000"]);
   });
 });

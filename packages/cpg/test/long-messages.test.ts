@@ -4,10 +4,9 @@ import { soleConnection } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";
 import { FakeConnection } from "./fake-connection.ts";
+import { OK, TOO_BIG } from "./result-codes.ts";
 
 const { MAX_MESSAGE_BYTES, PARTIAL_TYPE, REQUEST_ID } = protocol;
-const OK = 1;
-const TOO_BIG = 26;
 
 /** A group whose join has been delivered. */
 async function joined(maxAssemblyBytes?: number) {

@@ -2,35 +2,21 @@ import { protocol } from "@corosync/cpg/internal";
 import { encodeRequest } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
+import { LIBRARY, NO_SECTIONS, OK } from "./result-codes.ts";
 
 const { REASON, REQUEST_ID, RING_FN } = protocol;
-const OK = 1;
-const NO_SECTIONS = 27;
-
-function joined(node: CpgNode, pid: number, group: string): CpgTestClient {
-  const client = node.client(pid);
-  client.join(group);
-  node.flush();
-  return client;
-}
 
 describe("queries", () => {
-  /** The recorded iteration: (1,p1,g1) (1,p2,g1) (1,p3,g2) (1,p4,a) (2,q1,g1) (2,q2,g1) (2,q3,g2). */
+  /** A node with the processes for which the order of an iteration was recorded from C. */
   function populated(): CpgNode {
     const node = new CpgNode();
-    const groups: [number, string][] = [
-      [11, "g1"],
-      [12, "g1"],
-      [13, "g2"],
-      [14, "a"],
-    ];
-    for (const [pid, group] of groups) joined(node, pid, group);
-    const remote: [string, number][] = [
-      ["g1", 22],
-      ["g1", 21],
-      ["g2", 23],
-    ];
-    for (const [group, pid] of remote) node.remote(2, RING_FN.procJoin, group, pid, REASON.join);
+    node.member(11, "g1");
+    node.member(12, "g1");
+    node.member(13, "g2");
+    node.member(14, "a");
+    node.remote(2, RING_FN.procJoin, "g1", 22, REASON.join);
+    node.remote(2, RING_FN.procJoin, "g1", 21, REASON.join);
+    node.remote(2, RING_FN.procJoin, "g2", 23, REASON.join);
     return node;
   }
 
@@ -47,7 +33,7 @@ describe("queries", () => {
     }
     expect(client.response().error).toBe(NO_SECTIONS);
     expect(client.request(step(REQUEST_ID.iterationFinalize))).toBe(OK);
-    expect(client.request(step(REQUEST_ID.iterationNext))).toBe(2);
+    expect(client.request(step(REQUEST_ID.iterationNext))).toBe(LIBRARY);
     return entries;
   }
 
@@ -78,13 +64,15 @@ describe("queries", () => {
       const layout = protocol.membershipGetRequest;
       const request = encodeRequest(REQUEST_ID.membershipGet, layout, { name: nameBytes(group) });
       expect(client.request(request)).toBe(OK);
-      return protocol.decodeMembership(client.responses.at(-1)!.copy()).map((m) => [m.nodeId, m.pid]);
+      return protocol
+        .decodeMembership(client.responses.at(-1)!.copy())
+        .map(({ nodeId, pid }) => ({ nodeId, pid }));
     };
     expect(ask("g1")).toEqual([
-      [1, 11],
-      [1, 12],
-      [2, 21],
-      [2, 22],
+      { nodeId: 1, pid: 11 },
+      { nodeId: 1, pid: 12 },
+      { nodeId: 2, pid: 21 },
+      { nodeId: 2, pid: 22 },
     ]);
     expect(ask("nobody's")).toEqual([]);
   });

@@ -2,22 +2,10 @@ import { C_CPG_BEHAVIOUR, protocol } from "@corosync/cpg/internal";
 import { requestHeader } from "@corosync/service";
 import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
-import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
+import { CpgNode, nameBytes } from "./cpg-node.ts";
+import { BUSY, EXIST, NAME_TOO_LONG, NOT_EXIST, OK, TRY_AGAIN } from "./result-codes.ts";
 
 const { PARTIAL_TYPE, REASON, REQUEST_ID, RING_FN } = protocol;
-const OK = 1;
-const TRY_AGAIN = 6;
-const BUSY = 10;
-const NOT_EXIST = 12;
-const NAME_TOO_LONG = 13;
-const EXIST = 14;
-
-function joined(node: CpgNode, pid: number, group: string): CpgTestClient {
-  const client = node.client(pid);
-  client.join(group);
-  node.flush();
-  return client;
-}
 
 describe("states of a connection (3.1)", () => {
   it("unjoined: cannot leave or send", () => {
@@ -45,8 +33,8 @@ describe("states of a connection (3.1)", () => {
 
   it("joined, then leaving, then free to join again (D1)", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
-    expect(client.lastEvent()).toBe("m 1:5/0 l  j 1:5/1");
+    const client = node.member(5, "g");
+    expect(client.lastEvent()).toBe("members [1:5] left [] joined [1:5 join]");
     expect(client.join("g")).toBe(EXIST);
     expect(client.leave("g")).toBe(OK);
     expect(client.leave("g")).toBe(NOT_EXIST);
@@ -54,10 +42,10 @@ describe("states of a connection (3.1)", () => {
     expect(client.partial(PARTIAL_TYPE.first, 1, nameBytes("x"))).toBe(NOT_EXIST);
     expect(client.join("h")).toBe(BUSY);
     node.flush();
-    expect(client.lastEvent()).toBe("m  l 1:5/2 j ");
+    expect(client.lastEvent()).toBe("members [] left [1:5 leave] joined []");
     expect(client.join("h")).toBe(OK);
     node.flush();
-    expect(client.lastEvent()).toBe("m 1:5/0 l  j 1:5/1");
+    expect(client.lastEvent()).toBe("members [1:5] left [] joined [1:5 join]");
     const seen = client.events.length;
     node.remote(2, RING_FN.procJoin, "g", 7, REASON.join);
     expect(client.events).toHaveLength(seen);
@@ -65,18 +53,18 @@ describe("states of a connection (3.1)", () => {
 
   it("in C a connection that left stays half joined (D1)", () => {
     const node = new CpgNode(C_CPG_BEHAVIOUR);
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     client.leave("g");
     node.flush();
     expect(client.join("g")).toBe(EXIST);
     expect(client.join("h")).toBe(BUSY);
     node.remote(2, RING_FN.procJoin, "g", 7, REASON.join);
-    expect(client.lastEvent()).toBe("m 2:7/0 l  j 2:7/1");
+    expect(client.lastEvent()).toBe("members [2:7] left [] joined [2:7 join]");
   });
 
   it("a pid can be in a group only once, across connections", () => {
     const node = new CpgNode();
-    joined(node, 5, "g");
+    node.member(5, "g");
     const second = node.client(5);
     expect(second.join("g")).toBe(EXIST);
     expect(second.join("h")).toBe(OK);
@@ -84,14 +72,14 @@ describe("states of a connection (3.1)", () => {
 
   it("a pid whose former connection is still leaving must try again", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     client.close();
     const again = node.client(5);
     expect(again.join("g")).toBe(TRY_AGAIN);
     node.flush();
     expect(again.join("g")).toBe(OK);
     node.flush();
-    expect(again.lastEvent()).toBe("m 1:5/0 l  j 1:5/1");
+    expect(again.lastEvent()).toBe("members [1:5] left [] joined [1:5 join]");
   });
 
   it("a pid whose former connection never saw its join must try again", () => {
@@ -105,7 +93,7 @@ describe("states of a connection (3.1)", () => {
     expect(again.join("g")).toBe(OK);
   });
 
-  it("names have 0 to 128 bytes, which may include NUL", () => {
+  it("names have 0 to 128 bytes", () => {
     const node = new CpgNode();
     const request = new Uint8Array(168);
     requestHeader.encodeInto({ id: REQUEST_ID.join, size: 168 }, request);
@@ -113,56 +101,64 @@ describe("states of a connection (3.1)", () => {
     expect(node.client(1).request(request)).toBe(NAME_TOO_LONG);
     expect(node.client(2).join("x".repeat(128))).toBe(OK);
     expect(node.client(3).join("")).toBe(OK);
+  });
+
+  it("names that differ after a NUL are different groups", () => {
+    const node = new CpgNode();
     expect(node.client(4).join("a\0b")).toBe(OK);
     const other = node.client(5);
     other.join("a\0c");
     node.flush();
-    expect(other.lastEvent()).toBe("m 1:5/0 l  j 1:5/1");
+    expect(other.lastEvent()).toBe("members [1:5] left [] joined [1:5 join]");
   });
 
   it("bytes beyond a name's length are ignored", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     const message = protocol.procChange.encode({ name: nameBytes("gone"), pid: 9, reason: REASON.join });
     new DataView(message.buffer).setUint32(16, 1, true);
     node.receive(2, RING_FN.procJoin, message);
-    expect(client.lastEvent()).toBe("m 1:5/0,2:9/0 l  j 2:9/1");
+    expect(client.lastEvent()).toBe("members [1:5,2:9] left [] joined [2:9 join]");
   });
 });
 
 describe("leaving", () => {
   it("only the joined group can be left (D2)", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     expect(client.leave("h")).toBe(NOT_EXIST);
     expect(node.sent).toEqual([]);
-    const empty = joined(node, 6, "");
+  });
+
+  it("the group with the empty name is left when its member disconnects (D2)", () => {
+    const node = new CpgNode();
+    const empty = node.member(6, "");
     empty.close();
     expect(node.sent).toHaveLength(1);
   });
 
   it("in C any group can be left, except the one with the empty name (D2)", () => {
     const node = new CpgNode(C_CPG_BEHAVIOUR);
-    expect(joined(node, 5, "g").leave("h")).toBe(OK);
+    expect(node.member(5, "g").leave("h")).toBe(OK);
     expect(protocol.procChange.decode(node.sent[0]!.bytes).name).toEqual(nameBytes("h"));
     node.flush();
-    joined(node, 6, "").close();
+    node.member(6, "").close();
     expect(node.sent).toEqual([]);
   });
 
   it("is reported to members even for an unknown process", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     node.remote(3, RING_FN.procLeave, "g", 77, REASON.procDown);
-    expect(client.lastEvent()).toBe("m 1:5/0 l 3:77/5 j ");
+    expect(client.lastEvent()).toBe("members [1:5] left [3:77 procDown] joined []");
     node.remote(3, RING_FN.procLeave, "nobody's", 77, REASON.procDown);
     expect(client.events).toHaveLength(2);
   });
 
   it("waits for room in the queue, and is sent in order", () => {
     const node = new CpgNode();
-    const a = joined(node, 5, "g");
-    const b = joined(node, 6, "g");
+    const a = node.member(5, "g");
+    const b = node.member(6, "g");
     node.room = 0;
     a.close();
     b.close();
@@ -176,7 +172,7 @@ describe("leaving", () => {
 
   it("after finalize no events follow, and the leave is sent on close", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     expect(client.request(encodeBareRequest(REQUEST_ID.finalize))).toBe(OK);
     node.remote(2, RING_FN.procJoin, "g", 7, REASON.join);
     expect(client.events).toHaveLength(1);
@@ -205,7 +201,7 @@ describe("leaving", () => {
 describe("a full queue", () => {
   it("defers a multicast and sends it exactly once (D6)", () => {
     const node = new CpgNode();
-    const client = joined(node, 5, "g");
+    const client = node.member(5, "g");
     node.room = 0;
     expect(client.mcast(nameBytes("x"))).toBe("later");
     expect(node.sent).toEqual([]);

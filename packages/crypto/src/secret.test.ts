@@ -2,12 +2,15 @@ import { describe, expect, it } from "vitest";
 import { OpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.ts";
 import { checkSecrets, secretEnvelope } from "./secret.ts";
 
-const [NEW, OLD, OTHER] = ["n", "o", "x"].map((letter) => letter.repeat(32)) as [string, string, string];
+const NEW = "n".repeat(32);
+const OLD = "o".repeat(32);
+const OTHER = "x".repeat(32);
+const PLAIN_BYTES = 5;
 
 /** Sends a packet, and returns the result of opening it. */
 function send(from: PacketEnvelope, to: PacketEnvelope): number {
-  const sealed = new Uint8Array(from.sealedLength(5));
-  from.seal(new Uint8Array(5), 0, 5, sealed, 0);
+  const sealed = new Uint8Array(from.sealedLength(PLAIN_BYTES));
+  from.seal(new Uint8Array(PLAIN_BYTES), 0, PLAIN_BYTES, sealed, 0);
   return to.open(sealed, 0, sealed.length, new Uint8Array(100), 0);
 }
 
@@ -24,26 +27,33 @@ describe("a list of secrets", () => {
         instances[restarted] = secretEnvelope(secrets);
         // The ring repeats its first packets.
         exchange();
-        expect(new Set(exchange())).toEqual(new Set([5]));
+        expect(new Set(exchange())).toEqual(new Set([PLAIN_BYTES]));
       }
     }
   });
 
-  it("does not return to the old secret, and refuses one that it lacks", () => {
+  it("does not return to the old secret once it has heard the new one", () => {
     const both = secretEnvelope([NEW, OLD]);
-    expect([NEW, OLD, OTHER].map((secret) => send(secretEnvelope([secret]), both))).toEqual([
-      5,
-      5,
-      OpenFailure.InvalidDigest,
-    ]);
+    expect(send(secretEnvelope([NEW]), both)).toBe(PLAIN_BYTES);
+    expect(send(secretEnvelope([OLD]), both)).toBe(PLAIN_BYTES);
     expect(send(both, secretEnvelope([OLD]))).toBe(OpenFailure.InvalidDigest);
+  });
+
+  it("refuses a packet sealed with a secret that it lacks", () => {
+    expect(send(secretEnvelope([OTHER]), secretEnvelope([NEW, OLD]))).toBe(OpenFailure.InvalidDigest);
   });
 
   it("is checked entry by entry", () => {
     expect(checkSecrets([`${NEW}\n`, OLD], false)).toEqual([NEW, OLD]);
     expect(() => checkSecrets([NEW, "short"], false)).toThrow("secret[1]: has 5 characters");
     expect(() => checkSecrets([undefined, OLD], false)).toThrow("secret[0]: must be a string");
+  });
+
+  it("must not be empty", () => {
     expect(() => checkSecrets([], false)).toThrow("secret: is missing");
+  });
+
+  it("cannot be combined with insecure", () => {
     expect(() => checkSecrets([NEW], true)).toThrow("cannot be combined");
   });
 });

@@ -14,6 +14,10 @@ it("waits until the port is free, but no longer than the limit", async () => {
 });
 
 it("does not wait outside a worker, unless it is asked to", () => {
-  expect([portWaitMs(undefined), portWaitMs(500)]).toEqual([0, 500]);
+  expect(portWaitMs(undefined)).toBe(0);
+  expect(portWaitMs(500)).toBe(500);
+});
+
+it("refuses a limit that is not a number", () => {
   expect(() => portWaitMs(Number.NaN)).toThrow(/^waitForPortMs: /);
 });

@@ -150,8 +150,10 @@ class Watcher {
       lines(changes.toSorted((a, b) => Number(a.key > b.key) - Number(a.key < b.key)));
     const sets = (changes: Change[]) => lines(changes.filter(({ type }) => type === "set"));
     await waitFor(() => this.error !== null || this.#seen.length >= expected.length);
-    if (this.error === null)
-      expect([byKey(this.#seen), sets(this.#seen)]).toEqual([byKey(expected), sets(expected)]);
+    if (this.error === null) {
+      expect(byKey(this.#seen)).toEqual(byKey(expected));
+      expect(sets(this.#seen)).toEqual(sets(expected));
+    }
   }
 }
 

@@ -134,16 +134,27 @@ describe("registerMetrics", () => {
     const one = await open(1);
     const registry = new Registry();
     registry.setDefaultLabels({ app: "web" });
-    const remove = one.registerMetrics(registry);
+    one.registerMetrics(registry);
     const lines = async () => (await registry.metrics()).split("\n");
     expect(await lines()).toContain('ha_cluster_corosync_quorate{app="web"} 0');
     await open(2);
     await waitFor(async () => expect(await lines()).toContain('ha_cluster_corosync_quorate{app="web"} 1'));
     expect(await lines()).toContain("# TYPE corosync_rings_formed_total counter");
-    expect(() => one.registerMetrics(registry)).toThrow("already been registered");
     registry.resetMetrics();
     await one.close();
     expect((await lines()).filter((line) => /^\w/.test(line))).toEqual(['corosync_up{app="web"} 0']);
+  });
+
+  it("refuses a registry that has the metrics already", async () => {
+    const one = await open(1);
+    const registry = new Registry();
+    one.registerMetrics(registry);
+    expect(() => one.registerMetrics(registry)).toThrow("already been registered");
+  });
+
+  it("returns a function that removes the metrics", async () => {
+    const registry = new Registry();
+    const remove = (await open(1)).registerMetrics(registry);
     remove();
     expect(registry.getMetricsAsArray()).toEqual([]);
   });

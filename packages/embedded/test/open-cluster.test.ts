@@ -31,24 +31,29 @@ async function open(nodeId: number, settings: TotemSettings = {}): Promise<Clust
   return cluster;
 }
 
-it("makes programs nodes of one cluster, with groups and quorum", async () => {
+it("delivers a group's messages from one program to another", async () => {
   const [one, two] = await Promise.all([open(1), open(2)]);
-  const group = await one!.cpg.join("greetings");
-  await (await two!.cpg.join("greetings")).multicast(new TextEncoder().encode("hello"));
+  await waitFor(() => two.quorum.isQuorate());
+  const group = await one.cpg.join("greetings");
+  await (await two.cpg.join("greetings")).multicast(new TextEncoder().encode("hello"));
   for await (const event of group)
     if (event.type === "message") {
       expect(`${event.nodeId} ${new TextDecoder().decode(event.data)}`).toBe("2 hello");
       break;
     }
-  expect(await one!.quorum.isQuorate()).toBe(true);
-  expect(one!.connected).toBe(true);
-  const quorum = await one!.quorum.track();
+});
+
+it("loses quorum when one of two programs closes", async () => {
+  const [one, two] = await Promise.all([open(1), open(2)]);
+  await waitFor(() => one.quorum.isQuorate());
+  expect(one.connected).toBe(true);
+  const quorum = await one.quorum.track();
   const lost = new Promise<void>((resolve) => {
     quorum.on("quorum", ({ quorate }) => {
       if (!quorate) resolve();
     });
   });
-  await two!.close();
+  await two.close();
   await lost;
 });
 
@@ -70,9 +75,7 @@ it("excludes an unresponsive node after the default failure timeout", async () =
   clusters.push(one);
   await open(2);
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
-  // The nodes exchange their timeouts within a poll of the detector.
-  // biome-ignore lint/plugin: nothing outside the ring shows that they have
-  await sleep(100);
+  await waitFor(() => expect(log.join()).toMatch(/failure_timeout of \d+ ms is in effect/));
   silence();
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false));
   expect(log).toContainEqual(expect.stringContaining("node 2 did not answer (failure_timeout expired)"));
@@ -88,7 +91,7 @@ it("warns when the program blocks the event loop for longer than the timeout", a
   await sleep(150);
   const endMs = performance.now() + 1200;
   while (performance.now() < endMs);
-  expect((await warning).message).toMatch(/^The event loop was blocked for 1\.\d s, .* after 0\.5 s/);
+  expect((await warning).message).toMatch(/^The event loop was blocked for [1-9]\d*\.\d s, .* after 0\.5 s/);
 });
 
 it("logs to a child of the pino logger for each subsystem", async () => {

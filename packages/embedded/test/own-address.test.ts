@@ -1,5 +1,5 @@
 import type { NetworkInterfaceInfo } from "node:os";
-import { afterEach, expect, it, vi } from "vitest";
+import { afterEach, describe, expect, it, vi } from "vitest";
 import { ownAddress, watchOwnAddress } from "../src/own-address.ts";
 import { parsePeer } from "../src/peer-list.ts";
 
@@ -28,26 +28,38 @@ it("prefers IPv4 when a name has both families, and skips addresses of other mac
   ).toBe("127.0.0.1");
 });
 
-it("takes the only address of a host that has its name, unless the name has another of this host", async () => {
-  const warn = vi.fn();
+describe.concurrent("a pod whose name may still have its old address", () => {
   const pod = parsePeer("web-0.web", "self");
-  const find = (answers: Promise<string[]>[], name = "web-0", addresses?: string[]) =>
-    ownAddress(
-      pod,
-      [pod],
-      warn,
-      host(() => answers.shift()!, name, addresses),
-    );
-  const [stale, right] = [Promise.resolve([ELSEWHERE]), Promise.resolve(["127.0.0.1"])];
-  const found = await Promise.all([
-    find([stale]),
-    find([new Promise(() => undefined)]),
-    find([stale], "web-0", ["fd00::9", "127.0.0.9"]),
-    find([right]),
-    find([stale, right], "web"),
-    find([stale, right], "web-0", ["127.0.0.8", "127.0.0.9"]),
-  ]);
-  expect(found).toEqual([...Array(3).fill("127.0.0.9"), ...Array(3).fill("127.0.0.1")]);
+  const stale = Promise.resolve([ELSEWHERE]);
+  const right = Promise.resolve(["127.0.0.1"]);
+  const never = new Promise<string[]>(() => undefined);
+
+  /** @param answers the results of successive lookups */
+  function find(answers: Promise<string[]>[], hostName = "web-0", addresses?: string[]) {
+    const machine = host(() => answers.shift() ?? never, hostName, addresses);
+    return ownAddress(pod, [pod], vi.fn(), machine);
+  }
+
+  it("takes the only address of its host if the answer is stale", async () => {
+    expect(await find([stale])).toBe("127.0.0.9");
+    expect(await find([stale], "web-0", ["fd00::9", "127.0.0.9"])).toBe("127.0.0.9");
+  });
+
+  it("takes the only address of its host if the lookup hangs", async () => {
+    expect(await find([never])).toBe("127.0.0.9");
+  });
+
+  it("prefers an answer that is an address of this machine", async () => {
+    expect(await find([right])).toBe("127.0.0.1");
+  });
+
+  it("waits for the right answer if the host has another name", async () => {
+    expect(await find([stale, right], "web")).toBe("127.0.0.1");
+  });
+
+  it("waits for the right answer if the host has several addresses", async () => {
+    expect(await find([stale, right], "web-0", ["127.0.0.8", "127.0.0.9"])).toBe("127.0.0.1");
+  });
 });
 
 it("waits while the lookup hangs or the name still has the old address, and says so", async () => {
@@ -68,7 +80,8 @@ it("waits while the lookup hangs or the name still has the old address, and says
 
 it("reports a move only when the address is gone and the name has another one of this machine", async () => {
   vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout"] });
-  const [old, next] = ["192.0.2.1", "192.0.2.2"];
+  const old = "192.0.2.1";
+  const next = "192.0.2.2";
   const moved = vi.fn();
   let state = { local: [old], answers: [old] };
   watchOwnAddress(

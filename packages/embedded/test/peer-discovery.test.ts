@@ -6,9 +6,12 @@ import { parsePeer } from "../src/peer-list.ts";
 import { writeJson } from "../src/peer-messages.ts";
 import { Problems } from "../src/problems.ts";
 
-const [SELF, TWO, THREE] = ["web-1:5405", "web-2:5405", "web-3:5405"] as const;
+const SELF = "web-1:5405";
+const TWO = "web-2:5405";
+const THREE = "web-3:5405";
 const idOf = (name: string) => parsePeer(name, "peers").nodeId;
 
+/** Returns a function that passes an announcement to this node, and returns the addresses that it then has. */
 function discover(inRing: readonly string[] = [SELF]) {
   const loop = { now: () => 0, schedule: vi.fn(), setTimer: () => vi.fn(), random: () => 0 };
   const platform = { loop, lookup: async () => [] };
@@ -22,22 +25,33 @@ function discover(inRing: readonly string[] = [SELF]) {
   });
   return (source: string, from: string, address: string, peers: unknown[] = []) => {
     channel.on.mock.lastCall![1](0, writeJson({ from, address, isInCluster: false, peers }), source);
-    return [TWO, THREE].map((name) => ring.members.find(({ nodeId }) => nodeId === idOf(name))?.addresses[0]);
+    const addressOf = (name: string) =>
+      ring.members.find(({ nodeId }) => nodeId === idOf(name))?.addresses[0];
+    return { two: addressOf(TWO), three: addressOf(THREE) };
   };
 }
 
-it("takes the addresses that are announced, and prefers an instance's own word", () => {
+it("takes the addresses that are announced, and prefers what an instance says of itself", () => {
   const hear = discover();
-  expect(hear("10.0.0.2", TWO, "10.0.0.2", [[THREE, "10.0.0.3"]])).toEqual(["10.0.0.2", "10.0.0.3"]);
-  expect(hear("10.0.0.13", THREE, "10.0.0.13", [[TWO, "10.0.0.12"]])).toEqual(["10.0.0.2", "10.0.0.13"]);
+  expect(hear("10.0.0.2", TWO, "10.0.0.2", [[THREE, "10.0.0.3"]])).toEqual({
+    two: "10.0.0.2",
+    three: "10.0.0.3",
+  });
+  expect(hear("10.0.0.13", THREE, "10.0.0.13", [[TWO, "10.0.0.12"]])).toEqual({
+    two: "10.0.0.2",
+    three: "10.0.0.13",
+  });
 });
 
-it("takes no address from a packet that comes from elsewhere, nor for a member of its ring", () => {
-  expect(discover()("10.0.0.99", TWO, "10.0.0.2")).toEqual([null, undefined]);
-  expect(discover([SELF, TWO])("10.0.0.12", TWO, "10.0.0.12")).toEqual([null, undefined]);
+it("takes no address from a packet that comes from elsewhere", () => {
+  expect(discover()("10.0.0.99", TWO, "10.0.0.2").two).toBeNull();
 });
 
-it("has waited only when the others have had time to look up its name, which resolves late", async () => {
+it("takes no new address for a member of its ring", () => {
+  expect(discover([SELF, TWO])("10.0.0.12", TWO, "10.0.0.12").two).toBeNull();
+});
+
+it("counts its wait for the others from when its own name resolves", async () => {
   const timers: (() => void)[] = [];
   const state = { nowMs: 0, answers: ["10.0.0.99"] };
   const setTimer = (_ms: number, task: () => void) => {
@@ -60,9 +74,7 @@ it("has waited only when the others have had time to look up its name, which res
   };
   expect(await hasWaitedAt(20_000)).toBe(false);
   state.answers = ["10.0.0.1"];
-  expect([await hasWaitedAt(30_000), await hasWaitedAt(36_000), await hasWaitedAt(37_000)]).toEqual([
-    false,
-    false,
-    true,
-  ]);
+  expect(await hasWaitedAt(30_000)).toBe(false);
+  expect(await hasWaitedAt(36_000)).toBe(false);
+  expect(await hasWaitedAt(37_000)).toBe(true);
 });

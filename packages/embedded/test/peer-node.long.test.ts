@@ -67,7 +67,9 @@ function network({ onTestFinished }: TestContext) {
       reaches: (members: number, quorate: boolean) =>
         waitFor(() => {
           const { synchronizing, quorum } = executive;
-          expect([synchronizing, quorum.view.length, quorum.quorate]).toEqual([false, members, quorate]);
+          expect(synchronizing).toBe(false);
+          expect(quorum.view.length).toEqual(members);
+          expect(quorum.quorate).toEqual(quorate);
         }),
     };
   };
@@ -77,7 +79,8 @@ function network({ onTestFinished }: TestContext) {
 describe.concurrent("nodes that are given by self and peers", { timeout: 120_000 }, () => {
   it("give no second quorum to two new instances and a restarted one that are cut off", async (context) => {
     const { list, start } = network(context);
-    const [three, five] = [list(1, 2, 3), list(1, 2, 3, 4, 5)];
+    const three = list(1, 2, 3);
+    const five = list(1, 2, 3, 4, 5);
     const [first, b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
     await first.reaches(3, true);
     await first.cluster.close();
@@ -124,7 +127,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await a.setPeers(list(1, 2, 3));
     await a.cluster.close();
     const again = await replicatedMap(b.cluster, "tenant");
-    expect([await again.read("paid"), again.replicated.created]).toEqual(["old", false]);
+    expect(await again.read("paid")).toBe("old");
+    expect(again.replicated.created).toBe(false);
     await again.set("paid", "new");
   });
 
@@ -141,7 +145,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     restarted.block(2);
     await leader(restarted.cluster, "job");
     // This holder has noticed that it is alone. One whose node had paused would rely on its lease of 2.2 s.
-    context.expect([lock.held, performance.now() - restartedMs >= 2200]).toEqual([false, true]);
+    context.expect(lock.held).toBe(false);
+    context.expect(performance.now() - restartedMs >= 2200).toBe(true);
   });
 
   it("wait in setPeers for a new voter to run, and change nothing if the wait is given up", async (context) => {
@@ -154,7 +159,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       .rejects.toThrow("timeout");
     const b = await start(2, list(1));
     await (await replicatedMap(b.cluster, "m")).set("key", 1);
-    expect([map.replicated.voters.length, a.warnings]).toEqual([1, []]);
+    expect(map.replicated.voters.length).toBe(1);
+    expect(a.warnings).toEqual([]);
     const changing = b.setPeers(list(1, 2, 3));
     await start(3, list(1));
     await changing;
@@ -265,10 +271,11 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await waitFor(() => expect(a.problems()).toEqual([`peers: waiting for ${name(2)}.`, wrong(2)]));
     // biome-ignore lint/plugin: the peers keep calling each other, which must add no warning
     await sleep(500);
-    expect([a.warnings, b.warnings]).toEqual([[wrong(2)], [wrong(1)]]);
+    expect(a.warnings).toEqual([wrong(2)]);
+    expect(b.warnings).toEqual([wrong(1)]);
   });
 
-  it("name two entries that are one peer, a port in use, and an address of another host", async (context) => {
+  it("name two entries that are one peer", async (context) => {
     const { port, start } = network(context);
     const self = `127.0.0.1:${port}`;
     const peers = parsePeers([self, `localhost:${port}`]);
@@ -276,9 +283,20 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await waitFor(() =>
       expect(a.warnings).toEqual([expect.stringMatching(/^peers: The name localhost .* same port/)]),
     );
+  });
+
+  it("name a port that is in use", async (context) => {
+    const { port, start } = network(context);
+    const self = `127.0.0.1:${port}`;
+    const peers = parsePeers([self, `localhost:${port}`]);
+    await start(1, peers, { self });
     await context
       .expect(start(2, peers, { self }))
       .rejects.toThrow(`self: UDP port ${port} of 127.0.0.1 is in use`);
+  });
+
+  it("name an address of another host", async (context) => {
+    const { start } = network(context);
     await context
       .expect(start(3, parsePeers(["198.51.100.7"]), { self: "198.51.100.7" }))
       .rejects.toThrow("self: 198.51.100.7 is not an address of this host");

@@ -21,12 +21,19 @@ it("opens a cluster of one, with locks, when there are no options", async () => 
   await using cluster = await openCluster();
   expect((await leader(cluster, "job")).held).toBe(true);
   expect(cluster.stateDirectory).toBeUndefined();
+});
+
+it("refuses setPeers in a cluster that was opened without peers", async () => {
+  await using cluster = await openCluster();
   await expect(cluster.setPeers(["a"])).rejects.toMatchObject({ code: "CS_ERR_NOT_SUPPORTED" });
 });
 
-it("gives each spelling of a peer one name, and an id that stays the same in all versions", () => {
+it("gives each spelling of a peer one name", () => {
   expect(parsePeer(" Web-0.web ", "peers")).toEqual(parsePeer("web-0.web:5405", "peers"));
   expect(parsePeer("FD00:0::1", "peers")).toMatchObject({ name: "[fd00::1]:5405", host: "fd00::1" });
+});
+
+it("gives a peer an id that stays the same in all versions", () => {
   expect(parsePeer("127.0.9.1:5999", "peers").nodeId).toBe(553227472);
 });
 
@@ -54,9 +61,13 @@ it.for<[Record<string, unknown>, RegExp]>([
   await expect(openCluster({ ...GOOD, ...change } as PeerOptions)).rejects.toThrow(message);
 });
 
-it("refuses an unknown option of a test cluster, and a ring setting that is unknown or no number", async () => {
-  const open = (options: object) => openTestCluster(1, options);
+const open = (options: object) => openTestCluster(1, options);
+
+it("refuses an unknown option of a test cluster", async () => {
   await expect(open({ storage: true })).rejects.toThrow('"storage" is not an option');
+});
+
+it("refuses a ring setting that is unknown or not a number", async () => {
   await expect(open({ settings: { token: 1000 } })).rejects.toThrow('unknown setting "token"');
   await expect(open({ settings: { joinMs: "50" } })).rejects.toThrow("joinMs must be an integer");
 });
@@ -89,19 +100,31 @@ describe("the state directory", () => {
   });
   afterEach(() => rmSync(path, { recursive: true }));
 
-  it("is refused when it is missing, a file, or cannot be written", async () => {
+  it("is refused when it is missing", async () => {
     const other = join(path, "other");
     await expect(open("a:1", other)).rejects.toThrow(`stateDirectory: ${other} does not exist. Create it`);
+  });
+
+  it("is refused when it is a file", async () => {
+    const other = join(path, "other");
     writeFileSync(other, "");
     await expect(open("a:1", other)).rejects.toThrow("is not a directory");
+  });
+
+  it("is refused when it cannot be written", async () => {
     // Permissions would not stop root.
     writeFileSync(join(path, "store-default"), "");
     await expect(open()).rejects.toThrow(/^stateDirectory: .* cannot be written .* write access/);
   });
 
-  it("is refused, and left as it is, when it is in use, another node's or damaged", async () => {
+  it("is refused when it is in use", async () => {
     const close = await open();
     await expect(open()).rejects.toThrow("is in use by another instance");
+    await close();
+  });
+
+  it("is refused, and left as it is, when it is another node's", async () => {
+    const close = await open();
     await close();
     const log = join(path, "store-default", "store.db");
     const before = readFileSync(log);
@@ -109,6 +132,12 @@ describe("the state directory", () => {
       `stateDirectory: ${path} cannot be used: it belongs to the store "default" of a:1, not to the store "default" of b:1.`,
     );
     expect(readFileSync(log)).toEqual(before);
+  });
+
+  it("is refused, and left as it is, when it is damaged", async () => {
+    const log = join(path, "store-default", "store.db");
+    const close = await open();
+    await close();
     writeFileSync(log, "some text");
     await expect(open()).rejects.toThrow(/^stateDirectory: .* is damaged: .* Keep the directory/);
     expect(readFileSync(log, "utf8")).toBe("some text");

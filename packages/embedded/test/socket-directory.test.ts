@@ -18,16 +18,31 @@ function open(socketDirectory: string, nodeId = 1) {
   return openCluster({ nodeId, members, transport, ringIdDirectory: folder, socketDirectory });
 }
 
-it("serves other programs in a directory that only this user can enter, and no second node", async () => {
-  const socketDirectory = join(folder, "run/sockets");
-  const cluster = await open(socketDirectory);
-  expect(statSync(socketDirectory).mode & 0o777).toBe(0o700);
-  await expect(open(socketDirectory, 2)).rejects.toThrow(/^socketDirectory: another node uses/);
-  const client = await connect({ socketDirectory });
+it("serves other programs", async () => {
+  const socketDirectory = join(folder, "sockets");
+  await using _cluster = await open(socketDirectory);
+  await using client = await connect({ socketDirectory });
   expect(await client.cfg.localNodeId()).toBe(1);
-  await client.close();
-  await cluster.close();
+});
+
+it("creates a directory that only this user can enter", async () => {
+  const socketDirectory = join(folder, "run/sockets");
+  await using _cluster = await open(socketDirectory);
+  expect(statSync(socketDirectory).mode & 0o777).toBe(0o700);
+});
+
+it("removes its sockets when it is closed", async () => {
+  const socketDirectory = join(folder, "sockets");
+  await (await open(socketDirectory)).close();
   expect(readdirSync(socketDirectory)).toEqual([]);
+});
+
+it("refuses a directory that another node uses, which goes on serving", async () => {
+  const socketDirectory = join(folder, "sockets");
+  await using _cluster = await open(socketDirectory);
+  await expect(open(socketDirectory, 2)).rejects.toThrow(/^socketDirectory: another node uses/);
+  await using client = await connect({ socketDirectory });
+  expect(await client.cfg.localNodeId()).toBe(1);
 });
 
 it("refuses a directory that all users can enter, and leaves it as it is", async () => {
@@ -35,7 +50,8 @@ it("refuses a directory that all users can enter, and leaves it as it is", async
   mkdirSync(socketDirectory);
   chmodSync(socketDirectory, 0o751);
   await expect(open(socketDirectory)).rejects.toThrow(/^socketDirectory: .* is open to all users.*chmod o=/);
-  expect([statSync(socketDirectory).mode & 0o777, readdirSync(socketDirectory)]).toEqual([0o751, []]);
+  expect(statSync(socketDirectory).mode & 0o777).toBe(0o751);
+  expect(readdirSync(socketDirectory)).toEqual([]);
 });
 
 it("refuses a path that is too long for a socket", async () => {

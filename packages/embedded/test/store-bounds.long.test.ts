@@ -62,7 +62,8 @@ it("keeps its limit and its caches when an instance with a lower limit joins or 
   for (const at of [3, 2]) {
     await replicatedMap(await instances.start(at, { maxStoreBytes: MIB }), "map");
     await sessions!.set(`login ${at}`, "ada");
-    expect([cache.size, cache.replicated.usage.limitBytes]).toEqual([20, 64 * MIB]);
+    expect(cache.size).toBe(20);
+    expect(cache.replicated.usage.limitBytes).toEqual(64 * MIB);
   }
   await cache.replicated.setLimit(3 * MIB);
   await waitFor(() => expect(cache.size).toBeLessThan(12));
@@ -125,7 +126,8 @@ it("uses the room of deleted entries again, without rewriting the rest", async (
     expect(await map!.clear({ prefix: "old" })).toBe(160);
     await fill(map!, "old", 160, LARGE);
     const [after] = filesIn(instances.directory);
-    expect([after!.ino, after!.birthtimeMs]).toEqual([before!.ino, before!.birthtimeMs]);
+    expect(after!.ino).toEqual(before!.ino);
+    expect(after!.birthtimeMs).toEqual(before!.birthtimeMs);
     expect(after!.size).toBeLessThan(2 * 32 * MIB);
   }
 });

@@ -55,15 +55,24 @@ describe.concurrent("openTestCluster", () => {
     const names = [real, Object.getPrototypeOf(real)].flatMap((one) => Object.getOwnPropertyNames(one));
     expect(names).toEqual(expect.arrayContaining(["health", "registerMetrics", "setPeers"]));
     expect(names.filter((name) => !(name in node))).toEqual([]);
+  });
+
+  it("reports the health of a node before and after it is killed", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    const node = cluster.nodes[0]!;
     expect(await node.health({ timeoutMs: 20_000 })).toEqual({
       live: true,
       ready: true,
       reasons: [],
       services: [],
     });
-    await expect(node.setPeers(["a"])).rejects.toMatchObject({ code: "CS_ERR_NOT_SUPPORTED" });
     await cluster.kill(node);
     expect(await node.health()).toMatchObject({ live: false, ready: false });
+  });
+
+  it("refuses setPeers", async ({ expect }) => {
+    await using cluster = await openTestCluster(1);
+    await expect(cluster.nodes[0]!.setPeers(["a"])).rejects.toMatchObject({ code: "CS_ERR_NOT_SUPPORTED" });
   });
 
   it("refuses an invalid number of nodes", async ({ expect }) => {

@@ -22,17 +22,22 @@ const span = (text: string) => new ByteSpan(Uint8Array.from(Buffer.from(text)));
 
 describe("a ring of one node", () => {
   it("installs its configuration, then delivers in order, never within the call", () => {
-    const { ring, group, seen, turn } = ringOf();
+    const { group, seen, turn } = ringOf();
     expect(group.multicast(span("a"), span("b"))).toBe(true);
-    let works = 0;
-    ring.afterToken(() => ++works === 2);
     expect(seen).toEqual([]);
     turn();
     group.multicast(span("c"));
     turn();
     turn();
     expect(seen).toEqual(["transitional 7", "regular 7", "7 ab", "7 c"]);
-    expect(works).toBe(2);
+  });
+
+  it("repeats work after each token until it is done", () => {
+    const { ring, turn } = ringOf();
+    let calls = 0;
+    ring.afterToken(() => ++calls === 2);
+    for (let turns = 0; turns < 3; turns++) turn();
+    expect(calls).toBe(2);
   });
 
   it("refuses what exceeds its queue, and reports how full it is", () => {

@@ -259,7 +259,7 @@ describe("the synchronization", () => {
     expect(harness.calls).toEqual(["completed"]);
   });
 
-  it("survives malformed messages", () => {
+  it("does not count malformed messages, or those of a node that is not a member", () => {
     const harness = new Harness([2]);
     harness.install([1, 2], ring(4));
     const build = encodeServiceBuild(ring(4), [2]);

@@ -1,3 +1,4 @@
+import { ByteSpan } from "@corosync/codec";
 import { createCpgEngine } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
 import { accessPolicy } from "@corosync/executive/internal";
@@ -6,6 +7,8 @@ import { CS_OK, encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { CpgCluster, silentService } from "./cpg-cluster.ts";
+
+const CS_ERR_INVALID_PARAM = 7;
 
 async function running(options?: ConstructorParameters<typeof CpgCluster>[0], ...nodes: number[]) {
   const cluster = new CpgCluster(options);
@@ -110,7 +113,8 @@ describe("executive", () => {
       client.request(encodeBareRequest(protocol.REQUEST_ID.localGet));
       client.join("g");
       client.read();
-      expect([client.results, client.waiting]).toEqual([[CS_OK], 1]);
+      expect(client.results).toEqual([CS_OK]);
+      expect(client.waiting).toBe(1);
     }
     expect(cluster.nodes.get(1)!.executive.synchronizing).toBe(true);
   });
@@ -136,7 +140,6 @@ describe("executive", () => {
     const cluster = await running({}, 1);
     const { totem, server } = cluster.nodes.get(1)!;
     const group = totem.join("other", { deliver: () => {} });
-    const { ByteSpan } = await import("@corosync/codec");
     const shares = new Set([server.share]);
     while (totem.queueLevel !== "critical") {
       group.multicast(new ByteSpan(new Uint8Array(100_000)));
@@ -145,7 +148,8 @@ describe("executive", () => {
     expect([...shares]).toEqual([1, 0.5, 0.25]);
     expect(server.word).toBe(2);
     cluster.settle();
-    expect([server.word, server.share]).toEqual([0, 1]);
+    expect(server.word).toBe(0);
+    expect(server.share).toBe(1);
   });
 
   it("answers unknown requests with id 0 and CS_ERR_INVALID_PARAM", async () => {
@@ -154,7 +158,7 @@ describe("executive", () => {
     a.request(requestHeader.encode({ id: 13, size: 16 }));
     a.request(requestHeader.encode({ id: 1_000_000, size: 16 }));
     a.read();
-    expect(a.results).toEqual([7, 7]);
+    expect(a.results).toEqual([CS_ERR_INVALID_PARAM, CS_ERR_INVALID_PARAM]);
   });
 
   it("reports the clients of a stopping node as left on every other node, newest connection first", async () => {
@@ -192,16 +196,23 @@ describe("executive", () => {
     await closing;
   });
 
-  it("refuses two services with one id, and ids that do not exist", () => {
+  it("refuses two services with one id", () => {
     const create =
       (...ids: number[]) =>
       () =>
         new BusCluster().add(1, { services: ids.map((id) => silentService(id, `x${id}`)) });
     expect(create(4, 4)).toThrow(/both have id 4/);
+  });
+
+  it("refuses a service id above 63", () => {
+    const create =
+      (...ids: number[]) =>
+      () =>
+        new BusCluster().add(1, { services: ids.map((id) => silentService(id, `x${id}`)) });
     expect(create(64)).toThrow(/between 0 and 63, but has 64/);
   });
 
-  it("starts a dependency before the service that needs it, with its own sync and log lines", async () => {
+  it("starts a dependency before the service that needs it", async () => {
     const below = silentService(5, "below");
     const above: ServiceEngine = { ...silentService(3, "above"), start: (host) => host.load(below) };
     const cluster = await running({ services: () => [above] }, 1);

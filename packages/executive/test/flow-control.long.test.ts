@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { CpgGroup } from "@corosync/cpg";
+import { waitFor } from "@corosync/lab-process";
 import { soleConnection } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { StackCluster } from "./stack-cluster.ts";
@@ -188,7 +189,7 @@ describe("while a synchronization runs", () => {
     cluster.bus.install([1]);
     cluster.bus.install([2]);
     // Without a round of the ring the synchronization does not end; clients are notified when it takes long.
-    while (!member.group.flowControlled) await nextTurn();
+    await waitFor(() => member.group.flowControlled);
     expect(cluster.executives.get(1)!.synchronizing).toBe(true);
     for (let number = 0; number < 50; number++) await member.group.multicast(numbered(number, 100));
     const connection = await cluster.transport(1).connect();
@@ -198,7 +199,8 @@ describe("while a synchronization runs", () => {
       return group;
     });
     for (let i = 0; i < 20; i++) await nextTurn();
-    expect([member.messages, joined]).toEqual([0, false]);
+    expect(member.messages).toBe(0);
+    expect(joined).toBe(false);
     await cluster.during(joining);
     await cluster.until(() => member.messages === 50);
     expect(member.group.flowControlled).toBe(false);
@@ -213,9 +215,10 @@ describe("while the ring's queue is nearly full", () => {
     // This is more than the ring's queue and the connection can hold while the token is stopped.
     const total = 900;
     const sending = member.group.multicastBatch(Array.from({ length: total }, (_, i) => numbered(i)));
-    while (!member.group.flowControlled) await nextTurn();
+    await waitFor(() => member.group.flowControlled);
     expect(cluster.bus.nodes.get(1)!.queueLevel).toBe("critical");
-    expect([member.messages, cluster.executives.get(1)!.synchronizing]).toEqual([0, false]);
+    expect(member.messages).toBe(0);
+    expect(cluster.executives.get(1)!.synchronizing).toBe(false);
     await cluster.during(sending);
     await cluster.until(() => member.messages === total);
     expect(member.seen.slice(1)).toEqual(Array.from({ length: total }, (_, i) => `1 ${i}`));

@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
-import { describe, expect, it } from "vitest";
+import { beforeAll, describe, expect, it } from "vitest";
 import { CpgCluster, type TestClient } from "./cpg-cluster.ts";
 
 const NAMES = ["A", "B", "C", "D"];
 const MESSAGES = 1200;
 
 /** For each sender, the first number, last number and count of its messages between two configuration events. */
-type Segment = Record<string, [number, number, number]>;
+type Segment = Record<string, [first: number, last: number, count: number]>;
 
 const recorded: { segments: Record<string, (Segment | string)[]> } = JSON.parse(
   readFileSync(new URL("./vectors/scenario-inflight.json", import.meta.url), "utf8"),
@@ -36,7 +36,7 @@ function segments(events: readonly string[]): (Segment | string)[] {
 /** Converts `confchg[g] m[A,B] l[C/NODEDOWN] j[]` to the notation of the recording, without ring ids. */
 function inRecordedFormat(event: string): string {
   const parts = /^confchg\[g\] m\[(.*)\] l\[(.*)\] j\[(.*)\]$/.exec(event);
-  if (parts === null) return event.replace(/^totem /, "totem ").replaceAll(",", ", ");
+  if (parts === null) return event.replaceAll(",", ", ");
   return `confchg[g] members=${parts[1]} left=${parts[2]} joined=${parts[3]}`;
 }
 
@@ -77,45 +77,51 @@ async function run(): Promise<Map<string, string[]>> {
 }
 
 describe("messages in flight while a ring of four is partitioned and heals (8.4)", () => {
-  it("have the properties that were recorded", async () => {
-    const logs = await run();
-    const seen = new Map([...logs].map(([name, events]) => [name, segments(events)]));
-    const before = (name: string) =>
-      logs.get(name)!.slice(
-        0,
-        logs.get(name)!.findIndex((e) => e.startsWith("conf")),
-      );
-    const after = (name: string) => logs.get(name)!.slice(logs.get(name)!.indexOf("totem 1,2,3,4"));
+  let logs: Map<string, string[]>;
+  beforeAll(async () => {
+    logs = await run();
+  });
+  const eventsOf = (name: string) => logs.get(name) ?? [];
+  const messagesOf = (name: string) => segments(eventsOf(name)).filter((item) => typeof item !== "string");
 
-    // Members that stay together see the same events, with the changes at the same positions.
-    expect(logs.get("B")).toEqual(logs.get("A"));
-    expect(logs.get("D")).toEqual(logs.get("C"));
-    // All members see the same events before the partition and after the merge.
-    expect(before("C")).toEqual(before("A"));
-    expect(after("C")).toEqual(after("A"));
-    expect(before("A").length).toBeGreaterThan(0);
+  it("are the same for members that stay together, with the changes at the same positions", () => {
+    expect(eventsOf("B")).toEqual(eventsOf("A"));
+    expect(eventsOf("D")).toEqual(eventsOf("C"));
+  });
 
-    for (const name of NAMES) {
-      const events = (list: (Segment | string)[]) => list.filter((item) => typeof item === "string");
-      const merges = (line: string) => line.replace(/joined=(\w)\/NODEUP,(\w)\/NODEUP$/, "joined=two");
-      expect(events(seen.get(name)!).map(inRecordedFormat).map(merges)).toEqual(
-        events(recorded.segments[name]!).map(withoutRingIds).map(merges),
-      );
-      const own = seen.get(name)!.flatMap((item) => (typeof item === "string" ? [] : [item[name]!]));
-      expect(
-        own.reduce((sum, [, , count]) => sum + count, 0),
-        `own messages of ${name}`,
-      ).toBe(MESSAGES);
-      // Numbers go on where the last segment ended: nothing is lost or comes twice.
-      for (const [index, [first, last, count]] of own.entries()) {
-        expect(last - first + 1).toBe(count);
-        expect(first).toBe(index === 0 ? 0 : own[index - 1]![1] + 1);
-      }
-    }
-    // Messages sent in one half during the partition never reach the other half.
-    const halves = seen.get("A")!.filter((item) => typeof item !== "string");
-    expect(Object.keys(halves[1]!).sort()).toEqual(["A", "B"]);
-    expect(Object.keys(halves[2]!).sort()).toEqual(NAMES);
-    expect(halves[2]!["C"]![0]).toBeGreaterThan(halves[0]!["C"]![1] + 1);
+  it("are the same in both halves before the partition", () => {
+    const partitionAt = eventsOf("A").findIndex((event) => event.startsWith("confchg"));
+    expect(partitionAt).toBeGreaterThan(0);
+    expect(eventsOf("C").slice(0, partitionAt)).toEqual(eventsOf("A").slice(0, partitionAt));
+    expect(eventsOf("C")[partitionAt]).toMatch(/^confchg/);
+  });
+
+  it("are the same in both halves after the merge", () => {
+    const afterMerge = (events: string[]) => events.slice(events.indexOf("totem 1,2,3,4"));
+    expect(afterMerge(eventsOf("C"))).toEqual(afterMerge(eventsOf("A")));
+  });
+
+  it.each(NAMES)("lie between the changes that were recorded for %s", (name) => {
+    const changes = (list: (Segment | string)[]) => list.filter((item) => typeof item === "string");
+    // The two processes of the other half may join in either order.
+    const inAnyOrder = (line: string) => line.replace(/joined=\w\/NODEUP,\w\/NODEUP$/, "joined=two");
+    const ours = changes(segments(eventsOf(name))).map(inRecordedFormat);
+    const theirs = changes(recorded.segments[name]!).map(withoutRingIds);
+    expect(ours.map(inAnyOrder)).toEqual(theirs.map(inAnyOrder));
+  });
+
+  it.each(NAMES)("all come back to their sender %s, once and in order", (name) => {
+    const prefix = `deliver[g] ${name}: `;
+    const own = eventsOf(name).filter((event) => event.startsWith(prefix));
+    expect(own).toEqual(Array.from({ length: MESSAGES }, (_, number) => `${prefix}${number}`));
+  });
+
+  it("never reach the other half if they were sent during the partition", () => {
+    const [before = {}, during = {}, after = {}] = messagesOf("A");
+    expect(Object.keys(during).sort()).toEqual(["A", "B"]);
+    expect(Object.keys(after).sort()).toEqual(NAMES);
+    const [, lastBefore] = before["C"]!;
+    const [firstAfter] = after["C"]!;
+    expect(firstAfter).toBeGreaterThan(lastBefore + 1);
   });
 });

@@ -23,7 +23,9 @@ it("messages of a service are counted by function when sent and when received", 
   cluster.add(1, { services: [talking], map, queueBytes: ROOM_FOR_TWO });
   cluster.form([1]);
   const send = () => host!.multicast(1, new ByteSpan(new Uint8Array(HEADER_BYTES)));
-  expect([send(), send(), send()]).toEqual([true, true, false]);
+  expect(send()).toBe(true);
+  expect(send()).toBe(true);
+  expect(send()).toBe(false);
   const counts = () => {
     const names = ["0.tx", "0.rx", "1.tx", "1.rx"];
     return names.map((name) => Number(map.u64(`runtime.services.talking.${name}`)));

@@ -1,9 +1,9 @@
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { setImmediate as nextTurn } from "node:timers/promises";
 import type { CpgGroup } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
 import type { ClientConnection } from "@corosync/ipc";
+import { waitFor } from "@corosync/lab-process";
 import { encodeRequest, requestHeader, responseHeader } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { StackCluster } from "./stack-cluster.ts";
@@ -160,7 +160,7 @@ describe("big messages (8.6)", { timeout: 30_000 }, () => {
   });
 
   for (const afterFragments of [1, 2])
-    it(`a join after ${afterFragments} of three: the send returns 16, nobody gets it, a later one works`, async () => {
+    it(`are interrupted by a join after ${afterFragments} of three fragments, and can be sent again`, async () => {
       const cluster = await three();
       const members = [await Member.join(cluster, 1), await Member.join(cluster, 2)];
       const program = await Program.join(cluster);
@@ -193,8 +193,7 @@ describe("big messages (8.6)", { timeout: 30_000 }, () => {
     const bytes = body(12 * MAX_ATOMIC);
     const sent = sender.group.multicast(bytes);
     const node = cluster.bus.nodes.get(1)!;
-    for (let turns = 0; turns < 10_000 && node.queueLevel !== "critical"; turns++) await nextTurn();
-    expect(node.queueLevel).toBe("critical");
+    await waitFor(() => expect(node.queueLevel).toBe("critical"));
     members.push(await Member.join(cluster, 3));
     await cluster.during(sent);
     await cluster.until(() => members.every((member) => deliveries(member).length > 0));

@@ -3,7 +3,9 @@ import { describe, expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 import { RecordedScenario } from "./recorded-scenario.ts";
 
-/** Each process's events of a C cluster, replayed step by step on ours (spec services-cpg-sam 8). */
+// Each process's events of a C cluster, replayed step by step on ours (spec services-cpg-sam 8).
+
+/** The flag of a join that asks for the ring's current configuration. */
 const WITH_TOTEM = 1;
 
 function join(cluster: CpgCluster, name: string, node: number, group: string, flags = 0, pid?: number) {
@@ -239,7 +241,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
     ]);
   });
 
-  it("in C they come after it", async () => {
+  it("in C the messages of a dead process come after its leave (D4)", async () => {
     const recorded = new RecordedScenario("scenario-during-sync.json");
     for (const skip of ["nodes", "node 3", "same", "merge", "merge"]) recorded.step(skip);
     const cluster = new CpgCluster({ behaviour: C_CPG_BEHAVIOUR });

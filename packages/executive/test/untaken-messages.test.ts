@@ -34,6 +34,12 @@ describe("messages on the ring that no service handles", () => {
       `SERV warning ${passedOver(0x100)}`,
       `SERV warning ${passedOver(0xffff)}`,
     ]);
+  });
+
+  it("are logged for at most 64 absent services", async () => {
+    const cluster = await alone();
+    const { log } = cluster.nodes.get(1)!;
+    const before = log.length;
     for (let service = 1000; service < 2000; service++)
       inject(cluster, requestHeader.encode({ id: service << 16, size: 16 }));
     expect(log.length - before).toBe(64);

@@ -23,7 +23,7 @@ class Recorder {
     readonly group: CpgGroup,
   ) {
     this.done = this.#record();
-    this.done.catch(() => undefined); // looked at when it matters
+    this.done.catch(() => undefined); // a test that expects the failure awaits it later
   }
 
   async #record(): Promise<void> {

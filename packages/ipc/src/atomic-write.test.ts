@@ -12,26 +12,27 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { replaceFile, replaceFileSync } from "./atomic-write.ts";
 
-function oldFile(): [directory: string, path: string] {
+function oldFile(): { directory: string; path: string } {
   const directory = mkdtempSync(join(tmpdir(), "atomic-write-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   writeFileSync(join(directory, "file"), "old");
-  return [directory, join(directory, "file")];
+  return { directory, path: join(directory, "file") };
 }
 
 it.each([replaceFile, replaceFileSync])(
   "%o does not follow a link at the temporary name",
   async (replace) => {
-    const [directory, path] = oldFile();
+    const { directory, path } = oldFile();
     symlinkSync("victim", `${path}.new`);
     await replace(path, "new", 0o600);
     expect(readdirSync(directory)).toEqual(["file"]);
-    expect([readFileSync(path, "utf8"), statSync(path).mode & 0o777]).toEqual(["new", 0o600]);
+    expect(readFileSync(path, "utf8")).toBe("new");
+    expect(statSync(path).mode & 0o777).toBe(0o600);
   },
 );
 
 it("keeps the old content when writing fails", async () => {
-  const [, path] = oldFile();
+  const { path } = oldFile();
   await expect(replaceFile(path, () => Promise.reject(new Error("full")), 0o600)).rejects.toThrow("full");
   expect(readFileSync(path, "utf8")).toBe("old");
 });

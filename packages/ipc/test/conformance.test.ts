@@ -1,4 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { ClientConnection } from "../src/index.ts";
 import { CsError } from "../src/protocol/cs-error.ts";
@@ -26,7 +27,7 @@ function events(client: ClientConnection, count: number): Promise<number[]> {
 
 /** Waits enough turns of the event loop for any pending work to finish. */
 async function someTurns(): Promise<void> {
-  for (let turn = 0; turn < 30; turn++) await new Promise((resolve) => setImmediate(resolve));
+  for (let turn = 0; turn < 30; turn++) await nextTurn();
 }
 
 describe.each(TRANSPORTS)("transport: $name", (kind) => {
@@ -91,7 +92,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
         if (message.u32(16) === 13) throw new Error("unlucky");
         return "done";
       };
-      const [client, other] = [await connect(), await connect()];
+      const client = await connect();
+      const other = await connect();
       await expect(client.request(request(ASK, 24, 13))).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
       expect(await client.closed).toBeInstanceOf(CsError);
       expect(isReply(await other.request(request(ASK, 24, 14)), 14)).toBe(true);
@@ -120,23 +122,22 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(echo.taken).toEqual(range(0, 2000));
     });
 
-    it("notifies all clients of the word", async () => {
+    it("notifies all clients of each change of its state", async () => {
       const { connect, server } = await start();
-      const [client, other] = [await connect(), await connect()];
+      const client = await connect();
+      const other = await connect();
       await client.request(request(ASK, 24, 0));
       server.setFlowControl(2);
       post(client, 1, 500);
       const answer = other.request(request(ASK, 24, 500));
       const late = await connect();
-      await someTurns();
-      expect([client.flowControl, other.flowControl, late.flowControl]).toEqual([2, 2, 2]);
+      for (const each of [client, other, late]) await waitFor(() => expect(each.flowControl).toBe(2));
       server.setFlowControl(0);
       expect(isReply(await answer, 500)).toBe(true);
       await echo.until(() => echo.taken.length === 501);
       expect(echo.taken.filter((number) => number < 500)).toEqual(range(0, 500));
       await client.request(request(ASK, 24, 501));
-      await someTurns();
-      expect(client.flowControl).toBe(0);
+      await waitFor(() => expect(client.flowControl).toBe(0));
     });
 
     it("handles a disconnected client's remaining requests when they are no longer deferred", async () => {
@@ -156,7 +157,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
 
     it("does not let one client use a whole turn", async () => {
       const { connect } = await start({ limits: { requestsPerTurn: 10 } });
-      const [greedy, modest] = [await connect(), await connect()];
+      const greedy = await connect();
+      const modest = await connect();
       post(greedy, 0, 20_000);
       await echo.until(() => echo.taken.length > 0);
       expect(isReply(await modest.request(request(ASK, 24, 1_000_000)), 1_000_000)).toBe(true);
@@ -229,7 +231,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
 
     it("that a client does not read close its connection at the limit", async () => {
       const { connect } = await start({ limits: { queuedBytes: 8 * 1024 * 1024 } });
-      const [client, other] = [await connect(), await connect()];
+      const client = await connect();
+      const other = await connect();
       await client.request(request(ASK, 24, 0));
       client.pause();
       const connection = echo.opened[0]!;
@@ -276,16 +279,21 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       await (await connect()).close();
     });
 
-    it("close after the response to a last request, or when the server stalls", async () => {
-      const { connect } = await start({ clientLimits: { stallTimeoutMs: 100 } });
+    it("close after the response to a last request", async () => {
+      const { connect } = await start();
       const client = await connect();
       post(client, 0, 50, 1000);
       await client.close(request(ASK, 24, 50));
       expect(echo.taken).toEqual(range(0, 51));
-      const other = await connect();
+      expect(await client.closed).toBeNull();
+    });
+
+    it("close without that response when the server stalls", async () => {
+      const { connect } = await start({ clientLimits: { stallTimeoutMs: 100 } });
+      const client = await connect();
       echo.before = () => "later";
-      await other.close(request(ASK, 24, 51));
-      expect([await client.closed, await other.closed]).toEqual([null, null]);
+      await client.close(request(ASK, 24, 0));
+      expect(await client.closed).toBeNull();
     });
 
     it("have unique ids", async () => {
@@ -340,8 +348,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
         expect.stringMatching(/connection refused: too many connections \(\d+ files are open\)/),
       ]);
       await first.close();
-      await someTurns();
-      await (await connect()).close();
+      await waitFor(async () => (await connect()).close());
     });
   });
 

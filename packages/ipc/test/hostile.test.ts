@@ -177,10 +177,12 @@ describe("a hostile peer", () => {
     expect(lines.at(-1)).toMatch(/handshake not finished and the connection limit is reached/);
     const client = new RawPeer(loop, server);
     send(client, HELLO);
-    expect([peers[3]!.over, peers[4]!.over]).toEqual([true, false]);
+    expect(peers[3]!.over).toBe(true);
+    expect(peers[4]!.over).toBe(false);
     loop.advance(10_000);
     expect(peers.every((peer) => peer.over)).toBe(true);
-    expect([client.got.length, client.over]).toEqual([ANSWER_BYTES, false]);
+    expect(client.got.length).toEqual(ANSWER_BYTES);
+    expect(client.over).toBe(false);
   });
 
   it("that uses libqb is refused with ENOTSUP in one write", () => {
@@ -192,9 +194,9 @@ describe("a hostile peer", () => {
     };
     send(peer, Buffer.from("ffffffff0000000018000000000000000000100000000000", "hex"));
     expect(sizes).toEqual([12328]);
-    expect([peer.got.readInt32LE(0), peer.got.readInt32LE(8), peer.got.readInt32LE(16)]).toEqual([
-      -1, 12328, -95,
-    ]);
+    expect(peer.got.readInt32LE(0)).toEqual(-1);
+    expect(peer.got.readInt32LE(8)).toBe(12328);
+    expect(peer.got.readInt32LE(16)).toEqual(-95);
     expect(peer.over).toBe(true);
   });
 
@@ -253,23 +255,30 @@ describe("a hostile peer", () => {
 
     it("may not send requests before that", async () => {
       const early = encodeFrame(FrameType.request, request(ASK, 24, 5));
-      const [one, two, three] = [0, 1, 2].map(() => new RawPeer(loop, server));
-      send(one!, hello, early);
-      send(two!, hello, Buffer.concat([PROOF, early]));
-      send(three!, hello, PROOF, early);
+      const one = new RawPeer(loop, server);
+      const two = new RawPeer(loop, server);
+      const three = new RawPeer(loop, server);
+      send(one, hello, early);
+      send(two, hello, Buffer.concat([PROOF, early]));
+      send(three, hello, PROOF, early);
       await checked();
-      expect([one!.over, two!.over, three!.over]).toEqual([true, true, true]);
+      expect(one.over).toBe(true);
+      expect(two.over).toBe(true);
+      expect(three.over).toBe(true);
       expect(echo.taken).toEqual([]);
       expect(lines.length).toBe(3);
     });
 
-    it("is disconnected when the identity check fails, and cleaned up when it leaves during the check", async () => {
+    it("is disconnected when the identity check fails", async () => {
       found = Promise.reject(new Error("no such place"));
       const unlucky = new RawPeer(loop, server);
       send(unlucky, hello, PROOF);
       await checked();
       expect(unlucky.over).toBe(true);
       expect(lines).toEqual([expect.stringMatching(/cannot check its identity/)]);
+    });
+
+    it("is not admitted if it leaves during the check", async () => {
       found = Promise.resolve(null);
       const leaving = new RawPeer(loop, server);
       send(leaving, hello, PROOF);

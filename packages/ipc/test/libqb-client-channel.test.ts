@@ -55,13 +55,15 @@ it("does not disconnect before a stalled daemon has read the requests", () => {
   const { loop, requests, socket, client } = clientOfStandingDaemon();
   client.send(40).write(0, request(2, 40));
   loop.run();
-  expect([requests.messageCount, client.pendingBytes > 0]).toEqual([1, true]);
+  expect(requests.messageCount).toBe(1);
+  expect(client.pendingBytes > 0).toBe(true);
   void client.close();
   for (let second = 0; second < 20; second++) loop.advance(1000);
   expect(socket.destroyed).toBe(false);
   requests.messageCount = 0;
   loop.advance(10);
-  expect([client.pendingBytes, socket.destroyed]).toEqual([0, true]);
+  expect(client.pendingBytes).toBe(0);
+  expect(socket.destroyed).toBe(true);
 });
 
 it("delivers the remaining events of a closed daemon, even while paused", () => {

@@ -119,7 +119,8 @@ describe("the ring buffers of a libqb client", () => {
 
   it("are refilled at once when a program reads its backlog after a long pause", () => {
     const event = new MemoryRingBuffer(WORDS);
-    const [request, response] = [new MemoryRingBuffer(WORDS), new MemoryRingBuffer(WORDS)];
+    const request = new MemoryRingBuffer(WORDS);
+    const response = new MemoryRingBuffer(WORDS);
     const buffers = { request, response, event, setFlowControl: () => undefined, close: () => undefined };
     const loop = new ManualLoop();
     const channel = new LibqbServerChannel({ ...QUIET, sink: NO_SINK }, buffers, MAX_BYTES, loop);
@@ -165,7 +166,8 @@ describe("the ring buffers of a libqb client", () => {
       responses.release();
       if (trigger === "another response") respond(24);
       loop.advance(64);
-      expect([received, loop.timers]).toEqual([1, 0]);
+      expect(received).toBe(1);
+      expect(loop.timers).toBe(0);
     },
   );
 });

@@ -63,7 +63,8 @@ describe("memory transport on an injected loop", () => {
     transport.server.setFlowControl(2);
     void client.request(request(ASK, 24, 5));
     loop.run();
-    expect([echo.taken, client.flowControl]).toEqual([[5], 2]);
+    expect(echo.taken).toEqual([5]);
+    expect(client.flowControl).toBe(2);
   });
 
   it("times out a client that waits for a stalled server", async () => {

@@ -27,7 +27,8 @@ class FlushingPort extends EventEmitter {
 }
 
 it("reports a refusal when the port delivers the end of the stream within close", async () => {
-  const [client, served] = [new FlushingPort(), new FlushingPort()];
+  const client = new FlushingPort();
+  const served = new FlushingPort();
   client.other = served;
   served.other = client;
   const handler: ConnectionHandler = {

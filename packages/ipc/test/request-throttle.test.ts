@@ -1,5 +1,6 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ConnectionHandler, memoryTransport } from "@corosync/ipc";
+import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 
 const EVENT_BYTES = 50_000;
@@ -38,7 +39,7 @@ describe("a client whose requests cause events faster than it reads them", () =>
     expect(whilePaused).toBeGreaterThan(5);
     expect(whilePaused).toBeLessThan(150);
     client.resume();
-    while (received < 200) await nextTurn();
+    await waitFor(() => received === 200);
     expect(handled).toBe(200);
     await client.close();
     await server.close();

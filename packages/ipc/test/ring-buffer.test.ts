@@ -84,15 +84,28 @@ describe("a libqb ring buffer", () => {
     );
   });
 
-  it("rejects a message that is missing, too long, or modified while it is read", () => {
+  it("rejects a message that is missing", () => {
     const ring = new MemoryRingBuffer(1024);
     const reader = new RingBufferReader(ring, FrameType.request, 1000);
     expect(() => reader.take(1)).toThrow(ProtocolError);
+  });
+
+  it("rejects a message that is too long", () => {
+    const ring = new MemoryRingBuffer(1024);
+    const reader = new RingBufferReader(ring, FrameType.request, 1000);
     const put = (lengthBytes: number) => {
       ring.write(new Uint8Array(Uint32Array.of(lengthBytes, 0xa1a1a1a1).buffer), 0);
     };
     put(1001);
     expect(() => reader.take(1)).toThrow(/message of 1001 bytes exceeds the limit of 1000/);
+  });
+
+  it("rejects a message that is modified while it is read", () => {
+    const ring = new MemoryRingBuffer(1024);
+    const reader = new RingBufferReader(ring, FrameType.request, 1000);
+    const put = (lengthBytes: number) => {
+      ring.write(new Uint8Array(Uint32Array.of(lengthBytes, 0xa1a1a1a1).buffer), 0);
+    };
     put(600);
     const { read } = ring;
     ring.read = (into, fromWord) => {

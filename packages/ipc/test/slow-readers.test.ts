@@ -55,12 +55,16 @@ it("slow readers cannot queue more than the limit together", async () => {
   }
   for (const reader of readers) reader.slow = false;
   readOn();
-  const [left, given] = [true, false].map((open) => readers.filter(({ served }) => served.open === open));
+  const remaining = readers.filter(({ served }) => served.open);
+  const disconnected = readers.filter(({ served }) => !served.open);
   // Nothing is dropped silently: remaining clients get every event, and each disconnect is reported and logged.
-  expect(left!.length).toBeGreaterThan(0);
-  for (const { sent, read } of left!) expect(read).toBe(sent);
-  for (const { client } of given!) expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
+  expect(remaining.length).toBeGreaterThan(0);
+  for (const { sent, read } of remaining) expect(read).toBe(sent);
+  for (const { client } of disconnected)
+    expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
   expect(lines).toEqual(
-    given!.map(() => expect.stringMatching(/disconnected: it does not read its events in time: \d+ bytes/)),
+    disconnected.map(() =>
+      expect.stringMatching(/disconnected: it does not read its events in time: \d+ bytes/),
+    ),
   );
 });

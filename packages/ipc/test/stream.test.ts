@@ -1,3 +1,4 @@
+import { once } from "node:events";
 import {
   existsSync,
   linkSync,
@@ -98,7 +99,8 @@ describe("stream transport", () => {
     fillReply(echo.opened[1]!.event(400_000), 9, 0);
     expect(echo.opened.map(({ open }) => open)).toEqual([false, true]);
     for (const server of servers.splice(0)) await server.close();
-    expect([backlogLimit.bytes, backlogLimit.readers.size]).toEqual([0, 0]);
+    expect(backlogLimit.bytes).toBe(0);
+    expect(backlogLimit.readers.size).toBe(0);
   });
 
   it("detects whether an address has a listener", async () => {
@@ -128,16 +130,20 @@ describe("stream transport", () => {
     expect(numbers).toEqual(range(0, 10));
   });
 
-  it("replaces a stale socket file, and makes it accessible to all users", async () => {
+  it("makes its socket file accessible to all users", async () => {
+    await listen(path);
+    expect(statSync(path).mode & 0o777).toBe(0o777);
+  });
+
+  it("replaces a stale socket file", async () => {
     const dead = createServer().listen(path);
-    await new Promise((resolve) => dead.once("listening", resolve));
+    await once(dead, "listening");
     const kept = join(directory, "kept");
     linkSync(path, kept);
     await new Promise((resolve) => dead.close(resolve));
     renameSync(kept, path);
     expect(existsSync(path)).toBe(true);
     await listen(path);
-    expect(statSync(path).mode & 0o777).toBe(0o777);
     await (await connectStream({ address: path })).close();
   });
 
@@ -172,14 +178,14 @@ describe("stream transport", () => {
       socket.once("data", () => socket.end(Buffer.from(answer(), "hex")));
     }).listen({ path: abstract });
     servers.push(daemon);
-    await new Promise((resolve) => daemon.once("listening", resolve));
+    await once(daemon, "listening");
     await expect(connectStream({ address: abstract })).rejects.toMatchObject({ name: "CsError", code });
   });
 
   it("stops connecting when the signal aborts", async () => {
     const silent = createServer().listen({ path: abstract });
     servers.push(silent);
-    await new Promise((resolve) => silent.once("listening", resolve));
+    await once(silent, "listening");
     const abort = new AbortController();
     const connecting = connectStream({ address: abstract, signal: abort.signal });
     silent.once("connection", () => abort.abort(new Error("no longer needed")));
@@ -208,7 +214,7 @@ describe("stream transport", () => {
     });
     const socket = dial({ path: abstract });
     socket.write(encodeHello(1_048_576, 0));
-    await new Promise((resolve) => socket.once("data", resolve));
+    await once(socket, "data");
     socket.destroy();
     await (await connectStream({ address: abstract })).close();
     expect(echo.opened.map(({ credentials }) => credentials)).toEqual([peer, peer]);
@@ -236,7 +242,7 @@ describe("stream transport", () => {
     };
     const socket = dial({ path: abstract });
     socket.write(encodeHello(1_048_576, 0));
-    await new Promise((resolve) => socket.once("data", resolve));
+    await once(socket, "data");
     const count = 2000;
     const frames = Array.from({ length: count }, (_, n) =>
       encodeFrame(FrameType.request, request(POST, 64, n)),
@@ -246,7 +252,7 @@ describe("stream transport", () => {
     });
     await echo.until(() => deferred);
     socket.destroy();
-    await new Promise((resolve) => socket.once("close", resolve));
+    await once(socket, "close");
     open = true;
     server.resume();
     await echo.until(() => echo.closed.length === 1);

@@ -1,19 +1,24 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, it } from "vitest";
-import { childrenOf, gone, Program, removePrograms } from "./program.ts";
+import {
+  childrenOf,
+  gone,
+  initializeWithRestart,
+  Program,
+  REGISTER,
+  removePrograms,
+  SECOND_ENDS,
+} from "./program.ts";
 
 afterEach(removePrograms);
 
-const RESTART = (intervalMs: number) =>
-  `await sam.initialize({ intervalMs: ${intervalMs}, recovery: "restart" });`;
-const REGISTER = "const { instanceId } = await sam.register();";
-/** Makes every instance after the first exit successfully. */
-const SECOND_ENDS = `if (instanceId > 1) { say("second", process.pid); process.exit(0); }`;
-
 describe("a self-supervised application", () => {
   it("continues after register as instance 1, 2, 3 and so on, in child processes", async () => {
-    const run = new Program(`${RESTART(0)} ${REGISTER} say(instanceId, process.pid, process.ppid);
-      await sam.start(); if (instanceId === 3) await sam.stop(); process.exit(7);`);
+    const run =
+      new Program(`${initializeWithRestart(0)} ${REGISTER} say(instanceId, process.pid, process.ppid);
+      await sam.start();
+      if (instanceId === 3) await sam.stop();
+      process.exit(7);`);
     expect(await run.ended).toBe(7);
     const fields = run.lines.map((line) => line.split(" ").map(Number));
     expect(fields.map(([instance]) => instance)).toEqual([1, 2, 3]);
@@ -21,29 +26,48 @@ describe("a self-supervised application", () => {
     expect(fields.map(([, , parent]) => parent)).toEqual([run.pid, run.pid, run.pid]);
   });
 
-  it("keeps its arguments, Node options and standard streams, and does not pass its instance variables to children", async () => {
+  it("keeps its arguments and Node options", async () => {
     const run = new Program(
-      `process.argv.push("x"); ${RESTART(0)} ${REGISTER}
-      say(JSON.stringify(process.execArgv), process.argv.length, Object.keys(process.env).filter((n) => /SAM/.test(n)));`,
+      `process.argv.push("x");
+  ${initializeWithRestart(0)} ${REGISTER}
+       say(process.execArgv, process.argv[2]);`,
       "--stack-size=900",
     );
     expect(await run.ended).toBe(0);
-    expect(run.lines).toEqual(['["--stack-size=900"] 4 ']);
+    expect(run.lines).toEqual(["--stack-size=900 x"]);
+  });
+
+  it("does not pass its instance variables to children", async () => {
+    const run = new Program(`${initializeWithRestart(0)} ${REGISTER}
+      say(JSON.stringify(Object.keys(process.env).filter((name) => name.includes("SAM"))));`);
+    expect(await run.ended).toBe(0);
+    expect(run.lines).toEqual(["[]"]);
   });
 
   it.each([
-    ["quit, started, exits 3: 3", "quit", "await sam.start(); process.exit(3);", 3],
-    ["quit, not started, exits 4: 4", "quit", "process.exit(4);", 4],
-    ["restart, not started, exits 5: 5", "restart", "process.exit(5);", 5],
     [
-      "quit, started, a signal: 0 as in C",
+      "passes on the exit code of a started instance under quit",
+      "quit",
+      "await sam.start(); process.exit(3);",
+      3,
+    ],
+    [
+      "passes on the exit code of an instance that has not started, under quit",
+      "quit",
+      "process.exit(4);",
+      4,
+    ],
+    ["does not restart an instance that exits before it has started", "restart", "process.exit(5);", 5],
+    [
+      "exits with 0 when its instance is killed under quit, as in C",
       "quit",
       "await sam.start(); process.kill(process.pid, 'SIGKILL');",
       0,
     ],
   ])("%s", async (_name, recovery, source, code) => {
     const run = new Program(
-      `await sam.initialize({ intervalMs: 0, recovery: "${recovery}" }); ${REGISTER} ${source}`,
+      `await sam.initialize({ intervalMs: 0, recovery: "${recovery}" });
+        ${REGISTER} ${source}`,
     );
     expect(await run.ended).toBe(code);
   });
@@ -55,17 +79,23 @@ describe("a self-supervised application", () => {
   });
 
   it("fails its health check when it hangs between two heartbeats", async () => {
-    const run = new Program(`${RESTART(800)} ${REGISTER} ${SECOND_ENDS}
-      await sam.start(); for (let beat = 0; beat < 6; beat++) { await sleep(200); await sam.hcSend(); }
-      say("silent"); await sleep(100_000);`);
+    const run = new Program(`${initializeWithRestart(800)} ${REGISTER} ${SECOND_ENDS}
+      await sam.start();
+      for (let beat = 0; beat < 6; beat++) { await sleep(200); await sam.hcSend(); }
+      say("silent");
+      await sleep(100_000);`);
     expect(await run.ended).toBe(0);
     expect(run.lines.map((line) => line.split(" ")[0])).toEqual(["silent", "second"]);
   });
 
   it("fails its health check with a blocked event loop, even if the callback reports health", async () => {
-    const run = new Program(`${RESTART(800)} ${REGISTER} ${SECOND_ENDS}
+    const run = new Program(`${initializeWithRestart(800)} ${REGISTER} ${SECOND_ENDS}
       process.on("SIGTERM", () => say("never"));
-      await sam.hcCallbackRegister(() => true); await sam.start(); await sleep(1_200); say("busy"); hang();`);
+      await sam.hcCallbackRegister(() => true);
+      await sam.start();
+      await sleep(1_200);
+      say("busy");
+      hang();`);
     await run.waitForLog(/busy/);
     const busyAt = performance.now();
     expect(await run.ended).toBe(0);
@@ -74,41 +104,52 @@ describe("a self-supervised application", () => {
   });
 
   it("tolerates a busy loop shorter than the interval", async () => {
-    const run = new Program(`${RESTART(1_800)} ${REGISTER} ${SECOND_ENDS}
-      await sam.hcCallbackRegister(() => true); await sam.start();
+    const run = new Program(`${initializeWithRestart(1_800)} ${REGISTER} ${SECOND_ENDS}
+      await sam.hcCallbackRegister(() => true);
+      await sam.start();
       for (let i = 0; i < 3; i++) { const end = performance.now() + 900; while (performance.now() < end); await sleep(500); }
-      await sam.stop(); say("well"); process.exit(0);`);
+      await sam.stop();
+      say("well");
+      process.exit(0);`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["well"]);
   });
 
   it("is warned with its chosen signal, which also applies to the next instance", async () => {
-    const run = new Program(`${RESTART(800)} ${REGISTER}
+    const run = new Program(`${initializeWithRestart(800)} ${REGISTER}
       for (const signal of ["SIGTERM", "SIGUSR2"]) process.on(signal, () => { say(instanceId, signal); process.exit(0); });
       if (instanceId === 3) process.exit(0);
       if (instanceId === 1) await sam.warnSignalSet("SIGUSR2");
-      await sam.start(); await sleep(100_000);`);
+      await sam.start();
+      await sleep(100_000);`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["1 SIGUSR2", "2 SIGUSR2"]);
   });
 
   it("can still store data after the warning", async () => {
-    const run = new Program(`${RESTART(1_000)} ${REGISTER}
+    const run = new Program(`${initializeWithRestart(1_000)} ${REGISTER}
       process.on("SIGTERM", async () => { await sam.dataStore(bytes("last words")); process.exit(1); });
       if (instanceId === 2) { say(text(await sam.dataRestore())); process.exit(0); }
-      await sam.start(); await sleep(100_000);`);
+      await sam.start();
+      await sleep(100_000);`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["last words"]);
   });
 
-  it("is not restarted when its supervisor is terminated: it gets the signal, then SIGKILL", async () => {
-    const program = (handler: string) => `${RESTART(0)} ${REGISTER} ${handler}
-      await sam.start(); say("up", instanceId, process.pid); await sleep(100_000);`;
+  const program = (handler: string) => `${initializeWithRestart(0)} ${REGISTER} ${handler}
+      await sam.start();
+      say("up", instanceId, process.pid);
+      await sleep(100_000);`;
+
+  it("gets the signal that terminates its supervisor, and is not restarted", async () => {
     const polite = new Program(program(`process.on("SIGTERM", () => { say("bye"); process.exit(5); });`));
     await polite.waitForLog(/^up 1/);
     polite.signal("SIGTERM");
     expect(await polite.ended).toBe(5);
     expect(polite.lines).toContain("bye");
+  });
+
+  it("is killed if it ignores the signal that terminates its supervisor", async () => {
     const stubborn = new Program(
       program(`process.on("SIGTERM", () => say("no"));`)
         .replace("0, rec", "0, killAfterMs: 100, rec")
@@ -127,7 +168,9 @@ describe("a self-supervised application", () => {
       [`, onSupervisorLost: () => { say("alone"); process.exit(0); }`, ["alone"]],
     ] as const) {
       const run = new Program(`await sam.initialize({ intervalMs: 0, recovery: "restart"${options} });
-        ${REGISTER} say(process.pid); await sam.start(); await sleep(100_000);`);
+        ${REGISTER} say(process.pid);
+        await sam.start();
+        await sleep(100_000);`);
       const pid = Number(await run.waitForLog(/^\d+$/));
       run.signal("SIGKILL");
       expect(await run.ended).toBe("SIGKILL");
@@ -137,24 +180,36 @@ describe("a self-supervised application", () => {
   });
 
   it("continues unsupervised after finalize", async () => {
-    const run = new Program(`${RESTART(1_000)} ${REGISTER}
-      await sam.start(); await sam.finalize(); say(process.pid); await sleep(2_000); say("alive"); process.exit(9);`);
+    const run = new Program(`${initializeWithRestart(1_000)} ${REGISTER}
+      await sam.start();
+      await sam.finalize();
+      say(process.pid);
+      await sleep(2_000);
+      say("alive");
+      process.exit(9);`);
     expect(await run.ended).toBe(9);
     expect(run.lines.slice(1)).toEqual(["alive"]);
   });
 
   it("exits when it has no more work, because the channel does not keep it alive", async () => {
-    const run = new Program(`${RESTART(5_000)} ${REGISTER}
-      await sam.hcCallbackRegister(() => true); await sam.start(); await sam.stop(); say("done");`);
+    const run = new Program(`${initializeWithRestart(5_000)} ${REGISTER}
+      await sam.hcCallbackRegister(() => true);
+      await sam.start();
+      await sam.stop();
+      say("done");`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["done"]);
   });
 
   it("does not fail when its supervisor is paused, because queued heartbeats count", async () => {
-    const run = new Program(`${RESTART(1_000)} ${REGISTER}
-      await sam.hcCallbackRegister(() => true); await sam.start(); say("up", instanceId);
+    const run = new Program(`${initializeWithRestart(1_000)} ${REGISTER}
+      await sam.hcCallbackRegister(() => true);
+      await sam.start();
+      say("up", instanceId);
       process.on("SIGTERM", () => { say("warned"); process.exit(1); });
-      await sleep(4_500); await sam.stop(); process.exit(0);`);
+      await sleep(4_500);
+      await sam.stop();
+      process.exit(0);`);
     await run.waitForLog(/up 1/);
     run.signal("SIGSTOP");
     // biome-ignore lint/plugin: the pause must be longer than an interval
@@ -167,8 +222,10 @@ describe("a self-supervised application", () => {
 
 describe("the supervising process", () => {
   it("has one child at a time and leaves no orphans or zombies over many restarts", async () => {
-    const run = new Program(`${RESTART(0)} ${REGISTER} say(instanceId, process.pid);
-      await sam.start(); if (instanceId === 12) await sam.stop(); process.exit(1);`);
+    const run = new Program(`${initializeWithRestart(0)} ${REGISTER} say(instanceId, process.pid);
+      await sam.start();
+      if (instanceId === 12) await sam.stop();
+      process.exit(1);`);
     for (let instance = 1; instance <= 12; instance++) {
       await run.waitForLog(new RegExp(`^${instance} `));
       expect(childrenOf(run.pid).length).toBeLessThanOrEqual(1);

@@ -1,12 +1,8 @@
 import { randomBytes } from "node:crypto";
 import { afterEach, describe, expect, it } from "vitest";
-import { Program, removePrograms } from "./program.ts";
+import { initializeWithRestart, Program, REGISTER, removePrograms } from "./program.ts";
 
 afterEach(removePrograms);
-
-const RESTART = (intervalMs: number) =>
-  `await sam.initialize({ intervalMs: ${intervalMs}, recovery: "restart" });`;
-const REGISTER = "const { instanceId } = await sam.register();";
 
 describe("calls in the wrong state or with invalid arguments (spec services 10.2)", () => {
   it("fail with C's errors in each state", async () => {
@@ -26,44 +22,62 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
     const probe = `const probe = async (status, ...left) => { const out = [];
       for (const [name, call] of Object.entries({ ${calls.map((call) => `"${call.split("(")[0]}": () => sam.${call}`).join(", ")} })) {
         if (left.includes(name)) continue;
-        const result = await call().then(() => "ok", (error) => error.number); out.push(name + ":" + result); }
-      say(status, out.join(" ")); };`;
+        const result = await call().then(() => "ok", (error) => error.code);
+        out.push(name + ":" + result);
+        }
+      say(status, out.join(" "));
+      };`;
     const run = new Program(`${probe}
       if (process.env.COROSYNC_SAM_INSTANCE === undefined) await probe("new", "initialize");
       await sam.initialize({ intervalMs: 500, recovery: "quit" });
       if (process.env.COROSYNC_SAM_INSTANCE === undefined) await probe("initialized", "register");
       await sam.register();
-      await probe("registered", "start"); await sam.start();
-      await probe("started", "stop"); await sam.finalize(); await probe("finalized");
-      await sam.finalize().catch((error) => say(error.message)); process.exit(0);`);
+      await probe("registered", "start");
+      await sam.start();
+      await probe("started", "stop");
+      await sam.finalize();
+      await probe("finalized");
+      await sam.finalize().catch((error) => say(error.message));
+      process.exit(0);`);
     expect(await run.ended).toBe(0);
     const bad = (names: string) =>
       names
         .split(" ")
-        .map((name) => `${name}:9`)
+        .map((name) => `${name}:CS_ERR_BAD_HANDLE`)
         .join(" ");
     expect(run.lines).toEqual([
       `new ${bad("register start stop hcSend hcCallbackRegister dataStore dataGetSize dataRestore warnSignalSet markFailed")}`,
-      `initialized ${bad("initialize start stop hcSend hcCallbackRegister")} dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:9`,
-      `registered ${bad("initialize register stop hcSend")} hcCallbackRegister:ok dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:7`,
-      `started ${bad("initialize register start")} hcSend:ok hcCallbackRegister:9 dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:7`,
+      `initialized ${bad("initialize start stop hcSend hcCallbackRegister")} dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:CS_ERR_BAD_HANDLE`,
+      `registered ${bad("initialize register stop hcSend")} hcCallbackRegister:ok dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:CS_ERR_INVALID_PARAM`,
+      `started ${bad("initialize register start")} hcSend:ok hcCallbackRegister:CS_ERR_BAD_HANDLE dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:CS_ERR_INVALID_PARAM`,
       `finalized ${bad("initialize register start stop hcSend hcCallbackRegister dataStore dataGetSize dataRestore warnSignalSet markFailed")}`,
       "sam finalize: CS_ERR_BAD_HANDLE",
     ]);
   });
 
-  it("reject invalid intervals, policies and signals, and a callback without an interval", async () => {
-    const run = new Program(`const number = (error) => error.number;
-      const options = [{ intervalMs: -1, recovery: "quit" }, { intervalMs: 1.5, recovery: "quit" },
-        { intervalMs: 0, recovery: "watchdog" }, { intervalMs: 2 ** 31, recovery: "quit" }, { intervalMs: 0, recovery: "quit", maxRestarts: -1 }];
-      if (process.env.COROSYNC_SAM_INSTANCE === undefined)
-        for (const one of options) say(await sam.initialize(one).catch(number));
-      ${RESTART(0)} ${REGISTER}
-      say(await sam.hcCallbackRegister(() => true).catch(number));
-      say(await sam.warnSignalSet(65).catch(number), await sam.warnSignalSet("SIGNOT").catch(number));
-      process.exit(0);`);
+  it("initialize rejects invalid options", async () => {
+    const invalid = [
+      { intervalMs: -1 },
+      { intervalMs: 1.5 },
+      { intervalMs: 2 ** 31 },
+      { recovery: "watchdog" },
+      { maxRestarts: -1 },
+    ];
+    const run = new Program(`for (const options of ${JSON.stringify(invalid)})
+      await sam.initialize({ intervalMs: 0, recovery: "quit", ...options }).catch((error) => say(error.code));`);
     expect(await run.ended).toBe(0);
-    expect(run.lines).toEqual(["7", "7", "7", "7", "7", "7", "7 7"]);
+    expect(run.lines).toEqual(invalid.map(() => "CS_ERR_INVALID_PARAM"));
+  });
+
+  it.each([
+    ["a callback without an interval", "hcCallbackRegister(() => true)"],
+    ["an invalid signal number", "warnSignalSet(65)"],
+    ["an unknown signal name", "warnSignalSet('SIGNOT')"],
+  ])("reject %s", async (_what, call) => {
+    const run = new Program(`${initializeWithRestart(0)} ${REGISTER}
+      await sam.${call}.catch((error) => say(error.code));`);
+    expect(await run.ended).toBe(0);
+    expect(run.lines).toEqual(["CS_ERR_INVALID_PARAM"]);
   });
 
   it("need the daemon only when the policy requires it", async () => {
@@ -81,7 +95,7 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
     const secret = randomBytes(4).toString("hex");
     const run = new Program(`Object.assign(process.env, { COROSYNC_SAM_INSTANCE: "1", COROSYNC_SAM_FD: "0",
         COROSYNC_SAM_POLICY: "1", COROSYNC_SAM_INTERVAL: "0", COROSYNC_SAM_ON_DEMAND: "0" });
-      ${RESTART(0)} await sam.register().catch((error) => say("${secret}", error.message));`);
+      ${initializeWithRestart(0)} await sam.register().catch((error) => say("${secret}", error.message));`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual([`${secret} sam register: CS_ERR_LIBRARY`]);
   });

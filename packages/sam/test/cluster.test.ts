@@ -6,6 +6,7 @@ import { QuorumWatch } from "../src/cluster/quorum-watch.ts";
 import { FakeCluster } from "./fake-cluster.ts";
 import { policyOf } from "./supervision-harness.ts";
 
+const CS_ERR_ACCESS = 11;
 const PID = 4711;
 
 async function register(cluster: FakeCluster, nowNs = () => 5n): Promise<ProcessKeys> {
@@ -51,11 +52,17 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
     expect(cluster.trace.filter((text) => text.startsWith("last_updated")).length).toBeLessThan(3);
   });
 
-  it("report the daemon's errors, and leave no keys when registration is refused", async () => {
+  it("report the daemon's error when a state is refused", async () => {
     const cluster = new FakeCluster();
     const keys = await register(cluster);
-    cluster.refusal = 11;
-    expect(await keys.publish("running")).toBe(11);
+    cluster.refusal = CS_ERR_ACCESS;
+    expect(await keys.publish("running")).toBe(CS_ERR_ACCESS);
+  });
+
+  it("close their connection when the registration is refused", async () => {
+    const cluster = new FakeCluster();
+    await register(cluster);
+    cluster.refusal = CS_ERR_ACCESS;
     await expect(register(cluster)).rejects.toThrow("sam register: CS_ERR_ACCESS");
     expect(cluster.connections).toBe(1);
   });

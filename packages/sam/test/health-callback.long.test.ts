@@ -1,21 +1,17 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { Program, removePrograms } from "./program.ts";
+import { initializeWithRestart, Program, REGISTER, removePrograms, SECOND_ENDS } from "./program.ts";
 
 afterEach(removePrograms);
 
-const RESTART = (intervalMs: number) =>
-  `await sam.initialize({ intervalMs: ${intervalMs}, recovery: "restart" });`;
-const REGISTER = "const { instanceId } = await sam.register();";
-/** Makes every instance after the first exit successfully. */
-const SECOND_ENDS = `if (instanceId > 1) { say("second", process.pid); process.exit(0); }`;
-
 describe("event-driven health checks (spec services 10.7)", () => {
   it("run the callback once per interval, and fail an instance whose callback returns false", async () => {
-    const run = new Program(`${RESTART(1_200)} ${REGISTER} ${SECOND_ENDS}
-      let calls = 0; const since = performance.now();
+    const run = new Program(`${initializeWithRestart(1_200)} ${REGISTER} ${SECOND_ENDS}
+      let calls = 0;
+      const since = performance.now();
       process.on("SIGTERM", () => say("warned", Math.round(performance.now() - since)));
       await sam.hcCallbackRegister(() => { say("call", Math.round(performance.now() - since)); return ++calls < 4; });
-      await sam.start(); await sleep(100_000);`);
+      await sam.start();
+      await sleep(100_000);`);
     expect(await run.ended).toBe(0);
     const times = run.lines.map((line) => line.split(" ")).map(([what, ms]) => [what, Number(ms)] as const);
     expect(times.map(([what]) => what)).toEqual(["call", "call", "call", "call", "warned", "second"]);
@@ -32,17 +28,24 @@ describe("event-driven health checks (spec services 10.7)", () => {
     ["rejects", "async () => { throw new Error('unwell'); }"],
     ["never settles", "() => new Promise(() => {})"],
   ])("fail an instance whose callback %s", async (_how, callback) => {
-    const run = new Program(`${RESTART(200)} ${REGISTER} ${SECOND_ENDS}
-      await sam.hcCallbackRegister(${callback}); await sam.start(); await sleep(100_000);`);
+    const run = new Program(`${initializeWithRestart(200)} ${REGISTER} ${SECOND_ENDS}
+      await sam.hcCallbackRegister(${callback});
+      await sam.start();
+      await sleep(100_000);`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toHaveLength(1);
   });
 
   it("allow a callback to take up to an interval, and stop with null", async () => {
-    const run = new Program(`${RESTART(1_200)} ${REGISTER} ${SECOND_ENDS}
+    const run = new Program(`${initializeWithRestart(1_200)} ${REGISTER} ${SECOND_ENDS}
       await sam.hcCallbackRegister(async () => { await sleep(900); return true; });
-      await sam.start(); await sleep(4_500); await sam.stop(); say("well");
-      await sam.hcCallbackRegister(null); await sam.start(); await sleep(100_000);`);
+      await sam.start();
+      await sleep(4_500);
+      await sam.stop();
+      say("well");
+      await sam.hcCallbackRegister(null);
+      await sam.start();
+      await sleep(100_000);`);
     expect(await run.ended).toBe(0);
     expect(run.lines.map((line) => line.split(" ")[0])).toEqual(["well", "second"]);
   });
@@ -54,8 +57,12 @@ describe("event-driven health checks (spec services 10.7)", () => {
     ]) {
       const run =
         new Program(`await sam.initialize({ intervalMs: 1000, recovery: "restart", onDemand: true });
-        ${REGISTER} ${SECOND_ENDS} let calls = 0; ${callback}
-        await sam.start(); await sleep(1_500); if (${callback === ""}) hang(); await sleep(100_000);`);
+        ${REGISTER} ${SECOND_ENDS} let calls = 0;
+        ${callback}
+        await sam.start();
+        await sleep(1_500);
+        if (${callback === ""}) hang();
+        await sleep(100_000);`);
       expect(await run.ended).toBe(0);
       expect(run.lines.filter((line) => line === "asked")).toHaveLength(callback === "" ? 0 : 4);
       expect(run.lines.at(-1)).toMatch(/^second/);

@@ -5,6 +5,8 @@ import { childrenOf, gone, memoryOf, Program, removePrograms, writeProgram } fro
 
 afterEach(removePrograms);
 
+/** Writes the command "start" to the channel, which is descriptor 3. */
+const SEND_START = "writeSync(3, Uint8Array.of(0));";
 /** How much memory a supervisor may use beyond its idle size, in MiB. */
 const ROOM_MIB = 60;
 
@@ -14,7 +16,8 @@ function supervisorOf(source: string, options: string): Program {
   return new Program(`const supervisor = await supervise(process.execPath, [${JSON.stringify(program)}],
       { ${options}, onEvent: (event) => { if (event.type !== "state") say(JSON.stringify(event)); } });
     const { failed, restarts, exitCode } = await supervisor.outcome;
-    say("outcome", failed, restarts, exitCode); process.exit(3);`);
+    say("outcome", failed, restarts, exitCode);
+    process.exit(3);`);
 }
 
 /** Runs a program under a supervisor of this process. */
@@ -38,7 +41,7 @@ describe("the supervisor survives an instance that", () => {
     const run = supervisorOf(
       `const garbage = new Uint8Array(1 << 16).fill(0xee);
        process.on("SIGTERM", () => {});
-       writeSync(3, Uint8Array.of(0)); for (;;) writeSync(3, garbage);`,
+       ${SEND_START} for (;;) writeSync(3, garbage);`,
       `intervalMs: 1500, recovery: "restart", maxRestarts: 1`,
     );
     await run.waitForLog(/"instance"/);
@@ -56,9 +59,10 @@ describe("the supervisor survives an instance that", () => {
 
   it("floods commands and reads no replies: reading stops, and memory stays bounded", async () => {
     const run = supervisorOf(
-      `const ask = new Uint8Array(50_000); for (let at = 0; at < ask.length; at += 5) ask.set([4, 15, 0, 0, 0], at);
+      `const ask = new Uint8Array(50_000);
+        for (let at = 0; at < ask.length; at += 5) ask.set([4, 15, 0, 0, 0], at);
        process.on("SIGTERM", () => {});
-       writeSync(3, Uint8Array.of(0)); for (;;) writeSync(3, ask);`,
+       ${SEND_START} for (;;) writeSync(3, ask);`,
       `intervalMs: 1500, recovery: "quit"`,
     );
     await run.waitForLog(/"instance"/);
@@ -71,7 +75,8 @@ describe("the supervisor survives an instance that", () => {
 
   it("announces more data than it sends, and dies", async () => {
     const { outcome, supervisor } = await underSupervision(
-      `writeSync(3, Uint8Array.of(0, 3, 0, 0, 0, 4, 0, 0, 0, 0, 1, 2, 3)); process.exit(6);`,
+      `writeSync(3, Uint8Array.of(0, 3, 0, 0, 0, 4, 0, 0, 0, 0, 1, 2, 3));
+        process.exit(6);`,
       {},
     );
     expect(outcome).toMatchObject({ failed: true, exitCode: 6 });
@@ -80,7 +85,9 @@ describe("the supervisor survives an instance that", () => {
 
   it("closes the channel after starting: it is warned, then killed", async () => {
     const { outcome, signals } = await underSupervision(
-      `process.on("SIGTERM", () => {}); writeSync(3, Uint8Array.of(0)); closeSync(3); await sleep(100_000);`,
+      `process.on("SIGTERM", () => {});
+        ${SEND_START} closeSync(3);
+        await sleep(100_000);`,
       { killAfterMs: 200 },
     );
     expect(signals).toEqual(["15 channel closed", "9 warning ignored"]);
@@ -88,9 +95,14 @@ describe("the supervisor survives an instance that", () => {
   });
 
   it("closes the channel before starting: it may run unsupervised", async () => {
-    const { outcome, signals } = await underSupervision(`closeSync(3); await sleep(300); process.exit(8);`, {
-      intervalMs: 100,
-    });
+    const { outcome, signals } = await underSupervision(
+      `closeSync(3);
+      await sleep(300);
+      process.exit(8);`,
+      {
+        intervalMs: 100,
+      },
+    );
     expect(signals).toEqual([]);
     expect(outcome).toMatchObject({ failed: false, exitCode: 8 });
   });
@@ -101,7 +113,8 @@ describe("the supervisor survives an instance that", () => {
        const { instanceId } = await sam.register();
        await sam.start();
        if (instanceId === 2) { await sam.stop(); say("back"); process.exit(0); }
-       const hoard = []; for (;;) hoard.push(new Array(10_000).fill(hoard.length));`,
+       const hoard = [];
+       for (;;) hoard.push(new Array(10_000).fill(hoard.length));`,
       "--max-old-space-size=24",
     );
     expect(await run.ended).toBe(0);
@@ -112,7 +125,8 @@ describe("the supervisor survives an instance that", () => {
   it("is killed or crashes, in any way", async () => {
     for (const signal of ["SIGKILL", "SIGSEGV", "SIGABRT", "SIGTERM", "SIGBUS"]) {
       const { outcome } = await underSupervision(
-        `writeSync(3, Uint8Array.of(0)); process.kill(process.pid, "${signal}"); await sleep(100_000);`,
+        `${SEND_START} process.kill(process.pid, "${signal}");
+          await sleep(100_000);`,
         { signalExitCode: true },
       );
       expect(outcome.exitCode).toBeGreaterThan(128);
@@ -125,7 +139,9 @@ describe("the supervisor survives an instance that", () => {
       `const { spawn } = await import("node:child_process");
        const left = spawn("sleep", ["100"], { stdio: ["ignore", "ignore", "ignore", 3], detached: true });
        await sleep(50);
-       const size = new Uint8Array(9); size[0] = 3; size[1] = 4;
+       const size = new Uint8Array(9);
+       size[0] = 3;
+       size[1] = 4;
        writeSync(3, Uint8Array.of(0, ...size, ...new Uint8Array(new Uint32Array([left.pid]).buffer)));
        process.exit(2);`,
       {},
@@ -139,7 +155,8 @@ describe("the supervisor survives an instance that", () => {
 
   it("stops itself: SIGKILL still ends it", async () => {
     const { outcome, signals } = await underSupervision(
-      `writeSync(3, Uint8Array.of(0)); process.kill(process.pid, "SIGSTOP"); await sleep(100_000);`,
+      `${SEND_START} process.kill(process.pid, "SIGSTOP");
+        await sleep(100_000);`,
       { intervalMs: 200 },
     );
     expect(signals).toEqual(["15 missed health check", "9 warning ignored"]);

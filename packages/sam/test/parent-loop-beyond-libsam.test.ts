@@ -9,9 +9,9 @@ describe("beyond libsam", () => {
     await run.write(BEAT);
     run.pass(400);
     expect(run.taken().slice(1)).toEqual([
-      [200, "check?"],
-      [400, "check?"],
-      [600, "signal 15: missed health check"],
+      { atMs: 200, what: "check?" },
+      { atMs: 400, what: "check?" },
+      { atMs: 600, what: "signal 15: missed health check" },
     ]);
   });
 
@@ -24,22 +24,28 @@ describe("beyond libsam", () => {
     expect(run.end).toEqual({ failed: true, exit: { code: 1, signal: null }, restarts: 2 });
   });
 
-  it("retries a spawn that fails for lack of resources, except the first, and counts it as a restart", async () => {
+  it("retries a spawn that fails for lack of resources, and counts it as a restart", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), maxRestarts: 3 });
     await run.write(START);
     run.exit(1);
     run.supervision.spawnFailed(true);
     run.pass(999);
-    expect(run.taken().map(([, what]) => what)).toEqual(["instance 1", "instance 2"]);
+    expect(run.taken().map(({ what }) => what)).toEqual(["instance 1", "instance 2"]);
     run.pass(1);
-    expect(run.taken()).toEqual([[1_000, "instance 3"]]);
+    expect(run.taken()).toEqual([{ atMs: 1_000, what: "instance 3" }]);
     run.supervision.spawnFailed(true);
     run.pass(1_000);
     run.supervision.spawnFailed(true);
     expect(run.end).toEqual({ failed: true, exit: null, restarts: 3 });
+  });
+
+  it("does not retry the first spawn", () => {
     const first = new SupervisionHarness({ policy: policyOf("restart") });
     first.supervision.spawnFailed(true);
     expect(first.end).toEqual({ failed: false, exit: null, restarts: 0 });
+  });
+
+  it("does not retry a spawn that fails for another reason", async () => {
     const other = new SupervisionHarness({ policy: policyOf("restart") });
     await other.write(START);
     other.exit(1);
@@ -47,19 +53,27 @@ describe("beyond libsam", () => {
     expect(other.end).toEqual({ failed: true, exit: null, restarts: 1 });
   });
 
-  it("waits for the restart delay, and can be terminated during it", async () => {
+  it("waits for the restart delay", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), restartDelayMs: 50 });
     await run.write(START);
     run.exit(1);
-    run.pass(49);
-    expect(run.taken()).toEqual([[0, "instance 1"]]);
-    run.pass(1);
-    expect(run.taken()).toEqual([[50, "instance 2"]]);
+    run.pass(50);
+    expect(run.taken()).toEqual([
+      { atMs: 0, what: "instance 1" },
+      { atMs: 50, what: "instance 2" },
+    ]);
+  });
+
+  it("can be terminated during the restart delay", async () => {
+    const run = new SupervisionHarness({ policy: policyOf("restart"), restartDelayMs: 50 });
     await run.write(START);
     run.exit(1);
     run.supervision.terminate(15);
     run.pass(1_000);
-    expect(run.taken()).toEqual([[50, "ended"]]);
+    expect(run.taken()).toEqual([
+      { atMs: 0, what: "instance 1" },
+      { atMs: 0, what: "ended" },
+    ]);
   });
 
   it("treats a plain program as running at once, with a start timeout for its first health check", async () => {
@@ -72,21 +86,21 @@ describe("beyond libsam", () => {
     run.supervision.heartbeat();
     run.pass(400);
     expect(run.taken()).toEqual([
-      [0, "stopped"],
-      [0, "instance 1"],
-      [0, "running"],
-      [1_299, "signal 15: missed health check"],
+      { atMs: 0, what: "stopped" },
+      { atMs: 0, what: "instance 1" },
+      { atMs: 0, what: "running" },
+      { atMs: 1_299, what: "signal 15: missed health check" },
     ]);
   });
 
   it("does not spawn a plain program before there is quorum", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap"), plain: true }, false);
     run.pass(10_000);
-    expect(run.taken().map(([, what]) => what)).toEqual(["stopped", "waiting for quorum"]);
+    expect(run.taken().map(({ what }) => what)).toEqual(["stopped", "waiting for quorum"]);
     run.supervision.quorumChanged(true);
     run.supervision.quorumChanged(false);
     run.exit(0);
-    expect(run.taken().map(([, what]) => what)).toEqual([
+    expect(run.taken().map(({ what }) => what)).toEqual([
       "instance 1",
       "running",
       "signal 15: quorum lost",
@@ -94,7 +108,7 @@ describe("beyond libsam", () => {
       "waiting for quorum",
     ]);
     run.supervision.terminate(2);
-    expect(run.taken().map(([, what]) => what)).toEqual(["ended"]);
+    expect(run.taken().map(({ what }) => what)).toEqual(["ended"]);
   });
 
   it("treats only exit code 0 of a plain program as success under quit", () => {
@@ -114,9 +128,9 @@ describe("beyond libsam", () => {
     run.supervision.terminate(2);
     run.pass(300);
     expect(run.taken().slice(1)).toEqual([
-      [0, "signal 15: shutdown"],
-      [300, "signal 2: shutdown"],
-      [400, "signal 9: warning ignored"],
+      { atMs: 0, what: "signal 15: shutdown" },
+      { atMs: 300, what: "signal 2: shutdown" },
+      { atMs: 400, what: "signal 9: warning ignored" },
     ]);
   });
 
@@ -130,10 +144,10 @@ describe("beyond libsam", () => {
     run.pass(400);
     run.exit(null, 9);
     expect(run.taken()).toEqual([
-      [0, "signal 15: shutdown"],
-      [0, "stopped"],
-      [400, "signal 9: warning ignored"],
-      [400, "ended"],
+      { atMs: 0, what: "signal 15: shutdown" },
+      { atMs: 0, what: "stopped" },
+      { atMs: 400, what: "signal 9: warning ignored" },
+      { atMs: 400, what: "ended" },
     ]);
   });
 });

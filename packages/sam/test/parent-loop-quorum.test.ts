@@ -9,7 +9,7 @@ describe("quorum (spec services 10.5)", () => {
     expect(run.answerHex).toBe("");
     run.supervision.quorumChanged(true);
     await Promise.resolve();
-    expect(run.taken().map(([, what]) => what)).toEqual([
+    expect(run.taken().map(({ what }) => what)).toEqual([
       "stopped",
       "instance 1",
       "waiting for quorum",
@@ -17,7 +17,7 @@ describe("quorum (spec services 10.5)", () => {
     ]);
     expect(run.answerHex).toBe("00");
     run.pass(400);
-    expect(run.taken()).toEqual([[10_400, "signal 15: missed health check"]]);
+    expect(run.taken()).toEqual([{ atMs: 10_400, what: "signal 15: missed health check" }]);
   });
 
   it("warns when quorum is lost, and kills an interval later even if it returns", async () => {
@@ -32,8 +32,8 @@ describe("quorum (spec services 10.5)", () => {
     await run.write(BEAT);
     run.pass(300);
     expect(run.taken()).toEqual([
-      [100, "signal 15: quorum lost"],
-      [500, "signal 9: warning ignored"],
+      { atMs: 100, what: "signal 15: quorum lost" },
+      { atMs: 500, what: "signal 9: warning ignored" },
     ]);
   });
 
@@ -41,7 +41,7 @@ describe("quorum (spec services 10.5)", () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum") });
     await run.write(START);
     for (const quorate of [false, true, false]) run.supervision.quorumChanged(quorate);
-    expect(run.taken().map(([, what]) => what)).toEqual([
+    expect(run.taken().map(({ what }) => what)).toEqual([
       "instance 1",
       "signal 15: quorum lost",
       "signal 9: quorum lost",
@@ -52,7 +52,7 @@ describe("quorum (spec services 10.5)", () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") }, false);
     await run.write(START);
     run.exit(null, 11);
-    expect(run.taken().map(([, what]) => what)).toEqual([
+    expect(run.taken().map(({ what }) => what)).toEqual([
       "stopped",
       "instance 1",
       "waiting for quorum",
@@ -69,8 +69,8 @@ describe("quorum (spec services 10.5)", () => {
     const stopped = new SupervisionHarness({ policy: policyOf("restart", "quorum") });
     stopped.supervision.quorumChanged(false);
     expect([...without.taken(), ...stopped.taken()]).toEqual([
-      [0, "instance 1"],
-      [0, "instance 1"],
+      { atMs: 0, what: "instance 1" },
+      { atMs: 0, what: "instance 1" },
     ]);
   });
 
@@ -82,6 +82,6 @@ describe("quorum (spec services 10.5)", () => {
     run.cmapError = 0;
     run.confirm();
     expect(run.answerHex).toBe("00");
-    expect(run.taken().at(-1)).toEqual([0, "signal 15: quorum lost"]);
+    expect(run.taken().at(-1)).toEqual({ atMs: 0, what: "signal 15: quorum lost" });
   });
 });

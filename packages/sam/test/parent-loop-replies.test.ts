@@ -1,5 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { DATA, policyOf, START, STOP, SupervisionHarness, WARN } from "./supervision-harness.ts";
+import { encodeCommand, MAX_STORED_BYTES } from "../src/protocol/commands.ts";
+import { policyOf, START, STOP, SupervisionHarness } from "./supervision-harness.ts";
+
+const CS_ERR_ACCESS = 11;
+
+// Replies in hexadecimal: 00, or 01 and the number of the error.
+const OK = "00";
+const INVALID_PARAM = "0107000000";
+const ACCESS = "010b000000";
+const TOO_BIG = "011a000000";
 
 describe("replies", () => {
   it("from cmap for the previous instance are ignored", async () => {
@@ -12,49 +21,54 @@ describe("replies", () => {
     expect(run.answerHex).toBe("");
     run.cmapError = 0;
     run.confirm();
-    expect(run.answerHex).toBe("00");
+    expect(run.answerHex).toBe(OK);
   });
 
   it("keep the order of the commands, and wait behind a pending start", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit", "quorum") }, false);
-    await run.write(START, WARN, 255, 0, 0, 0);
+    await run.write(START, ...encodeCommand.setWarnSignal(255));
     expect(run.answerHex).toBe("");
     run.supervision.quorumChanged(true);
-    expect(run.answerHex).toBe("000107000000");
+    expect(run.answerHex).toBe(OK + INVALID_PARAM);
   });
 
   it("above the queue limit fail the instance", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit", "quorum") }, false);
     await run.write(START);
-    for (let i = 0; i < 65; i++) await run.write(WARN, 15, 0, 0, 0);
-    expect(run.taken().at(-1)).toEqual([0, "signal 15: protocol broken"]);
+    for (let i = 0; i < 65; i++) await run.write(...encodeCommand.setWarnSignal(15));
+    expect(run.taken().at(-1)).toEqual({ atMs: 0, what: "signal 15: protocol broken" });
     run.supervision.quorumChanged(true);
     expect(run.answers).toHaveLength(65);
   });
 
   it("report cmap's errors: a start leaves the instance stopped, a stop leaves it started", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit", "cmap") });
-    run.cmapError = 11;
+    run.cmapError = CS_ERR_ACCESS;
     await run.write(START);
-    expect(run.answerHex).toBe("010b000000");
+    expect(run.answerHex).toBe(ACCESS);
     run.pass(1_000);
     run.cmapError = 0;
     await run.write(START);
-    run.cmapError = 11;
+    run.cmapError = CS_ERR_ACCESS;
     await run.write(STOP);
-    expect(run.answerHex).toBe("010b000000" + "00" + "010b000000");
+    expect(run.answerHex).toBe(ACCESS + OK + ACCESS);
     run.taken();
     run.pass(400);
-    expect(run.taken()).toEqual([[1_400, "signal 15: missed health check"]]);
+    expect(run.taken()).toEqual([{ atMs: 1_400, what: "signal 15: missed health check" }]);
   });
 
-  it("reject oversized data and invalid signals", async () => {
+  it("reject oversized data, and keep what was stored", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit") });
-    await run.write(DATA, 2, 0, 0, 0, 0, 0, 0, 0, 65, 66);
-    await run.write(WARN, 65, 0, 0, 0);
-    await run.write(DATA, 1, 0, 0, 4, 0, 0, 0, 0);
-    expect(run.answerHex).toBe("00" + "0107000000" + "011a000000");
+    await run.write(...encodeCommand.storeData(2), 65, 66);
+    await run.write(...encodeCommand.storeData(MAX_STORED_BYTES + 1));
+    expect(run.answerHex).toBe(OK + TOO_BIG);
     expect([...run.supervision.data]).toEqual([65, 66]);
+  });
+
+  it("reject an invalid signal, and keep the one that was set", async () => {
+    const run = new SupervisionHarness({ policy: policyOf("quit") });
+    await run.write(...encodeCommand.setWarnSignal(65));
+    expect(run.answerHex).toBe(INVALID_PARAM);
     expect(run.supervision.warnSignal).toBe(15);
   });
 });

@@ -18,8 +18,8 @@ describe("the table of the parent loop (spec services 10.4)", () => {
       await run.write(BEAT, STOP);
       run.exit(4);
       expect(run.taken()).toEqual([
-        [0, "instance 1"],
-        [10_000, "ended"],
+        { atMs: 0, what: "instance 1" },
+        { atMs: 10_000, what: "ended" },
       ]);
       expect(run.end).toEqual({ failed: false, exit: { code: 4, signal: null }, restarts: 0 });
     }
@@ -33,13 +33,13 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     run.exit(null, 9);
     await run.write(START);
     expect(run.taken()).toEqual([
-      [0, "instance 1"],
-      [500, "signal 15: missed health check"],
-      [1_000, "signal 9: warning ignored"],
-      [1_200, "instance 2"],
+      { atMs: 0, what: "instance 1" },
+      { atMs: 500, what: "signal 15: missed health check" },
+      { atMs: 1_000, what: "signal 9: warning ignored" },
+      { atMs: 1_200, what: "instance 2" },
     ]);
     run.pass(500);
-    expect(run.taken()).toEqual([[1_700, "signal 15: missed health check"]]);
+    expect(run.taken()).toEqual([{ atMs: 1_700, what: "signal 15: missed health check" }]);
   });
 
   it("keeps an instance that sends heartbeats, and counts any command as one", async () => {
@@ -49,9 +49,9 @@ describe("the table of the parent loop (spec services 10.4)", () => {
       run.pass(399);
       await run.write(...command);
     }
-    expect(run.taken()).toEqual([[0, "instance 1"]]);
+    expect(run.taken()).toEqual([{ atMs: 0, what: "instance 1" }]);
     run.pass(400);
-    expect(run.taken()).toEqual([[2_395, "signal 10: missed health check"]]);
+    expect(run.taken()).toEqual([{ atMs: 2_395, what: "signal 10: missed health check" }]);
   });
 
   it("ignores unknown bytes and does not count them as heartbeats", async () => {
@@ -60,7 +60,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     run.pass(300);
     await run.write(0xff, 0x06, 0x80);
     run.pass(100);
-    expect(run.taken()).toContainEqual([400, "signal 15: missed health check"]);
+    expect(run.taken()).toContainEqual({ atMs: 400, what: "signal 15: missed health check" });
   });
 
   it("kills an instance that ignores the warning but sends heartbeats, unlike C", async () => {
@@ -72,7 +72,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
       run.pass(100);
     }
     run.pass(100);
-    expect(run.taken().at(-1)).toEqual([800, "signal 9: warning ignored"]);
+    expect(run.taken().at(-1)).toEqual({ atMs: 800, what: "signal 9: warning ignored" });
   });
 
   it("lets a warned instance stop its health checks, and kills it at once at its next failure", async () => {
@@ -81,12 +81,12 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     run.pass(400);
     await run.write(STOP);
     run.pass(10_000);
-    expect(run.taken().at(-1)).toEqual([400, "signal 15: missed health check"]);
+    expect(run.taken().at(-1)).toEqual({ atMs: 400, what: "signal 15: missed health check" });
     await run.write(START);
     run.pass(300);
     await run.write(BEAT);
     run.pass(400);
-    expect(run.taken()).toEqual([[11_100, "signal 9: missed health check"]]);
+    expect(run.taken()).toEqual([{ atMs: 11_100, what: "signal 9: missed health check" }]);
   });
 
   it("has no timeout with interval 0, but an exit is still a failure", async () => {
@@ -94,7 +94,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     await run.write(START);
     run.pass(1_000_000);
     run.exit(0);
-    expect(run.taken().map(([, what]) => what)).toEqual(["instance 1", "instance 2"]);
+    expect(run.taken().map(({ what }) => what)).toEqual(["instance 1", "instance 2"]);
   });
 
   it("ignores stop when stopped and start when started, without a reply", async () => {
@@ -110,22 +110,22 @@ describe("the table of the parent loop (spec services 10.4)", () => {
     const run = new SupervisionHarness({ policy: policyOf("quit") });
     run.supervision.channelClosed();
     run.pass(10_000);
-    expect(run.taken()).toEqual([[0, "instance 1"]]);
+    expect(run.taken()).toEqual([{ atMs: 0, what: "instance 1" }]);
     const other = new SupervisionHarness({ policy: policyOf("quit") });
     await other.write(START);
     other.supervision.channelClosed();
     other.pass(400);
     expect(other.taken().slice(1)).toEqual([
-      [0, "signal 15: channel closed"],
-      [400, "signal 9: warning ignored"],
+      { atMs: 0, what: "signal 15: channel closed" },
+      { atMs: 400, what: "signal 9: warning ignored" },
     ]);
   });
 
-  it("mark failed: SIGKILL at once, nothing follows, the policy keeps its flags", async () => {
+  it("kills an instance that marks itself failed, and starts no other", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "cmap") });
     await run.write(FAILED);
     run.exit(null, 9);
-    expect(run.taken().map(([, what]) => what)).toEqual([
+    expect(run.taken().map(({ what }) => what)).toEqual([
       "stopped",
       "instance 1",
       "signal 9: marked failed",

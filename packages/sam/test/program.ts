@@ -83,3 +83,10 @@ function processFields(pid: string): { state: string; parent: number } | null {
 export async function gone(pid: number): Promise<void> {
   await waitFor(() => (processFields(String(pid))?.state ?? "Z") === "Z");
 }
+
+// Statements for the sources of programs.
+export const initializeWithRestart = (intervalMs: number) =>
+  `await sam.initialize({ intervalMs: ${intervalMs}, recovery: "restart" });`;
+export const REGISTER = "const { instanceId } = await sam.register();";
+/** Makes every instance after the first exit successfully. */
+export const SECOND_ENDS = `if (instanceId > 1) { say("second", process.pid); process.exit(0); }`;

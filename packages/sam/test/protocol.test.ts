@@ -73,13 +73,13 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), intervalMs: 500, killAfterMs: 500 });
     const times: number[] = [];
     for (let instance = 0; instance < 2; instance++) {
-      await run.write(0, 2);
+      await run.write(...encodeCommand.start(), ...encodeCommand.heartbeat());
       run.pass(1_000);
       times.push(
         ...run
           .taken()
-          .filter(([, what]) => what.startsWith("signal"))
-          .map(([ms]) => ms),
+          .filter(({ what }) => what.startsWith("signal"))
+          .map(({ atMs }) => atMs),
       );
       run.exit(null, 9);
     }
@@ -148,7 +148,7 @@ describe("readers", () => {
     );
   });
 
-  it("allocate nothing for a size that is only announced, and skip oversized data", () => {
+  it("allocate nothing for a size that is only announced", () => {
     const before = process.memoryUsage().arrayBuffers;
     const readers = Array.from({ length: 100 }, () => {
       const reader = commandReader({
@@ -165,6 +165,9 @@ describe("readers", () => {
     });
     expect(process.memoryUsage().arrayBuffers - before).toBeLessThan(100 * 100_000);
     expect(readers).toHaveLength(100);
+  });
+
+  it("skip oversized data", () => {
     const tooLarge = encodeCommand.storeData(MAX_STORED_BYTES + 1);
     const body = new Uint8Array(MAX_STORED_BYTES + 1);
     expect(readCommands([tooLarge, body, encodeCommand.heartbeat()])).toEqual(["store null", "heartbeat"]);

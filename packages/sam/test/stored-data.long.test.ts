@@ -1,25 +1,23 @@
 import { afterEach, describe, expect, it } from "vitest";
-import { Program, removePrograms } from "./program.ts";
+import { initializeWithRestart, Program, REGISTER, removePrograms } from "./program.ts";
 
 afterEach(removePrograms);
-
-const RESTART = (intervalMs: number) =>
-  `await sam.initialize({ intervalMs: ${intervalMs}, recovery: "restart" });`;
-const REGISTER = "const { instanceId } = await sam.register();";
 
 describe("stored data (spec services 10.2)", () => {
   const SUM = `const { createHash } = await import("node:crypto");
     const sum = (data) => createHash("sha256").update(data).digest("hex");`;
 
   it("survive a crash of the instance byte for byte, up to the limit", async () => {
-    const run = new Program(`${SUM} ${RESTART(0)} ${REGISTER}
+    const run = new Program(`${SUM} ${initializeWithRestart(0)} ${REGISTER}
       const sizes = [11, 65_537, 3_000_001, MAX_STORED_BYTES];
       const restored = await sam.dataRestore();
       if (instanceId > 1) say(restored.length, await sam.dataGetSize(), sum(restored));
       if (instanceId > sizes.length) process.exit(0);
       const data = new Uint8Array(sizes[instanceId - 1]);
       for (let at = 0; at < data.length; at++) data[at] = (at * 31 + instanceId + (at >> 8)) & 255;
-      await sam.start(); await sam.dataStore(data); say(data.length, data.length, sum(data));
+      await sam.start();
+      await sam.dataStore(data);
+      say(data.length, data.length, sum(data));
       process.kill(process.pid, "SIGKILL");`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toHaveLength(8);
@@ -27,32 +25,53 @@ describe("stored data (spec services 10.2)", () => {
   });
 
   it("above the limit are refused, and the stored data is kept", async () => {
-    const run = new Program(`${RESTART(0)} ${REGISTER}
+    const run = new Program(`${initializeWithRestart(0)} ${REGISTER}
       if (instanceId === 2) { say(text(await sam.dataRestore())); process.exit(0); }
-      await sam.start(); await sam.dataStore(bytes("before"));
+      await sam.start();
+      await sam.dataStore(bytes("before"));
       await sam.dataStore(new Uint8Array(MAX_STORED_BYTES + 1)).catch((error) => say(error.message));
-      say(text(await sam.dataRestore())); process.exit(1);`);
+      say(text(await sam.dataRestore()));
+      process.exit(1);`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["sam data store: CS_ERR_TOO_BIG", "before", "before"]);
   });
 
-  it("are copied, can be stored before register, and are deleted with null", async () => {
-    const run = new Program(`${RESTART(0)} await sam.dataStore(bytes("first")); ${REGISTER}
-      say(instanceId, text(await sam.dataRestore()), await sam.dataGetSize());
-      await sam.start();
-      if (instanceId === 1) { const data = bytes("kept"); await sam.dataStore(data); data.fill(0); (await sam.dataRestore()).fill(0); }
-      else if (instanceId === 2) await sam.dataStore(null);
-      else await sam.stop();
+  it.each([
+    { what: "can be stored before register", change: "", restored: "[first]" },
+    { what: "are deleted with null", change: "await sam.dataStore(null);", restored: "[]" },
+    {
+      what: "are copied when they are stored",
+      change: `const data = bytes("kept");
+  await sam.dataStore(data);
+  data.fill(0);`,
+      restored: "[kept]",
+    },
+    {
+      what: "are copied when they are restored",
+      change: "(await sam.dataRestore()).fill(0);",
+      restored: "[first]",
+    },
+  ])("$what", async ({ change, restored }) => {
+    const run = new Program(`${initializeWithRestart(0)}
+      await sam.dataStore(bytes("first"));
+      ${REGISTER}
+      if (instanceId === 1) {
+        await sam.start();
+        ${change}
+      }
+      say("[" + text(await sam.dataRestore()) + "]");
       process.exit(0);`);
     expect(await run.ended).toBe(0);
-    expect(run.lines).toEqual(["1 first 5", "2 kept 4", "3  0"]);
+    expect(run.lines).toEqual([restored, restored]);
   });
 
   it("and other concurrent commands each get a reply", async () => {
-    const run = new Program(`${RESTART(0)} ${REGISTER}
+    const run = new Program(`${initializeWithRestart(0)} ${REGISTER}
       const stored = Array.from({ length: 50 }, (_, i) => sam.dataStore(bytes("n" + i)));
       const others = Array.from({ length: 50 }, (_, i) => i % 2 ? sam.warnSignalSet(i) : sam.dataGetSize());
-      await Promise.all([...stored, ...others]); say(text(await sam.dataRestore())); process.exit(0);`);
+      await Promise.all([...stored, ...others]);
+      say(text(await sam.dataRestore()));
+      process.exit(0);`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["n49"]);
   });

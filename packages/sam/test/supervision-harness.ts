@@ -10,7 +10,12 @@ import type {
 } from "../src/supervision/supervision-environment.ts";
 
 /** The first bytes of the commands that an instance writes. */
-export const [START, STOP, BEAT, DATA, WARN, FAILED] = [0, 1, 2, 3, 4, 5] as const;
+export const START = 0;
+export const STOP = 1;
+export const BEAT = 2;
+export const DATA = 3;
+export const WARN = 4;
+export const FAILED = 5;
 
 export const policyOf = (recovery: "quit" | "restart", ...flags: ("quorum" | "cmap")[]): RecoveryPolicy => ({
   recovery,
@@ -18,10 +23,15 @@ export const policyOf = (recovery: "quit" | "restart", ...flags: ("quorum" | "cm
   cmap: flags.includes("cmap"),
 });
 
-/** Runs a supervision in virtual time and logs its effects as `[ms, text]`. */
+interface Effect {
+  readonly atMs: number;
+  readonly what: string;
+}
+
+/** Runs a supervision in virtual time and logs its effects. */
 export class SupervisionHarness {
   readonly supervision: Supervision;
-  readonly log: [ms: number, what: string][] = [];
+  readonly log: Effect[] = [];
   /** Bytes written to the present instance. */
   answers: Uint8Array[] = [];
   end: SupervisionEnd | null = null;
@@ -104,7 +114,7 @@ export class SupervisionHarness {
   }
 
   /** What happened since the last call. */
-  taken(): [number, string][] {
+  taken(): Effect[] {
     return this.log.splice(0);
   }
 
@@ -113,6 +123,6 @@ export class SupervisionHarness {
   }
 
   #note(what: string): void {
-    this.log.push([this.nowMs, what]);
+    this.log.push({ atMs: this.nowMs, what });
   }
 }

@@ -48,7 +48,8 @@ class Judge {
       setting,
       {
         spawn: () => {
-          expect([this.alive, this.ended]).toEqual([false, false]);
+          expect(this.alive).toBe(false);
+          expect(this.ended).toBe(false);
           this.alive = true;
           this.killed = false;
           this.answersOwed = 0;

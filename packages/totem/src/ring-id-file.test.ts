@@ -41,9 +41,9 @@ describe("RingIdFile", () => {
 
   it("starts over when the file is truncated or its value is out of range", () => {
     const path = join(directory, "ringid_1");
-    const beyondBelief = Buffer.alloc(8);
-    beyondBelief.writeBigUInt64LE(5_000_000_000_000_000n);
-    for (const bytes of [Buffer.alloc(7, 1), Buffer.alloc(8, 0xff), beyondBelief]) {
+    const outOfRange = Buffer.alloc(8);
+    outOfRange.writeBigUInt64LE(5_000_000_000_000_000n);
+    for (const bytes of [Buffer.alloc(7, 1), Buffer.alloc(8, 0xff), outOfRange]) {
       writeFileSync(path, bytes);
       expect(new RingIdFile(directory, 1).load()).toBe(0);
     }

@@ -8,7 +8,7 @@ import { type Node, openNodes } from "./socket-ring.ts";
 
 const TOKEN_MS = 200;
 /** The number of bits to flip, one in each copy: the first, the last, and some in between. */
-const TURNED = 9;
+const FLIPPED_BITS = 9;
 const pairs = CIPHER_NAMES.filter((cipher) => cipher !== "none").flatMap((cipher) =>
   HASH_NAMES.filter((hash) => hash !== "none").map((hash) => ({ cipher, hash })),
 );
@@ -55,25 +55,19 @@ it.each(pairs)(
     const refusedBefore = two.totem.counters.malformed_rx;
     // The unaltered packet is accepted, whichever member it comes from.
     socket.send(packet, port, `${network}.2`);
-    for (let n = 0; n < TURNED; n++) {
-      const bit = Math.floor((n * (packet.length * 8 - 1)) / (TURNED - 1));
+    for (let n = 0; n < FLIPPED_BITS; n++) {
+      const bit = Math.floor((n * (packet.length * 8 - 1)) / (FLIPPED_BITS - 1));
       socket.send(altered(packet, bit), port, `${network}.2`);
     }
-    await waitFor(() => two.totem.counters.malformed_rx >= refusedBefore + TURNED);
+    await waitFor(() => two.totem.counters.malformed_rx >= refusedBefore + FLIPPED_BITS);
     // This message arrives on the same socket, so once it is delivered all altered packets have been counted.
     one.send("after");
     await waitFor(() => nodes.every(({ messages }) => messages.length === 2));
-    expect(two.totem.counters.malformed_rx).toBe(refusedBefore + TURNED);
+    expect(two.totem.counters.malformed_rx).toBe(refusedBefore + FLIPPED_BITS);
     expect(two.logs.find((line) => line.includes(`${network}.3`))).toBeDefined();
-    expect(nodes.map(({ totem, messages }) => [totem.members, messages])).toEqual([
-      [
-        [1, 2],
-        ["before", "after"],
-      ],
-      [
-        [1, 2],
-        ["before", "after"],
-      ],
-    ]);
+    for (const { totem, messages } of nodes) {
+      expect(totem.members).toEqual([1, 2]);
+      expect(messages).toEqual(["before", "after"]);
+    }
   },
 );

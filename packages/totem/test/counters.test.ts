@@ -30,11 +30,16 @@ describe("counters (spec totem section 18)", () => {
     expect(first.orf_token_rx).toBeGreaterThan(5);
   });
 
-  it("count messages, hold cancels, merge detects and retransmissions", () => {
+  it("count the merge detects of an idle ring", () => {
     const network = ring([1, 2, 3]);
     network.run(5000);
     expect(countersOf(network, 1).memb_merge_detect_tx).toBeGreaterThan(0);
     expect(countersOf(network, 2).memb_merge_detect_rx).toBeGreaterThan(0);
+  });
+
+  it("count the packets of a message that wakes the ring and is lost once", () => {
+    const network = ring([1, 2, 3]);
+    network.run(5000);
     let dropped = false;
     network.filter = ({ to, bytes }) => {
       if (bytes[TYPE_AT] !== PacketType.mcast || to !== 3 || dropped) return true;

@@ -1,6 +1,6 @@
 import { Authkey, createEnvelope, fillSystemRandom } from "@corosync/crypto";
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it, vi, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import {
   createMemoryNetwork,
   createRing,
@@ -103,6 +103,11 @@ describe("live changes to a ring from createRing", () => {
     const seen = texts(ring);
     await ring.multicast(text("still here"));
     await waitFor(() => seen.length === 1);
+  });
+
+  it("rejects changes after it has left", async () => {
+    const { transport } = createMemoryNetwork();
+    const ring = await open(1, [1], transport);
     await ring.leave();
     await expect(ring.setMemberList([member(1)])).rejects.toThrow("CS_ERR_BAD_HANDLE");
     expect(() => ring.reconfigure(SETTINGS)).toThrow("CS_ERR_BAD_HANDLE");

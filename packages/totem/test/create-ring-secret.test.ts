@@ -4,7 +4,8 @@ import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createRing, knet, type OpenTransport, udpu } from "../src/index.ts";
 import { envelope, freePort, openTransport } from "./socket-ring.ts";
 
-const [SECRET, OTHER] = ["s".repeat(32), "o".repeat(32)];
+const SECRET = "s".repeat(32);
+const OTHER = "o".repeat(32);
 const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
 const members = [1, 2, 3, 4].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
 
@@ -48,12 +49,18 @@ describe("createRing with a secret", () => {
     expect(noble).toHaveBeenCalledOnce();
   });
 
-  it("refuses one that is missing or short, or that the transport would not use", async () => {
+  it("refuses one that is missing or short", async () => {
     const port = await freePort("127.0.0.1");
     const open = (secret: string | undefined, transport = udpu({ port })) =>
       createRing({ nodeId: 1, members, transport, secret });
     await expect(open(undefined)).rejects.toThrow(/^secret: is missing.* leave the option out/);
     await expect(open("short")).rejects.toThrow("secret: has 5 characters");
+  });
+
+  it("refuses one that the transport would not use", async () => {
+    const port = await freePort("127.0.0.1");
+    const open = (secret: string | undefined, transport = udpu({ port })) =>
+      createRing({ nodeId: 1, members, transport, secret });
     const unused = "secret: the transport does not use it";
     await expect(open(SECRET, udpu({ port, envelope: envelope(1) }))).rejects.toThrow(unused);
     const unaware: OpenTransport = ({ envelope: _, ...input }) => udpu({ port })(input);

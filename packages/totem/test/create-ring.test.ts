@@ -21,6 +21,10 @@ async function openRings(count: number, options: { maxQueuedBytes?: number } = {
   return opened;
 }
 
+async function openAlone(): Promise<JoinedRing> {
+  return (await openRings(1))[0]!;
+}
+
 /** Collects a ring's events, one line per event. */
 function record(ring: JoinedRing): string[] {
   const seen: string[] = [];
@@ -66,42 +70,46 @@ describe("createRing", () => {
     expect(seen[0]!.filter((line) => line.includes("before")).length).toBe(3);
   });
 
-  it("begins with the membership, iterates until left, and can be iterated once more", async () => {
-    const [ring] = await openRings(1);
+  it("continues a second iteration where the first stopped, until the ring is left", async () => {
+    const ring = await openAlone();
     const first: RingEvent[] = [];
-    for await (const event of ring!) {
+    for await (const event of ring) {
       first.push(event);
       break;
     }
     expect(first).toMatchObject([{ type: "membership", members: [1], joined: [1], left: [] }]);
-    expect(ring!.tryMulticast(text("x"))).toBe(true);
+    expect(ring.tryMulticast(text("x"))).toBe(true);
     const rest: RingEvent[] = [];
-    for await (const event of ring!) {
+    for await (const event of ring) {
       rest.push(event);
-      await ring!.leave();
+      await ring.leave();
     }
     expect(rest).toMatchObject([{ type: "message", nodeId: 1 }]);
-    await expect(ring!.multicast(text("y"))).rejects.toThrow("CS_ERR_BAD_HANDLE");
-    expect(await ring!.closed).toBe(null);
+    await expect(ring.multicast(text("y"))).rejects.toThrow("CS_ERR_BAD_HANDLE");
+    expect(await ring.closed).toBe(null);
   });
 
   it("waits while the queue is critical; an aborted wait sends nothing", async () => {
-    const [ring] = await openRings(1);
+    const ring = await openAlone();
     const sizes: number[] = [];
-    ring!.on("message", ({ data }) => sizes.push(data.length));
+    ring.on("message", ({ data }) => sizes.push(data.length));
     let queued = 0;
-    while (ring!.tryMulticast(new Uint8Array(100_000))) queued++;
+    while (ring.tryMulticast(new Uint8Array(100_000))) queued++;
     expect(queued).toBe(32);
     const abort = new AbortController();
-    const aborted = ring!.multicast(new Uint8Array(1), { signal: abort.signal });
-    const waiting = [ring!.multicast(new Uint8Array(2)), ring!.multicast(new Uint8Array(3))];
+    const aborted = ring.multicast(new Uint8Array(1), { signal: abort.signal });
+    const waiting = [ring.multicast(new Uint8Array(2)), ring.multicast(new Uint8Array(3))];
     abort.abort(new Error("changed my mind"));
     await expect(aborted).rejects.toThrow("changed my mind");
-    expect(ring!.tryMulticast(new Uint8Array(4))).toBe(false);
+    expect(ring.tryMulticast(new Uint8Array(4))).toBe(false);
     await Promise.all(waiting);
     await waitFor(() => sizes.length === 34);
     expect(sizes.slice(-2)).toEqual([2, 3]);
-    await expect(ring!.multicast(new Uint8Array(1_048_577))).rejects.toThrow("CS_ERR_TOO_BIG");
+  });
+
+  it("refuses a message of more than 1 MiB", async () => {
+    const ring = await openAlone();
+    await expect(ring.multicast(new Uint8Array(1_048_577))).rejects.toThrow("CS_ERR_TOO_BIG");
   });
 
   it("leaves the ring when the event queue overflows; queued events can still be read", async () => {
@@ -122,30 +130,45 @@ describe("createRing", () => {
     expect(taken).toBe(5);
   });
 
-  it("aborts waits and rejects invalid arguments", async () => {
+  it("stops opening when its signal aborts", async () => {
     const { transport } = createMemoryNetwork();
     const members = [{ nodeId: 1, addresses: [""] }];
     const abort = new AbortController();
     const opening = createRing({ nodeId: 1, members, transport, signal: abort.signal });
     abort.abort(new Error("too late"));
     await expect(opening).rejects.toThrow("too late");
+  });
+
+  it("refuses a node id that is not in the member list", async () => {
+    const { transport } = createMemoryNetwork();
+    const members = [{ nodeId: 1, addresses: [""] }];
     await expect(createRing({ nodeId: 2, members, transport })).rejects.toThrow(
       "2 is not in the member list",
     );
-    const [ring] = await openRings(1);
+  });
+
+  it("ends an iteration when its signal aborts", async () => {
+    const ring = await openAlone();
     const waiting = async (): Promise<void> => {
-      for await (const event of ring!.events({ signal: AbortSignal.timeout(20) }))
-        expect(event).toBeDefined();
+      for await (const event of ring.events({ signal: AbortSignal.timeout(20) })) expect(event).toBeDefined();
     };
     await expect(waiting()).rejects.toThrow(/timeout/);
-    expect(() => ring!.on("message", () => undefined)).toThrow("CS_ERR_INVALID_PARAM");
-    const untyped = ring as unknown as {
-      on(type: string, listener: () => void): void;
-      multicast(data: string): Promise<void>;
-    };
-    const [other] = (await openRings(1)) as unknown as (typeof untyped)[];
-    expect(() => other!.on("messages", () => undefined)).toThrow('unknown ring event "messages"');
-    await expect(untyped.multicast("text")).rejects.toThrow("the message must be a Uint8Array");
+  });
+
+  it("refuses listeners once it has been iterated", async () => {
+    const ring = await openAlone();
+    await ring.events().next();
+    expect(() => ring.on("message", () => undefined)).toThrow("CS_ERR_INVALID_PARAM");
+  });
+
+  it("refuses a listener for an unknown event", async () => {
+    const ring = await openAlone();
+    expect(() => ring.on("messages" as never, () => undefined)).toThrow('unknown ring event "messages"');
+  });
+
+  it("refuses a message that is not a Uint8Array", async () => {
+    const ring = await openAlone();
+    await expect(ring.multicast("text" as never)).rejects.toThrow("the message must be a Uint8Array");
   });
 
   it.each([Number.NaN, -1, 0, 127, 0.5, Number.POSITIVE_INFINITY, "x"])(
@@ -162,30 +185,30 @@ describe("createRing", () => {
   );
 
   it("lets one iteration at a time wait for the next event", async () => {
-    const [ring] = await openRings(1);
-    const first = ring!.events();
+    const ring = await openAlone();
+    const first = ring.events();
     expect((await first.next()).value).toMatchObject({ type: "membership" });
     const waiting = first.next();
-    await expect(ring!.events().next()).rejects.toThrow(
+    await expect(ring.events().next()).rejects.toThrow(
       "another iterator is already waiting for the next event: CS_ERR_BUSY",
     );
-    await ring!.multicast(text("x"));
+    await ring.multicast(text("x"));
     expect((await waiting).value).toMatchObject({ type: "message" });
     await first.return();
 
     const abort = new AbortController();
-    const aborted = ring!.events({ signal: abort.signal }).next();
+    const aborted = ring.events({ signal: abort.signal }).next();
     abort.abort(new Error("changed my mind"));
-    const last = ring!.events().next();
+    const last = ring.events().next();
     await expect(aborted).rejects.toThrow("changed my mind");
-    await ring!.multicast(text("y"));
+    await ring.multicast(text("y"));
     expect((await last).value).toMatchObject({ type: "message" });
   });
 
   it("leaves when disposed", async () => {
     let ended: JoinedRing;
     {
-      await using ring = (await openRings(1))[0]!;
+      await using ring = await openAlone();
       ended = ring;
     }
     expect(await ended.closed).toBe(null);

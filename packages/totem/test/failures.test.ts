@@ -60,8 +60,11 @@ describe("a liveness probe (spec totem 2.10)", () => {
   };
   const bytes = encodeLivenessProbe(probe);
 
-  it("round-trips, and C reads it as a hold cancel for no ring", () => {
+  it("decodes to what was encoded", () => {
     expect(decodeLivenessProbe(new ByteSpan(bytes))).toEqual(probe);
+  });
+
+  it("is read by C as a hold cancel for no ring", () => {
     expect(decodeHoldCancel(new ByteSpan(bytes))).toEqual(NO_RING);
   });
 
@@ -238,7 +241,8 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
 });
 
 describe("timeouts that differ among the members (spec totem 13.6)", () => {
-  const [SHORT, LONG] = [{ tokenTimeoutMs: 1000 }, { tokenTimeoutMs: 30_000 }];
+  const SHORT = { tokenTimeoutMs: 1000 };
+  const LONG = { tokenTimeoutMs: 30_000 };
   const warnings = (logs: readonly string[]) => logs.filter((line) => line.startsWith("warning"));
 
   it.each([

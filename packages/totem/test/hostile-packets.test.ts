@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import type { RingId } from "../src/index.ts";
 import { SORT_QUEUE_SLOTS } from "../src/ring/packet-store.ts";
 import { seededRandom, VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
+import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { encodeJoin } from "../src/wire/join.ts";
 import { Encapsulated, Mcast, writeMcastHeader } from "../src/wire/mcast.ts";
 import { capturedPackets } from "./capture/captures.ts";
@@ -10,19 +11,15 @@ import { STATES, stopAt } from "./node-states.ts";
 
 const FOREIGN_ADDRESS = "10.0.0.9";
 const ALL_ONES = new Uint8Array(2000).fill(0xff);
-const ORF_TOKEN = 0;
-const MCAST = 1;
-const JOIN = 3;
-const COMMIT_TOKEN = 4;
 /** The minimum length of each type of packet (spec totem 2.3 to 2.7). */
 const FIXED_BYTES = [57, 45, 29, 33, 41, 25];
 
 /** The packet type and offset of every count field, and the packet's length without the counted entries. */
-const COUNTS: [string, string, number, number, number][] = [
-  ["token", "rtr_list_entries", ORF_TOKEN, 53, 57],
-  ["join", "proc_list_entries", JOIN, 17, 33],
-  ["join", "failed_list_entries", JOIN, 21, 33],
-  ["commit token", "addr_entries", COMMIT_TOKEN, 37, 41],
+const COUNTS = [
+  { kind: "token", field: "rtr_list_entries", type: PacketType.orfToken, at: 53, bytes: 57 },
+  { kind: "join", field: "proc_list_entries", type: PacketType.join, at: 17, bytes: 33 },
+  { kind: "join", field: "failed_list_entries", type: PacketType.join, at: 21, bytes: 33 },
+  { kind: "commit token", field: "addr_entries", type: PacketType.commitToken, at: 37, bytes: 41 },
 ];
 
 const random = seededRandom(3);
@@ -31,7 +28,7 @@ function below(limit: number): number {
   return Math.floor(random() * limit);
 }
 
-function header({ magic = [0x70, 0xc0], version = 3, type = ORF_TOKEN }): Uint8Array {
+function header({ magic = [0x70, 0xc0], version = 3, type = PacketType.orfToken as number }): Uint8Array {
   return Uint8Array.of(...magic, version, type, 0, 0, 0, 0, 0, 0, 0, 0, 0);
 }
 
@@ -94,7 +91,7 @@ describe("the receive path", () => {
 
   it("refuses each kind of packet at every length that its fields exceed", () => {
     const { network, node } = STATES.operational();
-    const byType = new Map(capturedPackets().map(({ bytes }) => [bytes[3], bytes]));
+    const byType = new Map(capturedPackets().map(({ bytes }) => [bytes[TYPE_AT], bytes]));
     expect(byType.size).toBe(6);
     let refused = 0;
     for (const [type, bytes] of byType) {
@@ -107,23 +104,20 @@ describe("the receive path", () => {
     expectAlive(network, node);
   });
 
-  it.each(COUNTS)(
-    "refuses a %s whose %s exceeds the packet or the limit",
-    (_kind, _field, type, at, bytes) => {
-      const { network, node } = STATES.operational();
-      for (let run = 1; run <= 200; run++) {
-        const packet = new Uint8Array(bytes + below(400));
-        packet.set(header({ type }));
-        const view = new DataView(packet.buffer);
-        const least = packet.length - bytes + 1;
-        view.setUint32(at, least + below(2 ** (10 + below(23)) - least), true);
-        node.totem.receive(new ByteSpan(packet), FOREIGN_ADDRESS);
-        expect(node.refused.at(-1)).toMatch(/_entries: | entries do not fit /);
-        expect(node.totem.counters.malformed_rx).toBe(run);
-      }
-      expectAlive(network, node);
-    },
-  );
+  it.each(COUNTS)("refuses a $kind whose $field exceeds the packet or the limit", ({ type, at, bytes }) => {
+    const { network, node } = STATES.operational();
+    for (let run = 1; run <= 200; run++) {
+      const packet = new Uint8Array(bytes + below(400));
+      packet.set(header({ type }));
+      const view = new DataView(packet.buffer);
+      const least = packet.length - bytes + 1;
+      view.setUint32(at, least + below(2 ** (10 + below(23)) - least), true);
+      node.totem.receive(new ByteSpan(packet), FOREIGN_ADDRESS);
+      expect(node.refused.at(-1)).toMatch(/_entries: | entries do not fit /);
+      expect(node.totem.counters.malformed_rx).toBe(run);
+    }
+    expectAlive(network, node);
+  });
 
   it("ignores a mcast outside the window", () => {
     const { network, node } = STATES.operational();
@@ -134,7 +128,8 @@ describe("the receive path", () => {
     }
     expect(node.totem.counters.mcast_rx).toBe(100);
     expectAlive(network, node);
-    expect([node.totem.ringId, node.totem.observe().aru]).toEqual([ringId, 1]);
+    expect(node.totem.ringId).toEqual(ringId);
+    expect(node.totem.observe().aru).toBe(1);
   });
 
   it("ignores joins that carry this node's own id", () => {
@@ -180,17 +175,18 @@ describe("the receive path", () => {
     if (!node || !peer) throw new Error("two nodes were added");
     for (const each of [node, peer]) each.start();
     network.runUntil(() => network.isRing([1, 2]));
-    let lost: readonly number[] = [MCAST];
+    let lost: readonly number[] = [PacketType.mcast];
     network.filter = ({ from, to, bytes }) => {
-      if (lost.includes(bytes[3]!)) return false;
-      if (from !== 2 || to !== 1 || bytes[3] !== MCAST || bytes[4] !== Encapsulated.recovery) return true;
+      if (lost.includes(bytes[TYPE_AT]!)) return false;
+      if (from !== 2 || to !== 1 || bytes[TYPE_AT] !== PacketType.mcast || bytes[4] !== Encapsulated.recovery)
+        return true;
       const changed = Buffer.concat([bytes.slice(0, Mcast.payloadAt), change(bytes.slice(Mcast.payloadAt))]);
       network.schedule(network.nowMs + 0.1, () => node.totem.receive(new ByteSpan(changed), "10.0.0.2"));
       return false;
     };
     peer.send("missed");
     network.runUntil(() => peer.totem.counters.mcast_tx === 1);
-    lost = [MCAST, ORF_TOKEN];
+    lost = [PacketType.mcast, PacketType.orfToken];
     network.runUntil(() => node.totem.state === "gather");
     lost = [];
     network.runUntil(() => network.isRing([1, 2]), 60_000, "a ring of two");
@@ -231,10 +227,10 @@ describe("the receive path", () => {
     const bytes = 6 + below(40);
     const packet = mcast(1, node.totem.ringId, Encapsulated.normal, 8 + 2 + bytes);
     const { view } = packet;
-    view.setUint16(45 + 6, 1, true);
-    view.setUint16(45 + 8, bytes, true);
-    view.setUint16(45 + 10, 1, true);
-    view.setUint16(45 + 12, bytes + below(1000), true);
+    view.setUint16(Mcast.payloadAt + 6, 1, true);
+    view.setUint16(Mcast.payloadAt + 8, bytes, true);
+    view.setUint16(Mcast.payloadAt + 10, 1, true);
+    view.setUint16(Mcast.payloadAt + 12, bytes + below(1000), true);
     node.totem.receive(packet, FOREIGN_ADDRESS);
     expect(node.refused).toEqual([
       `node 2: totempg: group list does not fit in the message of ${bytes} bytes`,

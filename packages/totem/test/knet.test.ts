@@ -47,7 +47,9 @@ async function openNodes(
   }));
   const nodes: Node[] = [];
   for (const { nodeId } of members) {
-    const [messages, rings, logs]: [string[], string[], string[]] = [[], [], []];
+    const messages: string[] = [];
+    const rings: string[] = [];
+    const logs: string[] = [];
     const driver = await openTotem({
       transport: knet({
         links: ports.map((port) => ({ port, pingIntervalMs, pongTimeoutMs: 500 })),

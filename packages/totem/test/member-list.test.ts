@@ -31,7 +31,7 @@ describe("a member list that changes under a live ring (spec totem 15.5)", () =>
     expect(one!.changes.length).toBe(length);
   });
 
-  it("needs one token timeout and one consensus timeout for it, as for a crash", () => {
+  it("excludes a removed node within one token timeout and one consensus timeout", () => {
     const network = cluster([1, 2, 3], [1, 2, 3]);
     network.runUntil(() => network.isRing([1, 2, 3]));
     setMemberList(network, [1, 2]);

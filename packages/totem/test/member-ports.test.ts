@@ -1,5 +1,5 @@
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it, vi, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { knet, type Member, type OpenTransport, totemConfig, udp, udpu } from "../src/index.ts";
 import { HEADER_BYTES, NODE_ID_AT } from "../src/wire/header.ts";
 import { freePort, MULTICAST_GROUP, openDatagramSocket, SOCKET_KINDS } from "./socket-ring.ts";
@@ -52,7 +52,9 @@ describe.each(SOCKET_KINDS)("udpu with %s sockets and three members on one addre
     one.send(3);
     two.multicast();
     await waitFor(() => three.senders.length === 2 && one.senders.length === 1);
-    expect([one.senders, two.senders, three.senders.sort()]).toEqual([[2], [], [1, 2]]);
+    expect(one.senders).toEqual([2]);
+    expect(two.senders).toEqual([]);
+    expect(three.senders.sort()).toEqual([1, 2]);
   });
 
   it("suspects only the member whose port is closed", async () => {
@@ -78,7 +80,8 @@ describe.each(SOCKET_KINDS)("udpu with %s sockets and three members on one addre
   it("treats a member without an address as absent until it has one", async () => {
     const { members, one, two, three } = await openEnds();
     await one.transport.setMemberList(members.with(1, { ...members[1]!, addresses: [null] }));
-    expect([one.send(2), one.send(4)]).toEqual([true, false]);
+    expect(one.send(2)).toBe(true);
+    expect(one.send(4)).toBe(false);
     one.multicast();
     await waitFor(() => three.senders.length > 0);
     expect(two.senders).toEqual([]);
@@ -98,7 +101,8 @@ it.each(["udpu", "knet"])(
     const two = await openEnd(open, 2, members);
     expect(one.send(2)).toBe(true);
     await waitFor(() => two.send(1) && one.unlisted.mock.calls.length > 0);
-    expect([one.unlisted.mock.calls[0], one.senders]).toEqual([[`${ADDRESS}0`], []]);
+    expect(one.unlisted.mock.calls[0]).toEqual([`${ADDRESS}0`]);
+    expect(one.senders).toEqual([]);
     await one.transport.setMemberList(members);
     await waitFor(() => one.send(2) && two.senders.length > 0);
   },

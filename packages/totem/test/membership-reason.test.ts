@@ -30,7 +30,7 @@ function reasons(network: VirtualNetwork, ids: readonly number[]): MembershipRea
 }
 
 describe("the reason for a membership change", () => {
-  it("is startup on a new node, and a detected node when others join", () => {
+  it("is startup on a new node", () => {
     const network = new VirtualNetwork();
     const node = network.add(1, IDS);
     node.start();
@@ -38,6 +38,12 @@ describe("the reason for a membership change", () => {
     expect(node.reasons).toMatchObject([
       { cause: { kind: "started" }, left: [], joined: [{ kind: "started", nodeIds: [1] }] },
     ]);
+  });
+
+  it("is a detected node when another joins", () => {
+    const network = new VirtualNetwork();
+    network.add(1, IDS).start();
+    network.runUntil(() => network.isRing([1]));
     network.add(2, IDS).start();
     const [first] = reasons(network, [1, 2]);
     expect(first).toMatchObject({
@@ -93,7 +99,11 @@ describe("the reason for a membership change", () => {
       const network = ring();
       const two = network.nodes.get(2)!;
       const late: Uint8Array[] = [];
-      network.filter = ({ from, to, bytes }) => from !== 3 || to !== 2 || late.push(bytes) === 0;
+      network.filter = ({ from, to, bytes }) => {
+        const isLate = from === 3 && to === 2;
+        if (isLate) late.push(bytes);
+        return !isLate;
+      };
       network.nodes.get(3)!.totem.leave();
       network.runUntil(() => two.totem.state === state);
       for (const bytes of late) two.receive(bytes, "node 3");
@@ -120,18 +130,20 @@ describe("the reason for a membership change", () => {
     ]);
   });
 
-  it("is a one-way link for a node that cannot receive, or a partial partition from another member", () => {
+  it("is a one-way link for a node that cannot receive", () => {
     const network = ring();
     network.filter = ({ to }) => to !== 3;
     for (const { left } of reasons(network, [1, 2]))
       expect(left).toMatchObject([{ kind: "oneWayLink", nodeIds: [3] }]);
+  });
 
+  it("is a partial partition for a node that another member does not hear", () => {
     const parted = ring();
-    parted.filter = ({ from, to }) => from + to !== 5;
+    parted.filter = ({ from, to }) => from === 1 || to === 1 || from === to;
     parted.runUntil(() => parted.isRing([1, 2]) || parted.isRing([1, 3]));
     const other = parted.isRing([1, 2]) ? 2 : 3;
     expect(reasonOf(parted, 1).left).toMatchObject([
-      { kind: "partialPartition", nodeIds: [5 - other], by: [other] },
+      { kind: "partialPartition", nodeIds: [other === 2 ? 3 : 2], by: [other] },
     ]);
   });
 
@@ -182,6 +194,8 @@ describe("a paused process (spec totem 13.3)", () => {
     scripted.agree([1, 2, 3, 7], [3, 7]).commit().recover().install();
     const { kind, ms } = scripted.reason!.cause;
     // The pause timer runs every fifth of the token timeout.
-    expect([kind, ms - 10_000 >= 0 && ms - 10_000 <= 730]).toEqual(["paused", true]);
+    expect(ms).toBeGreaterThanOrEqual(10_000);
+    expect(ms).toBeLessThanOrEqual(10_730);
+    expect(kind).toBe("paused");
   });
 });

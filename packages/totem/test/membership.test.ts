@@ -124,7 +124,9 @@ describe("the total order", () => {
     network.runUntil(() => network.isRing(ids), 1000);
     const large = "L".repeat(1_048_576);
     const node = network.nodes.get(1)!;
-    expect([node.send("before"), node.send(large), node.send("after")]).toEqual([true, true, true]);
+    expect(node.send("before")).toBe(true);
+    expect(node.send(large)).toBe(true);
+    expect(node.send("after")).toBe(true);
     expect(node.send(`${large}!`)).toBe(false);
     network.runUntil(() => network.nodes.get(2)!.messages.length === 3, 60_000);
     expect(network.nodes.get(2)!.messages).toEqual(["before", large, "after"]);

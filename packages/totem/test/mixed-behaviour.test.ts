@@ -34,7 +34,8 @@ function messagesOf(network: VirtualNetwork, id: number): string[] {
 
 /** Checks that the messages common to both lists are in the same order. */
 function expectOneOrder(a: readonly string[], b: readonly string[]): void {
-  const [ofA, ofB] = [new Set(a), new Set(b)];
+  const ofA = new Set(a);
+  const ofB = new Set(b);
   expect(a.filter((text) => ofB.has(text))).toEqual(b.filter((text) => ofA.has(text)));
 }
 

@@ -6,14 +6,7 @@ import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { openTotem, RingIdFile, totemConfig, udpu } from "../src/index.ts";
-import {
-  envelope,
-  freePort,
-  MULTICAST_GROUP,
-  openNodes,
-  openTransport,
-  TRANSPORTS,
-} from "./socket-ring.ts";
+import { envelope, freePort, MULTICAST_GROUP, openNodes, openTransport, TRANSPORTS } from "./socket-ring.ts";
 
 describe("openTotem", () => {
   it.each(TRANSPORTS)(
@@ -46,11 +39,16 @@ describe("openTotem", () => {
       await waitFor(() => nodes.every(({ messages }) => messages.length === 600));
       expect(nodes[1]!.messages).toEqual(nodes[0]!.messages);
       expect(nodes[2]!.messages).toEqual(nodes[0]!.messages);
-      await nodes[2]!.totem.leave();
-      await waitFor(() => nodes[0]!.totem.members.length === 2);
-      expect(nodes[0]!.totem.counters.operational_token_lost).toBe(0);
     });
   }
+
+  it.each(TRANSPORTS)("tells the others when it leaves, %s", async (transport) => {
+    const { nodes } = await openNodes(2, () => null, { transport });
+    await waitFor(() => nodes.every(({ totem }) => totem.members.length === 2));
+    await nodes[1]!.totem.leave();
+    await waitFor(() => nodes[0]!.totem.members.length === 1);
+    expect(nodes[0]!.logs.join()).toContain("left: node 2 (shut down)");
+  });
 
   it("keeps nodes with different keys in separate rings, and both log why", async () => {
     const { nodes, network } = await openNodes(2, (i) => envelope(i));

@@ -8,7 +8,7 @@ import { readVector } from "./capture/captures.ts";
 const NO_PREFIX = new Uint8Array(0);
 const LIMIT = 1410;
 
-function text(length: number, seed: number): Uint8Array {
+function pattern(length: number, seed: number): Uint8Array {
   return Uint8Array.from({ length }, (_, i) => (seed * 31 + i * 7) & 0xff);
 }
 
@@ -18,7 +18,14 @@ function nextPacket(packer: Packer, limit = LIMIT): ByteSpan | null {
   return length === 0 ? null : new ByteSpan(target, 3, length);
 }
 
-function describePacket(packet: ByteSpan): [number, number, number[]] {
+function* drain(packer: Packer, limit = LIMIT): Generator<ByteSpan> {
+  for (let packet = nextPacket(packer, limit); packet; packet = nextPacket(packer, limit)) yield packet;
+}
+
+/** The header of a packet, in the format of the recorded cases. */
+type Header = [fragmented: number, continuation: number, lengths: number[]];
+
+function describePacket(packet: ByteSpan): Header {
   const count = packet.view.getUint16(packet.offset + TotempgHeader.countAt, true);
   const lengths = Array.from({ length: count }, (_, i) =>
     packet.view.getUint16(packet.offset + TotempgHeader.lengthsAt + 2 * i, true),
@@ -40,15 +47,15 @@ function assemble(packets: readonly ByteSpan[], assembly = new Assembly(true)): 
 describe("packing", () => {
   it("fragments single messages as C does, in all recorded cases", () => {
     const { cases } = readVector("packing.json") as {
-      cases: { iovec_lengths: number[]; packets: [number, number, number[]][] }[];
+      cases: { iovec_lengths: number[]; packets: Header[] }[];
     };
     expect(cases.length).toBe(44);
     for (const { iovec_lengths, packets } of cases) {
       const packer = new Packer();
       const length = iovec_lengths.reduce((a, b) => a + b, 0);
-      packer.fifo.push(NO_PREFIX, new ByteSpan(text(length, 1)), undefined);
-      const got: [number, number, number[]][] = [];
-      for (let p = nextPacket(packer); p; p = nextPacket(packer)) got.push(describePacket(p));
+      packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(length, 1)), undefined);
+      const got: Header[] = [];
+      for (const packet of drain(packer)) got.push(describePacket(packet));
       expect(got).toEqual(packets);
     }
   });
@@ -65,7 +72,7 @@ describe("packing", () => {
         const sent: Uint8Array[] = [];
         const got: Uint8Array[] = [];
         for (const [i, size] of sizes.entries()) {
-          const message = text(size, i);
+          const message = pattern(size, i);
           sent.push(message);
           packer.fifo.push(message.subarray(0, 1), new ByteSpan(message, 1), undefined);
           for (let k = 0; k < burst; k++) {
@@ -73,9 +80,9 @@ describe("packing", () => {
             if (packet) got.push(...assemble([packet], assembly));
           }
         }
-        for (let p = nextPacket(packer, limit); p; p = nextPacket(packer, limit)) {
-          if (packer.fifo.count > 0) expect(p.length).toBeGreaterThanOrEqual(limit - 2);
-          got.push(...assemble([p], assembly));
+        for (const packet of drain(packer, limit)) {
+          if (packer.fifo.count > 0) expect(packet.length).toBeGreaterThanOrEqual(limit - 2);
+          got.push(...assemble([packet], assembly));
         }
         expect(got.map((m) => m.length)).toEqual(sizes);
         expect(Buffer.compare(Buffer.concat(got), Buffer.concat(sent))).toBe(0);
@@ -86,24 +93,24 @@ describe("packing", () => {
 
   it("numbers fragments 1 to 255 and starts over at 1", () => {
     const packer = new Packer();
-    packer.fifo.push(NO_PREFIX, new ByteSpan(text(600 * 1400, 1)), undefined);
+    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(600 * 1400, 1)), undefined);
     const numbers: number[] = [];
-    for (let p = nextPacket(packer); p; p = nextPacket(packer)) numbers.push(describePacket(p)[0]);
+    for (const packet of drain(packer)) numbers.push(describePacket(packet)[0]);
     expect(numbers.slice(253, 257)).toEqual([254, 255, 1, 2]);
     expect(numbers.at(-1)).toBe(0);
   });
 
   it("ends a packet after a message that a configuration change interrupted, so that joiners lose nothing else", () => {
     const packer = new Packer();
-    packer.fifo.push(NO_PREFIX, new ByteSpan(text(2000, 1)), undefined);
+    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(2000, 1)), undefined);
     nextPacket(packer);
     packer.configurationChanged();
-    packer.fifo.push(NO_PREFIX, new ByteSpan(text(10, 2)), undefined);
-    packer.fifo.push(NO_PREFIX, new ByteSpan(text(5000, 3)), undefined);
+    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(10, 2)), undefined);
+    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(5000, 3)), undefined);
     const tail = nextPacket(packer)!;
     expect(describePacket(tail)).toEqual([0, 1, [600]]);
     const rest: ByteSpan[] = [tail];
-    for (let p = nextPacket(packer); p; p = nextPacket(packer)) rest.push(p);
+    for (const packet of drain(packer)) rest.push(packet);
     expect(assemble(rest).map((m) => m.length)).toEqual([10, 5000]);
   });
 });
@@ -112,11 +119,11 @@ describe("assembly", () => {
   it("ignores a sender first heard in mid-message until a packet ends with a complete message", () => {
     const packer = new Packer();
     for (const [i, size] of [2000, 30, 2500, 40].entries()) {
-      packer.fifo.push(NO_PREFIX, new ByteSpan(text(size, i)), undefined);
+      packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(size, i)), undefined);
     }
     const packets: ByteSpan[] = [];
-    for (let p = nextPacket(packer); p; p = nextPacket(packer)) packets.push(p);
-    packer.fifo.push(NO_PREFIX, new ByteSpan(text(77, 9)), undefined);
+    for (const packet of drain(packer)) packets.push(packet);
+    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(77, 9)), undefined);
     packets.push(nextPacket(packer)!);
     expect(assemble(packets).map((m) => m.length)).toEqual([2000, 30, 2500, 40, 77]);
     expect(assemble(packets.slice(1)).map((m) => m.length)).toEqual([77]);
@@ -124,7 +131,7 @@ describe("assembly", () => {
 
   it("refuses packets whose lengths do not add up", () => {
     const packer = new Packer();
-    packer.fifo.push(NO_PREFIX, new ByteSpan(text(20, 1)), undefined);
+    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(20, 1)), undefined);
     const packet = nextPacket(packer)!;
     expect(totempgFault(packet.view, packet.offset, packet.length - 1)).toMatch(
       /msg_len: lengths add up to 30/,
@@ -156,14 +163,15 @@ describe("assembly", () => {
 describe("MessageFifo", () => {
   it("pushes and takes messages at any offset", () => {
     const fifo = new MessageFifo();
-    for (let i = 0; i < 5; i++) fifo.push(NO_PREFIX, new ByteSpan(text(3 + i, i)), undefined);
+    for (let i = 0; i < 5; i++) fifo.push(NO_PREFIX, new ByteSpan(pattern(3 + i, i)), undefined);
     const removed = fifo.removeFrom(2);
-    expect(removed.map(({ bytes }) => bytes)).toEqual([text(5, 2), text(6, 3), text(7, 4)]);
-    fifo.insertAt(1, [{ bytes: text(9, 9), whole: false }]);
+    expect(removed.map(({ bytes }) => bytes)).toEqual([pattern(5, 2), pattern(6, 3), pattern(7, 4)]);
+    fifo.insertAt(1, [{ bytes: pattern(9, 9), whole: false }]);
     expect(Array.from({ length: fifo.count }, (_, i) => fifo.lengthOf(i))).toEqual([3, 9, 4]);
     const all = new Uint8Array(16);
     fifo.take(all, 0, 16);
-    expect(all).toEqual(Uint8Array.from([...text(3, 0), ...text(9, 9), ...text(4, 1)]));
-    expect([fifo.count, fifo.byteLength]).toEqual([0, 0]);
+    expect(all).toEqual(Uint8Array.from([...pattern(3, 0), ...pattern(9, 9), ...pattern(4, 1)]));
+    expect(fifo.count).toBe(0);
+    expect(fifo.byteLength).toBe(0);
   });
 });

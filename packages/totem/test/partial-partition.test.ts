@@ -17,12 +17,14 @@ const warnings = (node: VirtualNode) => node.logs.filter((line) => line.startsWi
 
 describe("a node that one member does not list (spec totem 6.7)", () => {
   it("is excluded, the ring continues, and the logs name the node whose list differs", () => {
-    for (const newcomer of [3, 0.5]) {
-      const id = newcomer === 3 ? 3 : 1;
-      const [knows, lacks] = id === 3 ? [1, 2] : [2, 3];
+    for (const { id, knows, lacks } of [
+      { id: 3, knows: 1, lacks: 2 },
+      { id: 1, knows: 2, lacks: 3 },
+    ]) {
       const all = [id, knows, lacks];
       const network = cluster({ [knows]: all, [lacks]: [knows, lacks] });
-      const [first, second] = [network.nodes.get(knows)!, network.nodes.get(lacks)!];
+      const first = network.nodes.get(knows)!;
+      const second = network.nodes.get(lacks)!;
       network.runUntil(() => network.isRing([knows, lacks]));
       const before = rings(first);
       const third = network.add(id, all);
@@ -131,6 +133,11 @@ function shareOfRing(network: VirtualNetwork, ids: readonly number[], forMs: num
   return togetherMs / forMs;
 }
 
+/** A filter that loses the packets between two nodes, in both directions. */
+function cutBetween(one: number, other: number): VirtualNetwork["filter"] {
+  return ({ from, to }) => !(from === one && to === other) && !(from === other && to === one);
+}
+
 type Hears = (nodeId: number, sender: number) => boolean;
 
 /** Forms a ring, then lets `hears` decide which nodes hear each other. */
@@ -187,7 +194,7 @@ describe("a node that the others exclude (spec totem 6.7)", () => {
     // The timeout of node 1 expires first.
     for (const id of [1, 2, 3]) network.add(id, [1, 2, 3], { consensusMs: 4000 + 100 * id }).start();
     network.runUntil(() => network.isRing([1, 2, 3]));
-    network.filter = ({ from, to }) => from + to !== 4;
+    network.filter = cutBetween(1, 3);
     network.runUntil(() => network.isRing([1, 2]));
     expect(network.isRing([3])).toBe(true);
   });
@@ -222,11 +229,12 @@ describe("a node that the others exclude (spec totem 6.7)", () => {
 
 describe("nodes that do not all hear each other (spec totem 6.7)", () => {
   it("wait for a late path after a complete partition, instead of splitting the rings", () => {
-    const network = filteredNetwork(4, (id, sender) => id < 3 === sender < 3);
+    const sideOf = (id: number) => (id < 3 ? "left" : "right");
+    const network = filteredNetwork(4, (id, sender) => sideOf(id) === sideOf(sender));
     network.runUntil(() => network.isRing([1, 2]) && network.isRing([3, 4]));
     const nodes = [...network.nodes.values()];
     const before = nodes.map(rings);
-    network.filter = ({ from, to }) => from * to !== 8;
+    network.filter = cutBetween(2, 4);
     network.run(2000);
     network.filter = () => true;
     network.runUntil(() => network.isRing([1, 2, 3, 4]), 1000);

@@ -201,7 +201,7 @@ describe("recovery", () => {
     network.nodes.get(3)!.send("heard by 2 alone");
     network.runUntil(() => network.nodes.get(2)!.messages.length === 1, 1000);
     network.nodes.get(3)!.crash();
-    network.filter = ({ bytes }) => bytes[TYPE_AT] !== PacketType.orfToken || bytes.length === 0;
+    network.filter = ({ bytes }) => bytes[TYPE_AT] !== PacketType.orfToken;
     network.runUntil(() => network.nodes.get(1)!.totem.state === "gather", 2000);
     network.filter = () => true;
     const mcasts = watch(network, PacketType.mcast);

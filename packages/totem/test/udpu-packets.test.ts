@@ -1,7 +1,7 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it, vi, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { totemConfig, udpu } from "../src/index.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { encodeOutOfBand } from "../src/wire/out-of-band.ts";

@@ -87,7 +87,7 @@ describe("captures of the C daemon", () => {
     }
   });
 
-  it("decode to the recorded merge detects and hold cancels, and encode back to the same bytes (spec totem 2.5 and 2.7)", () => {
+  it("decode to the recorded merge detects, and encode back to the same bytes (spec totem 2.5)", () => {
     for (const { packet, bytes } of ofType("memb_merge_detect")) {
       const merge = decodeMergeDetect(new ByteSpan(bytes));
       expect({ from: merge.systemFrom, ring: ring(merge.ringId) }).toEqual({
@@ -96,6 +96,9 @@ describe("captures of the C daemon", () => {
       });
       expect(encodeMergeDetect(merge)).toEqual(withoutGarbage(bytes));
     }
+  });
+
+  it("decode to the recorded hold cancels, and encode back to the same bytes (spec totem 2.7)", () => {
     for (const { packet, bytes } of ofType("token_hold_cancel")) {
       const ringId = decodeHoldCancel(new ByteSpan(bytes));
       expect(ring(ringId)).toEqual(packet.decoded["ring_id"]);
@@ -168,7 +171,7 @@ describe("captures of the C daemon", () => {
 });
 
 describe("malformed packets", () => {
-  it("are reported with their type and field", () => {
+  it("name the faulty list of a join", () => {
     const join = encodeJoin({
       systemFrom: 1,
       leave: false,
@@ -185,6 +188,9 @@ describe("malformed packets", () => {
     expect(() => decodeJoin(new ByteSpan(lists))).toThrow(
       /memb_join.proc_list_entries: must be at most 384, but is 385/,
     );
+  });
+
+  it("name the faulty members of a commit token", () => {
     expect(() => decodeCommitToken(new ByteSpan(new Uint8Array(41)))).toThrow(
       /memb_commit_token.addr_entries: must be between 1 and 384, but is 0/,
     );
@@ -197,8 +203,14 @@ describe("malformed packets", () => {
         /memb_commit_token.addr: node ids must be in ascending order, but [12] follows/,
       );
     }
+  });
+
+  it("name the length of a truncated hold cancel or merge detect", () => {
     expect(() => decodeHoldCancel(new ByteSpan(new Uint8Array(24)))).toThrow(/token_hold_cancel.length/);
     expect(() => decodeMergeDetect(new ByteSpan(new Uint8Array(28)))).toThrow(/memb_merge_detect.length/);
+  });
+
+  it("name the faulty retransmit list of a token", () => {
     const token = new Uint8Array(57);
     new DataView(token.buffer).setInt32(OrfToken.rtrEntriesAt, 1, true);
     expect(orfTokenFault(new DataView(token.buffer), 0, 57)).toMatch(/rtr_list: 1 entries do not fit/);
@@ -234,8 +246,11 @@ describe("malformed packets", () => {
 });
 
 describe("ring ids", () => {
-  it("print in hexadecimal and compare as pairs (spec totem 2.2)", () => {
+  it("print in hexadecimal (spec totem 2.2)", () => {
     expect(formatRingId({ representative: 10, sequence: 30 })).toBe("a.1e");
+  });
+
+  it("compare as pairs (spec totem 2.2)", () => {
     const bytes = new Uint8Array(12);
     const view = new DataView(bytes.buffer);
     view.setUint32(0, 7, true);

@@ -4,7 +4,7 @@ import { type MembershipEvent, type PositionedEvent, STEP } from "./event-order.
 import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
 
 /** A fake event, identified by its service and a text. */
-const said = (service: "quorum" | "votequorum" | "cpg", text: string): MembershipEvent =>
+const fakeEvent = (service: "quorum" | "votequorum" | "cpg", text: string): MembershipEvent =>
   ({ type: service, event: { text } }) as unknown as MembershipEvent;
 const textOf = (event: MembershipEvent): string =>
   "event" in event ? (event.event as unknown as { text: string }).text : event.type;
@@ -46,7 +46,10 @@ const STEPS: readonly (readonly number[])[] = [
   [STEP.members, STEP.decision],
   [STEP.voters, STEP.votes],
 ];
-const SERVICE_OF_STEP = [0, 0, 1, 2, 1, 2] as const;
+const CPG = 0;
+const QUORUM = 1;
+const VOTEQUORUM = 2;
+const SERVICE_OF_STEP = [CPG, CPG, QUORUM, VOTEQUORUM, QUORUM, VOTEQUORUM] as const;
 const NAMES = ["cpg", "quorum", "votequorum"] as const;
 
 /** A merge of three connections, and the events that it has passed on. */
@@ -64,60 +67,75 @@ function merging() {
   return { connections, given, settled, done };
 }
 
+/** An event whose text is "ring.step" unless another is given. */
 const event = (service: number, ring: number, step: number, text = `${ring}.${step}`): PositionedEvent => ({
   position: { ring, step },
-  event: said(NAMES[service]!, text),
+  event: fakeEvent(NAMES[service]!, text),
 });
 
 describe("the order of a membership change", () => {
   it("matches the engine's, whichever connection is read first", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
-    votes.arrive(event(2, 4, STEP.voters), event(2, 4, STEP.votes));
+    votes.arrive(event(VOTEQUORUM, 4, STEP.voters), event(VOTEQUORUM, 4, STEP.votes));
     expect(await settled()).toEqual([]);
-    quorum.arrive(event(1, 4, STEP.members));
+    quorum.arrive(event(QUORUM, 4, STEP.members));
     expect(await settled()).toEqual([]);
-    cpg.arrive(event(0, 4, STEP.configuration), event(0, 4, STEP.after, "message"));
+    cpg.arrive(event(CPG, 4, STEP.configuration), event(CPG, 4, STEP.after, "message"));
     expect(await settled()).toEqual(["4.1", "4.2", "4.3"]);
-    quorum.arrive(event(1, 4, STEP.decision));
+    quorum.arrive(event(QUORUM, 4, STEP.decision));
     expect(await settled()).toEqual(["4.4", "4.5", "message"]);
   });
 
   it("holds nothing back between changes", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
-    cpg.arrive(event(0, 4, 1));
-    quorum.arrive(event(1, 4, 2), event(1, 4, 4));
-    votes.arrive(event(2, 4, 3), event(2, 4, 5));
+    cpg.arrive(event(CPG, 4, STEP.configuration));
+    quorum.arrive(event(QUORUM, 4, STEP.members), event(QUORUM, 4, STEP.decision));
+    votes.arrive(event(VOTEQUORUM, 4, STEP.voters), event(VOTEQUORUM, 4, STEP.votes));
     await settled();
-    cpg.arrive(event(0, 4, STEP.after, "message"));
+    cpg.arrive(event(CPG, 4, STEP.after, "message"));
     expect(await settled()).toEqual(["message"]);
-    votes.arrive(event(2, 4, STEP.after, "expected votes"));
+    votes.arrive(event(VOTEQUORUM, 4, STEP.after, "expected votes"));
     expect(await settled()).toEqual(["expected votes"]);
-    quorum.arrive(event(1, 4, STEP.after, "quorum lost"));
+    quorum.arrive(event(QUORUM, 4, STEP.after, "quorum lost"));
     expect(await settled()).toEqual(["quorum lost"]);
   });
 
   it("delivers the old ring's messages first, and holds the new ring until all inputs reach it", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
-    cpg.arrive(event(0, 4, 1));
-    quorum.arrive(event(1, 4, 2), event(1, 4, 4), event(1, 8, 2), event(1, 8, 4));
-    votes.arrive(event(2, 4, 3), event(2, 4, 5), event(2, 8, 3), event(2, 8, 5));
+    cpg.arrive(event(CPG, 4, STEP.configuration));
+    quorum.arrive(
+      event(QUORUM, 4, STEP.members),
+      event(QUORUM, 4, STEP.decision),
+      event(QUORUM, 8, STEP.members),
+      event(QUORUM, 8, STEP.decision),
+    );
+    votes.arrive(
+      event(VOTEQUORUM, 4, STEP.voters),
+      event(VOTEQUORUM, 4, STEP.votes),
+      event(VOTEQUORUM, 8, STEP.voters),
+      event(VOTEQUORUM, 8, STEP.votes),
+    );
     expect(await settled()).toEqual(["4.1", "4.2", "4.3", "4.4", "4.5"]);
-    cpg.arrive(event(0, 4, STEP.after, "late"));
+    cpg.arrive(event(CPG, 4, STEP.after, "late"));
     expect(await settled()).toEqual(["late"]);
-    cpg.arrive(event(0, 8, 0), event(0, 8, 1));
+    cpg.arrive(event(CPG, 8, 0), event(CPG, 8, STEP.configuration));
     expect(await settled()).toEqual(["8.0", "8.1", "8.2", "8.3", "8.4", "8.5"]);
   });
 
   it("continues when a change is superseded by the next one", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
-    cpg.arrive(event(0, 4, 1), event(0, 8, 1));
-    quorum.arrive(event(1, 4, 2), event(1, 8, 2), event(1, 8, 4));
+    cpg.arrive(event(CPG, 4, STEP.configuration), event(CPG, 8, STEP.configuration));
+    quorum.arrive(
+      event(QUORUM, 4, STEP.members),
+      event(QUORUM, 8, STEP.members),
+      event(QUORUM, 8, STEP.decision),
+    );
     expect(await settled()).toEqual([]);
-    votes.arrive(event(2, 8, 3), event(2, 8, 5));
+    votes.arrive(event(VOTEQUORUM, 8, STEP.voters), event(VOTEQUORUM, 8, STEP.votes));
     expect(await settled()).toEqual(["4.1", "4.2", "8.1", "8.2", "8.3", "8.4", "8.5"]);
   });
 
@@ -175,29 +193,29 @@ describe("a lost executive", () => {
   it("is reported once, and the reconnect once all connections are restored; then the order holds again", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
-    cpg.arrive(event(0, 4, 1));
-    quorum.arrive(event(1, 4, 2), event(1, 4, 4));
-    votes.arrive(event(2, 4, 3), event(2, 4, 5));
+    cpg.arrive(event(CPG, 4, STEP.configuration));
+    quorum.arrive(event(QUORUM, 4, STEP.members), event(QUORUM, 4, STEP.decision));
+    votes.arrive(event(VOTEQUORUM, 4, STEP.voters), event(VOTEQUORUM, 4, STEP.votes));
     await settled();
     cpg.arrive(LOST);
     expect(await settled()).toEqual(["disconnected"]);
     quorum.arrive(LOST);
     votes.arrive(LOST);
     expect(await settled()).toEqual([]);
-    votes.arrive(BACK, event(2, 12, 3), event(2, 12, 5));
-    quorum.arrive(BACK, event(1, 12, 2), event(1, 12, 4));
+    votes.arrive(BACK, event(VOTEQUORUM, 12, STEP.voters), event(VOTEQUORUM, 12, STEP.votes));
+    quorum.arrive(BACK, event(QUORUM, 12, STEP.members), event(QUORUM, 12, STEP.decision));
     expect(await settled()).toEqual([]);
     cpg.arrive(BACK);
     expect(await settled()).toEqual(["reconnected"]);
-    cpg.arrive(event(0, 12, 1));
+    cpg.arrive(event(CPG, 12, STEP.configuration));
     expect(await settled()).toEqual(["12.1", "12.2", "12.3", "12.4", "12.5"]);
   });
 
   it("does not hold back earlier events of the connections that have not noticed yet", async () => {
     const { connections, settled } = merging();
     const [cpg, quorum, votes] = connections;
-    quorum.arrive(event(1, 4, 2), event(1, 4, 4));
-    votes.arrive(event(2, 4, 3), event(2, 4, 5));
+    quorum.arrive(event(QUORUM, 4, STEP.members), event(QUORUM, 4, STEP.decision));
+    votes.arrive(event(VOTEQUORUM, 4, STEP.voters), event(VOTEQUORUM, 4, STEP.votes));
     cpg.arrive(LOST);
     expect(await settled()).toEqual(["disconnected", "4.2", "4.3", "4.4", "4.5"]);
   });
@@ -207,8 +225,8 @@ describe("a connection that ends", () => {
   it("is no longer waited for", async () => {
     const { connections, settled, done } = merging();
     const [cpg, quorum, votes] = connections;
-    quorum.arrive(event(1, 4, 2), event(1, 4, 4));
-    votes.arrive(event(2, 4, 3), event(2, 4, 5));
+    quorum.arrive(event(QUORUM, 4, STEP.members), event(QUORUM, 4, STEP.decision));
+    votes.arrive(event(VOTEQUORUM, 4, STEP.voters), event(VOTEQUORUM, 4, STEP.votes));
     expect(await settled()).toEqual([]);
     cpg.end();
     expect(await settled()).toEqual(["4.2", "4.3", "4.4", "4.5"]);
@@ -232,7 +250,7 @@ describe("a connection that ends", () => {
       { events: quorum, steps: STEPS[1]! },
       { events: votes, steps: STEPS[2]! },
     ]);
-    quorum.arrive(event(1, 4, STEP.members), event(1, 4, STEP.decision));
+    quorum.arrive(event(QUORUM, 4, STEP.members), event(QUORUM, 4, STEP.decision));
     const given: string[] = [];
     const reading = (async () => {
       for await (const next of merged) given.push(textOf(next));

@@ -8,8 +8,11 @@ const manual = readFileSync(
 );
 
 describe("the catalogue of keys", () => {
-  it("has each key once, with choices and defaults that fit its type", () => {
+  it("has each key once", () => {
     expect(new Set(KEY_CATALOGUE.map(({ path }) => path)).size).toBe(KEY_CATALOGUE.length);
+  });
+
+  it("has choices and defaults that fit the type of their key", () => {
     for (const { path, type, choices, fallback } of KEY_CATALOGUE) {
       if (choices !== undefined) expect(type, path).toBe("str");
       const first = fallback?.split(";")[0];

@@ -74,9 +74,13 @@ describe("evaluate", () => {
     expect(found.cmap.number("nodelist.local_node_pos", "u32")).toBe(1);
   });
 
-  it("finds the local node by address, and has no bind address if no interface matches", () => {
+  it("finds the local node by address", () => {
     const text = `totem {\nversion: 2\ntransport: udpu\n}\n${NODELIST}`;
     expect(accepted(text).nodeId).toBe(1);
+  });
+
+  it("has no bind address if no interface matches", () => {
+    const text = `totem {\nversion: 2\ntransport: udpu\n}\n${NODELIST}`;
     const elsewhere = accepted(text.replaceAll("127.0.0.", "192.0.2."), { hostName: "n3.example" });
     expect(elsewhere).toMatchObject({ nodeId: 3, bindAddress: null, wantedBindAddress: "192.0.2.3" });
   });
@@ -89,19 +93,29 @@ describe("evaluate", () => {
     expect(nameless.error?.message).toBe("Knet requires an explicit nodeid for the local node");
   });
 
-  it("derives node ids and the multicast address of udp", () => {
+  it("derives a node id from the address", () => {
     const nodes = NODELIST.replaceAll(/nodeid: .\n/g, "");
     const text = `totem {\nversion: 2\ntransport: udp\ncluster_name: gold\nclear_node_high_bit: yes\n}\n${nodes}`;
     const found = accepted(text.replaceAll("127.0.0.", "198.51.100."), { hostName: "n1" });
     expect(found.nodeId).toBe(1177773057);
+  });
+
+  it("derives the multicast address of udp from the cluster name", () => {
+    const nodes = NODELIST.replaceAll(/nodeid: .\n/g, "");
+    const text = `totem {\nversion: 2\ntransport: udp\ncluster_name: gold\nclear_node_high_bit: yes\n}\n${nodes}`;
+    const found = accepted(text.replaceAll("127.0.0.", "198.51.100."), { hostName: "n1" });
     expect(found.multicast).toEqual({ address: "239.192.6.54", ttl: 1, broadcast: false });
   });
 
-  it("gives udp an IPv6 group where its nodes have IPv6 addresses, and broadcast none", () => {
+  it("gives udp an IPv6 group where its nodes have IPv6 addresses", () => {
     const six = NODELIST.replaceAll(/127\.0\.0\.(\d)/g, "fd00::$1");
     const totem = "version: 2\ntransport: udp\ncluster_name: gold\n";
     const group = accepted(`totem {\n${totem}ip_version: ipv6\n}\n${six}`, { hostName: "n1" });
     expect(group.multicast).toEqual({ address: "ff15::630", ttl: 1, broadcast: false });
+  });
+
+  it("uses the broadcast address in place of a group", () => {
+    const totem = "version: 2\ntransport: udp\ncluster_name: gold\n";
     const everywhere = "interface {\nbindnetaddr: 127.0.0.0\nbroadcast: yes\nttl: 9\n}\n";
     const broadcast = accepted(`totem {\n${totem}${everywhere}}\n${NODELIST}`, { hostName: "n1" });
     expect(broadcast.multicast).toEqual({ address: "255.255.255.255", ttl: 9, broadcast: true });
@@ -190,15 +204,24 @@ describe("evaluate", () => {
     });
   });
 
-  it("refuses more nodes than a ring can have, and ids that C overlooks", () => {
+  const ring = (nodes: readonly string[]) => `totem {\nversion: 2\n}\nnodelist {\n${nodes.join("")}}\n`;
+
+  it("refuses more nodes than a ring can have", () => {
     const many = Array.from(
       { length: 385 },
       (_, n) => `node {\nring0_addr: 10.0.${n >> 8}.${n & 255}\nnodeid: ${n + 1}\n}\n`,
     );
-    const ring = (nodes: readonly string[]) => `totem {\nversion: 2\n}\nnodelist {\n${nodes.join("")}}\n`;
     const local = { hostName: "10.0.0.0" };
     expect(evaluated(ring(many), local).error?.message).toBe("more than 384 nodes on link 0");
     expect(evaluated(ring(many.slice(1)), { hostName: "10.0.0.1" }).error).toBeNull();
+  });
+
+  it("refuses a duplicate node id that C overlooks", () => {
+    const many = Array.from(
+      { length: 385 },
+      (_, n) => `node {\nring0_addr: 10.0.${n >> 8}.${n & 255}\nnodeid: ${n + 1}\n}\n`,
+    );
+    const local = { hostName: "10.0.0.0" };
     // The tenth node comes before the second in the order of cmap, where C stops comparing.
     const twelve = many
       .slice(0, 12)

@@ -47,6 +47,9 @@ describe("readLogging", () => {
     opened.length = 0;
     expect(logging("logfile: /a", "to_logfile: no").topLevel.logFile).toBeNull();
     expect(opened).toEqual(["/a"]);
+  });
+
+  it("says why a log file cannot be opened", () => {
     expect(() => logging("logfile: /no")).toThrow(
       "parse error in config: Can't open logfile '/no' for reason: Permission denied (13).",
     );

@@ -2,7 +2,7 @@ import { chmodSync, chownSync, mkdtempSync, rmSync, statSync, symlinkSync, write
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { AuthkeyError } from "@corosync/crypto";
-import { afterAll, beforeAll, describe, expect, it, vi } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { readAuthkey } from "./authkey-file.ts";
 
 let folder: string;
@@ -45,20 +45,15 @@ describe("reading a key file", () => {
   });
 
   it("warns if the key belongs to another user", () => {
-    const path = keyFile("foreign", new Uint8Array(128), 0o444);
+    const path = keyFile("foreign", new Uint8Array(128), 0o400);
+    // A key that belongs to root gets no warning.
+    if (statSync(path).uid === 0) chownSync(path, 12_345, 0);
     const owner = statSync(path).uid;
-    const mine = vi.spyOn(process, "geteuid").mockReturnValue(owner + 1);
-    try {
-      // Root may read everything anyhow.
-      const finding = `Authkey ${path} belongs to user ${owner}, who can read and replace it; it should belong to root.`;
-      if (owner === 0) expect(readAuthkey(path).warning).toContain("can be read by everyone");
-      else expect(readAuthkey(path).warning).toBe(finding);
-      if (owner !== 0) return;
-      chownSync(path, 12_345, 0);
-      expect(readAuthkey(path).warning).toBe(finding.replace("user 0", "user 12345"));
-    } finally {
-      mine.mockRestore();
-    }
+    const geteuid = vi.spyOn(process, "geteuid").mockReturnValue(owner + 1);
+    onTestFinished(() => geteuid.mockRestore());
+    expect(readAuthkey(path).warning).toBe(
+      `Authkey ${path} belongs to user ${owner}, who can read and replace it; it should belong to root.`,
+    );
   });
 
   it("fails with the C daemon's messages", () => {

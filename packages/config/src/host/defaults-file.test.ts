@@ -20,14 +20,7 @@ async function check(text: string) {
     return args.includes("-x") ? "invalid option -- 'x'" : null;
   };
   const findings = await checkDefaultsFiles(fault, [path]);
-  const reported = findings.map(({ line, column, length, text, suggestion }) => [
-    line,
-    column,
-    length,
-    text,
-    suggestion,
-  ]);
-  return { asked, reported };
+  return { asked, reported: findings };
 }
 
 describe("checkDefaultsFiles", () => {
@@ -39,23 +32,39 @@ describe("checkDefaultsFiles", () => {
 
   it("reports unknown variables, invalid options and timeouts, with their lines", async () => {
     const text = "OPTIONS=x\n COROSYNC_OPTION=-f\r\nCOROSYNC_OPTIONS=-x\nCOROSYNC_INIT_TIMEOUT=soon\n";
-    expect((await check(text)).reported).toEqual([
-      [1, 1, 9, "unknown variable OPTIONS", "COROSYNC_OPTIONS"],
-      [2, 2, 18, "unknown variable COROSYNC_OPTION", "COROSYNC_OPTIONS"],
-      [3, 1, 19, "invalid option -- 'x'", null],
-      [4, 1, 26, "COROSYNC_INIT_TIMEOUT must be a positive number of seconds", null],
+    expect((await check(text)).reported).toMatchObject([
+      { line: 1, column: 1, length: 9, text: "unknown variable OPTIONS", suggestion: "COROSYNC_OPTIONS" },
+      {
+        line: 2,
+        column: 2,
+        length: 18,
+        text: "unknown variable COROSYNC_OPTION",
+        suggestion: "COROSYNC_OPTIONS",
+      },
+      { line: 3, column: 1, length: 19, text: "invalid option -- 'x'", suggestion: null },
+      {
+        line: 4,
+        column: 1,
+        length: 26,
+        text: "COROSYNC_INIT_TIMEOUT must be a positive number of seconds",
+        suggestion: null,
+      },
     ]);
   });
 
-  it("handles both kinds of quotes and a quoted #, and uses the last assignment", async () => {
-    const options = async (text: string) => (await check(text)).asked;
+  const options = async (text: string) => (await check(text)).asked;
+
+  it("reads values in both kinds of quotes, including comment characters", async () => {
     expect(await options("COROSYNC_OPTIONS='-c /etc/a;b.conf'\r\n")).toEqual([["-c", "/etc/a;b.conf"]]);
     expect(await options('COROSYNC_OPTIONS="-c /etc/a#b.conf"\n; other\n#COROSYNC_OPTIONS=-t\n')).toEqual([
       ["-c", "/etc/a#b.conf"],
     ]);
+  });
+
+  it("uses the last assignment", async () => {
     expect(await options("COROSYNC_OPTIONS=-t\nCOROSYNC_OPTIONS=-f\n")).toEqual([["-f"]]);
     expect((await check("COROSYNC_OPTIONS=-f\nCOROSYNC_OPTIONS=-x\n")).reported).toMatchObject([
-      [2, 1, 19, expect.any(String), null],
+      { line: 2, column: 1, length: 19, text: expect.any(String), suggestion: null },
     ]);
   });
 

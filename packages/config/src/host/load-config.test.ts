@@ -62,6 +62,10 @@ describe("loadConfig", () => {
     writeFileSync(join(directory, "uidgid.d/.a"), "uidgid {\nuid: root\ngid: 77\n}\n");
     const { configuration } = await load(totem + nodes("127.0.0.1"));
     expect(configuration?.cmap.keysUnder("uidgid.")).toEqual(["uidgid.config.gid.77", "uidgid.config.uid.0"]);
+  });
+
+  it("names the file and line of an error in uidgid.d", async () => {
+    mkdirSync(join(directory, "uidgid.d"));
     writeFileSync(join(directory, "uidgid.d/b"), "\nuidgid {\nuser: root\n}\n");
     const { error } = await load(totem + nodes("127.0.0.1"));
     expect(error?.message).toBe(
@@ -79,7 +83,7 @@ describe("loadConfig", () => {
     expect(folder.error?.message).toBe(`Can't read file ${directory}: Is a directory`);
   });
 
-  it("checks key files, log files and directories at their configured paths", async () => {
+  it("checks the key file at its configured path", async () => {
     const secure = totem.replace("}", "secauth: on\nkeyfile: key\n}") + nodes("127.0.0.1");
     expect((await load(secure)).error?.message).toBe("Could not open key: No such file or directory");
     writeFileSync(join(directory, "key"), new Uint8Array(100));
@@ -88,12 +92,18 @@ describe("loadConfig", () => {
     );
     writeFileSync(join(directory, "key"), new Uint8Array(5000));
     expect((await load(secure)).configuration?.crypto.keySource).toEqual({ from: "file", path: "key" });
+  });
 
+  it("fails if the log file cannot be opened", async () => {
     const log = await load(`${totem}logging {\nlogfile: DIR/no/log\n}\n${nodes("127.0.0.1")}`);
     expect(log.error).toMatchObject({
       exitCode: 7,
       message: `parse error in config: Can't open logfile '${directory}/no/log' for reason: No such file or directory (2).`,
     });
+  });
+
+  it("fails if the state directory is a file", async () => {
+    writeFileSync(join(directory, "key"), "");
     const state = await load(`${totem}system {\nstate_dir: DIR/key\n}\n${nodes("127.0.0.1")}`);
     expect(state.error).toMatchObject({
       exitCode: 16,
@@ -101,10 +111,13 @@ describe("loadConfig", () => {
     });
   });
 
-  it("takes a hundred thousand keys and refuses a line of a megabyte at once", async () => {
+  it("takes a hundred thousand keys", async () => {
     const keys = Array.from({ length: 100_000 }, (_, n) => `key${n}: v\n`).join("");
     const { configuration } = await load(`${totem}${nodes("127.0.0.1")}own {\n${keys}}\n`);
     expect(configuration?.cmap.keysUnder("own.")).toHaveLength(100_000);
+  });
+
+  it("refuses a line of a megabyte", async () => {
     const { error } = await load(`a: ${"x".repeat(1 << 20)}`);
     expect(error?.message).toMatch(/:1: Line too long$/);
   });

@@ -45,12 +45,19 @@ describe("readSections", () => {
     ]);
   });
 
-  it("recognizes comments only at the start of a line, and only space and tab as whitespace", () => {
-    expect(read("# a: b\n\t #x {\n\n \t\na: b # c\nk\f: v\n")).toEqual(["a = b # c @0", "k\f = v @0"]);
+  it("recognizes comments only at the start of a line", () => {
+    expect(read("# a: b\n\t #x {\na: b # c\n")).toEqual(["a = b # c @0"]);
+  });
+
+  it("treats only space and tab as whitespace", () => {
+    expect(read("\n \t\nk\f: v\n")).toEqual(["k\f = v @0"]);
   });
 
   it("strips colons and blanks from names, but not the first character", () => {
     expect(read("a : : {\n}\n : {\n}\n")).toEqual(["a {", "} a @1", ": {", "} : @1"]);
+  });
+
+  it("refuses an empty key name", () => {
     expect(error("::\n").message).toBe("parser error: f.conf:1: Key name can't be empty");
   });
 
@@ -125,7 +132,6 @@ describe("readSections", () => {
       .map((text) => text.replace(/[\0\n{]/g, "").trim());
     fc.assert(
       fc.property(value, (text) => {
-        // Whatever trim removes beyond blanks would not be removed by the grammar.
         expect(read(`k: ${text}\n`)).toEqual([`k = ${Buffer.from(text).toString("latin1")} @0`]);
       }),
     );

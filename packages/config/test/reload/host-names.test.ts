@@ -48,7 +48,8 @@ describe("a reload", () => {
   ])("succeeds when %s", (_, hosts) => {
     const harness = new ReloadHarness(file(), resolving(HOSTS));
     expect(harness.reload(file(), resolving(hosts))).toEqual({ ok: true, unapplied: [] });
-    expect([harness.node.running.bindAddress, harness.logLines]).toEqual([HOSTS.one, []]);
+    expect(harness.node.running.bindAddress).toEqual(HOSTS.one);
+    expect(harness.logLines).toEqual([]);
   });
 
   it("keeps this node's address when its own name has moved, and says so", () => {

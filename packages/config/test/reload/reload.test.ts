@@ -4,7 +4,8 @@ import { printedChange } from "./printed-value.ts";
 import { environmentOf, ReloadHarness } from "./reload-harness.ts";
 
 const environment = environmentOf("g1", ["10.66.0.1"]);
-const NODE = (n: number, address = `10.66.0.${n}`) => `node {\nnodeid: ${n}\nring0_addr: ${address}\n}\n`;
+const nodeSection = (n: number, address = `10.66.0.${n}`) =>
+  `node {\nnodeid: ${n}\nring0_addr: ${address}\n}\n`;
 
 interface Parts {
   totem?: string;
@@ -12,7 +13,7 @@ interface Parts {
   more?: string;
 }
 
-const file = ({ totem = "", nodes = NODE(1) + NODE(2), more = "" }: Parts = {}) =>
+const file = ({ totem = "", nodes = nodeSection(1) + nodeSection(2), more = "" }: Parts = {}) =>
   `totem {\nversion: 2\ntransport: udpu\n${totem}}\nnodelist {\n${nodes}}\n${more}`;
 
 const ERROR_KEY = "config.reload_error_message";
@@ -74,12 +75,12 @@ describe("an invalid file", () => {
     ],
     [
       "a list without this node",
-      file({ nodes: NODE(2) + NODE(3) }),
+      file({ nodes: nodeSection(2) + nodeSection(3) }),
       "Configuration is not valid: parse error in config: No valid name found for local host",
     ],
     [
       "another id for this node",
-      file({ nodes: NODE(5, "10.66.0.1") + NODE(2) }),
+      file({ nodes: nodeSection(5, "10.66.0.1") + nodeSection(2) }),
       "Configuration is not valid: The nodeid of this node can not change from 1 to 5 at run-time",
     ],
     [
@@ -114,6 +115,11 @@ describe("an invalid file", () => {
       "Unable to reload config file: parser error: /etc/corosync/corosync.conf:1: Line is not opening or closing section or key value";
     expect(found).toEqual(refused(reason).filter((event) => !event.includes("config.reload_in_progress")));
     expect(harness.logLines).toEqual([`error   [CFG   ] ${reason}`]);
+  });
+
+  it("is forgotten after a successful reload", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.reload("junk\n");
     expect(harness.reload(file()).ok).toBe(true);
     expect(harness.map.has(ERROR_KEY)).toBe(false);
     expect(harness.map.number("config.reload_status", "i32")).toBe(1);
@@ -208,7 +214,9 @@ describe("an applied file", () => {
   it("reports failures that occur while it is applied", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.unapplied = ["no socket for 10.66.0.3: ÄNO"];
-    expect(harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) })).unapplied).toEqual(harness.unapplied);
+    expect(
+      harness.reload(file({ nodes: nodeSection(1) + nodeSection(2) + nodeSection(3) })).unapplied,
+    ).toEqual(harness.unapplied);
     expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ÄNO");
     harness.failed("nor for 10.66.0.4");
     expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ÄNO; nor for 10.66.0.4");
@@ -221,19 +229,25 @@ describe("an applied file", () => {
 
   it("does not report late failures of the previous reload", () => {
     const harness = new ReloadHarness(file(), environment);
-    harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) }));
+    harness.reload(file({ nodes: nodeSection(1) + nodeSection(2) + nodeSection(3) }));
     const late = harness.failed;
     harness.reload(file());
     late("no socket");
     expect(harness.map.has(ERROR_KEY)).toBe(false);
   });
 
-  it("reports failures whatever clients store in the key, and truncates a long report", () => {
+  it("reports failures whatever clients store in the key", () => {
     const harness = new ReloadHarness(file(), environment);
-    harness.reload(file({ nodes: NODE(1) + NODE(2) + NODE(3) }));
+    harness.reload(file({ nodes: nodeSection(1) + nodeSection(2) + nodeSection(3) }));
     harness.map.setString(ERROR_KEY, "x".repeat(16_384));
     harness.failed("no socket");
     expect(harness.map.string(ERROR_KEY)).toBe("no socket");
+  });
+
+  it("truncates a long report of failures", () => {
+    const harness = new ReloadHarness(file(), environment);
+    harness.reload(file());
+    harness.failed("no socket");
     harness.failed("y".repeat(20_000));
     expect(harness.map.string(ERROR_KEY)).toBe(`no socket; ${"y".repeat(16_384 - "no socket; ".length)}`);
   });
@@ -249,15 +263,18 @@ describe("an applied file", () => {
 
   it("may move this node to another position in the nodelist", () => {
     const harness = new ReloadHarness(file(), environment);
-    harness.reload(file({ nodes: NODE(3) + NODE(1) }));
+    harness.reload(file({ nodes: nodeSection(3) + nodeSection(1) }));
     expect(harness.map.number("nodelist.local_node_pos", "u32")).toBe(1);
     expect(harness.node.running.members.map(({ nodeId }) => nodeId)).toEqual([3, 1]);
   });
 
   it("is compared with the previous one by node id, not by position", () => {
-    const harness = new ReloadHarness(file({ nodes: NODE(1) + NODE(2) + NODE(3) }), environment);
-    expect(harness.reload(file({ nodes: NODE(1) + NODE(3) })).ok).toBe(true);
-    expect(harness.reload(file({ nodes: NODE(1) + NODE(3, "10.66.0.9") })).ok).toBe(false);
+    const harness = new ReloadHarness(
+      file({ nodes: nodeSection(1) + nodeSection(2) + nodeSection(3) }),
+      environment,
+    );
+    expect(harness.reload(file({ nodes: nodeSection(1) + nodeSection(3) })).ok).toBe(true);
+    expect(harness.reload(file({ nodes: nodeSection(1) + nodeSection(3, "10.66.0.9") })).ok).toBe(false);
     expect(harness.logLines).toContain(
       "error   [TOTEM ] new config has different address for link 0 (addr changed from 10.66.0.3 to 10.66.0.9). Internal value was NOT changed.",
     );

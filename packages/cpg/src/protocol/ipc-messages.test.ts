@@ -74,111 +74,123 @@ const handle = (hex: string) => Buffer.from(hex, "hex").readBigUInt64LE();
 const address = ([nodeId, pid, reason = 0]: number[]) => ({ nodeId, pid, reason });
 
 /** Checks a recorded message against its expected fields. */
-type Check = (bytes: Uint8Array, e: Expectation) => void;
+type Check = (bytes: Uint8Array, expected: Expectation) => void;
 
 const requests: Record<string, Check> = {
   local_get: (bytes) => expect(encodeBareRequest(REQUEST_ID.localGet)).toEqual(bytes),
   finalize: (bytes) => expect(encodeBareRequest(REQUEST_ID.finalize).length).toBe(bytes.length),
-  join: (bytes, e) => {
-    const fields = { name: name(e.group), pid: e.pid, flags: e.flags };
+  join: (bytes, expected) => {
+    const fields = { name: name(expected.group), pid: expected.pid, flags: expected.flags };
     expect(joinRequest.decode(bytes)).toEqual(fields);
     expect(joinRequest.decode(encodeRequest(REQUEST_ID.join, joinRequest, fields))).toEqual(fields);
   },
-  leave: (bytes, e) => expect(leaveRequest.decode(bytes)).toEqual({ name: name(e.group), pid: e.pid }),
-  mcast: (bytes, e) => {
-    expect(mcastRequest.decode(bytes)).toEqual({ guarantee: e.guarantee, messageLength: e.msglen });
-    expect(text(bytes.subarray(mcastRequest.size))).toBe(e.data);
+  leave: (bytes, expected) =>
+    expect(leaveRequest.decode(bytes)).toEqual({ name: name(expected.group), pid: expected.pid }),
+  mcast: (bytes, expected) => {
+    expect(mcastRequest.decode(bytes)).toEqual({
+      guarantee: expected.guarantee,
+      messageLength: expected.msglen,
+    });
+    expect(text(bytes.subarray(mcastRequest.size))).toBe(expected.data);
   },
-  membership_get: (bytes, e) => expect(membershipGetRequest.decode(bytes)).toEqual({ name: name(e.group) }),
-  iteration_initialize: (bytes, e) => {
-    expect(iterationInitializeRequest.decode(bytes)).toEqual({ type: e.iteration_type });
-    if (e.group !== undefined) expect(text(iterationInitializeName.decode(bytes).name)).toBe(e.group);
+  membership_get: (bytes, expected) =>
+    expect(membershipGetRequest.decode(bytes)).toEqual({ name: name(expected.group) }),
+  iteration_initialize: (bytes, expected) => {
+    expect(iterationInitializeRequest.decode(bytes)).toEqual({ type: expected.iteration_type });
+    if (expected.group !== undefined)
+      expect(text(iterationInitializeName.decode(bytes).name)).toBe(expected.group);
   },
-  iteration_next: (bytes, e) =>
-    expect(iterationRequest.decode(bytes)).toEqual({ handle: handle(e.iteration_handle_hex) }),
-  iteration_finalize: (bytes, e) =>
-    expect(iterationRequest.decode(bytes)).toEqual({ handle: handle(e.iteration_handle_hex) }),
-  partial_mcast: (bytes, e) => {
-    const fields = { guarantee: e.guarantee, messageLength: e.msglen, type: e.type };
-    expect(partialMcastRequest.decode(bytes)).toEqual({ ...fields, fragmentLength: e.fraglen });
-    const ours = encodePartialMcastRequest(fields, new Uint8Array(e.fraglen));
-    expect(ours).toHaveLength(e.size);
+  iteration_next: (bytes, expected) =>
+    expect(iterationRequest.decode(bytes)).toEqual({ handle: handle(expected.iteration_handle_hex) }),
+  iteration_finalize: (bytes, expected) =>
+    expect(iterationRequest.decode(bytes)).toEqual({ handle: handle(expected.iteration_handle_hex) }),
+  partial_mcast: (bytes, expected) => {
+    const fields = { guarantee: expected.guarantee, messageLength: expected.msglen, type: expected.type };
+    expect(partialMcastRequest.decode(bytes)).toEqual({ ...fields, fragmentLength: expected.fraglen });
+    const ours = encodePartialMcastRequest(fields, new Uint8Array(expected.fraglen));
+    expect(ours).toHaveLength(expected.size);
     expect(partialMcastRequest.decode(ours)).toEqual(partialMcastRequest.decode(bytes));
   },
 };
 
 const responses: Record<string, Check> = {
-  local_get: (bytes, e) =>
-    expect(decodeResponse(bytes, localGetResponse, "cpg local_get")).toEqual({ nodeId: e.local_nodeid }),
-  membership_get: (bytes, e) => {
-    const whole = new Uint8Array(e.size);
+  local_get: (bytes, expected) =>
+    expect(decodeResponse(bytes, localGetResponse, "cpg local_get")).toEqual({
+      nodeId: expected.local_nodeid,
+    }),
+  membership_get: (bytes, expected) => {
+    const whole = new Uint8Array(expected.size);
     whole.set(bytes);
     const members = decodeMembership(whole);
-    expect(members.map((m) => [m.nodeId, m.pid])).toEqual(e.members);
+    expect(members.map((m) => [m.nodeId, m.pid])).toEqual(expected.members);
     const ours = new Uint8Array(MEMBERSHIP_GET_RESPONSE_BYTES);
     writeMembership(ours, members);
-    expect(ours).toHaveLength(e.size);
+    expect(ours).toHaveLength(expected.size);
     expect(decodeMembership(ours)).toEqual(members);
   },
-  iteration_initialize: (bytes, e) =>
+  iteration_initialize: (bytes, expected) =>
     expect(decodeResponse(bytes, iterationInitializeResponse, "x")).toEqual({
-      handle: handle(e.iteration_handle_hex),
+      handle: handle(expected.iteration_handle_hex),
     }),
-  iteration_next: (bytes, e) => {
-    if (e.error !== 1) {
+  iteration_next: (bytes, expected) => {
+    if (expected.error !== 1) {
       expect(() => decodeResponse(bytes, iterationNextResponse, "cpg iteration_next")).toThrow(
         "cpg iteration_next: CS_ERR_NO_SECTIONS",
       );
       return;
     }
     const next = decodeResponse(bytes, iterationNextResponse, "x");
-    expect({ ...next, name: text(next.name) }).toEqual({ name: e.group, nodeId: e.nodeid, pid: e.pid });
+    expect({ ...next, name: text(next.name) }).toEqual({
+      name: expected.group,
+      nodeId: expected.nodeid,
+      pid: expected.pid,
+    });
   },
 };
 
 const events: Record<string, Check> = {
-  confchg: (bytes, e) => {
+  confchg: (bytes, expected) => {
     const change = decodeConfchg(bytes);
-    expect(text(change.name)).toBe(e.group);
-    expect(change.left).toEqual(e.left.map(address));
-    expect(change.joined).toEqual(e.joined.map(address));
-    expect(change.members.map((m) => [m.nodeId, m.pid])).toEqual(e.members);
+    expect(text(change.name)).toBe(expected.group);
+    expect(change.left).toEqual(expected.left.map(address));
+    expect(change.joined).toEqual(expected.joined.map(address));
+    expect(change.members.map((m) => [m.nodeId, m.pid])).toEqual(expected.members);
     expect(confchgLength(change)).toBe(bytes.length);
     const ours = new Uint8Array(bytes.length).fill(0xaa);
     writeConfchg(new ByteSpan(ours), change);
     expect(decodeConfchg(ours)).toEqual(change);
     expect(ours[0]).toBe(0xaa); // the header is the caller's
   },
-  totem_confchg: (bytes, e) => {
+  totem_confchg: (bytes, expected) => {
     const change = decodeTotemConfchg(bytes);
     expect(change).toEqual({
-      ringId: { representative: e.ring.nodeid, sequence: e.ring.seq },
-      members: e.members,
+      ringId: { representative: expected.ring.nodeid, sequence: expected.ring.seq },
+      members: expected.members,
     });
     expect(totemConfchgLength(change.members.length)).toBe(bytes.length);
     const ours = new Uint8Array(bytes.length).fill(0xaa);
     writeTotemConfchg(new ByteSpan(ours), change);
     expect(decodeTotemConfchg(ours)).toEqual(change);
   },
-  deliver: (bytes, e) => {
+  deliver: (bytes, expected) => {
     const fields = deliverHeader.decode(bytes);
     expect({ ...fields, name: text(fields.name) }).toEqual({
-      name: e.group,
-      messageLength: e.msglen,
-      nodeId: e.nodeid,
-      pid: e.pid,
+      name: expected.group,
+      messageLength: expected.msglen,
+      nodeId: expected.nodeid,
+      pid: expected.pid,
     });
-    expect(text(bytes.subarray(deliverHeader.size))).toBe(e.data);
+    expect(text(bytes.subarray(deliverHeader.size))).toBe(expected.data);
   },
-  partial_deliver: (bytes, e) => {
+  partial_deliver: (bytes, expected) => {
     const fields = partialDeliverHeader.decode(bytes);
     expect({ ...fields, name: text(fields.name) }).toEqual({
-      name: e.group,
-      messageLength: e.msglen,
-      fragmentLength: e.fraglen,
-      nodeId: e.nodeid,
-      pid: e.pid,
-      type: e.type,
+      name: expected.group,
+      messageLength: expected.msglen,
+      fragmentLength: expected.fraglen,
+      nodeId: expected.nodeid,
+      pid: expected.pid,
+      type: expected.type,
     });
   },
 };
@@ -194,21 +206,23 @@ const camelCase = (name: string) => name.replace(/_(.)/g, (_, letter: string) =>
 describe("IPC messages recorded between libcpg and the C daemon", () => {
   const seen = new Set<string>();
   for (const message of messages) {
-    const e = message.expect;
-    const check = { request: requests, response: responses, event: events }[message.dir]?.[e.name];
-    it(`${message.dir} ${e.name}, ${message.len} bytes`, () => {
+    const expected = message.expect;
+    const check = { request: requests, response: responses, event: events }[message.dir]?.[expected.name];
+    it(`${message.dir} ${expected.name}, ${message.len} bytes`, () => {
       const bytes = bytesOf(message);
       const header = message.dir === "request" ? requestHeader : responseHeader;
-      expect(header.decode(bytes)).toMatchObject({ id: e.id, size: e.size });
-      if (message.dir === "request" || /^\w+$/.test(e.name))
-        expect(IDS[message.dir]![camelCase(e.name)]).toBe(e.id);
-      check?.(bytes, e);
+      expect(header.decode(bytes)).toMatchObject({ id: expected.id, size: expected.size });
+      if (message.dir === "request" || /^\w+$/.test(expected.name))
+        expect(IDS[message.dir]![camelCase(expected.name)]).toBe(expected.id);
+      check?.(bytes, expected);
     });
-    if (check !== undefined) seen.add(`${message.dir} ${e.name}`);
+    if (check !== undefined) seen.add(`${message.dir} ${expected.name}`);
   }
 
   it("cover every layout of this protocol", () => {
-    expect(seen.size).toBe(Object.keys(requests).length + Object.keys(responses).length + 4);
+    expect(seen.size).toBe(
+      Object.keys(requests).length + Object.keys(responses).length + Object.keys(events).length,
+    );
   });
 });
 

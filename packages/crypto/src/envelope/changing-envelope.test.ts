@@ -32,19 +32,26 @@ function opens(by: PacketEnvelope, packet: Uint8Array): boolean {
 
 describe("an envelope during a key change", () => {
   it("opens both suites once the new one is accepted, and seals with it once it is activated", () => {
-    const [before, after] = [envelope(1), envelope(2, "aes128", "sha1")];
+    const before = envelope(1);
+    const after = envelope(2, "aes128", "sha1");
     const node = new ChangingEnvelope(envelope(1));
-    expect([opens(node, sealed(before)), opens(node, sealed(after))]).toEqual([true, false]);
+    expect(opens(node, sealed(before))).toBe(true);
+    expect(opens(node, sealed(after))).toBe(false);
     node.accept(envelope(2, "aes128", "sha1"));
-    expect([opens(node, sealed(before)), opens(node, sealed(after))]).toEqual([true, true]);
-    expect([opens(before, sealed(node)), opens(after, sealed(node))]).toEqual([true, false]);
+    expect(opens(node, sealed(before))).toBe(true);
+    expect(opens(node, sealed(after))).toBe(true);
+    expect(opens(before, sealed(node))).toBe(true);
+    expect(opens(after, sealed(node))).toBe(false);
     expect(node.overheadBytes).toBe(before.overheadBytes);
     node.activate();
-    expect([opens(node, sealed(before)), opens(node, sealed(after))]).toEqual([true, true]);
-    expect([opens(before, sealed(node)), opens(after, sealed(node))]).toEqual([false, true]);
+    expect(opens(node, sealed(before))).toBe(true);
+    expect(opens(node, sealed(after))).toBe(true);
+    expect(opens(before, sealed(node))).toBe(false);
+    expect(opens(after, sealed(node))).toBe(true);
     expect(node.overheadBytes).toBe(after.overheadBytes);
     node.forget();
-    expect([opens(node, sealed(before)), opens(node, sealed(after))]).toEqual([false, true]);
+    expect(opens(node, sealed(before))).toBe(false);
+    expect(opens(node, sealed(after))).toBe(true);
   });
 
   it("wipes the old key when it is discarded", () => {
@@ -59,7 +66,8 @@ describe("an envelope during a key change", () => {
   });
 
   it("wipes an accepted key that is replaced or withdrawn before use", () => {
-    const [replaced, takenBack] = [envelope(2), envelope(3)];
+    const replaced = envelope(2);
+    const takenBack = envelope(3);
     const node = new ChangingEnvelope(envelope(1));
     node.accept(replaced);
     node.accept(takenBack);
@@ -70,7 +78,8 @@ describe("an envelope during a key change", () => {
   });
 
   it("wipes all keys when it is wiped", () => {
-    const [one, two] = [envelope(1), envelope(2)];
+    const one = envelope(1);
+    const two = envelope(2);
     const node = new ChangingEnvelope(one);
     node.accept(two);
     node.wipe();

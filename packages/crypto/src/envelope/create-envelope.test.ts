@@ -38,8 +38,10 @@ describe("choice of cipher and hash", () => {
     const other = { key, fillRandom, ...JSON.parse('{"cipher":"none","hash":"crc"}') };
     expect(() => createEnvelope(other)).toThrow(new CipherSuiteError('unknown hash "crc"'));
   });
+});
 
-  it("keeps working after the key is wiped, but cannot be created from a wiped key", () => {
+describe("an envelope", () => {
+  it("keeps working after the key is wiped", () => {
     const shortLived = new Authkey(new Uint8Array(128).fill(9));
     const options = { cipher: "aes256", hash: "sha1", key: shortLived, fillRandom } as const;
     const before = [createEnvelope(options)!, createPortableEnvelope(options)!];
@@ -48,6 +50,12 @@ describe("choice of cipher and hash", () => {
     const out = new Uint8Array(200);
     const sealedLength = before[0]!.seal(Uint8Array.of(1, 2, 3), 0, 3, packet, 0);
     expect(before[1]!.open(packet, 0, sealedLength, out, 0)).toBe(3);
+  });
+
+  it("cannot be created from a wiped key", () => {
+    const shortLived = new Authkey(new Uint8Array(128).fill(9));
+    const options = { cipher: "aes256", hash: "sha1", key: shortLived, fillRandom } as const;
+    shortLived.wipe();
     expect(() => createEnvelope(options)).toThrow(AuthkeyError);
   });
 
@@ -114,6 +122,9 @@ describe("rejected packets", () => {
     expect(reason(Uint8Array.of(0x88, 0, 0, 0, 0))).toBe(
       rejection("encrypted Kronosnet/Corosync 2.0/2.1/1.x/OpenAIS or unknown"),
     );
+  });
+
+  it("reports another hash type", () => {
     expect(open(Uint8Array.of(0xfe, 0xff, 0, 0, 0))).toBe(OpenFailure.HashType);
     expect(reason(Uint8Array.of(0xfe, 0xff, 0, 0, 0))).toBe(
       "Incoming packet has different hash type. Rejecting",
@@ -167,6 +178,9 @@ describe("rejected packets", () => {
     expect(small).toEqual(new Uint8Array(99).fill(0xaa));
     expect(envelope.open(packet, 0, packet.length, out, out.length - 99)).toBe(OpenFailure.TooLong);
     expect(envelope.open(packet, 0, packet.length, new Uint8Array(100), 0)).toBe(100);
+  });
+
+  it("rejects a packet that is longer than a datagram", () => {
     const huge = new Uint8Array(4 + 16 + 4096 * 16 + 32);
     huge.set([0xfe, 0xfe]);
     expect(open(huge)).toBe(OpenFailure.TooLong);

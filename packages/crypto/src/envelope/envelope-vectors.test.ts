@@ -36,7 +36,7 @@ const implementations = [
   { name: "portable", create: createPortableEnvelope },
 ];
 
-it("covers every pair", () => {
+it("the vectors cover every pair of cipher and hash", () => {
   expect(new Set(vectors.map(({ cipher, hash }) => `${cipher}/${hash}`)).size).toBe(25);
 });
 
@@ -81,7 +81,7 @@ describe("sealing the same bytes", () => {
       expect(sealed(createEnvelope, vector, nothingRandom)).toBe(packet);
       return;
     }
-    // This one sends the encrypted random block as IV: the random bytes that give the vector's IV
+    // The OpenSSL envelope sends the encrypted random block as IV: the random bytes that give the vector's IV
     // are found by decrypting it. With 3DES the second half of the salt is unused and sent as it is.
     const salt = Buffer.from(packet, "hex").subarray(4, 20);
     const block = CIPHER_BLOCK_BYTES[cipher];

@@ -90,7 +90,8 @@ describe("the knet envelope", () => {
 
   it("can be enabled and disabled on a live connection without packet loss (spec knet 12)", () => {
     const plain = new Uint8Array(30).fill(1);
-    const [ours, theirs] = [new ChangingEnvelope(BARE_ENVELOPE), new ChangingEnvelope(BARE_ENVELOPE)];
+    const ours = new ChangingEnvelope(BARE_ENVELOPE);
+    const theirs = new ChangingEnvelope(BARE_ENVELOPE);
     const bothHear = () => {
       expect(opened(ours, sealed(theirs, plain))).toBe("01".repeat(30));
       expect(opened(theirs, sealed(ours, plain))).toBe("01".repeat(30));

@@ -68,13 +68,17 @@ describe("the statistics of knet (spec knet 14)", () => {
     expect(keysOf(map, "stats.knet.handle.")).toEqual(HANDLE_KEYS.map((key) => `${key} u64`));
   });
 
-  it("are added and removed with the links, and reset when cleared", () => {
-    const { core, map, statistics } = open();
+  it("are reset when cleared", () => {
+    const { core, map } = open();
     core.tick();
     const pings = () => map.get("stats.knet.node2.link1.tx_ping_packets")?.bytes[0];
     expect(pings()).toBe(1);
     map.set("stats.clear.knet");
     expect(pings()).toBe(0);
+  });
+
+  it("are added and removed with the links", () => {
+    const { core, map, statistics } = open();
     core.setTopology(topology([1, 3]));
     statistics.update();
     expect(keysOf(map, "stats.knet.node2.")).toEqual([]);

@@ -34,7 +34,9 @@ function start(members: readonly Member[], links?: (nodeId: number) => readonly 
     pending.delete(name);
     return hosts[name] ?? Promise.reject(new Error("ENOTFOUND"));
   });
-  const [warnings, logs, changed]: [string[], string[], number[]] = [[], [], []];
+  const warnings: string[] = [];
+  const logs: string[] = [];
+  const changed: number[] = [];
   const names = new MemberNames(
     1,
     ring,
@@ -57,7 +59,9 @@ it("gives a member its address when its name appears, and logs the wait once", a
   expect(addresses()).toEqual([null]);
   hosts["n2"] = ["10.0.0.2"];
   await pass(1000);
-  expect([addresses(), changed, warnings]).toEqual([["10.0.0.2"], [2], []]);
+  expect(addresses()).toEqual(["10.0.0.2"]);
+  expect(changed).toEqual([2]);
+  expect(warnings).toEqual([]);
   expect(logs).toEqual([
     "warning: The name n2 of node 2 does not resolve. The node is absent until it does.",
     "notice: The name n2 of node 2 resolves to 10.0.0.2",
@@ -69,7 +73,8 @@ it("leaves a member in the ring alone, and follows its name once it has left", a
   hosts["n2"] = ["10.0.0.22"];
   ring.totem.members = [1, 2];
   await pass(60_000);
-  expect([lookup.mock.calls.length, addresses()]).toEqual([1, ["10.0.0.2"]]);
+  expect(lookup.mock.calls.length).toBe(1);
+  expect(addresses()).toEqual(["10.0.0.2"]);
   ring.totem.members = [1];
   await pass(250);
   expect(addresses()).toEqual(["10.0.0.22"]);
@@ -94,7 +99,8 @@ it("asks rarely for a member that stays away, but promptly after a packet from a
   await pass(60_000);
   lookup.mockClear();
   await pass(52_000);
-  expect([lookup.mock.calls.length, addresses()]).toEqual([10, ["10.0.0.2"]]);
+  expect(lookup.mock.calls.length).toBe(10);
+  expect(addresses()).toEqual(["10.0.0.2"]);
   lookup.mockClear();
   for (let ms = 0; ms < 1000; ms++) {
     names.heardUnlisted("10.0.0.99");
@@ -127,17 +133,16 @@ it("lets members exchange their addresses, without a warning", async () => {
   await pass(1000);
   Object.assign(hosts, { n2: ["10.0.0.3"], n3: ["10.0.0.2"] });
   await pass(2000);
-  expect([addresses(), warnings]).toEqual([["10.0.0.3", "10.0.0.2"], []]);
+  expect(addresses()).toEqual(["10.0.0.3", "10.0.0.2"]);
+  expect(warnings).toEqual([]);
 });
 
 it("takes an address from a member whose name is gone", async () => {
   const { hosts, addresses, changed } = start([SELF, named(2, "10.0.0.2"), named(3, "10.0.0.3")]);
   hosts["n2"] = ["10.0.0.3"];
   await pass(1000);
-  expect([addresses(), changed]).toEqual([
-    ["10.0.0.3", null],
-    [2, 3],
-  ]);
+  expect(addresses()).toEqual(["10.0.0.3", null]);
+  expect(changed).toEqual([2, 3]);
 });
 
 it("uses this node's address family for members that share a host and differ in port", async () => {
@@ -149,7 +154,8 @@ it("uses this node's address family for members that share a host and differ in 
   ]);
   hosts["localhost"] = ["::1", "127.0.0.1", "127.0.0.1"];
   await pass(5000);
-  expect([addresses(), warnings]).toEqual([["127.0.0.1", "127.0.0.1"], []]);
+  expect(addresses()).toEqual(["127.0.0.1", "127.0.0.1"]);
+  expect(warnings).toEqual([]);
 });
 
 it.each([
@@ -177,7 +183,8 @@ it.each([
   const { hosts, addresses, warnings } = start([SELF, named(2), named(3)]);
   Object.assign(hosts, answers);
   await pass(60_000);
-  expect([addresses(), warnings]).toEqual([expected, [warning]]);
+  expect(addresses()).toEqual(expected);
+  expect(warnings).toEqual([warning]);
 });
 
 it("warns once when this node has a loopback address and a member is on another machine", async () => {
@@ -218,12 +225,16 @@ it("repeats a change that the transport could not apply", async () => {
   expect(logs.at(-1)).toBe("error: A new address could not be applied yet: EMFILE");
 });
 
-it("has no timer without names, and does nothing after it is closed", async () => {
+it("has no timer without names", () => {
   start([SELF, { nodeId: 2, addresses: ["10.0.0.2"] }]);
   expect(vi.getTimerCount()).toBe(0);
+});
+
+it("does nothing after it is closed", async () => {
   const { names, hosts, addresses } = start([SELF, named(2)]);
   hosts["n2"] = ["10.0.0.2"];
   names.close();
   await pass(10);
-  expect([addresses(), vi.getTimerCount()]).toEqual([[null], 0]);
+  expect(addresses()).toEqual([null]);
+  expect(vi.getTimerCount()).toBe(0);
 });

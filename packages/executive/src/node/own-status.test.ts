@@ -12,7 +12,10 @@ it("encodes a status in ASCII", () => {
   expect(decoded(60_000)).toEqual(status);
 });
 
-it("drops the oldest rings from a status that is too long, and sends none if that is not enough", () => {
+it("drops the oldest rings from a status that is too long", () => {
   expect(decoded(1500)).toEqual({ ...status, rings: rings.slice(12) });
+});
+
+it("sends no status if it is too long even without rings", () => {
   expect(decoded(100)).toBeNull();
 });

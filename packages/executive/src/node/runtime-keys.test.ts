@@ -54,7 +54,7 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
         expect(log).toEqual([
           "error parse error in config: The token timeout parameter (10 ms) may not be less than (30 ms).",
         ]);
-      } else expect([situation, shown]).toEqual([situation, wanted]);
+      } else expect(shown, situation).toEqual(wanted);
     }
     expect(records.length).toBeGreaterThanOrEqual(5);
   });

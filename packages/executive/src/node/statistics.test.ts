@@ -32,6 +32,7 @@ function connection(
   };
 }
 
+/** Each counter is the length of its name, plus a fraction. */
 const counters = new Proxy({} as RingCounters, { get: (_target, name) => String(name).length + 0.7 });
 
 describe("the map of statistics", () => {
@@ -51,23 +52,32 @@ describe("the map of statistics", () => {
 
   it("shows what the ring counts, whole numbers only", () => {
     const statistics = new StatisticsMap();
-    let cleared = 0;
     addRingStatistics(statistics, {
       counters: () => counters,
       groupCounters: () => ({ msg_queue_avail: 3, msg_reserved: 4 }),
-      clear: () => cleared++,
+      clear: () => {},
     });
     expect(statistics.get("stats.srp.mcast_tx")).toEqual({
       type: "u64",
       bytes: Uint8Array.of(8, 0, 0, 0, 0, 0, 0, 0),
     });
     expect(numberOf(statistics.get("stats.pg.msg_reserved")!)).toBe(4);
+  });
+
+  it("clears the ring's counters for stats.clear.knet, but not for stats.clear.ipc", () => {
+    const statistics = new StatisticsMap();
+    let cleared = 0;
+    addRingStatistics(statistics, {
+      counters: () => counters,
+      groupCounters: () => ({ msg_queue_avail: 3, msg_reserved: 4 }),
+      clear: () => cleared++,
+    });
     statistics.set("stats.clear.knet");
     statistics.set("stats.clear.ipc");
     expect(cleared).toBe(1);
   });
 
-  it("counts what clients do, until they are gone or it is cleared", () => {
+  it("counts what clients do, until it is cleared", () => {
     const statistics = new StatisticsMap();
     const clients = new ClientStatistics(statistics, () => "name");
     const one = connection(1, 7);
@@ -80,18 +90,29 @@ describe("the map of statistics", () => {
       const found = statistics.get(`stats.ipcs.service2.7.0x1.${name}`)!;
       return found.type === "str" ? textOf(found) : Number(found.bytes[0]);
     };
-    const all = () =>
-      ["procname", "requests", "queueing", "queued", "flow_control", "flow_control_count"].map(value);
-    const rest = () => ["invalid_request", "overload", "sent", "responses", "dispatched"].map(value);
-    expect([all(), rest()]).toEqual([
-      ["name", 5, 1, 3, 1, 4],
-      [6, 7, 8, 9, 10],
-    ]);
+    const current = { procname: "name", queueing: 1, queued: 3, flow_control: 1 };
+    const totals = {
+      requests: 5,
+      flow_control_count: 4,
+      invalid_request: 6,
+      overload: 7,
+      sent: 8,
+      responses: 9,
+      dispatched: 10,
+    };
+    for (const [name, expected] of Object.entries({ ...current, ...totals }))
+      expect(value(name), name).toBe(expected);
     statistics.set("stats.clear.ipc");
-    expect([all(), rest()]).toEqual([
-      ["name", 0, 1, 3, 1, 0],
-      [0, 0, 0, 0, 0],
-    ]);
+    for (const [name, expected] of Object.entries(current)) expect(value(name), name).toBe(expected);
+    for (const name of Object.keys(totals)) expect(value(name), name).toBe(0);
+  });
+
+  it("removes the keys of a client that has gone, and counts it once as closed", () => {
+    const statistics = new StatisticsMap();
+    const clients = new ClientStatistics(statistics, () => "name");
+    const one = connection(1, 7);
+    clients.opened(2, one);
+    clients.opened(2, connection(2, null));
     clients.closed(one);
     clients.closed(one);
     expect(keys(statistics).filter((key) => key.includes("service2.7."))).toEqual([]);
@@ -106,6 +127,12 @@ describe("the map of statistics", () => {
     const delays = keys(statistics).filter((key) => key.endsWith(".delay"));
     expect(delays.map((key) => numberOf(statistics.get(key)!))).toEqual([12, 11, 10, 9, 8, 7, 6, 5, 4, 3]);
     expect(statistics.get("stats.schedmiss.0.timestamp")!.bytes[0]).toBe(1012 & 0xff);
+  });
+
+  it("forgets the scheduling misses when they are cleared", () => {
+    const statistics = new StatisticsMap();
+    const misses = new ScheduleMisses(statistics);
+    misses.add(1000, 1);
     statistics.set("stats.clear.schedmiss");
     expect(keys(statistics)).toEqual([]);
     misses.add(1, 2);

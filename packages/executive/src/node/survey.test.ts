@@ -27,7 +27,10 @@ function network(reportBytes: number, isLost: (datagramNumber: number) => boolea
   });
   const nodes = [1, 2].map((nodeId) => {
     return new Surveyor({
-      ...{ nodeId, loop, channel: channels[nodeId - 1]!, pingLinks: () => undefined },
+      nodeId,
+      loop,
+      channel: channels[nodeId - 1]!,
+      pingLinks: () => undefined,
       peers: () => [1, 2, 3].filter((id) => id !== nodeId),
       report: (done) => done(new Uint8Array(reportBytes).fill(++reports)),
     });
@@ -42,14 +45,20 @@ function network(reportBytes: number, isLost: (datagramNumber: number) => boolea
   return { nodes, channels, sent, survey, reports: () => reports };
 }
 
-it("collects two whole reports and the round trips of a node, and sends no echo to one that is silent", () => {
+it("collects two whole reports and the round trips of a node", () => {
   const nodes = network(REPORT_BYTES_MAX).survey();
   const { first, last, echoes, roundTripsMs } = nodes.get(2)!;
-  for (const report of [first!, last!])
-    expect([report.length, new Set(report).size]).toEqual([REPORT_BYTES_MAX, 1]);
+  for (const report of [first!, last!]) {
+    expect(report.length).toEqual(REPORT_BYTES_MAX);
+    expect(new Set(report).size).toBe(1);
+  }
   expect(last![0]).toBeGreaterThan(first![0]!);
   expect(echoes).toBeGreaterThan(140);
   expect(roundTripsMs).toEqual(Array(echoes).fill(2 * LATENCY_MS));
+});
+
+it("sends no echo to a node that is silent", () => {
+  const nodes = network(REPORT_BYTES_MAX).survey();
   expect(nodes.get(3)).toEqual({ first: null, last: null, echoes: 0, roundTripsMs: [] });
 });
 
@@ -57,7 +66,8 @@ it("gets its reports over a lossy link, and measures the loss", () => {
   const { first, last, echoes, roundTripsMs } = network(9000, (number) => number % 7 === 0)
     .survey()
     .get(2)!;
-  expect([first?.length, last?.length]).toEqual([9000, 9000]);
+  expect(first?.length).toBe(9000);
+  expect(last?.length).toBe(9000);
   expect(roundTripsMs.length / echoes).toBeGreaterThan(0.6);
   expect(roundTripsMs.length / echoes).toBeLessThan(0.9);
 });

@@ -34,7 +34,8 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
     first.load();
     for (let votes = 1; votes <= 50; votes++) first.save(votes);
     await first.written();
-    expect([file().load(), readdirSync(folder)]).toEqual([50, ["ev_tracking"]]);
+    expect(file().load()).toBe(50);
+    expect(readdirSync(folder)).toEqual(["ev_tracking"]);
     expect(statSync(join(folder, "ev_tracking")).mode & 0o777).toBe(0o700);
     expect(warnings).toEqual([]);
   });

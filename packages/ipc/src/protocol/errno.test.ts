@@ -6,7 +6,7 @@ describe("error numbers", () => {
   it("match those of Linux", () => {
     const known: Record<string, number> = constants.errno;
     for (const [name, number] of Object.entries(Errno))
-      if (known[name] !== undefined) expect([name, number]).toEqual([name, known[name]]);
+      if (known[name] !== undefined) expect(number, name).toBe(known[name]);
   });
 
   it.each([

@@ -73,9 +73,12 @@ describe("recorded handshakes of libqb", () => {
       expect(encodeLibqbReply(decodeAnswer(reply) as LibqbReply)).toEqual(reply);
   });
 
-  it("include hellos and a refusal that is encoded byte for byte", () => {
-    const refusal = vectors.handshakes.find(({ fields }) => fields.error === -13);
+  it("include hellos", () => {
     expect(vectors.handshakes.some(({ requestHex }) => requestHex !== undefined)).toBe(true);
+  });
+
+  it("include a refusal that is encoded byte for byte", () => {
+    const refusal = vectors.handshakes.find(({ fields }) => fields.error === -13);
     expect(encodeLibqbRefusal(-13)).toEqual(fromHex(refusal!.responseHeadHex, refusal!.responseLength));
   });
 });

@@ -34,21 +34,23 @@ it("a connection keeps its extra files once established, and releases all of the
   const client = {};
   connections.establish(pending, client);
   const next = connect("b");
-  expect([next.accepted, connections.takeMore(next.pending, 1, USER)]).toEqual([true, false]);
+  expect(next.accepted).toBe(true);
+  expect(connections.takeMore(next.pending, 1, USER)).toBe(false);
   expect(connections.takeMore(next.pending, 1, ROOT)).toBe(true);
   connections.release(client);
   expect(connections.takeMore(next.pending, 6, USER)).toBe(true);
   expect(connections.takeMore(next.pending, 1, USER)).toBe(false);
 });
 
-it("at the limit root can still connect, and others can once a client disconnects", () => {
+it("at the limit only root can connect, with up to 64 further connections", () => {
   const { connections, connect } = limitedTo(2);
   const clients = ["a", "b"].map((name) => {
     const client = { name };
     connections.establish(connect(name).pending, client);
     return client;
   });
-  expect([connect("c").accepted, connect("c", null).accepted]).toEqual([false, false]);
+  expect(connect("c").accepted).toBe(false);
+  expect(connect("c", null).accepted).toBe(false);
   for (let i = 0; i < 64; i++) {
     const { pending, accepted } = connect("tool", ROOT);
     expect(accepted).toBe(true);

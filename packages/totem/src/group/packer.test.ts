@@ -42,7 +42,8 @@ describe("a message that must not be fragmented", () => {
     const bytes = new Uint8Array(200);
     packer.fifo.push(new Uint8Array(0), new ByteSpan(bytes), undefined, true);
     packer.fifo.insertAt(0, [{ bytes: new Uint8Array(10), whole: false }]);
-    expect([packer.fifo.isWhole(0), packer.fifo.isWhole(1)]).toEqual([false, true]);
+    expect(packer.fifo.isWhole(0)).toBe(false);
+    expect(packer.fifo.isWhole(1)).toBe(true);
     expect(packer.fifo.lengthOf(1)).toBe(200);
   });
 });

@@ -66,10 +66,15 @@ describe("the congestion window (spec totem 10.8)", () => {
     expect(visits(window, 250, 2)).toEqual([1, 2]);
   });
 
-  it("shrinks when the line becomes slower, and starts again after a pause", () => {
+  it("shrinks when the line becomes slower", () => {
     const window = idleWindow();
     visits(window, 0.5, 3);
     expect(visits(window, 80, 4)).toEqual([8, 4, 2, 2]);
+  });
+
+  it("starts again after a pause", () => {
+    const window = idleWindow();
+    visits(window, 0.5, 3);
     expect(visits(window, 0.5, 1, TIMEOUT_MS)).toEqual([1]);
   });
 });

@@ -1,13 +1,19 @@
 import { expect, it } from "vitest";
 import { Deadlines, Timer, type TimerId } from "./deadlines.ts";
 
-it("fires due timers, earliest first, and requests one wake-up", () => {
+it("requests a wake-up only for a deadline that is earlier than all others", () => {
   const requested: number[] = [];
   const deadlines = new Deadlines((at) => requested.push(at));
   deadlines.arm(Timer.token, 100);
   deadlines.arm(Timer.hold, 50);
   deadlines.arm(Timer.token, 200);
   expect(requested).toEqual([100, 50]);
+});
+
+it("fires due timers, earliest first", () => {
+  const deadlines = new Deadlines(() => undefined);
+  deadlines.arm(Timer.token, 200);
+  deadlines.arm(Timer.hold, 50);
   const fired: TimerId[] = [];
   deadlines.wake(49, (timer) => fired.push(timer));
   expect(fired).toEqual([]);
@@ -16,7 +22,7 @@ it("fires due timers, earliest first, and requests one wake-up", () => {
   expect(deadlines.isArmed(Timer.token)).toBe(false);
 });
 
-it("requests another wake-up after an early one, and lets a firing timer be re-armed or cancelled", () => {
+it("lets a firing timer re-arm itself and cancel another that is due", () => {
   const requested: number[] = [];
   const deadlines = new Deadlines((at) => requested.push(at));
   deadlines.arm(Timer.join, 10);

@@ -4,7 +4,7 @@ import { FailureDetector, type WatchedNode } from "./failure-detector.ts";
 const NEVER = Number.POSITIVE_INFINITY;
 const NOBODY = new Map<number, number>();
 /** The failure timeout of most tests. */
-const T = 1200;
+const TIMEOUT_MS = 1200;
 
 const member = (nodeId: number): WatchedNode => ({
   nodeId,
@@ -56,7 +56,8 @@ function expectReportedAt(detector: FailureDetector, nowMs: number, nodeId = 2):
 }
 
 function expectFailuresAt(detector: FailureDetector, nowMs: number, failures: unknown[]): void {
-  expect([detector.failures(nowMs - 1), detector.failures(nowMs)]).toEqual([[], failures]);
+  expect(detector.failures(nowMs - 1)).toEqual([]);
+  expect(detector.failures(nowMs)).toEqual(failures);
 }
 
 describe("the time of the next poll (spec totem 13.6)", () => {
@@ -85,7 +86,7 @@ describe("the time of the next poll (spec totem 13.6)", () => {
   });
 
   it("is 0.45 failure timeouts after the last rotation began", () => {
-    const detector = detectorOf(T);
+    const detector = detectorOf(TIMEOUT_MS);
     expect(detector.nextPollMs(0)).toBe(20);
     detector.tokenReturned(10, 15);
     expect(detector.nextPollMs(15)).toBe(550);
@@ -97,36 +98,40 @@ describe("the time of the next poll (spec totem 13.6)", () => {
     detector.watch([member(2)], 100);
     expect(detector.report(500).size).toBe(0);
     detector.watch([], 100);
-    expect([detector.nextPollMs(100), detector.report(500).size]).toEqual([NEVER, 2]);
+    expect(detector.nextPollMs(100)).toEqual(NEVER);
+    expect(detector.report(500).size).toBe(2);
   });
 });
 
 describe("the failure timeout in effect (spec totem 13.6)", () => {
   it("is the longest among the members, or none if one has none", () => {
-    const detector = detectorOf(T, [member(2), member(3), candidate(4)]);
+    const detector = detectorOf(TIMEOUT_MS, [member(2), member(3), candidate(4)]);
     const declare = (nodeId: number, ms: number) =>
       detector.reported(nodeId, ms, NOBODY, 0) && detector.timeoutMs;
-    expect([declare(2, 500), declare(3, 2000), declare(4, 0), declare(2, 0)]).toEqual([T, 2000, 2000, 0]);
-    expect([declare(2, 500), declare(3, 500), declare(5, 0)]).toEqual([2000, T, false]);
+    expect(declare(2, 500)).toEqual(TIMEOUT_MS);
+    expect(declare(3, 2000)).toBe(2000);
+    expect(declare(4, 0)).toBe(2000);
+    expect(declare(2, 0)).toBe(0);
+    expect(declare(2, 500)).toBe(2000);
+    expect(declare(3, 500)).toEqual(TIMEOUT_MS);
+    expect(declare(5, 0)).toBe(false);
     detector.reconfigure(700, 0);
     expect(detector.timeoutMs).toBe(700);
   });
 
   it("is none with a C node", () => {
-    expect(detectorOf(T, [member(2), cNode(3)]).timeoutMs).toBe(0);
+    expect(detectorOf(TIMEOUT_MS, [member(2), cNode(3)]).timeoutMs).toBe(0);
   });
 
   it("excludes no member before all have declared theirs, but a candidate", () => {
-    const detector = new FailureDetector(T);
+    const detector = new FailureDetector(TIMEOUT_MS);
     expect(detector.declaredTimeouts?.size).toBe(0);
     detector.watch([member(2), member(3), candidate(4)], 0);
     detector.reported(2, 500, NOBODY, 0);
     detector.poll(600);
-    expect([detector.timeoutMs, detector.declaredTimeouts, detector.unanswering(5000)]).toEqual([
-      T,
-      null,
-      [4],
-    ]);
+    expect(detector.timeoutMs).toEqual(TIMEOUT_MS);
+    expect(detector.declaredTimeouts).toBeNull();
+    expect(detector.unanswering(5000)).toEqual([4]);
     expect([2, 4].map((nodeId) => detector.isSilent(nodeId, 5000))).toEqual([false, true]);
     for (const nodeId of [3, 4]) detector.reported(nodeId, 600, NOBODY, 0);
     expect(Object.fromEntries(detector.declaredTimeouts!)).toEqual({ 2: 500, 3: 600, 4: 600 });
@@ -135,7 +140,7 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
 
   it("is a candidate's own if that is longer, unless the members have none", () => {
     for (const [timeoutMs, isSilent] of [
-      [T, true],
+      [TIMEOUT_MS, true],
       [0, false],
     ] as const) {
       const detector = probing(timeoutMs, [candidate(2)]);
@@ -145,30 +150,35 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
   });
 
   it("is announced to our nodes in a new ring, until each has answered", () => {
-    const detector = detectorOf(T, [member(2), member(3), cNode(4)]);
+    const detector = detectorOf(TIMEOUT_MS, [member(2), member(3), cNode(4)]);
     detector.tokenPassed(5000, 5000, 0);
     detector.nextPollMs(0);
     detector.installed(10);
-    expect([detector.nextPollMs(10), probedAt(detector, 10)]).toEqual([10, [2, 3]]);
+    expect(detector.nextPollMs(10)).toBe(10);
+    expect(probedAt(detector, 10)).toEqual([2, 3]);
     detector.answered(2, 10, 11);
-    expect([probedAt(detector, 30), detector.nextPollMs(30)]).toEqual([[3], 50]);
+    expect(probedAt(detector, 30)).toEqual([3]);
+    expect(detector.nextPollMs(30)).toBe(50);
     detector.answered(3, 30, 31);
-    expect([probedAt(detector, 50), detector.nextPollMs(50)]).toEqual([[], 5040]);
+    expect(probedAt(detector, 50)).toEqual([]);
+    expect(detector.nextPollMs(50)).toBe(5040);
   });
 
   it("is announced again when it changes, whatever was answered before", () => {
     const detector = probing(0, members(1));
     detector.tokenPassed(5000, 5000, 0);
-    detector.reconfigure(T, 101);
+    detector.reconfigure(TIMEOUT_MS, 101);
     detector.answered(2, 100, 102);
     expect(probedAt(detector, 102)).toEqual([2]);
   });
 
   it("is not announced if there is none, or if it stays the same", () => {
-    const [without, same] = [detectorOf(0), detectorOf(T)];
+    const without = detectorOf(0);
+    const same = detectorOf(TIMEOUT_MS);
     without.installed(0);
-    same.reconfigure(T, 0);
-    expect([without.poll(0), same.poll(0)]).toEqual([[], []]);
+    same.reconfigure(TIMEOUT_MS, 0);
+    expect(without.poll(0)).toEqual([]);
+    expect(same.poll(0)).toEqual([]);
   });
 });
 
@@ -193,13 +203,21 @@ describe("probes (spec totem 13.6)", () => {
     { what: "the last round trip", timeoutMs: 0, nodes: 2, rttMs: 90, first: 80, last: 1000 },
     { what: "at most T/20", timeoutMs: 2200, nodes: 2, rttMs: 0, first: 20, last: 100 },
     { what: "T/20, or 5 ms for each node", timeoutMs: 600, nodes: 14, rttMs: 0, first: 60, last: 60 },
-    { what: "T/20, or half a round trip", timeoutMs: T, nodes: 2, rttMs: 260, first: 120, last: 120 },
-    { what: "T/8 on the slowest line", timeoutMs: T, nodes: 2, rttMs: 900, first: 140, last: 140 },
+    {
+      what: "T/20, or half a round trip",
+      timeoutMs: TIMEOUT_MS,
+      nodes: 2,
+      rttMs: 260,
+      first: 120,
+      last: 120,
+    },
+    { what: "T/8 on the slowest line", timeoutMs: TIMEOUT_MS, nodes: 2, rttMs: 900, first: 140, last: 140 },
   ])("are repeated after $what", ({ timeoutMs, nodes, rttMs, first, last }) => {
     const detector = probing(timeoutMs, members(nodes));
     detector.answered(2, 100, 100 + rttMs);
     const all = gaps(probeTimes(detector, 2000, 7000));
-    expect([all[0], all.at(-1)]).toEqual([first, last]);
+    expect(all[0]).toEqual(first);
+    expect(all.at(-1)).toEqual(last);
   });
 
   it.each([
@@ -213,7 +231,7 @@ describe("probes (spec totem 13.6)", () => {
   });
 
   it("confirm each node after 0.45 failure timeouts, counted from when the token or the last probe was sent", () => {
-    const detector = detectorOf(T, members(1));
+    const detector = detectorOf(TIMEOUT_MS, members(1));
     detector.tokenReturned(20, 100);
     expect(probeTimes(detector, 100, 1700, (ms) => detector.answered(2, ms, ms + 10))).toEqual([
       560, 1100, 1640,
@@ -221,7 +239,7 @@ describe("probes (spec totem 13.6)", () => {
   });
 
   it("do not flood a node whose answers are too late to confirm it", () => {
-    const detector = probing(T);
+    const detector = probing(TIMEOUT_MS);
     detector.poll(700);
     detector.answered(2, 100, 701);
     expect(probeTimes(detector, 720, 840)).toEqual([840]);
@@ -276,7 +294,7 @@ describe("an unresponsive node (spec totem 13.6)", () => {
   });
 
   it("is given no more than the failure timeout", () => {
-    const detector = probing(T);
+    const detector = probing(TIMEOUT_MS);
     detector.heard(2, 1000);
     expectReportedAt(detector, 2200);
   });
@@ -371,7 +389,7 @@ describe("evidence that a daemon has ended (spec totem 13.6)", () => {
 
 describe("a silent node (spec totem 13.6)", () => {
   it("is excluded after the failure timeout, unless the token has returned", () => {
-    const detector = probing(T, members(1));
+    const detector = probing(TIMEOUT_MS, members(1));
     detector.heard(2, 50);
     expectFailuresAt(detector, 1250, silent(2));
     detector.tokenReturned(60, 1250);
@@ -379,20 +397,21 @@ describe("a silent node (spec totem 13.6)", () => {
   });
 
   it("must have been probed for a third of that time", () => {
-    const detector = detectorOf(T, members(1));
+    const detector = detectorOf(TIMEOUT_MS, members(1));
     detector.poll(1000);
     expectFailuresAt(detector, 1400, silent(2));
   });
 
   it("counts as silent after that third, if another node excludes it", () => {
-    const detector = probing(T);
+    const detector = probing(TIMEOUT_MS);
     detector.heard(2, 200);
     expect([599, 600].map((ms) => detector.isSilent(2, ms))).toEqual([false, true]);
-    expect([detector.isSilent(9, 600), probing().isSilent(2, 9000)]).toEqual([false, false]);
+    expect(detector.isSilent(9, 600)).toBe(false);
+    expect(probing().isSilent(2, 9000)).toBe(false);
   });
 
   it("is told from a member, or a candidate of ours, that is heard but does not answer", () => {
-    const detector = probing(T, [member(2), candidate(3), { ...candidate(4), answersProbes: null }]);
+    const detector = probing(TIMEOUT_MS, [member(2), candidate(3), { ...candidate(4), answersProbes: null }]);
     detector.heard(2, 1290);
     expect([1299, 1300].map((ms) => detector.unanswering(ms))).toEqual([[], [2, 3]]);
     expect(probing().unanswering(9000)).toEqual([]);
@@ -415,15 +434,15 @@ describe("the other nodes (spec totem 13.6)", () => {
   });
 
   it.each([
-    { hasEvidence: false, silentMs: T - 1, failures: [] },
-    { hasEvidence: false, silentMs: T, failures: silent(2) },
+    { hasEvidence: false, silentMs: TIMEOUT_MS - 1, failures: [] },
+    { hasEvidence: false, silentMs: TIMEOUT_MS, failures: silent(2) },
     { hasEvidence: true, silentMs: 100, failures: refused(2) },
   ])("must have missed it for the failure timeout, or there must be evidence: %j", (row) => {
-    const detector = probing(T);
+    const detector = probing(TIMEOUT_MS);
     if (row.hasEvidence) detector.suspect(2, "refused", 100);
     detector.answered(3, 100, 100);
-    detector.reported(3, T, naming(row.silentMs, 2), T);
-    expect(detector.failures(T)).toEqual(row.failures);
+    detector.reported(3, TIMEOUT_MS, naming(row.silentMs, 2), TIMEOUT_MS);
+    expect(detector.failures(TIMEOUT_MS)).toEqual(row.failures);
   });
 
   it("are asked again and again until they agree, less often the longer the last suspect has been quiet", () => {
@@ -442,7 +461,7 @@ describe("the other nodes (spec totem 13.6)", () => {
 describe("a node that has lost the majority (spec totem 13.6)", () => {
   /** The last token that returned was sent at time 20. These nodes still answer. */
   function cutOff(nodes: WatchedNode[], answering: number[], probedMs = 600): FailureDetector {
-    const detector = detectorOf(T, nodes);
+    const detector = detectorOf(TIMEOUT_MS, nodes);
     detector.tokenReturned(20, 500);
     detector.poll(probedMs);
     for (const nodeId of answering) detector.answered(nodeId, probedMs, probedMs);
@@ -469,7 +488,7 @@ describe("a node that has lost the majority (spec totem 13.6)", () => {
   });
 
   it("counts members that others have excluded, although it has not probed them", () => {
-    const detector = detectorOf(T, members(4));
+    const detector = detectorOf(TIMEOUT_MS, members(4));
     detector.watch([member(2), member(3)], 0);
     detector.poll(600);
     detector.answered(2, 600, 600);
@@ -493,9 +512,10 @@ describe("a member whose kind is unknown (spec totem 13.6)", () => {
   });
 
   it("is told the failure timeout, which meanwhile applies to this node", () => {
-    const detector = detectorOf(T, nodes);
+    const detector = detectorOf(TIMEOUT_MS, nodes);
     detector.installed(0);
     expect(probedAt(detector, 0)).toEqual([2, 3]);
-    expect([detector.timeoutMs, detector.declaredTimeouts]).toEqual([T, null]);
+    expect(detector.timeoutMs).toEqual(TIMEOUT_MS);
+    expect(detector.declaredTimeouts).toBeNull();
   });
 });

@@ -17,6 +17,10 @@ describe("sets of node ids", () => {
     expect(addAll(list, [2, 5, 5])).toBe(true);
     expect(list).toEqual([2, 5]);
     expect(addAll(list, [5, 2])).toBe(false);
+  });
+
+  it("can be subtracted", () => {
+    const list = [2, 5];
     expect(without(list, [2])).toEqual([5]);
   });
 });

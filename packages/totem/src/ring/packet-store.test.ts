@@ -61,7 +61,10 @@ describe("PacketStore", () => {
 
   it("counts misses of a sequence until it is filled", () => {
     const store = new PacketStore(8);
-    expect([store.missed(5), store.missed(5), store.missed(6), store.missed(5)]).toEqual([1, 2, 1, 3]);
+    expect(store.missed(5)).toBe(1);
+    expect(store.missed(5)).toBe(2);
+    expect(store.missed(6)).toBe(1);
+    expect(store.missed(5)).toBe(3);
     store.ensure(2000);
     expect(store.missed(5)).toBe(4);
     store.add(5, packet(5, 3), 0, 3);

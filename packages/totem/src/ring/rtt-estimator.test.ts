@@ -15,9 +15,12 @@ describe("the estimate of a rotation (spec totem 10.7)", () => {
     expect(estimator.timeoutMs(3)).toBe(90);
   });
 
-  it("keeps a margin when all rotations take the same time, and scales with the ring", () => {
+  it("keeps a margin when all rotations take the same time", () => {
     expect(settled(0.6, 3).ptoMs(3)).toBeCloseTo(3.6);
     expect(settled(160, 4).ptoMs(4)).toBeCloseTo(180);
+  });
+
+  it("scales with the ring", () => {
     expect(settled(160, 4).ptoMs(8)).toBeCloseTo(360);
   });
 

@@ -4,7 +4,7 @@ import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { decodeCommitToken } from "../../src/wire/commit-token.ts";
 import { PacketType } from "../../src/wire/header.ts";
 import { commitToken, join, mcast } from "./scripted-packets.ts";
-import { ringIn, type ScriptedRing } from "./scripted-ring.ts";
+import { ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
 const lastCommitToken = (ring: ScriptedRing) =>
   decodeCommitToken(new ByteSpan(ring.ofType(PacketType.commitToken).at(-1)!.bytes));
@@ -60,8 +60,8 @@ describe("entering COMMIT (spec totem 7.2)", () => {
 
   it("keeps the first snapshot of the old ring through failed attempts", () => {
     const ring = ringIn("operational");
-    ring.agree([1, 2, 3]).pass(3650);
-    expect(ring.gatherReasons.at(-1)).toBe(4);
+    ring.agree([1, 2, 3]).pass(TOKEN_MS);
+    expect(ring.gatherReasons.at(-1)).toBe("tokenLostInCommit");
     ring.agree([1, 2, 3]);
     expect(lastCommitToken(ring).ringId.sequence).toBe(13);
     expect(lastCommitToken(ring).entries[0]!.ringId).toEqual(OLD_RING);
@@ -117,6 +117,7 @@ describe("COMMIT while a member still gathers (spec totem 10.7, 13.6)", () => {
   });
 
   it("goes on while the member waits for the commit token", () => {
-    expect([stateAfter(700, [1, 2, 3]), stateAfter(1500, [1, 2, 3], 0)]).toEqual(["commit", "commit"]);
+    expect(stateAfter(700, [1, 2, 3])).toBe("commit");
+    expect(stateAfter(1500, [1, 2, 3], 0)).toBe("commit");
   });
 });

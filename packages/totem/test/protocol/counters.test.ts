@@ -1,11 +1,12 @@
 import { describe, expect, it } from "vitest";
 import type { TotemSettings } from "../../src/index.ts";
 import type { RingCounters } from "../../src/ring/counters.ts";
+import { PacketType } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { GroupEnd } from "./group-end.ts";
 import { commitToken, join, mcast } from "./scripted-packets.ts";
-import { ringIn, type ScriptedRing } from "./scripted-ring.ts";
+import { CONSENSUS_MS, RETRANSMIT_MS, ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
 const RING = { representative: 1, sequence: 5 };
 const FOREIGN = { representative: 7, sequence: 99 };
@@ -23,7 +24,7 @@ interface CounterRow {
   count(ring: ScriptedRing): void;
 }
 
-const brokenOfType = (type: number): Uint8Array => {
+const headerOnly = (type: number): Uint8Array => {
   const bytes = encodeHoldCancel(2, RING).subarray(0, 13).slice();
   bytes[3] = type;
   return bytes;
@@ -34,25 +35,25 @@ const ROWS: readonly CounterRow[] = [
     counter: "orf_token_tx",
     when: "an initial token is sent, no other",
     in: "commit",
-    count: (ring) => ring.recover().token().pass(869),
+    count: (ring) => ring.recover().token().pass(RETRANSMIT_MS),
   },
   {
     counter: "token_retx",
     when: "the retransmit timer expires",
     in: "operational",
-    count: (ring) => ring.token().pass(869),
+    count: (ring) => ring.token().pass(RETRANSMIT_MS),
   },
   {
     counter: "orf_token_rx",
     when: "a valid header of that type",
     in: "gather",
-    count: (r) => r.receive(brokenOfType(0)),
+    count: (ring) => ring.receive(headerOnly(PacketType.orfToken)),
   },
   {
     counter: "mcast_rx",
     when: "a valid header of that type",
     in: "gather",
-    count: (r) => r.receive(brokenOfType(1)),
+    count: (ring) => ring.receive(headerOnly(PacketType.mcast)),
   },
   {
     counter: "mcast_rx",
@@ -69,31 +70,32 @@ const ROWS: readonly CounterRow[] = [
     when: "a message, and the own copy of its retransmission",
     in: "operational",
     by: 2,
-    count: (r) => r.receive(mcast(2, RING, 1, "x")).token({ seq: 2, aru: 0, aruAddr: 3, requests: [1] }),
+    count: (ring) =>
+      ring.receive(mcast(2, RING, 1, "x")).token({ seq: 2, aru: 0, aruAddr: 3, requests: [1] }),
   },
   {
     counter: "memb_merge_detect_rx",
     when: "a valid header of that type",
     in: "gather",
-    count: (r) => r.receive(brokenOfType(2)),
+    count: (ring) => ring.receive(headerOnly(PacketType.mergeDetect)),
   },
   {
     counter: "memb_join_rx",
     when: "a valid header of that type",
     in: "gather",
-    count: (r) => r.receive(brokenOfType(3)),
+    count: (ring) => ring.receive(headerOnly(PacketType.join)),
   },
   {
     counter: "memb_commit_token_rx",
     when: "a valid header of that type",
     in: "gather",
-    count: (r) => r.receive(brokenOfType(4)),
+    count: (ring) => ring.receive(headerOnly(PacketType.commitToken)),
   },
   {
     counter: "token_hold_cancel_rx",
     when: "a valid header of that type",
     in: "gather",
-    count: (r) => r.receive(brokenOfType(5)),
+    count: (ring) => ring.receive(headerOnly(PacketType.holdCancel)),
   },
   {
     counter: "mcast_tx",
@@ -109,26 +111,27 @@ const ROWS: readonly CounterRow[] = [
     counter: "mcast_retx",
     when: "a retransmission is answered",
     in: "operational",
-    count: (r) => r.receive(mcast(2, RING, 1, "x")).token({ seq: 2, aru: 0, aruAddr: 3, requests: [1, 2] }),
+    count: (ring) =>
+      ring.receive(mcast(2, RING, 1, "x")).token({ seq: 2, aru: 0, aruAddr: 3, requests: [1, 2] }),
   },
-  { counter: "memb_join_tx", when: "a join is sent", in: "gather", count: (r) => r.pass(50) },
+  { counter: "memb_join_tx", when: "a join is sent", in: "gather", count: (ring) => ring.pass(50) },
   {
     counter: "memb_join_tx",
     when: "a leave is sent",
     in: "operational",
-    count: (r) => r.ring.leave(),
+    count: (ring) => ring.ring.leave(),
   },
   {
     counter: "memb_merge_detect_tx",
     when: "sent",
     in: "operational",
-    count: (r) => r.pass(200),
+    count: (ring) => ring.pass(200),
   },
   {
     counter: "memb_commit_token_tx",
     when: "sent, repetitions left out",
     in: "commit",
-    count: (r) => r.receive(commitToken(RING, [1, 2, 3], 3, 3)).pass(869),
+    count: (ring) => ring.receive(commitToken(RING, [1, 2, 3], 3, 3)).pass(RETRANSMIT_MS),
   },
   {
     counter: "token_hold_cancel_tx",
@@ -139,79 +142,79 @@ const ROWS: readonly CounterRow[] = [
       ring.ring.wakeHeldToken();
     },
   },
-  { counter: "operational_entered", when: "state entered", in: "recovery", count: (r) => r.install() },
+  { counter: "operational_entered", when: "state entered", in: "recovery", count: (ring) => ring.install() },
   {
     counter: "gather_entered",
     when: "state entered",
     in: "operational",
-    count: (r) => r.ring.forceGather(),
+    count: (ring) => ring.ring.forceGather(),
   },
-  { counter: "commit_entered", when: "state entered", in: "gather", count: (r) => r.agree([1, 2]) },
+  { counter: "commit_entered", when: "state entered", in: "gather", count: (ring) => ring.agree([1, 2]) },
   {
     counter: "recovery_entered",
     when: "state entered",
     in: "commit",
-    count: (r) => r.receive(commitToken(RING, [1, 2, 3], 3, 3)),
+    count: (ring) => ring.receive(commitToken(RING, [1, 2, 3], 3, 3)),
   },
   {
     counter: "operational_token_lost",
     when: "token timeout in that state",
     in: "operational",
-    count: (r) => r.pass(3650),
+    count: (ring) => ring.pass(TOKEN_MS),
   },
   {
     counter: "gather_token_lost",
     when: "token timeout in that state",
     in: "gather",
-    count: (r) => r.ring.forceGather(),
+    count: (ring) => ring.ring.forceGather(),
   },
   {
     counter: "commit_token_lost",
     when: "token timeout in that state",
     in: "commit",
-    count: (r) => r.pass(3650),
+    count: (ring) => ring.pass(TOKEN_MS),
   },
   {
     counter: "recovery_token_lost",
     when: "token timeout in that state",
     in: "recovery",
-    count: (r) => r.pass(3650),
+    count: (ring) => ring.pass(TOKEN_MS),
   },
   {
     counter: "recovery_token_lost",
     when: "also an accepted join",
     in: "recovery",
-    count: (r) => r.receive(join(2, [1, 2, 3], [], 5)),
+    count: (ring) => ring.receive(join(2, [1, 2, 3], [], 5)),
   },
   {
     counter: "consensus_timeouts",
-    when: "6.4",
+    when: "the consensus timer expires",
     in: "gather",
-    count: (r) => r.receive(join(2, [2], [], 1)).pass(4380),
+    count: (ring) => ring.receive(join(2, [2], [], 1)).pass(CONSENSUS_MS),
   },
   {
     counter: "rx_msg_dropped",
     when: "bad type",
     in: "operational",
-    count: (r) => r.receive(brokenOfType(6)),
+    count: (ring) => ring.receive(headerOnly(6)),
   },
   {
     counter: "rx_msg_dropped",
     when: "foreign mcast in COMMIT",
     in: "commit",
-    count: (r) => r.receive(mcast(9, FOREIGN, 1, "x")),
+    count: (ring) => ring.receive(mcast(9, FOREIGN, 1, "x")),
   },
   {
     counter: "rx_msg_dropped",
     when: "foreign mcast in RECOVERY",
     in: "recovery",
-    count: (r) => r.receive(mcast(9, FOREIGN, 1, "x")),
+    count: (ring) => ring.receive(mcast(9, FOREIGN, 1, "x")),
   },
   {
     counter: "malformed_rx",
     when: "a packet whose fields exceed its length",
     in: "operational",
-    count: (r) => r.receive(brokenOfType(1)),
+    count: (ring) => ring.receive(headerOnly(PacketType.mcast)),
   },
   {
     counter: "continuous_gather",
@@ -225,9 +228,9 @@ const ROWS: readonly CounterRow[] = [
   },
   {
     counter: "continuous_sendmsg_failures",
-    when: "15.2",
+    when: "a multicast cannot be sent",
     in: "operational",
-    count: (r) => r.ring.multicastSent(false),
+    count: (ring) => ring.ring.multicastSent(false),
   },
   {
     counter: "firewall_enabled_or_nic_failure",

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { PacketType } from "../../src/wire/header.ts";
 import { join } from "./scripted-packets.ts";
-import { ringIn, type ScriptedRing } from "./scripted-ring.ts";
+import { ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
 const joinsOf = (ring: ScriptedRing) => ring.ofType(PacketType.join).map(({ bytes }) => Buffer.from(bytes));
 const encoded = (...args: Parameters<typeof join>) => Buffer.from(join(...args));
@@ -33,7 +33,7 @@ describe("failed to receive (spec totem 13.2)", () => {
   it("is declared after more than fail_recv_const rotations with the same own aru", () => {
     expect(stuck(10).gatherReasons).toEqual([]);
     const ring = stuck(11);
-    expect(ring.gatherReasons).toEqual([6]);
+    expect(ring.gatherReasons).toEqual(["failedToReceive"]);
     expect(ring.logs).toContain("error FAILED TO RECEIVE");
     expect(joinsOf(ring)).toEqual([encoded(3, [1, 2, 3], [3], 5)]);
     expect(ring.tokens).toHaveLength(10);
@@ -91,12 +91,12 @@ describe("the heartbeat (spec totem 13.4)", () => {
       .receive(join(3, [1, 2, 3], [], 5));
     expect(ring.ring.state).toBe("commit");
     ring.pass(1788);
-    expect(ring.gatherReasons.at(-1)).toBe(4);
+    expect(ring.gatherReasons.at(-1)).toBe("tokenLostInCommit");
     expect(ring.ring.counters.commit_token_lost).toBe(1);
   });
 
   it("is off by default", () => {
-    expect(ringIn("operational").pass(3649).gatherReasons).toEqual([]);
+    expect(ringIn("operational").pass(TOKEN_MS - 1).gatherReasons).toEqual([]);
   });
 });
 
@@ -107,28 +107,30 @@ describe("forced gather (spec totem 13.5)", () => {
     return ring;
   };
 
-  it("is the token timeout of the state, reason, text and counter included", () => {
-    const lost = (ring: ScriptedRing) => {
-      const { operational_token_lost, gather_token_lost, commit_token_lost, recovery_token_lost } =
-        ring.ring.counters;
-      return [
-        ring.gatherReasons.at(-1),
-        operational_token_lost,
-        gather_token_lost,
-        commit_token_lost,
-        recovery_token_lost,
-      ];
+  it.each([
+    { state: "operational", reason: "tokenLostInOperational" },
+    { state: "gather", reason: "consensusTimeoutExpired" },
+    { state: "commit", reason: "tokenLostInCommit" },
+    { state: "recovery", reason: "tokenLostInRecovery" },
+  ] as const)("counts as a token timeout in $state", ({ state, reason }) => {
+    const { gatherReasons, ring } = forced(state);
+    expect(gatherReasons).toEqual([reason]);
+    const noLosses = {
+      operational_token_lost: 0,
+      gather_token_lost: 0,
+      commit_token_lost: 0,
+      recovery_token_lost: 0,
     };
-    expect(lost(forced("operational"))).toEqual([2, 1, 0, 0, 0]);
-    expect(lost(forced("commit"))).toEqual([4, 0, 0, 1, 0]);
-    expect(lost(forced("recovery"))).toEqual([5, 0, 0, 0, 1]);
-    expect(forced("gather").gatherReasons).toEqual([3]);
+    expect(ring.counters).toMatchObject({ ...noLosses, [`${state}_token_lost`]: 1 });
+  });
+
+  it("is logged as a token timeout", () => {
     expect(forced("operational").logs).toContain(
       "notice A processor failed, forming new configuration: token timed out (3650ms), waiting 4380ms for consensus.",
     );
   });
 
-  it("does nothing before start or after shutdown", () => {
+  it("does nothing after shutdown", () => {
     const ring = ringIn("operational");
     ring.ring.stop();
     ring.ring.forceGather();

@@ -3,6 +3,7 @@ import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { eventTable } from "./event-table.ts";
 import { commitToken, join, mcast, orfToken } from "./scripted-packets.ts";
+import { RETRANSMIT_MS, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 
@@ -109,21 +110,21 @@ eventTable("12.3", "commit", [
     event: "token timeout",
     action: "commit_token_lost + 1",
     next: "GATHER(4)",
-    when: (ring) => ring.pass(3650),
+    when: (ring) => ring.pass(TOKEN_MS),
     expected: (ring) => expect(ring.ring.counters.commit_token_lost).toBe(1),
   },
   {
     event: "retransmit timer",
     action: "resend commit token, re-arm",
     next: "same",
-    when: (ring) => ring.pass(2 * 869),
+    when: (ring) => ring.pass(2 * RETRANSMIT_MS),
     expected: (ring) => expect(ring.trace).toEqual(["commit_token", "commit_token"]),
   },
   {
     event: "hold, merge timer",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.pass(868),
+    when: (ring) => ring.pass(RETRANSMIT_MS - 1),
   },
   {
     event: "interface up/down",

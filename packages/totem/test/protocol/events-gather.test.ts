@@ -5,6 +5,7 @@ import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { eventTable } from "./event-table.ts";
 import { commitToken, join, mcast, orfToken } from "./scripted-packets.ts";
 import type { ScriptedRing } from "./scripted-ring.ts";
+import { CONSENSUS_MS, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 const A_RING = { representative: 1, sequence: 9 };
@@ -223,7 +224,7 @@ eventTable("12.2", "gather", [
       ring
         .receive(join(2, [1, 2], [], 1))
         .forget()
-        .pass(4380),
+        .pass(CONSENSUS_MS),
     expected: (ring) => {
       const joins = ring.ofType(PacketType.join);
       expect(Buffer.from(joins.at(-1)!.bytes)).toEqual(Buffer.from(join(1, [1, 2], [2], 1)));
@@ -237,7 +238,7 @@ eventTable("12.2", "gather", [
     options: { nodeId: 2 },
     when: (ring) => {
       ring.receive(join(1, [1, 2], [], 1)).receive(join(1, [1, 2], [], 1));
-      ring.forget().pass(4380);
+      ring.forget().pass(CONSENSUS_MS);
     },
     expected: (ring) => expect(ring.ring.counters.consensus_timeouts).toBe(1),
   },
@@ -248,7 +249,7 @@ eventTable("12.2", "gather", [
     options: { nodeId: 2 },
     when: (ring) => {
       ring.receive(join(1, [1, 2], [], 1)).receive(join(1, [1, 2], [], 1));
-      ring.forget().pass(4380 + 3650);
+      ring.forget().pass(CONSENSUS_MS + TOKEN_MS);
     },
     expected: (ring) => {
       expect(ring.ring.counters).toMatchObject({ gather_token_lost: 1, continuous_gather: 1 });

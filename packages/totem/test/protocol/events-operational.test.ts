@@ -5,6 +5,7 @@ import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { eventTable } from "./event-table.ts";
 import { commitToken, join, mcast, orfToken, readToken } from "./scripted-packets.ts";
 import type { ScriptedRing } from "./scripted-ring.ts";
+import { HOLD_MS, RETRANSMIT_MS, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 
@@ -153,7 +154,7 @@ eventTable("12.1", "operational", [
     action: "operational_token_lost + 1",
     next: "GATHER(2)",
     when: (ring) => {
-      ring.pass(3649);
+      ring.pass(TOKEN_MS - 1);
       expect(ring.ring.state).toBe("operational");
       ring.pass(1);
     },
@@ -165,7 +166,7 @@ eventTable("12.1", "operational", [
     next: "GATHER(2)",
     options: { settings: { heartbeatFailuresAllowed: 2 } },
     when: (ring) => {
-      ring.pass(2 * 869 + 50 - 1);
+      ring.pass(2 * RETRANSMIT_MS + 50 - 1);
       expect(ring.ring.state).toBe("operational");
       ring.pass(1);
     },
@@ -176,7 +177,7 @@ eventTable("12.1", "operational", [
     action: "resend saved token, re-arm",
     next: "same",
     when: (ring) => {
-      ring.token().pass(2 * 869);
+      ring.token().pass(2 * RETRANSMIT_MS);
     },
     expected: (ring) => {
       expect(ring.tokens.length).toBe(3);
@@ -189,7 +190,7 @@ eventTable("12.1", "operational", [
     action: "resend saved token",
     next: "same",
     when: (ring) => {
-      idle(ring).pass(684);
+      idle(ring).pass(HOLD_MS - 1);
       expect(ring.tokens).toEqual([]);
       ring.pass(1);
     },

@@ -4,6 +4,7 @@ import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { eventTable } from "./event-table.ts";
 import { commitToken, join, mcast, orfToken, readToken } from "./scripted-packets.ts";
 import type { ScriptedRing } from "./scripted-ring.ts";
+import { HOLD_MS, RETRANSMIT_MS, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 
@@ -137,7 +138,7 @@ eventTable("12.4", "recovery", [
     event: "token timeout",
     action: "8.5: recovery_token_lost + 1",
     next: "GATHER(5)",
-    when: (ring) => ring.pass(3650),
+    when: (ring) => ring.pass(TOKEN_MS),
     expected: (ring) => expect(ring.ring.counters.recovery_token_lost).toBe(1),
   },
   {
@@ -145,14 +146,14 @@ eventTable("12.4", "recovery", [
     action: "resend the commit token, re-arm",
     next: "same",
     options: { nodeId: 2 },
-    when: (ring) => ring.pass(2 * 869),
+    when: (ring) => ring.pass(2 * RETRANSMIT_MS),
     expected: (ring) => expect(ring.trace).toEqual(["commit_token", "commit_token"]),
   },
   {
     event: "retransmit timer",
     action: "resend the ORF token, re-arm",
     next: "same",
-    when: (ring) => ring.token().pass(2 * 869),
+    when: (ring) => ring.token().pass(2 * RETRANSMIT_MS),
     expected: (ring) => expect(ring.trace).toEqual(["orf_token", "orf_token", "orf_token"]),
   },
   {
@@ -160,7 +161,7 @@ eventTable("12.4", "recovery", [
     action: "resend saved token",
     next: "same",
     options: { settings: { seqnoUnchangedConst: 1 } },
-    when: (ring) => ring.token().token().forget().pass(685),
+    when: (ring) => ring.token().token().forget().pass(HOLD_MS),
     expected: (ring) => expect(ring.trace).toEqual(["orf_token"]),
   },
   {

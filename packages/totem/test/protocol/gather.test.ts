@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { PacketType } from "../../src/wire/header.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { commitToken, join, mcast } from "./scripted-packets.ts";
-import { ringIn, ScriptedRing } from "./scripted-ring.ts";
+import { CONSENSUS_MS, ringIn, ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 const joinsOf = (ring: ScriptedRing) => ring.ofType(PacketType.join).map(({ bytes }) => Buffer.from(bytes));
@@ -18,7 +18,7 @@ describe("start (spec totem 4, 4.1, 4.2)", () => {
 
   it("enters GATHER for an interface change, with itself as the only member", () => {
     const ring = new ScriptedRing().start();
-    expect(ring.gatherReasons).toEqual([15]);
+    expect(ring.gatherReasons).toEqual(["interfaceChange"]);
     expect(ring.ring.state).toBe("gather");
     expect(ring.ring.processors).toEqual([1]);
     expect(ring.ring.members).toEqual([]);
@@ -40,9 +40,9 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
         ringIn("gather")
           .receive(join(2, [1, 2], [], 1))
           .forget()
-          .pass(4380),
+          .pass(CONSENSUS_MS),
     ],
-    [2, "The token was lost in the OPERATIONAL state.", () => ringIn("operational").pass(3650)],
+    [2, "The token was lost in the OPERATIONAL state.", () => ringIn("operational").pass(TOKEN_MS)],
     [
       3,
       "The consensus timeout expired.",
@@ -51,11 +51,11 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
         return ring
           .receive(join(1, [1, 2], [], 1))
           .receive(join(1, [1, 2], [], 1))
-          .pass(4380 + 3650);
+          .pass(CONSENSUS_MS + TOKEN_MS);
       },
     ],
-    [4, "The token was lost in the COMMIT state.", () => ringIn("commit").pass(3650)],
-    [5, "The token was lost in the RECOVERY state.", () => ringIn("recovery").pass(3650)],
+    [4, "The token was lost in the COMMIT state.", () => ringIn("commit").pass(TOKEN_MS)],
+    [5, "The token was lost in the RECOVERY state.", () => ringIn("recovery").pass(TOKEN_MS)],
     [
       6,
       "failed to receive",
@@ -105,7 +105,7 @@ describe("entering GATHER (spec totem 6.1)", () => {
       .receive(join(4, [1, 2, 3, 4], [], 1))
       .forget();
     // Node 1 had agreed to another set.
-    ring.pass(4380);
+    ring.pass(CONSENSUS_MS);
     expect(joinsOf(ring).at(-1)).toEqual(encoded(2, [2, 1, 3, 4], [1], 1));
   });
 
@@ -159,7 +159,7 @@ describe("a received join (spec totem 6.3)", () => {
       .receive(join(1, [1, 2], [], 1))
       .receive(join(1, [1, 2], [], 1, true))
       .forget()
-      .pass(4380);
+      .pass(CONSENSUS_MS);
     expect(joinsOf(ring).at(-1)).toEqual(encoded(2, [2, 1], [1], 1));
   });
 });
@@ -171,7 +171,7 @@ describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
       .receive(join(2, [1, 2, 3], [], 1))
       .receive(join(2, [1, 2, 3], [], 1))
       .forget()
-      .pass(4380);
+      .pass(CONSENSUS_MS);
     expect(joinsOf(ring).at(-1)).toEqual(encoded(1, [1, 2, 3], [3], 1, false, [3]));
   });
 
@@ -181,7 +181,7 @@ describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
       .receive(join(1, [1, 2], [], 1))
       .receive(join(1, [1, 2], [], 1))
       .forget();
-    ring.pass(4380 + 3649);
+    ring.pass(CONSENSUS_MS + TOKEN_MS - 1);
     expect(joinsOf(ring).at(-1)).toEqual(encoded(2, [2, 1], [], 1));
     expect(joinsOf(ring.pass(1)).at(-1)).toEqual(encoded(2, [2, 1], [1], 1));
   });

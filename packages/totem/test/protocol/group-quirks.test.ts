@@ -3,11 +3,11 @@ import { describe, expect, it } from "vitest";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 import { GroupEnd } from "./group-end.ts";
 
-function positions(name: keyof TotemBehaviour): [ours: TotemBehaviour, c: TotemBehaviour] {
-  return [TOTEM_BEHAVIOUR, { ...TOTEM_BEHAVIOUR, [name]: false }];
+function bothSettings(name: keyof TotemBehaviour): { ours: TotemBehaviour; c: TotemBehaviour } {
+  return { ours: TOTEM_BEHAVIOUR, c: { ...TOTEM_BEHAVIOUR, [name]: false } };
 }
 
-/** A totempg packet of single-letter pieces (spec totem 14.1). */
+/** A totempg packet of these pieces (spec totem 14.1). */
 function packet(fragmented: number, continuation: number, pieces: readonly string[]): ByteSpan {
   const data = Buffer.from(pieces.join(""), "latin1");
   const bytes = new Uint8Array(8 + 2 * pieces.length + data.length);
@@ -22,11 +22,12 @@ function packet(fragmented: number, continuation: number, pieces: readonly strin
   return new ByteSpan(bytes);
 }
 
-const A = "\x01\x00\x01\x00a";
+/** The prefix of a message to the group "a" (spec totem 14.2). */
+const TO_GROUP = "\x01\x00\x01\x00a";
 
 describe("the switches of the process-group layer", () => {
   it("sendLeftoversAfterSync (spec totem Q10): messages still queued when the synchronization ends are sent next", () => {
-    const [ours, c] = positions("sendLeftoversAfterSync");
+    const { ours, c } = bothSettings("sendLeftoversAfterSync");
     const sentAfterSync = (behaviour: TotemBehaviour) => {
       const end = new GroupEnd(1, behaviour);
       end.send("waiting");
@@ -44,15 +45,15 @@ describe("the switches of the process-group layer", () => {
   });
 
   it("skipToWholePacket (spec totem Q13): a fragment 1 does not end the skipping of a broken message", () => {
-    const [ours, c] = positions("skipToWholePacket");
+    const { ours, c } = bothSettings("skipToWholePacket");
     const delivered = (behaviour: TotemBehaviour) => {
       const end = new GroupEnd(1, behaviour);
       const packets = [
-        packet(1, 0, [`${A}begin `]), // begins a message: `last` is 1
+        packet(1, 0, [`${TO_GROUP}begin `]), // begins a message: `last` is 1
         packet(2, 9, ["unrelated "]), // does not continue it: the sender is skipped
         packet(1, 2, ["more "]), // in C this ends the skipping, with `last` still 1
         packet(0, 1, ["end"]),
-        packet(0, 0, [`${A}whole`]),
+        packet(0, 0, [`${TO_GROUP}whole`]),
       ];
       for (const each of packets) end.groups.receive(2, each);
       return end.delivered;
@@ -66,21 +67,22 @@ describe("the switches of the process-group layer", () => {
       const end = new GroupEnd(1, behaviour);
       const packets = [
         packet(3, 2, ["middle"]),
-        packet(1, 3, ["end", `${A}lost too, begun`]),
-        packet(0, 1, ["and ended", `${A}lost with it`]),
-        packet(0, 0, [`${A}first heard`]),
+        packet(1, 3, ["end", `${TO_GROUP}lost too, begun`]),
+        packet(0, 1, ["and ended", `${TO_GROUP}lost with it`]),
+        packet(0, 0, [`${TO_GROUP}first heard`]),
       ];
       for (const each of packets) end.groups.receive(2, each);
       return end.delivered;
     };
-    for (const behaviour of positions("skipToWholePacket"))
+    for (const behaviour of Object.values(bothSettings("skipToWholePacket")))
       expect(delivered(behaviour)).toEqual(["first heard"]);
   });
 
   it("keepMessageInItsQueue (spec totem Q14): a message interrupted by a configuration change still arrives", () => {
-    const [ours, c] = positions("keepMessageInItsQueue");
+    const { ours, c } = bothSettings("keepMessageInItsQueue");
     const arrive = (behaviour: TotemBehaviour) => {
-      const [sender, receiver] = [new GroupEnd(1, behaviour), new GroupEnd(2, behaviour)];
+      const sender = new GroupEnd(1, behaviour);
+      const receiver = new GroupEnd(2, behaviour);
       const both = [sender, receiver];
       for (const end of both) end.groups.acknowledgeTransition();
       sender.send("L".repeat(2000));

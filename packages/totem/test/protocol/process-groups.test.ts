@@ -3,7 +3,7 @@ import { nextQueueLevel } from "@corosync/virtual-synchrony/internal";
 import { describe, expect, it } from "vitest";
 import { GroupEnd } from "./group-end.ts";
 
-function hand(packets: readonly ByteSpan[], from: number, to: GroupEnd): void {
+function receiveAll(packets: readonly ByteSpan[], from: number, to: GroupEnd): void {
   for (const packet of packets) expect(to.groups.receive(from, packet)).toBeNull();
 }
 
@@ -59,8 +59,12 @@ describe("groups (spec totem 14.2)", () => {
 
   it("receive only the messages addressed to them, once", () => {
     const end = new GroupEnd(1, undefined, "sync");
-    hand([packetTo(["a"], "to a"), packetTo(["a", "sync"], "to both"), packetTo(["syn"], "to syn")], 2, end);
-    hand([packetTo(["sync"], "to sync")], 2, end);
+    receiveAll(
+      [packetTo(["a"], "to a"), packetTo(["a", "sync"], "to both"), packetTo(["syn"], "to syn")],
+      2,
+      end,
+    );
+    receiveAll([packetTo(["sync"], "to sync")], 2, end);
     expect(end.delivered).toEqual(["to both", "to sync"]);
   });
 });
@@ -74,12 +78,13 @@ describe("packing (spec totem 14.3)", () => {
   });
 
   it("fragments a long message and packs the next ones after its last fragment", () => {
-    const [sender, receiver] = [new GroupEnd(1), new GroupEnd(2)];
+    const sender = new GroupEnd(1);
+    const receiver = new GroupEnd(2);
     sender.send("L".repeat(3000));
     sender.send("short");
     const packets = sender.visit();
     expect(packets.map(({ length }) => length)).toEqual([1410, 1410, 10 + 2 + 205 + 10]);
-    hand(packets, 1, receiver);
+    receiveAll(packets, 1, receiver);
     expect(receiver.delivered).toEqual(["L".repeat(3000), "short"]);
   });
 });
@@ -94,39 +99,44 @@ describe("token callbacks (spec totem 14.4)", () => {
 
 describe("assembly (spec totem 14.5)", () => {
   it("keeps senders separate", () => {
-    const [one, three, receiver] = [new GroupEnd(1), new GroupEnd(3), new GroupEnd(2)];
+    const one = new GroupEnd(1);
+    const three = new GroupEnd(3);
+    const receiver = new GroupEnd(2);
     one.send("1".repeat(2000));
     three.send("3".repeat(2000));
-    const [first, third] = [one.visit(), three.visit()];
-    hand([first[0]!], 1, receiver);
-    hand([third[0]!, third[1]!], 3, receiver);
-    hand([first[1]!], 1, receiver);
+    const first = one.visit();
+    const third = three.visit();
+    receiveAll([first[0]!], 1, receiver);
+    receiveAll([third[0]!, third[1]!], 3, receiver);
+    receiveAll([first[1]!], 1, receiver);
     expect(receiver.delivered).toEqual(["3".repeat(2000), "1".repeat(2000)]);
   });
 
   it("uses separate buffers during a synchronization", () => {
-    const [sender, receiver] = [new GroupEnd(1), new GroupEnd(2)];
+    const sender = new GroupEnd(1);
+    const receiver = new GroupEnd(2);
     for (const end of [sender, receiver]) end.groups.acknowledgeTransition();
     sender.send("N".repeat(2000));
     const [head, tail] = sender.visit();
-    hand([head!], 1, receiver);
+    receiveAll([head!], 1, receiver);
     receiver.change("transitional").change("regular");
     const other = new GroupEnd(1);
     other.send("during the synchronization");
-    hand(other.visit(), 1, receiver);
+    receiveAll(other.visit(), 1, receiver);
     receiver.groups.acknowledgeTransition();
-    hand([tail!], 1, receiver);
+    receiveAll([tail!], 1, receiver);
     expect(receiver.delivered).toEqual(["during the synchronization", "N".repeat(2000)]);
   });
 
   it("discards partial messages of departed nodes at the transitional change", () => {
-    const [sender, receiver] = [new GroupEnd(1), new GroupEnd(2)];
+    const sender = new GroupEnd(1);
+    const receiver = new GroupEnd(2);
     sender.send("N".repeat(2000));
-    hand([sender.visit()[0]!], 1, receiver);
+    receiveAll([sender.visit()[0]!], 1, receiver);
     receiver.change("transitional", [1]);
     const again = new GroupEnd(1);
     again.send("back");
-    hand(again.visit(), 1, receiver);
+    receiveAll(again.visit(), 1, receiver);
     expect(receiver.delivered).toEqual(["back"]);
   });
 });

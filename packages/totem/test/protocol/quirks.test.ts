@@ -3,11 +3,11 @@ import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../s
 import { PacketType } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { commitToken, join, mcast, mcastSeq, orfToken, readToken } from "./scripted-packets.ts";
-import { ringIn, ScriptedRing, type ScriptedRingOptions, WITH_C_NODES } from "./scripted-ring.ts";
+import { ringIn, ScriptedRing, type ScriptedRingOptions, TOKEN_MS, WITH_C_NODES } from "./scripted-ring.ts";
 
 /** Returns our behaviour, and a copy with one switch set as in C. */
-function positions(name: keyof TotemBehaviour): [ours: TotemBehaviour, c: TotemBehaviour] {
-  return [WITH_C_NODES, { ...WITH_C_NODES, [name]: false }];
+function bothSettings(name: keyof TotemBehaviour): { ours: TotemBehaviour; c: TotemBehaviour } {
+  return { ours: WITH_C_NODES, c: { ...WITH_C_NODES, [name]: false } };
 }
 
 /** Node 2 of a ring that lost node 1. `here` lists the old ring's messages that it has, all sent by node 3. */
@@ -29,7 +29,7 @@ describe("the switches", () => {
   });
 
   it("persistBeforeSend (spec totem Q5): the sequence is stored before the commit token leaves, in C after", () => {
-    const [ours, c] = positions("persistBeforeSend");
+    const { ours, c } = bothSettings("persistBeforeSend");
     const commits = (behaviour: TotemBehaviour) =>
       ringIn("gather", { behaviour }).agree([1, 2, 3]).trace.slice(-2);
     expect(commits(ours)).toEqual(["persist 5", "commit_token"]);
@@ -37,7 +37,7 @@ describe("the switches", () => {
   });
 
   it("skipRecoveredMessages (spec totem Q7): what another member has recovered is not sent again", () => {
-    const [ours, c] = positions("skipRecoveredMessages");
+    const { ours, c } = bothSettings("skipRecoveredMessages");
     const recovered = (behaviour: TotemBehaviour) => {
       const ring = recoveringWith([1, 2, 3], { behaviour });
       const { ringId } = ring.ring;
@@ -65,7 +65,7 @@ describe("the switches", () => {
   });
 
   it("resetRecoveryCounts (spec totem Q8): an abandoned recovery does not shorten the next one", () => {
-    const [ours, c] = positions("resetRecoveryCounts");
+    const { ours, c } = bothSettings("resetRecoveryCounts");
     const visitsNeeded = (behaviour: TotemBehaviour) => {
       const ring = ringIn("recovery", { behaviour }).token({ aru: 0xffffffff, aruAddr: 1 }).token();
       ring.ring.forceGather();
@@ -82,7 +82,7 @@ describe("the switches", () => {
   });
 
   it("fileByRing (spec totem Q9): a message of the new ring is never mistaken for one of the old", () => {
-    const [ours, c] = positions("fileByRing");
+    const { ours, c } = bothSettings("fileByRing");
     const delivered = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
       const oldRing = ring.ring.ringId;
@@ -99,7 +99,7 @@ describe("the switches", () => {
   });
 
   it("judgeAcceptedTokensOnly (spec totem Q11): duplicates and foreign tokens do not count as idle rotations", () => {
-    const [ours, c] = positions("judgeAcceptedTokensOnly");
+    const { ours, c } = bothSettings("judgeAcceptedTokensOnly");
     const heldAfter31 = (behaviour: TotemBehaviour, nodeId: number) => {
       const ring = ringIn("operational", { behaviour, nodeId });
       for (let i = 0; i < 31; i++) {
@@ -115,7 +115,7 @@ describe("the switches", () => {
   });
 
   it("sendFromHeldToken (spec totem 10.2): the representative sends before an idle token leaves", () => {
-    const [ours, c] = positions("sendFromHeldToken");
+    const { ours, c } = bothSettings("sendFromHeldToken");
     const woken = (behaviour: TotemBehaviour, pauseMs = 0) => {
       const ring = ringIn("operational", { behaviour });
       while (!ring.ring.tokenHeld) ring.token();
@@ -123,7 +123,8 @@ describe("the switches", () => {
       ring.forget().receive(encodeHoldCancel(1, ring.ring.ringId));
       return { trace: ring.trace, token: readToken(ring.tokens[0]!) };
     };
-    const [first, later] = [woken(ours), woken(c)];
+    const first = woken(ours);
+    const later = woken(c);
     expect(first.trace).toEqual(["mcast", "orf_token", "deliver news from 1"]);
     expect(later.trace).toEqual(["orf_token"]);
     expect(first.token).toEqual({ ...later.token, seq: 1, aru: 1, fcc: 1, backlog: 1 });
@@ -132,7 +133,7 @@ describe("the switches", () => {
   });
 
   it("clampWindow (spec totem Q12): an overdrawn window lets nothing through, in C everything", () => {
-    const [ours, c] = positions("clampWindow");
+    const { ours, c } = bothSettings("clampWindow");
     const sent = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { behaviour });
       for (let i = 0; i < 20; i++) ring.waiting.push(`m${i}`);
@@ -143,19 +144,19 @@ describe("the switches", () => {
   });
 
   it("answerOnlyNews (spec totem 6.3): a join that brings nothing new is not answered", () => {
-    const [ours, c] = positions("answerOnlyNews");
+    const { ours, c } = bothSettings("answerOnlyNews");
     const answers = (behaviour: TotemBehaviour) => {
       const ring = ringIn("gather", { behaviour });
       // A non-member's failed list is not adopted, so its second join adds nothing.
       for (let i = 0; i < 3; i++) ring.receive(join(2, [1, 2, 9], [9], 1));
       return ring.gatherReasons;
     };
-    expect(answers(ours)).toEqual([11]);
-    expect(answers(c)).toEqual([11, 11, 11]);
+    expect(answers(ours)).toEqual(["mergeDuringJoin"]);
+    expect(answers(c)).toEqual(["mergeDuringJoin", "mergeDuringJoin", "mergeDuringJoin"]);
   });
 
   it("dropOvertakenJoins: a join that its sender's next ring has overtaken is dropped, until a consensus timeout", () => {
-    const [ours, c] = positions("dropOvertakenJoins");
+    const { ours, c } = bothSettings("dropOvertakenJoins");
     const heard = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
       // Node 9 counted this node as failed and formed ring 108 alone. Its join arrives after a message of that ring.
@@ -163,16 +164,15 @@ describe("the switches", () => {
       ring.receive(join(9, [2, 9], [2], 104));
       return ring;
     };
-    // Reason 7 is the foreign message; 11 is a join with new information.
-    expect(heard(ours).gatherReasons).toEqual([7]);
-    expect(heard(c).gatherReasons).toEqual([7, 11]);
+    expect(heard(ours).gatherReasons).toEqual(["foreignMessageInOperational"]);
+    expect(heard(c).gatherReasons).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
     const later = heard(ours);
     later.receive(join(9, [2, 9], [2], 108));
-    expect(later.gatherReasons).toEqual([7, 11]);
+    expect(later.gatherReasons).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
   });
 
   it("takeBackFailed: a node that no longer lists this one as failed is removed from the failed list", () => {
-    const [ours, c] = positions("takeBackFailed");
+    const { ours, c } = bothSettings("takeBackFailed");
     const joins = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
       ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
@@ -182,9 +182,8 @@ describe("the switches", () => {
       ring.receive(join(9, [2, 9], [], 108));
       return ring.gatherReasons;
     };
-    // Reason 7 is the foreign message; 11 is a join with new information.
-    expect(joins(ours)).toEqual([7, 11, 11]);
-    expect(joins(c)).toEqual([7, 11]);
+    expect(joins(ours)).toEqual(["foreignMessageInOperational", "mergeDuringJoin", "mergeDuringJoin"]);
+    expect(joins(c)).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
   });
 
   it("takeBackFailed: not for a join that the excluding one may have overtaken", () => {
@@ -192,7 +191,7 @@ describe("the switches", () => {
     ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
     ring.receive(join(9, [2, 9], [2], 104));
     ring.receive(join(9, [2, 9], [], 104));
-    expect(ring.gatherReasons).toEqual([7, 11]);
+    expect(ring.gatherReasons).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
   });
 
   it("awaitInstallation: other rings are ignored until the token has come back (spec totem 6.6)", () => {
@@ -204,11 +203,11 @@ describe("the switches", () => {
       ring.receive(join(9, [9], [], 104));
       return ring;
     });
-    expect(c!.gatherReasons).toEqual([7]);
+    expect(c!.gatherReasons).toEqual(["foreignMessageInOperational"]);
     expect(ours!.gatherReasons).toEqual([]);
     ours!.receive(orfToken({ ringId: ours!.ring.ringId, tokenSeq: 100 }));
     ours!.receive(foreign);
-    expect(ours!.gatherReasons).toEqual([7]);
+    expect(ours!.gatherReasons).toEqual(["foreignMessageInOperational"]);
   });
 
   it("takeBackFailed: at most once per consensus timeout, so that nodes cannot answer each other forever", () => {
@@ -220,7 +219,12 @@ describe("the switches", () => {
     };
     for (let i = 0; i < 20; i++) changeOfMind();
     // Node 9 is marked as failed, taken back, and marked as failed again.
-    expect(ring.gatherReasons).toEqual([7, 11, 11, 11]);
+    expect(ring.gatherReasons).toEqual([
+      "foreignMessageInOperational",
+      "mergeDuringJoin",
+      "mergeDuringJoin",
+      "mergeDuringJoin",
+    ]);
   });
 });
 
@@ -243,9 +247,12 @@ describe("quirks without a switch", () => {
     }
   });
 
-  it("netmtu is that of C, headers of IP and UDP not subtracted; a smaller one is allowed (spec totem Q3)", () => {
+  it("netmtu is that of C, headers of IP and UDP not subtracted (spec totem Q3)", () => {
     expect(new ScriptedRing().ring.netMtuBytes).toBe(1410);
     expect(new ScriptedRing({ settings: { netMtuBytes: 1472 } }).ring.netMtuBytes).toBe(1382);
+  });
+
+  it("a packet of a peer with a larger netmtu is accepted (spec totem Q3)", () => {
     // A full packet of a peer with a larger netmtu is stored and recovered all the same.
     const ring = ringIn("operational", { settings: { netMtuBytes: 1452 } });
     ring.receive(mcast(2, ring.ring.ringId, 1, "x".repeat(1410)));
@@ -270,8 +277,8 @@ describe("quirks without a switch", () => {
     expect(ring.ring.state).toBe("commit");
     expect(ring.ofType(PacketType.commitToken)).toEqual([]);
     expect(ring.logs).toContain("warning Commit token not sent: node 2 is not a configured member");
-    ring.pass(3650);
-    expect(ring.gatherReasons).toContain(4);
+    ring.pass(TOKEN_MS);
+    expect(ring.gatherReasons).toContain("tokenLostInCommit");
   });
 
   it("no message is sent in the visit that installs the ring, nor before (spec totem Q9)", () => {
@@ -311,7 +318,7 @@ describe("quirks without a switch", () => {
     expect(ring.ring.state).toBe("operational");
   });
 
-  it("send_join delays the join alone, built when it leaves, and is forgotten in COMMIT (spec totem Q18)", () => {
+  it("send_join delays a join, which is built when it leaves (spec totem Q18)", () => {
     const ring = new ScriptedRing({ settings: { sendJoinMs: 30 } }).start();
     expect(ring.trace).toEqual([]);
     ring.receive(join(2, [1, 2], [], 1));
@@ -319,6 +326,9 @@ describe("quirks without a switch", () => {
     const joins = ring.ofType(PacketType.join);
     expect(joins.length).toBe(1);
     expect(joins[0]!.bytes.length).toBe(33 + 4 * 2 + 4);
+  });
+
+  it("a delayed join is forgotten in COMMIT (spec totem Q18)", () => {
     const committing = new ScriptedRing({ nodeId: 2, settings: { sendJoinMs: 30 } }).start();
     committing.receive(join(1, [1, 2], [], 1)).receive(join(1, [1, 2], [], 1));
     committing.receive(commitToken({ representative: 1, sequence: 5 }, [1, 2], 1, 1));
@@ -340,7 +350,7 @@ describe("quirks without a switch", () => {
     const ring = ringIn("operational", { settings: { failRecvConst: 3 } });
     for (let i = 0; i < 8 && ring.ring.state === "operational"; i++)
       ring.token({ seq: 1, aru: 0, aruAddr: 1 });
-    expect(ring.gatherReasons).toEqual([6]);
+    expect(ring.gatherReasons).toEqual(["failedToReceive"]);
     expect(Buffer.from(ring.sent.at(-1)!.bytes)).toEqual(Buffer.from(join(1, [1, 2, 3], [1], 5)));
   });
 });

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { commitToken, join, mcast, mcastSeq, readToken } from "./scripted-packets.ts";
-import { ringIn, ScriptedRing, type ScriptedRingOptions } from "./scripted-ring.ts";
+import { ringIn, ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./scripted-ring.ts";
 
 const OLD_RING = { representative: 1, sequence: 5 };
 
@@ -67,7 +67,8 @@ describe("this node's multicasts", () => {
     expect(ring.ring.multicastsSafe).toBe(false);
     const entry = () => ({ ringId: OLD_RING, aru: 1, received: true });
     ring.agree([1, 2, 3], [1]).commit(entry).recover(entry).install();
-    expect([ring.ring.state, ring.ring.multicastsSafe]).toEqual(["operational", false]);
+    expect(ring.ring.state).toBe("operational");
+    expect(ring.ring.multicastsSafe).toBe(false);
     ring.token().token();
     expect(ring.ring.multicastsSafe).toBe(true);
   });
@@ -184,8 +185,8 @@ describe("messages received in RECOVERY (spec totem 8.4)", () => {
 describe("token loss in RECOVERY (spec totem 8.5)", () => {
   it("discards recovered messages: the next attempt starts from the old ring", () => {
     const ring = recovering([1, 3], 3);
-    ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, 2, "m2"))).pass(3650);
-    expect(ring.gatherReasons.at(-1)).toBe(5);
+    ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, 2, "m2"))).pass(TOKEN_MS);
+    expect(ring.gatherReasons.at(-1)).toBe("tokenLostInRecovery");
     expect(ring.ring.counters.recovery_token_lost).toBe(1);
     ring.receive(join(3, [1, 2, 3], [1], 9)).receive(join(3, [1, 2, 3], [1], 9));
     expect(

@@ -3,10 +3,17 @@ import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-sy
 import { type RingId, type TotemSettings, totemConfig } from "../../src/index.ts";
 import type { PacketSource, UpperLayer } from "../../src/ring/environment.ts";
 import { Ring } from "../../src/ring/ring.ts";
+import { GatherReason } from "../../src/ring/ring-core.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 import type { CommitEntry } from "../../src/wire/commit-token.ts";
 import { PacketType, TYPE_AT } from "../../src/wire/header.ts";
 import { commitToken, join, orfToken, readToken, type TokenFields } from "./scripted-packets.ts";
+
+// The default timeouts of a ring of three.
+export const TOKEN_MS = 3650;
+export const CONSENSUS_MS = 4380;
+export const RETRANSMIT_MS = 869;
+export const HOLD_MS = 685;
 
 export interface Sent {
   /** Node id of a token's receiver. */
@@ -263,11 +270,13 @@ export class ScriptedRing implements PacketSource {
     return this.ofType(PacketType.mcast).map(({ bytes }) => bytes);
   }
 
-  /** Numbers of the reasons for which GATHER was entered. */
-  get gatherReasons(): number[] {
+  /** The names of the reasons for which GATHER was entered. */
+  get gatherReasons(): string[] {
     return this.logs.flatMap((line) => {
       const match = /entering GATHER state from (\d+)\(/.exec(line);
-      return match ? [Number(match[1])] : [];
+      if (match === null) return [];
+      const [name] = Object.entries(GatherReason).find(([, [number]]) => number === Number(match[1]))!;
+      return name;
     });
   }
 }

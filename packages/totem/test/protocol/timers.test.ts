@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { PacketType } from "../../src/wire/header.ts";
 import { commitToken, join, mcast, orfToken } from "./scripted-packets.ts";
-import { ringIn, ScriptedRing } from "./scripted-ring.ts";
+import { CONSENSUS_MS, HOLD_MS, RETRANSMIT_MS, ringIn, ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
-/** Three nodes: token 3650 ms, token_retransmit 869, hold 685, consensus 4380, join 50, merge 200. */
+/** Lets the token come round until it is held. */
 
 function idle(ring: ScriptedRing): ScriptedRing {
   for (let i = 0; i < 40 && !ring.ring.tokenHeld; i++) ring.token();
@@ -22,22 +22,25 @@ function agreeing(nodeId: number): ScriptedRing {
 
 describe("the token loss timer (spec totem 5)", () => {
   it("is armed by every accepted ORF token", () => {
-    const ring = ringIn("operational").pass(3000).token().pass(3649);
+    const ring = ringIn("operational")
+      .pass(3000)
+      .token()
+      .pass(TOKEN_MS - 1);
     expect(ring.ring.state).toBe("operational");
-    expect(ring.pass(1).gatherReasons).toEqual([2]);
+    expect(ring.pass(1).gatherReasons).toEqual(["tokenLostInOperational"]);
   });
 
   it("is not armed by duplicates and tokens of other rings", () => {
     const ring = ringIn("operational").pass(3000).duplicateToken();
     ring.receive(orfToken({ ringId: { representative: 7, sequence: 3 }, tokenSeq: 99 }));
-    expect(ring.pass(650).gatherReasons).toEqual([2]);
+    expect(ring.pass(650).gatherReasons).toEqual(["tokenLostInOperational"]);
   });
 
   it("is armed by entering COMMIT, and again by entering RECOVERY", () => {
     const ring = ringIn("commit").pass(3000);
-    ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3)).pass(3649);
+    ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3)).pass(TOKEN_MS - 1);
     expect(ring.ring.state).toBe("recovery");
-    expect(ring.pass(1).gatherReasons).toEqual([5]);
+    expect(ring.pass(1).gatherReasons).toEqual(["tokenLostInRecovery"]);
   });
 
   it("is armed by the representative's initial token", () => {
@@ -45,15 +48,15 @@ describe("the token loss timer (spec totem 5)", () => {
     ring
       .pass(3000)
       .receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 6))
-      .pass(3649);
+      .pass(TOKEN_MS - 1);
     expect(ring.ring.state).toBe("recovery");
-    expect(ring.pass(1).gatherReasons).toEqual([5]);
+    expect(ring.pass(1).gatherReasons).toEqual(["tokenLostInRecovery"]);
   });
 
   it("is armed by a consensus timeout with agreement", () => {
-    const ring = agreeing(2).pass(4380 + 3649);
+    const ring = agreeing(2).pass(CONSENSUS_MS + TOKEN_MS - 1);
     expect(ring.gatherReasons).toEqual([]);
-    expect(ring.pass(1).gatherReasons).toEqual([0, 3]);
+    expect(ring.pass(1).gatherReasons).toEqual(["consensusTimeout", "consensusTimeoutExpired"]);
   });
 
   it("is stopped by entering GATHER", () => {
@@ -83,16 +86,22 @@ describe("the token warning timer (spec totem 5)", () => {
   });
 
   it("is off at 0 percent", () => {
-    expect(warnings(ringIn("operational", { settings: { tokenWarningPercent: 0 } }).pass(3649))).toEqual([]);
+    expect(
+      warnings(ringIn("operational", { settings: { tokenWarningPercent: 0 } }).pass(TOKEN_MS - 1)),
+    ).toEqual([]);
   });
 });
 
 describe("the token retransmit timer (spec totem 5)", () => {
   it("is armed by an accepted token, and after its own expiry", () => {
-    const ring = ringIn("operational").pass(800).token().forget().pass(868);
+    const ring = ringIn("operational")
+      .pass(800)
+      .token()
+      .forget()
+      .pass(RETRANSMIT_MS - 1);
     expect(ring.tokens).toHaveLength(0);
     expect(ring.pass(1).tokens).toHaveLength(1);
-    expect(ring.pass(869).tokens).toHaveLength(2);
+    expect(ring.pass(RETRANSMIT_MS).tokens).toHaveLength(2);
   });
 
   it("is armed by sending a commit token, in COMMIT and in RECOVERY", () => {
@@ -100,18 +109,22 @@ describe("the token retransmit timer (spec totem 5)", () => {
     ring
       .receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3))
       .forget()
-      .pass(868);
+      .pass(RETRANSMIT_MS - 1);
     expect(ring.trace).toEqual([]);
     expect(ring.pass(1).trace).toEqual(["commit_token"]);
   });
 
   it("is armed by the initial token", () => {
-    const ring = ringIn("recovery").pass(869);
+    const ring = ringIn("recovery").pass(RETRANSMIT_MS);
     expect(ring.trace).toEqual(["orf_token"]);
   });
 
   it("is armed by a visit in RECOVERY", () => {
-    const ring = ringIn("recovery").pass(800).token({ aru: 0xffffffff, aruAddr: 1 }).forget().pass(868);
+    const ring = ringIn("recovery")
+      .pass(800)
+      .token({ aru: 0xffffffff, aruAddr: 1 })
+      .forget()
+      .pass(RETRANSMIT_MS - 1);
     expect(ring.trace).toEqual([]);
     expect(ring.pass(1).trace).toEqual(["orf_token"]);
   });
@@ -119,24 +132,27 @@ describe("the token retransmit timer (spec totem 5)", () => {
   it("is stopped by entering GATHER", () => {
     const ring = ringIn("operational").token();
     ring.ring.forceGather();
-    expect(ring.forget().pass(869).tokens).toEqual([]);
+    expect(ring.forget().pass(RETRANSMIT_MS).tokens).toEqual([]);
   });
 });
 
 describe("the hold retransmit timer (spec totem 5)", () => {
   it("is armed when the representative keeps an idle token", () => {
     const ring = idle(ringIn("operational"));
-    expect(ring.pass(684).tokens).toHaveLength(0);
+    expect(ring.pass(HOLD_MS - 1).tokens).toHaveLength(0);
     expect(ring.pass(1).tokens).toHaveLength(1);
   });
 
   it("is not armed at another node", () => {
-    expect(idle(ringIn("operational", { nodeId: 2 })).pass(685).tokens).toHaveLength(0);
+    expect(idle(ringIn("operational", { nodeId: 2 })).pass(HOLD_MS).tokens).toHaveLength(0);
   });
 
   it("is stopped by a token with a new seq", () => {
     const ring = idle(ringIn("operational")).receive(mcast(2, { representative: 1, sequence: 5 }, 1, "new"));
-    ring.token({ seq: 1 }).forget().pass(868);
+    ring
+      .token({ seq: 1 })
+      .forget()
+      .pass(RETRANSMIT_MS - 1);
     expect(ring.tokens).toHaveLength(0);
   });
 });
@@ -190,16 +206,16 @@ describe("the consensus timer (spec totem 5)", () => {
       .pass(4000)
       .receive(join(2, [1, 2], [], 1))
       .forget()
-      .pass(4379);
+      .pass(CONSENSUS_MS - 1);
     expect(ring.gatherReasons).toEqual([]);
-    expect(ring.pass(1).gatherReasons).toEqual([0]);
+    expect(ring.pass(1).gatherReasons).toEqual(["consensusTimeout"]);
   });
 
   it("is stopped by entering COMMIT", () => {
     const ring = agreeing(1);
     expect(ring.ring.state).toBe("commit");
     // The token timeout comes first.
-    expect(ring.pass(4379).ring.counters.consensus_timeouts).toBe(0);
+    expect(ring.pass(CONSENSUS_MS - 1).ring.counters.consensus_timeouts).toBe(0);
   });
 });
 
@@ -229,17 +245,17 @@ describe("the heartbeat timer (spec totem 5)", () => {
   it("is armed at the end of each visit that forwards the token", () => {
     const ring = ringIn("operational", { settings: HEARTBEAT }).pass(1000).token().pass(1787);
     expect(ring.gatherReasons).toEqual([]);
-    expect(ring.pass(1).gatherReasons).toEqual([2]);
+    expect(ring.pass(1).gatherReasons).toEqual(["tokenLostInOperational"]);
     expect(ring.logs.some((line) => line.includes("HeartBeat Timer expired"))).toBe(true);
   });
 
   it("is stopped by a visit that does not forward", () => {
-    const ring = idle(ringIn("operational", { settings: HEARTBEAT })).pass(3649);
+    const ring = idle(ringIn("operational", { settings: HEARTBEAT })).pass(TOKEN_MS - 1);
     expect(ring.gatherReasons).toEqual([]);
   });
 
   it("is off when it would not expire before the token timeout", () => {
-    const ring = ringIn("operational", { settings: { heartbeatFailuresAllowed: 5 } }).pass(3649);
+    const ring = ringIn("operational", { settings: { heartbeatFailuresAllowed: 5 } }).pass(TOKEN_MS - 1);
     expect(ring.gatherReasons).toEqual([]);
   });
 });

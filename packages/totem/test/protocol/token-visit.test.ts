@@ -3,7 +3,7 @@ import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { PacketType } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { mcast, mcastSeq, readToken } from "./scripted-packets.ts";
-import { ringIn, type ScriptedRing } from "./scripted-ring.ts";
+import { HOLD_MS, RETRANSMIT_MS, ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
 const RING = { representative: 1, sequence: 5 };
 const lastToken = (ring: ScriptedRing) => readToken(ring.tokens.at(-1)!);
@@ -88,13 +88,16 @@ describe("hold and cancel (spec totem 10.2)", () => {
     }
   };
 
-  it("begins after 30 idle rotations, a rotation later at the representative, which keeps the token", () => {
+  it("begins after 30 idle rotations, and a rotation later at the representative", () => {
     expect(visitsUntilHeld(1)).toBe(31);
     expect(visitsUntilHeld(2)).toBe(30);
+  });
+
+  it("sends a held token with token_seq already incremented", () => {
     const ring = ringIn("operational");
     while (!ring.ring.tokenHeld) ring.token();
-    const { tokenSeq } = readToken(ring.forget().pass(685).tokens[0]!);
-    // The token was sent with token_seq already incremented.
+    const { tokenSeq } = readToken(ring.forget().pass(HOLD_MS).tokens[0]!);
+    // In a ring of three, the representative sends the multiples of 3.
     expect(tokenSeq % 3).toBe(0);
   });
 
@@ -117,7 +120,7 @@ describe("hold and cancel (spec totem 10.2)", () => {
   it("from another node makes the representative send the saved token, whether or not it holds it", () => {
     const ring = ringIn("operational").token().forget().receive(encodeHoldCancel(2, RING));
     expect(ring.trace).toEqual(["orf_token"]);
-    expect(ring.pass(868).tokens).toHaveLength(1);
+    expect(ring.pass(RETRANSMIT_MS - 1).tokens).toHaveLength(1);
     expect(ring.pass(1).tokens).toHaveLength(2);
   });
 
@@ -188,11 +191,11 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
     ring.waiting.push("news");
     ring.receive(encodeHoldCancel(1, RING));
     expect(ring.mcasts).toHaveLength(1);
-    expect(ring.pass(3650 - 400).ring.state).toBe("gather");
+    expect(ring.pass(TOKEN_MS - 400).ring.state).toBe("gather");
   });
 
   it.each([{ aru: 0, aruAddr: 3 }, { fcc: 1 }, { backlog: 1 }])(
-    "does not while the token says %o",
+    "does not begin while the token says %o",
     (fields) => {
       const ring = ours(1).receive(mcast(3, RING, 1, "x"));
       for (let visit = 0; visit < 4; visit++) ring.token({ seq: 1, ...fields });
@@ -200,7 +203,7 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
     },
   );
 
-  it("is ended by a hold cancel to the representative, or by the representative without one", () => {
+  it("is ended by a hold cancel to the representative alone", () => {
     const other = ours(2)
       .receive(mcast(3, RING, 1, "x"))
       .token({ seq: 1 })
@@ -208,6 +211,9 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
       .forget();
     other.ring.wakeHeldToken();
     expect(other.sent.map(({ to }) => to)).toEqual([1]);
+  });
+
+  it("is ended by the representative when it has a message", () => {
     const representative = afterMessage(1, 3).token().forget();
     representative.waiting.push("news");
     representative.ring.wakeHeldToken();

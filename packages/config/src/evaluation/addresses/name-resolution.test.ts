@@ -27,23 +27,40 @@ const environment: ConfigEnvironment = {
 };
 
 describe("resolveAddress", () => {
-  const rows: readonly (readonly [string, string | null, string | null, string | null, string | null])[] = [
-    // text, ipv4, ipv6, ipv4-6, ipv6-4
-    ["four", "192.0.2.4", null, "192.0.2.4", "192.0.2.4"],
-    ["six", null, "2001:db8::6", "2001:db8::6", "2001:db8::6"],
-    ["both", "192.0.2.1", "2001:db8::1", "192.0.2.1", "2001:db8::1"],
-    ["reversed", "192.0.2.2", "2001:db8::2", "192.0.2.2", "2001:db8::2"],
-    ["nowhere", null, null, null, null],
-    ["", null, null, null, null],
-    ["198.51.100.1", "198.51.100.1", null, "198.51.100.1", "198.51.100.1"],
-    ["fd00::1", null, "fd00::1", "fd00::1", "fd00::1"],
-    ["::ffff:192.0.2.9", "192.0.2.9", "::ffff:192.0.2.9", "::ffff:192.0.2.9", "::ffff:192.0.2.9"],
+  const rows = [
+    { text: "four", ipv4: "192.0.2.4", ipv6: null, "ipv4-6": "192.0.2.4", "ipv6-4": "192.0.2.4" },
+    { text: "six", ipv4: null, ipv6: "2001:db8::6", "ipv4-6": "2001:db8::6", "ipv6-4": "2001:db8::6" },
+    { text: "both", ipv4: "192.0.2.1", ipv6: "2001:db8::1", "ipv4-6": "192.0.2.1", "ipv6-4": "2001:db8::1" },
+    {
+      text: "reversed",
+      ipv4: "192.0.2.2",
+      ipv6: "2001:db8::2",
+      "ipv4-6": "192.0.2.2",
+      "ipv6-4": "2001:db8::2",
+    },
+    { text: "nowhere", ipv4: null, ipv6: null, "ipv4-6": null, "ipv6-4": null },
+    { text: "", ipv4: null, ipv6: null, "ipv4-6": null, "ipv6-4": null },
+    {
+      text: "198.51.100.1",
+      ipv4: "198.51.100.1",
+      ipv6: null,
+      "ipv4-6": "198.51.100.1",
+      "ipv6-4": "198.51.100.1",
+    },
+    { text: "fd00::1", ipv4: null, ipv6: "fd00::1", "ipv4-6": "fd00::1", "ipv6-4": "fd00::1" },
+    {
+      text: "::ffff:192.0.2.9",
+      ipv4: "192.0.2.9",
+      ipv6: "::ffff:192.0.2.9",
+      "ipv4-6": "::ffff:192.0.2.9",
+      "ipv6-4": "::ffff:192.0.2.9",
+    },
   ];
   const versions: readonly IpVersion[] = ["ipv4", "ipv6", "ipv4-6", "ipv6-4"];
 
-  it.each(rows)("%j", (text, ...wanted) => {
-    const found = versions.map((version) => resolveAddress(text, version, environment)?.text ?? null);
-    expect(found).toEqual(wanted);
+  it.each(rows)("resolves $text as each ip_version asks", (row) => {
+    for (const version of versions)
+      expect(resolveAddress(row.text, version, environment)?.text ?? null, version).toBe(row[version]);
   });
 });
 

@@ -5,9 +5,9 @@ import { evaluate } from "../evaluate.ts";
 
 const address = (text: string) => parseIpAddress(text)!;
 const NETWORKS = [
-  ["10.66.0.1", "255.255.255.0"],
-  ["198.51.100.1", "255.255.255.0"],
-  ["fd66::1", "ffff:ffff:ffff:ffff::"],
+  { own: "10.66.0.1", netmask: "255.255.255.0" },
+  { own: "198.51.100.1", netmask: "255.255.255.0" },
+  { own: "fd66::1", netmask: "ffff:ffff:ffff:ffff::" },
 ];
 
 function read(totem: string, more = "") {
@@ -16,10 +16,10 @@ function read(totem: string, more = "") {
   const accounts = { userId: () => null, groupId: () => null };
   return evaluate(parseConfiguration({ main, uidgid: [] }, accounts), {
     hostName: "one",
-    interfaces: NETWORKS.map(([own, netmask]) => ({
+    interfaces: NETWORKS.map(({ own, netmask }) => ({
       interfaceName: "eth0",
-      address: address(own!),
-      netmask: address(netmask!),
+      address: address(own),
+      netmask: address(netmask),
       loopback: false,
       hostName: null,
     })),
@@ -62,7 +62,7 @@ describe("a file of 2.x without nodelist", () => {
     ["secauth: yes", "aes256", "sha1"],
     ["secauth: off\ncrypto_hash: sha512", "none", "sha512"],
     ["crypto_cipher: 3des", "3des", "sha1"],
-  ])("%s", (keys, cipher, hash) => {
+  ])("with %j uses %s and %s", (keys, cipher, hash) => {
     expect(read(`${keys}\n${ring("10.66.0.0", MULTICAST)}`).configuration?.crypto).toMatchObject({
       cipher,
       hash,

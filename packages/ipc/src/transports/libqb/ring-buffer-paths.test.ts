@@ -14,10 +14,11 @@ afterEach(() => {
 });
 
 function ringsIn(folder: string): RingBufferPaths {
-  const [request, response, event] = ["request", "response", "event"].map(
-    (kind) => `${folder}/qb-${kind}-cmap`,
-  );
-  return { request: request!, response: response!, event: event! };
+  return {
+    request: `${folder}/qb-request-cmap`,
+    response: `${folder}/qb-response-cmap`,
+    event: `${folder}/qb-event-cmap`,
+  };
 }
 
 /** Pretends that this process's files belong to another user. */
@@ -26,8 +27,11 @@ function beSomebodyElse(): void {
   vi.spyOn(process as Required<typeof process>, "geteuid").mockReturnValue(uid + 1);
 }
 
-it("accepts paths in a folder that this client owns, and the names of older daemons", () => {
+it("accepts paths in a folder that this client owns", () => {
   expect(checkedPaths(ringsIn(FOLDER))).toEqual(ringsIn(FOLDER));
+});
+
+it("accepts the bare names of older daemons", () => {
   const names = { request: "a-request", response: "a-response", event: "a-event" };
   expect(checkedPaths(names).event).toBe("/dev/shm/qb-a-event");
 });
@@ -43,27 +47,32 @@ it.each<[string, (buffers: RingBufferPaths) => RingBufferPaths]>([
   expect(() => checkedPaths(change(ringsIn(FOLDER)))).toThrow(ProtocolError);
 });
 
-it("refuses another user's folder or file, and a symbolic link to a folder", () => {
-  const file = `${FOLDER}/qb-request-cmap-header`;
-  writeFileSync(file, "");
-  const descriptor = openSync(file, "r");
-  checkRingBufferFile(descriptor, file);
+it("refuses a symbolic link to a folder", () => {
   const link = `/dev/shm/qb-${process.pid}-1-2-link`;
   symlinkSync(FOLDER, link);
   expect(() => checkedPaths(ringsIn(link))).toThrow(ProtocolError);
   rmSync(link);
+});
+
+it("refuses another user's folder or file", () => {
+  const file = `${FOLDER}/qb-request-cmap-header`;
+  writeFileSync(file, "");
+  const descriptor = openSync(file, "r");
+  checkRingBufferFile(descriptor, file);
   beSomebodyElse();
   expect(() => checkedPaths(ringsIn(FOLDER))).toThrow(ProtocolError);
   expect(() => checkRingBufferFile(descriptor, file)).toThrow(ProtocolError);
   closeSync(descriptor);
 });
 
-it("removes the files of a dead daemon, even while it is a zombie", async () => {
+it("keeps the files of a running daemon", () => {
   const header = `${ringsIn(FOLDER).request}-header`;
   writeFileSync(header, "");
   removeLeftovers(ringsIn(FOLDER));
   expect(existsSync(header)).toBe(true);
+});
 
+it("removes the files of a dead daemon, even while it is a zombie", async () => {
   // `sleep` never reaps the child that the shell started, so the child stays a zombie.
   await using parent = new LabProcess(["sh", "-c", "true & echo $!; exec sleep 60"]);
   const dead = await parent.waitForLog(/^\d+$/);
