@@ -257,57 +257,53 @@ sytem {
     expect(findingsIn(`${better}${NODELIST}`).filter((one) => one.line === 3)).toEqual([]);
   });
 
-  const second = (lines: string) => NODELIST.replace(/}\n$/, `node {\nnodeid: 2\n${lines}\n}\n}\n`);
-  const shown = (nodes: string) => {
-    const found = findingsIn(`totem {\nversion: 2\n}\n${nodes}`).filter((one) => one.severity === "error");
-    return found.map(({ text, line, source, reason }) => [
-      text.split(" ").slice(0, 3).join(" "),
-      line,
-      source,
-      reason,
-    ]);
+  const withSecondNode = (lines: string) => NODELIST.replace(/}\n$/, `node {\nnodeid: 2\n${lines}\n}\n}\n`);
+  const errorsOf = (nodes: string) => {
+    return findingsIn(`totem {\nversion: 2\n}\n${nodes}`).filter((one) => one.severity === "error");
   };
 
   it("shows the addresses of all nodes if none is this host", () => {
-    const otherHosts = second("ring0_addr: 10.66.0.8").replace("10.66.0.1", "10.66.0.9");
-    expect(shown(otherHosts)).toEqual([
-      [
-        "No valid name",
-        6,
-        "ring0_addr: 10.66.0.9",
-        expect.stringMatching(
+    const otherHosts = withSecondNode("ring0_addr: 10.66.0.8").replace("10.66.0.1", "10.66.0.9");
+    expect(errorsOf(otherHosts)).toEqual([
+      expect.objectContaining({
+        text: expect.stringContaining("No valid name"),
+        line: 6,
+        source: "ring0_addr: 10.66.0.9",
+        reason: expect.stringMatching(
           /is called g1.*10\.66\.0\.1, .*The nodes have ring0_addr 10\.66\.0\.9 \(line 6\), ring0_addr 10\.66\.0\.8 \(line 11\)\.$/,
         ),
-      ],
+      }),
     ]);
-    expect(shown(second("ring0_addr: localhost").replace("10.66.0.1", "fd66::9")).join()).toContain(
-      "ring0_addr localhost (line 11, resolves to 127.0.0.1)",
-    );
+    expect(
+      errorsOf(withSecondNode("ring0_addr: localhost").replace("10.66.0.1", "fd66::9"))
+        .map(({ reason }) => reason)
+        .join(),
+    ).toContain("ring0_addr localhost (line 11, resolves to 127.0.0.1)");
   });
 
   it("shows the nodes whose address families differ", () => {
-    expect(shown(second("ring0_addr: fd66::9"))).toEqual([
-      [
-        "Nodes for link",
-        11,
-        "ring0_addr: fd66::9",
-        expect.stringContaining("ring0_addr 10.66.0.1 (line 6), ring0_addr fd66::9 (line 11)."),
-      ],
+    expect(errorsOf(withSecondNode("ring0_addr: fd66::9"))).toEqual([
+      expect.objectContaining({
+        text: expect.stringContaining("Nodes for link"),
+        line: 11,
+        source: "ring0_addr: fd66::9",
+        reason: expect.stringContaining("ring0_addr 10.66.0.1 (line 6), ring0_addr fd66::9 (line 11)."),
+      }),
     ]);
   });
 
   it("shows the node that has several links but no name", () => {
-    const links = second("name: g2\nring0_addr: 10.66.0.2\nring1_addr: 10.66.1.2").replace(
+    const links = withSecondNode("name: g2\nring0_addr: 10.66.0.2\nring1_addr: 10.66.1.2").replace(
       "nodeid: 1",
       "nodeid: 1\nring1_addr: 10.66.1.1",
     );
-    expect(shown(links)).toEqual([
-      [
-        "for a multi-link",
-        6,
-        "ring0_addr: 10.66.0.1",
-        expect.stringContaining("the nodes with ring0_addr 10.66.0.1 (line 6)."),
-      ],
+    expect(errorsOf(links)).toEqual([
+      expect.objectContaining({
+        text: expect.stringContaining("for a multi-link"),
+        line: 6,
+        source: "ring0_addr: 10.66.0.1",
+        reason: expect.stringContaining("the nodes with ring0_addr 10.66.0.1 (line 6)."),
+      }),
     ]);
   });
 

@@ -61,15 +61,15 @@ it.for<[Record<string, unknown>, RegExp]>([
   await expect(openCluster({ ...GOOD, ...change } as PeerOptions)).rejects.toThrow(message);
 });
 
-const open = (options: object) => openTestCluster(1, options);
+const openTest = (options: object) => openTestCluster(1, options);
 
 it("refuses an unknown option of a test cluster", async () => {
-  await expect(open({ storage: true })).rejects.toThrow('"storage" is not an option');
+  await expect(openTest({ storage: true })).rejects.toThrow('"storage" is not an option');
 });
 
 it("refuses a ring setting that is unknown or not a number", async () => {
-  await expect(open({ settings: { token: 1000 } })).rejects.toThrow('unknown setting "token"');
-  await expect(open({ settings: { joinMs: "50" } })).rejects.toThrow("joinMs must be an integer");
+  await expect(openTest({ settings: { token: 1000 } })).rejects.toThrow('unknown setting "token"');
+  await expect(openTest({ settings: { joinMs: "50" } })).rejects.toThrow("joinMs must be an integer");
 });
 
 it("encrypts packets so that only the same secret opens them, whatever line end it has", () => {

@@ -13,13 +13,13 @@ describe("event-driven health checks (spec services 10.7)", () => {
       await sam.start();
       await sleep(100_000);`);
     expect(await run.ended).toBe(0);
-    const times = run.lines.map((line) => line.split(" ")).map(([what, ms]) => [what, Number(ms)] as const);
-    expect(times.map(([what]) => what)).toEqual(["call", "call", "call", "call", "warned", "second"]);
+    const times = run.lines.map((line) => line.split(" ")).map(([what, ms]) => ({ what, atMs: Number(ms) }));
+    expect(times.map(({ what }) => what)).toEqual(["call", "call", "call", "call", "warned", "second"]);
     // Recorded from libsam with a third of the interval: 407, 809, 1212, 1615, and the warning at 2016.
     const recorded = [407, 809, 1_212, 1_615, 2_016].map((ms) => 3 * ms);
     for (const [index, ms] of recorded.entries()) {
-      expect(times[index]![1]).toBeGreaterThan(ms - 60);
-      expect(times[index]![1]).toBeLessThan(ms + 1_000);
+      expect(times[index]!.atMs).toBeGreaterThan(ms - 60);
+      expect(times[index]!.atMs).toBeLessThan(ms + 1_000);
     }
   });
 
@@ -57,7 +57,8 @@ describe("event-driven health checks (spec services 10.7)", () => {
     ]) {
       const run =
         new Program(`await sam.initialize({ intervalMs: 1000, recovery: "restart", onDemand: true });
-        ${REGISTER} ${SECOND_ENDS} let calls = 0;
+        ${REGISTER} ${SECOND_ENDS}
+        let calls = 0;
         ${callback}
         await sam.start();
         await sleep(1_500);

@@ -4,9 +4,8 @@ import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "
 import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
-import { type Node, openNodes } from "./socket-ring.ts";
+import { LONG_TIMEOUTS, type Node, openNodes } from "./socket-ring.ts";
 
-const TOKEN_MS = 200;
 /** The number of bits to flip, one in each copy: the first, the last, and some in between. */
 const FLIPPED_BITS = 9;
 const pairs = CIPHER_NAMES.filter((cipher) => cipher !== "none").flatMap((cipher) =>
@@ -43,7 +42,7 @@ it.each(pairs)(
   async (pair) => {
     const { nodes, port, network } = await openNodes(2, () => sealedBy(pair), {
       configured: 3,
-      settings: () => ({ tokenTimeoutMs: TOKEN_MS }),
+      settings: () => LONG_TIMEOUTS,
     });
     const [one, two] = nodes as [Node, Node];
     await waitFor(() => nodes.every(({ totem }) => totem.members.length === 2));

@@ -10,19 +10,18 @@ import {
   udp,
   udpu,
 } from "../src/index.ts";
-import { freePort } from "./socket-ring.ts";
+import { freePort, LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
-const SETTINGS: TotemSettings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
 const member = (nodeId: number, network = "10.0.0") => ({ nodeId, addresses: [`${network}.${nodeId}`] });
 
 async function open(
   nodeId: number,
   listed: readonly number[],
   transport: OpenTransport,
-  network?: string,
+  { network = "10.0.0", settings = LONG_TIMEOUTS } = {},
 ): Promise<JoinedRing> {
   const members = listed.map((id) => member(id, network));
-  const ring = await createRing({ nodeId, members, transport, settings: SETTINGS });
+  const ring = await createRing({ nodeId, members, transport, settings });
   onTestFinished(() => ring.close());
   return ring;
 }
@@ -39,9 +38,11 @@ const text = (value: string): Uint8Array => Buffer.from(value);
 describe("live changes to a ring from createRing", () => {
   it("adds and removes nodes", async () => {
     const { transport } = createMemoryNetwork();
-    const two = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport)));
+    const two = await Promise.all(
+      [1, 2].map((id) => open(id, [1, 2], transport, { settings: SHORT_TIMEOUTS })),
+    );
     await waitFor(() => two.every((ring) => ring.members.length === 2));
-    const third = await open(3, [1, 2, 3], transport);
+    const third = await open(3, [1, 2, 3], transport, { settings: SHORT_TIMEOUTS });
     expect(third.members).toEqual([3]);
     const list = [1, 2, 3].map((id) => member(id));
     await Promise.all(two.map((ring) => ring.setMemberList(list)));
@@ -59,7 +60,9 @@ describe("live changes to a ring from createRing", () => {
     const { transport } = createMemoryNetwork();
     const ring = await open(1, [1], transport);
     const seen = texts(ring);
-    ring.on("message", () => ring.reconfigure({ ...SETTINGS, windowSizePackets: 10, maxMessagesPackets: 1 }));
+    ring.on("message", () =>
+      ring.reconfigure({ ...LONG_TIMEOUTS, windowSizePackets: 10, maxMessagesPackets: 1 }),
+    );
     for (let i = 0; i < 50; i++) await ring.multicast(text(`${i}`.padEnd(1000)));
     await waitFor(() => seen.length === 50);
   });
@@ -110,7 +113,7 @@ describe("live changes to a ring from createRing", () => {
     const ring = await open(1, [1], transport);
     await ring.leave();
     await expect(ring.setMemberList([member(1)])).rejects.toThrow("CS_ERR_BAD_HANDLE");
-    expect(() => ring.reconfigure(SETTINGS)).toThrow("CS_ERR_BAD_HANDLE");
+    expect(() => ring.reconfigure(LONG_TIMEOUTS)).toThrow("CS_ERR_BAD_HANDLE");
   });
 });
 
@@ -128,7 +131,7 @@ describe("the transports of createRing", () => {
   ])("carry messages of all lengths, %s", async (_, transport) => {
     const network = `127.${20 + (process.pid % 200)}.${Math.floor(Math.random() * 250)}`;
     const port = await freePort(`${network}.1`);
-    const rings = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport(port), network)));
+    const rings = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport(port), { network })));
     await waitFor(() => rings.every((ring) => ring.members.length === 2));
     const seen = rings.map(texts);
     for (let i = 0; i < 6; i++)

@@ -3,12 +3,14 @@ import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createMemoryNetwork, createRing, type JoinedRing, type OpenTransport } from "../src/index.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
+import { LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
-const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
+const UNTIL_DELIVERED = { timeoutMs: 600_000 };
 
-async function openTwo(
-  transport: OpenTransport = createMemoryNetwork().transport,
-): Promise<[JoinedRing, JoinedRing]> {
+async function openTwo({
+  transport = createMemoryNetwork().transport,
+  settings = LONG_TIMEOUTS,
+} = {}): Promise<[JoinedRing, JoinedRing]> {
   const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [""] }));
   const open = async (nodeId: number): Promise<JoinedRing> => {
     const ring = await createRing({ nodeId, members, transport, settings });
@@ -61,14 +63,14 @@ describe("a node that leaves a ring", () => {
     const [one, two] = await openTwo();
     const seen = record(two);
     for (const number of numbers(count)) await one.multicast(text(number, 2000));
-    await one.leave();
+    await one.leave(UNTIL_DELIVERED);
     expect(await one.closed).toBe(null);
     await waitFor(() => seen.at(-1) === "[2]");
     expect(seen.slice(seen.indexOf("[1,2]") + 1)).toEqual([...numbers(count), "[2]"]);
   });
 
   it("waits until lost packets are retransmitted, also when disposed", async () => {
-    const [one, two] = await openTwo(lossyNetwork());
+    const [one, two] = await openTwo({ transport: lossyNetwork() });
     const seen = record(two);
     {
       await using ring = one;
@@ -79,11 +81,11 @@ describe("a node that leaves a ring", () => {
   });
 
   it("waits for the next ring when the token is lost", async () => {
-    const [one, two] = await openTwo();
+    const [one, two] = await openTwo({ settings: SHORT_TIMEOUTS });
     const seen = record(one);
     two.block([1]);
     await one.multicast(text("to whoever is left"));
-    await one.leave();
+    await one.leave(UNTIL_DELIVERED);
     // Sorted, because one more token visit can swap the two events.
     expect(seen.slice(-2).sort()).toEqual(["[1]", "to whoever is left"]);
   });

@@ -2,11 +2,11 @@ import { CRYPTO_LIBRARIES } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { createRing, knet, type OpenTransport, udpu } from "../src/index.ts";
-import { envelope, freePort, openTransport } from "./socket-ring.ts";
+import { envelope, freePort, LONG_TIMEOUTS, openTransport } from "./socket-ring.ts";
 
 const SECRET = "s".repeat(32);
 const OTHER = "o".repeat(32);
-const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
+const settings = LONG_TIMEOUTS;
 const members = [1, 2, 3, 4].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
 
 const TRANSPORTS: Record<string, (port: number) => OpenTransport> = {

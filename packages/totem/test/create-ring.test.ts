@@ -1,20 +1,25 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, describe, expect, it } from "vitest";
+import type { TotemSettings } from "../src/index.ts";
 import { createMemoryNetwork, createRing, type JoinedRing, type RingEvent } from "../src/index.ts";
+import { LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
 const rings: JoinedRing[] = [];
 afterEach(async () => {
   for (const ring of rings.splice(0)) await ring.close();
 });
 
-const settings = { tokenTimeoutMs: 300, consensusMs: 360, joinMs: 30, mergeMs: 50 };
-
-async function openRings(count: number, options: { maxQueuedBytes?: number } = {}): Promise<JoinedRing[]> {
+async function openRings(
+  count: number,
+  options: { maxQueuedBytes?: number; settings?: TotemSettings } = {},
+): Promise<JoinedRing[]> {
   const { transport } = createMemoryNetwork();
   const members = Array.from({ length: count }, (_, i) => ({ nodeId: i + 1, addresses: [""] }));
   const opened = await Promise.all(
-    members.map(({ nodeId }) => createRing({ nodeId, members, transport, settings, ...options })),
+    members.map(({ nodeId }) =>
+      createRing({ nodeId, members, transport, settings: LONG_TIMEOUTS, ...options }),
+    ),
   );
   rings.push(...opened);
   await waitFor(() => opened.every((ring) => ring.members.length === count));
@@ -51,7 +56,7 @@ describe("createRing", () => {
   });
 
   it("resends a partly sent message, so that a joining node gets it too (spec totem 19, M8)", async () => {
-    const opened = await openRings(3);
+    const opened = await openRings(3, { settings: SHORT_TIMEOUTS });
     for (const id of [0, 1]) opened[id]!.block([3]);
     opened[2]!.block([1, 2]);
     await waitFor(() => opened[0]!.members.length === 2 && opened[2]!.members.length === 1);

@@ -22,6 +22,22 @@ import {
   udpu,
 } from "../src/index.ts";
 
+/** For tests that need a token to be lost. A busy machine may add rings. */
+export const SHORT_TIMEOUTS: TotemSettings = {
+  tokenTimeoutMs: 300,
+  consensusMs: 360,
+  joinMs: 30,
+  mergeMs: 50,
+};
+/** A ring forms quickly with these, and a busy machine does not end it. */
+export const LONG_TIMEOUTS: TotemSettings = {
+  tokenTimeoutMs: 20_000,
+  tokenRetransmitMs: 70,
+  holdMs: 40,
+  joinMs: 30,
+  mergeMs: 50,
+};
+
 export function envelope(keyByte: number): PacketEnvelope {
   const key = new Authkey(new Uint8Array(128).fill(keyByte));
   return createEnvelope({ cipher: "aes256", hash: "sha256", key, fillRandom: fillSystemRandom })!;

@@ -1,4 +1,5 @@
-import { afterAll, beforeAll } from "vitest";
+import { waitFor } from "@corosync/lab-process";
+import { afterAll, beforeAll, expect } from "vitest";
 import {
   type ConfigOptions,
   createLab,
@@ -68,9 +69,12 @@ export class InteropCluster {
 
   /** Waits until each of these nodes has a synchronised ring of exactly these nodes, and one ring id. */
   async waitForRing(numbers: readonly number[], timeoutMs?: number): Promise<void> {
-    const rings = await this.lab.waitForRing(numbers, timeoutMs);
-    const ringIds = new Set(rings.map((ring) => ring.ringId));
-    if (ringIds.size > 1) throw new Error(`nodes ${numbers} are on different rings: ${[...ringIds]}`);
+    await this.lab.waitForRing(numbers, timeoutMs);
+    // Two rings of the same nodes may follow each other, and the logs do not arrive at the same time.
+    await waitFor(async () => {
+      const ringIds = (await this.lab.waitForRing(numbers)).map(({ ringId }) => ringId);
+      expect(ringIds).toEqual(numbers.map(() => ringIds[0]));
+    });
   }
 
   /** The kind of a host's clients and tools: that of its daemon on host 1, the other kind elsewhere, to test both. */

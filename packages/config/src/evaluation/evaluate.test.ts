@@ -204,24 +204,19 @@ describe("evaluate", () => {
     });
   });
 
+  const many = Array.from(
+    { length: 385 },
+    (_, n) => `node {\nring0_addr: 10.0.${n >> 8}.${n & 255}\nnodeid: ${n + 1}\n}\n`,
+  );
+  const local = { hostName: "10.0.0.0" };
   const ring = (nodes: readonly string[]) => `totem {\nversion: 2\n}\nnodelist {\n${nodes.join("")}}\n`;
 
   it("refuses more nodes than a ring can have", () => {
-    const many = Array.from(
-      { length: 385 },
-      (_, n) => `node {\nring0_addr: 10.0.${n >> 8}.${n & 255}\nnodeid: ${n + 1}\n}\n`,
-    );
-    const local = { hostName: "10.0.0.0" };
     expect(evaluated(ring(many), local).error?.message).toBe("more than 384 nodes on link 0");
     expect(evaluated(ring(many.slice(1)), { hostName: "10.0.0.1" }).error).toBeNull();
   });
 
   it("refuses a duplicate node id that C overlooks", () => {
-    const many = Array.from(
-      { length: 385 },
-      (_, n) => `node {\nring0_addr: 10.0.${n >> 8}.${n & 255}\nnodeid: ${n + 1}\n}\n`,
-    );
-    const local = { hostName: "10.0.0.0" };
     // The tenth node comes before the second in the order of cmap, where C stops comparing.
     const twelve = many
       .slice(0, 12)
