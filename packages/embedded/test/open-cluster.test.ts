@@ -1,4 +1,3 @@
-import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -7,7 +6,7 @@ import type { Cluster } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { createMemoryNetwork, type OpenTransport, type TotemSettings } from "@corosync/totem";
 import { pino } from "pino";
-import { afterEach, beforeEach, expect, it } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import { openCluster } from "../src/index.ts";
 
 const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
@@ -108,12 +107,15 @@ it("logs to a child of the pino logger for each subsystem", async () => {
 });
 
 it("stops the node, but not the program, when another node kills it", async () => {
-  const [one, two] = await Promise.all([open(1, { tokenTimeoutMs: 200 }), open(2, { tokenTimeoutMs: 200 })]);
+  const [one, two] = await Promise.all([open(1), open(2)]);
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
   const group = await two.cpg.join("greetings");
-  const warning = once(process, "warning");
+  const warnings: string[] = [];
+  const collect = ({ message }: Error) => warnings.push(message);
+  process.on("warning", collect);
+  onTestFinished(() => void process.off("warning", collect));
   await one.cfg.kill(2, "test");
-  expect(await warning).toMatchObject([{ message: "Node 2 has stopped: it was killed" }]);
+  await waitFor(() => expect(warnings).toContain("Node 2 has stopped: it was killed"));
   expect(await group.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false));
 });

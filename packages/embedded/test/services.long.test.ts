@@ -3,6 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 import { createMemoryNetwork } from "@corosync/totem";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { openCluster, type PeerOptions } from "../src/index.ts";
@@ -35,16 +36,16 @@ describe("the option services", () => {
     const services = [{ service: MODULE, settings: { title: "first" } }];
     await using first = await openPeer(peers[0]!, peers.slice(0, 1), services);
     // A cluster forms a ring of its own to become quorate when it is founded, so that must be over.
-    await expect.poll(async () => (await first.health()).ready, { timeout: 30_000 }).toBe(true);
+    await waitFor(async () => expect((await first.health()).ready).toBe(true));
     const ledger = first.service(service);
     for (let step = 0; step < 10; step++) await ledger.open(10_000);
     const rings = (await first.membershipHistory())!.length;
 
     await using second = await openPeer(peers[1]!, peers, [MODULE]);
     const summary = () => second.service(service).summary();
-    await expect.poll(summary, { timeout: 50_000 }).toEqual({ title: "first", size: 100_000 });
+    await waitFor(async () => expect(await summary()).toEqual({ title: "first", size: 100_000 }));
     expect(await second.service(service).open(1)).toBe(100_001);
-    await expect.poll(async () => (await second.health()).ready, { timeout: 30_000 }).toBe(true);
+    await waitFor(async () => expect((await second.health()).ready).toBe(true));
     expect((await first.membershipHistory())!.length).toBe(rings + 1);
   });
 
@@ -69,7 +70,7 @@ describe("the option services", () => {
     const node = { members, transport, ringIdDirectory: directory() };
     await using first = await openCluster({ ...node, nodeId: 1, services: [service] });
     await using second = await openCluster({ ...node, nodeId: 2 });
-    await expect.poll(async () => (await second.health()).ready, { timeout: 30_000 }).toBe(true);
+    await waitFor(async () => expect((await second.health()).ready).toBe(true));
     expect(await first.service(service).open(1)).toBe(1);
     await expect(second.service(service).open(1)).rejects.toThrow("This node does not run the service.");
 

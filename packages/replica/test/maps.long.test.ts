@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { setTimeout as pause } from "node:timers/promises";
+import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
@@ -200,7 +200,7 @@ describe("a replicated map", () => {
     await Promise.all(Array.from({ length: 100 }, (_, i) => replicatedMap(cluster, `map ${i}`)));
     const multicast = vi.spyOn(await joining.mock.results[0]!.value, "multicast");
     // biome-ignore lint/plugin: the messages of one second are counted
-    await pause(1000);
+    await sleep(1000);
     expect([joining.mock.calls.length, first.replicated.writable]).toEqual([1, true]);
     expect(multicast.mock.calls.length).toBeLessThan(5);
   });
