@@ -43,21 +43,25 @@ interface NodeParts {
   readonly storeHost?: StoreHost;
 }
 
-/** How much longer than the check the reading of the problems may take. */
+/** How long `health` waits for the node's list of problems after the check itself has ended. */
 const GRACE_MS = 100;
 const STORE_GAUGES = [
-  ["corosync_store_bytes", "bytes", "The room on disk that the entries of the store take"],
-  [
-    "corosync_store_permanent_bytes",
-    "permanentBytes",
-    "The same without caches; writes are refused at the limit",
-  ],
-  ["corosync_store_limit_bytes", "limitBytes", "The limit of the store"],
-  [
-    "corosync_store_disk_full",
-    "isDiskFull",
-    "Whether this instance's disk has little room for the store to grow",
-  ],
+  {
+    name: "corosync_store_bytes",
+    field: "bytes",
+    help: "The room on disk that the entries of the store take",
+  },
+  {
+    name: "corosync_store_permanent_bytes",
+    field: "permanentBytes",
+    help: "The same without caches; writes are refused at the limit",
+  },
+  { name: "corosync_store_limit_bytes", field: "limitBytes", help: "The limit of the store" },
+  {
+    name: "corosync_store_disk_full",
+    field: "isDiskFull",
+    help: "Whether this instance's disk has little room for the store to grow",
+  },
 ] as const;
 
 /** Connects to the program's own node. */
@@ -70,14 +74,13 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
     await client.close();
     await node.end();
   };
-  const gauges = STORE_GAUGES.map(([name, field, help]) => ({
+  const gauges = STORE_GAUGES.map(({ name, field, help }) => ({
     name,
     help,
     samples: () => {
-      const { status, error, settings } = storeOf(cluster) ?? {};
-      return status && !error
-        ? [{ labels: { store: settings!.store }, value: Number(status.usage[field]) }]
-        : [];
+      const store = storeOf(cluster);
+      if (!store?.status || store.error) return [];
+      return [{ labels: { store: store.settings.store }, value: Number(store.status.usage[field]) }];
     },
   }));
   const cluster: EmbeddedCluster = {

@@ -31,19 +31,28 @@ export function checkServices(
     const hasSettings = typeof option === "object" && option !== null && "settings" in option;
     const source = hasSettings ? option.service : option;
     const settings = hasSettings ? option.settings : {};
-    if (source instanceof URL) return { service: source.href, settings };
-    if (typeof source === "string" && isAbsolute(source))
-      return { service: pathToFileURL(source).href, settings };
-    if (typeof source === "string" ? URL.canParse(source) : thread === "this")
-      return { service: source, settings };
-    const why =
-      typeof source === "string"
-        ? `"${source}" is not a URL or an absolute path`
-        : "the node runs in a thread of its own, which has to import the service";
-    throw new TypeError(
+    return { service: checkSource(source, thread, index), settings };
+  });
+}
+
+/** Returns the URL of a service's module, or the service itself if the node can use it directly. */
+function checkSource(
+  source: ServiceModule | ServicePackage,
+  thread: "this" | "own",
+  index: number,
+): ServiceEntry["service"] {
+  const invalid = (why: string) =>
+    new TypeError(
       `services[${index}]: ${why}. Pass the URL of its module, such as import.meta.resolve("./votes.js").`,
     );
-  });
+  if (source instanceof URL) return source.href;
+  if (typeof source !== "string") {
+    if (thread === "this") return source;
+    throw invalid("the node runs in a thread of its own, which has to import the service");
+  }
+  if (isAbsolute(source)) return pathToFileURL(source).href;
+  if (URL.canParse(source)) return source;
+  throw invalid(`"${source}" is not a URL or an absolute path`);
 }
 
 /**

@@ -22,7 +22,8 @@ async function main(): Promise<void> {
     .addHelpText("after", HELP)
     .parse();
   const [verb, ...args] = program.args;
-  if (args.length > 0 !== (verb === "set")) program.error(`error: wrong number of arguments for '${verb}'`);
+  const isCountRight = verb === "set" ? args.length > 0 : args.length === 0;
+  if (!isCountRight) program.error(`error: wrong number of arguments for '${verb}'`);
   const directory = process.env["COROSYNC_SOCKET_DIR"];
   if (!directory) throw new Error("set COROSYNC_SOCKET_DIR to the option socketDirectory of an instance");
   const signal = AbortSignal.timeout(Number(program.opts()["wait"]));

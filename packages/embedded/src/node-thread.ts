@@ -58,11 +58,12 @@ export async function connectThread(
         services = message.services;
         resolve();
       } else if (message.type === "warning") process.emitWarning(message.text, message.name);
-      else {
+      else if (logger && queuedLines) {
         const { subsys, level, text } = message;
-        Atomics.sub(queuedLines!, 0, 1);
-        if (!children.has(subsys)) children.set(subsys, logger!.child({ subsys }));
-        children.get(subsys)![level](text);
+        Atomics.sub(queuedLines, 0, 1);
+        const child = children.get(subsys) ?? logger.child({ subsys });
+        children.set(subsys, child);
+        child[level](text);
       }
     });
     worker.on("error", (error) => {

@@ -74,6 +74,9 @@ export interface OpenClusterOptions extends NodeOptions {
   readonly signal?: AbortSignal;
 }
 
+const LEASE_MIN_MS = 100;
+const LEASE_MAX_MS = 9_999_999;
+
 const OF_ANY_NODE = {
   services: CHECKED_LATER,
   settings: CHECKED_LATER,
@@ -121,8 +124,9 @@ export async function openCluster(
   options?: PeerOptions | OpenClusterOptions | Required<Pick<NodeOptions, "services">>,
 ): Promise<EmbeddedCluster> {
   checkOptions(options, "members" in Object(options) ? WITH_MEMBERS : WITH_PEERS);
-  if (options === undefined || Object.keys(options).join() === "services")
-    return await openAlone(options?.services ?? []);
+  if (options === undefined) return await openAlone([]);
+  const hasOnlyServices = Object.keys(options).length === 1 && Object.hasOwn(options, "services");
+  if (hasOnlyServices) return await openAlone(options.services ?? []);
   return "members" in options ? await openInThisThread(options) : await openPeer(options as PeerOptions);
 }
 
@@ -136,8 +140,7 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
     );
   const stateDirectory = resolve(options.stateDirectory);
   const { settings = {}, socketDirectory, leaseMs, maxStoreBytes, tcpPort = self.port } = options;
-  if (leaseMs !== undefined && !(Number.isInteger(leaseMs) && leaseMs >= 100 && leaseMs <= 9_999_999))
-    throw new RangeError(`leaseMs: must be an integer from 100 to 9999999, but is ${leaseMs}.`);
+  if (leaseMs !== undefined) checkLease(leaseMs);
   const storeOptions = { tcpPort, ...(maxStoreBytes !== undefined && { maxStoreBytes }) };
   const store = storeSettings(storeOptions, storeDirectory(stateDirectory));
   const services = checkServices(options.services, "own");
@@ -156,6 +159,13 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
       waitForPortMs,
     },
     options,
+  );
+}
+
+function checkLease(leaseMs: number): void {
+  if (Number.isInteger(leaseMs) && leaseMs >= LEASE_MIN_MS && leaseMs <= LEASE_MAX_MS) return;
+  throw new RangeError(
+    `leaseMs: must be an integer from ${LEASE_MIN_MS} to ${LEASE_MAX_MS}, but is ${leaseMs}.`,
   );
 }
 
@@ -185,13 +195,10 @@ async function openInThisThread(
   const { node, leave, open } = await startNode(options, overrides);
   const { signal } = options;
   const { failureTimeoutMs, tokenTimeoutMs } = node.ringConfig;
+  const silenceLimitMs = failureTimeoutMs > 0 ? failureTimeoutMs : tokenTimeoutMs;
+  const recordBlock = (blockedMs: number) => node.scheduleMisses.add(Date.now(), blockedMs);
   // A node that is alone cannot be excluded.
-  const unwatch =
-    options.members.length === 1
-      ? undefined
-      : watchLoop(failureTimeoutMs || tokenTimeoutMs, (blockedMs) =>
-          node.scheduleMisses.add(Date.now(), blockedMs),
-        );
+  const unwatch = options.members.length === 1 ? undefined : watchLoop(silenceLimitMs, recordBlock);
   const end = async () => {
     unwatch?.();
     await leave();

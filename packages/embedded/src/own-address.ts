@@ -9,7 +9,11 @@ import { bindError } from "./wait-for-port.ts";
 const LOOKUP_INTERVAL_MS = 250;
 /** A name that resolves this late is usual when a container starts, and is not worth a warning. */
 const LOOKUP_WARNING_MS = 2000;
+/** How long a lookup may take when the host's own address can be used instead. */
+const LOOKUP_TIMEOUT_MS = 1000;
 const MOVE_CHECK_MS = 2000;
+
+type AddressOrder = (a: string, b: string) => number;
 
 /**
  * Returns the address to listen on. After a container has moved, its name has no address for a while, or still the old
@@ -23,30 +27,65 @@ export async function ownAddress(
   system = { lookup: systemLookup, hostname, networkInterfaces },
 ): Promise<string> {
   if (isIP(host) !== 0) return host;
-  // A name may have addresses of both families, as "localhost" has, and all instances must choose the same family.
-  const family = peers.map((peer) => isIP(peer.host)).find((one) => one !== 0) ?? 4;
-  const rank = (address: string) => (isIP(address) === family ? 0 : 2) + (isLoopback(address) ? 1 : 0);
-  const byRank = (a: string, b: string) => rank(a) - rank(b);
-  const isOwnName = `${host}.`.startsWith(`${system.hostname().toLowerCase()}.`);
-  const entries = Object.values(isOwnName ? system.networkInterfaces() : {}).flatMap((list = []) => list);
-  const local = entries.flatMap(({ address, internal, scopeid }) => (internal || scopeid ? [] : address));
-  const only = local.filter((one) => local.every((other) => other === one || byRank(one, other) < 0));
+  const bestFirst = addressOrder(peers);
+  const hostName = system.hostname().toLowerCase();
+  const isOwnName = host === hostName || host.startsWith(`${hostName}.`);
+  const fallback = isOwnName ? soleBestAddress(system.networkInterfaces(), bestFirst) : null;
+
   let answers: readonly string[] = [];
-  let warned = "";
+  let lastWarning: string | null = null;
   // The warning has its own timer, because a lookup may hang.
   const timer = setInterval(() => {
-    if (warned !== waitingText(host, answers)) warn(waitingText(host, answers));
-    warned = waitingText(host, answers);
+    const text = waitingText(host, answers);
+    if (text !== lastWarning) warn(text);
+    lastWarning = text;
   }, LOOKUP_WARNING_MS);
-  for (; ; await delay(LOOKUP_INTERVAL_MS)) {
-    const limits = only.map(() => delay(LOOKUP_WARNING_MS / 2, []));
-    answers = await Promise.race([system.lookup(host).catch(() => []), ...limits]);
-    for (const address of [...answers.toSorted(byRank), ...only]) {
-      if (!(await canBind(address))) continue;
-      clearInterval(timer);
-      return address;
+  try {
+    for (;;) {
+      const lookingUp = system.lookup(host).catch(() => []);
+      if (fallback === null) answers = await lookingUp;
+      else answers = await Promise.race([lookingUp, delay(LOOKUP_TIMEOUT_MS, [])]);
+      const candidates = answers.toSorted(bestFirst);
+      if (fallback !== null) candidates.push(fallback);
+      for (const address of candidates) {
+        if (await canBind(address)) return address;
+      }
+      await delay(LOOKUP_INTERVAL_MS);
+    }
+  } finally {
+    clearInterval(timer);
+  }
+}
+
+/**
+ * A name may have addresses of both families, as "localhost" has, and all instances must choose the same. So the family
+ * of the numeric peers comes first, or IPv4 if there are none. Within a family, loopback addresses come last.
+ */
+function addressOrder(peers: readonly Peer[]): AddressOrder {
+  const numericPeer = peers.find((peer) => isIP(peer.host) !== 0);
+  const family = numericPeer === undefined ? 4 : isIP(numericPeer.host);
+  return (a, b) => {
+    if (isIP(a) !== isIP(b)) return isIP(a) === family ? -1 : 1;
+    return Number(isLoopback(a)) - Number(isLoopback(b));
+  };
+}
+
+/** The best address at which other hosts can reach this one, or null if there is none or several are equally good. */
+function soleBestAddress(
+  interfaces: ReturnType<typeof networkInterfaces>,
+  bestFirst: AddressOrder,
+): string | null {
+  const addresses = new Set<string>();
+  for (const entries of Object.values(interfaces)) {
+    for (const { address, internal, scopeid } of entries ?? []) {
+      // Only link-local addresses have a scope.
+      if (!internal && !scopeid) addresses.add(address);
     }
   }
+  const [best, second] = [...addresses].sort(bestFirst);
+  if (best === undefined) return null;
+  const isTied = second !== undefined && bestFirst(best, second) === 0;
+  return isTied ? null : best;
 }
 
 /**
@@ -64,7 +103,8 @@ export function watchOwnAddress(
   if (isIP(host) !== 0 || isLoopback(address)) return () => undefined;
   let isEnded = false;
   const check = async () => {
-    const answers = (await isLocal(address)) ? [] : await lookUp(host).catch(() => []);
+    const isStillOwn = await isLocal(address);
+    const answers = isStillOwn ? [] : await lookUp(host).catch(() => []);
     for (const next of answers) {
       if (next === address || isIP(next) !== isIP(address) || isLoopback(next)) continue;
       if (!(await isLocal(next)) || isEnded) continue;

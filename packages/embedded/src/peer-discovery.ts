@@ -46,11 +46,14 @@ export class PeerDiscovery {
   readonly #announced = new Map<string, Announced>();
   /** When packets under another secret began and last came, by the id of that problem. */
   readonly #refusals = new Map<string, { readonly firstMs: number; readonly lastMs: number }>();
+  /** The names that this instance knows without announcements. */
   #own: Names = [];
   #isInCluster = false;
-  #answeredMs = Number.POSITIVE_INFINITY;
+  /** When the instances that list this one will have had time to answer. */
+  #answersDueMs = Number.POSITIVE_INFINITY;
   #peers: readonly Peer[] = [];
-  #applied = "";
+  /** The member list that the ring was last given, as JSON; null if it has to be given one again. */
+  #applied: string | null = null;
   #node: DiscoveryNode | null = null;
   #cancelTimer: () => void = () => undefined;
 
@@ -81,13 +84,13 @@ export class PeerDiscovery {
 
   /** Whether the instances that list this one have had time to find it, and to answer. */
   get hasWaited(): boolean {
-    return this.platform.loop.now() >= this.#answeredMs;
+    return this.platform.loop.now() >= this.#answersDueMs;
   }
 
   start(node: DiscoveryNode): void {
     this.#node = node;
     node.ring.channel.on("announcement", (_nodeId, payload, address) => this.#hear(payload, address));
-    this.#update();
+    this.#tick();
     void this.#awaitOwnName(ANSWER_MS);
   }
 
@@ -107,7 +110,7 @@ export class PeerDiscovery {
     if (this.#node === null || this.#isInCluster) return;
     const answers =
       isIP(this.self.host) === 0 ? await lookup(this.self.host).catch(() => []) : [this.address];
-    if (answers.some((answer) => answer === this.address)) this.#answeredMs = loop.now() + waitMs;
+    if (answers.some((answer) => answer === this.address)) this.#answersDueMs = loop.now() + waitMs;
     else loop.setTimer(ANNOUNCE_MS, () => void this.#awaitOwnName(ANSWER_MS + LOOKUP_MS));
   }
 
@@ -121,7 +124,9 @@ export class PeerDiscovery {
     const { from, address, isInCluster, peers } = announcement;
     const atMs = this.platform.loop.now();
     // A packet from another address than it names is a replay, or has been translated on its way.
-    for (const [name, text] of [[from, address === source ? address : null] as const, ...peers]) {
+    const sender = { name: from, text: address === source ? address : null };
+    const others = peers.map(([name, text]) => ({ name, text }));
+    for (const { name, text } of [sender, ...others]) {
       const known = this.#announced.get(name) ?? { namedMs: atMs };
       if (this.#announced.size < 2 * PEERS_MAX) this.#announced.set(name, known);
       known.namedMs = atMs;
@@ -130,7 +135,7 @@ export class PeerDiscovery {
       if (text !== null && isBest && !this.#isInRing(parsePeer(name, "peers").nodeId))
         known.address = { atMs, text };
     }
-    this.#update(false);
+    this.#updateMembers();
   }
 
   #wantedPeers(): readonly Peer[] {
@@ -160,27 +165,36 @@ export class PeerDiscovery {
     const address = this.#announced.get(name)?.address;
     if (isIP(host) !== 0) return { nodeId, port, addresses: usable(host) };
     if (name === this.self.name) return { nodeId, port, addresses: [this.address], names: [host] };
-    if (this.#isRecent(address, ADDRESS_MS)) return { nodeId, port, addresses: usable(address!.text) };
+    if (address !== undefined && this.#isRecent(address, ADDRESS_MS))
+      return { nodeId, port, addresses: usable(address.text) };
     return { nodeId, port, addresses: [null], names: [host] };
   }
 
-  #update(isDue = true): void {
+  #tick(): void {
+    if (this.#node === null) return;
+    this.#cancelTimer = this.platform.loop.setTimer(ANNOUNCE_MS, () => this.#tick());
+    const hasChanged = this.#updateMembers();
+    if (!hasChanged) this.#announce();
+  }
+
+  /** Returns whether the member list has changed. If so, it is announced as soon as the ring has applied it. */
+  #updateMembers(): boolean {
     const node = this.#node;
-    if (node === null) return;
-    if (isDue) this.#cancelTimer = this.platform.loop.setTimer(ANNOUNCE_MS, () => this.#update());
+    if (node === null) return false;
     for (const [name, { namedMs }] of this.#announced)
       if (!this.#isRecent({ atMs: namedMs }, FORGET_MS)) this.#announced.delete(name);
     this.#peers = this.#wantedPeers().toSorted((a, b) => a.nodeId - b.nodeId);
     const members = this.#peers.map((peer) => this.#member(peer));
-    if (JSON.stringify(members) === this.#applied) return void (isDue && this.#announce());
+    if (JSON.stringify(members) === this.#applied) return false;
     this.#applied = JSON.stringify(members);
     node.setMemberList(members).then(
       () => this.#announce(),
       ({ message }: Error) => {
         this.problems.reportFor(FORGET_MS, "members", `peers: the list could not be applied: ${message}`);
-        this.#applied = "";
+        this.#applied = null;
       },
     );
+    return true;
   }
 
   /** What only another instance has announced is not passed on, so that it can be forgotten. */
@@ -192,11 +206,13 @@ export class PeerDiscovery {
     const peers: unknown[] = [];
     for (const { name, nodeId } of this.#peers) {
       const heard = this.#announced.get(name)?.heard;
-      if (name === own.from || !(this.#own.includes(name) || this.#isRecent(heard, FORGET_MS))) continue;
+      const isKnownFirstHand = this.#own.includes(name) || this.#isRecent(heard, FORGET_MS);
+      if (name === own.from || !isKnownFirstHand) continue;
       const isInContact = this.#isInRing(nodeId) || this.#isRecent(heard, ADDRESS_MS);
-      const entry = [name, members.find((one) => isInContact && one.nodeId === nodeId)?.addresses[0] ?? null];
-      if (writeJson({ ...own, peers: [...peers, entry] }).length > channel.payloadBytes)
-        send(peers.splice(0));
+      const address = members.find((member) => member.nodeId === nodeId)?.addresses[0] ?? null;
+      const entry = [name, isInContact ? address : null];
+      const bytesWithEntry = writeJson({ ...own, peers: [...peers, entry] }).length;
+      if (bytesWithEntry > channel.payloadBytes) send(peers.splice(0));
       peers.push(entry);
     }
     send(peers);

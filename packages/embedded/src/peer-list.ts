@@ -25,11 +25,8 @@ export interface Peer {
  */
 export function parsePeer(text: unknown, option: string): Peer {
   const trimmed = typeof text === "string" ? text.trim() : "";
-  const {
-    bracketed,
-    plain,
-    port: digits,
-  } = PEER.exec(isIPv6(trimmed) ? `[${trimmed}]` : trimmed)?.groups ?? {};
+  const withBrackets = isIPv6(trimmed) ? `[${trimmed}]` : trimmed;
+  const { bracketed, plain, port: digits } = PEER.exec(withBrackets)?.groups ?? {};
   const host = bracketed === undefined ? plain?.toLowerCase() : canonicalIPv6(bracketed);
   const port = Number(digits ?? DEFAULT_PORT);
   if (host === undefined || port < 1 || port > 65_535) {
@@ -40,7 +37,13 @@ export function parsePeer(text: unknown, option: string): Peer {
   if (host === "0.0.0.0" || host === "::")
     throw new TypeError(`${option}: other nodes cannot send to ${host}. Use this host's name or address.`);
   const name = isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
-  return { name, host, port, nodeId: createHash("sha256").update(name).digest().readUInt32BE() >>> 1 || 1 };
+  return { name, host, port, nodeId: nodeIdOf(name) };
+}
+
+/** The first 31 bits of the name's hash. No node may have the id 0. */
+function nodeIdOf(name: string): number {
+  const digest = createHash("sha256").update(name).digest();
+  return Math.max(1, digest.readUInt32BE() >>> 1);
 }
 
 function canonicalIPv6(address: string): string | undefined {
@@ -76,7 +79,8 @@ export function parsePeers(texts: unknown): readonly Peer[] {
     peers.set(peer.nodeId, peer);
   }
   const sorted = [...peers.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const [v4, v6] = [4, 6].map((family) => sorted.find(({ host }) => isIP(host) === family));
+  const v4 = sorted.find(({ host }) => isIP(host) === 4);
+  const v6 = sorted.find(({ host }) => isIP(host) === 6);
   if (v4 !== undefined && v6 !== undefined)
     throw new RangeError(
       `peers: ${v4.name} is IPv4, but ${v6.name} is IPv6. Use one family for all instances.`,

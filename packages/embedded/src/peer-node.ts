@@ -62,8 +62,11 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   const refuse = (error: Error) => Promise.reject(bindError(self, address, error));
   // This comes first, because the store marks a new directory as belonging to this address and port.
   await waitForPort(address, self.port, options.waitForPortMs, host.warn).catch(refuse);
-  const fail = (error: Error): void =>
-    void setImmediate(() => starting.then(({ stop }) => stop(error), ignore));
+  /** Runs `work` in a later turn, once the node has started. If it fails to start, `work` is dropped. */
+  const whenStarted = (work: (started: StartedNode) => void): void => {
+    setImmediate(() => starting.then(work, ignore));
+  };
+  const fail = (error: Error) => whenStarted(({ stop }) => stop(error));
   // The store is read before the ring starts, which would otherwise wait for it.
   const store = new StoreLink(host.store, options.store, (text) => host.warn(text, "ReplicaWarning"));
   await openStateDirectory(stateDirectory, self, store);
@@ -80,11 +83,12 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
     store,
     discovery,
     later: (work) =>
-      setImmediate(() => starting.then(({ node }) => store.stopped.aborted || work(node), ignore)),
+      whenStarted(({ node }) => {
+        if (!store.stopped.aborted) work(node);
+      }),
   });
-  const lockSettings = new Map(
-    options.leaseMs === undefined ? [] : [["lease_timeout", `${options.leaseMs}`]],
-  );
+  const lockSettings = new Map<string, string>();
+  if (options.leaseMs !== undefined) lockSettings.set("lease_timeout", String(options.leaseMs));
   const open = udpu({
     port: self.port,
     envelope: secretEnvelope(secret),
@@ -95,7 +99,7 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
     const opened = await open(input).catch(refuse);
     const unwatch = watchOwnAddress(self, address, fail);
     const close = opened.close.bind(opened);
-    // The ring has stopped by then. A successor that waits for the port must find the directory free.
+    // The store closes before the socket, because a successor that waits for the port must find the directory free.
     return Object.assign(opened, {
       close: async () => {
         unwatch();
@@ -140,11 +144,12 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
 function ignore(): void {}
 
 function bindError({ port }: Peer, address: string, cause: NodeJS.ErrnoException): Error {
-  const problem = {
+  const problems: Record<string, string> = {
     EADDRINUSE: `UDP port ${port} of ${address} is in use. Stop the program that has it, or give each instance on this host its own port, as in "host:${port + 1}".`,
     EADDRNOTAVAIL: `${address} is not an address of this host. Use the entry of peers that is.`,
     EACCES: `this user may not use UDP port ${port}. Choose one above 1023.`,
-  }[cause.code ?? ""];
+  };
+  const problem = cause.code === undefined ? undefined : problems[cause.code];
   if (problem === undefined) return cause;
   return Object.assign(new Error(`self: ${problem}`, { cause }), { code: cause.code });
 }

@@ -15,9 +15,11 @@ export function listProblems(
   { isQuorate, hasOpened }: { readonly isQuorate: boolean; readonly hasOpened: boolean },
 ): ReadonlyMap<string, Problem> {
   const problems = new Map<string, Problem>();
-  const add = (id: string, text: string, isQuiet = false) =>
+  const add = (id: string, text: string, { isQuiet = false } = {}) =>
     problems.set(id, { text: `peers: ${text}`, isQuiet });
-  const wanted = requested ?? (voters.length > 0 ? voters : option);
+  const current = voters.length > 0 ? voters : option;
+  const wanted = requested ?? current;
+  const isNewCluster = voters.length === 0 && statuses.every(({ term }) => term === null);
   const change = 'To change the voters, run "corosync-peers set" or call setPeers.';
   const other = statuses.find((status) => list(status.option) !== list(option));
   if (hasOpened && !wanted.includes(self))
@@ -30,18 +32,19 @@ export function listProblems(
       "option",
       `the option has (${list(option)}), but the voters are (${list(wanted)}). Update it. ${change}`,
     );
-  else if (other !== undefined && voters.length === 0 && statuses.every(({ term }) => term === null)) {
+  else if (other !== undefined && isNewCluster) {
     const lists = `this instance has (${list(option)}), but ${other.name} has (${list(other.option)})`;
     add("lists", `${lists}. Give the instances of a new cluster the same list.`);
   }
   const absent = wanted.filter((name) => !members.includes(name));
-  if (!isQuorate && absent.length > 0) add("absent", `waiting for ${list(absent)}.`, true);
-  const copies = statuses.filter(({ name, term }) => term !== null && voters.includes(name));
-  if (isQuorate && !isOpen && copies.length > 0 && 2 * copies.length <= voters.length)
+  if (!isQuorate && absent.length > 0) add("absent", `waiting for ${list(absent)}.`, { isQuiet: true });
+  const votersWithData = statuses.filter(({ name, term }) => term !== null && voters.includes(name));
+  const onlyMinorityHasData = votersWithData.length > 0 && votersWithData.length <= voters.length / 2;
+  if (isQuorate && !isOpen && onlyMinorityHasData)
     add(
       "lost",
       'most voters have lost their directories. To go on without them, run "corosync-peers recover".',
-      true,
+      { isQuiet: true },
     );
   return problems;
 }

@@ -25,7 +25,7 @@ export class PeersClient {
   async ask(request: PeersRequest, isDone = (_state: PeersState) => true): Promise<PeersState> {
     const bytes = stampRequest(writeJson(request, requestHeader.size), FORMATS);
     writeRequestHeader(bytes, 0);
-    for (; ; await this.sleep(POLL_MS)) {
+    for (;;) {
       this.signal?.throwIfAborted();
       try {
         const response = await ask(this.connection, bytes, "setPeers", this.signal);
@@ -34,6 +34,7 @@ export class PeersClient {
       } catch (error) {
         if ((error as CsError).code !== "CS_ERR_TRY_AGAIN") throw error;
       }
+      await this.sleep(POLL_MS);
     }
   }
 

@@ -25,7 +25,10 @@ export class Problems {
 
   /** Lists a problem that ends unless it is reported again within `forMs`. It warns only when the problem begins. */
   reportFor(forMs: number, id: string, text: string): void {
-    if (this.#timers.get(id)?.refresh() === undefined) {
+    const timer = this.#timers.get(id);
+    if (timer !== undefined) {
+      timer.refresh();
+    } else {
       this.#timers.set(id, setTimeout(() => this.#end(id), forMs).unref());
       this.warn(text);
     }

@@ -6,7 +6,8 @@ import type { PeersState } from "./peer-messages.ts";
 /** Writes the node list that a daemon would have from its corosync.conf, for the tools, votequorum and the locks. */
 export function publishNodeList(map: Icmap, peers: readonly Peer[], { self, voters }: PeersState): void {
   for (const key of [...map.keys(NODE_PREFIX)]) map.delete(key);
-  // An instance without a vote is listed only while it is in the ring, but may hold a lock for longer.
+  // Tells the lock service that unlisted nodes may hold locks: an instance without a vote is listed only while it is
+  // in the ring, but its lease may last longer.
   map.setNumber("nodelist.open", "u32", 1);
   for (const [position, { nodeId, name, host }] of peers.entries()) {
     if (name === self) map.setNumber("nodelist.local_node_pos", "u32", position);

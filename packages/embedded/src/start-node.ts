@@ -157,9 +157,11 @@ export async function startNode(
       ...systemPlatform(nodeId, options.ringIdDirectory, subsystemLogs(options.logger)),
       openRing: (ring) => openTotem({ ...ring, transport }),
       services: (builtIn) => loadServices(services, engines, builtIn, failed.signal),
-      listen: (service, handler) =>
-        transports.set(service, memoryTransport(handler, { service, ...(loop && { loop }) })).get(service)!
-          .server,
+      listen: (service, handler) => {
+        const memory = memoryTransport(handler, { service, ...(loop && { loop }) });
+        transports.set(service, memory);
+        return memory.server;
+      },
       stop,
       warn,
       ...platform,
@@ -174,7 +176,11 @@ export async function startNode(
     });
   }
   const open = (service: string) => transports.get(service)?.connect() ?? Promise.reject(notLoaded(service));
-  return { node, map, open, stop, leave: () => (stopping ??= node.leave()) };
+  const leave = () => {
+    stopping ??= node.leave();
+    return stopping;
+  };
+  return { node, map, open, stop, leave };
 }
 
 /** Warns when a defined service stops or has a new problem, because a program need not have a logger. */

@@ -218,16 +218,15 @@ class MemoryCluster implements TestCluster {
   async #settle(): Promise<void> {
     const runs = ({ incarnation }: Host) => incarnation?.hasStopped === false && incarnation.client.connected;
     const isSettled = (host: Host) => {
-      const { node, members } = host.incarnation!;
+      if (host.incarnation === null || !runs(host)) return true;
+      const { node, members } = host.incarnation;
       const reached = this.#hosts.filter((other) => runs(other) && other.partition === host.partition);
-      return (
-        !node.executive.synchronizing &&
-        members.length === reached.length &&
-        reached.every(({ nodeId }) => members.includes(nodeId)) &&
-        node.executive.quorum.quorate === 2 * reached.length > this.#hosts.length
-      );
+      const hasRing =
+        members.length === reached.length && reached.every(({ nodeId }) => members.includes(nodeId));
+      const isMajority = reached.length > this.#hosts.length / 2;
+      return hasRing && !node.executive.synchronizing && node.executive.quorum.quorate === isMajority;
     };
-    while (!this.#hosts.filter(runs).every(isSettled)) await delay(POLL_MS);
+    while (!this.#hosts.every(isSettled)) await delay(POLL_MS);
     // The events of the last change have yet to reach the clients.
     await delay(POLL_MS);
   }

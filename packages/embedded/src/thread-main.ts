@@ -9,7 +9,8 @@ import type { FromThread, LoggerMethod, ThreadData, ToThread } from "./thread-me
 /** The most log lines that wait for a busy program. Any more are dropped. */
 const QUEUED_LINES_MAX = 10_000;
 
-const program = parentPort!;
+if (parentPort === null) throw new Error("this module must run in a worker thread");
+const program = parentPort;
 const servers = new Map<string, PortServer>();
 const post = (message: FromThread) => program.postMessage(message);
 const warn = (text: string, name = "ClusterWarning") => post({ type: "warning", text, name });

@@ -6,6 +6,7 @@ import {
 } from "@corosync/cfg/internal";
 import { createCmapEngine } from "@corosync/cmap";
 import { ClientStatistics, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
+import { invariantViolated } from "@corosync/codec";
 import type { Configuration } from "@corosync/config";
 import { type CpgServiceEngine, createCpgEngine } from "@corosync/cpg";
 import type { Icmap } from "@corosync/icmap";
@@ -169,7 +170,8 @@ class RunningNode implements ClusterNode {
   }
 
   setMemberList(members: readonly Member[]): Promise<void> {
-    return this.#names!.setMemberList(members);
+    const names = this.#names ?? invariantViolated("the member list is set before the node has started");
+    return names.setMemberList(members);
   }
 
   #publishAddresses(nodeId: number): void {

@@ -8,8 +8,6 @@ import type { KnetCounters, Link, LinkCounters, Traffic, WorkTimes } from "@coro
 const NEVER_U32 = 0xffff_ffff;
 const NEVER_U64 = 2n ** 64n - 1n;
 
-type Reader = readonly [type: "u8" | "u32" | "u64", read: () => number];
-
 /** Shows the links of knet as `stats.knet.*` (spec knet 14). */
 export class KnetStatistics {
   readonly #statistics: StatisticsMap;
@@ -23,8 +21,8 @@ export class KnetStatistics {
     this.#core = core;
     for (const [name, statistic] of Object.entries(ofHandle(core.counters)))
       statistics.add(`stats.knet.handle.${name}`, statistic);
-    for (const [name, [type, read]] of Object.entries(linkToItself(core.counters)))
-      statistics.add(`stats.knet.node${self}.link0.${name}`, count(type, read));
+    for (const [name, statistic] of Object.entries(linkToItself(core.counters)))
+      statistics.add(`stats.knet.node${self}.link0.${name}`, statistic);
     statistics.onClear("knet", () => {
       core.counters.clear();
       for (const link of this.#links.values()) link.counters.clear();
@@ -45,15 +43,15 @@ export class KnetStatistics {
     }
     for (const [prefix, link] of links) {
       if (this.#links.get(prefix) === link) continue;
-      for (const [name, [type, read]] of Object.entries(ofLink(link, this.#core)))
-        this.#statistics.add(prefix + name, count(type, read));
+      for (const [name, statistic] of Object.entries(ofLink(link, this.#core)))
+        this.#statistics.add(prefix + name, statistic);
     }
     this.#links = links;
   }
 }
 
 /** The link of a node to itself, which is always up. */
-function linkToItself({ toSelf }: KnetCounters): Readonly<Record<string, Reader>> {
+function linkToItself({ toSelf }: KnetCounters): Readonly<Record<string, Statistic>> {
   const nothing = (): Traffic => ({ packets: 0, bytes: 0 });
   const none = { data: nothing(), ping: nothing(), pong: nothing(), pmtu: nothing() };
   return {
@@ -64,60 +62,62 @@ function linkToItself({ toSelf }: KnetCounters): Readonly<Record<string, Reader>
   };
 }
 
-const ALWAYS_UP: Readonly<Record<string, Reader>> = {
-  enabled: ["u8", () => 1],
-  connected: ["u8", () => 1],
-  mtu: ["u32", () => 65_535],
-  latency_min: ["u32", () => NEVER_U32],
-  latency_max: ["u32", () => 0],
-  latency_ave: ["u32", () => 0],
-  latency_samples: ["u32", () => 0],
-  ping_loss: ["u32", () => 0],
-  up_count: ["u32", () => 1],
-  down_count: ["u32", () => 0],
+const ALWAYS_UP: Readonly<Record<string, Statistic>> = {
+  enabled: count("u8", () => 1),
+  connected: count("u8", () => 1),
+  mtu: count("u32", () => 65_535),
+  latency_min: count("u32", () => NEVER_U32),
+  latency_max: count("u32", () => 0),
+  latency_ave: count("u32", () => 0),
+  latency_samples: count("u32", () => 0),
+  ping_loss: count("u32", () => 0),
+  up_count: count("u32", () => 1),
+  down_count: count("u32", () => 0),
 };
 
 /** These counters stay 0. A datagram that the kernel refuses is not retried and is not counted as a link error. */
-const NO_FAILURES: Readonly<Record<string, Reader>> = {
-  ...Object.fromEntries(
-    ["pmtu", "ping", "pong", "data"].flatMap((kind): [string, Reader][] => [
-      [`tx_${kind}_errors`, ["u32", () => 0]],
-      [`tx_${kind}_retries`, ["u32", () => 0]],
-    ]),
-  ),
-  tx_total_errors: ["u64", () => 0],
-  rx_total_retries: ["u64", () => 0],
+const NO_FAILURES: Readonly<Record<string, Statistic>> = {
+  tx_pmtu_errors: count("u32", () => 0),
+  tx_pmtu_retries: count("u32", () => 0),
+  tx_ping_errors: count("u32", () => 0),
+  tx_ping_retries: count("u32", () => 0),
+  tx_pong_errors: count("u32", () => 0),
+  tx_pong_retries: count("u32", () => 0),
+  tx_data_errors: count("u32", () => 0),
+  tx_data_retries: count("u32", () => 0),
+  tx_total_errors: count("u64", () => 0),
+  rx_total_retries: count("u64", () => 0),
 };
 
-function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Reader>> {
+function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Statistic>> {
   const { counters } = link;
   return {
-    enabled: ["u8", () => 1],
-    connected: ["u8", () => (link.connected ? 1 : 0)],
-    mtu: ["u32", () => core.linkMtuBytes(link)],
-    latency_min: ["u32", () => Math.min(counters.latencyMinUs, NEVER_U32)],
-    latency_max: ["u32", () => counters.latencyMaxUs],
-    latency_ave: ["u32", () => link.latencyUs],
-    latency_samples: ["u32", () => link.samples],
+    enabled: count("u8", () => 1),
+    connected: count("u8", () => (link.connected ? 1 : 0)),
+    mtu: count("u32", () => core.linkMtuBytes(link)),
+    latency_min: count("u32", () => Math.min(counters.latencyMinUs, NEVER_U32)),
+    latency_max: count("u32", () => counters.latencyMaxUs),
+    latency_ave: count("u32", () => link.latencyUs),
+    latency_samples: count("u32", () => link.samples),
     // In percent. C has no such key.
-    ping_loss: ["u32", () => link.lossPercent],
-    up_count: ["u32", () => counters.ups],
+    ping_loss: count("u32", () => link.lossPercent),
+    up_count: count("u32", () => counters.ups),
     // C also counts a link as going down when it is configured.
-    down_count: ["u32", () => counters.downs + 1],
+    down_count: count("u32", () => counters.downs + 1),
     ...traffic("tx", counters.tx),
     ...traffic("rx", counters.rx),
     ...NO_FAILURES,
   };
 }
 
-function traffic(direction: "tx" | "rx", kinds: LinkCounters["tx"]): Readonly<Record<string, Reader>> {
-  const readers: Record<string, Reader> = {};
+function traffic(direction: "tx" | "rx", kinds: LinkCounters["tx"]): Readonly<Record<string, Statistic>> {
+  const readers: Record<string, Statistic> = {};
   const total = (field: keyof Traffic) => () =>
     Object.values(kinds).reduce((sum, kind) => sum + kind[field], 0);
   for (const field of ["packets", "bytes"] as const) {
     for (const [name, kind] of Object.entries(kinds))
-      readers[`${direction}_${name}_${field}`] = ["u64", () => kind[field]];
-    readers[`${direction}_total_${field}`] = ["u64", total(field)];
+      readers[`${direction}_${name}_${field}`] = count("u64", () => kind[field]);
+    readers[`${direction}_total_${field}`] = count("u64", total(field));
   }
   return readers;
 }

@@ -54,10 +54,13 @@ export function ringStatus(
 export function workingLinks(ring: TotemDriver, self: number): Record<string, number[]> | null {
   const { transport } = ring;
   if (!isKnet(transport)) return null;
-  const numbers = (nodeId: number) =>
-    (transport.knet.core.hosts.get(nodeId)?.links ?? []).flatMap((link) =>
-      link?.connected && !link.isLossy ? link.number : [],
-    );
+  const numbers = (nodeId: number) => {
+    const links = transport.knet.core.hosts.get(nodeId)?.links ?? [];
+    return links
+      .filter((link) => link !== undefined)
+      .filter((link) => link.connected && !link.isLossy)
+      .map((link) => link.number);
+  };
   const others = ring.members.filter(({ nodeId }) => nodeId !== self);
   return Object.fromEntries(others.map(({ nodeId }) => [nodeId, numbers(nodeId)]));
 }
@@ -74,8 +77,10 @@ function linksTo(nodeId: number, ring: TotemDriver, self: number): readonly Node
   return Array.from(links, (link) => link ?? NO_LINK);
 }
 
+/** C's character for a link: `d` if it is disabled, `1` if it is enabled, and `3` if it is also connected. */
 function digit(link: NodeLinkStatus | undefined): string {
-  return link?.enabled ? String(1 + (link.connected ? 2 : 0)) : "d";
+  if (!link?.enabled) return "d";
+  return link.connected ? "3" : "1";
 }
 
 function addressesOf(nodeId: number, { members }: TotemDriver): readonly string[] {
@@ -129,7 +134,10 @@ export function nodeAddresses(
   );
   const isFixed = listed.length > 0 && listed.every(({ hostName }) => hostName === null);
   const texts = isFixed ? listed.map(({ address }) => address) : addressesOf(nodeId, ring);
-  const addresses = texts.flatMap((text) => parseIpAddress(text ?? "") ?? []);
+  const addresses = texts
+    .filter((text) => text !== null)
+    .map(parseIpAddress)
+    .filter((address) => address !== null);
   const family = addresses[0]?.family;
   if (family === undefined) return null;
   return { family, addresses: addresses.map(({ bytes }) => bytes) };

@@ -118,7 +118,9 @@ export class MemberNames {
       const name = member.names?.[link] ?? null;
       const current = known?.addresses[link] ?? null;
       if (name === null) return given;
-      return name === known?.names?.[link] ? (current ?? given) : (given ?? current);
+      const isSameName = name === known?.names?.[link];
+      if (isSameName) return current ?? given;
+      return given ?? current;
     });
     return { ...member, addresses };
   }
@@ -126,7 +128,8 @@ export class MemberNames {
   #check(): void {
     const { loop } = this.#platform;
     for (const name of this.#names) {
-      name.awaySinceMs = this.#isAway(name) ? (name.awaySinceMs ?? loop.now()) : null;
+      if (this.#isAway(name)) name.awaySinceMs ??= loop.now();
+      else name.awaySinceMs = null;
       if (name.awaySinceMs === null || this.#heardUnlisted) name.dueMs = Math.min(name.dueMs, loop.now());
     }
     this.#heardUnlisted = false;
@@ -147,17 +150,18 @@ export class MemberNames {
     const due = this.#names.filter((name) => name.awaySinceMs !== null && name.dueMs <= nowMs);
     for (const name of due.sort((a, b) => a.dueMs - b.dueMs)) {
       if (this.#pending.size >= LOOKUPS_MAX) return;
-      if (this.#pending.has(name) || (name.wasSlow && [...this.#pending].some((one) => one.wasSlow)))
-        continue;
+      const isSlowOneRunning = [...this.#pending].some((one) => one.wasSlow);
+      if (this.#pending.has(name) || (name.wasSlow && isSlowOneRunning)) continue;
       void this.#lookUp(name);
     }
   }
 
   async #lookUp(name: HostName): Promise<void> {
     const { loop } = this.#platform;
+    if (this.#platform.lookup === undefined) return;
     const startMs = loop.now();
     this.#pending.add(name);
-    name.answers = await this.#platform.lookup!(name.text).then(
+    name.answers = await this.#platform.lookup(name.text).then(
       (answers) => [...new Set(answers)],
       () => [],
     );
@@ -165,7 +169,8 @@ export class MemberNames {
     const nowMs = loop.now();
     const awayMs = nowMs - (name.awaySinceMs ?? nowMs);
     name.wasSlow = nowMs - startMs >= SLOW_LOOKUP_MS;
-    name.dueMs = nowMs + Math.min(Math.max(CHECK_MS / 2, awayMs / 4), INTERVAL_MAX_MS);
+    const intervalMs = Math.max(CHECK_MS / 2, awayMs / 4);
+    name.dueMs = nowMs + Math.min(intervalMs, INTERVAL_MAX_MS);
     if (this.#names.includes(name) && this.#isAway(name)) this.#takeAnswers(name, name.answers);
     this.#startLookups();
   }
@@ -182,8 +187,8 @@ export class MemberNames {
       const effect =
         current === null ? "The node is absent until it does" : `Its last address ${current} is kept`;
       this.#report(name, "unresolved", `does not resolve. ${effect}.`);
-    } else if (usable.length === 0) {
-      const advice = `Give it an ${familyOf(own!)} address.`;
+    } else if (own !== null && usable.length === 0) {
+      const advice = `Give it an ${familyOf(own)} address.`;
       this.#report(
         name,
         "family",
@@ -194,9 +199,9 @@ export class MemberNames {
       this.#report(name, "several", `resolves to several addresses (${usable.join(", ")}). ${advice}`);
     } else if (free.length === 0) this.#reportConflict(name, usable[0]!);
     else name.reported.clear();
-    const address = [this.#unlistedAddress, current, ...free].find(
-      (one) => one !== null && free.includes(one),
-    );
+    // Of several addresses, one that packets have come from is best, and then the one in use.
+    const byPreference = [this.#unlistedAddress, current, ...free];
+    const address = byPreference.find((one) => one !== null && free.includes(one));
     if (!address || address === current) return;
     const before = current === null ? "" : ` instead of ${current}`;
     this.#platform.log(
@@ -236,11 +241,14 @@ export class MemberNames {
   }
 
   #reportConflict(name: HostName, address: string): void {
-    const { nodeId, names } = this.#holderOf(address, name)!;
+    const member = this.#holderOf(address, name);
+    if (member === undefined) return;
+    const { nodeId, names } = member;
     const other = this.#nameOf(nodeId, name.link);
     if (other !== undefined && name.conflicts === 1) other.dueMs = 0;
     if (name.conflicts < CONFLICTS_BEFORE_WARNING) return;
-    const holder = `${nodeId === this.#self ? "this node" : `node ${nodeId}`} (${names?.[name.link] ?? address})`;
+    const who = nodeId === this.#self ? "this node" : `node ${nodeId}`;
+    const holder = `${who} (${names?.[name.link] ?? address})`;
     const advice = "Correct the name, or give each node its own address or port.";
     this.#report(name, "conflict", `resolves to ${address}, where ${holder} has the same port. ${advice}`);
     other?.reported.add("conflict");

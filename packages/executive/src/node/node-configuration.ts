@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import type { Configuration } from "@corosync/config";
 import { inlineKey, ringMembers } from "@corosync/config/internal";
 import type { CpgBehaviour } from "@corosync/cpg/internal";
@@ -47,14 +48,15 @@ export function nodeConfiguration(
 ): NodeConfiguration & { readonly file: Configuration } {
   const suite = readSuite(file, readKeyFile, warn);
   const format = file.transport === "knet" ? "knet" : "corosync2";
+  // With udp and udpu, encryption cannot be turned on later, so an unencrypted ring needs no envelope.
+  const needsEnvelope = suite.key !== null || format === "knet";
   return {
     nodeId: file.nodeId,
     members: ringMembers(file),
     discoverMembers: !file.membersListed,
     totem: file.totem,
     map: nodeMap(file.cmap),
-    // With udp and udpu, encryption cannot be turned on later, so an unencrypted ring needs no envelope.
-    ...((suite.key !== null || format === "knet") && { crypto: { ...suite, format } }),
+    ...(needsEnvelope && { crypto: { ...suite, format } }),
     file,
   };
 }
@@ -67,7 +69,11 @@ export function readSuite(
 ): CryptoSuite {
   const suite = (key: Authkey | null) => ({ cipher, hash, key });
   if (keySource.from === "none") return suite(null);
-  if (keySource.from === "configuration") return suite(authkeyFromConfig(inlineKey(cmap)!));
+  if (keySource.from === "configuration") {
+    const bytes =
+      inlineKey(cmap) ?? invariantViolated("the key is said to be in totem.key, which is not set");
+    return suite(authkeyFromConfig(bytes));
+  }
   const { key, warning } = readKeyFile(keySource.path, system.stateDirectory);
   if (warning !== null) warn(warning);
   return suite(key);

@@ -16,7 +16,9 @@ export function nodeMap(configuration: ReadonlyConfigMap): Icmap {
 export function sectionKeys(map: Icmap, prefix: string, change: IcmapChange): ConfigMap {
   const keys = new ConfigMap();
   for (const key of map.keys(prefix)) {
-    if (change.event !== "delete" || change.key !== key) keys.set(key, map.get(key)!);
+    const value = map.get(key);
+    const isBeingDeleted = change.event === "delete" && change.key === key;
+    if (value !== undefined && !isBeingDeleted) keys.set(key, value);
   }
   return keys;
 }

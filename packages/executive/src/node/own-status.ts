@@ -7,6 +7,8 @@ import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
 
 const RINGS_MAX = 24;
+/** The lists of a status that are cut when it is too long. */
+const SHORTENED_LISTS = ["rings", "links", "clients", "refusals"] as const;
 // biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
 export const parseTime = Date.parse;
 
@@ -31,14 +33,7 @@ export function ownStatus(
   const now = parseTime(time);
   const { totem, transport } = ring;
   const knet = isKnet(transport) ? transport.knet.core : null;
-  const values = new Map<string, string | number>();
-  const prefixes = [...STATUS_KEYS.nodePrefixes, ...STATUS_KEYS.otherPrefixes, "stats.knet.node"];
-  const listed = prefixes.flatMap((prefix) => [...map.keys(prefix), ...keysOf(statistics, prefix)]);
-  for (const key of [...STATUS_KEYS.single, ...listed]) {
-    const found = map.get(key) ?? statistics.get(key);
-    const value = found && plainValue(found);
-    if (value !== undefined) values.set(key, typeof value === "number" ? value : `${value}`);
-  }
+  const values = statusValues(map, statistics);
   const status = statusFromMaps(nodeId, values, now);
   // A node inside a program has no such key.
   if (!values.has("totem.transport") && knet === null) status.transport = "udpu";
@@ -47,9 +42,9 @@ export function ownStatus(
     node.addresses = (member?.addresses ?? []).flatMap((used, link) => {
       const configured = node.addresses.find((one) => one.link === link)?.configured ?? used;
       const linkPort = knet ? file?.links.find((one) => one.linkNumber === link)?.port : undefined;
-      return configured === null
-        ? []
-        : { link, configured, used, port: member?.port ?? linkPort ?? transport.port ?? null };
+      if (configured === null) return [];
+      const port = member?.port ?? linkPort ?? transport.port ?? null;
+      return [{ link, configured, used, port }];
     });
   }
   for (const one of status.links) {
@@ -58,15 +53,33 @@ export function ownStatus(
     one.isInUse = host?.active.some(({ number }) => number === one.link) === true;
     one.failuresAgoMs = host?.links[one.link]?.failuresMs.map((atMs) => Math.round(nowMs - atMs)) ?? [];
   }
-  const rings = keysOf(statistics, "stats.membership.").slice(-RINGS_MAX);
+  const rings = keysOf(statistics, "stats.membership.")
+    .slice(-RINGS_MAX)
+    .map((key) => statistics.get(key))
+    .filter((value) => value !== undefined)
+    .map((value) => JSON.parse(String(plainValue(value))));
   return {
     ...status,
-    rings: rings.map((key) => ringChange(JSON.parse(`${plainValue(statistics.get(key)!)}`), now)),
+    rings: rings.map((record) => ringChange(record, now)),
     excluded: Object.fromEntries(totem.excluded),
     refusals: [...ring.refusals, ...(knet?.refusals ?? [])].map(({ peer, reason, atMs }) => {
       return { from: peer, reason, agoMs: Math.round(nowMs - atMs) };
     }),
   };
+}
+
+/** Reads the keys of both maps from which a status is made. */
+function statusValues(map: Icmap, statistics: StatisticsMap): Map<string, string | number> {
+  const values = new Map<string, string | number>();
+  const prefixes = [...STATUS_KEYS.nodePrefixes, ...STATUS_KEYS.otherPrefixes, "stats.knet.node"];
+  const listed = prefixes.flatMap((prefix) => [...map.keys(prefix), ...keysOf(statistics, prefix)]);
+  for (const key of [...STATUS_KEYS.single, ...listed]) {
+    const found = map.get(key) ?? statistics.get(key);
+    if (found === undefined) continue;
+    const value = plainValue(found);
+    values.set(key, typeof value === "number" ? value : String(value));
+  }
+  return values;
 }
 
 function ringChange({ time, reason }: { time: string; reason: MembershipReason }, now: number) {
@@ -84,12 +97,12 @@ export function encodeStatus(status: NodeStatus, bytesMax: number): Uint8Array {
   const escaped = (one: string) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;
   const json = JSON.stringify(status).replace(/[^ -~]/g, escaped);
   if (json.length <= bytesMax) return new TextEncoder().encode(json);
-  const [longest] = (["rings", "links", "clients", "refusals"] as const).toSorted(
-    (a, b) => JSON.stringify(status[b] ?? []).length - JSON.stringify(status[a] ?? []).length,
-  );
-  const list = status[longest!] ?? [];
+  const bytesOf = (name: keyof NodeStatus) => JSON.stringify(status[name] ?? []).length;
+  const longest = SHORTENED_LISTS.reduce((most, name) => (bytesOf(name) > bytesOf(most) ? name : most));
+  const list = status[longest] ?? [];
   if (list.length === 0) return new TextEncoder().encode("null");
-  return encodeStatus({ ...status, [longest!]: list.slice(Math.ceil(list.length / 2)) }, bytesMax);
+  const secondHalf = list.slice(Math.ceil(list.length / 2));
+  return encodeStatus({ ...status, [longest]: secondHalf }, bytesMax);
 }
 
 /** Returns the keys of the stats map that have a prefix. */

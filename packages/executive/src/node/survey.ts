@@ -37,7 +37,7 @@ export interface SurveyedNode {
 
 interface Peer {
   /** The first and the last report, as far as they have arrived. */
-  readonly reports: (Uint8Array | null)[];
+  readonly reports: Record<"first" | "last", Uint8Array | null>;
   readonly fetches: BlobFetch[];
   /** The times of the unanswered echoes, by their number. */
   readonly sentMs: Map<number, number>;
@@ -76,7 +76,7 @@ export class Surveyor {
     const peers = new Map<number, Peer>();
     for (const nodeId of host.peers())
       peers.set(nodeId, {
-        reports: [null, null],
+        reports: { first: null, last: null },
         fetches: [],
         sentMs: new Map(),
         echoes: 0,
@@ -88,14 +88,14 @@ export class Surveyor {
       const nodes = new Map<number, SurveyedNode>();
       nodes.set(host.nodeId, { first, last, echoes: 0, roundTripsMs: [] });
       for (const [nodeId, { reports, echoes, roundTripsMs }] of peers)
-        nodes.set(nodeId, { first: reports[0]!, last: reports[1]!, echoes, roundTripsMs });
+        nodes.set(nodeId, { ...reports, echoes, roundTripsMs });
       done(nodes);
     };
     const firstEcho = host.loop.random(2 ** 32 - ECHO_COUNT);
-    this.#fetchReports(peers, 0);
+    this.#fetchReports(peers, "first");
     host.report((first) =>
       this.#echo(peers, firstEcho, ECHO_COUNT, () => {
-        this.#fetchReports(peers, 1);
+        this.#fetchReports(peers, "last");
         host.report((last) =>
           this.#awaitReports(peers, host.loop.now() + LAST_REPORTS_MS, () => finish(first, last)),
         );
@@ -109,12 +109,13 @@ export class Surveyor {
     this.#end();
   }
 
-  #fetchReports(peers: ReadonlyMap<number, Peer>, round: number): void {
+  #fetchReports(peers: ReadonlyMap<number, Peer>, round: keyof Peer["reports"]): void {
     for (const [nodeId, { fetches, reports }] of peers) {
       fetches.at(-1)?.cancel();
-      fetches[round] = this.#host.channel.fetch(nodeId, "report", (report) => {
+      const fetch = this.#host.channel.fetch(nodeId, "report", (report) => {
         reports[round] = report;
       });
+      fetches.push(fetch);
     }
   }
 
@@ -144,7 +145,7 @@ export class Surveyor {
   }
 
   #awaitReports(peers: ReadonlyMap<number, Peer>, endMs: number, done: () => void): void {
-    const isAwaited = (peer: Peer) => hasAnswered(peer) && peer.reports[1] === null;
+    const isAwaited = (peer: Peer) => hasAnswered(peer) && peer.reports.last === null;
     if (this.#host.loop.now() >= endMs || ![...peers.values()].some(isAwaited)) done();
     else this.#after(ECHO_INTERVAL_MS, () => this.#awaitReports(peers, endMs, done));
   }

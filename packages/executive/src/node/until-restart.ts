@@ -44,9 +44,12 @@ export class UntilRestart {
     if (started.totem.blockUnlistedIps !== next.totem.blockUnlistedIps) keys.push("totem.block_unlisted_ips");
     if (started.cmap.string("quorum.provider") === "corosync_votequorum") {
       const changed = (key: string) => voteOption(started, key) !== voteOption(next, key);
-      const moreVotes = givesMoreVotes(next);
-      const comesBack = this.#hadMoreVotes && !moreVotes && voteOption(next, LAST_MAN_STANDING) !== undefined;
-      keys.push(...VOTEQUORUM_KEYS.filter((key) => changed(key) || (key === LAST_MAN_STANDING && comesBack)));
+      // Extra votes have turned last_man_standing off. Without them, a restart would turn it on again.
+      const hasLostMoreVotes = this.#hadMoreVotes && !givesMoreVotes(next);
+      const wouldBeReenabled = hasLostMoreVotes && voteOption(next, LAST_MAN_STANDING) !== undefined;
+      for (const key of VOTEQUORUM_KEYS) {
+        if (changed(key) || (key === LAST_MAN_STANDING && wouldBeReenabled)) keys.push(key);
+      }
     }
     if (watchdog(started) !== watchdog(next)) keys.push(WATCHDOG_DEVICE);
     if (loaded(started) !== loaded(next)) keys.push("service");

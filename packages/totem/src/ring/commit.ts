@@ -98,9 +98,13 @@ function fillEntry(core: RingCore, token: CommitToken): void {
   token.entries[token.memberIndex] = own;
   const sameOldRing = token.entries
     .slice(0, token.memberIndex + 1)
-    .filter((e) => sameRing(e.ringId, own.ringId));
+    .filter((entry) => sameRing(entry.ringId, own.ringId));
   let highest = own.aru;
-  for (const entry of sameOldRing) if (sequenceLessThan(highest, entry.aru)) highest = entry.aru;
-  for (const entry of sameOldRing) if (sequenceLessThan(entry.aru, highest)) entry.received = false;
+  for (const entry of sameOldRing) {
+    if (sequenceLessThan(highest, entry.aru)) highest = entry.aru;
+  }
+  for (const entry of sameOldRing) {
+    if (sequenceLessThan(entry.aru, highest)) entry.received = false;
+  }
   token.memberIndex++;
 }

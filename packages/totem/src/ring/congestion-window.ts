@@ -1,4 +1,4 @@
-/** The window at first, with a failure timeout: one packet of knet. */
+/** The window with which a slow start begins. It is the size of knet's largest packet. */
 const INITIAL_BYTES = 65_536;
 const LEAST_BYTES = 4096;
 /** The part of the timeout by which packets may prolong a rotation, in the network's queues and in the members. */
@@ -13,8 +13,9 @@ const QUEUE_PART = 1 / 4;
  */
 export class CongestionWindow {
   #bytes = 0;
-  /** The bytes of the last visit, and when the window was last used up or reduced. */
+  /** The bytes of the last visit. */
   #sentBytes = 0;
+  /** When the window was last used up or reduced. */
   #usedMs = Number.NEGATIVE_INFINITY;
   /** The time of a rotation that a smaller window would not shorten. */
   #baseMs = 0;
@@ -32,7 +33,7 @@ export class CongestionWindow {
     if (this.#isUsed) this.#usedMs = nowMs;
   }
 
-  /** Packets are not always full, so half counts. */
+  /** Whether the last visit used the window up. Half of it is enough for that, because packets are not always full. */
   get #isUsed(): boolean {
     return 2 * this.#sentBytes >= this.#bytes;
   }
@@ -42,12 +43,12 @@ export class CongestionWindow {
     const limitMs = QUEUE_PART * timeoutMs;
     // A part of a rotation can show only that rotations have become longer.
     const rotationMs = isWhole ? waitedMs : Math.max(waitedMs, this.#baseMs);
-    if (this.#sentBytes <= LEAST_BYTES || rotationMs < this.#baseMs)
-      this.#baseMs = Math.min(rotationMs, timeoutMs / 2);
+    const wasUnloaded = this.#sentBytes <= LEAST_BYTES;
+    if (wasUnloaded || rotationMs < this.#baseMs) this.#baseMs = Math.min(rotationMs, timeoutMs / 2);
     const queueMs = rotationMs - this.#baseMs;
     if (queueMs > limitMs) {
       // Backlogs grow while a rotation lasts, so even a node that has sent little would prolong the next one.
-      this.#bytes = Math.max(LEAST_BYTES, this.#sentBytes >> 1);
+      this.#bytes = Math.max(LEAST_BYTES, Math.floor(this.#sentBytes / 2));
       this.#usedMs = nowMs;
     } else if (2 * queueMs < limitMs && this.#isUsed) this.#bytes *= 2;
   }

@@ -33,7 +33,7 @@ export interface RingCounters {
   continuous_sendmsg_failures: number;
   /** 1 when this node cannot form a ring and a local fault is the likely cause. */
   firewall_enabled_or_nic_failure: number;
-  /** Milliseconds, as of the last measurement. That also computes the next three means, over up to 100 tokens. */
+  /** In milliseconds. This and the three means below, which cover up to 100 tokens, are updated periodically. */
   time_since_token_last_received: number;
   /** Mean milliseconds from token to token. */
   mtt_rx_token: number;
@@ -82,19 +82,21 @@ export function newRingCounters(): RingCounters {
 
 /** The number of tokens from which the means are computed (spec totem section 18). */
 const TOKENS = 100;
+/** The work time of a token that this node has held instead of forwarding it. */
+const NOT_FORWARDED = -1;
 
 /** Records the timing and backlog of the latest token visits, from which the means are computed. */
 export class TokenTimes {
   readonly #receivedMs = new Float64Array(TOKENS);
-  /** Negative for a token that was held. */
-  readonly #heldForMs = new Float64Array(TOKENS);
+  /** The time from receiving each token to forwarding it, or `NOT_FORWARDED`. */
+  readonly #workMs = new Float64Array(TOKENS);
   readonly #backlog = new Uint32Array(TOKENS);
   #count = 0;
 
   received(nowMs: number, backlogPackets: number): void {
     const slot = this.#count % TOKENS;
     this.#receivedMs[slot] = nowMs;
-    this.#heldForMs[slot] = -1;
+    this.#workMs[slot] = NOT_FORWARDED;
     this.#backlog[slot] = backlogPackets;
     this.#count++;
   }
@@ -102,7 +104,7 @@ export class TokenTimes {
   /** Records that the latest token was forwarded. */
   sent(nowMs: number): void {
     const slot = (this.#count - 1) % TOKENS;
-    this.#heldForMs[slot] = nowMs - this.#receivedMs[slot]!;
+    this.#workMs[slot] = nowMs - this.#receivedMs[slot]!;
   }
 
   clear(): void {
@@ -121,8 +123,8 @@ export class TokenTimes {
     for (let i = first; i < count; i++) {
       const slot = i % TOKENS;
       backlog += this.#backlog[slot]!;
-      if (this.#heldForMs[slot]! < 0) continue;
-      workload += this.#heldForMs[slot]!;
+      if (this.#workMs[slot] === NOT_FORWARDED) continue;
+      workload += this.#workMs[slot]!;
       passed++;
     }
     const gaps = count - first - 1;

@@ -1,5 +1,5 @@
 import { ByteSpan, invariantViolated } from "@corosync/codec";
-import { NODE_ID_AT } from "../wire/header.ts";
+import { ENCAPSULATED_AT, NODE_ID_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast, mcastFault } from "../wire/mcast.ts";
 import { isRingIdAt, readRingId, sameRing } from "../wire/ring-id-field.ts";
 import { foreignTraffic } from "./gather.ts";
@@ -25,7 +25,7 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
     return null;
   }
   const seq = view.getUint32(offset + Mcast.seqAt, true);
-  if (view.getInt8(offset + 4) === Encapsulated.recovery) {
+  if (view.getInt8(offset + ENCAPSULATED_AT) === Encapsulated.recovery) {
     return core.state === "recovery" ? receiveRecovered(core, seq, packet) : null;
   }
   // Drop a mcast of a ring that is still forming. It is retransmitted once the ring is installed (spec totem Q9).

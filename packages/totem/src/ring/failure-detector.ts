@@ -39,7 +39,9 @@ const ALONE_PART = 0.95;
 /** The part of the failure timeout for which a silent node must have been probed while this process was running. */
 const PROBED_PART = 1 / 3;
 
+/** The time of something that is not due, and of something that has not happened yet. Both compare as times do. */
 const NEVER = Number.POSITIVE_INFINITY;
+const LONG_AGO = Number.NEGATIVE_INFINITY;
 
 /** Evidence that a daemon has ended: its host answers "port unreachable", or a new daemon has replaced it. */
 export type Evidence = "refused" | "restarted";
@@ -75,20 +77,20 @@ class NodeRecord {
   isProbedFirst = false;
   /** When this node sent the last packet that the other is known to have received. */
   confirmedMs: number;
-  probedMs = -NEVER;
+  probedMs = LONG_AGO;
   /** How long the last answer took. */
   rttMs = 0;
   /** When the first probe since the last answer was sent. */
   unansweredSinceMs = NEVER;
   evidence: Evidence | null = null;
-  evidenceMs = -NEVER;
+  evidenceMs = LONG_AGO;
   /** The failure timeout that the node has declared: 0 for none, null if it has not said. */
   timeoutMs: number | null = null;
   /** Whether the node has yet to confirm this node's failure timeout. */
   needsTimeout = false;
   /** The nodes that it last reported as unresponsive, and when. */
   report: ReadonlyMap<number, number> = new Map();
-  reportMs = -NEVER;
+  reportMs = LONG_AGO;
 
   /** @param heardMs when a packet from the node last arrived */
   constructor(
@@ -109,16 +111,16 @@ export class FailureDetector {
   readonly #records = new Map<number, NodeRecord>();
   #watched: readonly NodeRecord[] = [];
   /** The last rotation of the token. It is applied to the records lazily, so that a visit costs the same in any ring. */
-  #rotationStartMs = -NEVER;
-  #rotationEndMs = -NEVER;
+  #rotationStartMs = LONG_AGO;
+  #rotationEndMs = LONG_AGO;
   #isRotationApplied = true;
   #overdueMs = NEVER;
   /** How late the token must be to be overdue, and how long a node is probed. Both grow with a rotation's time. */
   #graceMs = OVERDUE_MIN_MS;
   #verifyMs = VERIFY_MIN_MS;
   /** Until when a node may take the token for held, and so have no reason to send anything. */
-  #idleUntilMs = -NEVER;
-  #lastIdleUntilMs = -NEVER;
+  #idleUntilMs = LONG_AGO;
+  #lastIdleUntilMs = LONG_AGO;
   #announcesSinceMs = NEVER;
   #pollMs = NEVER;
   /** Whether an overdue token makes this node probe all others. It lasts until the token returns. */
@@ -190,8 +192,12 @@ export class FailureDetector {
 
   /** The failure timeouts of the watched nodes by id, or null while some have yet to declare theirs. */
   get declaredTimeouts(): ReadonlyMap<number, number> | null {
-    if (this.#watched.some(({ timeoutMs }) => timeoutMs === null)) return null;
-    return new Map(this.#watched.map(({ nodeId, timeoutMs }) => [nodeId, timeoutMs!]));
+    const declared = new Map<number, number>();
+    for (const { nodeId, timeoutMs } of this.#watched) {
+      if (timeoutMs === null) return null;
+      declared.set(nodeId, timeoutMs);
+    }
+    return declared;
   }
 
   // ---- the token
@@ -316,14 +322,18 @@ export class FailureDetector {
     const lost = this.#lostMajority(nowMs);
     if (lost.length > 0) return lost;
     const { suspects, dissenters } = this.#verdict(nowMs);
-    return dissenters.length > 0 ? [] : suspects.map((record) => this.#failureOf(record, nowMs)!);
+    if (dissenters.length > 0) return [];
+    return suspects.map((record) => this.#failureOf(record, nowMs)).filter((failure) => failure !== null);
   }
 
   /** Returns the members, and the candidates of ours, that have not answered this node for the failure timeout. */
   unanswering(nowMs: number): readonly number[] {
     return this.#watched
       .filter((record) => record.isMember || record.answersProbes)
-      .filter((record) => nowMs - record.unansweredSinceMs >= (this.#timeoutOf(record) || NEVER))
+      .filter((record) => {
+        const timeoutMs = this.#timeoutOf(record);
+        return timeoutMs > 0 && nowMs - record.unansweredSinceMs >= timeoutMs;
+      })
       .map(({ nodeId }) => nodeId);
   }
 
@@ -333,7 +343,7 @@ export class FailureDetector {
     const dissenters = this.#watched.filter(
       (witness) =>
         // A node of unknown kind is one of ours if it has sent a probe or an answer.
-        (witness.answersProbes ?? witness.reportMs > -NEVER) &&
+        (witness.answersProbes ?? witness.reportMs > LONG_AGO) &&
         !suspects.includes(witness) &&
         !suspects.every((suspect) => this.#agrees(witness, suspect, nowMs)),
     );
@@ -374,8 +384,12 @@ export class FailureDetector {
     const { timeoutMs } = this;
     const leastMs = this.#leastIntervalMs;
     const backOffMs = Math.max(leastMs, rttMs, (probedMs - sinceMs) / 2);
-    const mostMs =
-      Math.min(Math.max(leastMs, timeoutMs / 20, rttMs / 2), timeoutMs / 8) || PROBE_INTERVAL_MAX_MS;
+    let mostMs = PROBE_INTERVAL_MAX_MS;
+    if (timeoutMs > 0) {
+      // Twenty probes per timeout are wanted. A large ring or a long line may reduce them to eight.
+      const wantedMs = Math.max(leastMs, timeoutMs / 20, rttMs / 2);
+      mostMs = Math.min(wantedMs, timeoutMs / 8);
+    }
     // Half a poll is allowed for, so that an interval is not rounded up to the next one.
     return nowMs - probedMs + POLL_MS / 2 >= Math.min(backOffMs, mostMs);
   }
@@ -397,7 +411,7 @@ export class FailureDetector {
 
   #isUnresponsive(record: NodeRecord, nowMs: number): boolean {
     // The probes of a node that hears nobody become rarer, so the longer it has been heard, the longer it is waited for.
-    // What was heard just before a restart showed came from the new daemon.
+    // That does not apply after a restart: the last packets then came from the new daemon, not from the suspect.
     const hasRestarted = this.evidenceAgainst(record.nodeId) === "restarted";
     const heardForMs = hasRestarted ? 0 : record.heardMs - record.unansweredSinceMs;
     return nowMs - this.#quietSinceMs(record) >= Math.max(this.#verifyMs, 3 * heardForMs);
@@ -426,7 +440,7 @@ export class FailureDetector {
   #agrees({ report, reportMs }: NodeRecord, suspect: NodeRecord, nowMs: number): boolean {
     const silentMs = report.get(suspect.nodeId);
     if (silentMs === undefined || reportMs < suspect.unansweredSinceMs) return false;
-    return this.#failureOf(suspect, nowMs)!.kind !== "silent" || silentMs >= this.#timeoutOf(suspect);
+    return this.#failureOf(suspect, nowMs)?.kind !== "silent" || silentMs >= this.#timeoutOf(suspect);
   }
 
   /**
@@ -443,7 +457,8 @@ export class FailureDetector {
           nowMs - record.confirmedMs >= part * timeoutMs &&
           (nowMs - record.unansweredSinceMs >= PROBED_PART * timeoutMs || !this.#watched.includes(record)),
       );
-      return 2 * lost.length > members.length + 1 ? lost : [];
+      const ringSize = members.length + 1;
+      return lost.length > ringSize / 2 ? lost : [];
     };
     const lost = lostFor(LEASE_PART).filter((record) => this.#watched.includes(record));
     const failed = lost.length === 0 && lostFor(ALONE_PART).length > 0 ? this.#watched : lost;

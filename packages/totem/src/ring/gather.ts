@@ -49,7 +49,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   deadlines.cancel(Timer.merge);
   gather.consensus.clear();
   gather.consensus.add(core.nodeId);
-  core.log("debug", `entering GATHER state from ${reason[0]}(${reason[1]}).`);
+  core.log("debug", `entering GATHER state from ${reason.number}(${reason.text}).`);
   core.becomeGather();
   core.counters.gather_entered++;
   if (reason === GatherReason.consensusTimeoutExpired) core.counters.continuous_gather++;
@@ -276,7 +276,8 @@ function takeBack(core: RingCore, { systemFrom, ringSequence, failed, leave }: J
     return;
   // The excluding join may have overtaken this one.
   const isRecent = core.nowMs - excluded.atMs < core.config.joinMs;
-  if (ringSequence < excluded.ringSequence + (isRecent ? 1 : 0)) return;
+  if (ringSequence < excluded.ringSequence) return;
+  if (ringSequence === excluded.ringSequence && isRecent) return;
   gather.takenBack.add(systemFrom);
   gather.excluders.delete(systemFrom);
   gather.failed = without(gather.failed, [systemFrom]);
@@ -287,9 +288,11 @@ function takeBack(core: RingCore, { systemFrom, ringSequence, failed, leave }: J
 function processJoin(core: RingCore, join: Join): void {
   const { gather } = core;
   const { processors, failed, systemFrom, leave } = join;
-  if (leave && failed.length > 0) {
-    core.log("debug", `Received LEAVE message from ${failed[failed.length - 1]}`);
-    gather.leavers.add(failed[failed.length - 1]!);
+  // A leaving node puts itself at the end of its failed list.
+  const leaver = leave ? failed.at(-1) : undefined;
+  if (leaver !== undefined) {
+    core.log("debug", `Received LEAVE message from ${leaver}`);
+    gather.leavers.add(leaver);
   }
   const before = core.state;
   let news = false;

@@ -60,13 +60,9 @@ export function probeTimerExpired(core: RingCore): void {
       if (isRepeat) core.environment.checkLinks?.(nodeId);
       core.environment.sendToken(nodeId, bytes, bytes.length);
       // A C representative ignores the probe, and may be holding the token.
-      if (
-        !isRepeat &&
-        probe.tokenOverdue &&
-        nodeId === core.ringId.representative &&
-        !isOurNode(core, nodeId)
-      )
-        sendHoldCancel(core);
+      const isRepresentative = nodeId === core.ringId.representative;
+      const mayHoldToken = isRepresentative && !isOurNode(core, nodeId);
+      if (mayHoldToken && probe.tokenOverdue && !isRepeat) sendHoldCancel(core);
     }
   }
   core.armProbe();
@@ -160,7 +156,9 @@ export function logFailureTimeout(core: RingCore): void {
   const { detector, config } = core;
   const declared = detector.declaredTimeouts;
   if (declared === null || config.failureTimeoutMs === 0) return;
-  const deciding = [...declared].filter(([, ms]) => ms === detector.timeoutMs).map(([id]) => `node ${id}`);
+  const deciding = [...declared.keys()]
+    .filter((id) => declared.get(id) === detector.timeoutMs)
+    .map((id) => `node ${id}`);
   let text = "";
   if (detector.timeoutMs === 0)
     text = `failure_timeout has no effect, because it is not set on ${deciding.join(", ")}. A silent node is excluded after token and consensus, in ${config.tokenTimeoutMs + config.consensusMs} ms.`;

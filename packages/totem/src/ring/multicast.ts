@@ -10,7 +10,8 @@ export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: numbe
   const window = core.congestion.open(core.detector.timeoutMs > 0, core.silenceLimitMs, core.nowMs);
   // A message of a synchronization should not be split, because the rest of it may be left in its queue.
   const limitBytes = core.waitingTransAck ? core.netMtuBytes : Math.min(window, core.netMtuBytes);
-  const allowed = Math.min(room, Math.floor(window / limitBytes) || 1);
+  const windowPackets = Math.max(1, Math.floor(window / limitBytes));
+  const allowed = Math.min(room, windowPackets);
   if (allowed === 0 || !store.ensure((tokenSeq + allowed) >>> 0)) return 0;
   const { batch, upper, messages, nodeId, ringId } = core;
   const { slab, view } = store;

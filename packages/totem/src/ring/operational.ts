@@ -1,3 +1,4 @@
+import { ENCAPSULATED_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast } from "../wire/mcast.ts";
 import { encodeMergeDetect } from "../wire/merge-detect.ts";
 import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
@@ -54,6 +55,7 @@ export function enterOperational(core: RingCore): void {
   messages.highSeqReceived = recoveredHigh;
   recoveryBecomesRegular(core);
   core.rotation.lastAru = messages.origin;
+  // A new ring counts as busy from this moment, whatever the traffic was before.
   core.hold.noteActivity(Number.POSITIVE_INFINITY);
   core.rotation.installedTokenSeq = core.rotation.tokenSeq;
   core.rotation.installedMs = core.nowMs;
@@ -83,7 +85,7 @@ function takeRecoveredMessages(core: RingCore): void {
     const seq = (origin + i) >>> 0;
     if (!recovery.locate(seq)) continue;
     const { bytes, view, offset, length } = recovery.packet;
-    if (view.getInt8(offset + 4) !== Encapsulated.recovery) continue;
+    if (view.getInt8(offset + ENCAPSULATED_AT) !== Encapsulated.recovery) continue;
     const inner = offset + Mcast.payloadAt;
     const innerLength = length - Mcast.payloadAt;
     // The malformed packet was reported when it arrived.

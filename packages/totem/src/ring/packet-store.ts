@@ -163,7 +163,9 @@ export class PacketStore {
     // A sequence before the window has a huge distance. That includes `seq` itself, if it was just released.
     const isBehind = (other: number): boolean => {
       const distance = this.#distance(other);
-      return distance < SORT_QUEUE_SLOTS && (kept >= SORT_QUEUE_SLOTS || distance > kept);
+      if (distance >= SORT_QUEUE_SLOTS) return false;
+      const keepsNothing = kept >= SORT_QUEUE_SLOTS;
+      return keepsNothing || distance > kept;
     };
     for (let slot = 0; slot < this.#slots; slot++)
       if (isBehind(this.#seqColumn[slot]!)) this.#lengthColumn[slot] = 0;

@@ -131,9 +131,8 @@ export function noteProposal(core: RingCore, { systemFrom, processors, failed, u
 /** Forgets which nodes the selected ones cannot reach, to learn it again from the next joins. */
 function retry(core: RingCore, isRetried: (nodeId: number) => boolean): void {
   const { reachability } = core;
-  const retried = [...new Set([...reachability.unreachable.keys(), ...reachability.peers.keys()])].filter(
-    isRetried,
-  );
+  const known = new Set([...reachability.unreachable.keys(), ...reachability.peers.keys()]);
+  const retried = [...known].filter(isRetried);
   for (const id of retried) reachability.unreachable.delete(id);
   for (const [id, peer] of reachability.peers) {
     if (peer.unlisted === null) continue;
@@ -155,7 +154,10 @@ export function noteSilent(core: RingCore, silent: readonly number[]): void {
   }
 }
 
-/** It lies before this GATHER, because other rings are heard only occasionally, and such a packet may have started it. */
+/**
+ * The time since which a node must have been heard to count as audible. It lies before this GATHER, because other rings
+ * are heard only occasionally, and such a packet may have started it.
+ */
 function listeningSinceMs({ config, gather, nowMs }: RingCore): number {
   const { holdMs, mergeMs, consensusMs } = config;
   return Math.min(gather.startedMs - 1, nowMs - Math.max(consensusMs, 2 * (holdMs + mergeMs)));
@@ -213,6 +215,7 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
   const { members } = core;
   const { peers } = core.reachability;
   let candidates = without(core.gather.processors, core.gather.failed);
+  // Each pair holds two candidates that cannot be in one ring, in either order.
   let pairs = candidates.flatMap((one) =>
     excludedBy(peers.get(one))
       .filter((other) => candidates.includes(other) && !isAwaited(core, other))
@@ -230,10 +233,11 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
       count(b) - count(a) ||
       ringSize(a) - ringSize(b) ||
       b - a;
-    const [last] = without(pairs.flat(), [core.nodeId]).sort(order);
-    found.push(last!);
-    candidates = without(candidates, [last!]);
-    pairs = pairs.filter((pair) => !pair.includes(last!));
+    const excluded = without(pairs.flat(), [core.nodeId]).sort(order)[0];
+    if (excluded === undefined) break;
+    found.push(excluded);
+    candidates = without(candidates, [excluded]);
+    pairs = pairs.filter((pair) => !pair.includes(excluded));
   }
   return found;
 }
@@ -341,20 +345,17 @@ export function hasNoCMember(core: RingCore): boolean {
 /** The nodes that a join names as unreachable. One-way links are omitted, because each node can detect its own. */
 export function reportUnreachable(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
   if (!core.behaviour.handlePartialPartitions) return { unlisted: null, unheard: [] };
-  const entries = [...core.reachability.unreachable];
-  const of = (cause: Unreachable["cause"]) =>
-    entries.filter(([, one]) => one.cause === cause).map(([id]) => id);
-  const unlisted = of("unlisted").filter((id) => !isListed(core, id));
+  const { unreachable } = core.reachability;
+  const withCause = (cause: Unreachable["cause"]) =>
+    [...unreachable.keys()].filter((id) => unreachable.get(id)?.cause === cause);
+  const unlisted = withCause("unlisted").filter((id) => !isListed(core, id));
   const { failed, leavers } = core.gather;
   const sinceMs = listeningSinceMs(core);
   // A node that has adopted a failed list says whether it hears those nodes, for `forgetAbsent`.
-  const unheard = of("unheard");
-  addAll(
-    unheard,
-    without(failed, [core.nodeId, ...leavers, ...unlisted]).filter(
-      (id) => peerOf(core, id).heardMs <= sinceMs,
-    ),
-  );
+  const unheard = withCause("unheard");
+  const adopted = without(failed, [core.nodeId, ...leavers, ...unlisted]);
+  const silent = adopted.filter((id) => peerOf(core, id).heardMs <= sinceMs);
+  addAll(unheard, silent);
   core.reachability.reported = [...unlisted, ...unheard];
   return { unlisted, unheard };
 }
@@ -366,12 +367,8 @@ export function logOneWayLinks(core: RingCore): void {
   for (const id of members) peerOf(core, id).leftToOthersMs = 0;
   for (const [id, { unheard }] of peers) {
     const isReported = unheard.includes(core.nodeId);
-    if (
-      members.includes(id) ||
-      loggedOneWay.has(id) ||
-      !(isReported || unreachable.get(id)?.cause === "oneWay")
-    )
-      continue;
+    const isOneWay = isReported || unreachable.get(id)?.cause === "oneWay";
+    if (!isOneWay || members.includes(id) || loggedOneWay.has(id)) continue;
     loggedOneWay.add(id);
     const number = environment.portOf?.(id);
     const port = number === undefined ? "its UDP port" : `UDP port ${number}`;

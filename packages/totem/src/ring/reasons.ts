@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import type {
   CauseKind,
   JoinedKind,
@@ -38,8 +39,9 @@ export function causeOf(core: RingCore, reason: GatherReason, by: number): Reaso
 
 /** The cause when this node's failure detector has found failed nodes. */
 export function failureCause(failures: readonly Failure[]): Reason<CauseKind> {
-  const by = ascending(failures.map(({ nodeId }) => nodeId));
-  const evidence = by.map((id) => failures.find(({ nodeId }) => nodeId === id)!.kind);
+  const sorted = failures.toSorted((a, b) => a.nodeId - b.nodeId);
+  const by = sorted.map(({ nodeId }) => nodeId);
+  const evidence = sorted.map(({ kind }) => kind);
   const facts = { kind: "noAnswer", by, ms: 0, evidence } as const;
   return { ...facts, text: describeCause(facts) };
 }
@@ -86,7 +88,7 @@ export function membershipReason(
   joined: readonly number[],
 ): MembershipReason {
   return {
-    cause: core.gather.cause!,
+    cause: core.gather.cause ?? invariantViolated("a ring is installed without a cause"),
     left: groupByKind(left, (id) => whyLeft(core, id), describeLeft),
     joined: groupByKind(
       joined,
@@ -107,12 +109,13 @@ function groupByKind<Kind extends string>(
   const groups = new Map<Kind, Omit<NodesReason<Kind>, "text">>();
   for (const id of ids) {
     const { kind, by, ms } = find(id);
-    const known = groups.get(kind);
+    const group = groups.get(kind) ?? { nodeIds: [], by: [], ms };
+    const involved = new Set([...group.by, ...by]);
     groups.set(kind, {
       kind,
-      nodeIds: [...(known?.nodeIds ?? []), id],
-      by: ascending([...new Set([...(known?.by ?? []), ...by])]),
-      ms: Math.round(Math.min(ms, known?.ms ?? ms)),
+      nodeIds: [...group.nodeIds, id],
+      by: ascending([...involved]),
+      ms: Math.round(Math.min(ms, group.ms)),
     });
   }
   return [...groups.values()].map((group) => ({ ...group, text: describe(group) }));
@@ -130,7 +133,7 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");
   const peer = peers.get(id);
   if (peer?.gaveUp === true) return because("failedToReceive");
-  if (gather.cause!.kind === "failedToReceive") return because("leftBehind");
+  if (gather.cause?.kind === "failedToReceive") return because("leftBehind");
   // A token shows that all members were alive; a join or similar packet shows it for its sender only.
   const heardMs = Math.max(gather.lastTokenMs, peer?.heardMs ?? 0);
   // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.
@@ -157,7 +160,8 @@ function howJoined(core: RingCore, id: number): Finding<JoinedKind> {
 
 function joinedText({ newMembers, recovery }: RingCore, kind: JoinedKind, ids: readonly number[]): string {
   if (kind === "started") return "started";
-  const rings = new Set(ids.map((id) => formatRingId(recovery.memberRings[newMembers.indexOf(id)]!)));
+  const oldRings = ids.map((id) => recovery.memberRings[newMembers.indexOf(id)]!);
+  const rings = new Set(oldRings.map(formatRingId));
   return rings.size === 1 ? `came from ring ${[...rings][0]}` : "came from other rings";
 }
 

@@ -33,7 +33,9 @@ export function enterRecovery(
   forward(token);
   logPositions(core, token);
   queueOldMessages(core, token);
-  messages.aru = messages.highSeqReceived = messages.lastReleased = origin;
+  messages.aru = origin;
+  messages.highSeqReceived = origin;
+  messages.lastReleased = origin;
   rotation.tokenSeq = (origin - 1) >>> 0;
   rotation.lastSentSeq = origin;
   rotation.aruCount = 0;
@@ -124,9 +126,13 @@ export function noteRecovered(core: RingCore, { view, offset, length }: ByteSpan
 /** Encapsulates the next queued old-ring packet into the recovery store as `seq`. False when none is left. */
 export function encapsulateNext(core: RingCore, seq: number): boolean {
   const { recovery, messages } = core;
-  do {
-    if (recovery.queueLength === 0) return false;
-  } while (!messages.regular.locate(recovery.queue[recovery.queueHead++]!));
+  let isFound = false;
+  while (!isFound) {
+    const oldSeq = recovery.queue[recovery.queueHead];
+    if (oldSeq === undefined) return false;
+    recovery.queueHead++;
+    isFound = messages.regular.locate(oldSeq);
+  }
   const { bytes, offset, length } = messages.regular.packet;
   const packet = new Uint8Array(Mcast.payloadAt + length);
   writeMcastHeader(
@@ -171,10 +177,14 @@ export function recoveryTokenVisit(core: RingCore, token: DataView): boolean {
     token.setInt32(flgAt, 0, true);
     recovery.setRetransFlg = false;
   }
-  recovery.retransFlgCount = token.getInt32(flgAt, true) === 0 ? recovery.retransFlgCount + 1 : 0;
+  const isFlagClear = token.getInt32(flgAt, true) === 0;
+  recovery.retransFlgCount = isFlagClear ? recovery.retransFlgCount + 1 : 0;
+  // A flag that is clear at two visits in a row shows that no member has old messages left to send.
   if (recovery.retransFlgCount === 2) recovery.installSeq = token.getUint32(OrfToken.seqAt, true);
   const allReceived = sequenceAtMost(recovery.installSeq, token.getUint32(OrfToken.aruAt, true));
-  recovery.rotationCounter = recovery.retransFlgCount >= 3 && allReceived ? recovery.rotationCounter + 1 : 0;
+  const isComplete = recovery.retransFlgCount > 2 && allReceived;
+  recovery.rotationCounter = isComplete ? recovery.rotationCounter + 1 : 0;
+  // Only an aru that has lasted for a whole rotation holds for every member.
   if (recovery.rotationCounter < 2) return false;
   recovery.rotationCounter = 0;
   recovery.retransFlgCount = 0;

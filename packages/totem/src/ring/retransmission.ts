@@ -7,12 +7,14 @@ import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 
 /** Retransmission requests in the token (spec totem 10.3, 10.8). */
 
-/** The failed retransmissions after which each fragment is sent once more, and the most copies of a fragment. */
+/** Each time that this many retransmissions of a packet have failed, its fragments get one more copy. */
 const ATTEMPTS_PER_COPY = 2;
 const COPIES_MAX = 3;
 
-/** Retransmits up to `allowed` requested packets and removes the requests that this is likely to satisfy.
- * Returns how many it sent. */
+/**
+ * Retransmits up to `allowed` requested packets, and removes the requests that this is likely to satisfy.
+ * @returns how many it sent
+ */
 export function answerRequests(core: RingCore, token: DataView, store: PacketStore, allowed: number): number {
   const entries = token.getInt32(OrfToken.rtrEntriesAt, true);
   if (entries === 0) return 0;
@@ -28,7 +30,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
       if (sent === 0) copies = fragmentCopies(core, seq);
       sendStored(core, store, copies);
       sent++;
-      // If this node's packets do not reach the requester, those of the next member may.
+      // A request that keeps failing stays in the token, because the next member may have a better path to the requester.
       if (copies === 1) continue;
     }
     moveEntry(token, at, OrfToken.rtrListAt + kept * RTR_ENTRY_BYTES);

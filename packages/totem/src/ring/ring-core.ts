@@ -2,6 +2,7 @@ import { invariantViolated } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";
+import { Mcast } from "../wire/mcast.ts";
 import { formatRingId, NO_RING } from "../wire/ring-id-field.ts";
 import { CongestionWindow } from "./congestion-window.ts";
 import { newRingCounters, TokenTimes } from "./counters.ts";
@@ -29,22 +30,22 @@ export type MembershipState = "operational" | "gather" | "commit" | "recovery";
 
 /** The reasons for entering GATHER, each with its number and text for the log (spec totem 4.3). */
 export const GatherReason = {
-  consensusTimeout: [0, "consensus timeout"],
-  tokenLostInOperational: [2, "The token was lost in the OPERATIONAL state."],
-  consensusTimeoutExpired: [3, "The consensus timeout expired."],
-  tokenLostInCommit: [4, "The token was lost in the COMMIT state."],
-  tokenLostInRecovery: [5, "The token was lost in the RECOVERY state."],
-  failedToReceive: [6, "failed to receive"],
-  foreignMessageInOperational: [7, "foreign message in operational state"],
-  foreignMessageInGather: [8, "foreign message in gather state"],
-  mergeInOperational: [9, "merge during operational state"],
-  mergeInGather: [10, "merge during gather state"],
-  mergeDuringJoin: [11, "merge during join"],
-  joinInOperational: [12, "join during operational state"],
-  joinInCommit: [13, "join during commit state"],
-  joinInRecovery: [14, "join during recovery"],
-  interfaceChange: [15, "interface change"],
-  nodeFailed: [16, "a node has failed"],
+  consensusTimeout: { number: 0, text: "consensus timeout" },
+  tokenLostInOperational: { number: 2, text: "The token was lost in the OPERATIONAL state." },
+  consensusTimeoutExpired: { number: 3, text: "The consensus timeout expired." },
+  tokenLostInCommit: { number: 4, text: "The token was lost in the COMMIT state." },
+  tokenLostInRecovery: { number: 5, text: "The token was lost in the RECOVERY state." },
+  failedToReceive: { number: 6, text: "failed to receive" },
+  foreignMessageInOperational: { number: 7, text: "foreign message in operational state" },
+  foreignMessageInGather: { number: 8, text: "foreign message in gather state" },
+  mergeInOperational: { number: 9, text: "merge during operational state" },
+  mergeInGather: { number: 10, text: "merge during gather state" },
+  mergeDuringJoin: { number: 11, text: "merge during join" },
+  joinInOperational: { number: 12, text: "join during operational state" },
+  joinInCommit: { number: 13, text: "join during commit state" },
+  joinInRecovery: { number: 14, text: "join during recovery" },
+  interfaceChange: { number: 15, text: "interface change" },
+  nodeFailed: { number: 16, text: "a node has failed" },
 } as const;
 
 export type GatherReason = (typeof GatherReason)[keyof typeof GatherReason];
@@ -59,7 +60,9 @@ export interface Transitions {
 }
 
 /** Bytes of a mcast header and of the packet that it may encapsulate, on top of a totempg packet. */
-const MCAST_HEADERS_BYTES = 2 * 45;
+const MCAST_HEADERS_BYTES = 2 * Mcast.payloadAt;
+/** Stored packets begin at multiples of this many bytes. */
+const SLOT_ALIGNMENT = 8;
 
 /** The states that may follow each state (spec totem section 12). A ring of one goes from OPERATIONAL to COMMIT. */
 const NEXT_STATES: Readonly<Record<MembershipState, readonly MembershipState[]>> = {
@@ -126,7 +129,8 @@ export class RingCore {
   ) {
     const origin = config.sequenceOrigin ?? 0;
     this.netMtuBytes = packetBytes - MCAST_HEADERS_BYTES;
-    this.messages = new MessageState((packetBytes + 7) & ~7, origin);
+    const alignedBytes = Math.ceil(packetBytes / SLOT_ALIGNMENT) * SLOT_ALIGNMENT;
+    this.messages = new MessageState(alignedBytes, origin);
     this.rotation = new RotationState(origin);
     this.repair = new RepairState(origin);
     this.detector = new FailureDetector(config.failureTimeoutMs);
@@ -145,8 +149,9 @@ export class RingCore {
 
   /** Available only in RECOVERY. */
   get recovery(): RecoveryState {
-    if (this.#state !== "recovery") invariantViolated(`recovery data is used in state ${this.#state}`);
-    return this.#recovery!;
+    if (this.#state !== "recovery" || this.#recovery === null)
+      invariantViolated(`recovery data is used in state ${this.#state}`);
+    return this.#recovery;
   }
 
   becomeGather(): void {

@@ -104,7 +104,10 @@ export class MessageState {
   ) {
     this.regular = new PacketStore(strideBytes, origin);
     this.recovery = new PacketStore(strideBytes, origin);
-    this.aru = this.highSeqReceived = this.highDelivered = this.lastReleased = origin;
+    this.aru = origin;
+    this.highSeqReceived = origin;
+    this.highDelivered = origin;
+    this.lastReleased = origin;
     this.thisSeqno = origin | 0;
   }
 
@@ -119,7 +122,8 @@ export class MessageState {
 
   /** Frees the packets of the regular queue up to and including `seq`. */
   release(seq: number): void {
-    if (((this.highDelivered - seq) | 0) < 0)
+    const signedDistance = (this.highDelivered - seq) | 0;
+    if (signedDistance < 0)
       invariantViolated(
         `freeing packets up to ${seq}, but only those up to ${this.highDelivered} are delivered`,
       );
@@ -151,7 +155,8 @@ export class RotationState {
 
   constructor(origin: number) {
     this.tokenSeq = (origin - 1) >>> 0;
-    this.lastAru = this.lastSentSeq = origin;
+    this.lastAru = origin;
+    this.lastSentSeq = origin;
   }
 }
 
@@ -184,12 +189,15 @@ export class RepairState {
   /** The token's seq at `notedMs`, which becomes the next `overdueSeq`. */
   notedSeq: number;
   notedMs = 0;
-  /** The first packet of this node's last retransmission, and how often in a row it had been the first before. */
+  /** The first packet of this node's last retransmission. */
   resentSeq: number;
+  /** How many retransmissions of that packet in a row have not ended its request. */
   failedAttempts = 0;
 
   constructor(origin: number) {
-    this.overdueSeq = this.notedSeq = this.resentSeq = origin;
+    this.overdueSeq = origin;
+    this.notedSeq = origin;
+    this.resentSeq = origin;
   }
 }
 

@@ -11,8 +11,8 @@ const LATE_ROTATIONS = 8;
  * it arrived. The estimate is kept per hop, so that it stays valid when the ring grows or shrinks.
  */
 export class RttEstimator {
-  /** Negative before the first sample. */
-  #smoothedRttMs = -1;
+  #hasSample = false;
+  #smoothedRttMs = 0;
   #rttVarMs = 0;
   /** The exponent of the back-off: the timeouts in the current rotation. */
   #ptoCount = 0;
@@ -20,14 +20,14 @@ export class RttEstimator {
   #lateRotations = 0;
   #leastLateMs = Number.POSITIVE_INFINITY;
 
-  /** The usual time of a rotation. Negative before the first sample. */
+  /** The usual time of a rotation, or 0 before the first sample. */
   smoothedMs(hops: number): number {
     return hops * this.#smoothedRttMs;
   }
 
   /** The time after which a rotation counts as late, without back-off. Infinite before the first sample. */
   ptoMs(hops: number): number {
-    if (this.#smoothedRttMs < 0) return Number.POSITIVE_INFINITY;
+    if (!this.#hasSample) return Number.POSITIVE_INFINITY;
     const rttMs = hops * this.#smoothedRttMs;
     // On a line with a constant delay the variation tends to 0, so it gets at least RFC 9002's threshold of 9/8.
     return rttMs + Math.max(4 * hops * this.#rttVarMs, rttMs / 8, GRANULARITY_MS);
@@ -55,14 +55,16 @@ export class RttEstimator {
     // Keeping the back-off, as TCP does, would admit just those waits as samples, and the members would inflate each
     // other's estimates. Instead the shortest of many late rotations counts.
     this.#leastLateMs = Math.min(this.#leastLateMs, rotationMs / hops);
-    if (isLate && ++this.#lateRotations < LATE_ROTATIONS) return;
+    if (isLate) this.#lateRotations++;
+    if (isLate && this.#lateRotations < LATE_ROTATIONS) return;
     this.#update(isLate ? this.#leastLateMs : rotationMs / hops);
     this.#lateRotations = 0;
     this.#leastLateMs = Number.POSITIVE_INFINITY;
   }
 
   #update(latestRttMs: number): void {
-    if (this.#smoothedRttMs < 0) {
+    if (!this.#hasSample) {
+      this.#hasSample = true;
       this.#smoothedRttMs = latestRttMs;
       this.#rttVarMs = latestRttMs / 2;
       return;

@@ -1,13 +1,21 @@
+const HALF_RANGE = 0x8000_0000;
+const WRAP_WINDOW = 0x1_0000;
+
+/** Shifts a number so that those just after the wrap compare as greater than those just before it. */
+function unwrap(seq: number): number {
+  return (seq - WRAP_WINDOW) >>> 0;
+}
+
 /**
  * Compares 32-bit sequence numbers exactly as Corosync does, because all members must agree (spec totem 3.1). This is
  * not serial-number arithmetic, but it is correct within a window of 0x10000 around zero.
  */
 export function sequenceLessThan(a: number, b: number): boolean {
-  if (a > 0x80000000 || b > 0x80000000) return (a - 0x10000) >>> 0 < (b - 0x10000) >>> 0;
+  if (a > HALF_RANGE || b > HALF_RANGE) return unwrap(a) < unwrap(b);
   return a < b;
 }
 
 export function sequenceAtMost(a: number, b: number): boolean {
-  if (a > 0x80000000 || b > 0x80000000) return (a - 0x10000) >>> 0 <= (b - 0x10000) >>> 0;
+  if (a > HALF_RANGE || b > HALF_RANGE) return unwrap(a) <= unwrap(b);
   return a <= b;
 }

@@ -11,7 +11,7 @@ const ROTATIONS_PER_FAILURE_TIMEOUT = 5;
 const WAIT_FACTOR = 1.25;
 /** The weight of the earlier packets in the mean time of recent packets, which is then about two intervals ago. */
 const EARLIER_WEIGHT = 2 / 3;
-/** On lines with more delay per hop, the way of a hold cancel costs more than the idle rotations do. */
+/** With more delay per hop the token is not held early, because asking for it would delay a message too much. */
 const HOP_MAX_MS = 3;
 
 /**
@@ -84,24 +84,31 @@ export class TokenHold {
 
   /** Decides at the end of a visit. @param isRepairing whether `cancel_token_hold_on_retransmit` applies */
   visited(token: DataView, isRepairing: boolean): void {
-    const { isRepresentative, flow, rotation, messages, nodeId, rtt } = this.core;
-    // Unless their sender comes before this node, new packets are from the last rotation, and not from this one.
-    const isQuiet =
-      this.isEarly &&
-      flow.transmitCount + flow.currentBacklog === 0 &&
-      (rotation.seqUnchanged > 0 || messages.lastSender >= nodeId) &&
-      token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true) &&
-      token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
+    const isQuiet = this.isEarly && this.#isRotationQuiet(token);
     const isLongIdle = this.#isLongIdle && !isRepairing;
-    const holdsEarly =
-      isQuiet &&
-      this.#state === "idle" &&
-      rotation.seqUnchanged > 0 &&
-      this.core.tokenSent.length === 0 &&
-      token.getUint32(OrfToken.fccAt, true) + token.getUint32(OrfToken.backlogAt, true) === 0 &&
-      rtt.smoothedMs(1) < HOP_MAX_MS;
-    if (isRepresentative && (isLongIdle || holdsEarly)) this.#state = "holding";
-    else this.#state = isQuiet || isLongIdle ? "idle" : "circulating";
+    const isHoldDue = isLongIdle || (isQuiet && this.#mayHoldEarly(token));
+    if (this.core.isRepresentative && isHoldDue) this.#state = "holding";
+    else if (isQuiet || isLongIdle) this.#state = "idle";
+    else this.#state = "circulating";
+  }
+
+  /** Whether nobody has sent anything in this rotation so far, and nobody lacks a packet. */
+  #isRotationQuiet(token: DataView): boolean {
+    const { flow, rotation, messages, nodeId } = this.core;
+    if (flow.transmitCount > 0 || flow.currentBacklog > 0) return false;
+    // New packets are from this rotation only if their sender comes before this node.
+    if (rotation.seqUnchanged === 0 && messages.lastSender < nodeId) return false;
+    const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
+    return isComplete && token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
+  }
+
+  /** Whether the whole last rotation was quiet too, and nothing waits for the token. */
+  #mayHoldEarly(token: DataView): boolean {
+    const { rotation, tokenSent, rtt } = this.core;
+    const wasQuiet = this.#state === "idle" && rotation.seqUnchanged > 0;
+    const ringHasWork =
+      token.getUint32(OrfToken.fccAt, true) > 0 || token.getUint32(OrfToken.backlogAt, true) > 0;
+    return wasQuiet && !ringHasWork && tokenSent.length === 0 && rtt.smoothedMs(1) < HOP_MAX_MS;
   }
 
   /** C also judges a token that it does not accept (spec totem Q11). */
@@ -137,17 +144,19 @@ export class TokenHold {
   /** How long the representative holds the token. @param isLacking whether a member lacks a message */
   durationMs(isLacking: boolean): number {
     const { config, rotation, detector } = this.core;
-    const aliveMs = detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT || config.holdMs;
+    const aliveMs = detector.timeoutMs > 0 ? detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT : Infinity;
     const longestMs = Math.min(config.holdMs, aliveMs, this.limitMs, this.#earlyMs);
-    // A missing message is requested once in each rotation, so the hold grows slowly while one is missing.
-    return Math.min(longestMs, isLacking ? rotation.seqUnchanged - config.seqnoUnchangedConst : Infinity);
+    if (!isLacking) return longestMs;
+    // A missing message is requested once in each rotation, so the hold grows by only 1 ms per rotation meanwhile.
+    return Math.min(longestMs, rotation.seqUnchanged - config.seqnoUnchangedConst);
   }
 
   /** How long a member waits for the token of a ring that has long been idle. */
   get longestWaitMs(): number {
     const { config, detector } = this.core;
+    if (detector.timeoutMs === 0) return config.tokenRetransmitMs;
     const aliveMs = (WAIT_FACTOR * detector.timeoutMs) / ROTATIONS_PER_FAILURE_TIMEOUT;
-    return Math.min(config.tokenRetransmitMs, aliveMs || config.tokenRetransmitMs);
+    return Math.min(config.tokenRetransmitMs, aliveMs);
   }
 
   /** How long a member waits for a token that is held now. */
@@ -158,14 +167,14 @@ export class TokenHold {
   /**
    * Shortens the hold if a C member has twice given up on the token after about the same time while this node held it.
    * Its token timeout is then shorter than this node's hold. Our nodes ask for the token before they give up.
-   * @returns that time, or 0
+   * @returns that time, or null if the hold stays as it is
    */
-  abandoned(): number {
-    if (!this.isHolding) return 0;
+  abandoned(): number | null {
+    if (!this.isHolding) return null;
     const heldMs = this.core.nowMs - this.core.rotation.lastReceivedMs;
     const isRepeat = Math.abs(heldMs - this.#abandonedMs) < heldMs / 10;
     this.#abandonedMs = heldMs;
-    if (!isRepeat || heldMs <= 2 * HOLD_MIN_MS) return 0;
+    if (!isRepeat || heldMs <= 2 * HOLD_MIN_MS) return null;
     this.limitMs = Math.max(HOLD_MIN_MS, heldMs / 5);
     return heldMs;
   }

@@ -18,7 +18,8 @@ export function tokenReturned(core: RingCore): void {
   const isRunning = core.state === "operational";
   const rotationMs = isRunning && hold.mayBeHeld ? null : nowMs - passedMs;
   if (newMembers.length > 1) core.rtt.returned(rotationMs, newMembers.length);
-  const waitedMs = rotationMs ?? (hold.state === "requested" ? nowMs - hold.requestedMs : null);
+  const sinceRequestMs = hold.state === "requested" ? nowMs - hold.requestedMs : null;
+  const waitedMs = rotationMs ?? sinceRequestMs;
   if (isRunning && waitedMs !== null && core.behaviour.repairEarly)
     core.congestion.returned(waitedMs, rotationMs !== null, core.silenceLimitMs, nowMs);
   core.detector.tokenReturned(passedMs, nowMs);
@@ -29,20 +30,20 @@ export function awaitToken(core: RingCore): void {
   const { nowMs, config, hold, savedToken } = core;
   const isRunning = core.state === "operational";
   const heldMs = isRunning && hold.mayBeHeld && hold.state !== "requested" ? hold.waitMs : 0;
-  savedToken.passedMs = savedToken.sentMs = nowMs;
+  savedToken.passedMs = nowMs;
+  savedToken.sentMs = nowMs;
   armRetransmit(core, heldMs);
   const ptoMs = Math.min(core.rtt.timeoutMs(core.newMembers.length), config.tokenRetransmitMs);
-  // Other members may take the token for held although this one does not.
-  const seemsIdle = core.rotation.seqUnchanged >= config.seqnoUnchangedConst - IDLE_COUNT_SKEW;
-  const idleMs = !isRunning
-    ? 0
-    : seemsIdle
-      ? hold.longestWaitMs
-      : hold.isEarly
-        ? hold.waitMs - VERIFIED_HOLD_MS
-        : 0;
+  const idleMs = isRunning ? othersWaitMs(core) : 0;
   core.detector.tokenPassed(nowMs + heldMs, nowMs + idleMs, ptoMs);
   core.armProbe();
+}
+
+/** How long other members may silently wait for a token that they believe to be held, even if this node does not. */
+function othersWaitMs({ rotation, config, hold }: RingCore): number {
+  const seemsIdle = rotation.seqUnchanged >= config.seqnoUnchangedConst - IDLE_COUNT_SKEW;
+  if (seemsIdle) return hold.longestWaitMs;
+  return hold.isEarly ? hold.waitMs - VERIFIED_HOLD_MS : 0;
 }
 
 /** Sends the saved token. If this node was holding it, a rotation begins. */
@@ -57,11 +58,9 @@ export function sendTokenAgain(core: RingCore): void {
 export function armRetransmit(core: RingCore, heldMs = 0): void {
   const { tokenRetransmitMs } = core.config;
   const hops = core.newMembers.length;
-  // Back-off alone goes only half of the way, so that a lossy ring has more attempts before the token timeout than C's.
-  const backedOffMs = Math.min(
-    core.rtt.timeoutMs(hops),
-    Math.max(core.rtt.ptoMs(hops), tokenRetransmitMs / 2),
-  );
+  // Back-off stops at half of the configured value, so that a lossy ring gets more attempts than in C.
+  const backOffLimitMs = Math.max(core.rtt.ptoMs(hops), tokenRetransmitMs / 2);
+  const backedOffMs = Math.min(core.rtt.timeoutMs(hops), backOffLimitMs);
   const measuredMs = core.behaviour.measureRotation ? heldMs + backedOffMs : tokenRetransmitMs;
   core.deadlines.arm(Timer.tokenRetransmit, core.nowMs + Math.min(measuredMs, tokenRetransmitMs));
 }
@@ -72,8 +71,8 @@ export function retransmitTimerExpired(core: RingCore): void {
   if (!core.hold.isHolding && core.behaviour.measureRotation) {
     core.rtt.timedOut();
     core.environment.checkLinks?.(core.savedToken.target);
-    // Either a hold cancel was lost, or the token was, by a member that takes it for held. Only the representative
-    // knows that it is not held, and tells the others.
+    // A hold cancel may have been lost. Or the token was lost, and its sender does not repeat it because it believes
+    // it to be held. Only the representative knows that it is not, so it tells all members.
     if (core.isRepresentative && core.hold.isEarly) sendHoldCancel(core, true);
     else if (core.hold.state === "requested" && core.state === "operational") sendHoldCancel(core);
   }
@@ -125,8 +124,9 @@ export function expectReleasedToken(core: RingCore): void {
 /** Handles the join of a member of the running ring, which may be a C node that has given up on a held token. */
 export function noteJoinDuringHold(core: RingCore, { systemFrom, processors, failed, unlisted }: Join): void {
   const isTokenLoss = unlisted === null && failed.length === 0 && sameNodes(processors, core.members);
-  const heldMs = isTokenLoss && core.behaviour.measureRotation ? core.hold.abandoned() : 0;
-  if (heldMs === 0) return;
+  if (!isTokenLoss || !core.behaviour.measureRotation) return;
+  const heldMs = core.hold.abandoned();
+  if (heldMs === null) return;
   core.log(
     "warning",
     `Node ${systemFrom} gives up on the token after about ${Math.round(heldMs)} ms, but the token timeout of this node is ${core.config.tokenTimeoutMs} ms. Set the same totem.token on all nodes.`,

@@ -49,7 +49,8 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
   if (judgeAcceptedTokensOnly) judgeToken(core, packet);
 
   tokenReturned(core);
-  // A visit that is resumed after a hold does not restart these, or a representative that is cut off would notice last.
+  // Only a token that arrives restarts the timers. If the end of a hold did, a representative that is cut off would
+  // notice that later than the others.
   rotation.lastReceivedMs = core.nowMs;
   core.armTokenTimers();
   visit(core, adoptToken(core, packet));
