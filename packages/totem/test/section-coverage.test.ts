@@ -17,7 +17,8 @@ const PACKAGE = new URL("../", import.meta.url);
 
 /** Titles of all tests, and the sections that event tables are given. */
 function titles(): string[] {
-  const files = ["src", "test"].flatMap((folder) =>
+  // The sockets of the UDP transports are shared with knet, and are tested there.
+  const files = ["src", "test", "../knet/src/sockets"].flatMap((folder) =>
     (readdirSync(new URL(`${folder}/`, PACKAGE), { recursive: true }) as string[])
       .filter((name) => name.endsWith(".test.ts"))
       .map((name) => new URL(`${folder}/${name}`, PACKAGE)),
