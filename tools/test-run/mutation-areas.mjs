@@ -21,10 +21,6 @@ export const AREAS = {
     files: ["packages/replica/src/storage/log-storage.ts"],
     tests: ["packages/replica/test/storage/*.test.ts"],
   },
-  peers: {
-    files: ["packages/embedded/src/peer-service.ts"],
-    tests: ["packages/embedded/test/peer-service.test.ts"],
-  },
   "failure-detector": {
     files: ["packages/totem/src/ring/failure-detector.ts"],
     tests: ["packages/totem/src/ring/failure-detector.test.ts"],

@@ -86,22 +86,24 @@ it("answers health checks and renews leases during a burst, and completes all of
   expect(locks.map(({ held }) => held)).toEqual([true, true, true]);
 });
 
-it("fails the part of a burst that it has not sent as not applied", async () => {
+it("never applies the part of an aborted burst that it has not sent", async () => {
   await using instances = new Instances(3);
   const [one] = await openAll(await instances.startAll());
+  const aborter = new AbortController();
+  const { signal } = aborter;
   const errors = await Promise.all(
     range(500).map((i) =>
-      one!.set(`${i}`, LARGE, { waitMs: 100 }).then(
-        () => null,
+      one!.set(`${i}`, LARGE, { signal }).then(
+        () => aborter.abort(),
         (error) => error,
       ),
     ),
   );
-  const unsent = range(500).filter((i) => errors[i]?.code === "CS_ERR_TRY_AGAIN");
+  const unsent = range(500).filter((i) => errors[i] === signal.reason);
   const unknown = errors.filter((error) => error?.code === "CS_ERR_LIBRARY");
   expect(unknown.length).toBeLessThan(100);
   for (const error of unknown) expect(error).toBeInstanceOf(OutcomeUnknownError);
-  expect(errors[unsent[0]!]).toBeInstanceOf(NotAppliedError);
+  expect(unsent.length).toBeGreaterThan(300);
   await one!.set("last", "");
   expect(unsent.filter((i) => one!.has(`${i}`))).toEqual([]);
 });
