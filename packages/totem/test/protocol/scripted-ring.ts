@@ -275,7 +275,7 @@ export class ScriptedRing implements PacketSource {
     return this.logs.flatMap((line) => {
       const match = /entering GATHER state from (\d+)\(/.exec(line);
       if (match === null) return [];
-      const [name] = Object.entries(GatherReason).find(([, [number]]) => number === Number(match[1]))!;
+      const [name] = Object.entries(GatherReason).find(([, { number }]) => number === Number(match[1]))!;
       return name;
     });
   }
