@@ -76,14 +76,18 @@ describe("openTotem", () => {
   });
 
   it("ignores packets from addresses that are not members", async () => {
-    const { nodes, port, network } = await openNodes(1, () => null);
-    const socket = createSocket("udp4");
-    onTestFinished(() => void socket.close());
-    socket.bind(0, `${network}.77`);
-    await once(socket, "listening");
-    socket.send(Buffer.alloc(60, 1), port, `${network}.1`);
-    await waitFor(() => expect(nodes[0]!.logs).toContainEqual(expect.stringContaining(`${network}.77`)));
-    expect(nodes[0]!.totem.counters.malformed_rx).toBe(0);
+    const { nodes, port, network } = await openNodes(1, () => null, { configured: 2 });
+    const { totem, logs } = nodes[0]!;
+    const stranger = `${network}.77`;
+    const member = `${network}.2`;
+    for (const address of [stranger, member]) {
+      const socket = createSocket("udp4").bind(0, address);
+      onTestFinished(() => void socket.close());
+      await once(socket, "listening");
+      await new Promise((sent) => socket.send(Buffer.alloc(60, 1), port, `${network}.1`, sent));
+    }
+    await waitFor(() => logs.some((line) => line.includes("bad magic") && line.includes(member)));
+    expect(totem.counters.malformed_rx).toBe(1);
   });
 
   it.each(TRANSPORTS)(
