@@ -22,12 +22,13 @@ it("corosync-doctor examines nodes inside a program, which have no file", { time
   writeFileSync(
     join(folder, "program.mjs"),
     `import { openCluster } from "${EMBEDDED}";
-    const [node, , third] = await Promise.all(${JSON.stringify(options)}.map((one) => openCluster(one)));
-    for await (const event of (await node.quorum.track()).events()) if (event.quorate) break;
-    await node.setPeers(${JSON.stringify(peers)});
-    await third.close();
-    for await (const event of (await node.quorum.track()).events())
-      if (event.quorate && event.members.length === 2) console.log("quorate");`,
+    const open = (count) => Promise.all(${JSON.stringify(options)}.slice(0, count).map((one) => openCluster(one)));
+    // A new cluster needs all three. Afterwards only two start again.
+    const founders = await open(3);
+    for (const founder of founders) await founder.setPeers(${JSON.stringify(peers)});
+    for (const founder of founders) await founder.close();
+    const [node] = await open(2);
+    for await (const event of (await node.quorum.track()).events()) if (event.quorate) console.log("quorate");`,
   );
   const program = new LabProcess([process.execPath, join(folder, "program.mjs")]);
   onTestFinished(async () => {
