@@ -211,13 +211,16 @@ ${path}:3:12: error: Invalid transport type. Should be udpu, udp or knet
     });
   });
 
-  it("reports a missing file, and prints no terminal control sequences", () => {
+  it("reports a missing file", () => {
     const missing = join(folder, "missing");
     expect(JSON.parse(test(missing, { args: ["--json"] }).stdout)).toMatchObject({
       valid: false,
       findings: [{ line: null, text: `Can't read file ${missing}: No such file or directory` }],
     });
-    writeFileSync(path, `${GOOD}\x1b[31mword\n`);
+  });
+
+  it("prints no terminal control sequences", () => {
+    writeFileSync(path, `${GOOD}\x1b[31mword value\n`);
     expect(test(path, { args: ["--explain"] }).stderr).toContain("   19 | \\x1b[31mword");
   });
 });

@@ -55,7 +55,7 @@ const cfgtool = (...args: string[]) => run("corosync-cfgtool", args, first);
 /** Resolves when the tool prints the text: a change reaches the other node with the token. */
 async function shown(args: readonly string[], daemon: PairedDaemon, text: string): Promise<void> {
   const stdout = async () => (await quorumtool(args, daemon)).stdout;
-  await waitFor(() => expect(stdout()).toContain(text));
+  await waitFor(async () => expect(await stdout()).toContain(text));
 }
 
 /** The list of members as the tool prints it, from rows without their padding. */

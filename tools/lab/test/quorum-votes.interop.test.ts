@@ -114,14 +114,10 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         const change = ["cpg configuration", ...quorum];
         const expectOrder = async (wanted: readonly string[]) => {
           const seen: string[] = [];
-          await waitFor(async () =>
-            expect(
-              (async () => {
-                seen.push(...(await client.order()));
-                return seen.length;
-              })(),
-            ).toBeGreaterThanOrEqual(wanted.length),
-          );
+          await waitFor(async () => {
+            seen.push(...(await client.order()));
+            expect(seen.length).toBeGreaterThanOrEqual(wanted.length);
+          });
           expect(seen).toEqual(wanted);
         };
         await expectOrder(["cpg membership", ...change]);
