@@ -1,7 +1,7 @@
 import { createEnvelope } from "./openssl-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
-/** An implementation of the ciphers and hashes: Node's OpenSSL, or @noble in pure JavaScript. Their packets are alike. */
+/** An implementation of the ciphers and hashes: Node's OpenSSL, or `@noble` in pure JavaScript. Their packets are alike. */
 export type CryptoLibrary = "openssl" | "noble";
 
 /** The function that creates an envelope with each library. */
