@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { type CpgEvent, createCpgEngine, joinGroup } from "@corosync/cpg";
 import { waitFor } from "@corosync/lab-process";
+import { defineService } from "@corosync/service";
 import { type CreateRingOptions, createMemoryNetwork, createRing, type MemoryNetwork } from "@corosync/totem";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { AddressInUseError, RingError, ServiceLoadError, startExecutive } from "../src/index.ts";
@@ -105,4 +106,26 @@ it("refuses a ring that has been closed", async () => {
 it("refuses multicasts past the services", async () => {
   const { ring } = await startNode(1);
   await expect(ring.multicast(Uint8Array.of(1))).rejects.toThrow("only the messages of its services");
+});
+
+it("runs a service that requires quorum, with the ring's members as its nodes", async () => {
+  const service = defineService({
+    name: "counter",
+    id: 20,
+    requireQuorum: true,
+    initial: () => ({ count: 0 }),
+    commands: { next: (state) => ++state.count },
+  });
+  const start = async (nodeId: number) =>
+    startExecutive({
+      ring: await openRing(nodeId),
+      services: [service.createEngine(new Map())],
+      socketDirectory: join(folder, String(nodeId)),
+    });
+  const { map } = await start(1);
+  await waitFor(() =>
+    expect(map.string("runtime.defined_services.counter.reason")).toContain("waits for node 2"),
+  );
+  await start(2);
+  await waitFor(() => expect(map.string("runtime.defined_services.counter.state")).toBe("serving"));
 });

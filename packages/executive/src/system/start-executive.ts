@@ -1,5 +1,6 @@
 import { mkdir } from "node:fs/promises";
 import { abortable } from "@corosync/codec/internal";
+import { Icmap, nodeKey } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
 import { type JoinedRing, type Logger, RingError } from "@corosync/totem";
 import { SYSTEM_LOOP, subsystemLogs, takeUnstartedRing } from "@corosync/totem/internal";
@@ -11,7 +12,9 @@ import type { ExecutiveLog } from "../rare-log.ts";
 const UNLOAD_TIMEOUT_MS = 2000;
 
 /** Options of `startExecutive`. */
-export interface StartExecutiveOptions extends Pick<ExecutiveOptions, "services" | "map"> {
+export interface StartExecutiveOptions extends Pick<ExecutiveOptions, "services"> {
+  /** The node's configuration map. Default: one whose nodelist has the ids of the ring's configured members. */
+  readonly map?: Icmap;
   /** What `createRing` returns with `forExecutive: true`. The executive starts it, and leaves it when it closes. */
   readonly ring: JoinedRing;
   /**
@@ -56,11 +59,12 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
     executive = createExecutive({
       totem: unstarted.driver.totem.groups,
       services,
-      ...(map && { map }),
+      map: map ?? mapWithNodelist(unstarted.nodeIds),
       access: options.access ?? accessPolicy({ daemonUid: process.geteuid?.() ?? 0, unidentified: "refuse" }),
       log,
       random: () => SYSTEM_LOOP.random(2 ** 32),
       nowMs: SYSTEM_LOOP.now,
+      timeOfDayMs: Date.now,
       setTimer: SYSTEM_LOOP.setTimer,
     });
   } catch (error) {
@@ -100,6 +104,13 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
     close,
     [Symbol.asyncDispose]: close,
   };
+}
+
+function mapWithNodelist(nodeIds: readonly number[]): Icmap {
+  const map = new Icmap();
+  for (const [position, nodeId] of nodeIds.entries())
+    map.setNumber(nodeKey(position, "nodeid"), "u32", nodeId);
+  return map;
 }
 
 async function socketListener(socketDirectory: string | undefined, log: ExecutiveLog): Promise<Listen> {

@@ -17,6 +17,8 @@ const FROM_THE_CLOCK = { load: () => Date.now(), store: () => undefined };
 /** What an executive needs of its ring, and users of the ring do not see. */
 interface UnstartedRing {
   readonly driver: TotemDriver;
+  /** The configured members. */
+  readonly nodeIds: readonly number[];
   /** Replaced by the executive. See `TotemDriverOptions.onStalled`. */
   onStalled: () => void;
 }
@@ -93,7 +95,11 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     onStalled: () => handover.onStalled(),
   });
   const ring = new JoinedRing(driver, { settings, maxQueuedBytes: options.maxQueuedBytes, forExecutive });
-  const handover: UnstartedRing = { driver, onStalled: () => undefined };
+  const handover: UnstartedRing = {
+    driver,
+    nodeIds: members.map((member) => member.nodeId),
+    onStalled: () => undefined,
+  };
   if (forExecutive) {
     UNSTARTED_RINGS.set(ring, handover);
     return ring;
