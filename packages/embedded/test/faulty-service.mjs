@@ -1,5 +1,10 @@
 import { defineService } from "@corosync/service";
 
+/** @param {number} ms */
+function block(ms) {
+  Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, ms);
+}
+
 /** A service with the mistakes that must not reach its node. */
 export const service = defineService({
   name: "faulty",
@@ -9,9 +14,18 @@ export const service = defineService({
   commands: {
     next: (state) => ++state.last,
     leaveRejection: () => void Promise.reject(new Error("the webhook is down")),
-    hang: () => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0),
+    hang: () => block(Number.POSITIVE_INFINITY),
+    messageParent: () => void process.send?.(null),
+    nextIn50Ms(state) {
+      block(50);
+      state.last++;
+    },
+    setSlowTimers(_state, /** @type {number} */ count, { timers }) {
+      for (let key = 0; key < count; key++) timers.set(`${key}`, 1, "nextIn50Ms");
+    },
   },
   queries: {
+    last: (state) => state.last,
     pid: () => process.pid,
     nodeOptions: () => process.execArgv,
   },

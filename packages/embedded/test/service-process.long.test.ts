@@ -58,6 +58,18 @@ it("a command that never returns stops its service, and the node's other service
   expect(await node.service(ledger).open(1)).toBe(1);
 });
 
+it("command_timeout applies to each of the timers that are due together", async () => {
+  await using node = await singleNode({ command_timeout: "2000" }).open();
+  await node.service(service).setSlowTimers(60);
+  await waitFor(async () => expect(await node.service(service).last()).toBe(60));
+});
+
+it("a message that the service's code sends to its parent process does not reach the node", async () => {
+  await using node = await singleNode().open();
+  await node.service(service).messageParent();
+  expect(await node.service(service).next()).toBe(1);
+});
+
 it("a service whose process dies stops on that node alone, and gets its state back at a restart", async () => {
   await using cluster = await openTestCluster(3, { services: [MODULE] });
   const on = (index: number) => cluster.nodes[index]!.service(service);

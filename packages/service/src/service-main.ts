@@ -10,15 +10,28 @@ import { type FromProcess, isLongTask, type ToProcess } from "./process/process-
 /** Results are sent at least this often, so that many slow commands do not look like one that hangs. */
 const TURN_MS = 20;
 
+const sendToNode = process.send?.bind(process);
+// Libraries that find this function take the parent for a process manager, and send messages of their own.
+delete process.send;
+
 /** A message fails only when the node has gone, and this process then ends. */
 function send(message: FromProcess): Promise<unknown> {
-  return new Promise((resolve) => process.send?.(message, resolve));
+  return new Promise((resolve) => sendToNode?.(message, resolve));
+}
+
+let lastProgressMs = 0;
+
+/** Restarts the node's time limit, so that it applies to each timer and not to all that are due together. */
+function reportProgress(): void {
+  if (performance.now() - lastProgressMs < TURN_MS) return;
+  lastProgressMs = performance.now();
+  void send({ type: "results", results: [] });
 }
 
 async function load(url: string, settings: ReadonlyMap<string, string>): Promise<void> {
   const definition: ServiceDefinition | undefined = (await import(/* webpackIgnore: true */ url)).service
     ?.definition;
-  if (definition !== undefined) serve(new StateMachine(definition, settings));
+  if (definition !== undefined) serve(new StateMachine(definition, settings, reportProgress));
   await send({ type: "loaded", outline: definition === undefined ? null : outlineOf(definition) });
 }
 

@@ -121,14 +121,19 @@ export class JournalRing extends TestRing<TestNode> {
     node.random = ++this.#incarnations;
     node.startedAtMs = timeOfDayMs;
     node.quorum.provide();
-    for (const [position, id] of this.nodeIds.entries())
-      node.map.setNumber(nodeKey(position, "nodeid"), "u32", id);
+    this.setNodelist(nodeId, this.nodeIds);
     const connector = new TestConnector(node.start(service.createEngine(settings)), () => {
       this.#requests++;
       if (this.flows) this.settle();
     });
     this.#connectors.set(nodeId, connector);
     onTestFinished(() => connector.close());
+  }
+
+  setNodelist(nodeId: number, listed: readonly number[]): void {
+    const { map } = this.node(nodeId);
+    for (const key of [...map.keys("nodelist.")]) map.delete(key);
+    for (const [position, id] of listed.entries()) map.setNumber(nodeKey(position, "nodeid"), "u32", id);
   }
 
   node(nodeId: number): TestNode {

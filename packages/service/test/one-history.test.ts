@@ -194,3 +194,52 @@ it("a node that cannot save the epoch stays out, and the others serve", async ()
   await expect(ring.on(3).count()).rejects.toThrow("It cannot write to the state directory: ENOSPC.");
   expect(await ring.on(1).add("line")).toBe(1);
 });
+
+it("a node whose disk stalls is left out after a limit, and the others serve", async () => {
+  const ring = JournalRing.formed();
+  ring.node(3).storage = () => ({ load: () => null, save: () => undefined });
+  ring.start(3);
+  ring.form(1, 2, 3);
+  ring.pass(15_000);
+  expect(ring.status(3, "reason")).toContain("the write has not finished after 15 s");
+  expect(await ring.on(1).add("line")).toBe(1);
+});
+
+describe("when nodes are removed from the nodelist", () => {
+  /** Node 3 misses a line, and is then configured as the only node. */
+  async function withStaleNodeAlone() {
+    const ring = JournalRing.formed();
+    ring.form(3);
+    ring.form(1, 2);
+    await ring.on(1).add("missed");
+    ring.isQuorate = () => true;
+    ring.setNodelist(3, [3]);
+    ring.form(3);
+    return ring;
+  }
+
+  it("a minority of the former list waits for them", async () => {
+    const ring = await withStaleNodeAlone();
+    expect(ring.status(3, "reason")).toContain("It waits for nodes 1, 2");
+  });
+
+  it("an administrator has to accept the loss only once", async () => {
+    const ring = await withStaleNodeAlone();
+    force(ring, 3);
+    ring.form(3);
+    expect(ring.status(3, "state")).toBe("serving");
+    expect(ring.errors(3)).toEqual([LOSS]);
+  });
+
+  it("a majority of both lists goes on, and then needs only a majority of the new one", async () => {
+    const ring = JournalRing.formed(journal(), [1, 2, 3, 4, 5]);
+    await ring.on(1).add("line");
+    ring.isQuorate = () => true;
+    ring.form(3, 4, 5);
+    for (const nodeId of [3, 4, 5]) ring.setNodelist(nodeId, [3, 4, 5]);
+    ring.settle();
+    ring.form(4, 5);
+    expect(ring.status(4, "state")).toBe("serving");
+    expect(await ring.on(4).all()).toEqual(["line"]);
+  });
+});

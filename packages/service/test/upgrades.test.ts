@@ -50,15 +50,18 @@ it("a new command is refused until all nodes have it, absent ones included", asy
   await expect(ring.on(1).removeLast()).resolves.toBeUndefined();
 });
 
-it("an upgraded node that serves alone stays at the old version, so that its state can be merged", async () => {
-  const { ring } = ringBefore(journal({ version: 2, upgrades, merge: concatenate }));
-  await ring.on(2).add("before");
-  ring.start(1);
-  ring.form(1);
-  await ring.on(1).add("alone");
-  ring.form(1, 2, 3);
-  expect(await ring.on(1).all()).toEqual(["before", "alone"]);
-});
+it.each([false, true])(
+  "an upgraded node that serves alone stays at the old version (disk lost: %s)",
+  async (hasLostDisk) => {
+    const { ring } = ringBefore(journal({ version: 2, upgrades, merge: concatenate }));
+    await ring.on(2).add("before");
+    ring.start(1, { hasLostDisk });
+    ring.form(1);
+    await ring.on(1).add("alone");
+    ring.form(1, 2, 3);
+    expect(await ring.on(1).all()).toEqual(["before", "alone"]);
+  },
+);
 
 it("a node whose version is below that of the state stays out", async () => {
   const { ring, old, install } = ringBefore();

@@ -2,9 +2,10 @@ import { invariantViolated } from "@corosync/codec";
 import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
 import type { ServiceHost } from "../engine.ts";
-import { type Copy, type EpochRecord, recordSchema } from "./messages.ts";
+import { type Copy, type EpochRecord, recordSchema, type Voters } from "./messages.ts";
 import { stateIdOf } from "./plan.ts";
 import type { Runner, Task, TaskResult } from "./tasks.ts";
+import { namesAllNodes } from "./voters.ts";
 
 /** When tasks of this size wait for the state machine, all members stop sending commands until half of them are done. */
 const BACKLOG_BYTES = 16 * 1024 * 1024;
@@ -89,8 +90,8 @@ export class LocalReplica {
     this.run({ type: "accept" });
   }
 
-  saveRecord({ epoch, release }: Copy, done: (error: Error | null) => void): void {
-    this.record = { format: FORMATS.oldest, epoch, release };
+  saveRecord({ epoch, release }: Copy, lists: readonly Voters[], done: (error: Error | null) => void): void {
+    this.record = { format: FORMATS.oldest, epoch, release, voterLists: lists.filter(namesAllNodes) };
     this.host.storage.save(JSON.stringify(this.record), done);
   }
 

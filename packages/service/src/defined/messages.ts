@@ -15,7 +15,16 @@ const u32 = v.pipe(count, v.maxValue(0xffff_ffff));
 
 const epoch = v.object({ sequence: count, round: count, id: v.string() });
 const release = v.object({ version: u32, operations: v.array(v.string()) });
-export const recordSchema = v.object({ format: u32, epoch, release });
+/** The nodes of the cluster. The id of one whose id is not known is 0. */
+const voters = v.array(v.object({ nodeId: u32, votes: u32 }));
+
+export const recordSchema = v.object({
+  format: u32,
+  epoch,
+  release,
+  /** The next round needs a majority of each. There are several only while a change of the nodelist takes effect. */
+  voterLists: v.array(voters),
+});
 
 const copy = v.object({
   /** The last round in which the node accepted this state. */
@@ -42,8 +51,7 @@ const announcement = v.object({
   /** The agreed time by this node's clock, or its time of day if it has no copy. */
   nowMs: count,
   isQuorate: v.boolean(),
-  /** The nodes of the cluster. The id of one whose id is not known is 0. */
-  voters: v.array(v.object({ nodeId: u32, votes: u32 })),
+  voters,
   /** Whether an administrator has told it to go on in this ring. */
   isForced: v.boolean(),
 });
@@ -76,6 +84,8 @@ const control = v.variant("type", [
 export type Epoch = v.InferOutput<typeof epoch>;
 /** A version of a service, with the names of its commands and queries. */
 export type Release = v.InferOutput<typeof release>;
+/** The nodes of a nodelist, with their votes. */
+export type Voters = v.InferOutput<typeof voters>;
 /** What a node saves on its disk before it serves. */
 export type EpochRecord = v.InferOutput<typeof recordSchema>;
 /** Describes a node's copy of the state. */

@@ -9,13 +9,15 @@
  * 2. A command is answered only when it is safe. So every copy of that epoch has it, and so has every later copy.
  * 3. Any later majority has a member of the last round that served. Its record names the epoch that is needed, even if
  *    it has restarted and has no copy. A node with neither record nor copy may have lost its disk, and does not count.
+ * 4. Majorities of two nodelists need not share a node. So, as in Raft's joint consensus, rounds need a majority of
+ *    both until all members of one such round have recorded the new list.
  *
  * Epochs grow with the ring's sequence, which a node saves before it joins a ring. So a round that was given up cannot
  * outrank a later one.
  */
 import { invariantViolated } from "@corosync/codec";
 import type { ServiceOutline } from "./definition.ts";
-import type { Announcement, Copy, Epoch, Release } from "./messages.ts";
+import type { Announcement, Copy, Epoch, Release, Voters } from "./messages.ts";
 import { describeNodes, isMajority } from "./voters.ts";
 
 /** An administrator writes to this key, followed by a service's name, to make it go on without the absent nodes. */
@@ -55,6 +57,9 @@ export interface Plan {
   /** Describes the result. */
   readonly copy: Copy;
   readonly nowMs: number;
+  readonly voters: Voters;
+  /** The other nodelists under which the service may have served last. */
+  readonly formerVoters: readonly Voters[];
   /** Says that answered commands may be missing from the result, if so. */
   readonly loss: string | null;
 }
@@ -74,17 +79,19 @@ export function stateIdOf({ applied, baseId, epoch }: Copy): string {
 }
 
 export function decide(facts: RoundFacts): Decision {
-  const { outline, members, withoutService } = facts;
+  const { outline, members } = facts;
   const holders = members.filter((member): member is Holder => member.copy !== null);
   const chosen = outline.requireQuorum ? newestOf(holders) : partitionsOf(holders);
   // Nodes that have just started may have an outdated list.
   const { voters } = chosen[0] ?? members[0] ?? invariantViolated("a round has no members");
-  const present = [...idsOf(members), ...withoutService];
-  const absent = idsOf(voters).filter((nodeId) => !present.includes(nodeId));
+  const formerVoters = recordedVoters(members).filter(
+    (list) => JSON.stringify(list) !== JSON.stringify(voters),
+  );
+  const isComplete = absentOf(facts, voters).length === 0;
 
   let loss: string | null = null;
   if (outline.requireQuorum) {
-    const verdict = judgeHistory(facts, chosen[0]?.copy ?? null, voters, absent);
+    const verdict = judgeHistory(facts, chosen[0]?.copy ?? null, voters, formerVoters);
     if ("reason" in verdict) return { type: "wait", reason: verdict.reason };
     loss = verdict.loss;
   }
@@ -94,11 +101,26 @@ export function decide(facts: RoundFacts): Decision {
     versionConflict(members, first, others) ?? {
       type: "serve",
       parts,
-      copy: resultOf(facts, chosen, releaseOf(members, chosen, absent.length === 0)),
+      copy: resultOf(facts, chosen, releaseOf(members, chosen, isComplete)),
       nowMs: chosen.length > 0 ? Math.max(...chosen.map(({ nowMs }) => nowMs)) : medianTimeMs(members),
+      voters,
+      formerVoters,
       loss,
     }
   );
+}
+
+/** Returns the lists of the newest record. A member that saw its round complete has dropped the former ones. */
+function recordedVoters(members: readonly Announced[]): Voters[] {
+  const [newest] = members
+    .flatMap(({ record }) => record ?? [])
+    .sort((a, b) => compareEpochs(b.epoch, a.epoch) || a.voterLists.length - b.voterLists.length);
+  return newest?.voterLists ?? [];
+}
+
+function absentOf({ members, withoutService }: RoundFacts, voters: Voters): number[] {
+  const present = [...idsOf(members), ...withoutService];
+  return [...new Set(idsOf(voters))].filter((nodeId) => !present.includes(nodeId));
 }
 
 function newestOf(holders: readonly Holder[]): Holder[] {
@@ -127,11 +149,12 @@ function partitionsOf(holders: readonly Holder[]): Holder[] {
 
 /** Decides whether `newest` has all answered commands. Returns why the service waits, or else what may be lost. */
 function judgeHistory(
-  { outline, members }: RoundFacts,
+  facts: RoundFacts,
   newest: Copy | null,
-  voters: Announcement["voters"],
-  absent: readonly number[],
+  voters: Voters,
+  formerVoters: readonly Voters[],
 ): { readonly reason: string } | { readonly loss: string | null } {
+  const { outline, members } = facts;
   if (!members.some(({ isQuorate }) => isQuorate)) return { reason: NO_QUORUM };
   if (voters.length === 0)
     return {
@@ -141,8 +164,10 @@ function judgeHistory(
   const isOutdated = members.some(
     ({ record }) => record !== null && (newest === null || compareEpochs(record.epoch, newest.epoch) > 0),
   );
-  if (isMajority(voters, witnesses) && !isOutdated) return { loss: null };
+  const listsInDoubt = [voters, ...formerVoters].filter((list) => isOutdated || !isMajority(list, witnesses));
+  if (listsInDoubt.length === 0) return { loss: null };
 
+  const absent = absentOf(facts, listsInDoubt.flat());
   const outcome = `It goes on with ${newest === null ? "its initial state" : "the newest state that is left"}.`;
   if (absent.length > 0) {
     const nodes = describeNodes(absent);
@@ -150,7 +175,7 @@ function judgeHistory(
       return { loss: `${LOSS_NOTICE}: an administrator told it not to wait for ${nodes}. ${outcome}` };
     const command = `corosync-cmapctl -s ${FORCE_PREFIX}${outline.name} str yes`;
     return {
-      reason: `It waits for ${nodes}, which may have a newer state. Start or reconnect ${nodes}. If that is impossible, make sure that the service is not running there, and accept the loss of that state with: ${command}`,
+      reason: `It waits for ${nodes}, which may have a newer state. Start or reconnect ${nodes}, or follow the advice in the log there. If that is impossible, make sure that the service is not running there, and accept the loss of that state with: ${command}`,
     };
   }
   if (!isMajority(voters, idsOf(members)))
@@ -204,7 +229,8 @@ function releaseOf(members: readonly Announced[], chosen: readonly Holder[], isC
     chosen.length > 0 ? chosen.map(({ copy }) => copy) : members.flatMap(({ record }) => record ?? []);
   const [current] = earlier.map(({ release }) => release).sort((a, b) => b.version - a.version);
   const declared = members.map(({ release }) => release).reduce(commonRelease);
-  return isComplete || current === undefined ? declared : commonRelease(declared, current);
+  if (isComplete) return declared;
+  return current === undefined ? { ...declared, version: 1 } : commonRelease(declared, current);
 }
 
 export function commonRelease(a: Release, b: Release): Release {

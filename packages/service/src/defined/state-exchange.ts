@@ -4,6 +4,8 @@ import type { Round } from "./round.ts";
 
 /** The most pieces of this node that are queued or under way. Other programs' messages wait behind them. */
 const PIECES_IN_FLIGHT = 3;
+/** All members wait for the slowest disk. This is well below the time for which their callers wait. */
+const RECORD_TIMEOUT_MS = 15_000;
 
 export interface ExchangeListener {
   /** All members have the state, and have recorded its epoch. @param isSafe whether all of them will learn that */
@@ -31,6 +33,7 @@ export class StateExchange {
   #copy: Copy | null = null;
   #hasSentAll = false;
   #hasEnded = false;
+  #cancelRecordTimer: (() => void) | null = null;
 
   constructor(
     readonly round: Round,
@@ -46,6 +49,7 @@ export class StateExchange {
 
   end(): void {
     this.#hasEnded = true;
+    this.#cancelRecordTimer?.();
   }
 
   deliver(nodeId: number, message: Message, isSafe: boolean): void {
@@ -63,7 +67,7 @@ export class StateExchange {
         if (isLastOf(this.#accepted) && this.#copy !== null) this.#record(this.#copy);
         break;
       case "recorded":
-        if (isLastOf(this.#recorded) && this.#copy !== null) this.listener.completed(this.#copy, isSafe);
+        if (isLastOf(this.#recorded) && this.#copy !== null) this.#complete(this.#copy, isSafe);
         break;
     }
   }
@@ -140,10 +144,24 @@ export class StateExchange {
   }
 
   #record(copy: Copy): void {
-    this.round.replica.saveRecord(copy, (error) => {
+    const { host, replica, send, members } = this.round;
+    const fail = (cause: string) => this.listener.failed(`It cannot write to the state directory: ${cause}.`);
+    if (members.size > 1)
+      this.#cancelRecordTimer = host.setTimer(RECORD_TIMEOUT_MS, () =>
+        fail(`the write has not finished after ${RECORD_TIMEOUT_MS / 1000} s`),
+      );
+    replica.saveRecord(copy, [this.plan.voters, ...this.plan.formerVoters], (error) => {
+      this.#cancelRecordTimer?.();
       if (this.#hasEnded) return;
-      if (error === null) this.round.send({ type: "recorded" });
-      else this.listener.failed(`It cannot write to the state directory: ${error.message}.`);
+      if (error === null) send({ type: "recorded" });
+      else fail(error.message);
     });
+  }
+
+  #complete(copy: Copy, isSafe: boolean): void {
+    const { voters, formerVoters } = this.plan;
+    // If this write fails, the former lists stay on the disk, which is safe.
+    if (formerVoters.length > 0) this.round.replica.saveRecord(copy, [voters], () => undefined);
+    this.listener.completed(copy, isSafe);
   }
 }

@@ -25,10 +25,14 @@ export class StateMachine {
   readonly #readers = new Map<number, PieceReader>();
   #prepared: Snapshot | null = null;
 
-  /** @throws what `initial` and `upgrades` throw; TypeError if their state could never be sent to another node */
+  /**
+   * @param timerRan called after the command of each timer, of which one task may run many
+   * @throws what `initial` and `upgrades` throw; TypeError if their state could never be sent to another node
+   */
   constructor(
     readonly definition: ServiceDefinition,
     readonly settings: ServiceSettings,
+    readonly timerRan: () => void = () => undefined,
   ) {
     this.snapshot = this.#upgraded(cloneSnapshot(this.#initial()), definition.version ?? 1);
   }
@@ -156,6 +160,7 @@ export class StateMachine {
       const timer = takeDueTimer(this.snapshot.timers, this.snapshot.nowMs);
       if (timer === null) return;
       const outcome = this.#command(timer.text, timer.caller, effects);
+      this.timerRan();
       if ("result" in outcome) continue;
       const cause = "thrown" in outcome ? outcome.thrown : outcome.text;
       noteMistake(effects, `The command ${operationOf(timer.text)} of a timer`, cause);
@@ -216,7 +221,9 @@ export class StateMachine {
     const snapshot = { ...cloneSnapshot(old), version };
     for (const [to, upgrade] of steps)
       snapshot.state = requireObject(upgrade(snapshot.state), `upgrades.${to}`);
-    return cloneSnapshot(snapshot);
+    // This throws if the converted state could not be sent to another node.
+    digestOf(snapshot);
+    return snapshot;
   }
 
   /** All parts are received copies, so a `merge` that throws leaves every node's own state as it was. */

@@ -1,7 +1,5 @@
 import { type Icmap, nodeKey } from "@corosync/icmap";
-import type { Announcement } from "./messages.ts";
-
-type Voters = Announcement["voters"];
+import type { Voters } from "./messages.ts";
 
 /** Stands for a node that the configuration counts, but whose id it does not give. */
 const UNKNOWN_NODE = 0;
@@ -16,13 +14,18 @@ export function votersOf(map: Icmap, ringMembers: readonly number[]): Voters {
     const nodeId = map.number(key("nodeid"), "u32") ?? UNKNOWN_NODE;
     listed.push({ nodeId, votes: map.number(key("quorum_votes"), "u32") ?? 1 });
   }
-  if (listed.length > 0 && listed.every(({ nodeId }) => nodeId !== UNKNOWN_NODE)) return listed;
+  if (namesAllNodes(listed)) return listed;
 
   // With udp and udpu the list may lack ids, or be missing. Only the number of nodes is known then.
   const count = listed.length || (map.number("quorum.expected_votes", "u32") ?? 0);
   if (count === 0) return [];
   const length = Math.min(Math.max(count, ringMembers.length), NODES_MAX);
   return Array.from({ length }, (_, index) => ({ nodeId: ringMembers[index] ?? UNKNOWN_NODE, votes: 1 }));
+}
+
+/** A list that only counts some nodes means nothing outside the ring for which it was made. */
+export function namesAllNodes(voters: Voters): boolean {
+  return voters.length > 0 && voters.every(({ nodeId }) => nodeId !== UNKNOWN_NODE);
 }
 
 /**
