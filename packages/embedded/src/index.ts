@@ -1,6 +1,7 @@
 export { CsError } from "@corosync/client";
 export { CipherSuiteError } from "@corosync/crypto";
-export { RingIdFileError, ServiceLoadError } from "@corosync/executive";
+export { ServiceLoadError } from "@corosync/executive/internal/service-load-error";
+export { RingIdFileError } from "@corosync/totem/internal/ring-id-file-error";
 export type { EmbeddedCluster } from "./embedded-cluster.ts";
 export type { ServiceModule, ServiceOption } from "./load-services.ts";
 export {

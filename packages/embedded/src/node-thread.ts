@@ -1,13 +1,26 @@
 import { MessageChannel, type Worker } from "node:worker_threads";
+import { CipherSuiteError } from "@corosync/crypto";
+import { ServiceLoadError } from "@corosync/executive/internal/service-load-error";
 import { CsError } from "@corosync/ipc";
 import { connectPort, startThread } from "@corosync/ipc/internal";
 import { startStoreThread } from "@corosync/replica/internal";
 import { abortable } from "@corosync/service";
 import type { Logger } from "@corosync/totem";
+import { RingIdFileError } from "@corosync/totem/internal/ring-id-file-error";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { notLoaded } from "./load-services.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
 import type { FromThread, ThreadData, ToThread } from "./thread-messages.ts";
+
+const ERROR_CLASSES = new Map(
+  Object.entries({ CipherSuiteError, CsError, RingIdFileError, ServiceLoadError }),
+);
+
+/** An error from another thread keeps its name and fields, but loses any class that is not built in. */
+function withOwnClass(error: Error): Error {
+  const ownClass = ERROR_CLASSES.get(error.name);
+  return ownClass === undefined ? error : Object.setPrototypeOf(error, ownClass.prototype);
+}
 
 /** Runs a node in a thread of its own, and connects to it. */
 export async function connectThread(
@@ -70,7 +83,7 @@ export async function connectThread(
       // To the program, a later error looks like a daemon that has died.
       if (services !== null)
         process.emitWarning(`The thread of this node has failed: ${error.message}`, "ClusterWarning");
-      else reject(error);
+      else reject(withOwnClass(error));
     });
     void exited.then(() => reject(ended("openCluster")));
   });

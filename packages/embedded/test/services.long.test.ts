@@ -1,12 +1,13 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { createMemoryNetwork } from "@corosync/totem";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { openCluster, type PeerOptions } from "../src/index.ts";
+import { openCluster, type PeerOptions, ServiceLoadError } from "../src/index.ts";
+import { parsePeer } from "../src/peer-list.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./ledger-service.mjs";
 
@@ -77,6 +78,16 @@ describe("the option services", () => {
     const peers = await freePeers(1);
     await using peer = await openPeer(peers[0]!, peers, []);
     await expect(peer.service(service).open(1)).rejects.toThrow("This node does not run the service.");
+  });
+
+  it("rejects with the exported class when a service does not start in the node's thread", async () => {
+    const peers = await freePeers(1);
+    const self = peers[0]!;
+    const stateDirectory = directory();
+    const unreadableRecord = `service_ledger_${parsePeer(self, "self").nodeId}`;
+    mkdirSync(join(stateDirectory, unreadableRecord));
+    const opening = openCluster({ self, peers, insecure: true, stateDirectory, services: [MODULE] });
+    await expect(opening).rejects.toBeInstanceOf(ServiceLoadError);
   });
 
   it.each([

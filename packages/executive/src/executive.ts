@@ -17,21 +17,9 @@ import { MemberKeys } from "./map-keys.ts";
 import { MessageRouter } from "./message-router.ts";
 import { type ExecutiveLog, RareLog } from "./rare-log.ts";
 import { type ClientObserver, ServiceEndpoint } from "./service-endpoint.ts";
+import { ServiceLoadError } from "./service-load-error.ts";
 import { ServiceTimers, type SetTimer } from "./service-timers.ts";
 import { SyncEngine } from "./sync-engine.ts";
-
-/** A service refused to start; the message is its reason. */
-export class ServiceLoadError extends Error {
-  override readonly name = "ServiceLoadError";
-
-  /** @param service engine name, e.g. `corosync_cpg` */
-  constructor(
-    readonly service: string,
-    cause: unknown,
-  ) {
-    super(cause instanceof Error ? cause.message : String(cause), { cause });
-  }
-}
 
 /** The values of the flow-control word that this executive uses (spec ipc 5.6). */
 const FLOW_CONTROL = { open: 0, offForBulk: 2 } as const;

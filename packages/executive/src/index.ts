@@ -8,10 +8,10 @@ export {
   type Executive,
   type ExecutiveOptions,
   type Listen,
-  ServiceLoadError,
 } from "./executive.ts";
 export { LocalRing, type LocalRingOptions } from "./local-ring.ts";
 export type { ExecutiveLog } from "./rare-log.ts";
+export { ServiceLoadError } from "./service-load-error.ts";
 export {
   type StartExecutiveOptions,
   type StartedExecutive,

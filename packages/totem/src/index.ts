@@ -16,7 +16,8 @@ export {
 export type { Logger } from "./logger.ts";
 export type { PacketBatch } from "./ring/environment.ts";
 export { type TotemConfig, type TotemSettings, totemConfig } from "./ring/totem-config.ts";
-export { RingIdFile, RingIdFileError } from "./ring-id-file.ts";
+export { RingIdFile } from "./ring-id-file.ts";
+export { RingIdFileError } from "./ring-id-file-error.ts";
 export { Totem } from "./totem.ts";
 export { type KnetLinks, type KnetSettings, knet } from "./transport/knet.ts";
 export { createMemoryNetwork, type MemoryNetwork } from "./transport/memory-network.ts";

@@ -2,7 +2,8 @@ import { mkdtempSync, readFileSync, rmSync, statSync, symlinkSync, writeFileSync
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import { RingIdFile, RingIdFileError } from "./ring-id-file.ts";
+import { RingIdFile } from "./ring-id-file.ts";
+import { RingIdFileError } from "./ring-id-file-error.ts";
 
 let directory: string;
 beforeEach(() => {

@@ -10,6 +10,7 @@ import {
 } from "node:fs";
 import { open } from "node:fs/promises";
 import { dirname, join } from "node:path";
+import { RingIdFileError } from "./ring-id-file-error.ts";
 import { RING_SEQUENCE_MAX } from "./wire/ring-id-field.ts";
 
 const FILE_BYTES = 8;
@@ -23,11 +24,6 @@ const CLOCK_STEP_MS = 250;
 const CLOCK_ORIGIN_MS = Date.UTC(2026, 0);
 /** A clock beyond this is wrong, and would use up the numbers that are derived from the sequence. */
 const CLOCK_MAX_MS = Date.UTC(2090, 0);
-
-/** The ring sequence could not be read from or written to stable storage; the process must end with exit code 21. */
-export class RingIdFileError extends Error {
-  override readonly name = "RingIdFileError";
-}
 
 /**
  * The ring sequence on stable storage, so that a node never reuses one (spec totem 4.1): eight bytes in

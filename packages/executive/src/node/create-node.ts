@@ -18,7 +18,8 @@ import type { ServiceEngine } from "@corosync/service";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
-import { createExecutive, type Executive, ServiceLoadError } from "../executive.ts";
+import { createExecutive, type Executive } from "../executive.ts";
+import { ServiceLoadError } from "../service-load-error.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
 import {
   interfacesText,
