@@ -17,10 +17,8 @@ describe("event-driven health checks (spec services 10.7)", () => {
     expect(times.map(({ what }) => what)).toEqual(["call", "call", "call", "call", "warned", "second"]);
     // Recorded from libsam with a third of the interval: 407, 809, 1212, 1615, and the warning at 2016.
     const recorded = [407, 809, 1_212, 1_615, 2_016].map((ms) => 3 * ms);
-    for (const [index, ms] of recorded.entries()) {
-      expect(times[index]!.atMs).toBeGreaterThan(ms - 60);
-      expect(times[index]!.atMs).toBeLessThan(ms + 1_000);
-    }
+    // A slow machine can delay each of them, so health-callback.test.ts checks the exact times with fake timers.
+    for (const [index, ms] of recorded.entries()) expect(times[index]!.atMs).toBeGreaterThan(ms - 60);
   });
 
   it.each([
@@ -50,23 +48,25 @@ describe("event-driven health checks (spec services 10.7)", () => {
     expect(run.lines.map((line) => line.split(" ")[0])).toEqual(["well", "second"]);
   });
 
-  it("are requested by the supervisor with onDemand, with or without a callback", async () => {
-    for (const callback of [
-      "await sam.hcCallbackRegister(() => { say('asked'); return calls++ < 3; });",
-      "",
-    ]) {
-      const run =
-        new Program(`await sam.initialize({ intervalMs: 1000, recovery: "restart", onDemand: true });
-        ${REGISTER} ${SECOND_ENDS}
-        let calls = 0;
-        ${callback}
-        await sam.start();
-        await sleep(1_500);
-        if (${callback === ""}) hang();
-        await sleep(100_000);`);
-      expect(await run.ended).toBe(0);
-      expect(run.lines.filter((line) => line === "asked")).toHaveLength(callback === "" ? 0 : 4);
-      expect(run.lines.at(-1)).toMatch(/^second/);
-    }
+  const ON_DEMAND = `await sam.initialize({ intervalMs: 1000, recovery: "restart", onDemand: true });`;
+
+  it("are requested by the supervisor with onDemand, until the callback returns false", async () => {
+    const run = new Program(`${ON_DEMAND} ${REGISTER} ${SECOND_ENDS}
+      let calls = 0;
+      await sam.hcCallbackRegister(() => { say("asked"); return calls++ < 3; });
+      await sam.start();
+      await sleep(100_000);`);
+    expect(await run.ended).toBe(0);
+    expect(run.lines.filter((line) => line === "asked")).toHaveLength(4);
+    expect(run.lines.at(-1)).toMatch(/^second/);
+  });
+
+  it("fail an instance that hangs with onDemand, although it has no callback", async () => {
+    const run = new Program(`${ON_DEMAND} ${REGISTER} ${SECOND_ENDS}
+      await sam.start();
+      await sleep(1_500);
+      hang();`);
+    expect(await run.ended).toBe(0);
+    expect(run.lines).toEqual([expect.stringMatching(/^second/)]);
   });
 });

@@ -1,7 +1,7 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { totemConfig } from "../src/index.ts";
-import { type Node, openNodes, TRANSPORTS } from "./socket-ring.ts";
+import { LONG_TIMEOUTS, type Node, openNodes, TRANSPORTS } from "./socket-ring.ts";
 
 const BARE = () => null;
 const settings = () => ({ tokenTimeoutMs: 500 });
@@ -27,7 +27,9 @@ describe.each(TRANSPORTS)("the member list of a live ring on sockets, %s", (tran
     const searches = (): number => counters.memb_merge_detect_tx + counters.memb_join_tx;
     const before = searches();
     await waitFor(() => searches() > before + 3);
-    expect(isRing(rest)).toBe(true);
+    // On a slow machine they may be replacing a lost token just now, but node 3 must not even be a candidate.
+    for (const { totem } of rest) expect(totem.processors).not.toContain(3);
+    await waitFor(() => isRing(rest));
     if (transport === "udpu") {
       const lines = rest[1]!.logs.filter((line) => line.includes("UDPU member"));
       expect(lines.at(-1)).toBe(`notice removing UDPU member {${network}.3}`);
@@ -70,9 +72,7 @@ describe.each(TRANSPORTS)("the member list of a live ring on sockets, %s", (tran
     const { nodes, members } = await openNodes(3, BARE, { transport, settings });
     await waitFor(() => isRing(nodes));
     const lists = [members.slice(0, 2), members, members.slice(0, 1), members.slice(0, 2), members];
-    await Promise.all(
-      nodes.slice(0, 1).flatMap(({ driver }) => lists.map((list) => driver.setMemberList(list))),
-    );
+    await Promise.all(lists.map((list) => nodes[0]!.driver.setMemberList(list)));
     nodes[0]!.send("all");
     await waitFor(() => isRing(nodes) && nodes.every(({ messages }) => messages.includes("all")));
   });
@@ -102,19 +102,21 @@ describe("other changes of a live ring on sockets", () => {
     await waitFor(() => isRing(nodes));
     const config = totemConfig(3, { tokenTimeoutMs: toMs });
     for (const { totem } of nodes) totem.reconfigure(config);
+    const reconfiguredMs = performance.now();
     // The next visits arm the timers anew.
     nodes[0]!.send("new values");
     await waitFor(() => nodes.every(({ messages }) => messages.length === 1));
+    const survivors = nodes.slice(0, 2);
+    for (const { logs } of survivors) logs.length = 0;
     nodes[2]!.totem.stop();
-    const since = performance.now();
-    await waitFor(() => nodes[0]!.totem.state === "gather");
-    const elapsed = performance.now() - since;
-    expect(elapsed).toBeGreaterThan(toMs / 2);
-    expect(elapsed).toBeLessThan(toMs + 1000);
+    const logged = () => survivors.flatMap(({ logs }) => logs).join("\n");
+    await waitFor(() => expect(logged()).toContain(`token timed out (${toMs}ms)`));
+    // reconfigure.test.ts checks the upper bound, in virtual time.
+    expect(performance.now() - reconfiguredMs).toBeGreaterThan(toMs / 2);
   });
 
   it("loses nothing when the window changes under load", async () => {
-    const { nodes } = await openNodes(3, BARE);
+    const { nodes } = await openNodes(3, BARE, { settings: () => LONG_TIMEOUTS });
     await waitFor(() => isRing(nodes));
     const windows = [
       { windowSizePackets: 300, maxMessagesPackets: 100 },
@@ -125,7 +127,7 @@ describe("other changes of a live ring on sockets", () => {
     for (const [round, window] of windows.entries()) {
       for (let i = 0; i < count; i++)
         for (const [n, node] of nodes.entries()) node.send(`${round}:${n}:${i}:${"w".repeat(1000)}`);
-      const config = totemConfig(3, { tokenTimeoutMs: 1000, ...window });
+      const config = totemConfig(3, { ...LONG_TIMEOUTS, ...window });
       for (const { totem } of nodes) totem.reconfigure(config);
       const expected = 3 * count * (round + 1);
       await waitFor(() => nodes.every(({ messages }) => messages.length === expected));
@@ -136,7 +138,7 @@ describe("other changes of a live ring on sockets", () => {
   });
 
   it("forms a new ring on request, and loses nothing (spec totem 13.5)", async () => {
-    const { nodes } = await openNodes(3, BARE, { settings });
+    const { nodes } = await openNodes(3, BARE, { settings: () => LONG_TIMEOUTS });
     await waitFor(() => isRing(nodes));
     const { sequence } = nodes[0]!.totem.ringId;
     for (let i = 0; i < 100; i++) for (const [n, node] of nodes.entries()) node.send(`${n}:${i}`);

@@ -23,14 +23,17 @@ function failover(network: VirtualNetwork): number {
 }
 
 describe("a live change of values (spec totem section 5)", () => {
-  it("uses a new token timeout when the timer is next armed", () => {
-    const network = ring([1, 2, 3], { tokenTimeoutMs: 10_000 });
-    reconfigure(network, { tokenTimeoutMs: 1000 });
-    network.run(5000);
-    const elapsed = failover(network);
-    expect(elapsed).toBeGreaterThan(400);
-    expect(elapsed).toBeLessThan(1001);
-  });
+  it.each([10_000, 400])(
+    "replaces a token timeout of %i ms when the timer is next armed",
+    (tokenTimeoutMs) => {
+      const network = ring([1, 2, 3], { tokenTimeoutMs });
+      reconfigure(network, { tokenTimeoutMs: 1000 });
+      network.run(5000);
+      const elapsed = failover(network);
+      expect(elapsed).toBeGreaterThan(400);
+      expect(elapsed).toBeLessThan(1001);
+    },
+  );
 
   it("does not change a running timer", () => {
     const network = ring([1, 2, 3], { tokenTimeoutMs: 3000 });

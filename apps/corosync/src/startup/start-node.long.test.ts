@@ -15,7 +15,8 @@ import { StopRequest } from "../process/signals.ts";
 import { type NodeSettings, nodeSettings } from "./node-settings.ts";
 import { startNode } from "./start-node.ts";
 
-const TOKEN_MS = 1_000;
+/** Longer than a test may take, so that a slow machine loses no token. */
+const TOKEN_MS = 60_000;
 const PORT = 5405;
 
 let folder = "";
@@ -42,7 +43,7 @@ function settings(nodeId: number, nodeCount: number, socketDirectory?: string): 
     { length: nodeCount },
     (_, i) => `node {\nnodeid: ${i + 1}\nname: n${i + 1}\nring0_addr: ${addressOf(i + 1)}\n}\n`,
   );
-  const text = `totem {\nversion: 2\ntransport: udpu\ntoken: ${TOKEN_MS}\nsecauth: on\nkey: ${key}\n}
+  const text = `totem {\nversion: 2\ntransport: udpu\ntoken: ${TOKEN_MS}\ntoken_retransmit: 238\nsecauth: on\nkey: ${key}\n}
 nodelist {\n${nodes.join("")}}
 system {\nipc_socket_dir: ${socketDirectory ?? stateDirectory}\n}\n`;
   const main = { path: "corosync.conf", content: new TextEncoder().encode(text) };
@@ -116,11 +117,13 @@ describe("startNode", { timeout: 20_000 }, () => {
     const [one, two] = await Promise.all([start(settings(1, 2)), start(settings(2, 2))]);
     await Promise.all([one.executive.ready, two.executive.ready]);
     await waitFor(() => expect(one.ring.totem.members).toEqual([1, 2]));
-    const before = performance.now();
+    const { counters } = one.ring.totem;
+    const tokensLost = counters.operational_token_lost;
     running.splice(running.indexOf(two), 1);
     await two.leave(AbortSignal.abort());
     await waitFor(() => expect(one.ring.totem.members).toEqual([1]));
-    expect(performance.now() - before).toBeLessThan(TOKEN_MS);
+    expect(counters.operational_token_lost).toBe(tokensLost);
+    expect(lines.join("\n")).not.toContain("Failed to receive the leave message");
     expect(lines).toContain("notice  [SERV  ] Unloading all Corosync service engines.");
     expect(lines.filter((line) => /^(error|crit|alert|emerg)/.test(line))).toEqual([]);
   });

@@ -1,0 +1,18 @@
+import { expect, it, onTestFinished, vi } from "vitest";
+import { Heartbeat } from "./health-callback.ts";
+
+it("calls the callback with every fourth heartbeat, until it returns false (spec services 10.7)", async () => {
+  vi.useFakeTimers({ now: 0 });
+  onTestFinished(() => void vi.useRealTimers());
+  const beatsMs: number[] = [];
+  const callsMs: number[] = [];
+  const heartbeat = new Heartbeat(400, () => beatsMs.push(Date.now()));
+  heartbeat.set(() => {
+    callsMs.push(Date.now());
+    return callsMs.length < 2;
+  });
+  heartbeat.start();
+  await vi.advanceTimersByTimeAsync(2000);
+  expect(callsMs).toEqual([400, 800]);
+  expect(beatsMs).toEqual([100, 200, 300, 400, 500, 600, 700, 800]);
+});
