@@ -24,7 +24,8 @@ export class BackOff {
   ) {
     this.#nextMs = options.initialMs ?? Math.min(DEFAULT_INITIAL_MS, options.maxMs ?? DEFAULT_MAX_MS);
     this.maxMs = options.maxMs ?? Math.max(DEFAULT_MAX_MS, this.#nextMs);
-    if (!(this.#nextMs > 0 && this.#nextMs <= this.maxMs))
+    const isValid = this.#nextMs > 0 && this.#nextMs <= this.maxMs;
+    if (!isValid)
       throw new RangeError(
         `reconnect.initialMs must be above 0 and at most maxMs (${this.maxMs}), but is ${this.#nextMs}`,
       );

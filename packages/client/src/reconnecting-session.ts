@@ -1,5 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, CsError, type CsErrorName, type Session, type SessionHandler } from "@corosync/service";
+import { deferred } from "@corosync/service/internal";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 
 /** What a session needs from the cluster's connections. */
@@ -41,17 +42,13 @@ export class ReconnectingSession implements Session {
   readonly #abort = new AbortController();
   #connection: ClientConnection | null = null;
   /** Resolves when the session has ended. */
-  readonly #ended: Promise<void>;
+  readonly #ended = deferred();
   #isEnded = false;
-  #resolveEnded!: () => void;
 
   constructor(service: string, handler: SessionHandler, environment: SessionEnvironment) {
     this.#service = service;
     this.#handler = handler;
     this.#environment = environment;
-    this.#ended = new Promise((resolve) => {
-      this.#resolveEnded = resolve;
-    });
   }
 
   /** Opens the first connection. @throws CsError or the signal's reason; the session has then ended */
@@ -69,7 +66,7 @@ export class ReconnectingSession implements Session {
     this.#abort.abort(new CsError("CS_ERR_BAD_HANDLE", `${this.#service} session was closed`));
     if (this.#connection === null) this.#end(null);
     else await this.#connection.close();
-    await this.#ended;
+    await this.#ended.promise;
   }
 
   async #attempt(signal: AbortSignal, kind: "first" | "reconnect"): Promise<void> {
@@ -133,6 +130,6 @@ export class ReconnectingSession implements Session {
     this.#isEnded = true;
     this.#handler.ended(error);
     this.#environment.sessionEnded(this);
-    this.#resolveEnded();
+    this.#ended.resolve();
   }
 }

@@ -31,13 +31,17 @@ function describeEvent(event: MembershipEvent): string {
     return `${source} ${inner.type} ${inner.ringId.sequence} [${inner.members}]`;
   if (inner.type === "quorum") return `${source} ${inner.quorate ? "quorate" : "not quorate"}`;
   if (inner.type !== "membership") return `${source} ${inner.type}`;
-  return `${source} ${[...inner.left, ...inner.joined].map(({ nodeId, reason }) => `${nodeId} ${reason}`)}`;
+  const changes = [...inner.left, ...inner.joined].map(({ nodeId, reason }) => `${nodeId} ${reason}`);
+  return `${source} ${changes}`;
 }
 
 /** The next events. */
 async function take(membership: Membership, count: number): Promise<string[]> {
   const taken: string[] = [];
-  for await (const event of membership) if (taken.push(describeEvent(event)) === count) break;
+  for await (const event of membership) {
+    taken.push(describeEvent(event));
+    if (taken.length === count) break;
+  }
   return taken;
 }
 
@@ -179,19 +183,17 @@ describe("membership events", () => {
     const { open } = ring.start(1);
     ring.start(2);
     ring.form(1);
-    let change: ReturnType<typeof ring.change> | null = null;
+    // The change takes a step each time that it is iterated.
+    const change = ring.change(1, 2);
     const cluster = await connected({
       open: (service, signal) => {
         // Quorum is tracked by now. Votequorum answers while services synchronize.
-        if (service === "votequorum") {
-          change = ring.change(1, 2);
-          change.next();
-        }
+        if (service === "votequorum") change.next();
         return open(service, signal);
       },
     });
     await using membership = await cluster.membership();
-    for (const _ of change!);
+    for (const _ of change);
     expect(await take(membership, 8)).toEqual([
       "quorum members 4 [1]",
       "quorum not quorate",

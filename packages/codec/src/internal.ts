@@ -1,5 +1,6 @@
 // For the other packages of this project. Any release may change these.
 export { abortable, abortableOpening, whenAborted } from "./abortable.ts";
+export { type Deferred, deferred } from "./deferred.ts";
 export {
   FORMATS,
   type Formats,

@@ -8,6 +8,12 @@ const address = (text: string) => {
   return parsed;
 };
 
+function interfaceAddress(interfaceName: string, own: string, netmask: string) {
+  const loopback = interfaceName === "lo";
+  const hostName = loopback ? "localhost" : null;
+  return { interfaceName, address: address(own), netmask: address(netmask), loopback, hostName };
+}
+
 const CONFIG_DIRECTORY = "/etc/corosync/";
 
 /** The host on which the cases were recorded: its addresses, files, and no name service. */
@@ -18,19 +24,13 @@ export function caseEnvironment({ hostname, other_files }: ConfigCase): ConfigEn
   return {
     hostName: hostname,
     interfaces: [
-      ["lo", "127.0.0.1", "255.0.0.0"],
-      ["eth0", "10.66.0.1", "255.255.255.0"],
-      ["eth0", "10.66.1.1", "255.255.255.0"],
-      ["eth0", "198.51.100.1", "255.255.255.0"],
-      ["lo", "::1", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff"],
-      ["eth0", "fd66::1", "ffff:ffff:ffff:ffff::"],
-    ].map(([interfaceName = "", own = "", netmask = ""]) => ({
-      interfaceName,
-      address: address(own),
-      netmask: address(netmask),
-      loopback: interfaceName === "lo",
-      hostName: interfaceName === "lo" ? "localhost" : null,
-    })),
+      interfaceAddress("lo", "127.0.0.1", "255.0.0.0"),
+      interfaceAddress("eth0", "10.66.0.1", "255.255.255.0"),
+      interfaceAddress("eth0", "10.66.1.1", "255.255.255.0"),
+      interfaceAddress("eth0", "198.51.100.1", "255.255.255.0"),
+      interfaceAddress("lo", "::1", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff"),
+      interfaceAddress("eth0", "fd66::1", "ffff:ffff:ffff:ffff::"),
+    ],
     defaultKeyFile: `${CONFIG_DIRECTORY}authkey`,
     defaultStateDirectory: "/var/lib/corosync",
     resolve: (name) => (name === "localhost" ? [address("127.0.0.1")] : []),

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import type { IcmapValue } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import type { ConfigMap } from "../src/index.ts";
 import { type ConfigCase, configCases } from "./config-cases.ts";
 import { knownDifferences } from "./known-differences.ts";
@@ -18,11 +18,11 @@ function printed([key, value]: [key: string, value: IcmapValue]): string {
 }
 
 function keysOf(map: ConfigMap | null): string[] {
-  return [...(map ?? [])].map(printed).filter((line) => !SERVICE_KEYS.test(line));
+  if (map === null) return [];
+  return [...map].map(printed).filter((line) => !SERVICE_KEYS.test(line));
 }
 
-const entries = configCases.map((configCase): [string, ConfigCase] => [configCase.id, configCase]);
-const started = entries.filter(([, { start }]) => start?.cmap);
+const started = configCases.filter(({ start }) => start?.cmap);
 
 /** Whether the outcome of a case, including its cmap keys, matches that of the C daemon. */
 function isAsInC(configCase: ConfigCase): boolean {
@@ -55,20 +55,22 @@ describe("the recorded configurations", () => {
     expect(Object.keys(knownDifferences).filter((id) => !ids.has(id))).toEqual([]);
   });
 
-  it.each(entries)("%s: exit code and stderr of -t", (id, configCase) => {
+  it.each(configCases)("$id: exit code and stderr of -t", (configCase) => {
     const { exit, stderr } = outcomeOf(configCase);
     const recorded = { exit: configCase.test.exit, stderr: withoutSourcePositions(configCase.test.stderr) };
-    const ours = knownDifferences[id]?.outcome;
+    const ours = knownDifferences[configCase.id]?.outcome;
     if (ours !== undefined) expect(ours).not.toEqual(recorded);
     expect({ exit, stderr }).toEqual(ours ?? recorded);
   });
 
-  it.each(started.filter(([id]) => knownDifferences[id]?.outcome === undefined))(
-    "%s: cmap keys",
-    (id, configCase) => {
+  it.each(started.filter(({ id }) => knownDifferences[id]?.outcome === undefined))(
+    "$id: cmap keys",
+    (configCase) => {
+      const { id, start } = configCase;
+      assert(start?.cmap);
       const { exit, map } = outcomeOf(configCase, false);
       expect(exit).toBe(0);
-      const recorded = configCase.start!.cmap!.filter((line) => !SERVICE_KEYS.test(line));
+      const recorded = start.cmap.filter((line) => !SERVICE_KEYS.test(line));
       const { added, missing } = knownDifferences[id]?.cmap ?? { added: [], missing: [] };
       const ours = keysOf(map);
       expect(ours.filter((line) => !recorded.includes(line))).toEqual(added);
@@ -77,11 +79,12 @@ describe("the recorded configurations", () => {
   );
 
   it("fail at startup on what -t does not check", () => {
-    const priority = configCases.find(({ id }) => id === "sem-priority")!;
+    const priority = configCases.find(({ id }) => id === "sem-priority");
+    assert(priority?.start);
     const { exit, stderr } = outcomeOf(priority, false);
-    expect(exit).toBe(priority.start!.exit);
+    expect(exit).toBe(priority.start.exit);
     expect(stderr.split("\n").slice(0, -1)).toEqual(
-      priority.start!.log_beyond_baseline.map(withoutSourcePositions),
+      priority.start.log_beyond_baseline.map(withoutSourcePositions),
     );
   });
 });

@@ -1,5 +1,5 @@
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import type { ConfigError } from "../src/config-error.ts";
 import { evaluate } from "../src/evaluation/evaluate.ts";
 import { findAll } from "../src/findings/find-all.ts";
@@ -32,7 +32,7 @@ function short(findings: readonly Finding[]): string[] {
 const NODELIST = "nodelist {\nnode {\nring0_addr: 10.66.0.1\nnodeid: 1\n}\n}\n";
 
 describe("the findings of the recorded configurations", () => {
-  it.each(configCases.map((one): [string, ConfigCase] => [one.id, one]))("%s", (_id, configCase) => {
+  it.each(configCases)("$id", (configCase) => {
     const { exit, stderr } = outcomeOf(configCase);
     const errors = findingsOf(configCase).filter(({ severity }) => severity === "error");
     if (exit === 0) {
@@ -44,7 +44,9 @@ describe("the findings of the recorded configurations", () => {
     for (const { reason, line, column, source, length } of errors) {
       expect(reason).not.toMatch(/^$|undefined/);
       if (line === null) continue;
-      expect(column! - 1 + length).toBeLessThanOrEqual(Math.max(source!.length, column!));
+      assert(column !== null && source !== null);
+      const lastColumn = column - 1 + length;
+      expect(lastColumn).toBeLessThanOrEqual(Math.max(source.length, column));
     }
   });
 });

@@ -21,20 +21,17 @@ export function outcomeOf(configCase: ConfigCase, testOnly = true): Outcome {
     if (!(error instanceof ConfigError)) throw error;
     return { exit: error.exitCode, stderr: `${error.message}\n`, map: null };
   }
-  const { error, ...found } = evaluate(map, caseEnvironment(configCase), { testOnly });
-  if (error === null) {
-    const { logging, warnings } = found.configuration!;
+  const evaluation = evaluate(map, caseEnvironment(configCase), { testOnly });
+  if (evaluation.error === null) {
+    const { logging, warnings } = evaluation.configuration;
     const lines = [...logged(logging, "warning", warnings)];
     lines.push(...logged(logging, "notice", ["Corosync Cluster Engine exiting normally"]));
     return { exit: 0, stderr: lines.join(""), map };
   }
-  const logging = "logging" in found ? found.logging : null;
+  const { error, logging, warnings } = evaluation;
   if (logging === null) return { exit: error.exitCode, stderr: `${error.message}\n`, map };
   const exit = `Corosync Cluster Engine exiting with status ${error.exitCode} at FILE:LINE.`;
-  const lines = [
-    ...logged(logging, "warning", "warnings" in found ? found.warnings : []),
-    ...logged(logging, "error", [error.message, exit]),
-  ];
+  const lines = [...logged(logging, "warning", warnings), ...logged(logging, "error", [error.message, exit])];
   return { exit: error.exitCode, stderr: lines.join(""), map };
 }
 
@@ -43,7 +40,8 @@ function logged(logging: LogSettings, level: LogLevel, texts: readonly string[])
   const { fileLevel } = logging.subsystems.get("MAIN") ?? logging.topLevel;
   if (!logging.toStderr || LOG_LEVELS.indexOf(level) > LOG_LEVELS.indexOf(fileLevel)) return [];
   const time = logging.timestamp === "off" ? "" : "<TS> ";
-  const site = logging.fileLine ? (logging.functionName ? " FILE:FUNCTION:LINE" : " FILE:LINE") : "";
+  const position = logging.functionName ? " FILE:FUNCTION:LINE" : " FILE:LINE";
+  const site = logging.fileLine ? position : "";
   return texts.map((text) => `${time}${level.padEnd(7)} [MAIN  ]${site} ${text}\n`);
 }
 

@@ -38,9 +38,8 @@ function evaluated({ nodes, conf }: TimerRow) {
 describe("derived timers", () => {
   const { rows } = readVector<{ rows: readonly TimerRow[] }>("timers.json");
 
-  it.each(rows.map((row) => [row.nodes, JSON.stringify(row.conf), row] as const))(
-    "%i nodes, %s",
-    (_n, _c, row) => {
+  for (const row of rows) {
+    it(`${row.nodes} nodes, ${JSON.stringify(row.conf)}`, () => {
       const { configuration, error } = evaluated(row);
       if (row.values === undefined) {
         expect(error?.message).toBe(`parse error in config: ${row.error}`);
@@ -48,6 +47,6 @@ describe("derived timers", () => {
       }
       const found = Object.keys(row.values).map((key) => [key, configuration?.totem[FIELDS[key]!]]);
       expect(Object.fromEntries(found)).toEqual(row.values);
-    },
-  );
+    });
+  }
 });

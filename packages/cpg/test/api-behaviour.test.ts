@@ -18,13 +18,12 @@ const { steps } = JSON.parse(
   steps: { step: string; events: Record<string, { type: string; call?: string; rc?: number | null }[]> }[];
 };
 
-const rows: Row[] = steps.flatMap(({ step, events }) =>
-  Object.values(events).flatMap((list) =>
-    list.flatMap(({ type, call, rc }) =>
-      type === "return" && call !== undefined && rc !== undefined ? [{ step, call, rc }] : [],
-    ),
-  ),
-);
+const rows: Row[] = [];
+for (const { step, events } of steps) {
+  for (const { type, call, rc } of Object.values(events).flat()) {
+    if (type === "return" && call !== undefined && rc !== undefined) rows.push({ step, call, rc });
+  }
+}
 
 /** Calls whose result libcpg decides, not the daemon. Our client has a different API for them, or none. */
 const IN_LIBRARY = [

@@ -163,10 +163,10 @@ describe("multicast", () => {
       .filter(({ id }) => id === REQUEST_ID.partialMcast)
       .map(({ bytes }) => protocol.partialMcastRequest.decode(bytes));
     const max = protocol.MAX_ATOMIC_MESSAGE_BYTES;
-    expect(fragments.map((f) => [f.type, f.fragmentLength, f.messageLength])).toEqual([
-      [PARTIAL_TYPE.first, max, long.length],
-      [PARTIAL_TYPE.continued, max, long.length],
-      [PARTIAL_TYPE.last, 7, long.length],
+    expect(fragments).toMatchObject([
+      { type: PARTIAL_TYPE.first, fragmentLength: max, messageLength: long.length },
+      { type: PARTIAL_TYPE.continued, fragmentLength: max, messageLength: long.length },
+      { type: PARTIAL_TYPE.last, fragmentLength: 7, messageLength: long.length },
     ]);
     expect(connection.read()).toEqual(["after"]);
   });

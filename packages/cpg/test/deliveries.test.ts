@@ -1,4 +1,5 @@
 import { protocol } from "@corosync/cpg/internal";
+import { responseHeader } from "@corosync/service";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
@@ -20,8 +21,10 @@ describe("messages", () => {
       const event = client.events.at(-1)!.copy();
       expect(protocol.deliverHeader.decode(event)).toEqual({ ...common, nodeId: 1 });
       const expected = protocol.deliverHeader.encode({ ...common, nodeId: 1 }, size);
-      expected.set(data, 184);
-      expect(Buffer.compare(event.subarray(24), expected.subarray(24))).toBe(0);
+      expected.set(data, protocol.deliverHeader.size);
+      expect(
+        Buffer.compare(event.subarray(responseHeader.size), expected.subarray(responseHeader.size)),
+      ).toBe(0);
     }
   });
 
@@ -34,8 +37,8 @@ describe("messages", () => {
     const event = client.events.at(-1)!.copy();
     const fields = { name: nameBytes("g"), messageLength: 20, fragmentLength: 8, nodeId: 1, pid: 5, type: 1 };
     const expected = protocol.partialDeliverHeader.encode(fields, 8);
-    expected.set(data, 200);
-    expect(event.subarray(24)).toEqual(expected.subarray(24));
+    expected.set(data, protocol.partialDeliverHeader.size);
+    expect(event.subarray(responseHeader.size)).toEqual(expected.subarray(responseHeader.size));
   });
 
   it("in fragments are interrupted by a group change, and can begin again (4.8)", () => {
@@ -94,17 +97,18 @@ describe("messages", () => {
   it("reach the right groups when the hashes of names collide", () => {
     const node = new CpgNode();
     const clients = new Map<string, CpgTestClient>();
+    const eventsOfAll = () => [...clients.values()].reduce((sum, { events }) => sum + events.length, 0);
     fc.assert(
       fc.property(fc.string({ maxLength: 6 }), fc.nat(255), (group, byte) => {
         const pid = clients.size + 1;
         if (!clients.has(group)) clients.set(group, node.member(pid, group));
         const client = clients.get(group)!;
-        const before = [...clients.values()].reduce((sum, c) => sum + c.events.length, 0);
+        const before = eventsOfAll();
         const own = client.events.length;
         client.mcast(Uint8Array.of(byte));
         node.flush();
         expect(client.events.length).toBe(own + 1);
-        expect([...clients.values()].reduce((sum, c) => sum + c.events.length, 0)).toBe(before + 1);
+        expect(eventsOfAll()).toBe(before + 1);
       }),
     );
   });
@@ -128,7 +132,7 @@ describe("messages from peers", () => {
     new DataView(bytes.buffer).setUint32(16, 129, true);
     return bytes;
   };
-  const cases: [string, number, Uint8Array, string][] = [
+  const cases: [what: string, fn: number, message: Uint8Array, logged: string][] = [
     ["a name of 129 bytes", RING_FN.mcast, longName(mcast), "message of 184 bytes"],
     ["a name of 129 bytes in a fragment", RING_FN.partialMcast, longName(partial(1)), "message of 200 bytes"],
     ["a fragment of type 0", RING_FN.partialMcast, partial(0), "message of 200 bytes"],

@@ -32,9 +32,11 @@ describe("the lists of a membership event", () => {
     expect(protocol.decodeConfchg(client.events.at(-1)!.copy()).members).toHaveLength(301);
     const before = client.events.length;
     synchronize(node, [1], 8);
-    expect(changes(client, before).map(({ members, left }) => [members.length, left.length])).toEqual([
-      [1, 300],
-    ]);
+    const sizes = changes(client, before).map(({ members, left }) => ({
+      members: members.length,
+      left: left.length,
+    }));
+    expect(sizes).toEqual([{ members: 1, left: 300 }]);
     expect(client.lastEvent()).toBe("totem 1");
     expect(node.log).toEqual([]);
   });

@@ -1,6 +1,8 @@
 import { ByteSpan } from "@corosync/codec";
+import { deferred } from "@corosync/codec/internal";
 import { protocol } from "@corosync/cpg/internal";
 import type { ClientConnection } from "@corosync/ipc";
+import { CS_OK } from "@corosync/ipc/internal";
 import { requestHeader, responseHeader } from "@corosync/service";
 
 /** A client connection for which the test plays the executive. */
@@ -20,14 +22,17 @@ export class FakeConnection implements ClientConnection {
   readonly closed: Promise<Error | null>;
   /** The group name and pid of the join, for use in events. */
   joinedAs: { name: Uint8Array; pid: number } | null = null;
-  #resolveClosed!: (error: Error | null) => void;
+  readonly #whenClosed = deferred<Error | null>();
   #drains: (() => void)[] = [];
   readonly #spans: ByteSpan[] = [];
 
   constructor() {
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+    this.closed = this.#whenClosed.promise;
+  }
+
+  get #member(): { name: Uint8Array; pid: number } {
+    if (this.joinedAs === null) throw new Error("the client has not joined");
+    return this.joinedAs;
   }
 
   request(bytes: Uint8Array): Promise<Uint8Array> {
@@ -35,13 +40,13 @@ export class FakeConnection implements ClientConnection {
     const { id, size } = requestHeader.decode(bytes);
     if (size !== bytes.length) throw new Error(`request ${id} of ${bytes.length} claims ${size}`);
     this.requests.push({ id, bytes });
-    const error = this.errors.get(id)?.shift() ?? 1;
+    const error = this.errors.get(id)?.shift() ?? CS_OK;
     const response = new Uint8Array(id === protocol.REQUEST_ID.localGet ? 32 : 24);
     responseHeader.encodeInto({ id: 0, size: response.length, error }, response);
     if (id === protocol.REQUEST_ID.localGet) new DataView(response.buffer).setUint32(24, 1, true);
-    if (id === protocol.REQUEST_ID.join && error === 1) {
+    if (id === protocol.REQUEST_ID.join && error === CS_OK) {
       this.joinedAs = protocol.joinRequest.decode(bytes);
-      queueMicrotask(() => this.change([this.joinedAs!.pid], [], [this.joinedAs!.pid]));
+      queueMicrotask(() => this.change([this.#member.pid], [], [this.#member.pid]));
     }
     return Promise.resolve(response);
   }
@@ -57,9 +62,10 @@ export class FakeConnection implements ClientConnection {
       const bytes = span.copy();
       const { messageLength } = protocol.mcastRequest.decode(bytes);
       const { id, size } = requestHeader.decode(bytes);
-      if (id !== 2 || size !== bytes.length || messageLength !== bytes.length - 40)
+      const data = bytes.subarray(protocol.mcastRequest.size);
+      if (id !== protocol.REQUEST_ID.mcast || size !== bytes.length || messageLength !== data.length)
         throw new Error(`malformed mcast of ${bytes.length} bytes`);
-      this.sent.push(Buffer.from(bytes.subarray(40)).toString());
+      this.sent.push(Buffer.from(data).toString());
     }
     return this.sent;
   }
@@ -91,28 +97,29 @@ export class FakeConnection implements ClientConnection {
 
   break(error: Error | null): void {
     this.closing = true;
-    this.#resolveClosed(error);
+    this.#whenClosed.resolve(error);
   }
 
   event(id: number, bytes: Uint8Array): void {
-    responseHeader.encodeInto({ id, size: bytes.length, error: 1 }, bytes.subarray(0, 24));
+    responseHeader.encodeInto({ id, size: bytes.length, error: CS_OK }, bytes.subarray(0, 24));
     const borrowed = new Uint8Array(bytes.length + 9);
     borrowed.set(bytes, 9);
-    this.onEvent!(new ByteSpan(borrowed, 9));
+    if (this.onEvent === null) throw new Error("the client takes no events");
+    this.onEvent(new ByteSpan(borrowed, 9));
     borrowed.fill(0xdd); // the bytes were valid only during the call
   }
 
   message(nodeId: number, pid: number, data: Uint8Array): void {
-    const fields = { name: this.joinedAs!.name, messageLength: data.length, nodeId, pid };
+    const fields = { name: this.#member.name, messageLength: data.length, nodeId, pid };
     const bytes = protocol.deliverHeader.encode(fields, data.length);
-    bytes.set(data, 184);
+    bytes.set(data, protocol.deliverHeader.size);
     this.event(protocol.EVENT_ID.deliver, bytes);
   }
 
   fragment(pid: number, type: number, messageLength: number, data: Uint8Array): void {
     const fields = { messageLength, fragmentLength: data.length, nodeId: 2, pid, type };
-    const bytes = protocol.partialDeliverHeader.encode({ name: this.joinedAs!.name, ...fields }, data.length);
-    bytes.set(data, 200);
+    const bytes = protocol.partialDeliverHeader.encode({ name: this.#member.name, ...fields }, data.length);
+    bytes.set(data, protocol.partialDeliverHeader.size);
     this.event(protocol.EVENT_ID.partialDeliver, bytes);
   }
 
@@ -121,10 +128,10 @@ export class FakeConnection implements ClientConnection {
     const list = (pids: number[], reason: number) =>
       pids.map((pid) => ({ nodeId: pid < 100 ? 1 : 2, pid, reason }));
     const change = {
-      name: this.joinedAs!.name,
-      members: list(members, 0),
-      left: list(left, 2),
-      joined: list(joined, 1),
+      name: this.#member.name,
+      members: list(members, protocol.REASON.undefined),
+      left: list(left, protocol.REASON.leave),
+      joined: list(joined, protocol.REASON.join),
     };
     this.event(protocol.EVENT_ID.confchg, protocol.encodeConfchg(change));
   }

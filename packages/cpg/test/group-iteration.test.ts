@@ -46,8 +46,9 @@ describe("the membership of a group", () => {
     const node = new CpgNode();
     const members = [];
     for (let pid = 400; pid > 0; pid--) {
-      node.remote(2 + (pid & 1), protocol.RING_FN.procJoin, "crowd", pid, protocol.REASON.join);
-      members.push({ nodeId: 2 + (pid & 1), pid });
+      const nodeId = pid % 2 === 0 ? 2 : 3;
+      node.remote(nodeId, protocol.RING_FN.procJoin, "crowd", pid, protocol.REASON.join);
+      members.push({ nodeId, pid });
     }
     node.remote(2, protocol.RING_FN.procJoin, "other", 401, protocol.REASON.join);
     const executive = new EngineConnection(node);

@@ -86,7 +86,8 @@ describe("a receiver's reassembly buffers", () => {
     const message = Uint8Array.from({ length: 5000 }, (_, i) => i * 7);
     const { first, continued, last } = PARTIAL_TYPE;
     for (let at = 0; at < message.length; at += 10) {
-      const type = at === 0 ? first : at + 10 === message.length ? last : continued;
+      const laterType = at + 10 === message.length ? last : continued;
+      const type = at === 0 ? first : laterType;
       connection.fragment(100, type, message.length, message.subarray(at, at + 10));
     }
     expect(await next()).toHaveProperty("data", message);

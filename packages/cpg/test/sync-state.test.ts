@@ -40,8 +40,8 @@ function hexOf({ hex, expect: { msg, nodeids } }: Recorded): string {
 /** The messages that our engine multicasts as that node, given its processes and its previous ring's members. */
 function sent({ ring, from_node: nodeId, expect: downlist }: Recorded, members: number[], own: Recorded[]) {
   const node = new CpgNode(undefined, nodeId);
-  for (const { pid, cpg_group } of own.flatMap(({ expect }) => expect.entries ?? []).reverse())
-    node.client(pid).join(cpg_group);
+  const processes = own.flatMap((message) => message.expect.entries ?? []);
+  for (const { pid, cpg_group } of processes.reverse()) node.client(pid).join(cpg_group);
   node.flush();
   const sync = node.engine.sync!;
   const others = members.filter((member) => member !== nodeId);

@@ -44,11 +44,10 @@ export async function connectThread(
     process.emitWarning(`The thread of the store has failed: ${message}`, "ReplicaWarning"),
   );
   const storeExited = new Promise((resolve) => store.worker.once("exit", resolve));
+  const data: ThreadData = { options, queuedLines, store: store.ring };
   let worker: Worker;
   try {
-    worker = startThread(thread, { options, queuedLines, store: store.ring } satisfies ThreadData, [
-      store.ring,
-    ]);
+    worker = startThread(thread, data, [store.ring]);
   } catch (error) {
     store.ring.close();
     throw error;

@@ -108,8 +108,8 @@ export class PeerDiscovery {
   async #awaitOwnName(waitMs: number): Promise<void> {
     const { loop, lookup } = this.platform;
     if (this.#node === null || this.#isInCluster) return;
-    const answers =
-      isIP(this.self.host) === 0 ? await lookup(this.self.host).catch(() => []) : [this.address];
+    const isHostName = isIP(this.self.host) === 0;
+    const answers = isHostName ? await lookup(this.self.host).catch(() => []) : [this.address];
     if (answers.some((answer) => answer === this.address)) this.#answersDueMs = loop.now() + waitMs;
     else loop.setTimer(ANNOUNCE_MS, () => void this.#awaitOwnName(ANSWER_MS + LOOKUP_MS));
   }
@@ -131,6 +131,7 @@ export class PeerDiscovery {
       if (this.#announced.size < 2 * PEERS_MAX) this.#announced.set(name, known);
       known.namedMs = atMs;
       if (name === from) known.heard = { atMs, isInCluster };
+      // An instance's own word on its address outweighs that of others.
       const isBest = name === from || !this.#isRecent(known.heard, ADDRESS_MS);
       if (text !== null && isBest && !this.#isInRing(parsePeer(name, "peers").nodeId))
         known.address = { atMs, text };
@@ -227,13 +228,14 @@ export class PeerDiscovery {
     const id = `secret.${listed[0]?.nodeId ?? "unlisted"}`;
     const nowMs = this.platform.loop.now();
     const known = this.#refusals.get(id);
-    const firstMs = known !== undefined && nowMs - known.lastMs < FORGET_MS ? known.firstMs : nowMs;
+    const isContinued = known !== undefined && nowMs - known.lastMs < FORGET_MS;
+    const firstMs = isContinued ? known.firstMs : nowMs;
     this.#refusals.set(id, { firstMs, lastMs: nowMs });
     // While the secret is changed, an instance uses the old one until the first packet of this one has reached it.
     if (nowMs - firstMs < ANNOUNCE_MS) return;
     const absent = listed.filter(({ nodeId }) => nodeId !== this.self.nodeId && !this.#isInRing(nodeId));
-    const sender =
-      absent.length === 0 ? `an instance at ${address}` : absent.map(({ name }) => name).join(" or ");
+    const names = absent.map(({ name }) => name);
+    const sender = names.length === 0 ? `an instance at ${address}` : names.join(" or ");
     const text = `secret: ${sender} has a different secret from this instance, so its packets are ignored. Give all instances the same.`;
     this.problems.reportFor(FORGET_MS, id, text);
   }

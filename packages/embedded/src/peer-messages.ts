@@ -27,21 +27,27 @@ const NAME = v.custom<string>((value) => {
   }
 });
 
+function isAfterPrevious(name: string, index: number, names: string[]): boolean {
+  const previous = names[index - 1];
+  return previous === undefined || previous < name;
+}
+
 export const NAMES: v.GenericSchema<unknown, Names> = v.pipe(
   v.array(NAME),
   v.nonEmpty(),
   v.maxLength(PEERS_MAX),
-  v.checkItems((name, at, names) => at === 0 || names[at - 1]! < name),
+  v.checkItems(isAfterPrevious),
 );
 
 export const ADDRESS = v.custom<string>((text) => typeof text === "string" && isIP(text) !== 0);
 export const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 
-/** Sent beside the ring. A name has an address if the sender is in contact with it. */
+/** What an instance sends to the others outside any ring, so that they find each other. */
 export const ANNOUNCEMENT = v.object({
   from: NAME,
   address: ADDRESS,
   isInCluster: v.boolean(),
+  /** Pairs of name and address. The address is null unless the sender is in contact with that instance. */
   peers: v.array(v.tuple([NAME, v.nullable(ADDRESS)])),
 });
 
@@ -61,7 +67,10 @@ export const PEERS_REQUEST = v.object({
   names: v.optional(NAMES),
   isForced: v.optional(v.boolean()),
   founds: v.optional(v.boolean()),
-  /** The first list is no write, so that a cluster which was founded by mistake gives way to one with data. */
+  /**
+   * Marks a cluster's first list of voters, which does not count as a write. A cluster that was founded by mistake thus
+   * stays empty, and gives way to one with data.
+   */
   isFirstList: v.optional(v.boolean()),
 });
 export type PeersRequest = v.InferOutput<typeof PEERS_REQUEST>;
@@ -80,11 +89,12 @@ export interface PeersState {
   readonly isSettled: boolean;
 }
 
-/**
- * The instances that must run before a request for these voters is accepted. A new voter that does not run, perhaps
- * because its name is misspelt, would count as a failed one. A list without a majority would take effect at some later time.
- */
+/** The absent instances that must run before a request for these voters is accepted. */
 export function awaitedPeers(names: Names, { voters, members }: PeersState): Names {
   const absent = names.filter((name) => !members.includes(name));
-  return 2 * absent.length >= names.length ? absent : absent.filter((name) => !voters.includes(name));
+  // A list without a running majority would take effect at some unforeseeable later time.
+  const lacksMajority = absent.length >= names.length / 2;
+  if (lacksMajority) return absent;
+  // A new voter that does not run, perhaps because its name is misspelt, would count as a failed one.
+  return absent.filter((name) => !voters.includes(name));
 }

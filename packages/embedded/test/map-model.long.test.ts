@@ -21,6 +21,8 @@ const HOUR_MS = 3_600_000;
 const BRIEF_MS = 1;
 const STORE = { maxStoreBytes: 4 * 2 ** 20 };
 const NODES = [0, 1, 2];
+/** No step writes this value. */
+const NEVER_WRITTEN = -1;
 
 type Change = Omit<MapChange<number>, "revision"> & { readonly value?: number };
 type Ttl = number | null;
@@ -46,7 +48,10 @@ class Model {
 
   touch(key: string, ttlMs: Ttl): boolean {
     if (ttlMs === BRIEF_MS) return this.delete(key, "expire");
-    return this.entries.has(key) && Boolean(this.entries.set(key, { value: this.get(key)!, ttlMs }));
+    const entry = this.entries.get(key);
+    if (entry === undefined) return false;
+    entry.ttlMs = ttlMs;
+    return true;
   }
 
   delete(key: string, type: "delete" | "expire" = "delete"): boolean {
@@ -71,13 +76,15 @@ const WRITES = {
     model.set(key, (was ?? 0) + value, was === undefined ? ttlMs : undefined);
   },
   compareAndSet: async (map, model, { key, value, isMet }) => {
-    const wrong = value === 0 && model.entries.has(key) ? undefined : -1;
+    const wronglyExpectsNoEntry = value === 0 && model.entries.has(key);
+    const wrong = wronglyExpectsNoEntry ? undefined : NEVER_WRITTEN;
     expect(await map.compareAndSet(key, isMet ? model.get(key) : wrong, value)).toBe(isMet);
     if (isMet) model.set(key, value);
   },
   update: async (map, model, { key, other, value, ttlMs, isMet }) => {
     await map.sync();
-    const expectRevision = { [other]: (map.getEntry(other)?.revision ?? 0) + (isMet ? 0 : 1) };
+    const revision = map.getEntry(other)?.revision ?? 0;
+    const expectRevision = { [other]: isMet ? revision : revision + 1 };
     const update = {
       expectRevision,
       delete: [other],
@@ -93,8 +100,11 @@ const WRITES = {
     await map.update({ set: Object.fromEntries(MANY_KEYS.map((key) => [key, value])) });
     for (const key of MANY_KEYS) model.set(key, value);
   },
-  clear: async (map, model, { prefix }) =>
-    expect(await map.clear({ prefix })).toBe(model.keys(prefix).filter((key) => model.delete(key)).length),
+  clear: async (map, model, { prefix }) => {
+    const keys = model.keys(prefix);
+    expect(await map.clear({ prefix })).toBe(keys.length);
+    for (const key of keys) model.delete(key);
+  },
 } satisfies Record<string, (map: ReplicatedMap<number>, model: Model, step: Step) => Promise<void>>;
 
 interface Step {
@@ -106,6 +116,7 @@ interface Step {
   readonly prefix: string;
   readonly value: number;
   readonly ttlMs: Ttl | undefined;
+  /** Whether the condition of a conditional write holds. */
   readonly isMet: boolean;
 }
 
@@ -120,6 +131,11 @@ const STEP: fc.Arbitrary<Step> = fc.record({
   ttlMs: fc.constantFrom(undefined, null, BRIEF_MS, HOUR_MS, 2 * HOUR_MS),
   isMet: fc.boolean(),
 });
+
+function compareKeys(a: Change, b: Change): number {
+  if (a.key === b.key) return 0;
+  return a.key < b.key ? -1 : 1;
+}
 
 /** Collects the changes of a map from a moment at which it equals its model. */
 class Watcher {
@@ -146,8 +162,7 @@ class Watcher {
     const expected = this.model.changes.slice(this.#from).filter(({ key }) => key.startsWith(this.prefix));
     const lines = (changes: Change[]) =>
       changes.map(({ type, key, value, was }) => `${type} ${key} ${value} ${was}`);
-    const byKey = (changes: Change[]) =>
-      lines(changes.toSorted((a, b) => Number(a.key > b.key) - Number(a.key < b.key)));
+    const byKey = (changes: Change[]) => lines(changes.toSorted(compareKeys));
     const sets = (changes: Change[]) => lines(changes.filter(({ type }) => type === "set"));
     await waitFor(() => this.error !== null || this.#seen.length >= expected.length);
     if (this.error === null) {
@@ -159,7 +174,7 @@ class Watcher {
 
 function expectEqual(map: ReplicatedMap<number>, model: Model, prefix: string): void {
   expect(map.size).toBe(model.entries.size);
-  // These take a fraction of the time of `expect`.
+  // With so many keys, `deepStrictEqual` takes a fraction of the time of `expect`.
   const keys = model.keys(prefix);
   deepStrictEqual([...map.keys(prefix)], keys);
   deepStrictEqual(
@@ -169,16 +184,19 @@ function expectEqual(map: ReplicatedMap<number>, model: Model, prefix: string): 
   const hoursOf = (ms: Ttl | undefined, fromMs: number) =>
     typeof ms === "number" ? Math.round((ms - fromMs) / HOUR_MS) : ms;
   const { timeMs } = map.replicated;
-  expect(
-    KEYS.map((key) => [key, map.has(key), map.get(key), hoursOf(map.getEntry(key)?.expiresAtMs, timeMs)]),
-  ).toEqual(
-    KEYS.map((key) => [
-      key,
-      model.entries.has(key),
-      model.get(key),
-      hoursOf(model.entries.get(key)?.ttlMs, 0),
-    ]),
-  );
+  const actual = KEYS.map((key) => ({
+    key,
+    exists: map.has(key),
+    value: map.get(key),
+    ttlHours: hoursOf(map.getEntry(key)?.expiresAtMs, timeMs),
+  }));
+  const expected = KEYS.map((key) => ({
+    key,
+    exists: model.entries.has(key),
+    value: model.get(key),
+    ttlHours: hoursOf(model.entries.get(key)?.ttlMs, 0),
+  }));
+  expect(actual).toEqual(expected);
 }
 
 /** The maps of all nodes, each with a watcher, and their models. */
@@ -189,6 +207,10 @@ class Comparison {
 
   constructor(readonly nodes: readonly EmbeddedCluster[]) {}
 
+  #mapsOf(node: number): ReplicatedMap<number>[] {
+    return this.#maps[node] ?? expect.unreachable(`the maps of node ${node} are not open`);
+  }
+
   /** Opens the maps of nodes that have started, or watches them anew. */
   async open(numbers: readonly number[]): Promise<void> {
     await Promise.all(
@@ -198,14 +220,16 @@ class Comparison {
         );
       }),
     );
-    // A write removes what has expired, whose late report the new watchers would not expect.
-    for (const [at, model] of this.#models.entries())
-      for (const key of KEYS) if (!model.entries.has(key)) await this.#maps[numbers[0]!]![at]!.delete(key);
+    // Expired entries are removed now, or the new watchers would be told of expiries from before their start.
+    for (const [at, map] of this.#mapsOf(numbers[0]!).entries()) {
+      const { entries } = this.#models[at]!;
+      for (const key of KEYS) if (!entries.has(key)) await map.delete(key);
+    }
     for (const node of numbers) {
-      await this.#maps[node]![0]!.sync();
-      this.#watchers[node] = this.#maps[node]!.map(
-        (map, at) => new Watcher(map, this.#models[at]!, PREFIXES[node % 2]!),
-      );
+      const maps = this.#mapsOf(node);
+      const prefix = node % 2 === 0 ? "" : "a";
+      await maps[0]!.sync();
+      this.#watchers[node] = maps.map((map, at) => new Watcher(map, this.#models[at]!, prefix));
     }
   }
 
@@ -213,17 +237,18 @@ class Comparison {
   async run(steps: readonly Step[], away?: number): Promise<void> {
     const present = NODES.filter((node) => node !== away);
     for (const step of steps) {
-      const [map, reader] = [0, 1].map(
-        (offset) => this.#maps[present[(step.node + offset) % present.length]!]![step.map]!,
-      );
+      const writingNode = present[step.node % present.length]!;
+      const readingNode = present[(step.node + 1) % present.length]!;
+      const map = this.#mapsOf(writingNode)[step.map]!;
+      const reader = this.#mapsOf(readingNode)[step.map]!;
       const model = this.#models[step.map]!;
-      await WRITES[step.call as keyof typeof WRITES](map!, model, step);
+      await WRITES[step.call as keyof typeof WRITES](map, model, step);
       // biome-ignore lint/plugin: entries expire by the clock of the store's thread
       if (step.ttlMs === BRIEF_MS) await sleep(5 * BRIEF_MS);
-      // This sees an entry that has expired before the store removes it.
-      expectEqual(map!, model, step.key.slice(0, 1));
-      expect(await reader!.read(step.key)).toBe(model.get(step.key));
-      expectEqual(reader!, model, step.prefix);
+      // An expired entry must be hidden at once, even before the store removes it.
+      expectEqual(map, model, step.key.slice(0, 1));
+      expect(await reader.read(step.key)).toBe(model.get(step.key));
+      expectEqual(reader, model, step.prefix);
     }
   }
 
@@ -236,7 +261,7 @@ class Comparison {
   /** Compares all nodes. @returns the errors of each node's watchers */
   async check(): Promise<unknown[][]> {
     for (const node of NODES)
-      for (const [at, map] of this.#maps[node]!.entries()) {
+      for (const [at, map] of this.#mapsOf(node).entries()) {
         await map.sync();
         for (const prefix of PREFIXES) expectEqual(map, this.#models[at]!, prefix);
         await this.#watchers[node]![at]!.check();
@@ -255,7 +280,7 @@ function forRandomSteps(run: (next: () => Step[]) => Promise<void>): Promise<voi
   return fc.assert(
     fc.asyncProperty(fc.noBias(phases), (lists) => {
       const remaining = lists.values();
-      return run(() => remaining.next().value!);
+      return run(() => remaining.next().value ?? expect.unreachable("a test has at most four phases"));
     }),
     { numRuns: 1, endOnFailure: true },
   );

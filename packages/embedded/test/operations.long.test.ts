@@ -11,7 +11,15 @@ import { type EmbeddedCluster, openCluster } from "../src/index.ts";
 const ROOT = join(import.meta.dirname, "../../..");
 const PAGE = readFileSync(join(ROOT, "docs/operations.md"), "utf8");
 
-it("does what each command on the page about operations says", { timeout: 120_000 }, async () => {
+/** The named shell blocks of the page. */
+function namedScripts(): Map<string, string> {
+  const scripts = new Map<string, string>();
+  for (const [, name = "", text = ""] of PAGE.matchAll(/```sh (\w+)\n(.*?)```/gs)) scripts.set(name, text);
+  return scripts;
+}
+
+/** Starts two instances in a new folder, in which scripts can run as if the first were the page's service. */
+async function startService() {
   vi.spyOn(process, "emitWarning").mockReturnValue();
   const cwd = mkdtempSync(join(tmpdir(), "operations-"));
   const prefix = `127.${randomInt(1, 255)}.${randomInt(255)}`;
@@ -33,40 +41,64 @@ it("does what each command on the page about operations says", { timeout: 120_00
       clusters.push(await openCluster({ self, peers, insecure: true, ...directories }));
     }
   };
-  const blocks = new Map(
-    [...PAGE.matchAll(/```sh (\w+)\n(.*?)```/gs)].map(([, name, text]) => [name, text!]),
-  );
-  const run = async (name: string) => {
-    const script = blocks
-      .get(name)!
+  const runScript = async (text: string) => {
+    const script = text
       .replaceAll("/run/web", join(cwd, "run0"))
       .replaceAll("/var/lib/web", "state0")
       .replaceAll("npx corosync-peers", `${process.execPath} ${ROOT}/packages/embedded/bin/corosync-peers.js`)
       .replaceAll("npx corosync-map", `${process.execPath} ${ROOT}/packages/replica/bin/corosync-map.js`);
-    blocks.delete(name);
-    return (await promisify(execFile)("/bin/sh", ["-ec", script], { cwd })).stdout;
+    const { stdout } = await promisify(execFile)("/bin/sh", ["-ec", script], { cwd });
+    return stdout;
   };
 
   emptyDirectories();
   await start();
-  const orders = await replicatedMap(clusters[1]!, "orders");
+  const openOrders = () => replicatedMap(clusters[1]!, "orders");
+  const setOrder = async (key: string, value: string) => {
+    const orders = await openOrders();
+    await orders.set(key, value);
+  };
+  return { peers, start, stop, emptyDirectories, runScript, openOrders, setOrder };
+}
+
+it("does what each command on the page about operations says", { timeout: 120_000 }, async () => {
+  const { peers, start, stop, emptyDirectories, runScript, openOrders, setOrder } = await startService();
+  const notRun = namedScripts();
+  const run = (name: string) => {
+    const script = notRun.get(name) ?? expect.unreachable(`the page has no block "${name}"`);
+    notRun.delete(name);
+    return runScript(script);
+  };
+
+  const orders = await openOrders();
   expect(await run("look")).toBe("paid\n42\t'paid'\n");
   await run("dump");
   expect(await orders.read("42")).toBe("paid");
   expect(await run("limit")).toBe("0.0 MiB of 512.0 MiB\n");
+
   await stop();
   await run("backup");
   await start();
-  await (await replicatedMap(clusters[1]!, "orders")).set("43", "after the backup");
+  await setOrder("43", "after the backup");
+
   await stop();
   emptyDirectories();
   await run("restore");
   await start();
-  expect(await run("recover")).toBe(`${peers.map((name) => `${name} voter present\n`).join("")}42\t'paid'\n`);
-  await (await replicatedMap(clusters[1]!, "orders")).set("43", "again");
+  const voters = peers.map((name) => `${name} voter present\n`).join("");
+  expect(await run("recover")).toBe(`${voters}42\t'paid'\n`);
+  await setOrder("43", "again");
 
+  expect([...notRun.keys()]).toEqual([]);
+});
+
+it("says that a map does not exist once corosync-map has dropped it", { timeout: 120_000 }, async () => {
+  const { runScript, setOrder } = await startService();
+  await setOrder("42", "paid");
   const tool = "COROSYNC_SOCKET_DIR=/run/web npx corosync-map orders";
-  blocks.set("drop", `${tool} drop; ${tool} list 2>&1 || true; ${tool} get 42 2>&1 || echo $?`);
-  expect(await run("drop")).toMatch(/^(corosync-map: .*CS_ERR_NOT_EXIST.*\n){2}2\n$/);
-  expect([...blocks.keys()]).toEqual([]);
+  expect(await runScript(`${tool} drop`)).toBe("");
+  expect(await runScript(`${tool} list 2>&1 || true`)).toMatch(/^corosync-map: .*CS_ERR_NOT_EXIST.*\n$/);
+  expect(await runScript(`${tool} get 42 2>&1 || echo $?`)).toMatch(
+    /^corosync-map: .*CS_ERR_NOT_EXIST.*\n2\n$/,
+  );
 });

@@ -242,7 +242,10 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
         nodes.flatMap(({ warnings }) => warnings).filter((text) => text.includes("has stopped"));
       if (hasWrites)
         return void (await waitFor(() => expect(stopped()[0]).toMatch(/CS_ERR_EXIST.* left unchanged/)));
-      await waitFor(() => expect([map.get("key"), map.replicated.voters.length]).toEqual(["first", 1]));
+      await waitFor(() => {
+        expect(map.get("key")).toEqual("first");
+        expect(map.replicated.voters.length).toBe(1);
+      });
       await b.reaches(3, true);
       expect(stopped()).toEqual([]);
     },

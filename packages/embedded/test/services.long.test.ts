@@ -50,9 +50,12 @@ describe("the option services", () => {
     expect((await first.membershipHistory())!.length).toBe(rings + 1);
   });
 
-  it("takes the service itself in a cluster of one and in a test cluster", async () => {
+  it("takes the service itself in a cluster of one", async () => {
     await using alone = await openCluster({ services: [service] });
     expect(await alone.service(service).open(2)).toBe(2);
+  });
+
+  it("takes the service itself in a test cluster, whose restarted node gets the state back", async () => {
     await using cluster = await openTestCluster(3, { services: [service] });
     await cluster.nodes[0]!.service(service).open(3);
     const restarted = await cluster.restart(cluster.nodes[0]!);
@@ -61,7 +64,8 @@ describe("the option services", () => {
 
   it("keeps the calls of several clients of one cluster object in order", async () => {
     await using alone = await openCluster({ services: [service] });
-    const [one, other] = [alone.service(service), alone.service(service)];
+    const one = alone.service(service);
+    const other = alone.service(service);
     expect(await Promise.all([one.open(1), other.open(1), one.open(1), other.open(1)])).toEqual([1, 2, 3, 4]);
   });
 
@@ -74,7 +78,9 @@ describe("the option services", () => {
     await waitFor(async () => expect((await second.health()).ready).toBe(true));
     expect(await first.service(service).open(1)).toBe(1);
     await expect(second.service(service).open(1)).rejects.toThrow("This node does not run the service.");
+  });
 
+  it("may be empty on an instance with peers, whose program is told so", async () => {
     const peers = await freePeers(1);
     await using peer = await openPeer(peers[0]!, peers, []);
     await expect(peer.service(service).open(1)).rejects.toThrow("This node does not run the service.");

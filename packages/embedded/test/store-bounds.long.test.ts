@@ -68,7 +68,10 @@ it("keeps its limit and its caches when an instance with a lower limit joins or 
   await cache.replicated.setLimit(3 * MIB);
   await waitFor(() => expect(cache.size).toBeLessThan(12));
   const again = await replicatedMap(await instances.start(1, { maxStoreBytes: 64 * MIB }), "map");
-  await waitFor(() => expect([again.size, again.replicated.usage.limitBytes]).toEqual([22, 3 * MIB]));
+  await waitFor(() => {
+    expect(again.size).toBe(22);
+    expect(again.replicated.usage.limitBytes).toEqual(3 * MIB);
+  });
 });
 
 it("answers health checks and renews leases during a burst, and completes all of it", async () => {

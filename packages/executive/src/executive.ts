@@ -1,5 +1,5 @@
 import { type ByteSpan, invariantViolated } from "@corosync/codec";
-import { whenAborted } from "@corosync/codec/internal";
+import { deferred, whenAborted } from "@corosync/codec/internal";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
 import { Errno } from "@corosync/ipc/internal";
@@ -120,7 +120,7 @@ class RunningExecutive implements Executive {
   #requestWaits = false;
   /** Whether waiting requests are scheduled to be offered again after the next token. */
   #offering = false;
-  #becomeReady!: () => void;
+  readonly #whenReady = deferred();
   #closed: Promise<void> | null = null;
 
   constructor(options: ExecutiveOptions) {
@@ -129,9 +129,7 @@ class RunningExecutive implements Executive {
     const { totem, log, nowMs } = options;
     this.#rareLog = new RareLog(log, nowMs);
     this.#members = new MemberKeys(this.map, options.interfaces ?? (() => ""));
-    this.ready = new Promise((resolve) => {
-      this.#becomeReady = resolve;
-    });
+    this.ready = this.#whenReady.promise;
     const services: TotemGroup = totem.join("a", {
       deliver: (nodeId, message) => this.#router.deliver(nodeId, message),
       configurationChanged: (change) => this.#configurationChanged(change),
@@ -284,7 +282,7 @@ class RunningExecutive implements Executive {
     for (const engine of this.#engines) engine.synchronized?.();
     this.#updateFlowControl();
     for (const endpoint of this.#endpoints) endpoint.offerAgain();
-    this.#becomeReady();
+    this.#whenReady.resolve();
     const ring = this.#ring ?? invariantViolated("the services have synchronized without a ring");
     for (const listener of this.#listeners) listener(ring);
   }

@@ -69,7 +69,8 @@ export class SyncEngine {
       const before = this.#transitional.get(service) ?? [];
       const transitional = before.filter((id) => members.includes(id));
       this.#transitional.set(service, transitional);
-      this.local.get(service)!.init({ transitional, members, ringId });
+      const callbacks = this.local.get(service) ?? invariantViolated(`service ${service} has vanished`);
+      callbacks.init({ transitional, members, ringId });
     }
   }
 

@@ -1,3 +1,4 @@
+import { CS_OK } from "@corosync/ipc/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
@@ -107,8 +108,10 @@ describe("whatever happens to the ring and its clients", () => {
         const members = run.cluster.take()["watch1"]!.at(-1)!;
         for (const { name } of run.clients.values()) {
           const client = run.cluster.client(name);
-          const joined = client.results[0] === 1 && !client.results.slice(1).includes(1);
-          expect(members.includes(`${name},`) || members.includes(`${name}]`), name).toBe(joined);
+          const [joinResult, ...leaveResults] = client.results;
+          const isMember = joinResult === CS_OK && !leaveResults.includes(CS_OK);
+          const isListed = members.includes(`${name},`) || members.includes(`${name}]`);
+          expect(isListed, name).toBe(isMember);
         }
       }),
       { numRuns: 40 },

@@ -21,7 +21,7 @@ interface RecordedCallback {
   readonly quorate?: number;
   readonly view?: readonly number[];
   readonly nodes?: readonly number[];
-  readonly node_states?: readonly (readonly [number, number])[];
+  readonly node_states?: readonly (readonly [nodeId: number, state: number])[];
   readonly expected_votes?: number;
 }
 
@@ -35,11 +35,12 @@ const CONNECTIONS = ["quorum.v0", "quorum.v1", "votequorum"] as const;
 
 /** Formats a callback in the test's notation. The ring id is omitted, because it differs between runs. */
 function recordedText(event: RecordedCallback): string {
-  const { cb, members, joined, left, quorate, view, nodes, node_states } = event;
+  const { cb, members, joined, left, quorate, view, nodes, node_states = [] } = event;
   if (cb === "quorum.v1.nodelist") return `members [${members}] +[${joined}] -[${left}]`;
   if (cb === "votequorum.nodelist") return `members [${nodes}]`;
   if (cb === "votequorum.expectedvotes") return `expected ${event.expected_votes}`;
-  if (cb === "votequorum.quorum") return `quorum ${quorate} [${node_states!.map(([id, s]) => `${id}:${s}`)}]`;
+  const states = node_states.map(([nodeId, state]) => `${nodeId}:${state}`);
+  if (cb === "votequorum.quorum") return `quorum ${quorate} [${states}]`;
   return `quorum ${quorate} [${view}]`;
 }
 
@@ -86,7 +87,8 @@ function quorumText(event: Uint8Array): string {
   }
   const isOld = id === quorum.EVENT_ID.notification;
   const { quorate, view } = isOld ? quorum.decodeModelZero(event) : quorum.decodeModelOne(event);
-  return `quorum.v${isOld ? 0 : 1} quorum ${quorate ? 1 : 0} [${view}]`;
+  const connection = isOld ? "quorum.v0" : "quorum.v1";
+  return `${connection} quorum ${Number(quorate)} [${view}]`;
 }
 
 function votesText(event: Uint8Array): string {
@@ -96,7 +98,8 @@ function votesText(event: Uint8Array): string {
   if (id === votes.EVENT_ID.expectedVotes)
     return `votequorum expected ${votes.decodeExpectedVotesEvent(event).expectedVotes}`;
   const { quorate, nodes } = votes.decodeQuorumEvent(event);
-  return `votequorum quorum ${quorate ? 1 : 0} [${nodes.map(({ nodeId, state }) => `${nodeId}:${state}`)}]`;
+  const states = nodes.map(({ nodeId, state }) => `${nodeId}:${state}`);
+  return `votequorum quorum ${Number(quorate)} [${states}]`;
 }
 
 function cpgText(event: Uint8Array): string {
@@ -152,7 +155,7 @@ class QuorumCluster extends BusCluster {
 const trackQuorum = (client: LoggingClient, model: number) => {
   const { modelGetTypeRequest, REQUEST_ID, trackStartRequest } = quorum;
   client.ask(encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model }));
-  client.ask(encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { trackFlags: 2 }));
+  client.ask(encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { trackFlags: quorum.TRACK.changes }));
 };
 const trackVotes = (client: LoggingClient) => {
   const fields = { context: new Uint8Array(8), flags: votes.TRACK.changes };
@@ -228,9 +231,9 @@ const RUNS: readonly (() => Promise<QuorumCluster>)[] = [
 ];
 
 describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () => {
-  it.each(RUNS.map((play, index) => [runs[index]!.run, play, runs[index]!.events] as const))(
-    "are on each connection those that a client of C got: %s",
-    async (_run, play, events) => {
+  it.each(RUNS.map((play, index) => ({ ...runs[index]!, play })))(
+    "are on each connection those that a client of C got: $run",
+    async ({ play, events }) => {
       const written = (await play()).take();
       for (const connection of CONNECTIONS) {
         const recorded = events.filter(({ cb }) => cb?.startsWith(connection)).map(recordedText);
@@ -287,7 +290,9 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
     const decisions = await connected("quorum", quorumText);
     const { modelGetTypeRequest, REQUEST_ID, trackStartRequest } = quorum;
     await decisions.request(encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model: 1 }));
-    await decisions.request(encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { trackFlags: 4 }));
+    await decisions.request(
+      encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { trackFlags: quorum.TRACK.changesOnly }),
+    );
     const group = await connected("cpg", cpgText);
     await group.request(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, join));
     cluster.bus.settle();

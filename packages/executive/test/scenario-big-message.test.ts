@@ -49,22 +49,24 @@ const delivery = (bytes: Uint8Array) => `1:${PID} ${bytes.length} ${sha256(bytes
 
 /** A member that records its events. */
 class Member {
-  readonly lines: string[] = [];
-  group!: CpgGroup;
+  constructor(
+    readonly group: CpgGroup,
+    readonly lines: readonly string[],
+  ) {}
 
   static async join(cluster: StackCluster, nodeId: number, pid?: number): Promise<Member> {
-    const member = new Member();
+    const lines: string[] = [];
     const receiver = {
       message: (sender: number, senderPid: number, data: { copy(): Uint8Array }) => {
         const bytes = data.copy();
-        member.lines.push(`${sender}:${senderPid} ${bytes.length} ${sha256(bytes)}`);
+        lines.push(`${sender}:${senderPid} ${bytes.length} ${sha256(bytes)}`);
       },
       membership: ({ joined }: { joined: readonly { nodeId: number }[] }) => {
-        member.lines.push(`joined ${joined.map((process) => process.nodeId)}`);
+        lines.push(`joined ${joined.map((process) => process.nodeId)}`);
       },
     };
-    member.group = await cluster.join(nodeId, "g", { receiver, ...(pid === undefined ? {} : { pid }) });
-    return member;
+    const options = pid === undefined ? { receiver } : { receiver, pid };
+    return new Member(await cluster.join(nodeId, "g", options), lines);
   }
 }
 

@@ -45,10 +45,8 @@ describe("a process dies while two partitions merge (8.5)", () => {
       const late = recorded().late;
       // The recording shows only one possible order of the joinlists, so the comparison ignores order.
       const sorted = (lines: string[] | undefined) => lines?.map((line) => [...line].sort().join(""));
-      expect([sorted(A), sorted(C)], `after ${rotations} rotations`).toEqual([
-        sorted(late["A"]),
-        sorted(late["C"]),
-      ]);
+      expect(sorted(A), `after ${rotations} rotations`).toEqual(sorted(late["A"]));
+      expect(sorted(C), `after ${rotations} rotations`).toEqual(sorted(late["C"]));
     }
   });
 });

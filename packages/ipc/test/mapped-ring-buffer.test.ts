@@ -19,11 +19,11 @@ afterAll(() => closeSync(nothing));
 /** A ring buffer in memory, with a record of its wake-up calls. */
 function newRingBuffer() {
   const header = new ArrayBuffer(RING_BUFFER_HEADER_BYTES);
-  const woken: number[] = [];
+  const woken: { at: number; count: number }[] = [];
   const words = (memory: ArrayBuffer): SharedWords => ({
     add: () => undefined,
     clear: () => undefined,
-    wake: (at, count) => woken.push(at, count),
+    wake: (at, count) => woken.push({ at, count }),
     memory: () => memory,
     unmap: () => undefined,
   });
@@ -50,10 +50,8 @@ it("a mapped ring buffer carries all messages in order, and publishes both posit
         for (; got.peek(); got.advance()) seen.push(got.body.copy());
       }
       expect(seen).toEqual(messages);
-      const ends = [RingBufferHeader.writeWord, RingBufferHeader.readWord].map((at) =>
-        header.getUint32(at, true),
-      );
-      expect(ends).toEqual([reader.readWord, reader.readWord]);
+      expect(header.getUint32(RingBufferHeader.writeWord, true)).toBe(reader.readWord);
+      expect(header.getUint32(RingBufferHeader.readWord, true)).toBe(reader.readWord);
       expect(ring.readWord()).toBe(reader.readWord);
     }),
   );
@@ -63,7 +61,8 @@ it("a mapped ring buffer makes a system call only when a process is waiting", ()
   const { ring, header, woken } = newRingBuffer();
   ring.post(3, 1);
   expect(woken).toEqual([]);
-  header.setUint32(RingBufferHeader.messageCount + 4, 1, true);
+  const waiterCountAt = RingBufferHeader.messageCount + 4;
+  header.setUint32(waiterCountAt, 1, true);
   ring.post(6, 2);
-  expect(woken).toEqual([RingBufferHeader.messageCount, 2]);
+  expect(woken).toEqual([{ at: RingBufferHeader.messageCount, count: 2 }]);
 });

@@ -116,14 +116,12 @@ describe("memory transport on an injected loop", () => {
     void client.close().then(() => {
       closed = true;
     });
-    for (const [passed, expected] of [
-      [29_999, false],
-      [1, true],
-    ] as const) {
-      loop.advance(passed);
-      await settle();
-      expect(closed).toBe(expected);
-    }
+    loop.advance(29_999);
+    await settle();
+    expect(closed).toBe(false);
+    loop.advance(1);
+    await settle();
+    expect(closed).toBe(true);
   });
 
   it("fails a request whose response is queued behind unread events", async () => {

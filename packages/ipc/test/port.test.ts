@@ -8,8 +8,14 @@ const EAGAIN = 11;
 
 /** A port that delivers its queued messages within `close`, as Bun's does. */
 class FlushingPort extends EventEmitter {
-  other!: FlushingPort;
+  readonly other: FlushingPort;
   readonly #queue: unknown[] = [];
+
+  /** Without an argument, it creates the other end too. */
+  constructor(other?: FlushingPort) {
+    super();
+    this.other = other ?? new FlushingPort(this);
+  }
 
   postMessage(message: unknown): void {
     this.other.#queue.push(message);
@@ -28,9 +34,7 @@ class FlushingPort extends EventEmitter {
 
 it("reports a refusal when the port delivers the end of the stream within close", async () => {
   const client = new FlushingPort();
-  const served = new FlushingPort();
-  client.other = served;
-  served.other = client;
+  const served = client.other;
   const handler: ConnectionHandler = {
     accept: () => -EAGAIN,
     connectionOpened: () => undefined,

@@ -162,21 +162,23 @@ describe("a self-supervised application", () => {
     expect(stubborn.lines.slice(1)).toEqual(["no"]);
   });
 
-  it("exits when its supervisor is killed, or runs onSupervisorLost", async () => {
-    for (const [options, expected] of [
-      ["", []],
-      [`, onSupervisorLost: () => { say("alone"); process.exit(0); }`, ["alone"]],
-    ] as const) {
-      const run = new Program(`await sam.initialize({ intervalMs: 0, recovery: "restart"${options} });
+  it.each([
+    { what: "exits", options: "", expected: [] },
+    {
+      what: "runs onSupervisorLost",
+      options: `, onSupervisorLost: () => { say("alone"); process.exit(0); }`,
+      expected: ["alone"],
+    },
+  ])("$what when its supervisor is killed", async ({ options, expected }) => {
+    const run = new Program(`await sam.initialize({ intervalMs: 0, recovery: "restart"${options} });
         ${REGISTER} say(process.pid);
         await sam.start();
         await sleep(100_000);`);
-      const pid = Number(await run.waitForLog(/^\d+$/));
-      run.signal("SIGKILL");
-      expect(await run.ended).toBe("SIGKILL");
-      await gone(pid);
-      expect(run.lines.slice(1)).toEqual(expected);
-    }
+    const pid = Number(await run.waitForLog(/^\d+$/));
+    run.signal("SIGKILL");
+    expect(await run.ended).toBe("SIGKILL");
+    await gone(pid);
+    expect(run.lines.slice(1)).toEqual(expected);
   });
 
   it("continues unsupervised after finalize", async () => {

@@ -75,12 +75,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
     for (let instance = 0; instance < 2; instance++) {
       await run.write(...encodeCommand.start(), ...encodeCommand.heartbeat());
       run.pass(1_000);
-      times.push(
-        ...run
-          .taken()
-          .filter(({ what }) => what.startsWith("signal"))
-          .map(({ atMs }) => atMs),
-      );
+      for (const { what, atMs } of run.taken()) if (what.startsWith("signal")) times.push(atMs);
       run.exit(null, 9);
     }
     expect(times).toEqual([500, 1_000, 1_500, 2_000]);
@@ -178,9 +173,9 @@ describe("readers", () => {
   it("read the supervisor's frames", () => {
     const calls: unknown[] = [];
     const reader = replyReader({
-      reply: (error) => calls.push(error),
+      reply: (error) => calls.push({ error }),
       checkRequested: () => calls.push("check"),
-      instance: (warnSignal, data) => calls.push([warnSignal, [...data]]),
+      instance: (warnSignal, data) => calls.push({ warnSignal, data: [...data] }),
       broken: () => calls.push("broken"),
     });
     const stream = [
@@ -193,6 +188,13 @@ describe("readers", () => {
       Uint8Array.of(9),
     ];
     for (const byte of Buffer.concat(stream)) reader.push(Uint8Array.of(byte));
-    expect(calls).toEqual([[10, [7, 8, 9]], 0, 12, "check", [15, []], "broken"]);
+    expect(calls).toEqual([
+      { warnSignal: 10, data: [7, 8, 9] },
+      { error: 0 },
+      { error: 12 },
+      "check",
+      { warnSignal: 15, data: [] },
+      "broken",
+    ]);
   });
 });

@@ -10,6 +10,7 @@ import {
   sendEvent,
   sendResponse,
 } from "./index.ts";
+import { requestHeader } from "./message-header.ts";
 
 /** A connection that records its output, in memory that is filled with stale bytes. */
 function connection() {
@@ -29,7 +30,7 @@ function connection() {
   return { server, written };
 }
 
-const request = (id: number) => new ByteSpan(new Uint8Array(new Int32Array([id, 0, 16, 0]).buffer));
+const request = (id: number) => new ByteSpan(requestHeader.encode({ id, size: requestHeader.size }));
 
 function answerOf(answer: () => RequestResult) {
   const { server, written } = connection();
@@ -65,11 +66,14 @@ describe("requestHandler", () => {
     ]);
   });
 
-  it("refuses undecodable bytes, and rethrows other errors", () => {
+  it("refuses undecodable bytes", () => {
     const malformed = () => {
       throw new CodecError("x", "y", "z");
     };
     expect(answerOf(malformed).header).toEqual({ id: 7, size: 24, error: 7 });
+  });
+
+  it("rethrows other errors", () => {
     const broken = () => {
       throw new TypeError("own fault");
     };
@@ -78,10 +82,9 @@ describe("requestHandler", () => {
 });
 
 describe("messageHandler", () => {
-  const onErrorts: string[] = [];
+  const logged: string[] = [];
   const host = {
-    logRarely: (level: string, subject: string, text: string) =>
-      onErrorts.push(`${level} ${subject}: ${text}`),
+    logRarely: (level: string, subject: string, text: string) => logged.push(`${level} ${subject}: ${text}`),
   } as unknown as ServiceHost;
 
   it("passes the bytes on, and logs undecodable ones with their sender", () => {
@@ -93,7 +96,7 @@ describe("messageHandler", () => {
     handler(3, new ByteSpan(new Uint8Array(30), 3, 17));
     handler(4, new ByteSpan(new Uint8Array(16)));
     expect(heard).toEqual(["3: 17"]);
-    expect(onErrorts).toEqual(["warning node 4: from node 4: x.size: too short"]);
+    expect(logged).toEqual(["warning node 4: from node 4: x.size: too short"]);
   });
 });
 

@@ -1,6 +1,6 @@
 // For the other packages of this project. Any release may change these.
 
-export { abortableOpening } from "@corosync/codec/internal";
+export { abortableOpening, deferred } from "@corosync/codec/internal";
 export { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 export {
   BOOLEAN,

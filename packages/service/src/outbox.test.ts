@@ -35,7 +35,8 @@ describe("multicastAll", () => {
     expect(waiting).toHaveLength(3);
     ring.room = true;
     expect(multicastAll(ring as unknown as ServiceHost, waiting)).toBe(true);
-    expect([ring.sent, waiting]).toEqual([[1, 2, 3], []]);
+    expect(ring.sent).toEqual([1, 2, 3]);
+    expect(waiting).toEqual([]);
   });
 });
 
@@ -44,20 +45,26 @@ describe("an outbox", () => {
     const ring = new Ring();
     ring.outbox.post(1, message);
     ring.outbox.post(2, message);
-    expect([ring.sent, ring.works.length, ring.outbox.length]).toEqual([[1, 2], 0, 0]);
+    expect(ring.sent).toEqual([1, 2]);
+    expect(ring.works.length).toBe(0);
+    expect(ring.outbox.length).toBe(0);
   });
 
   it("keeps the order while the queue is full, with one afterToken callback", () => {
     const ring = new Ring();
     ring.room = false;
     for (const fn of [1, 2, 3]) ring.outbox.post(fn, message);
-    expect([ring.sent, ring.works.length, ring.outbox.length]).toEqual([[], 1, 3]);
+    expect(ring.sent).toEqual([]);
+    expect(ring.works.length).toBe(1);
+    expect(ring.outbox.length).toBe(3);
     ring.outbox.flush();
     ring.token();
-    expect([ring.sent, ring.works.length]).toEqual([[], 1]);
+    expect(ring.sent).toEqual([]);
+    expect(ring.works.length).toBe(1);
     ring.room = true;
     ring.token();
-    expect([ring.sent, ring.works.length]).toEqual([[1, 2, 3], 0]);
+    expect(ring.sent).toEqual([1, 2, 3]);
+    expect(ring.works.length).toBe(0);
     ring.room = false;
     ring.outbox.post(4, message);
     ring.room = true;
@@ -72,9 +79,11 @@ describe("an outbox", () => {
     ring.outbox.post(1, () => new Uint8Array(16 + made++));
     ring.outbox.post(2, message);
     ring.token();
-    expect([ring.sent, made]).toEqual([[], 0]);
+    expect(ring.sent).toEqual([]);
+    expect(made).toBe(0);
     ring.synchronizing = false;
     ring.outbox.flush();
-    expect([ring.sent, made]).toEqual([[1, 2], 1]);
+    expect(ring.sent).toEqual([1, 2]);
+    expect(made).toBe(1);
   });
 });

@@ -6,18 +6,22 @@ const RING = { representative: 1, sequence: 8 };
 describe("the quorum state (spec services-quorum-cmap-cfg 2.1)", () => {
   it("is always quorate without a provider, with an empty view", () => {
     const state = new QuorumState();
-    expect([state.hasProvider, state.quorate, state.view, state.ringId]).toEqual([
-      false,
-      true,
-      [],
-      { representative: 0, sequence: 0 },
-    ]);
+    expect(state.hasProvider).toBe(false);
+    expect(state.quorate).toBe(true);
+    expect(state.view).toEqual([]);
+    expect(state.ringId).toEqual({ representative: 0, sequence: 0 });
   });
 
-  it("waits for the provider's first report, and accepts only one provider", () => {
+  it("waits for the provider's first report", () => {
     const state = new QuorumState();
     state.provide();
-    expect([state.hasProvider, state.quorate]).toEqual([true, false]);
+    expect(state.hasProvider).toBe(true);
+    expect(state.quorate).toBe(false);
+  });
+
+  it("accepts only one provider", () => {
+    const state = new QuorumState();
+    state.provide();
     expect(() => state.provide()).toThrow("already registered");
   });
 

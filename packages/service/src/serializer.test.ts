@@ -23,7 +23,7 @@ it("round-trips any value through UTF-8", () => {
   );
 });
 
-it("keeps buffers, special numbers and cycles, and writes no more of a buffer than its view", () => {
+it("keeps buffers, special numbers and cycles", () => {
   const cycle: unknown[] = [];
   cycle.push(cycle);
   const view = new Uint16Array(10_000).fill(7).subarray(1, 3);
@@ -39,6 +39,10 @@ it("keeps buffers, special numbers and cycles, and writes no more of a buffer th
     cycle,
   ];
   expect(roundTrip(items)).toStrictEqual(items);
+});
+
+it("writes no more of a buffer than its view", () => {
+  const view = new Uint16Array(10_000).fill(7).subarray(1, 3);
   expect(VALUES.stringify(view).length).toBeLessThan(100);
 });
 

@@ -51,8 +51,9 @@ export class Totem extends Ring {
   /** Whether several messages were queued in a short rotation, so more will follow soon, and a visit has room for more. */
   get couldSendMore(): boolean {
     const { config, environment, savedToken } = this.core;
-    if (this.groups.queuedMessages <= 1 || environment.now() - savedToken.passedMs > SHORT_ROTATION_MS)
-      return false;
+    if (this.groups.queuedMessages <= 1) return false;
+    const rotationMs = environment.now() - savedToken.passedMs;
+    if (rotationMs > SHORT_ROTATION_MS) return false;
     return this.groups.backlogPackets() < config.maxMessagesPackets;
   }
 

@@ -8,9 +8,9 @@ import { LONG_TIMEOUTS, type Node, openNodes } from "./socket-ring.ts";
 
 /** The number of bits to flip, one in each copy: the first, the last, and some in between. */
 const FLIPPED_BITS = 9;
-const pairs = CIPHER_NAMES.filter((cipher) => cipher !== "none").flatMap((cipher) =>
-  HASH_NAMES.filter((hash) => hash !== "none").map((hash) => ({ cipher, hash })),
-);
+const ciphers = CIPHER_NAMES.filter((cipher) => cipher !== "none");
+const hashes = HASH_NAMES.filter((hash) => hash !== "none");
+const pairs = ciphers.flatMap((cipher) => hashes.map((hash) => ({ cipher, hash })));
 
 function sealedBy({ cipher, hash }: (typeof pairs)[number]): PacketEnvelope {
   const key = new Authkey(new Uint8Array(128).fill(7));
@@ -54,8 +54,9 @@ it.each(pairs)(
     const refusedBefore = two.totem.counters.malformed_rx;
     // The unaltered packet is accepted, whichever member it comes from.
     socket.send(packet, port, `${network}.2`);
+    const lastBit = packet.length * 8 - 1;
     for (let n = 0; n < FLIPPED_BITS; n++) {
-      const bit = Math.floor((n * (packet.length * 8 - 1)) / (FLIPPED_BITS - 1));
+      const bit = Math.floor((n * lastBit) / (FLIPPED_BITS - 1));
       socket.send(altered(packet, bit), port, `${network}.2`);
     }
     await waitFor(() => two.totem.counters.malformed_rx >= refusedBefore + FLIPPED_BITS);

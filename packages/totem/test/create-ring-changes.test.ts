@@ -10,7 +10,7 @@ import {
   udp,
   udpu,
 } from "../src/index.ts";
-import { freePort, LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
+import { freePort, LONG_TIMEOUTS, loopbackNetwork, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
 const member = (nodeId: number, network = "10.0.0") => ({ nodeId, addresses: [`${network}.${nodeId}`] });
 
@@ -129,15 +129,17 @@ describe("the transports of createRing", () => {
     ["udp with broadcast", (port: number) => udp({ port, group: "broadcast" })],
     ["udp, encrypted", (port: number) => udp({ port, group, ttl: 0, envelope })],
   ])("carry messages of all lengths, %s", async (_, transport) => {
-    const network = `127.${20 + (process.pid % 200)}.${Math.floor(Math.random() * 250)}`;
+    const network = loopbackNetwork();
     const port = await freePort(`${network}.1`);
     const rings = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport(port), { network })));
     await waitFor(() => rings.every((ring) => ring.members.length === 2));
     const seen = rings.map(texts);
-    for (let i = 0; i < 6; i++)
-      await Promise.all(
-        rings.map((ring) => ring.multicast(text(`${ring.nodeId}:${i}`.padEnd(1 + i * 209_714)))),
-      );
+    // From a few bytes to just under 1 MiB.
+    for (let i = 0; i < 6; i++) {
+      const length = 1 + i * 209_714;
+      const messageOf = ({ nodeId }: JoinedRing) => text(`${nodeId}:${i}`.padEnd(length));
+      await Promise.all(rings.map((ring) => ring.multicast(messageOf(ring))));
+    }
     await waitFor(() => seen.every((lines) => lines.length === 12));
     expect(seen[1]).toEqual(seen[0]);
     expect(Math.max(...seen[0]!.map((line) => line.length))).toBe(1_048_571);

@@ -118,18 +118,18 @@ describe("createRing", () => {
   });
 
   it("leaves the ring when the event queue overflows; queued events can still be read", async () => {
-    const [slow, fast] = await openRings(2, { maxQueuedBytes: 50_000 });
-    const seen = record(fast!);
-    for (let i = 0; i < 10; i++) await fast!.multicast(new Uint8Array(10_000));
-    expect((await slow!.closed)?.code).toBe("CS_ERR_NO_MEMORY");
-    await waitFor(() => fast!.members.length === 1);
+    const [slow, fast] = (await openRings(2, { maxQueuedBytes: 50_000 })) as [JoinedRing, JoinedRing];
+    const seen = record(fast);
+    for (let i = 0; i < 10; i++) await fast.multicast(new Uint8Array(10_000));
+    expect((await slow.closed)?.code).toBe("CS_ERR_NO_MEMORY");
+    await waitFor(() => fast.members.length === 1);
     const messages = (): number => seen.filter((line) => /^[12]:/.test(line)).length;
     // The last messages may not be sent until the single-node ring has formed.
     await waitFor(() => messages() >= 10);
     expect(messages()).toBe(10);
     let taken = 0;
     const iterate = async (): Promise<void> => {
-      for await (const event of slow!) if (event.type === "message") taken++;
+      for await (const event of slow) if (event.type === "message") taken++;
     };
     await expect(iterate()).rejects.toThrow("CS_ERR_NO_MEMORY");
     expect(taken).toBe(5);

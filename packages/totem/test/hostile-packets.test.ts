@@ -171,15 +171,15 @@ describe("the receive path", () => {
    */
   function recoverWith(change: (inner: Uint8Array) => Uint8Array) {
     const network = new VirtualNetwork();
-    const [node, peer] = [1, 2].map((id) => network.add(id, [1, 2]));
-    if (!node || !peer) throw new Error("two nodes were added");
+    const node = network.add(1, [1, 2]);
+    const peer = network.add(2, [1, 2]);
     for (const each of [node, peer]) each.start();
     network.runUntil(() => network.isRing([1, 2]));
     let lost: readonly number[] = [PacketType.mcast];
     network.filter = ({ from, to, bytes }) => {
       if (lost.includes(bytes[TYPE_AT]!)) return false;
-      if (from !== 2 || to !== 1 || bytes[TYPE_AT] !== PacketType.mcast || bytes[4] !== Encapsulated.recovery)
-        return true;
+      const isRecovered = bytes[TYPE_AT] === PacketType.mcast && bytes[4] === Encapsulated.recovery;
+      if (from !== 2 || to !== 1 || !isRecovered) return true;
       const changed = Buffer.concat([bytes.slice(0, Mcast.payloadAt), change(bytes.slice(Mcast.payloadAt))]);
       network.schedule(network.nowMs + 0.1, () => node.totem.receive(new ByteSpan(changed), "10.0.0.2"));
       return false;

@@ -89,7 +89,10 @@ describe("a ring over knet", () => {
   it("delivers short and long messages in one order", { timeout: 20_000 }, async () => {
     const nodes = await openNodes(3, 2);
     await waitFor(() => nodes.every(({ rings }) => rings.at(-1) === "1,2,3"));
-    for (let i = 0; i < 60; i++) for (const node of nodes) node.send(`${i}`.repeat(1 + ((i * 997) % 20_000)));
+    for (let i = 0; i < 60; i++) {
+      const repeats = 1 + ((i * 997) % 20_000);
+      for (const node of nodes) node.send(`${i}`.repeat(repeats));
+    }
     await waitFor(() => nodes.every(({ messages }) => messages.length === 180));
     expect(nodes[1]!.messages).toEqual(nodes[0]!.messages);
     expect(nodes[2]!.messages).toEqual(nodes[0]!.messages);
@@ -111,11 +114,11 @@ describe("a ring over knet", () => {
     const transport = nodes[0]!.driver.transport as KnetTransport;
     transport.knet.blockLinks([0]);
     const connected = () => transport.links(2).map((link) => link.connected);
-    await waitFor(() => connected().join() === "false,true");
+    await waitFor(() => expect(connected()).toEqual([false, true]));
     nodes[0]!.send("still here");
     await waitFor(() => nodes[1]!.messages.length === 1);
     transport.knet.blockLinks([]);
-    await waitFor(() => connected().join() === "true,true");
+    await waitFor(() => expect(connected()).toEqual([true, true]));
     expect(nodes.map((node) => node.rings.length)).toEqual(rings);
     expect(transport.links(2)[1]).toMatchObject({
       enabled: true,

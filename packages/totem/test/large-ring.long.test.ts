@@ -39,7 +39,8 @@ describe("joins in a large ring (spec totem 6.2)", () => {
     const network = afterCrash();
     network.runUntil(() => network.nodes.get(5)!.totem.state === "gather");
     const sentTo = joinsOfNode5(network, 3700);
-    expect([sentTo(9), sentTo(1)]).toEqual([10, 13]);
+    expect(sentTo(9)).toBe(10);
+    expect(sentTo(1)).toBe(13);
   });
 
   it("are not sent for each node that starts", () => {
@@ -53,7 +54,9 @@ describe("joins in a large ring (spec totem 6.2)", () => {
     const untilExclusionMs = TIMEOUTS.tokenTimeoutMs + TIMEOUTS.consensusMs;
     joinsOfNode5(network, untilExclusionMs + 325);
     const sentTo = joinsOfNode5(network, 800);
-    expect([sentTo(9), sentTo(1), sentTo(VICTIM)]).toEqual([2, 16, 16]);
+    expect(sentTo(9)).toBe(2);
+    expect(sentTo(1)).toBe(16);
+    expect(sentTo(VICTIM)).toBe(16);
   });
 
   it.each([[[]], [[1]], [[7, 8, 23]]])(

@@ -21,14 +21,15 @@ describe("a member list that changes under a live ring (spec totem 15.5)", () =>
     setMemberList(network, [1, 2]);
     network.runUntil(() => network.isRing([1, 2]), 20_000, "a ring of two");
     network.runUntil(() => network.isRing([3]), 20_000, "a ring of one");
-    const [one, two] = [1, 2].map((id) => network.nodes.get(id)!);
-    one!.send("after");
-    network.runUntil(() => two!.messages.at(-1) === "after");
-    expect(one!.messages).toEqual(two!.messages);
-    expect(one!.messages.filter((text) => !text.startsWith("3:")).length).toBe(201);
-    const { length } = one!.changes;
+    const one = network.nodes.get(1)!;
+    const two = network.nodes.get(2)!;
+    one.send("after");
+    network.runUntil(() => two.messages.at(-1) === "after");
+    expect(one.messages).toEqual(two.messages);
+    expect(one.messages.filter((text) => !text.startsWith("3:")).length).toBe(201);
+    const { length } = one.changes;
     network.run(60_000);
-    expect(one!.changes.length).toBe(length);
+    expect(one.changes.length).toBe(length);
   });
 
   it("excludes a removed node within one token timeout and one consensus timeout", () => {

@@ -48,7 +48,8 @@ describe("membership", () => {
     network.nodes.get(2)!.crash();
     const since = network.nowMs;
     network.runUntil(() => network.isRing([1, 3]), 20_000);
-    expect(network.nowMs - since).toBeLessThan(3650 + 4380 + 800);
+    const { tokenTimeoutMs, consensusMs } = network.nodes.get(1)!.config;
+    expect(network.nowMs - since).toBeLessThan(tokenTimeoutMs + consensusMs + 800);
     expect(network.nodes.get(1)!.changes.at(-2)).toMatchObject({
       kind: "transitional",
       members: [1, 3],
@@ -141,9 +142,11 @@ describe("the total order", () => {
     network.run(20);
     network.split([1, 2], [3, 4]);
     network.runUntil(() => network.isRing([1, 2]) && network.isRing([3, 4]), 60_000);
-    const hasAllOf = (id: number, senders: readonly number[]): boolean =>
-      network.nodes.get(id)!.seen.filter((e) => e.kind === "message" && senders.includes(e.from)).length ===
-      400;
+    const hasAllOf = (id: number, senders: readonly number[]): boolean => {
+      const { seen } = network.nodes.get(id)!;
+      const messages = seen.filter((event) => event.kind === "message" && senders.includes(event.from));
+      return messages.length === 200 * senders.length;
+    };
     for (const pair of [
       [1, 2],
       [3, 4],
@@ -152,7 +155,10 @@ describe("the total order", () => {
     }
     const together = (id: number) => {
       const { seen } = network.nodes.get(id)!;
-      return seen.slice(1 + seen.findIndex((e) => e.kind === "change" && e.change.members.length === 4));
+      const formedAt = seen.findIndex(
+        (event) => event.kind === "change" && event.change.members.length === 4,
+      );
+      return seen.slice(formedAt + 1);
     };
     expect(together(1)).toEqual(together(2));
     expect(together(3)).toEqual(together(4));

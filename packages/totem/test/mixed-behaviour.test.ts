@@ -7,10 +7,10 @@ import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 const IDS = [1, 2, 3, 4];
 
 /** The nodes that behave as C: in a mixed ring one of them is the representative, or none. */
-const MIXES: readonly (readonly [name: string, likeC: readonly number[]])[] = [
-  ["all nodes behave as C", IDS],
-  ["the representative behaves as C", [1, 3]],
-  ["the representative is ours", [2, 4]],
+const MIXES = [
+  { name: "all nodes behave as C", likeC: IDS },
+  { name: "the representative behaves as C", likeC: [1, 3] },
+  { name: "the representative is ours", likeC: [2, 4] },
 ];
 
 function cluster(seed: number, likeC: readonly number[]): VirtualNetwork {
@@ -40,7 +40,7 @@ function expectOneOrder(a: readonly string[], b: readonly string[]): void {
 }
 
 describe("C's behaviour, alone and mixed with ours", () => {
-  for (const [name, likeC] of MIXES) {
+  for (const { name, likeC } of MIXES) {
     it(`survives loss, a partition, a merge and a crash with one order: ${name}`, () => {
       for (let seed = 1; seed <= 5; seed++) {
         const network = cluster(seed, likeC);
@@ -98,9 +98,12 @@ describe("a node that starts while two others agree on a ring", () => {
     network.runUntil(() => first.totem.state === "operational");
     network.runUntil(() => first.totem.state === "gather");
     // The first copy is lost, so node 3 hears of node 2 first, and ignores the others.
-    let lost = 0;
-    network.filter = ({ from, bytes }) =>
-      from !== 1 || bytes[TYPE_AT] !== PacketType.commitToken || lost++ > 0;
+    let copies = 0;
+    network.filter = ({ from, bytes }) => {
+      if (from !== 1 || bytes[TYPE_AT] !== PacketType.commitToken) return true;
+      copies++;
+      return copies > 1;
+    };
     network.runUntil(() => first.totem.state === "commit");
     const startedMs = network.nowMs;
     network.add(2, ids).start();
@@ -109,9 +112,12 @@ describe("a node that starts while two others agree on a ring", () => {
   }
   const { tokenTimeoutMs, tokenRetransmitMs, joinMs } = totemConfig(3);
 
-  it.each([[[]], [[3]]])("delays it by token_retransmit if nodes %j behave as C", (likeC) => {
-    expect(formationMs(likeC)).toBeLessThan(tokenRetransmitMs + 3 * joinMs);
-  });
+  it.each([{ likeC: [] }, { likeC: [3] }])(
+    "delays it by token_retransmit if nodes $likeC behave as C",
+    ({ likeC }) => {
+      expect(formationMs(likeC)).toBeLessThan(tokenRetransmitMs + 3 * joinMs);
+    },
+  );
 
   it("delays it by the token timeout if the representative behaves as C", () => {
     expect(formationMs([1])).toBeGreaterThanOrEqual(tokenTimeoutMs);

@@ -25,11 +25,11 @@ describe("openTotem", () => {
     },
   );
 
-  for (const [name, sealed, transport] of [
-    ["udpu, bare", false, "udpu"],
-    ["udpu, encrypted", true, "udpu"],
-    ["udp, bare", false, "udp"],
-    ["udp, encrypted", true, "udp"],
+  for (const { name, sealed, transport } of [
+    { name: "udpu, bare", sealed: false, transport: "udpu" },
+    { name: "udpu, encrypted", sealed: true, transport: "udpu" },
+    { name: "udp, bare", sealed: false, transport: "udp" },
+    { name: "udp, encrypted", sealed: true, transport: "udp" },
   ] as const) {
     it(`forms a ring on loopback and keeps one order, ${name}`, async () => {
       const { nodes } = await openNodes(3, () => (sealed ? envelope(1) : null), { transport });

@@ -25,12 +25,14 @@ function* drain(packer: Packer, limit = LIMIT): Generator<ByteSpan> {
 /** The header of a packet, in the format of the recorded cases. */
 type Header = [fragmented: number, continuation: number, lengths: number[]];
 
-function describePacket(packet: ByteSpan): Header {
+function describePacket(packet: ByteSpan) {
   const count = packet.view.getUint16(packet.offset + TotempgHeader.countAt, true);
   const lengths = Array.from({ length: count }, (_, i) =>
     packet.view.getUint16(packet.offset + TotempgHeader.lengthsAt + 2 * i, true),
   );
-  return [packet.bytes[packet.offset + 4]!, packet.bytes[packet.offset + 5]!, lengths];
+  const fragmented = packet.view.getUint8(packet.offset + TotempgHeader.fragmentedAt);
+  const continuation = packet.view.getUint8(packet.offset + TotempgHeader.continuationAt);
+  return { fragmented, continuation, lengths };
 }
 
 function assemble(packets: readonly ByteSpan[], assembly = new Assembly(true)): Uint8Array[] {
@@ -54,9 +56,12 @@ describe("packing", () => {
       const packer = new Packer();
       const length = iovec_lengths.reduce((a, b) => a + b, 0);
       packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(length, 1)), undefined);
-      const got: Header[] = [];
-      for (const packet of drain(packer)) got.push(describePacket(packet));
-      expect(got).toEqual(packets);
+      const recorded = packets.map(([fragmented, continuation, lengths]) => ({
+        fragmented,
+        continuation,
+        lengths,
+      }));
+      expect(Array.from(drain(packer), describePacket)).toEqual(recorded);
     }
   });
 
@@ -95,7 +100,7 @@ describe("packing", () => {
     const packer = new Packer();
     packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(600 * 1400, 1)), undefined);
     const numbers: number[] = [];
-    for (const packet of drain(packer)) numbers.push(describePacket(packet)[0]);
+    for (const packet of drain(packer)) numbers.push(describePacket(packet).fragmented);
     expect(numbers.slice(253, 257)).toEqual([254, 255, 1, 2]);
     expect(numbers.at(-1)).toBe(0);
   });
@@ -108,7 +113,7 @@ describe("packing", () => {
     packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(10, 2)), undefined);
     packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(5000, 3)), undefined);
     const tail = nextPacket(packer)!;
-    expect(describePacket(tail)).toEqual([0, 1, [600]]);
+    expect(describePacket(tail)).toEqual({ fragmented: 0, continuation: 1, lengths: [600] });
     const rest: ByteSpan[] = [tail];
     for (const packet of drain(packer)) rest.push(packet);
     expect(assemble(rest).map((m) => m.length)).toEqual([10, 5000]);
@@ -137,7 +142,7 @@ describe("assembly", () => {
       /msg_len: lengths add up to 30/,
     );
     expect(totempgFault(packet.view, packet.offset, 7)).toMatch(/7 bytes/);
-    packet.view.setUint16(packet.offset + 6, 60000, true);
+    packet.view.setUint16(packet.offset + TotempgHeader.countAt, 60000, true);
     expect(totempgFault(packet.view, packet.offset, packet.length)).toMatch(/msg_count: 60000/);
   });
 
@@ -145,10 +150,10 @@ describe("assembly", () => {
     const assembly = new Assembly(true);
     const piece = (fragmented: number, continuation: number, length: number): ByteSpan => {
       const bytes = new Uint8Array(10 + length);
-      bytes[4] = fragmented;
-      bytes[5] = continuation;
-      new DataView(bytes.buffer).setUint16(6, 1, true);
-      new DataView(bytes.buffer).setUint16(8, length, true);
+      bytes[TotempgHeader.fragmentedAt] = fragmented;
+      bytes[TotempgHeader.continuationAt] = continuation;
+      new DataView(bytes.buffer).setUint16(TotempgHeader.countAt, 1, true);
+      new DataView(bytes.buffer).setUint16(TotempgHeader.lengthsAt, length, true);
       return new ByteSpan(bytes);
     };
     const flood = [

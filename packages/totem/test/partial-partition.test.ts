@@ -81,7 +81,8 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     network.behaviourOf = (id) => (id === 2 ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
     for (const id of [1, 2]) network.add(id, id === 1 ? [1, 2, 3] : [1, 2]).start();
     network.runUntil(() => network.isRing([1, 2]));
-    const [first, second] = [1, 2].map((id) => network.nodes.get(id)!) as [VirtualNode, VirtualNode];
+    const first = network.nodes.get(1)!;
+    const second = network.nodes.get(2)!;
     const before = rings(first);
     network.add(3, [1, 2, 3]).start();
     network.run(60_000);

@@ -4,7 +4,7 @@ import { formatRingId } from "../src/wire/ring-id-field.ts";
 
 /**
  * Whole rings under random loss, partitions, pauses and crashes, in virtual time. The checks look only
- * at what applications saw; names in brackets are the properties of spec totem section 19.
+ * at what applications saw; labels such as M1 name the properties of spec totem section 19.
  */
 
 interface Incarnation {
@@ -54,7 +54,8 @@ function stretches(seen: readonly Seen[]): Stretch[] {
   for (const event of seen) {
     if (event.kind === "message") {
       if (!current) throw new Error(`message before the first configuration: ${event.text.slice(0, 20)}`);
-      (pending ? current.transitional : current.regular).push(nameOf(event.text));
+      const delivered = pending ? current.transitional : current.regular;
+      delivered.push(nameOf(event.text));
     } else if (event.change.kind === "transitional") {
       if (pending) throw new Error("two transitional configurations in a row");
       pending = { next: formatRingId(event.change.ringId), together: event.change.members };
@@ -143,7 +144,8 @@ function runFaults(seed: number): void {
     for (const node of network.nodes.values()) {
       if (!node.alive) continue;
       for (let i = Math.floor(random() * 8); i > 0; i--) {
-        const size = random() < 0.1 ? Math.floor(random() * 20_000) : Math.floor(random() * 200);
+        const maxSize = random() < 0.1 ? 20_000 : 200;
+        const size = Math.floor(random() * maxSize);
         node.send(`${node.nodeId}.${born}:${counter++} ${"m".repeat(size)}`);
       }
     }
@@ -162,8 +164,8 @@ function runFaults(seed: number): void {
     else if (dice < 0.7) network.heal();
     else if (dice < 0.8) network.nodes.get(pick(ids))!.crash();
     else if (dice < 0.95) {
-      const dead = ids.filter((id) => !network.nodes.get(id)!.alive);
-      if (dead.length > 0) start(dead[0]!, network.nodes.get(dead[0]!)!.storedSequence);
+      const dead = ids.map((id) => network.nodes.get(id)!).find((node) => !node.alive);
+      if (dead !== undefined) start(dead.nodeId, dead.storedSequence);
     }
     network.run(random() * 600);
   }

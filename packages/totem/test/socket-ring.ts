@@ -1,3 +1,4 @@
+import { randomInt } from "node:crypto";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
@@ -41,6 +42,12 @@ export const LONG_TIMEOUTS: TotemSettings = {
 export function envelope(keyByte: number): PacketEnvelope {
   const key = new Authkey(new Uint8Array(128).fill(keyByte));
   return createEnvelope({ cipher: "aes256", hash: "sha256", key, fillRandom: fillSystemRandom })!;
+}
+
+/** The first three bytes of addresses in 127/8 that no other test uses. */
+export function loopbackNetwork(): string {
+  const ofProcess = 20 + (process.pid % 200);
+  return `127.${ofProcess}.${randomInt(250)}`;
 }
 
 export async function freePort(address: string): Promise<number> {
@@ -100,7 +107,7 @@ export async function openNodes(
     settings = () => ({}),
   }: NodesOptions = {},
 ) {
-  const network = `127.${20 + (process.pid % 200)}.${Math.floor(Math.random() * 250)}`;
+  const network = loopbackNetwork();
   const port = await freePort(`${network}.1`);
   const members = Array.from({ length: configured }, (_, i) => ({
     nodeId: i + 1,

@@ -2,12 +2,7 @@ import { waitFor } from "@corosync/lab-process";
 import { describe, it } from "vitest";
 import { createMemoryNetwork, knet, type OpenTransport, udp, udpu } from "../src/index.ts";
 import { transportCases } from "../src/transport-compliance.ts";
-import { envelope, freePort, MULTICAST_GROUP, openDatagramSocket } from "./socket-ring.ts";
-
-/** Addresses of 127/8 that no other test uses. */
-function network(): string {
-  return `127.${20 + (process.pid % 200)}.${Math.floor(Math.random() * 250)}`;
-}
+import { envelope, freePort, loopbackNetwork, MULTICAST_GROUP, openDatagramSocket } from "./socket-ring.ts";
 
 const TRANSPORTS: Readonly<Record<string, (port: number) => OpenTransport>> = {
   udpu: (port) => udpu({ port }),
@@ -22,7 +17,7 @@ const TRANSPORTS: Readonly<Record<string, (port: number) => OpenTransport>> = {
 
 describe.each(Object.entries(TRANSPORTS))("%s", (_, transport) => {
   it.each(transportCases)("$name", async ({ run }) => {
-    const prefix = network();
+    const prefix = loopbackNetwork();
     await run({
       members: (count) =>
         Array.from({ length: count }, (_, i) => ({ nodeId: i + 1, addresses: [`${prefix}.${i + 1}`] })),

@@ -52,6 +52,9 @@ export function comparePositions(a: Position, b: Position): number {
   return a.ring - b.ring || a.step - b.step;
 }
 
+/** A sequence number below that of every ring, for events that come before the first. */
+const BEFORE_ALL_RINGS = 0;
+
 /** The maximum number of a group's events that may wait for their configuration. */
 const MAX_HELD = 1024;
 
@@ -76,7 +79,7 @@ export async function* positionGroupEvents(
     held = [];
     return released;
   };
-  const releaseAtEnd = () => release({ ring: ring ?? 0, step: STEP.after });
+  const releaseAtEnd = () => release({ ring: ring ?? BEFORE_ALL_RINGS, step: STEP.after });
   try {
     for await (const event of events) {
       if (event.type === "disconnected" || event.type === "reconnected") {
@@ -110,12 +113,15 @@ function isNodeChange(event: CpgEvent): boolean {
   return left.some(({ reason }) => reason === "nodeDown") || joined.some(({ reason }) => reason === "nodeUp");
 }
 
-/** Events of the quorum service. @param decides whether a decision follows each list of members */
+/**
+ * Assigns positions to the events of the quorum service.
+ * @param decides whether a decision follows each list of members
+ */
 export async function* positionQuorumEvents(
   events: AsyncIterable<SubscriptionEvent<QuorumEvent>>,
   decides: boolean,
 ): AsyncGenerator<PositionedEvent, void, undefined> {
-  let ring = 0;
+  let ring = BEFORE_ALL_RINGS;
   let awaitsDecision = false;
   for await (const event of events) {
     if (event.type === "disconnected" || event.type === "reconnected") yield { position: null, event };
@@ -134,11 +140,11 @@ export async function* positionQuorumEvents(
   }
 }
 
-/** Events of votequorum. Its decision names no ring: it is the first one after the list of members. */
+/** Assigns positions to votequorum's events. A decision names no ring, so it belongs to the last list of members. */
 export async function* positionVoteEvents(
   events: AsyncIterable<SubscriptionEvent<VotequorumEvent>>,
 ): AsyncGenerator<PositionedEvent, void, undefined> {
-  let ring = 0;
+  let ring = BEFORE_ALL_RINGS;
   let awaitsDecision = false;
   for await (const event of events) {
     if (event.type === "disconnected" || event.type === "reconnected") {

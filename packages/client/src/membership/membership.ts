@@ -8,6 +8,7 @@ import {
   type Subscription,
   type SubscriptionEvent,
 } from "@corosync/service";
+import { deferred } from "@corosync/service/internal";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
 import {
@@ -46,7 +47,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   readonly #subscriptions: readonly AsyncDisposable[];
   /** Aborted to stop reading events from the groups. */
   readonly #abort: AbortController;
-  #resolveClosed!: (error: Error | null) => void;
+  readonly #whenClosed = deferred<Error | null>();
   #isClosed = false;
   /** Set while too many events are queued. The connections are not read meanwhile, so they pause in turn. */
   #paused: Promise<void> | null = null;
@@ -59,9 +60,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   ) {
     this.#abort = abort;
     this.#subscriptions = subscriptions;
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+    this.closed = this.#whenClosed.promise;
     this.#stream.flow = {
       pause: () => {
         this.#paused = new Promise((resolve) => {
@@ -141,7 +140,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     this.#stream.end(error);
     this.#abort.abort();
     for (const subscription of this.#subscriptions) await subscription[Symbol.asyncDispose]();
-    this.#resolveClosed(error);
+    this.#whenClosed.resolve(error);
   }
 }
 

@@ -1,5 +1,6 @@
 import type { ServiceStatus } from "@corosync/cmap/internal";
 import { abortable, whenAborted } from "@corosync/service";
+import { deferred } from "@corosync/service/internal";
 import type { Cpg } from "../cpg.ts";
 import { readDefinedServices, readNodes, type StatusServices } from "./read-status.ts";
 
@@ -166,15 +167,16 @@ async function ringReason(
 ): Promise<string | null> {
   const { cpg, quorum } = services;
   const pid = FIRST_PID + Math.floor(Math.random() * 2 ** 30);
-  let delivered = (): void => undefined;
-  const delivery = new Promise<void>((resolve) => {
-    delivered = resolve;
-  });
+  const delivery = deferred();
   const probe = async () => {
-    const group = await cpg.join(`health:${pid}`, { pid, signal, receiver: { message: () => delivered() } });
+    const group = await cpg.join(`health:${pid}`, {
+      pid,
+      signal,
+      receiver: { message: () => delivery.resolve() },
+    });
     try {
       await group.multicast(new Uint8Array(1), { signal });
-      await abortable(delivery, signal);
+      await abortable(delivery.promise, signal);
     } finally {
       void group.close();
     }

@@ -347,10 +347,12 @@ function linkSamples(
 /** The links of this node. A link is healthy when all members answer there; other nodes need not. */
 function ownLinks(state: NodeStatus) {
   const isMember = (id: number) => state.nodes.some((node) => node.nodeId === id && node.isMember);
-  return (ownNode(state)?.addresses ?? []).map(({ link, used, configured }) => ({
+  const broken = state.links.filter(({ connected, nodeId }) => !connected && isMember(nodeId));
+  const addresses = ownNode(state)?.addresses ?? [];
+  return addresses.map(({ link, used, configured }) => ({
     number: link,
     address: used ?? configured,
-    isHealthy: !state.links.some((one) => one.link === link && !one.connected && isMember(one.nodeId)),
+    isHealthy: !broken.some((one) => one.link === link),
   }));
 }
 

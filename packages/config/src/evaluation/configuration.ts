@@ -132,18 +132,20 @@ export function ringMembers({ transport, members, links }: Configuration): reado
 function ringMember(nodeId: number, byLink: readonly (ConfiguredMember | undefined)[]): RingMember {
   const addresses = Array.from(byLink, (member) => member?.address ?? null);
   const names = Array.from(byLink, (member) => member?.hostName ?? null);
-  return { nodeId, addresses, ...(names.some((name) => name !== null) && { names }) };
+  const hasNames = names.some((name) => name !== null);
+  return hasNames ? { nodeId, addresses, names } : { nodeId, addresses };
 }
 
 /** The links of knet, by number, as `KnetLinks` of `@corosync/totem` describes them. */
 export function knetLinks({ links, linkMode, cmap }: Configuration) {
   const byNumber: (ReturnType<typeof knetLink> | undefined)[] = [];
   for (const link of links) byNumber[link.linkNumber] = knetLink(link);
+  const mtuSearchIntervalS = cmap.number("runtime.config.totem.knet_pmtud_interval", "u32") ?? 30;
   return {
     links: Array.from(byNumber, (link) => link ?? null),
     policy: linkMode,
     mtuBytes: cmap.number("runtime.config.totem.knet_mtu", "u32") ?? 0,
-    mtuSearchIntervalMs: (cmap.number("runtime.config.totem.knet_pmtud_interval", "u32") ?? 30) * 1000,
+    mtuSearchIntervalMs: mtuSearchIntervalS * 1000,
   };
 }
 

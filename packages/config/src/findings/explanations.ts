@@ -274,8 +274,10 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   },
 
   "timeout-too-short": {
-    reason: ({ name, key, shownKey, value, min }) =>
-      `${name} must be at least ${min} ms, but is ${value} ms.${shownKey === key ? "" : ` It is derived from ${shownKey}.`}`,
+    reason: ({ name, key, shownKey, value, min }) => {
+      const origin = shownKey === key ? "" : ` It is derived from ${shownKey}.`;
+      return `${name} must be at least ${min} ms, but is ${value} ms.${origin}`;
+    },
     suggestion: ({ shownKey = "", min }) => String(ACCEPTED_RANGES[shownKey]?.min ?? min),
     recover: removeKey,
   },
@@ -298,7 +300,8 @@ function outOfRange({ name, value, min, max }: ErrorContext): string {
 function describe(key = ""): string {
   const entry = catalogueKey(filePath(key));
   if (entry === undefined) return "";
-  return ` Meaning: ${entry.meaning}.${entry.fallback === null ? "" : ` Default: ${entry.fallback}.`}`;
+  const fallback = entry.fallback === null ? "" : ` Default: ${entry.fallback}.`;
+  return ` Meaning: ${entry.meaning}.${fallback}`;
 }
 
 /** Suggests the valid number nearest to the value. Letters that look like digits are read as digits. */

@@ -54,7 +54,8 @@ export function findAll(
     .map(({ mark, ...lint }) => ({ ...lint, ...checker.locate(map.position(lint.key), mark) }))
     // An error on the same line already explains the `#`.
     .filter(({ reason, line }) => reason !== COMMENT_HINT || !errorLines.has(line));
-  const findings = [...errors, ...atStartup, ...(files.skipped ?? []).map(skippedFileFinding), ...lints];
+  const skipped = (files.skipped ?? []).map(skippedFileFinding);
+  const findings = [...errors, ...atStartup, ...skipped, ...lints];
   return findings.slice(0, MAX_FINDINGS).map((finding) => checker.redact(finding));
 }
 
@@ -109,7 +110,8 @@ class Checker {
       const { configuration, error } = evaluate(map.copy(), this.#environment);
       if (error === null) return [...findings, ...this.#warnings(map, configuration)];
       const { dependsOn = [], recover } = EXPLANATIONS[error.code];
-      if (ignored.some((line) => dependsOn.some((name) => line.includes(name)))) break;
+      const followsFromIgnoredLine = ignored.some((line) => dependsOn.some((name) => line.includes(name)));
+      if (followsFromIgnoredLine) break;
       // The same error again means that it cannot be taken out.
       const identity = `${error.details.key} ${error.summary}`;
       if (seen.has(identity)) break;
@@ -145,7 +147,8 @@ class Checker {
   explain(context: ErrorContext): Finding {
     const { code, summary, map, position, shownKey, source } = context;
     const { mark = "value", reason, suggestion } = EXPLANATIONS[code];
-    const withoutComment = mark === "value" ? beforeComment(source.slice(source.indexOf(":") + 1)) : null;
+    const value = source.slice(source.indexOf(":") + 1);
+    const withoutComment = mark === "value" ? beforeComment(value) : null;
     const reasons = [
       typeof reason === "string" ? reason : reason(context),
       withoutComment === null ? "" : COMMENT_HINT,
@@ -170,7 +173,8 @@ class Checker {
   /** Messages quote lines, so secrets must be hidden in them too. */
   redact(finding: Finding): Finding {
     const { file, line, key, text, reason, suggestion } = finding;
-    const redacted = (one: string) => this.#lines.redact(line === null ? undefined : { file, line }, one);
+    const position = line === null ? undefined : { file, line };
+    const redacted = (one: string) => this.#lines.redact(position, one);
     return {
       ...finding,
       key: key === null ? null : redacted(key),

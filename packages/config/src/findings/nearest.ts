@@ -44,6 +44,12 @@ function abbreviates(word: string, whole: string): boolean {
   return editDistance(word.toLowerCase(), whole.slice(0, word.length).toLowerCase()) <= 1;
 }
 
+/** Whether the first `i` letters of `a` and the first `j` of `b` end in the same two, in opposite order. */
+function endInSwappedPair(a: string, i: number, b: string, j: number): boolean {
+  if (i < 2 || j < 2) return false;
+  return a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+}
+
 /** Returns the number of edits between two words (optimal string alignment). */
 function editDistance(a: string, b: string): number {
   let before: number[] = [];
@@ -51,11 +57,12 @@ function editDistance(a: string, b: string): number {
   for (let i = 1; i <= a.length; i++) {
     const next = [i];
     for (let j = 1; j <= b.length; j++) {
-      const changed = row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1);
+      const isSameLetter = a[i - 1] === b[j - 1];
+      const changed = row[j - 1]! + (isSameLetter ? 0 : 1);
       const removed = row[j]! + 1;
       const added = next[j - 1]! + 1;
       let value = Math.min(removed, added, changed);
-      const isSwap = i > 1 && j > 1 && a[i - 1] === b[j - 2] && a[i - 2] === b[j - 1];
+      const isSwap = endInSwappedPair(a, i, b, j);
       if (isSwap) value = Math.min(value, before[j - 2]! + 1);
       next.push(value);
     }

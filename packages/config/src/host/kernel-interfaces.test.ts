@@ -30,12 +30,17 @@ const LISTING = [
 describe("parseInterfaces", () => {
   it("gives addresses with masks, IPv4 first, of interfaces that are down too", () => {
     const short = parseInterfaces(LISTING).map(({ interfaceName, address, netmask, loopback }) => {
-      return [interfaceName, address.text, netmask.text, loopback];
+      return { interfaceName, address: address.text, netmask: netmask.text, loopback };
     });
     expect(short).toEqual([
-      ["lo", "127.0.0.1", "255.0.0.0", true],
-      ["eth0", "10.66.0.1", "255.255.252.0", false],
-      ["lo", "::1", "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff", true],
+      { interfaceName: "lo", address: "127.0.0.1", netmask: "255.0.0.0", loopback: true },
+      { interfaceName: "eth0", address: "10.66.0.1", netmask: "255.255.252.0", loopback: false },
+      {
+        interfaceName: "lo",
+        address: "::1",
+        netmask: "ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff",
+        loopback: true,
+      },
     ]);
   });
 

@@ -89,9 +89,10 @@ function planWith(input: ReloadInput, { cryptoFixed }: Pick<ReloadPlan, "cryptoF
   const pings = behaviour.pingTimesFromNewToken ? {} : { pingTokenTimeoutMs: running.totem.tokenTimeoutMs };
   const evaluation = evaluateReload(evaluated, environment, running, pings);
   const outcome = outcomeOf(input, evaluation);
+  const isDerivedInterfaceKey = (key: string) =>
+    key.startsWith("totem.interface.") && evaluated.get(key) !== undefined;
   const kept = (key: string) =>
-    files.get(key) !== undefined ||
-    (behaviour.keepsInterfaceKeys && key.startsWith("totem.interface.") && evaluated.get(key) !== undefined);
+    files.get(key) !== undefined || (behaviour.keepsInterfaceKeys && isDerivedInterfaceKey(key));
   return {
     deletions: [...deletions(input.live, kept), ...deletionsElsewhere(input)],
     cryptoFixed,
@@ -188,8 +189,10 @@ function values(
   const found: [string, IcmapValue][] = [];
   const pings = evaluated.keysUnder(PING_PREFIX).toReversed();
   for (const key of [...byLink(pings), ...evaluated.keys()]) {
-    if (fixed.has(key) || (key.startsWith("totem.interface.") && !kept(key))) continue;
-    found.push([key, evaluated.get(key)!]);
+    const isDropped = key.startsWith("totem.interface.") && !kept(key);
+    if (fixed.has(key) || isDropped) continue;
+    const value = evaluated.get(key);
+    if (value !== undefined) found.push([key, value]);
   }
   return found;
 }

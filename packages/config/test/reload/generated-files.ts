@@ -153,6 +153,9 @@ function fileOf(kept: Fixed, free: Changeable): string {
 }
 
 /** Some files that follow one another on one node; node 1 is 10.66.0.1. Not all of them can be used. */
-export const filesOfOneNode: fc.Arbitrary<readonly string[]> = fc
-  .tuple(fixed, fc.array(changeable, { minLength: 2, maxLength: 4 }))
-  .map(([kept, free]) => free.map((part) => fileOf(kept, part)));
+export const filesOfOneNode = fc
+  .record({ kept: fixed, first: changeable, next: fc.array(changeable, { minLength: 1, maxLength: 3 }) })
+  .map(({ kept, first, next }) => ({
+    first: fileOf(kept, first),
+    next: next.map((part) => fileOf(kept, part)),
+  }));

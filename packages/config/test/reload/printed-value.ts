@@ -12,7 +12,9 @@ function printed(value: IcmapValue): string {
 
 /** A change as `corosync-cmapctl` prints it when tracking. */
 export function printedChange({ event, key, new: now, old }: IcmapChange): string {
-  return `${VERBS[event]}> ${key} ${printed((now ?? old)!)}`;
+  const value = now ?? old;
+  if (value === null) throw new Error(`a change of ${key} has no value`);
+  return `${VERBS[event]}> ${key} ${printed(value)}`;
 }
 
 const TYPE_NUMBERS: Record<string, number> = { u8: 2, i32: 5, u32: 6, u64: 8, str: 11 };
@@ -20,7 +22,7 @@ const EVENT_NUMBERS = { delete: 1, modify: 2, add: 4 } as const;
 
 const hex = (value: IcmapValue | null) => (value === null ? "" : Buffer.from(value.bytes).toString("hex"));
 const type = (value: IcmapValue | null) =>
-  `(type=${value === null ? 0 : TYPE_NUMBERS[value.type]} len=${value?.bytes.length ?? 0})`;
+  value === null ? "(type=0 len=0)" : `(type=${TYPE_NUMBERS[value.type]} len=${value.bytes.length})`;
 
 /** A change with the numbers of C's library. */
 export function rawChange({ event, key, new: now, old }: IcmapChange): string {

@@ -42,9 +42,9 @@ describe("a reload", () => {
     let reloads = 0;
     let refusals = 0;
     fc.assert(
-      fc.property(filesOfOneNode, ([first, ...next]) => {
-        if (restarted(first!) instanceof ConfigError) return;
-        const harness = new ReloadHarness(first!, environment);
+      fc.property(filesOfOneNode, ({ first, next }) => {
+        if (restarted(first) instanceof ConfigError) return;
+        const harness = new ReloadHarness(first, environment);
         for (const file of next) {
           const before = contents(harness.map);
           const { ok, unapplied } = harness.reload(file);
@@ -71,11 +71,11 @@ describe("a reload", () => {
 
   it("of the file that it runs with changes nothing but the flags", () => {
     fc.assert(
-      fc.property(filesOfOneNode, ([file]) => {
-        const expected = restarted(file!);
+      fc.property(filesOfOneNode, ({ first: file }) => {
+        const expected = restarted(file);
         if (expected instanceof ConfigError) return;
-        const harness = new ReloadHarness(file!, environment);
-        expect(harness.reload(file!)).toEqual({ ok: true, unapplied: [] });
+        const harness = new ReloadHarness(file, environment);
+        expect(harness.reload(file)).toEqual({ ok: true, unapplied: [] });
         expect(contents(harness.map)).toEqual(contents(expected.map));
       }),
       { numRuns: 100, seed: 4 },

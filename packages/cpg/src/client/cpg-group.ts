@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import { deferred } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import {
   abortable,
@@ -53,7 +54,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   #failure: CsError | null = null;
   #finishing: Promise<void> | null = null;
   #onJoined: () => void = () => undefined;
-  #resolveClosed!: (error: Error | null) => void;
+  readonly #whenClosed = deferred<Error | null>();
 
   private constructor(name: Uint8Array, options: JoinOptions) {
     this.name = name;
@@ -63,9 +64,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       ...(options.maxQueuedBytes === undefined ? {} : { maxBytes: options.maxQueuedBytes }),
       sizeOf: (event) => EVENT_BYTES + (event.type === "message" ? event.data.length : 0),
     });
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+    this.closed = this.#whenClosed.promise;
   }
 
   /**
@@ -321,7 +320,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     else this.#refuse(new CsError("CS_ERR_LIBRARY", "cpg multicast", cause));
     this.#state = "closed";
     this.#stream.end(failure);
-    this.#resolveClosed(failure);
+    this.#whenClosed.resolve(failure);
   }
 
   /** Ends the group when a message cannot be delivered, because continuing would leave a gap in the order. */

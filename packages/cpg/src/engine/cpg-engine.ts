@@ -57,8 +57,8 @@ class CpgEngine implements CpgServiceEngine {
   requests: readonly RequestHandler[] = [];
   messages: readonly MessageHandler[] = [];
   sync: RingState | null = null;
-  #membership: GroupMembership | null = null;
-  #departures: Departures | null = null;
+  /** Null until the engine has started. */
+  #running: { readonly membership: GroupMembership; readonly departures: Departures } | null = null;
 
   readonly behaviour: CpgBehaviour;
 
@@ -68,11 +68,11 @@ class CpgEngine implements CpgServiceEngine {
 
   get sizes(): CpgSizes {
     return {
-      connections: this.#membership?.connections.size ?? 0,
-      processes: this.#membership?.processes.all.length ?? 0,
-      groups: this.#membership?.groups.size ?? 0,
+      connections: this.#running?.membership.connections.size ?? 0,
+      processes: this.#running?.membership.processes.all.length ?? 0,
+      groups: this.#running?.membership.groups.size ?? 0,
       joinlist: this.sync?.joinlistLength ?? 0,
-      departures: this.#departures?.length ?? 0,
+      departures: this.#running?.departures.length ?? 0,
     };
   }
 
@@ -81,8 +81,7 @@ class CpgEngine implements CpgServiceEngine {
     const departures = new Departures(membership);
     const multicast = new Multicast(membership);
     const ringState = new RingState(membership);
-    this.#membership = membership;
-    this.#departures = departures;
+    this.#running = { membership, departures };
     this.sync = ringState;
     this.requests = new ClientRequests(
       membership,
@@ -107,25 +106,29 @@ class CpgEngine implements CpgServiceEngine {
    * anyway, and C nodes would add such a process back to their lists (spec services-cpg-sam 11, D3).
    */
   stop(): void {
-    this.#departures?.sendWaiting();
+    this.#running?.departures.sendWaiting();
   }
 
   connectionOpened(server: ServerConnection): void {
-    this.#membership?.connections.set(server.id, new GroupConnection(server));
+    this.#running?.membership.connections.set(server.id, new GroupConnection(server));
   }
 
   connectionClosed(server: ServerConnection): void {
-    const connection = this.#membership?.connections.get(server.id);
-    if (this.#membership === null || connection === undefined) return;
+    if (this.#running === null) return;
+    const { membership, departures } = this.#running;
+    const connection = membership.connections.get(server.id);
+    if (connection === undefined) return;
     const { group, pid, state } = connection;
-    // C takes an empty group name to mean that the connection is in no group.
-    const canLeave = this.behaviour.leaveOnlyJoinedGroup || (group?.name.length ?? 0) > 0;
-    if (group !== null && state !== "leaveStarted" && canLeave) this.#departures?.add(pid, group);
-    this.#membership.forget(connection);
+    if (group !== null && state !== "leaveStarted") {
+      // C takes an empty group name to mean that the connection is in no group.
+      const canLeave = this.behaviour.leaveOnlyJoinedGroup || group.name.length > 0;
+      if (canLeave) departures.add(pid, group);
+    }
+    membership.forget(connection);
   }
 
   synchronized(): void {
-    this.#departures?.sendWaiting();
+    this.#running?.departures.sendWaiting();
   }
 }
 

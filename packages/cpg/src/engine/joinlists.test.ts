@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { expect, it } from "vitest";
+import { cpgName, groupText } from "../protocol/cpg-name.ts";
 import { encodeJoinlist, joinlistEntryAt } from "../protocol/ring-messages.ts";
 import { Joinlists } from "./joinlists.ts";
 
@@ -8,15 +9,19 @@ const name = (text: string) => new TextEncoder().encode(text);
 function listed(lists: Joinlists): string[] {
   const entries: string[] = [];
   lists.backwards(1, (nodeId, pid, message, nameAt) => {
-    const end = nameAt + 8 + message.u32(nameAt);
-    entries.push(`${nodeId}/${pid} ${new TextDecoder().decode(message.copy(nameAt + 8, end))}`);
+    const group = cpgName.read(message.view, message.offset + nameAt);
+    entries.push(`${nodeId}/${pid} ${groupText(group)}`);
   });
   return entries;
 }
 
 it("skips processes that have left, matched by node, pid and group", () => {
   const lists = new Joinlists();
-  const entries = ["a", "b", "ab"].map((group, i) => ({ pid: 7 + (i % 2), name: name(group) }));
+  const entries = [
+    { pid: 7, name: name("a") },
+    { pid: 8, name: name("b") },
+    { pid: 7, name: name("ab") },
+  ];
   for (const nodeId of [1, 2, 3]) lists.add(nodeId, new ByteSpan(encodeJoinlist(entries)));
   lists.drop(2, 7, name("a"));
   lists.drop(3, 8, name("a"));

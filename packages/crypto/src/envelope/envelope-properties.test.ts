@@ -31,8 +31,9 @@ function combinationsOf(options: EnvelopeOptions): Implementation[] {
   ];
 }
 
+const REAL_HASHES = HASH_NAMES.filter((hash) => hash !== "none");
 const combinations = CIPHER_NAMES.flatMap((cipher) =>
-  HASH_NAMES.slice(1).flatMap((hash) => combinationsOf({ cipher, hash, key, fillRandom: fillSystemRandom })),
+  REAL_HASHES.flatMap((hash) => combinationsOf({ cipher, hash, key, fillRandom: fillSystemRandom })),
 );
 
 const plaintext = fc.oneof(
@@ -107,9 +108,8 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
       Uint8Array.from({ length: 57 }, (_, i) => i),
     );
     longer.set(packet);
-    const opened = Array.from(longer, (_, length) => opens.open(longer, 0, length, out, 0)).flatMap(
-      (code, length) => (code >= 0 ? [length] : []),
-    );
+    const lengths = [...longer.keys()];
+    const opened = lengths.filter((length) => opens.open(longer, 0, length, out, 0) >= 0);
     expect(opened).toEqual([packet.length]);
     expect(opens.open(packet, 1, packet.length, out, 0)).toBe(OpenFailure.TooShort);
   });

@@ -93,8 +93,9 @@ export async function createNode(
 }
 
 class RunningNode implements ClusterNode {
-  ring!: TotemDriver;
-  executive!: Executive;
+  /** Both are null until `start` has created them, and may stay so if it fails. */
+  #ring: TotemDriver | null = null;
+  #executive: Executive | null = null;
   ringConfig: TotemConfig;
   readonly map: Icmap;
   readonly crypto: RingCrypto | null = null;
@@ -136,6 +137,14 @@ class RunningNode implements ClusterNode {
     });
   }
 
+  get ring(): TotemDriver {
+    return this.#ring ?? invariantViolated("the ring is used before it is open");
+  }
+
+  get executive(): Executive {
+    return this.#executive ?? invariantViolated("the executive is used before it is created");
+  }
+
   get file(): Configuration | null {
     return this.#reloader?.running ?? this.#configuration.file ?? null;
   }
@@ -144,8 +153,9 @@ class RunningNode implements ClusterNode {
     const platform = this.#platform;
     const { nodeId, members, discoverMembers = false, behaviour } = this.#configuration;
     const builtIn = this.#builtInServices();
-    const services = [...builtIn, ...((await platform.services?.(builtIn)) ?? [])];
-    this.ring = await platform.openRing(
+    const added = (await platform.services?.(builtIn)) ?? [];
+    const services = [...builtIn, ...added];
+    this.#ring = await platform.openRing(
       {
         nodeId,
         members,
@@ -162,7 +172,7 @@ class RunningNode implements ClusterNode {
     );
     this.#names = new MemberNames(nodeId, this.ring, platform, (moved) => this.#publishAddresses(moved));
     this.#addRingStatistics();
-    this.executive = this.#createExecutive(services);
+    this.#executive = this.#createExecutive(services);
     await this.executive.serve(platform.listen);
     this.#watchKeys();
     this.#stopReports = serveReports(nodeId, this, this.#statistics, platform);
@@ -197,9 +207,8 @@ class RunningNode implements ClusterNode {
   async close(): Promise<void> {
     this.#names?.close();
     this.#stopReports();
-    // After a failed start, executive and ring may not exist.
-    await this.executive?.close(AbortSignal.abort());
-    await this.ring?.close();
+    await this.#executive?.close(AbortSignal.abort());
+    await this.#ring?.close();
     this.crypto?.envelope.wipe();
   }
 
@@ -256,13 +265,15 @@ class RunningNode implements ClusterNode {
       fingerprint: () => crypto.fingerprint,
       preview: (files, environment) => reloader.preview(files, environment),
       reload: (done) =>
-        cfg.reloadLocally(({ error }) =>
-          done(error && (this.map.string("config.reload_error_message") ?? error)),
-        ),
+        cfg.reloadLocally(({ error }) => {
+          if (error === null) done(null);
+          else done(this.map.string("config.reload_error_message") ?? error);
+        }),
       dependents: () =>
-        cfg.shutdownTrackers.map(
-          ({ credentials }) => (credentials && platform.processName(credentials.pid)) || "a program",
-        ),
+        cfg.shutdownTrackers.map(({ credentials }) => {
+          const name = credentials && platform.processName(credentials.pid);
+          return name || "a program";
+        }),
       workingLinks: () => workingLinks(this.ring, self),
     });
     return createRolloutEngine(

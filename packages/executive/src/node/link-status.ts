@@ -39,11 +39,11 @@ export function ringStatus(
   const { transport } = ring;
   if (transport.links === undefined) return [{ name: `0 ${bindAddress}`, status: "OK" }];
   const nodeIds = ring.members.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
-  return addressesOf(self, ring).flatMap((address, number) => {
+  return addressesOf(self, ring).map((address, number) => {
     const status = nodeIds.map((nodeId) =>
       nodeId === self ? "n" : digit(linksTo(nodeId, ring, self)[number]),
     );
-    return address === null ? [] : [{ name: `${number} ${address}`, status: status.join("") }];
+    return { name: `${number} ${address}`, status: status.join("") };
   });
 }
 

@@ -14,6 +14,12 @@ const RESULTS_KEPT_MS = 30_000;
 /** The longest wait for facts from the machine's disks. */
 const HOST_TIMEOUT_MS = 500;
 
+/** A report from another node, with `?` for each character that is not printable ASCII. */
+function printableValue(report: Uint8Array): IcmapValue {
+  const text = new TextDecoder().decode(report);
+  return stringValue(text.replace(/[^ -~]/g, "?"));
+}
+
 /** The parts of a node that its report describes. */
 interface ReportedNode extends StatusSources {
   readonly crypto: RingCrypto | null;
@@ -74,12 +80,12 @@ export function serveReports(
     removeResults();
     const add = (name: string, value: IcmapValue) =>
       statistics.add(RESULTS + name, { type: value.type, read: () => value });
-    const text = (bytes: Uint8Array) => stringValue(new TextDecoder().decode(bytes).replace(/[^ -~]/g, "?"));
     for (const [id, { first, last, echoes, roundTripsMs }] of nodes) {
-      if (first !== null) add(`node${id}.first`, text(first));
-      if (last !== null) add(`node${id}.last`, text(last));
+      if (first !== null) add(`node${id}.first`, printableValue(first));
+      if (last !== null) add(`node${id}.last`, printableValue(last));
       add(`node${id}.echoes`, numberValue("u32", echoes));
-      add(`node${id}.round_trips`, stringValue(roundTripsMs.map((ms) => ms.toFixed(1)).join(" ")));
+      const roundTrips = roundTripsMs.map((ms) => ms.toFixed(1)).join(" ");
+      add(`node${id}.round_trips`, stringValue(roundTrips));
     }
     add("number", numberValue("u32", ++surveys));
     cancelRemoval = loop.setTimer(RESULTS_KEPT_MS, removeResults);

@@ -31,40 +31,42 @@ export function ownStatus(
   { nowMs, time }: { readonly nowMs: number; readonly time: string },
 ): NodeStatus {
   const now = parseTime(time);
+  const agoMs = (atMs: number) => Math.round(nowMs - atMs);
   const { totem, transport } = ring;
   const knet = isKnet(transport) ? transport.knet.core : null;
   const values = statusValues(map, statistics);
   const status = statusFromMaps(nodeId, values, now);
   // A node inside a program has no such key.
   if (!values.has("totem.transport") && knet === null) status.transport = "udpu";
+  const knetLinks = knet === null ? [] : file?.links;
   for (const node of status.nodes) {
     const member = ring.members.find((one) => one.nodeId === node.nodeId);
     node.addresses = (member?.addresses ?? []).flatMap((used, link) => {
       const configured = node.addresses.find((one) => one.link === link)?.configured ?? used;
-      const linkPort = knet ? file?.links.find((one) => one.linkNumber === link)?.port : undefined;
       if (configured === null) return [];
+      const linkPort = knetLinks?.find((one) => one.linkNumber === link)?.port;
       const port = member?.port ?? linkPort ?? transport.port ?? null;
       return [{ link, configured, used, port }];
     });
   }
   for (const one of status.links) {
     const host = knet?.hosts.get(one.nodeId);
-    // Our knet also avoids a link that loses packets.
+    // The maps do not show which link is in use, because our knet avoids a connected link that loses packets.
     one.isInUse = host?.active.some(({ number }) => number === one.link) === true;
-    one.failuresAgoMs = host?.links[one.link]?.failuresMs.map((atMs) => Math.round(nowMs - atMs)) ?? [];
+    const failuresMs = host?.links[one.link]?.failuresMs ?? [];
+    one.failuresAgoMs = failuresMs.map(agoMs);
   }
   const rings = keysOf(statistics, "stats.membership.")
     .slice(-RINGS_MAX)
     .map((key) => statistics.get(key))
     .filter((value) => value !== undefined)
     .map((value) => JSON.parse(String(plainValue(value))));
+  const refusals = [...ring.refusals, ...(knet?.refusals ?? [])];
   return {
     ...status,
     rings: rings.map((record) => ringChange(record, now)),
     excluded: Object.fromEntries(totem.excluded),
-    refusals: [...ring.refusals, ...(knet?.refusals ?? [])].map(({ peer, reason, atMs }) => {
-      return { from: peer, reason, agoMs: Math.round(nowMs - atMs) };
-    }),
+    refusals: refusals.map(({ peer, reason, atMs }) => ({ from: peer, reason, agoMs: agoMs(atMs) })),
   };
 }
 

@@ -15,7 +15,7 @@ import { TestConnector, TestNode } from "@corosync/service/testing";
 import { createVotequorumEngine, Votequorum } from "@corosync/votequorum";
 import { type ExpectedVotesStore, protocol as voting } from "@corosync/votequorum/internal";
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { UntilRestart } from "./until-restart.ts";
 
 const PROVIDER = "corosync_votequorum";
@@ -167,10 +167,11 @@ function start(file: File, expectedVotesStore: ExpectedVotesStore) {
     }
   };
   const { sync } = votequorum;
-  sync!.init({ transitional: [1], members, ringId: { representative: 1, sequence: 4 } });
-  sync!.process();
+  assert(sync !== null);
+  sync.init({ transitional: [1], members, ringId: { representative: 1, sequence: 4 } });
+  sync.process();
   settle();
-  sync!.activate();
+  sync.activate();
   settle();
   return {
     reload: (next: File) => {
@@ -179,32 +180,40 @@ function start(file: File, expectedVotesStore: ExpectedVotesStore) {
     },
     /** The state that the node reports, including its options. */
     state: async () => {
-      const { waitForAllStatus } = votequorum.view!;
-      return { ...(await new Votequorum(new TestConnector(votequorum)).information()), waitForAllStatus };
+      const { view } = votequorum;
+      assert(view);
+      const { waitForAllStatus } = view;
+      const client = new Votequorum(new TestConnector(votequorum));
+      return { ...(await client.information()), waitForAllStatus };
     },
   };
 }
 
 const AT_START = ["wait_for_all", "last_man_standing", "auto_tie_breaker", "allow_downscale"];
 /** About half of the files have none of these options, and most of the others have one. */
-const atStart = fc.constantFrom(...AT_START.flatMap((name) => [[], [name]]), ["wait_for_all", AT_START[1]!]);
+const noneOrOne = AT_START.flatMap((name) => [[], [name]]);
+const atStart = fc.constantFrom(...noneOrOne, ["wait_for_all", "last_man_standing"]);
+
 const AT_ANY_TIME = ["two_node: 1", "expected_votes: 3", "expected_votes: 7", "device {\nmodel: net\n}"];
 const atAnyTime = fc.constantFrom("", "", ...AT_ANY_TIME);
 
 it("votequorum has the same state after a reload as after a start, unless a key is reported", async () => {
   let compared = 0;
-  const file = fc.record({ votes: fc.constantFrom(1, 1, 3), named: atStart, free: atAnyTime });
+  const file = fc.record({ votes: fc.constantFrom(1, 1, 3), atStart, atAnyTime });
   const pairs = fc.record({
     nodes: fc.constantFrom(2, 3, 4),
-    files: fc.tuple(file, file),
-    alike: fc.boolean(),
+    before: file,
+    after: file,
+    keepsStartOptions: fc.boolean(),
   });
   await fc.assert(
-    fc.asyncProperty(pairs, async ({ nodes, files, alike }) => {
-      const [first, next] = files.map(({ votes, named, free }): File => {
-        const set = (alike ? files[0].named : named).map((name) => `${name}: 1\n`);
-        return { nodes, votes, quorum: `${set.join("")}${free}` };
-      }) as [File, File];
+    fc.asyncProperty(pairs, async ({ nodes, before, after, keepsStartOptions }) => {
+      const fileOf = ({ votes, atStart, atAnyTime }: typeof before): File => {
+        const enabled = atStart.map((name) => `${name}: 1\n`).join("");
+        return { nodes, votes, quorum: enabled + atAnyTime };
+      };
+      const first = fileOf(before);
+      const next = fileOf(keepsStartOptions ? { ...after, atStart: before.atStart } : after);
       const disk = memoryStore();
       const reloaded = start(first, disk);
       reloaded?.reload(next);
@@ -221,16 +230,19 @@ it("votequorum has the same state after a reload as after a start, unless a key 
 });
 
 /** Runs mon and wd for 5 minutes on a node that starts with the first file and reloads the others. */
-function watched([first, ...next]: readonly File[]) {
+function watched(first: File, ...next: readonly File[]) {
   const node = new TestNode();
-  const started = configuration(first!);
+  const started = configuration(first);
   storeConfiguration(node.map, started.cmap);
   const monotonicNs = () => node.monotonicNs();
   let timeoutS = 0;
   const ends: string[] = [];
   const ticks: number[] = [];
   const openWatchdog = () => ({
-    setTimeout: (seconds: number) => (timeoutS = seconds),
+    setTimeout: (seconds: number) => {
+      timeoutS = seconds;
+      return seconds;
+    },
     tickle: () => ticks.push(node.nowMs),
     close: () => undefined,
   });
@@ -246,7 +258,8 @@ function watched([first, ...next]: readonly File[]) {
   const keys = [...node.map.keys("resources.")].filter((key) => !key.endsWith(".last_updated"));
   const tickledEveryMs = ticks.at(-1)! - ticks.at(-2)!;
   if (node.nowMs - ticks.at(-1)! > tickledEveryMs) ends.push("not tickled any more");
-  return { keys: keys.map((key) => [key, node.map.get(key)]), ends, timeoutS, tickledEveryMs };
+  const values = new Map(keys.map((key) => [key, node.map.get(key)]));
+  return { values, ends, timeoutS, tickledEveryMs };
 }
 
 it("resources are watched after a reload as after a start", () => {
@@ -266,9 +279,9 @@ it("resources are watched after a reload as after a start", () => {
     });
   fc.assert(
     fc.property(resources, resources, (first, next) => {
-      const expected = watched([next]);
+      const expected = watched(next);
       expect(expected.ends).toEqual([]);
-      expect(watched([first, next])).toEqual(expected);
+      expect(watched(first, next)).toEqual(expected);
     }),
     { numRuns: 100, seed: 5 },
   );

@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import { deferred } from "@corosync/codec/internal";
 import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import type { ClientConnection } from "../protocol/connection.ts";
 import { CsError } from "../protocol/cs-error.ts";
@@ -72,7 +73,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   #channelPaused = false;
   #turnScheduled = false;
   #error: Error | null = null;
-  #resolveClosed!: (error: Error | null) => void;
+  readonly #whenClosed = deferred<Error | null>();
   /** Cancels the timer that waits either for the program to read events or, after `close`, for the server. */
   #cancelTimer: (() => void) | null = null;
   readonly #turn = (): void => {
@@ -98,9 +99,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#reader = handshake.reader;
     this.#output = new OutputBuffer(new ChunkPool(), (bytes) => channel.write(bytes));
     this.#held = new HeldEvents(this.#limits.heldBytes);
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+    this.closed = this.#whenClosed.promise;
     if (handshake.reader.bufferedBytes > 0) this.#wake();
   }
 
@@ -230,7 +229,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     if (this.#state === "open") this.#break(new Error("the connection broke"));
     this.#state = "closed";
     this.#output.drop();
-    this.#resolveClosed(this.#error);
+    this.#whenClosed.resolve(this.#error);
   }
 
   #checkOpen(operation: string): void {

@@ -67,12 +67,14 @@ describe("frame reader", () => {
     const reader = new FrameReader(100);
     const frame = encodeFrame(FrameType.request, Uint8Array.of(1, 2, 3));
     reader.push(join([frame, frame.slice(0, 9)]));
-    expect(reader.peek() && reader.peek()).toBe(true);
+    expect(reader.peek()).toBe(true);
+    expect(reader.peek(), "a second time").toBe(true);
     expect(reader.body.copy()).toEqual(Uint8Array.of(1, 2, 3));
     reader.advance();
     expect(reader.peek()).toBe(false);
     reader.push(frame.slice(9));
-    expect(reader.peek() && reader.peek()).toBe(true);
+    expect(reader.peek()).toBe(true);
+    expect(reader.peek(), "a second time").toBe(true);
     expect(reader.body.copy()).toEqual(Uint8Array.of(1, 2, 3));
     expect(reader.bufferedBytes).toBe(FRAME_HEADER_BYTES + 3);
   });

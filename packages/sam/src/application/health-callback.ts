@@ -22,8 +22,7 @@ export class Heartbeat {
     this.#send = send;
   }
 
-  /** Whether a callback was ever set. */
-  get known(): boolean {
+  get hasCallback(): boolean {
     return this.#callback !== null;
   }
 

@@ -131,7 +131,7 @@ export class Sam {
    */
   async hcCallbackRegister(callback: HealthCallback | null): Promise<void> {
     const { intervalMs, heartbeat } = this.#registrationFor("sam hc callback register", "registered");
-    if (intervalMs === 0 || (callback === null && !heartbeat.known))
+    if (intervalMs === 0 || (callback === null && !heartbeat.hasCallback))
       throw new CsError("CS_ERR_INVALID_PARAM", "sam hc callback register");
     heartbeat.set(callback);
   }

@@ -109,9 +109,13 @@ function checkDepth(value: unknown, depth: number, seen: Set<object>): void {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || seen.has(value)) return;
   if (depth === MAX_DEPTH) throw new RangeError(`The argument is nested more than ${MAX_DEPTH} levels deep.`);
   seen.add(value);
-  const items =
-    value instanceof Map ? [...value].flat() : value instanceof Set ? value : Object.values(value);
-  for (const item of items) checkDepth(item, depth + 1, seen);
+  for (const item of contentsOf(value)) checkDepth(item, depth + 1, seen);
+}
+
+function contentsOf(value: object): Iterable<unknown> {
+  if (value instanceof Map) return [...value].flat();
+  if (value instanceof Set) return value;
+  return Object.values(value);
 }
 
 function describeIssue({ path = [], message }: StandardSchemaV1.Issue): string {

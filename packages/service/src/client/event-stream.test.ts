@@ -120,7 +120,8 @@ describe("an event stream with more than one iteration", () => {
 
   it("gives each queued event to exactly one of two iterations", async () => {
     const stream = new EventStream<Event>();
-    const [first, second] = [stream.events(), stream.events()];
+    const first = stream.events();
+    const second = stream.events();
     const waiting = first.next();
     stream.push(number(1));
     const other = second.next();
@@ -161,7 +162,8 @@ describe("an event stream with listeners", () => {
     stream.on("number", () => count++);
     await Promise.resolve();
     for (let value = 0; value < 100; value++) stream.push(number(value));
-    expect([count, flow.paused]).toEqual([100, false]);
+    expect(count).toBe(100);
+    expect(flow.paused).toBe(false);
   });
 
   it("delivers events both to listeners and to an earlier iteration", async () => {
@@ -171,10 +173,8 @@ describe("an event stream with listeners", () => {
     stream.on("number", (event) => seen.push(event.value));
     stream.push(number(1));
     stream.push(number(2));
-    expect([await iterating, seen]).toEqual([
-      [1, 2],
-      [1, 2],
-    ]);
+    expect(await iterating).toEqual([1, 2]);
+    expect(seen).toEqual([1, 2]);
   });
 
   it("queues events again after the last listener is removed, by its function or its signal", async () => {
@@ -229,7 +229,8 @@ describe("an event stream with listeners", () => {
       vi.advanceTimersByTime(1000);
       expect(flow.paused).toBe(false);
       for (let value = 9; value <= 30; value++) stream.push(number(value));
-      expect([heard, flow.paused]).toEqual([30, false]);
+      expect(heard).toBe(30);
+      expect(flow.paused).toBe(false);
       await expect(take(stream, 1)).rejects.toMatchObject({ code: "CS_ERR_NO_SPACE" });
       stream.push(number(31));
       expect(await take(stream, 1)).toEqual([31]);

@@ -34,7 +34,8 @@ describe("a shared connection", () => {
     await connector.handlers[0]!.resume(first, signal);
     expect(await Promise.all(asking)).toEqual([first, first]);
     expect(await connector.shared.get()).toBe(first);
-    expect([connector.handlers.length, connector.seen]).toEqual([1, ["resumed first"]]);
+    expect(connector.handlers.length).toBe(1);
+    expect(connector.seen).toEqual(["resumed first"]);
   });
 
   it("makes callers wait during a reconnect", async () => {
@@ -62,7 +63,8 @@ describe("a shared connection", () => {
     connector.handlers[0]!.ended(lost);
     const second = connection("second");
     await connector.handlers[1]!.resume(second, signal);
-    expect([await next, await connector.shared.get()]).toEqual([second, second]);
+    expect(await next).toEqual(second);
+    expect(await connector.shared.get()).toEqual(second);
     connector.handlers[1]!.ended(null);
     void connector.shared.get();
     expect(connector.handlers).toHaveLength(3);

@@ -1,4 +1,4 @@
-import { abortable } from "@corosync/codec/internal";
+import { abortable, type Deferred, deferred } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { CsError } from "@corosync/ipc";
 import type { ServiceConnector, SessionHandler } from "./service-connector.ts";
@@ -28,7 +28,7 @@ export class SharedConnection {
   /** @throws CsError when the service cannot be reached; the signal's reason when it aborts */
   get(signal?: AbortSignal): Promise<ClientConnection> {
     const session = this.#session ?? this.#open();
-    return abortable(session.connection, signal);
+    return abortable(session.connection.promise, signal);
   }
 
   #open(): SharedSession {
@@ -51,26 +51,23 @@ function errorOfEnd(cause: Error | null): CsError {
 
 /** One session of a `SharedConnection`, including its reconnects. After it ends, a new session replaces it. */
 class SharedSession implements SessionHandler {
-  connection: Promise<ClientConnection>;
+  connection = nextConnection();
   readonly #options: SharedConnectionOptions;
   readonly #forget: () => void;
   #isEnded = false;
-  #resolve!: (connection: ClientConnection) => void;
-  #reject!: (error: CsError) => void;
 
   constructor(options: SharedConnectionOptions, forget: () => void) {
     this.#options = options;
     this.#forget = forget;
-    this.connection = this.#nextConnection();
   }
 
   async resume(connection: ClientConnection, signal: AbortSignal): Promise<void> {
     await this.#options.resume?.(connection, signal);
-    this.#resolve(connection);
+    this.connection.resolve(connection);
   }
 
   disconnected(error: CsError): void {
-    this.connection = this.#nextConnection();
+    this.connection = nextConnection();
     this.#options.lost?.(error);
   }
 
@@ -82,16 +79,14 @@ class SharedSession implements SessionHandler {
     this.#isEnded = true;
     this.#forget();
     const error = errorOfEnd(cause);
-    this.#reject(error);
+    this.connection.reject(error);
     this.#options.lost?.(error);
   }
+}
 
-  #nextConnection(): Promise<ClientConnection> {
-    const awaited = new Promise<ClientConnection>((resolve, reject) => {
-      this.#resolve = resolve;
-      this.#reject = reject;
-    });
-    awaited.catch(() => undefined); // there may be no caller waiting
-    return awaited;
-  }
+function nextConnection(): Deferred<ClientConnection> {
+  const connection = deferred<ClientConnection>();
+  // There may be no caller waiting.
+  connection.promise.catch(() => undefined);
+  return connection;
 }

@@ -1,4 +1,5 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
+import { deferred } from "@corosync/codec/internal";
 import type { ClientConnection, CsError } from "@corosync/ipc";
 import { EventStream, type EventStreamOptions, type Events } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
@@ -58,14 +59,12 @@ class OpenSubscription<E extends TypedEvent>
   readonly #options: SubscriptionOptions<E>;
   #connection: ClientConnection | null = null;
   #session: Session | null = null;
-  #resolveClosed!: (error: Error | null) => void;
+  readonly #whenClosed = deferred<Error | null>();
 
   constructor(options: SubscriptionOptions<E>) {
     super(options);
     this.#options = options;
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+    this.closed = this.#whenClosed.promise;
   }
 
   async open(connector: ServiceConnector): Promise<void> {
@@ -93,7 +92,7 @@ class OpenSubscription<E extends TypedEvent>
 
   ended(error: Error | null): void {
     this.end(error);
-    this.#resolveClosed(error);
+    this.#whenClosed.resolve(error);
   }
 
   async close(): Promise<void> {

@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import { deferred } from "@corosync/codec/internal";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { TotemDriver } from "../driver.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
@@ -37,7 +38,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   #ended: Promise<void> | null = null;
   #left: readonly number[] = [];
   #onFormed: (() => void) | null = null;
-  #resolveClosed!: (error: RingError | null) => void;
+  readonly #whenClosed = deferred<RingError | null>();
 
   #settings: TotemSettings;
 
@@ -65,9 +66,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
         ),
       );
     }
-    this.closed = new Promise((resolve) => {
-      this.#resolveClosed = resolve;
-    });
+    this.closed = this.#whenClosed.promise;
   }
 
   /** Resolves at the first membership event. Used by `createRing`. */
@@ -229,7 +228,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     if (error !== null) await Promise.resolve();
     if (notifiesOthers) this.#running.totem.leave();
     await this.#running.close();
-    this.#resolveClosed(error);
+    this.#whenClosed.resolve(error);
   }
 
   #deliver(nodeId: number, message: ByteSpan): void {

@@ -5,6 +5,7 @@ const NEVER = Number.POSITIVE_INFINITY;
 const NOBODY = new Map<number, number>();
 /** The failure timeout of most tests. */
 const TIMEOUT_MS = 1200;
+const NO_TIMEOUT = 0;
 
 const member = (nodeId: number): WatchedNode => ({
   nodeId,
@@ -28,9 +29,10 @@ function detectorOf(timeoutMs: number, nodes = members(2)): FailureDetector {
 }
 
 /** A detector whose token is overdue at time 100, when it probes all. */
-function probing(timeoutMs = 0, nodes = members(2), ptoMs = 0): FailureDetector {
+function probing(timeoutMs = NO_TIMEOUT, nodes = members(2), ptoMs = 0): FailureDetector {
   const detector = detectorOf(timeoutMs, nodes);
-  const heldUntilMs = 100 - Math.max(40, 1.5 * ptoMs);
+  const graceMs = Math.max(40, 1.5 * ptoMs);
+  const heldUntilMs = 100 - graceMs;
   detector.tokenPassed(heldUntilMs, heldUntilMs, ptoMs);
   expect(detector.poll(100)).toHaveLength(nodes.length);
   return detector;
@@ -52,7 +54,8 @@ const probedAt = (detector: FailureDetector, nowMs: number) =>
 
 /** Checks that a node is first reported as unresponsive at this time. */
 function expectReportedAt(detector: FailureDetector, nowMs: number, nodeId = 2): void {
-  expect([nowMs - 1, nowMs].map((ms) => detector.report(ms).has(nodeId))).toEqual([false, true]);
+  expect(detector.report(nowMs - 1).has(nodeId)).toBe(false);
+  expect(detector.report(nowMs).has(nodeId)).toBe(true);
 }
 
 function expectFailuresAt(detector: FailureDetector, nowMs: number, failures: unknown[]): void {
@@ -65,21 +68,23 @@ describe("the time of the next poll (spec totem 13.6)", () => {
     [10, 140],
     [100, 250],
   ])("is when the token is overdue: with a PTO of %i ms, at %i", (ptoMs, overdueMs) => {
-    const detector = detectorOf(0);
+    const detector = detectorOf(NO_TIMEOUT);
     expect(detector.nextPollMs(0)).toBe(NEVER);
     detector.tokenReturned(0, 0);
     detector.tokenPassed(100, 100, ptoMs);
     expect(detector.nextPollMs(0)).toBe(overdueMs);
-    expect([overdueMs - 1, overdueMs].map((ms) => detector.isTokenOverdue(ms))).toEqual([false, true]);
+    expect(detector.isTokenOverdue(overdueMs - 1)).toBe(false);
+    expect(detector.isTokenOverdue(overdueMs)).toBe(true);
   });
 
   it("is 20 ms after the last one from then on, however often it is asked for", () => {
     const detector = probing();
-    expect([100, 110].map((ms) => detector.nextPollMs(ms))).toEqual([120, 120]);
+    expect(detector.nextPollMs(100)).toBe(120);
+    expect(detector.nextPollMs(110)).toBe(120);
   });
 
   it("is brought forward, but never put off, when a token is needed", () => {
-    const detector = detectorOf(0);
+    const detector = detectorOf(NO_TIMEOUT);
     detector.tokenPassed(1000, 1000, 0);
     for (const ms of [50, 70]) detector.tokenNeeded(ms);
     expect(detector.nextPollMs(80)).toBe(90);
@@ -106,15 +111,17 @@ describe("the time of the next poll (spec totem 13.6)", () => {
 describe("the failure timeout in effect (spec totem 13.6)", () => {
   it("is the longest among the members, or none if one has none", () => {
     const detector = detectorOf(TIMEOUT_MS, [member(2), member(3), candidate(4)]);
-    const declare = (nodeId: number, ms: number) =>
-      detector.reported(nodeId, ms, NOBODY, 0) && detector.timeoutMs;
-    expect(declare(2, 500)).toEqual(TIMEOUT_MS);
-    expect(declare(3, 2000)).toBe(2000);
-    expect(declare(4, 0)).toBe(2000);
-    expect(declare(2, 0)).toBe(0);
-    expect(declare(2, 500)).toBe(2000);
-    expect(declare(3, 500)).toEqual(TIMEOUT_MS);
-    expect(declare(5, 0)).toBe(false);
+    const timeoutAfterReport = (nodeId: number, declaredMs: number) => {
+      expect(detector.reported(nodeId, declaredMs, NOBODY, 0)).toBe(true);
+      return detector.timeoutMs;
+    };
+    expect(timeoutAfterReport(2, 500)).toEqual(TIMEOUT_MS);
+    expect(timeoutAfterReport(3, 2000)).toBe(2000);
+    expect(timeoutAfterReport(4, 0)).toBe(2000);
+    expect(timeoutAfterReport(2, 0)).toBe(0);
+    expect(timeoutAfterReport(2, 500)).toBe(2000);
+    expect(timeoutAfterReport(3, 500)).toEqual(TIMEOUT_MS);
+    expect(detector.reported(5, NO_TIMEOUT, NOBODY, 0)).toBe(false);
     detector.reconfigure(700, 0);
     expect(detector.timeoutMs).toBe(700);
   });
@@ -132,22 +139,25 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     expect(detector.timeoutMs).toEqual(TIMEOUT_MS);
     expect(detector.declaredTimeouts).toBeNull();
     expect(detector.unanswering(5000)).toEqual([4]);
-    expect([2, 4].map((nodeId) => detector.isSilent(nodeId, 5000))).toEqual([false, true]);
+    expect(detector.isSilent(2, 5000)).toBe(false);
+    expect(detector.isSilent(4, 5000)).toBe(true);
     for (const nodeId of [3, 4]) detector.reported(nodeId, 600, NOBODY, 0);
     expect(Object.fromEntries(detector.declaredTimeouts!)).toEqual({ 2: 500, 3: 600, 4: 600 });
     expect(detector.unanswering(5000)).toEqual([2, 3, 4]);
   });
 
-  it("is a candidate's own if that is longer, unless the members have none", () => {
-    for (const [timeoutMs, isSilent] of [
-      [TIMEOUT_MS, true],
-      [0, false],
-    ] as const) {
+  it.each([
+    { timeoutMs: TIMEOUT_MS, isSilent: true },
+    { timeoutMs: NO_TIMEOUT, isSilent: false },
+  ])(
+    "is a candidate's own if that is longer, unless the members have none: $timeoutMs ms",
+    ({ timeoutMs, isSilent }) => {
       const detector = probing(timeoutMs, [candidate(2)]);
       detector.reported(2, 3000, NOBODY, 0);
-      expect([1099, 1100].map((ms) => detector.isSilent(2, ms))).toEqual([false, isSilent]);
-    }
-  });
+      expect(detector.isSilent(2, 1099)).toBe(false);
+      expect(detector.isSilent(2, 1100)).toEqual(isSilent);
+    },
+  );
 
   it("is announced to our nodes in a new ring, until each has answered", () => {
     const detector = detectorOf(TIMEOUT_MS, [member(2), member(3), cNode(4)]);
@@ -165,7 +175,7 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
   });
 
   it("is announced again when it changes, whatever was answered before", () => {
-    const detector = probing(0, members(1));
+    const detector = probing(NO_TIMEOUT, members(1));
     detector.tokenPassed(5000, 5000, 0);
     detector.reconfigure(TIMEOUT_MS, 101);
     detector.answered(2, 100, 102);
@@ -173,7 +183,7 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
   });
 
   it("is not announced if there is none, or if it stays the same", () => {
-    const without = detectorOf(0);
+    const without = detectorOf(NO_TIMEOUT);
     const same = detectorOf(TIMEOUT_MS);
     without.installed(0);
     same.reconfigure(TIMEOUT_MS, 0);
@@ -184,13 +194,11 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
 
 describe("probes (spec totem 13.6)", () => {
   it("begin when the token is overdue, and say whether they are repeated", () => {
-    const detector = detectorOf(0, members(1));
+    const detector = detectorOf(NO_TIMEOUT, members(1));
     detector.tokenPassed(60, 60, 0);
-    expect([99, 100, 120].map((ms) => detector.poll(ms))).toEqual([
-      [],
-      [{ nodeId: 2, isRepeat: false }],
-      [{ nodeId: 2, isRepeat: true }],
-    ]);
+    expect(detector.poll(99)).toEqual([]);
+    expect(detector.poll(100)).toEqual([{ nodeId: 2, isRepeat: false }]);
+    expect(detector.poll(120)).toEqual([{ nodeId: 2, isRepeat: true }]);
   });
 
   it("are repeated after half of the time waited, but at least once a second", () => {
@@ -246,7 +254,7 @@ describe("probes (spec totem 13.6)", () => {
   });
 
   it("count as answered only with a time at which one may have been sent", () => {
-    const detector = probing(0, members(1));
+    const detector = probing(NO_TIMEOUT, members(1));
     for (const sentMs of [101, Number.NaN]) detector.answered(2, sentMs, 110);
     detector.answered(9, 100, 110);
     expect(detector.poll(120)).toEqual([{ nodeId: 2, isRepeat: true }]);
@@ -266,12 +274,12 @@ describe("an unresponsive node (spec totem 13.6)", () => {
     { what: "the PTO", nodes: 2, ptoMs: 300, atMs: 400 },
     { what: "one and a half intervals", nodes: 20, ptoMs: 0, atMs: 250 },
   ])("has not answered for $what", ({ nodes, ptoMs, atMs }) => {
-    const detector = probing(0, members(nodes), ptoMs);
+    const detector = probing(NO_TIMEOUT, members(nodes), ptoMs);
     expectReportedAt(detector, atMs);
   });
 
   it("is reported with the time since it was heard, by a packet or by the token", () => {
-    const detector = detectorOf(0);
+    const detector = detectorOf(NO_TIMEOUT);
     detector.heard(2, 30);
     detector.heard(9, 30);
     detector.tokenReturned(10, 20);
@@ -286,7 +294,7 @@ describe("an unresponsive node (spec totem 13.6)", () => {
     expectReportedAt(detector, 900);
   });
 
-  it("is given no such time if it was its successor that was heard", () => {
+  it("is given no such time if the packets came from a daemon that has replaced it", () => {
     const detector = probing();
     detector.heard(2, 300);
     detector.suspect(2, "restarted", 300);
@@ -299,8 +307,8 @@ describe("an unresponsive node (spec totem 13.6)", () => {
     expectReportedAt(detector, 2200);
   });
 
-  it("must itself have found the token overdue, even if it saw the visit before", () => {
-    const detector = detectorOf(0);
+  it("is not reported while it may take the token for held, going by either of the last two visits", () => {
+    const detector = detectorOf(NO_TIMEOUT);
     detector.tokenPassed(60, 500, 0);
     detector.tokenPassed(60, 60, 0);
     detector.poll(100);
@@ -310,7 +318,7 @@ describe("an unresponsive node (spec totem 13.6)", () => {
   });
 
   it("is noticed before this node has had a token", () => {
-    const detector = detectorOf(0);
+    const detector = detectorOf(NO_TIMEOUT);
     detector.tokenNeeded(0);
     detector.poll(40);
     expectReportedAt(detector, 140);
@@ -327,7 +335,7 @@ describe("an unresponsive node (spec totem 13.6)", () => {
   });
 
   it("is reported as failed from when it is not watched until the next ring is installed", () => {
-    const detector = detectorOf(0);
+    const detector = detectorOf(NO_TIMEOUT);
     detector.watch([member(2)], 0);
     expect(Object.fromEntries(detector.report(0))).toEqual({ 3: NEVER });
     detector.installed(0);
@@ -338,13 +346,13 @@ describe("an unresponsive node (spec totem 13.6)", () => {
 
 describe("a process that was not running (spec totem 13.6)", () => {
   it("reports and excludes nobody once its poll is more than 20 ms late", () => {
-    const detector = probing(0, members(1));
+    const detector = probing(NO_TIMEOUT, members(1));
     detector.suspect(2, "refused", 100);
     expect(detector.nextPollMs(180)).toBe(200);
-    expect([220, 221].map((ms) => [detector.report(ms).size, detector.failures(ms).length])).toEqual([
-      [1, 1],
-      [0, 0],
-    ]);
+    expect(detector.report(220).size).toBe(1);
+    expect(detector.failures(220)).toHaveLength(1);
+    expect(detector.report(221).size).toBe(0);
+    expect(detector.failures(221)).toHaveLength(0);
   });
 
   it.each([
@@ -364,23 +372,25 @@ describe("a process that was not running (spec totem 13.6)", () => {
 
 describe("evidence that a daemon has ended (spec totem 13.6)", () => {
   it("is void once the node is heard, or the token has visited it", () => {
-    const detector = detectorOf(0);
+    const detector = detectorOf(NO_TIMEOUT);
     for (const nodeId of [2, 3, 9]) detector.suspect(nodeId, "refused", 10);
     detector.heard(2, 11);
-    expect([2, 3, 9].map((nodeId) => detector.evidenceAgainst(nodeId))).toEqual([null, "refused", null]);
+    expect(detector.evidenceAgainst(2)).toBe(null);
+    expect(detector.evidenceAgainst(3)).toEqual("refused");
+    expect(detector.evidenceAgainst(9)).toBe(null);
     detector.tokenReturned(5, 12);
     expect(detector.evidenceAgainst(3)).toBeNull();
   });
 
   it("excludes a node when it is unresponsive, too", () => {
-    const detector = probing(0, members(1));
+    const detector = probing(NO_TIMEOUT, members(1));
     expect(detector.failures(5000)).toEqual([]);
     detector.suspect(2, "refused", 100);
     expectFailuresAt(detector, 200, [{ nodeId: 2, kind: "refused" }]);
   });
 
   it("gives a restarted daemon a second to join, from when it was first seen", () => {
-    const detector = probing(0, members(1));
+    const detector = probing(NO_TIMEOUT, members(1));
     detector.suspect(2, "refused", 100);
     for (const ms of [150, 500]) detector.suspect(2, "restarted", ms);
     expectFailuresAt(detector, 1150, [{ nodeId: 2, kind: "restarted" }]);
@@ -402,18 +412,23 @@ describe("a silent node (spec totem 13.6)", () => {
     expectFailuresAt(detector, 1400, silent(2));
   });
 
-  it("counts as silent after that third, if another node excludes it", () => {
+  it("counts as silent after a third of the failure timeout, if another node excludes it", () => {
     const detector = probing(TIMEOUT_MS);
     detector.heard(2, 200);
-    expect([599, 600].map((ms) => detector.isSilent(2, ms))).toEqual([false, true]);
+    expect(detector.isSilent(2, 599)).toBe(false);
+    expect(detector.isSilent(2, 600)).toBe(true);
     expect(detector.isSilent(9, 600)).toBe(false);
+  });
+
+  it("never counts as silent without a failure timeout", () => {
     expect(probing().isSilent(2, 9000)).toBe(false);
   });
 
   it("is told from a member, or a candidate of ours, that is heard but does not answer", () => {
     const detector = probing(TIMEOUT_MS, [member(2), candidate(3), { ...candidate(4), answersProbes: null }]);
     detector.heard(2, 1290);
-    expect([1299, 1300].map((ms) => detector.unanswering(ms))).toEqual([[], [2, 3]]);
+    expect(detector.unanswering(1299)).toEqual([]);
+    expect(detector.unanswering(1300)).toEqual([2, 3]);
     expect(probing().unanswering(9000)).toEqual([]);
   });
 });
@@ -423,10 +438,12 @@ describe("the other nodes (spec totem 13.6)", () => {
   const naming = (silentMs: number, ...nodeIds: number[]) => new Map(nodeIds.map((id) => [id, silentMs]));
 
   it("must all name every suspect, in a report since its first probe, unless they are C nodes", () => {
-    const detector = probing(0, [...members(4), cNode(6)]);
+    const detector = probing(NO_TIMEOUT, [...members(4), cNode(6)]);
     for (const nodeId of [2, 3]) detector.suspect(nodeId, "refused", 100);
-    const failuresAfter = (nodeId: number, report: Map<number, number>, atMs: number) =>
-      detector.reported(nodeId, 0, report, atMs) && detector.failures(200);
+    const failuresAfter = (nodeId: number, report: Map<number, number>, atMs: number) => {
+      expect(detector.reported(nodeId, NO_TIMEOUT, report, atMs)).toBe(true);
+      return detector.failures(200);
+    };
     expect(failuresAfter(4, naming(100, 2, 3), 200)).toEqual([]);
     expect(failuresAfter(5, naming(100, 2), 200)).toEqual([]);
     expect(failuresAfter(5, naming(100, 2, 3), 99)).toEqual([]);
@@ -446,7 +463,7 @@ describe("the other nodes (spec totem 13.6)", () => {
   });
 
   it("are asked again and again until they agree, less often the longer the last suspect has been quiet", () => {
-    const detector = probing(0, members(4));
+    const detector = probing(NO_TIMEOUT, members(4));
     detector.heard(4, 180);
     for (const nodeId of [3, 4]) detector.suspect(nodeId, "refused", 180);
     detector.answered(5, 100, 100);
@@ -504,7 +521,7 @@ describe("a member whose kind is unknown (spec totem 13.6)", () => {
   const nodes = [member(2), { ...member(3), answersProbes: null }];
 
   it("has to confirm a failure only if it has sent a probe or an answer", () => {
-    const detector = probing(0, nodes);
+    const detector = probing(NO_TIMEOUT, nodes);
     detector.suspect(2, "refused", 100);
     expect(detector.failures(200)).toEqual([{ nodeId: 2, kind: "refused" }]);
     detector.reported(3, 0, NOBODY, 200);

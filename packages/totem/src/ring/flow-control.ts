@@ -15,8 +15,8 @@ const QUIET_ROTATIONS = 3;
 export function repairFlowControl(core: RingCore, token: DataView): void {
   const { flow } = core;
   const complete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
-  const quiet =
-    complete && core.rotation.seqUnchanged > 0 && token.getInt32(OrfToken.rtrEntriesAt, true) === 0;
+  const hasRequests = token.getInt32(OrfToken.rtrEntriesAt, true) !== 0;
+  const quiet = complete && core.rotation.seqUnchanged > 0 && !hasRequests;
   const wrong = quiet && token.getUint32(OrfToken.fccAt, true) !== 0;
   flow.wrongCounts = wrong ? flow.wrongCounts + 1 : 0;
   if (flow.wrongCounts > QUIET_ROTATIONS) token.setUint32(OrfToken.fccAt, 0, true);
@@ -45,8 +45,8 @@ function windowRoom(core: RingCore, difference: number): number {
 
 /** Returns `allowed`, or 0 when too many packets are not yet freed for new ones to be stored (step 11). */
 export function guardWindow(core: RingCore, tokenSeq: number, allowed: number): number {
-  const limit =
-    (core.messages.lastReleased + SORT_QUEUE_SLOTS - allowed - core.config.windowSizePackets) >>> 0;
+  const lastStorableSeq = core.messages.lastReleased + SORT_QUEUE_SLOTS;
+  const limit = (lastStorableSeq - allowed - core.config.windowSizePackets) >>> 0;
   return sequenceLessThan(limit, tokenSeq) ? 0 : allowed;
 }
 

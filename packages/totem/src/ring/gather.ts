@@ -26,6 +26,11 @@ import { noteJoinDuringHold } from "./token-timing.ts";
 
 /** GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6). */
 
+/** By how much a new ring's sequence exceeds the highest that its representative has heard of. */
+const RING_SEQUENCE_STEP = 4;
+/** Stands for the ring sequence of a node that has not been heard. No sequence is lower. */
+const UNHEARD_SEQUENCE = 0;
+
 /** Enters GATHER (spec totem 6.1). */
 export function enterGather(core: RingCore, reason: GatherReason, by: number): void {
   const { deadlines, config, nowMs, gather } = core;
@@ -66,7 +71,7 @@ function endRing(core: RingCore, reason: GatherReason, by: number): void {
 /** Sends a join with the present lists (spec totem 6.2). */
 export function sendJoin(core: RingCore): void {
   const { processors, failed, failedToReceive } = core.gather;
-  // The others would exclude this node because it says so itself. After its leave message that is intended.
+  // A node that lists itself as failed is excluded. It may do so only when it leaves, or has failed to receive.
   if (failed.includes(core.nodeId) && !failedToReceive && core.started)
     invariantViolated(`node ${core.nodeId} is on its own failed list: ${failed.join(", ")}`);
   sendPacedJoin(
@@ -131,26 +136,15 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
   const older = join.ringSequence < core.ringId.sequence;
   noteHeard(core, join.systemFrom, join.ringSequence, join);
-  if (!join.leave) core.detector.heard(join.systemFrom, core.nowMs);
-  // The ring that the other members form in response may have overtaken a leave message.
-  else if (core.state !== "operational" && core.members.includes(join.systemFrom))
+  if (!join.leave) {
+    core.detector.heard(join.systemFrom, core.nowMs);
+  } else if (core.state !== "operational" && core.members.includes(join.systemFrom)) {
+    // A leave message may arrive when the other members are already forming a ring without its sender.
     core.gather.leavers.add(join.systemFrom);
+  }
   switch (core.state) {
     case "operational":
-      if (join.failed.includes(core.nodeId)) return;
-      if (core.members.includes(join.systemFrom)) {
-        if (older) return;
-        noteJoinDuringHold(core, join);
-      } else if (isKeptOut(core, join.systemFrom) || isBeingInstalled(core)) return;
-      else if (isFutile(core, join)) {
-        refuse(core, join.systemFrom);
-        return;
-      } else if (isExcludedBy(core, join.systemFrom)) {
-        proposeMerge(core, join.systemFrom);
-        return;
-      }
-      noteProposal(core, join);
-      processJoin(core, join);
+      receiveJoinInRing(core, join, older);
       return;
     case "gather":
       if (isOvertaken(core, join)) return;
@@ -161,7 +155,8 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       processJoin(core, join);
       return;
     case "commit":
-      if (!core.newMembers.includes(join.systemFrom) || (older && !ignoresCommitToken(core, join))) return;
+      if (!core.newMembers.includes(join.systemFrom)) return;
+      if (older && !ignoresCommitToken(core, join)) return;
       processJoin(core, join);
       core.transitions.gather(GatherReason.joinInCommit);
       return;
@@ -174,10 +169,34 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   }
 }
 
+/** Handles a join in OPERATIONAL, where only some are reason enough to end the ring. */
+function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean): void {
+  const sender = join.systemFrom;
+  if (join.failed.includes(core.nodeId)) return;
+  if (core.members.includes(sender)) {
+    if (isFromOlderRing) return;
+    noteJoinDuringHold(core, join);
+  } else {
+    if (isKeptOut(core, sender) || isBeingInstalled(core)) return;
+    if (isFutile(core, join)) {
+      refuse(core, sender);
+      return;
+    }
+    if (isExcludedBy(core, sender)) {
+      proposeMerge(core, sender);
+      return;
+    }
+  }
+  noteProposal(core, join);
+  processJoin(core, join);
+}
+
 /**
- * Whether a new member has gone on gathering for another ring, and is not merely slow to store the ring sequence. Only a
- * failure timeout says how late a join can be. Without one, joins may wait for seconds on a busy node, so the join must
- * also bring news: a member's lists grow until it agrees. In C only the token timeout ends such a COMMIT.
+ * Whether a join shows that a member of the new ring is gathering for another, and will not pass the commit token on.
+ * In C only the token timeout ends such a COMMIT.
+ *
+ * The join might merely be delayed. A failure timeout bounds that delay. Without one, a join may wait for seconds on a
+ * busy node, so it must also name a node that is new here, which no join from before the agreement does.
  */
 function ignoresCommitToken(core: RingCore, join: Join): boolean {
   if (sameNodes(without(join.processors, join.failed), core.newMembers)) return false;
@@ -260,7 +279,7 @@ function isBeingInstalled({
 /** Whether the sender of a join has since been heard in a ring that it installed after sending it. */
 function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }: Join): boolean {
   if (leave || !core.behaviour.dropOvertakenJoins) return false;
-  return ringSequence < (core.gather.heardSequences.get(systemFrom) ?? 0);
+  return ringSequence < (core.gather.heardSequences.get(systemFrom) ?? UNHEARD_SEQUENCE);
 }
 
 /**
@@ -321,12 +340,14 @@ function learn(core: RingCore, { processors, failed, systemFrom, ringSequence }:
   if (!fits(gather.processors, processors)) return false;
   const newProcessors = addAll(gather.processors, processors);
   if (failed.includes(core.nodeId)) {
-    // The nodes that go with the sender and are not heard here exclude this node too. Waiting another consensus timeout
-    // for them would keep this node quorate meanwhile.
-    const unheard = unresponsive(core, without(processors, [...failed, ...gather.failed, systemFrom]));
+    // The sender excludes this node, and so will the other members of the ring that it proposes. Those that do not
+    // answer count as failed at once, or this node would stay quorate for another consensus timeout.
+    const proposed = without(processors, [...failed, ...gather.failed, systemFrom]);
+    const unheard = unresponsive(core, proposed);
     if (core.behaviour.takeBackFailed) {
       gather.excluders.set(systemFrom, { ringSequence, atMs: core.nowMs });
-      for (const id of unheard) gather.excluders.set(id, { ringSequence: 0, atMs: core.nowMs });
+      for (const id of unheard)
+        gather.excluders.set(id, { ringSequence: UNHEARD_SEQUENCE, atMs: core.nowMs });
     }
     return addAll(gather.failed, [systemFrom, ...unheard]) || newProcessors;
   }
@@ -352,7 +373,7 @@ function formRingIfAgreed(core: RingCore): void {
   const members = ascending(without(gather.processors, gather.failed));
   if (members[0] !== core.nodeId) return;
   core.log("debug", "Creating commit token because I am the rep.");
-  const ringId = { representative: core.nodeId, sequence: core.tokenRingSequence + 4 };
+  const ringId = { representative: core.nodeId, sequence: core.tokenRingSequence + RING_SEQUENCE_STEP };
   core.transitions.commit(newCommitToken(ringId, members));
 }
 
@@ -402,8 +423,9 @@ export function foreignTraffic(
   const { gather } = core;
   noteHeard(core, systemFrom, ringSequence, null);
   if (gather.processors.length >= PROCESSOR_COUNT_MAX || isKeptOut(core, systemFrom)) return;
-  const heard = gather.heardSequences.get(systemFrom) ?? 0;
-  if (heard > 0 || gather.heardSequences.size < PROCESSOR_COUNT_MAX)
+  const heard = gather.heardSequences.get(systemFrom) ?? UNHEARD_SEQUENCE;
+  const hasRoom = gather.heardSequences.size < PROCESSOR_COUNT_MAX;
+  if (heard !== UNHEARD_SEQUENCE || hasRoom)
     gather.heardSequences.set(systemFrom, Math.max(heard, ringSequence));
   if (core.state === "operational") {
     if (isBeingInstalled(core) && !core.members.includes(systemFrom)) return;

@@ -37,10 +37,15 @@ export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
 /** The nodes to probe whenever the token is overdue: the representative, which may hold it, and the next in the ring. */
 function probedFirst(core: RingCore, ring: readonly number[]): readonly number[] {
   if (ring.length <= SMALL_RING_NODES) return ring;
-  const successors = [...ring.filter((id) => id > core.nodeId), ...ring.filter((id) => id < core.nodeId)];
+  const higher = ring.filter((id) => id > core.nodeId);
+  const lower = ring.filter((id) => id < core.nodeId);
+  const successors = [...higher, ...lower];
   // C nodes probe nobody, so this node covers all up to the next ones of ours.
-  const last = successors.filter((id) => isOurNode(core, id) !== false)[PROBED_SUCCESSORS - 1];
-  return last === undefined ? ring : [ring[0]!, ...successors.slice(0, successors.indexOf(last) + 1)];
+  const ours = successors.filter((id) => isOurNode(core, id) !== false);
+  const last = ours[PROBED_SUCCESSORS - 1];
+  if (last === undefined) return ring;
+  const representative = ring[0]!;
+  return [representative, ...successors.slice(0, successors.indexOf(last) + 1)];
 }
 
 /** Passes on the transport's evidence that a node's daemon has ended. */

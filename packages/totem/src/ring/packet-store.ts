@@ -18,13 +18,13 @@ export class PacketStore {
   readonly strideBytes: number;
   readonly #firstSlots: number;
   #slots = 0;
-  #slabBytes!: Uint8Array;
-  #slabView!: DataView;
-  #seqColumn!: Uint32Array;
+  #slabBytes: Uint8Array = new Uint8Array(0);
+  #slabView: DataView = new DataView(this.#slabBytes.buffer);
+  #seqColumn: Uint32Array = new Uint32Array(0);
   /** Packet length, 0 for an empty slot. */
-  #lengthColumn!: Uint32Array;
-  #missSeqColumn!: Uint32Array;
-  #missColumn!: Uint16Array;
+  #lengthColumn: Uint32Array = new Uint32Array(0);
+  #missSeqColumn: Uint32Array = new Uint32Array(0);
+  #missColumn: Uint16Array = new Uint16Array(0);
   readonly #oversize = new Map<number, ByteSpan>();
   /** Lowest sequence that can be held. */
   #head: number;

@@ -15,6 +15,10 @@ import type { Peer, Unreachable } from "./ring-state.ts";
 
 /** The number of a candidate's joins that may be lost before it counts as gone. */
 const JOINS_LOST_MAX = 4;
+/** The time in a peer's record of something that has not happened. */
+export const NOT_YET = 0;
+/** `leftToOthersMs` once the warning has been logged, which then is never due again. */
+const WARNED = Number.POSITIVE_INFINITY;
 
 /** Records that a node was heard, through a join or a packet of another ring. */
 export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, join: Join | null): void {
@@ -26,16 +30,22 @@ export function noteHeard(core: RingCore, nodeId: number, ringSequence: number, 
   if (join !== null) noteJoin(core, peer, join);
   const unreachable = reachability.unreachable.get(nodeId);
   if (unreachable === undefined || !isListed(core, nodeId)) return;
-  if (unreachable.cause === "unlisted") retry(core, (id) => id === nodeId);
-  // A node behind a one-way link stays in its ring, so it is retried only when it answers, or when its ring
-  // changes and it does not report the fault itself.
-  else if (
-    unreachable.cause === "unheard" ||
-    peer.answeredMs === core.nowMs ||
-    (unreachable.ringSequence !== ringSequence && !peer.unheard.includes(core.nodeId))
-  )
-    // If one node is back, the fault may be fixed for all of them.
-    retry(core, (id) => (reachability.unreachable.get(id)?.cause ?? "unlisted") !== "unlisted");
+  if (unreachable.cause === "unlisted") {
+    retry(core, (id) => id === nodeId);
+    return;
+  }
+  if (unreachable.cause === "oneWay") {
+    // A node behind a one-way link stays in its ring, so it is retried only when it answers, or when its ring
+    // changes and it does not report the fault itself.
+    const hasAnswered = peer.answeredMs === core.nowMs;
+    const mayHearAgain = unreachable.ringSequence !== ringSequence && !peer.unheard.includes(core.nodeId);
+    if (!hasAnswered && !mayHearAgain) return;
+  }
+  // If one node is back, the fault may be fixed for all of them.
+  retry(core, (id) => {
+    const cause = reachability.unreachable.get(id)?.cause;
+    return cause === "unheard" || cause === "oneWay";
+  });
 }
 
 /** Returns what is known about a node, and begins a record if nothing is. */
@@ -47,10 +57,10 @@ export function peerOf(core: RingCore, nodeId: number): Peer {
   if (reachability.peers.size >= 2 * PROCESSOR_COUNT_MAX)
     for (const id of reachability.peers.keys()) if (!core.members.includes(id)) reachability.peers.delete(id);
   const peer = {
-    heardMs: 0,
+    heardMs: NOT_YET,
     ringSequence: 0,
     hasSentJoin: false,
-    answeredMs: 0,
+    answeredMs: NOT_YET,
     gaveUp: false,
     unlisted: [],
     unheard: [],
@@ -58,7 +68,7 @@ export function peerOf(core: RingCore, nodeId: number): Peer {
     excludedUsMs: null,
     renewedForSequence: null,
     proposedMs: Number.NEGATIVE_INFINITY,
-    leftToOthersMs: 0,
+    leftToOthersMs: NOT_YET,
   };
   reachability.peers.set(nodeId, peer);
   return peer;
@@ -84,7 +94,7 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
   // Our nodes list the nodes that they do not hear. For a C node, the failed list serves instead.
   const notHeard = unlisted === null ? failed : unheard;
   const answers = !leave && processors.includes(core.nodeId) && !notHeard.includes(core.nodeId);
-  peer.answeredMs = answers ? core.nowMs : 0;
+  peer.answeredMs = answers ? core.nowMs : NOT_YET;
   if (answers && core.reachability.loggedOneWay.delete(systemFrom))
     core.log("notice", `Node ${systemFrom} receives our packets again.`);
 }
@@ -148,7 +158,8 @@ export function noteSilent(core: RingCore, silent: readonly number[]): void {
   for (const id of silent) {
     const { heardMs, answeredMs, ringSequence } = peerOf(core, id);
     // A member has had no reason to send a join before this GATHER, but another node's answer must be a new one.
-    const hasAnswered = answeredMs > (core.members.includes(id) ? sinceMs : core.gather.startedMs - 1);
+    const countsAfterMs = core.members.includes(id) ? sinceMs : core.gather.startedMs - 1;
+    const hasAnswered = answeredMs > countsAfterMs;
     if (core.reachability.unreachable.has(id) || core.gather.leavers.has(id) || hasAnswered) continue;
     core.reachability.unreachable.set(id, { cause: heardMs > sinceMs ? "oneWay" : "unheard", ringSequence });
   }
@@ -160,7 +171,9 @@ export function noteSilent(core: RingCore, silent: readonly number[]): void {
  */
 function listeningSinceMs({ config, gather, nowMs }: RingCore): number {
   const { holdMs, mergeMs, consensusMs } = config;
-  return Math.min(gather.startedMs - 1, nowMs - Math.max(consensusMs, 2 * (holdMs + mergeMs)));
+  const announceIntervalMs = holdMs + mergeMs;
+  const listeningMs = Math.max(consensusMs, 2 * announceIntervalMs);
+  return Math.min(gather.startedMs - 1, nowMs - listeningMs);
 }
 
 /**
@@ -223,14 +236,19 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
   );
   const found: number[] = [];
   while (pairs.length > 0) {
-    const count = (id: number) => new Set(pairs.filter((pair) => pair.includes(id)).flat()).size;
+    const nodesInConflict = (id: number) => {
+      const own = pairs.filter((pair) => pair.includes(id));
+      return new Set(own.flat()).size;
+    };
     // A member that has restarted is in a later ring.
-    const ringOf = (id: number) =>
-      Math.max(members.includes(id) ? core.ringId.sequence : 0, peers.get(id)?.ringSequence ?? 0);
+    const ringOf = (id: number) => {
+      const heardSequence = peers.get(id)?.ringSequence ?? 0;
+      return members.includes(id) ? Math.max(core.ringId.sequence, heardSequence) : heardSequence;
+    };
     const ringSize = (id: number) => candidates.filter((other) => ringOf(other) === ringOf(id)).length;
     const order = (a: number, b: number) =>
       Number(isResponsive(core, a)) - Number(isResponsive(core, b)) ||
-      count(b) - count(a) ||
+      nodesInConflict(b) - nodesInConflict(a) ||
       ringSize(a) - ringSize(b) ||
       b - a;
     const excluded = without(pairs.flat(), [core.nodeId]).sort(order)[0];
@@ -266,7 +284,7 @@ function isResponsive(core: RingCore, nodeId: number): boolean {
   const { reachability, members, gather } = core;
   const sinceMs = lastJoinsMs(core);
   return (
-    (reachability.peers.get(nodeId)?.heardMs ?? 0) > sinceMs ||
+    (reachability.peers.get(nodeId)?.heardMs ?? NOT_YET) > sinceMs ||
     // The first join of a GATHER goes to all without delay.
     (members.includes(nodeId) && gather.enteredMs > lastJoinsMs(core, 0))
   );
@@ -278,7 +296,8 @@ function isResponsive(core: RingCore, nodeId: number): boolean {
  */
 function excludedBy(peer: Peer | undefined): readonly number[] {
   if (peer === undefined) return [];
-  return [...(peer.unlisted ?? []), ...peer.unheard.filter((id) => peer.failed.includes(id))];
+  const givenUp = peer.unheard.filter((id) => peer.failed.includes(id));
+  return [...(peer.unlisted ?? []), ...givenUp];
 }
 
 function unreachableFrom(peer: Peer | undefined): readonly number[] {
@@ -313,9 +332,9 @@ function isLeftToOthers(core: RingCore, nodeId: number): boolean {
   const others = core.members.filter((id) => core.reachability.peers.get(id)?.unlisted === null);
   if (others.length === 0) return false;
   const peer = peerOf(core, nodeId);
-  if (peer.leftToOthersMs === 0) peer.leftToOthersMs = core.nowMs;
+  if (peer.leftToOthersMs === NOT_YET) peer.leftToOthersMs = core.nowMs;
   else if (core.nowMs - peer.leftToOthersMs > core.config.consensusMs) {
-    peer.leftToOthersMs = Number.POSITIVE_INFINITY;
+    peer.leftToOthersMs = WARNED;
     core.log(
       "warning",
       `Node ${nodeId} reaches this node but not node ${others.join(" ")}. Check that it is in the nodelist there.`,
@@ -364,7 +383,7 @@ export function reportUnreachable(core: RingCore): Pick<Join, "unlisted" | "unhe
 export function logOneWayLinks(core: RingCore): void {
   const { members, environment } = core;
   const { peers, unreachable, loggedOneWay } = core.reachability;
-  for (const id of members) peerOf(core, id).leftToOthersMs = 0;
+  for (const id of members) peerOf(core, id).leftToOthersMs = NOT_YET;
   for (const [id, { unheard }] of peers) {
     const isReported = unheard.includes(core.nodeId);
     const isOneWay = isReported || unreachable.get(id)?.cause === "oneWay";

@@ -11,7 +11,7 @@ import { describeCause, describeLeft } from "@corosync/virtual-synchrony/interna
 import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
-import { isListed } from "./partial-partition.ts";
+import { isListed, NOT_YET } from "./partial-partition.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 
 /**
@@ -61,7 +61,7 @@ function cause(kind: CauseKind, by: readonly number[] = [], ms = 0): Reason<Caus
 
 /** The member that has the token before this node. */
 function predecessor({ members, nodeId }: RingCore): number {
-  return members.at(members.indexOf(nodeId) - 1)!;
+  return members.at(members.indexOf(nodeId) - 1) ?? invariantViolated("a ring has no members");
 }
 
 /** Records a pause of this process if far too much time has passed since the last check. */
@@ -135,17 +135,17 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   if (peer?.gaveUp === true) return because("failedToReceive");
   if (gather.cause?.kind === "failedToReceive") return because("leftBehind");
   // A token shows that all members were alive; a join or similar packet shows it for its sender only.
-  const heardMs = Math.max(gather.lastTokenMs, peer?.heardMs ?? 0);
+  const heardMs = Math.max(gather.lastTokenMs, peer?.heardMs ?? NOT_YET);
   // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.
   const missedMs = nowMs - Math.max(gather.enteredMs, heardMs);
   const isSilent = missedMs > config.consensusMs / 2 || core.detector.isSilent(id, nowMs);
   if (peer === undefined || unreachable.get(id)?.cause === "unheard" || isSilent)
     return because("silent", [], nowMs - heardMs);
-  if (peer.answeredMs === 0 || unreachable.get(id)?.cause === "oneWay") return because("oneWayLink");
-  return because(
-    "partialPartition",
-    newMembers.filter((member) => cannotReach(core, member, id) || cannotReach(core, id, member)),
+  if (peer.answeredMs === NOT_YET || unreachable.get(id)?.cause === "oneWay") return because("oneWayLink");
+  const separated = newMembers.filter(
+    (member) => cannotReach(core, member, id) || cannotReach(core, id, member),
   );
+  return because("partialPartition", separated);
 }
 
 /** Whether a node has reported that it cannot share a ring with another. */

@@ -77,8 +77,8 @@ export function unansweredRequest(core: RingCore, token: DataView): string | nul
   rotation.unansweredSeq = missing;
   const othersSend = token.getUint32(OrfToken.fccAt, true) !== core.flow.transmitCount;
   // A rotation with new messages does not count: the window may have had no room for a retransmission.
-  rotation.silentRotations =
-    asked && rotation.seqUnchanged > 0 && !othersSend ? rotation.silentRotations + 1 : 0;
+  const isSilent = asked && rotation.seqUnchanged > 0 && !othersSend;
+  rotation.silentRotations = isSilent ? rotation.silentRotations + 1 : 0;
   if (rotation.silentRotations > SILENT_ROTATIONS) return `No member has message ${missing.toString(16)}`;
   // The loss of some packets must not end a ring sooner than the loss of all would.
   const limitMs = Math.max(UNANSWERED_MIN_MS, config.tokenTimeoutMs + config.consensusMs);
@@ -146,9 +146,14 @@ function isOverdue({ behaviour, repair }: RingCore, seq: number): boolean {
   return behaviour.repairEarly && sequenceAtMost(seq, repair.overdueSeq);
 }
 
+function requestedSeq(token: DataView, index: number): number {
+  const at = OrfToken.rtrListAt + index * RTR_ENTRY_BYTES;
+  return token.getUint32(at + RING_ID_BYTES, true);
+}
+
 function isRequested(token: DataView, entries: number, seq: number): boolean {
   for (let i = 0; i < entries; i++) {
-    if (token.getUint32(OrfToken.rtrListAt + i * RTR_ENTRY_BYTES + RING_ID_BYTES, true) === seq) return true;
+    if (requestedSeq(token, i) === seq) return true;
   }
   return false;
 }
@@ -156,7 +161,7 @@ function isRequested(token: DataView, entries: number, seq: number): boolean {
 function logRequests(core: RingCore, token: DataView, entries: number): void {
   const seqs: string[] = [];
   for (let i = 0; i < entries; i++) {
-    seqs.push(token.getUint32(OrfToken.rtrListAt + i * RTR_ENTRY_BYTES + RING_ID_BYTES, true).toString(16));
+    seqs.push(requestedSeq(token, i).toString(16));
   }
   core.log("notice", `Retransmit List: ${seqs.join(" ")} `);
 }

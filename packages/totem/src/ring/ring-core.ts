@@ -111,7 +111,8 @@ export class RingCore {
   readonly counters = newRingCounters();
   readonly tokenTimes = new TokenTimes();
   readonly deadlines: Deadlines;
-  transitions!: Transitions;
+  /** Null until the ring has set them; they need this object. */
+  #transitions: Transitions | null = null;
   batch: PacketBatch;
   /** Largest totempg packet (net_mtu of spec totem 2.9). */
   readonly netMtuBytes: number;
@@ -136,6 +137,14 @@ export class RingCore {
     this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));
+  }
+
+  get transitions(): Transitions {
+    return this.#transitions ?? invariantViolated("the transitions are used before they are set");
+  }
+
+  set transitions(transitions: Transitions) {
+    this.#transitions = transitions;
   }
 
   get state(): MembershipState {

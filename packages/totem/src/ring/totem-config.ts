@@ -1,3 +1,7 @@
+/** Corosync's defaults of `token` and of `token_coefficient`, which is added for each node beyond the second. */
+const DEFAULT_TOKEN_MS = 3000;
+const TOKEN_COEFFICIENT_MS = 650;
+
 /** The default of `seqnoUnchangedConst`. */
 export const DEFAULT_SEQNO_UNCHANGED_CONST = 30;
 
@@ -61,7 +65,7 @@ export type TotemSettings = Partial<TotemConfig>;
  */
 export function totemConfig(nodeCount: number, settings: TotemSettings = {}): TotemConfig {
   const retransmits = settings.tokenRetransmitsBeforeLossConst ?? 4;
-  const defaultToken = 3000 + Math.max(0, nodeCount - 2) * 650;
+  const defaultToken = DEFAULT_TOKEN_MS + Math.max(0, nodeCount - 2) * TOKEN_COEFFICIENT_MS;
   const token = Math.max(settings.tokenTimeoutMs ?? defaultToken, settings.failureTimeoutMs ?? 0);
   const tokenRetransmitMs = settings.tokenRetransmitMs ?? Math.trunc(token / (retransmits + 0.2));
   return {

@@ -76,10 +76,12 @@ export function nextPeers(
   members: readonly Member[],
 ): readonly Peer[] {
   const next = peersOf(bindAddress, defaultPort, members);
-  const [before, after] = [peers, next].map((list) => {
+  const ownAddressIn = (list: readonly Peer[]) => {
     const own = list.find((peer) => peer.nodeId === nodeId);
     return own && peerText(own, defaultPort);
-  });
+  };
+  const before = ownAddressIn(peers);
+  const after = ownAddressIn(next);
   if (before !== after) {
     throw new RangeError(
       `members: cannot change this node's address from ${before} to ${after} while the ring is running`,

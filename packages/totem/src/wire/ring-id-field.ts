@@ -5,8 +5,9 @@ import type { RingId } from "@corosync/virtual-synchrony";
 export const RING_ID_BYTES = 12;
 
 /**
- * The largest accepted ring sequence: far above any that a cluster can reach, and below 2^53, so that it is exact. No
- * ring can follow this one, so it is not a power of two, which a single flipped bit could produce.
+ * The largest accepted ring sequence: far above any that a cluster can reach, and below 2^53, so that it is exact.
+ * A node that adopted this very number could never form another ring. So it is not a power of two, which a single
+ * flipped bit could produce.
  */
 export const RING_SEQUENCE_MAX = 5e15;
 

@@ -1,5 +1,5 @@
 import { C_TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
-import { PacketType, TYPE_AT } from "../../src/wire/header.ts";
+import { HEADER_BYTES, NODE_ID_AT, PacketType, TYPE_AT } from "../../src/wire/header.ts";
 import { mcast, orfToken, readToken } from "../protocol/scripted-packets.ts";
 import { ScriptedRing, type Sent } from "../protocol/scripted-ring.ts";
 import { CapturedSends, messagesOf, ringName } from "./captured-sends.ts";
@@ -16,6 +16,8 @@ const LATE_MS = 10;
 const IDLE_MS = 600;
 /** Rotations after which every member of an idle ring knows that the token is held. */
 const IDLE_VISITS = 40;
+/** The sender of the messages that the capture does not hold. */
+const UNKNOWN_SENDER = 99;
 
 /** Plays the part of a C node in a capture with our ring. */
 export class CapturedNode {
@@ -44,7 +46,9 @@ export class CapturedNode {
     const to = options.toMs ?? Number.POSITIVE_INFINITY;
     this.#packets = inOrder(this.#capture.packets).filter(({ t_ms }) => t_ms >= from && t_ms <= to);
     this.#sends = new CapturedSends({ ...this.#capture, packets: this.#packets }, node);
-    this.#fromMs = options.ring ? this.#packets[0]!.t_ms : this.#packets.find((p) => this.#isMine(p))!.t_ms;
+    const first = options.ring ? this.#packets[0] : this.#packets.find((packet) => this.#isMine(packet));
+    if (first === undefined) throw new Error(`${name} has no packet to replay for node ${node}`);
+    this.#fromMs = first.t_ms;
     this.#ring = new ScriptedRing({
       nodeId: node,
       nodeCount: Object.keys(this.#capture.nodes).length,
@@ -82,7 +86,9 @@ export class CapturedNode {
   #hears({ src, dst, t_ms }: CapturedPacket): boolean {
     const { cut = [], dropFromMs = Number.POSITIVE_INFINITY } = this.#options;
     if (t_ms >= dropFromMs || cut.some((id) => this.#capture.nodes[String(id)] === src)) return false;
-    return dst.includes(this.#address) || !dst.some((to) => Object.values(this.#capture.nodes).includes(to));
+    const addresses = Object.values(this.#capture.nodes);
+    const isMulticast = !dst.some((to) => addresses.includes(to));
+    return isMulticast || dst.includes(this.#address);
   }
 
   /** Brings the ring into its state at the start of the replay. */
@@ -134,7 +140,7 @@ export class CapturedNode {
     for (let seq = from; seq <= to; seq++) {
       if (this.#options.missing?.includes(seq)) continue;
       const name = `${ringId.representative}.${ringId.sequence}/${seq}`;
-      this.#ring.receive(this.#known.get(name) ?? mcast(99, ringId, seq, ""));
+      this.#ring.receive(this.#known.get(name) ?? mcast(UNKNOWN_SENDER, ringId, seq, ""));
     }
     this.#highest = Math.max(this.#highest, to);
   }
@@ -195,7 +201,7 @@ export class CapturedNode {
     if (this.#options.leftOut === "mcasts") {
       for (; this.#highest < token.seq; this.#highest++) {
         if (!this.#asksLater(this.#highest + 1)) {
-          this.#ring.receive(mcast(99, ringId, this.#highest + 1, ""));
+          this.#ring.receive(mcast(UNKNOWN_SENDER, ringId, this.#highest + 1, ""));
         }
       }
     }
@@ -224,10 +230,12 @@ export class CapturedNode {
     const ring = this.#ring;
     if (options.leftOut !== "idle tokens") return;
     const { ringId } = ring.ring;
-    const step = options.ring!.members.length;
+    if (options.ring === undefined) throw new Error("only an installed ring has idle tokens");
+    const step = options.ring.members.length;
     while (this.#lastTokenSeq + step <= lastTokenSeq) {
       this.#lastTokenSeq += step;
-      const [seq, tokenSeq] = [this.#seqSent, this.#lastTokenSeq];
+      const seq = this.#seqSent;
+      const tokenSeq = this.#lastTokenSeq;
       this.#sends.tokenArrives(`${ringId.representative}.${ringId.sequence}`, seq, tokenSeq, 0);
       ring.receive(orfToken({ ringId, seq, tokenSeq }));
       this.#collect();
@@ -241,10 +249,10 @@ export class CapturedNode {
       const selfMs = self ? self.atMs : Number.POSITIVE_INFINITY;
       const dueMs = Math.min(selfMs, this.#ring.nextWakeMs);
       if (dueMs > untilMs) break;
-      if (selfMs <= this.#ring.nextWakeMs) {
+      if (self !== undefined && selfMs <= this.#ring.nextWakeMs) {
         this.#toSelf.shift();
         this.#ring.nowMs = Math.max(this.#ring.nowMs, selfMs);
-        this.#receive(self!.bytes);
+        this.#receive(self.bytes);
       } else {
         this.#ring.wakeNext();
         this.#collect();
@@ -287,7 +295,7 @@ function inOrder(packets: readonly CapturedPacket[]): CapturedPacket[] {
 
 function withSender(join: Uint8Array, nodeId: number): Uint8Array {
   const bytes = join.slice();
-  new DataView(bytes.buffer).setUint32(5, nodeId, true);
-  new DataView(bytes.buffer).setUint32(13, nodeId, true);
+  new DataView(bytes.buffer).setUint32(NODE_ID_AT, nodeId, true);
+  new DataView(bytes.buffer).setUint32(HEADER_BYTES, nodeId, true);
   return bytes;
 }

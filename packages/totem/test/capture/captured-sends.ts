@@ -1,5 +1,5 @@
 import type { PacketSource } from "../../src/ring/environment.ts";
-import { Mcast } from "../../src/wire/mcast.ts";
+import { Encapsulated, Mcast } from "../../src/wire/mcast.ts";
 import { readRingId } from "../../src/wire/ring-id-field.ts";
 import { type Capture, type CapturedPacket, packetBytes } from "./captures.ts";
 
@@ -24,7 +24,7 @@ export function messagesOf(capture: Capture): Map<string, Uint8Array> {
   for (const packet of capture.packets) {
     if (packet.decoded.msg !== "mcast") continue;
     const bytes = packetBytes(packet);
-    if (packet.decoded.header.encapsulated === 2)
+    if (packet.decoded.header.encapsulated === Encapsulated.normal)
       messages.set(`${ringName(packet)}/${fields(packet).seq}`, bytes);
     else addMcast(messages, bytes.slice(Mcast.payloadAt));
   }
@@ -52,7 +52,7 @@ export class CapturedSends implements PacketSource {
   readonly #tokens = new Map<string, { backlog: number }>();
   readonly #lastSent = new Map<string, number>();
   /** Single-node rings, of which no token was captured. */
-  readonly #tokenless = new Map<string, number>();
+  readonly #tokenless = new Set<string>();
   #previousBacklog = 0;
   #ringNow = "";
   #seqNow = 0;
@@ -67,15 +67,19 @@ export class CapturedSends implements PacketSource {
     for (const packet of sent) {
       const { msg, seq, token_seq, backlog, system_from } = fields(packet);
       const ring = ringName(packet);
-      if (msg === "mcast" && system_from === node && packet.decoded.header.encapsulated === 2) {
+      if (
+        msg === "mcast" &&
+        system_from === node &&
+        packet.decoded.header.encapsulated === Encapsulated.normal
+      ) {
         this.#payloads.set(`${ring}/${seq}`, packetBytes(packet).slice(Mcast.payloadAt));
-        if (!this.#tokenless.has(ring)) this.#tokenless.set(ring, 0);
+        this.#tokenless.add(ring);
       } else if (msg === "orf_token") {
         this.#tokens.set(`${ring}/${token_seq}`, { backlog });
         this.#lastSent.set(ring, token_seq);
       }
     }
-    for (const name of this.#tokens.keys()) this.#tokenless.delete(name.split("/")[0]!);
+    for (const ring of this.#lastSent.keys()) this.#tokenless.delete(ring);
   }
 
   /** The token that is about to be handed to the ring. */
@@ -87,16 +91,19 @@ export class CapturedSends implements PacketSource {
   }
 
   backlogPackets(): number {
-    const { ring, seq, tokenSeq, backlog } = this.#arrived;
-    this.#seqNow = seq;
+    this.#seqNow = this.#arrived.seq;
     this.#taken = 0;
-    const sentToken = this.#tokens.get(`${ring}/${tokenSeq + 1}`);
-    if (this.#tokenless.has(ring)) this.#available = this.#payloads.has(`${ring}/${seq + 1}`) ? 1 : 0;
-    else if (!sentToken)
-      this.#available = this.#isBehindLast(ring, tokenSeq) ? this.#payloadsFrom(seq + 1) : 0;
-    else this.#available = Math.max(0, sentToken.backlog - backlog + this.#previousBacklog);
+    this.#available = this.#queuedAtVisit();
     this.#previousBacklog = this.#available;
     return this.#available;
+  }
+
+  #queuedAtVisit(): number {
+    const { ring, seq, tokenSeq, backlog } = this.#arrived;
+    if (this.#tokenless.has(ring)) return this.#payloads.has(`${ring}/${seq + 1}`) ? 1 : 0;
+    const sentToken = this.#tokens.get(`${ring}/${tokenSeq + 1}`);
+    if (sentToken) return Math.max(0, sentToken.backlog - backlog + this.#previousBacklog);
+    return this.#isBehindLast(ring, tokenSeq) ? this.#payloadsFrom(seq + 1) : 0;
   }
 
   #isBehindLast(ring: string, tokenSeq: number): boolean {

@@ -105,11 +105,13 @@ describe("COMMIT while a member still gathers (spec totem 10.7, 13.6)", () => {
   };
 
   it("ends after a quarter of the failure timeout if the member wants another ring", () => {
-    expect([199, 200].map((ms) => stateAfter(ms, [1, 2, 3, 4]))).toEqual(["commit", "gather"]);
+    expect(stateAfter(199, [1, 2, 3, 4])).toEqual("commit");
+    expect(stateAfter(200, [1, 2, 3, 4])).toEqual("gather");
   });
 
   it("ends after token_retransmit without a failure timeout", () => {
-    expect([868, 870].map((ms) => stateAfter(ms, [1, 2, 3, 4], 0))).toEqual(["commit", "gather"]);
+    expect(stateAfter(868, [1, 2, 3, 4], 0)).toEqual("commit");
+    expect(stateAfter(870, [1, 2, 3, 4], 0)).toEqual("gather");
   });
 
   it("goes on without a failure timeout if the join is outdated, however long it has been queued", () => {

@@ -28,7 +28,9 @@ export function eventTable(section: string, state: State, rows: readonly EventRo
           expect(ring.gatherReasons).toEqual([]);
         } else {
           expect(enteredStates(ring)).toBe(row.next);
-          expect(ring.ring.state).toBe(row.next.split(" ").at(-1)!.replace(/\(.*/, "").toLowerCase());
+          const lastEntered = row.next.split(" ").at(-1);
+          const withoutReason = lastEntered?.replace(/\(.*/, "");
+          expect(ring.ring.state).toBe(withoutReason?.toLowerCase());
         }
         if (row.action === "ignored") expect(ring.trace).toEqual([]);
         expect(ring.malformed).toEqual([]);
@@ -44,7 +46,8 @@ function enteredStates(ring: ScriptedRing): string {
     .flatMap((line) => {
       const match = /entering (\w+) state(?: from (\d+))?/.exec(line);
       if (!match) return [];
-      return match[2] === undefined ? [match[1]] : [`${match[1]}(${match[2]})`];
+      const [, state, reason] = match;
+      return reason === undefined ? state : `${state}(${reason})`;
     })
     .join(" ");
 }

@@ -19,14 +19,10 @@ function installedAfter(prepare: (ring: ScriptedRing) => void): ScriptedRing {
 describe("entering OPERATIONAL (spec totem 9)", () => {
   it("delivers up to the first hole, reports the transitional change, delivers the rest, reports the regular one", () => {
     const ring = installedAfter((r) => {
-      for (const [seq, from] of [
-        [1, 1],
-        [3, 3],
-        [4, 1],
-        [6, 2],
-      ] as const) {
-        r.receive(mcast(from, OLD_RING, seq, `m${seq}`));
-      }
+      r.receive(mcast(1, OLD_RING, 1, "m1"));
+      r.receive(mcast(3, OLD_RING, 3, "m3"));
+      r.receive(mcast(1, OLD_RING, 4, "m4"));
+      r.receive(mcast(2, OLD_RING, 6, "m6"));
     });
     // m1 was delivered at once; m4 is from a node that is not in the new ring.
     expect(ring.trace.filter((line) => /deliver|transitional|regular/.test(line))).toEqual([
@@ -37,7 +33,7 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
     ]);
   });
 
-  it("does so within the visit, when the token is on its way to the next member", () => {
+  it("reports both changes within the visit, when the token is on its way to the next member", () => {
     const ring = ringIn("recovery").token().token().token().forget().token();
     expect(ring.trace).toEqual(["orf_token", "transitional ", "regular 1,2,3"]);
   });
@@ -58,12 +54,9 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
 
   it("has no transitional members and lists itself as joined in the first ring after startup", () => {
     const ring = ringIn("recovery").install();
-    expect(ring.changes.map(({ members, joined }) => [members, joined])).toEqual([
-      [[], []],
-      [
-        [1, 2, 3],
-        [1, 2, 3],
-      ],
+    expect(ring.changes).toMatchObject([
+      { members: [], joined: [] },
+      { members: [1, 2, 3], joined: [1, 2, 3] },
     ]);
   });
 

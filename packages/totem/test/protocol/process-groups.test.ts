@@ -184,15 +184,8 @@ describe("limits (spec totem 3.3 and 14.6)", () => {
       "good",
       "low",
     ]);
-    for (const [percent, expected] of [
-      [74, "good"],
-      [75, "critical"],
-      [30, "good"],
-      [29, "low"],
-      [70, "good"],
-      [60, "good"],
-    ] as const) {
-      expect(nextQueueLevel("good", percent)).toBe(expected);
-    }
+    expect(nextQueueLevel("good", 29)).toBe("low");
+    for (const percent of [30, 60, 70, 74]) expect(nextQueueLevel("good", percent)).toBe("good");
+    expect(nextQueueLevel("good", 75)).toBe("critical");
   });
 });

@@ -196,18 +196,20 @@ describe("the switches", () => {
 
   it("awaitInstallation: other rings are ignored until the token has come back (spec totem 6.6)", () => {
     const foreign = mcast(9, { representative: 9, sequence: 104 }, 1, "foreign");
-    const [ours, c] = [true, false].map((awaitInstallation) => {
+    const afterForeignPackets = (awaitInstallation: boolean) => {
       const behaviour = { ...WITH_C_NODES, awaitInstallation };
       const ring = ringIn("operational", { behaviour });
       ring.receive(foreign);
       ring.receive(join(9, [9], [], 104));
       return ring;
-    });
-    expect(c!.gatherReasons).toEqual(["foreignMessageInOperational"]);
-    expect(ours!.gatherReasons).toEqual([]);
-    ours!.receive(orfToken({ ringId: ours!.ring.ringId, tokenSeq: 100 }));
-    ours!.receive(foreign);
-    expect(ours!.gatherReasons).toEqual(["foreignMessageInOperational"]);
+    };
+    const ours = afterForeignPackets(true);
+    const c = afterForeignPackets(false);
+    expect(c.gatherReasons).toEqual(["foreignMessageInOperational"]);
+    expect(ours.gatherReasons).toEqual([]);
+    ours.receive(orfToken({ ringId: ours.ring.ringId, tokenSeq: 100 }));
+    ours.receive(foreign);
+    expect(ours.gatherReasons).toEqual(["foreignMessageInOperational"]);
   });
 
   it("takeBackFailed: at most once per consensus timeout, so that nodes cannot answer each other forever", () => {

@@ -1,7 +1,8 @@
 import type { RingId } from "../../src/index.ts";
 import { type CommitEntry, encodeCommitToken } from "../../src/wire/commit-token.ts";
+import { NODE_ID_AT } from "../../src/wire/header.ts";
 import { encodeJoin } from "../../src/wire/join.ts";
-import { Mcast, writeMcastHeader } from "../../src/wire/mcast.ts";
+import { Encapsulated, Mcast, writeMcastHeader } from "../../src/wire/mcast.ts";
 import { OrfToken, RTR_ENTRY_BYTES, writeInitialOrfToken } from "../../src/wire/orf-token.ts";
 import { RING_ID_BYTES, writeRingId } from "../../src/wire/ring-id-field.ts";
 
@@ -50,7 +51,7 @@ export function readToken(bytes: Uint8Array) {
     requests.push(u32(OrfToken.rtrListAt + i * RTR_ENTRY_BYTES + RING_ID_BYTES));
   }
   return {
-    sender: u32(5),
+    sender: u32(NODE_ID_AT),
     seq: u32(OrfToken.seqAt),
     tokenSeq: u32(OrfToken.tokenSeqAt),
     aru: u32(OrfToken.aruAt),
@@ -67,7 +68,8 @@ export function mcast(from: number, ringId: RingId, seq: number, payload: string
   const recovered = typeof payload !== "string";
   const inner = recovered ? payload : Buffer.from(payload, "latin1");
   const bytes = new Uint8Array(Mcast.payloadAt + inner.length);
-  writeMcastHeader(new DataView(bytes.buffer), 0, recovered ? 1 : 2, from, seq, 0, ringId);
+  const encapsulated = recovered ? Encapsulated.recovery : Encapsulated.normal;
+  writeMcastHeader(new DataView(bytes.buffer), 0, encapsulated, from, seq, 0, ringId);
   bytes.set(inner, Mcast.payloadAt);
   return bytes;
 }

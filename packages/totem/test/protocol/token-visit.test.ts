@@ -153,7 +153,9 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
   });
 
   it("is expected by exactly the members that see that rotation", () => {
-    expect([1, 2, 3].map((sender) => afterMessage(2, sender).ring.tokenHeld)).toEqual([false, true, true]);
+    expect(afterMessage(2, 1).ring.tokenHeld).toBe(false);
+    expect(afterMessage(2, 2).ring.tokenHeld).toBe(true);
+    expect(afterMessage(2, 3).ring.tokenHeld).toBe(true);
   });
 
   it("lasts for two intervals between messages, then doubles up to `hold`", () => {
@@ -335,7 +337,7 @@ describe("multicasting (spec totem 10.4)", () => {
 });
 
 describe("the queue in use (spec totem 10.5)", () => {
-  it("in RECOVERY is the retransmit queue; application messages wait", () => {
+  it("is the retransmit queue in RECOVERY, while application messages wait", () => {
     const ring = ringIn("recovery");
     ring.waiting.push("later");
     expect(ring.token().mcasts).toEqual([]);

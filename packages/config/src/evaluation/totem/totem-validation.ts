@@ -253,7 +253,7 @@ export interface VolatileTotem {
  */
 export function volatileTotem(map: ReadonlyConfigMap, memberCount: number, knet: boolean): VolatileTotem {
   const published = new ConfigMap();
-  for (const key of map.keysUnder(SECTION)) published.set(key, map.get(key)!);
+  for (const [key, value] of map) if (key.startsWith(SECTION)) published.set(key, value);
   const totem = readTotemTimers(published, memberCount, knet);
   const error = timerError(published, totem);
   for (const key of published.keysUnder(SECTION)) published.delete(key);
