@@ -168,17 +168,20 @@ it("does not let a touch bring back a key that was read as expired", async () =>
   const [one, two] = await openAll(await instances.startAll());
   const revived: string[] = [];
   let mixedRounds = 0;
+  let spacingMs = 1;
   while (mixedRounds < 5) {
-    // One of these expires in every millisecond, so some do while the touches are under way.
+    // These expire one after the other, so some do while the touches are under way.
     const keys = range(1000).map((i) => `${mixedRounds}.${i}`);
-    await Promise.all(keys.map((key, i) => one!.set(key, "", { ttlMs: i })));
+    await Promise.all(keys.map((key, i) => one!.set(key, "", { ttlMs: i * spacingMs })));
     // biome-ignore lint/plugin: entries expire by the clock of the store's thread
     await sleep(30);
     const touching = Promise.all(keys.map((key) => one!.touch(key, 3_600_000)));
     const values = await Promise.all(keys.map((key) => two!.read(key)));
     await touching;
     revived.push(...keys.filter((key, i) => values[i] === undefined && one!.has(key)));
-    if (values.includes("") && values.includes(undefined)) mixedRounds++;
+    // On a slow machine, all of them may have expired before the first touch.
+    if (!values.includes("")) spacingMs *= 2;
+    else if (values.includes(undefined)) mixedRounds++;
   }
   expect(revived).toEqual([]);
 });
