@@ -1,7 +1,12 @@
 import { connect } from "@corosync/client";
 import type { OpenConnection } from "@corosync/client/internal";
 import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
+
+const LOCAL_GET = 7;
+const RESPONSE_BYTES = 32;
+const NODE_ID_AT = 24;
 
 /** A service that answers local_get with its node id, over a memory transport. */
 class NodeIdService implements ConnectionHandler {
@@ -26,11 +31,9 @@ class NodeIdService implements ConnectionHandler {
   }
 
   request(connection: Parameters<ConnectionHandler["request"]>[0]): "done" {
-    const response = connection.respond(32);
-    response.setI32(0, 7);
-    response.setI32(8, 32);
-    response.setI32(16, 1);
-    response.setU32(24, 42);
+    const response = connection.respond(RESPONSE_BYTES);
+    writeResponseHeader(response, LOCAL_GET, null);
+    response.setU32(NODE_ID_AT, 42);
     return "done";
   }
 }
@@ -86,12 +89,15 @@ describe("connect", () => {
         return service.transport.connect();
       },
     });
-    const request = new Uint8Array(new Int32Array([0, 0, 16, 0]).buffer);
+    const request = encodeBareRequest(0);
     const counter = cluster.service({
       ipcName: "count",
       createClient: (connector) => ({
-        count: async () =>
-          new DataView((await (await connector.shared()).request(request)).buffer).getUint32(24, true),
+        count: async () => {
+          const connection = await connector.shared();
+          const response = await connection.request(request);
+          return new DataView(response.buffer).getUint32(NODE_ID_AT, true);
+        },
       }),
     });
     expect(await counter.count()).toBe(42);

@@ -86,7 +86,7 @@ export class DaemonRing extends TestRing<DaemonNode> {
 
   /** The node is gone; the others notice when they form a ring. */
   async kill(nodeId: number): Promise<void> {
-    const node = this.nodes.get(nodeId)!;
+    const node = this.addedNode(nodeId);
     this.remove(nodeId);
     await node.die();
   }

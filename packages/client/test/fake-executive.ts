@@ -6,6 +6,13 @@ import {
   memoryTransport,
   type ServerConnection,
 } from "@corosync/ipc";
+import { responseHeader } from "@corosync/service";
+import { writeResponseHeader } from "@corosync/service/internal";
+
+const LOCAL_GET = 7;
+const RESPONSE_BYTES = 32;
+const EVENT_ID = 1;
+const EVENT_BYTES = 28;
 
 /**
  * An executive that dies and restarts on command. It answers each request with its run number (1 at first, 2 after a
@@ -63,10 +70,10 @@ export class FakeExecutive implements ConnectionHandler {
 
   sendEvent(number: number): void {
     for (const connection of this.#connections) {
-      const event = connection.event(28);
-      event.setI32(0, 1);
-      event.setI32(8, 28);
-      event.setU32(24, number);
+      const event = connection.event(EVENT_BYTES);
+      event.setI32(responseHeader.at.id, EVENT_ID);
+      event.setI32(responseHeader.at.size, EVENT_BYTES);
+      event.setU32(responseHeader.size, number);
     }
   }
 
@@ -85,11 +92,9 @@ export class FakeExecutive implements ConnectionHandler {
   }
 
   request(connection: ServerConnection): "done" {
-    const response = connection.respond(32);
-    response.setI32(0, 7);
-    response.setI32(8, 32);
-    response.setI32(16, 1);
-    response.setU32(24, this.incarnation);
+    const response = connection.respond(RESPONSE_BYTES);
+    writeResponseHeader(response, LOCAL_GET, null);
+    response.setU32(responseHeader.size, this.incarnation);
     return "done";
   }
 }

@@ -38,11 +38,8 @@ it("tracks the node's resources as in the README", async () => {
   const AsyncFunction = (async () => undefined).constructor as FunctionConstructor;
   const said = new Promise<unknown[]>((resolve) => {
     const print = { log: (...args: unknown[]) => resolve(args) };
-    void AsyncFunction(
-      "cluster",
-      "console",
-      example,
-    )(cluster, print).then(() => {
+    const runExample = AsyncFunction("cluster", "console", example);
+    void runExample(cluster, print).then(() => {
       free = 5;
       node.pass(3000);
     });

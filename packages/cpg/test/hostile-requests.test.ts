@@ -283,7 +283,7 @@ describe("iterations", () => {
     expect(open(client, ITERATION_TYPE.all)).toBe(NO_RESOURCES);
   });
 
-  it("reject handles of other connections, guessed handles and closed ones", () => {
+  it("reject handles of other connections and guessed handles", () => {
     const node = new CpgNode();
     const client = member(node);
     open(client, ITERATION_TYPE.all);

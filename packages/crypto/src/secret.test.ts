@@ -17,7 +17,7 @@ function send(from: PacketEnvelope, to: PacketEnvelope): number {
 describe("a list of secrets", () => {
   it.each([
     ["in two rounds", [[NEW, OLD], [NEW]]],
-    ["in the three rounds that cookies need", [[OLD, NEW], [NEW, OLD], [NEW]]],
+    ["in three rounds, of which the first only adds the new one", [[OLD, NEW], [NEW, OLD], [NEW]]],
     ["and takes the change back", [[NEW, OLD], [OLD]]],
   ])("changes the secret %s, while all instances hear each other", (_, rounds) => {
     const instances = [0, 1, 2].map(() => secretEnvelope([OLD]));

@@ -44,7 +44,7 @@ export class PeersClient {
       throw cause.code === "CS_ERR_EXIST" ? new Error("a cluster exists already", { cause }) : cause;
     });
     const { self, voters } = await this.ask({}, (state) => state.isOpen);
-    if (`${voters}` !== self) throw new Error("this instance has joined a cluster meanwhile");
+    if (!isSameList(voters, [self])) throw new Error("this instance has joined a cluster meanwhile");
     await this.setVoters(members, true);
   }
 
@@ -52,11 +52,15 @@ export class PeersClient {
   async setVoters(names: Names, isFirstList = false): Promise<void> {
     await this.ask({ names, isFirstList });
     await this.ask({}, ({ voters, requested, isSettled }) => {
-      if (`${requested}` === `${names}`) return isSettled && `${voters}` === `${names}`;
+      if (requested !== null && isSameList(requested, names)) return isSettled && isSameList(voters, names);
       const advice = `Another change has replaced the list with ${(requested ?? voters).join(", ")}.`;
       throw new CsError("CS_ERR_INTERRUPT", "setPeers", { advice });
     });
   }
+}
+
+function isSameList(a: Names, b: Names): boolean {
+  return a.join() === b.join();
 }
 
 /** What `corosync-peers` prints: a line for each instance, and one for a change that is still to be made. */
@@ -68,6 +72,6 @@ export function listLines({
   const role = (name: string) => (voters.includes(name) ? "voter" : "non-voter");
   const names = [...new Set([...voters, ...members])].sort();
   const lines = names.map((name) => `${name} ${role(name)} ${members.includes(name) ? "present" : "absent"}`);
-  if (requested !== null && `${requested}` !== `${voters}`) lines.push(`requested: ${requested.join(" ")}`);
+  if (requested !== null && !isSameList(requested, voters)) lines.push(`requested: ${requested.join(" ")}`);
   return lines;
 }

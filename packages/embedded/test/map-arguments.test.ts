@@ -26,7 +26,7 @@ it.each<[string, () => unknown]>([
   ['"ttl" is not an option', () => map.set("a", 1, wrong({ ttl: 5 }))],
   ["options must be an object", () => map.set("a", 1, wrong(5000))],
   ["ttlMs must be", () => map.set("a", 1, wrong({ ttlMs: "5" }))],
-  // Inherited options are not checked, and in the log this one would stop every member.
+  // An inherited option escapes the check of options. If this one reached the log, it would stop every member.
   ["the command is malformed", () => map.set("a", 1, Object.create({ ttlMs: "5" }))],
   ["ttlMs must be", () => map.touch("kept", wrong(undefined))],
   ["lock must be", () => map.set("a", 1, wrong({ lock: null }))],

@@ -53,7 +53,8 @@ describe("a node in a thread of its own", () => {
     const flags = ["--inspect=127.0.0.1:0", "--import", agent, "--input-type=module"];
     const env = { NODE_OPTIONS: `--require ${agent}` };
     const program = [...flags, "-e", `import ${JSON.stringify(PROGRAM)};`, ...args];
-    expect((await promisify(execFile)(process.execPath, program, { env })).stdout).toBe('"closed"\n');
+    const { stdout } = await promisify(execFile)(process.execPath, program, { env });
+    expect(stdout).toBe('"closed"\n');
   });
 
   it("runs under --watch", async () => {

@@ -24,7 +24,8 @@ function discover(inRing: readonly string[] = [SELF]) {
     setMemberList: async (next: readonly Member[]) => Object.assign(ring, { members: next }),
   });
   return (source: string, from: string, address: string, peers: unknown[] = []) => {
-    channel.on.mock.lastCall![1](0, writeJson({ from, address, isInCluster: false, peers }), source);
+    const receive = channel.on.mock.lastCall![1];
+    receive(0, writeJson({ from, address, isInCluster: false, peers }), source);
     const addressOf = (name: string) =>
       ring.members.find(({ nodeId }) => nodeId === idOf(name))?.addresses[0];
     return { two: addressOf(TWO), three: addressOf(THREE) };
@@ -44,11 +45,13 @@ it("takes the addresses that are announced, and prefers what an instance says of
 });
 
 it("takes no address from a packet that comes from elsewhere", () => {
-  expect(discover()("10.0.0.99", TWO, "10.0.0.2").two).toBeNull();
+  const hear = discover();
+  expect(hear("10.0.0.99", TWO, "10.0.0.2").two).toBeNull();
 });
 
 it("takes no new address for a member of its ring", () => {
-  expect(discover([SELF, TWO])("10.0.0.12", TWO, "10.0.0.12").two).toBeNull();
+  const hear = discover([SELF, TWO]);
+  expect(hear("10.0.0.12", TWO, "10.0.0.12").two).toBeNull();
 });
 
 it("counts its wait for the others from when its own name resolves", async () => {

@@ -9,12 +9,12 @@ describe("a ring is quorate", () => {
     term: number,
     voters: { current: votes(current), previous: previous.length === 0 ? null : votes(previous) },
   });
-  const isQuorateWith = (terms: Record<number, PeerStatus["term"]>) =>
-    isQuorate(
-      new Map(
-        Object.entries(terms).map(([id, term]) => [Number(id), { ring: 4, name: "", option: [], term }]),
-      ),
-    );
+  const isQuorateWith = (terms: Record<number, PeerStatus["term"]>) => {
+    const statuses = new Map<number, PeerStatus>();
+    for (const [nodeId, term] of Object.entries(terms))
+      statuses.set(Number(nodeId), { ring: 4, name: "", option: [], term });
+    return isQuorate(statuses);
+  };
 
   it("with a majority of the voters, and not before there are any", () => {
     const three = term(1, [1, 2, 3]);

@@ -51,12 +51,18 @@ export class BusCluster {
   }
 
   transport(nodeId: number, service = "cpg"): MemoryTransport {
-    return this.#transports.get(nodeId)!.get(service)!.transport;
+    return this.#served(nodeId, service).transport;
   }
 
   /** The service's side of its connections, for clients that need no transport. */
   handler(nodeId: number, service: string): ConnectionHandler {
-    return this.#transports.get(nodeId)!.get(service)!.handler;
+    return this.#served(nodeId, service).handler;
+  }
+
+  #served(nodeId: number, service: string): Served {
+    const served = this.#transports.get(nodeId)?.get(service);
+    if (served === undefined) throw new Error(`node ${nodeId} does not serve ${service}`);
+    return served;
   }
 
   /** Forms these rings and lets them run until they are idle. */

@@ -18,6 +18,12 @@ const nameText = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 /** Clients by pid, to name them in events. */
 export type Names = ReadonlyMap<number, string>;
 
+/** Responses and events start at an odd offset of their buffer, to catch an engine that assumes 0. */
+const ODD_OFFSET = 3;
+/** Where the message begins in a multicast request, and in the event that delivers it. */
+const MCAST_DATA_AT = 40;
+const DELIVER_DATA_AT = 184;
+
 let nextConnection = 1;
 
 /** A libcpg program as far as the daemon can tell: one connection, requests in, responses and events out. */
@@ -72,7 +78,7 @@ export class TestClient implements ServerConnection {
 
   sendBytes(data: Uint8Array): void {
     const bytes = protocol.mcastRequest.encode({ guarantee: 2, messageLength: data.length }, data.length);
-    bytes.set(data, 40);
+    bytes.set(data, MCAST_DATA_AT);
     responseHeader.encodeInto({ id: REQUEST_ID.mcast, size: bytes.length, error: 0 }, bytes.subarray(0, 24));
     this.request(bytes);
   }
@@ -114,8 +120,8 @@ export class TestClient implements ServerConnection {
 
   #reserve(kind: "response" | "event", length: number): ByteSpan {
     // Recycled memory: only the header is zeroed, so stale bytes elsewhere would be noticed.
-    const span = new ByteSpan(new Uint8Array(length + 3).fill(0xcc), 3, length);
-    span.bytes.fill(0, 3, 27);
+    const span = new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(0xcc), ODD_OFFSET, length);
+    span.bytes.fill(0, ODD_OFFSET, ODD_OFFSET + responseHeader.size);
     if (this.open) this.#reserved.push({ kind, span });
     return span;
   }
@@ -123,7 +129,7 @@ export class TestClient implements ServerConnection {
   #describe(id: number, bytes: Uint8Array): string {
     if (id === EVENT_ID.deliver) {
       const { name, pid, messageLength } = protocol.deliverHeader.decode(bytes);
-      const data = bytes.subarray(184);
+      const data = bytes.subarray(DELIVER_DATA_AT);
       if (messageLength !== data.length)
         throw new Error(`${messageLength} bytes announced, ${data.length} there`);
       return `deliver[${nameText(name)}] ${this.#name(pid)}: ${nameText(data.subarray(0, 64))}`;

@@ -9,6 +9,8 @@ import { BusCluster } from "./bus-cluster.ts";
 import { CpgCluster, silentService } from "./cpg-cluster.ts";
 
 const CS_ERR_INVALID_PARAM = 7;
+const EAGAIN = -11;
+const EACCES = -13;
 
 async function running(options?: ConstructorParameters<typeof CpgCluster>[0], ...nodes: number[]) {
   const cluster = new CpgCluster(options);
@@ -62,20 +64,20 @@ describe("executive", () => {
         close: () => Promise.resolve(),
       };
     });
-    expect(accept(0, 0)).toBe(-11);
+    expect(accept(0, 0)).toBe(EAGAIN);
     bus.install([1]);
     bus.settle();
     await executive.ready;
-    for (const [uid, gid] of [
-      [0, 5],
-      [5, 0],
-      [77, 5],
-      [1000, 5],
-      [5, 33],
-    ] as const)
+    for (const { uid, gid } of [
+      { uid: 0, gid: 5 },
+      { uid: 5, gid: 0 },
+      { uid: 77, gid: 5 },
+      { uid: 1000, gid: 5 },
+      { uid: 5, gid: 33 },
+    ])
       expect(accept(uid, gid), `${uid}:${gid}`).toBe(0);
-    expect(accept(5, 5)).toBe(-13);
-    expect(acceptUnknown()).toBe(-13);
+    expect(accept(5, 5)).toBe(EACCES);
+    expect(acceptUnknown()).toBe(EACCES);
     expect(log).toContain("error Denied connection attempt from 5:5");
     uids.add(5);
     expect(accept(5, 5)).toBe(0);
@@ -197,31 +199,21 @@ describe("executive", () => {
   });
 
   it("refuses two services with one id", () => {
-    const create =
-      (...ids: number[]) =>
-      () =>
-        new BusCluster().add(1, { services: ids.map((id) => silentService(id, `x${id}`)) });
-    expect(create(4, 4)).toThrow(/both have id 4/);
+    const services = [silentService(4, "x4"), silentService(4, "x4")];
+    expect(() => new BusCluster().add(1, { services })).toThrow(/both have id 4/);
   });
 
   it("refuses a service id above 63", () => {
-    const create =
-      (...ids: number[]) =>
-      () =>
-        new BusCluster().add(1, { services: ids.map((id) => silentService(id, `x${id}`)) });
-    expect(create(64)).toThrow(/between 0 and 63, but has 64/);
+    const services = [silentService(64, "x64")];
+    expect(() => new BusCluster().add(1, { services })).toThrow(/between 0 and 63, but has 64/);
   });
 
   it("starts a dependency before the service that needs it", async () => {
     const below = silentService(5, "below");
     const above: ServiceEngine = { ...silentService(3, "above"), start: (host) => host.load(below) };
     const cluster = await running({ services: () => [above] }, 1);
-    expect(
-      cluster.nodes
-        .get(1)!
-        .log.filter((line) => line.includes("loaded"))
-        .slice(-2),
-    ).toEqual([
+    const loaded = cluster.nodes.get(1)!.log.filter((line) => line.includes("loaded"));
+    expect(loaded.slice(-2)).toEqual([
       "SERV notice Service engine loaded: below [5]",
       "SERV notice Service engine loaded: above [3]",
     ]);

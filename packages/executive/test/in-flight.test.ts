@@ -26,8 +26,8 @@ function segments(events: readonly string[]): (Segment | string)[] {
     }
     const [, sender, text] = message as unknown as [string, string, string];
     const number = Number(text);
-    const known = segment[sender];
-    segment[sender] = known === undefined ? [number, number, 1] : [known[0], number, known[2] + 1];
+    const [first, , count] = segment[sender] ?? ([number, number, 0] as const);
+    segment[sender] = [first, number, count + 1];
   }
   if (Object.keys(segment).length > 0) found.push(segment);
   return found;

@@ -26,11 +26,13 @@ it("messages of a service are counted by function when sent and when received", 
   expect(send()).toBe(true);
   expect(send()).toBe(true);
   expect(send()).toBe(false);
-  const counts = () => {
-    const names = ["0.tx", "0.rx", "1.tx", "1.rx"];
-    return names.map((name) => Number(map.u64(`runtime.services.talking.${name}`)));
-  };
-  expect(counts()).toEqual([0, 0, 2, 0]);
+  const countsOf = (fn: number) => ({
+    sent: map.u64(`runtime.services.talking.${fn}.tx`),
+    received: map.u64(`runtime.services.talking.${fn}.rx`),
+  });
+  expect(countsOf(0)).toEqual({ sent: 0n, received: 0n });
+  expect(countsOf(1)).toEqual({ sent: 2n, received: 0n });
   cluster.bus.settle();
-  expect(counts()).toEqual([0, 0, 2, 2]);
+  expect(countsOf(0)).toEqual({ sent: 0n, received: 0n });
+  expect(countsOf(1)).toEqual({ sent: 2n, received: 2n });
 });

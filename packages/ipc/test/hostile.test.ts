@@ -230,7 +230,10 @@ describe("a hostile peer", () => {
 
     it("is challenged, identified, authorized and accepted", async () => {
       const judged: unknown[] = [];
-      echo.accept = (...args: unknown[]) => judged.push(...args) - 1;
+      echo.accept = (...args: unknown[]) => {
+        judged.push(...args);
+        return 0;
+      };
       const peer = new RawPeer(loop, server);
       send(peer, hello);
       expect(peer.got.subarray(ANSWER_BYTES).toString("hex")).toBe(`1000000010000000${"07".repeat(16)}`);

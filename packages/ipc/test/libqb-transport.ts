@@ -22,6 +22,7 @@ export const memoryOfFiles: SharedMemory = {
     return {
       add,
       clear(at) {
+        // Adding nothing throws if the file was truncated, as the real call does.
         add(at, 0);
         writeSync(descriptor, new Uint8Array(4), 0, 4, at);
       },

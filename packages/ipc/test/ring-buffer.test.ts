@@ -64,7 +64,7 @@ describe("a libqb ring buffer", () => {
         lengths,
         fc.integer({ min: 1, max: 9 }),
         fc.integer({ min: 1, max: 9 }),
-        (all, most, few) => {
+        (all, maxPerWrite, maxPerRead) => {
           const ring = new MemoryRingBuffer(1024);
           const writer = new RingBufferWriter(ring);
           const reader = new RingBufferReader(ring, FrameType.event, 1000);
@@ -73,8 +73,8 @@ describe("a libqb ring buffer", () => {
           const got = new FrameReader(1000);
           const seen: Uint8Array[] = [];
           for (let at = 0; at < frames.length || ring.messages > 0; ) {
-            at = writer.write(frames, at, most).next;
-            if (ring.messages > 0) got.push(reader.take(Math.min(few, ring.messages)).frames);
+            at = writer.write(frames, at, maxPerWrite).next;
+            if (ring.messages > 0) got.push(reader.take(Math.min(maxPerRead, ring.messages)).frames);
             reader.release();
             for (; got.peek(); got.advance()) seen.push(got.body.copy());
           }

@@ -85,7 +85,8 @@ describe("stream transport", () => {
     const second = listen(address);
     await expect(second).rejects.toBeInstanceOf(AddressInUseError);
     await expect(second).rejects.toThrow(kind === "path" ? path : `@${directory.replaceAll("/", "_")}`);
-    expect(isReply(await (await connectStream({ address })).request(request(ASK, 24, 1)), 1)).toBe(true);
+    const client = await connectStream({ address });
+    expect(isReply(await client.request(request(ASK, 24, 1)), 1)).toBe(true);
   });
 
   it("counts the events of all services against a shared backlog limit", async () => {
@@ -93,7 +94,8 @@ describe("stream transport", () => {
     const echo = new Echo();
     for (const address of [abstract, path]) {
       servers.push(await listenStream({ service: "test", address, handler: echo, backlogLimit }));
-      await (await connectStream({ address })).request(request(ASK, 24, 0));
+      const client = await connectStream({ address });
+      await client.request(request(ASK, 24, 0));
     }
     fillReply(echo.opened[0]!.event(700_000), 9, 0);
     fillReply(echo.opened[1]!.event(400_000), 9, 0);

@@ -19,8 +19,9 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
       "warnSignalSet(15)",
       "markFailed()",
     ];
+    const callsByName = calls.map((call) => `"${call.split("(")[0]}": () => sam.${call}`).join(", ");
     const probe = `const probe = async (status, ...left) => { const out = [];
-      for (const [name, call] of Object.entries({ ${calls.map((call) => `"${call.split("(")[0]}": () => sam.${call}`).join(", ")} })) {
+      for (const [name, call] of Object.entries({ ${callsByName} })) {
         if (left.includes(name)) continue;
         const result = await call().then(() => "ok", (error) => error.code);
         out.push(name + ":" + result);

@@ -58,6 +58,7 @@ describe("the supervisor survives an instance that", () => {
   });
 
   it("floods commands and reads no replies: reading stops, and memory stays bounded", async () => {
+    // Each group of five bytes is the command "set the warning signal to 15", which gets a reply.
     const run = supervisorOf(
       `const ask = new Uint8Array(50_000);
         for (let at = 0; at < ask.length; at += 5) ask.set([4, 15, 0, 0, 0], at);
@@ -74,6 +75,7 @@ describe("the supervisor survives an instance that", () => {
   });
 
   it("announces more data than it sends, and dies", async () => {
+    // The bytes are "start", then "store data" with a size of 64 MiB, and only three bytes of that data.
     const { outcome, supervisor } = await underSupervision(
       `writeSync(3, Uint8Array.of(0, 3, 0, 0, 0, 4, 0, 0, 0, 0, 1, 2, 3));
         process.exit(6);`,
@@ -135,6 +137,7 @@ describe("the supervisor survives an instance that", () => {
   });
 
   it("leaves behind a process that keeps the channel open", async () => {
+    // The instance sends "start", and then stores the pid of the process that it leaves behind, in four bytes.
     const { outcome, supervisor } = await underSupervision(
       `const { spawn } = await import("node:child_process");
        const left = spawn("sleep", ["100"], { stdio: ["ignore", "ignore", "ignore", 3], detached: true });

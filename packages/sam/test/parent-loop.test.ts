@@ -45,7 +45,9 @@ describe("the table of the parent loop (spec services 10.4)", () => {
   it("keeps an instance that sends heartbeats, and counts any command as one", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit") });
     await run.write(START);
-    for (const command of [[BEAT], [DATA, 1, 0, 0, 0, 0, 0, 0, 0, 7], [WARN, 10, 0, 0, 0], [START], [BEAT]]) {
+    const storeOneByte = [DATA, 1, 0, 0, 0, 0, 0, 0, 0, 7];
+    const warnWithSignal10 = [WARN, 10, 0, 0, 0];
+    for (const command of [[BEAT], storeOneByte, warnWithSignal10, [START], [BEAT]]) {
       run.pass(399);
       await run.write(...command);
     }
@@ -131,7 +133,7 @@ describe("the table of the parent loop (spec services 10.4)", () => {
       "signal 9: marked failed",
       "ended, failed",
     ]);
-    // The quorum flag has not been turned on.
+    // Marking a failure must not switch on the quorum policy, so a loss of quorum has no effect.
     run.supervision.quorumChanged(false);
     expect(run.taken()).toEqual([]);
   });

@@ -81,7 +81,10 @@ function processFields(pid: string): { state: string; parent: number } | null {
 
 /** Resolves when the process has ended. A zombie counts as ended, since init may be slow to reap an orphan. */
 export async function gone(pid: number): Promise<void> {
-  await waitFor(() => (processFields(String(pid))?.state ?? "Z") === "Z");
+  await waitFor(() => {
+    const fields = processFields(String(pid));
+    return fields === null || fields.state === "Z";
+  });
 }
 
 // Statements for the sources of programs.

@@ -100,11 +100,12 @@ export class SupervisionHarness {
   pass(ms: number): void {
     const untilMs = this.nowMs + ms;
     for (;;) {
-      const next = [...this.#timers].sort(([, a], [, b]) => a - b)[0];
-      if (next === undefined || next[1] > untilMs) break;
-      this.nowMs = next[1];
-      this.#timers.delete(next[0]);
-      this.supervision.timerExpired(next[0]);
+      const timers = [...this.#timers].map(([timer, dueMs]) => ({ timer, dueMs }));
+      const next = timers.sort((a, b) => a.dueMs - b.dueMs)[0];
+      if (next === undefined || next.dueMs > untilMs) break;
+      this.nowMs = next.dueMs;
+      this.#timers.delete(next.timer);
+      this.supervision.timerExpired(next.timer);
     }
     this.nowMs = untilMs;
   }

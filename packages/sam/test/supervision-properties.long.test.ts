@@ -92,7 +92,7 @@ class Judge {
   /** Applies an input, if the real supervisor would pass it on in this state. */
   put(what: string): void {
     const { supervision } = this;
-    if (what.startsWith("timer ")) this.#expire(what.slice(6) as SupervisionTimer);
+    if (what.startsWith("timer ")) this.#expire(what.slice("timer ".length) as SupervisionTimer);
     else if (what === "quorate") supervision.quorumChanged(true);
     else if (what === "not quorate") supervision.quorumChanged(false);
     else if (what === "terminate") supervision.terminate(15);
@@ -116,7 +116,7 @@ class Judge {
       else supervision.spawnFailed(what === "no room");
     } else {
       this.answersOwed++;
-      if (what.startsWith("warn ")) supervision.setWarnSignal(Number(what.slice(5)));
+      if (what.startsWith("warn ")) supervision.setWarnSignal(Number(what.slice("warn ".length)));
       else supervision.storeData(what === "store" ? new Uint8Array(3) : null);
     }
   }

@@ -17,6 +17,7 @@ export interface DefinedService<State, Client> extends ServicePackage, ServiceCl
 /** The other ids belong to Corosync, or to the services of this project. */
 const FIRST_ID = 18;
 const LAST_ID = 62;
+const LAST_VERSION = 0xffff_ffff;
 const OPTIONS = [
   "name",
   "id",
@@ -69,7 +70,7 @@ function checkDefinition(definition: ServiceDefinition): void {
     throw new TypeError(`name must be 1 to 64 characters from a-z 0-9 _ -, but is ${JSON.stringify(name)}`);
   if (!Number.isInteger(id) || id < FIRST_ID || id > LAST_ID)
     throw new RangeError(`id must be an integer between ${FIRST_ID} and ${LAST_ID}, but is ${id}`);
-  if (version !== version >>> 0 || version === 0)
+  if (!Number.isInteger(version) || version < 1 || version > LAST_VERSION)
     throw new RangeError(`version must be a positive integer, but is ${JSON.stringify(version)}`);
   if (typeof requireQuorum !== "boolean") throw new TypeError("requireQuorum must be true or false");
   if (typeof commands !== "object" || commands === null)
@@ -84,15 +85,11 @@ function checkDefinition(definition: ServiceDefinition): void {
     if (!/^\d+$/.test(key) || Number(key) < 2 || Number(key) > version)
       throw new RangeError(`upgrades.${key} must be above 1 and at most the version, which is ${version}`);
   const operations = [...Object.entries(commands), ...Object.entries(queries)];
-  const functions = [
-    ["initial", initial],
-    ...Object.entries({ merge, callerLeft }).filter(([, hook]) => hook !== undefined),
-    ...Object.entries(upgrades).map(([key, upgrade]) => [`upgrades.${key}`, upgrade]),
-    ...operations,
-  ];
-  for (const [key, value] of functions)
-    if (Object.prototype.toString.call(value) !== "[object Function]")
-      throw new TypeError(`${key} must be a synchronous function`);
+  checkSynchronous("initial", initial);
+  if (merge !== undefined) checkSynchronous("merge", merge);
+  if (callerLeft !== undefined) checkSynchronous("callerLeft", callerLeft);
+  for (const [key, upgrade] of Object.entries(upgrades)) checkSynchronous(`upgrades.${key}`, upgrade);
+  for (const [key, operation] of operations) checkSynchronous(key, operation);
   // `then` would make the client look like a promise.
   const taken = new Set(["subscribe", "then"]);
   for (const [key] of operations) {
@@ -106,4 +103,10 @@ function checkDefinition(definition: ServiceDefinition): void {
     if (typeof schema?.["~standard"]?.validate !== "function")
       throw new TypeError(`schemas.${key} is not a Standard Schema validator`);
   }
+}
+
+/** Unlike `typeof`, the tag tells plain functions from async functions and generators. */
+function checkSynchronous(name: string, value: unknown): void {
+  if (Object.prototype.toString.call(value) !== "[object Function]")
+    throw new TypeError(`${name} must be a synchronous function`);
 }

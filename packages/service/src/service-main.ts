@@ -29,8 +29,8 @@ function reportProgress(): void {
 }
 
 async function load(url: string, settings: ReadonlyMap<string, string>): Promise<void> {
-  const definition: ServiceDefinition | undefined = (await import(/* webpackIgnore: true */ url)).service
-    ?.definition;
+  const { service } = await import(/* webpackIgnore: true */ url);
+  const definition: ServiceDefinition | undefined = service?.definition;
   if (definition !== undefined) serve(new StateMachine(definition, settings, reportProgress));
   await send({ type: "loaded", outline: definition === undefined ? null : outlineOf(definition) });
 }
@@ -61,7 +61,8 @@ async function runTasks(machine: StateMachine, tasks: readonly Task[]): Promise<
 
 function report(error: unknown): Promise<unknown> {
   const { message, stack = message } = describeThrown(error);
-  return send({ type: "uncaught", text: stack.split(/\n\s*/, 2).join(" ") });
+  const firstTwoLines = stack.split(/\n\s*/, 2);
+  return send({ type: "uncaught", text: firstTwoLines.join(" ") });
 }
 
 async function fail(error: unknown): Promise<void> {

@@ -12,6 +12,13 @@ export interface Journal {
 
 type JournalOptions = Partial<Pick<ServiceDefinition<Journal>, "name" | "version" | "upgrades" | "merge">>;
 
+/** Accepts a line in a later turn. For the line "hangs" it never answers. */
+function acceptSlowly(line: string): Promise<boolean> {
+  return new Promise((resolve) => {
+    if (line !== "hangs") setImmediate(() => resolve(true));
+  });
+}
+
 /** A list of lines. It requires quorum unless it is given a `merge`. */
 export function journal(options: JournalOptions = {}) {
   return defineService({
@@ -25,10 +32,7 @@ export function journal(options: JournalOptions = {}) {
         v.object({ text: v.string() }),
         v.transform(({ text }) => text.length),
       ),
-      addSlowly: v.pipeAsync(
-        v.string(),
-        v.checkAsync((line) => new Promise((resolve) => line === "hangs" || setImmediate(resolve, true))),
-      ),
+      addSlowly: v.pipeAsync(v.string(), v.checkAsync(acceptSlowly)),
     },
     commands: {
       add({ lines }, line: unknown, { emit }) {
@@ -137,19 +141,25 @@ export class JournalRing extends TestRing<TestNode> {
   }
 
   node(nodeId: number): TestNode {
-    return this.nodes.get(nodeId)!;
+    return this.addedNode(nodeId);
   }
 
   /** The client of a node. Its default limit runs on the node's clock. */
   on(nodeId: number): Client {
     const node = this.node(nodeId);
     const setTimer = (ms: number, expired: () => void) => node.setTimer(ms, expired);
-    return createDefinedClient(this.service.definition, this.#connectors.get(nodeId)!, setTimer) as Client;
+    return createDefinedClient(this.service.definition, this.#connectorOf(nodeId), setTimer) as Client;
   }
 
   /** Ends the connections of a node's client. Its next call makes a new one. */
   disconnect(nodeId: number): Promise<void> {
-    return this.#connectors.get(nodeId)!.break();
+    return this.#connectorOf(nodeId).break();
+  }
+
+  #connectorOf(nodeId: number): TestConnector {
+    const connector = this.#connectors.get(nodeId);
+    if (connector === undefined) throw new Error(`node ${nodeId} was not started`);
+    return connector;
   }
 
   status(nodeId: number, key: "state" | "reason" | "problem"): string | undefined {

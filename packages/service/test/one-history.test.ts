@@ -94,11 +94,11 @@ describe("a quorate ring that may lack the newest state", () => {
   }
 
   it.each([
-    ["two restarted nodes", [2, 3], false],
-    ["a restarted and a stale node", [2], false],
-    ["a stale node and one that has lost its disk", [2], true],
-    ["two nodes that have lost their disks", [2, 3], true],
-  ])("waits for the survivor if it has %s", async (_, restarted, hasLostDisk) => {
+    ["two restarted nodes", { restarted: [2, 3], hasLostDisk: false }],
+    ["a restarted and a stale node", { restarted: [2], hasLostDisk: false }],
+    ["a stale node and one that has lost its disk", { restarted: [2], hasLostDisk: true }],
+    ["two nodes that have lost their disks", { restarted: [2, 3], hasLostDisk: true }],
+  ])("waits for the survivor if it has %s", async (_, { restarted, hasLostDisk }) => {
     const ring = await withStaleNode3();
     for (const nodeId of restarted) ring.start(nodeId, { hasLostDisk });
     ring.form(2, 3);

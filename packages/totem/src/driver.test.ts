@@ -5,11 +5,13 @@ import { expect, it, vi } from "vitest";
 import { TotemDriver } from "./driver.ts";
 import { totemConfig } from "./ring/totem-config.ts";
 import { createMemoryNetwork } from "./transport/memory-network.ts";
-import { PacketType } from "./wire/header.ts";
+import { PacketType, TYPE_AT } from "./wire/header.ts";
 import { encodeMergeDetect } from "./wire/merge-detect.ts";
 import { encodeOutOfBand } from "./wire/out-of-band.ts";
 
 const MEMBERS = [{ nodeId: 1, addresses: ["127.0.0.1"] }];
+/** The offset of the byte by which a test tells its packets apart. */
+const MARK_AT = TYPE_AT + 1;
 
 /** A driver that shows which packets its ring is given. */
 async function watched(sleep?: (ms: number) => void) {
@@ -33,7 +35,7 @@ async function watched(sleep?: (ms: number) => void) {
   );
   const passed: string[] = [];
   vi.spyOn(driver.totem, "receive").mockImplementation(({ bytes }) => {
-    passed.push(`${bytes[3] === 0 ? "token" : "mcast"} ${bytes[4]}`);
+    passed.push(`${bytes[TYPE_AT] === PacketType.orfToken ? "token" : "mcast"} ${bytes[MARK_AT]}`);
   });
   return { driver, passed };
 }
@@ -73,7 +75,7 @@ it("passes one token per event loop turn, and other packets immediately", async 
   driver.receive(packet(PacketType.orfToken, 2), "a");
   const reused = packet(PacketType.orfToken, 3);
   driver.receive(reused, "a");
-  reused.bytes[4] = 99;
+  reused.bytes[MARK_AT] = 99;
   driver.receive(packet(PacketType.mcast, 4), "a");
   expect(passed).toEqual(["mcast 1", "token 2", "mcast 4"]);
   await setImmediate();

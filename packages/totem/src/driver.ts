@@ -245,7 +245,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.#cancelWake();
     await this.transport.close();
     if (this.#held === null) return;
-    // The caller may go on to use the directory, but must not hang with it.
+    // Wait for the write of the ring id, because the caller may use its directory next. Give up if the disk stalls.
     await new Promise<void>((resolve) => {
       const cancel = this.#loop.setTimer(STORE_AT_CLOSE_MS, resolve);
       void this.#storing?.then(cancel).then(resolve);
@@ -446,10 +446,11 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     }
     const isToken =
       packet.length > TYPE_AT && packet.view.getInt8(packet.offset + TYPE_AT) === PacketType.orfToken;
-    if (isToken && !this.#letThrough()) {
-      if (this.#tokens.length < WAITING_TOKENS_MAX)
-        this.#tokens.push({ packet: new ByteSpan(packet.copy()), from });
-    } else this.handOver(packet, from);
+    if (!isToken || this.#letThrough()) {
+      this.handOver(packet, from);
+    } else if (this.#tokens.length < WAITING_TOKENS_MAX) {
+      this.#tokens.push({ packet: new ByteSpan(packet.copy()), from });
+    }
   }
 
   /** Whether a token may be handled now. If not, `nextToken` tries again later. */

@@ -31,6 +31,8 @@ const PINO_LEVELS = {
   trace: "trace",
 } as const;
 
+type LoggerWithCustomLevels = Logger & Partial<Record<keyof typeof PINO_LEVELS, Logger["info"]>>;
+
 /**
  * Returns a function that logs to a child of `logger` for each subsystem, such as TOTEM or CPG. The child has the name
  * as its binding `subsys`. Without a logger, messages are discarded.
@@ -39,7 +41,7 @@ export function subsystemLogs(
   logger: Logger | undefined,
 ): (subsystem: string, level: keyof typeof PINO_LEVELS, text: string) => void {
   if (logger === undefined) return () => undefined;
-  const children = new Map<string, Logger & Partial<Record<keyof typeof PINO_LEVELS, Logger["info"]>>>();
+  const children = new Map<string, LoggerWithCustomLevels>();
   return function log(subsystem, level, text) {
     let child = children.get(subsystem);
     if (child === undefined) {

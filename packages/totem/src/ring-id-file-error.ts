@@ -1,4 +1,4 @@
-// An entry of its own, so that a program can have this class without loading what only its node's thread needs.
+// A separate entry point, so that a program whose node runs in a worker can import this class without loading the ring.
 
 /** The ring sequence could not be read from or written to stable storage; the process must end with exit code 21. */
 export class RingIdFileError extends Error {

@@ -10,7 +10,7 @@ const UNTIL_DELIVERED = { timeoutMs: 600_000 };
 async function openTwo({
   transport = createMemoryNetwork().transport,
   settings = LONG_TIMEOUTS,
-} = {}): Promise<[JoinedRing, JoinedRing]> {
+} = {}): Promise<{ one: JoinedRing; two: JoinedRing }> {
   const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [""] }));
   const open = async (nodeId: number): Promise<JoinedRing> => {
     const ring = await createRing({ nodeId, members, transport, settings });
@@ -19,7 +19,7 @@ async function openTwo({
   };
   const [one, two] = await Promise.all([open(1), open(2)]);
   await waitFor(() => one.members.length === 2 && two.members.length === 2);
-  return [one, two];
+  return { one, two };
 }
 
 /** Texts of messages and lists of members, as a ring yields them. */
@@ -44,8 +44,8 @@ function lossyNetwork(): OpenTransport {
       start({
         receive: (packet, from) => {
           const content = Buffer.from(packet.copy()).toString("latin1");
-          const isFirst = input.nodeId === 2 && content.charCodeAt(TYPE_AT) === PacketType.mcast;
-          if (!isFirst || lost.has(content)) receiver.receive(packet, from);
+          const isMcastToTwo = input.nodeId === 2 && content.charCodeAt(TYPE_AT) === PacketType.mcast;
+          if (!isMcastToTwo || lost.has(content)) receiver.receive(packet, from);
           lost.add(content);
         },
         refused: (from, reason) => receiver.refused(from, reason),
@@ -60,7 +60,7 @@ function lossyNetwork(): OpenTransport {
 
 describe("a node that leaves a ring", () => {
   it.each([1, 600])("first delivers its pending multicasts, %i messages", async (count) => {
-    const [one, two] = await openTwo();
+    const { one, two } = await openTwo();
     const seen = record(two);
     for (const number of numbers(count)) await one.multicast(text(number, 2000));
     await one.leave(UNTIL_DELIVERED);
@@ -70,7 +70,7 @@ describe("a node that leaves a ring", () => {
   });
 
   it("waits until lost packets are retransmitted, also when disposed", async () => {
-    const [one, two] = await openTwo({ transport: lossyNetwork() });
+    const { one, two } = await openTwo({ transport: lossyNetwork() });
     const seen = record(two);
     {
       await using ring = one;
@@ -81,7 +81,7 @@ describe("a node that leaves a ring", () => {
   });
 
   it("waits for the next ring when the token is lost", async () => {
-    const [one, two] = await openTwo({ settings: SHORT_TIMEOUTS });
+    const { one, two } = await openTwo({ settings: SHORT_TIMEOUTS });
     const seen = record(one);
     two.block([1]);
     await one.multicast(text("to whoever is left"));
@@ -91,7 +91,7 @@ describe("a node that leaves a ring", () => {
   });
 
   it("rejects new and waiting multicasts once leave is called", async () => {
-    const [one, two] = await openTwo();
+    const { one, two } = await openTwo();
     const seen = record(two);
     await one.multicast(text("queued"));
     while (one.tryMulticast(new Uint8Array(1_000_000)));
@@ -112,7 +112,7 @@ describe("a node that leaves a ring", () => {
       (ring: JoinedRing) => ring.leave({ timeoutMs: 20 }),
       (ring: JoinedRing) => Promise.all([ring.leave(), ring.close()]),
     ]) {
-      const [one, two] = await openTwo();
+      const { one, two } = await openTwo();
       const seen = record(one);
       two.block([1]);
       await one.multicast(text("to nobody"));
@@ -125,7 +125,7 @@ describe("a node that leaves a ring", () => {
   it.each([-1, Number.NaN, Number.POSITIVE_INFINITY])(
     "rejects a timeout of %d ms and stays in the ring",
     async (timeoutMs) => {
-      const [one] = await openTwo();
+      const { one } = await openTwo();
       await expect(one.leave({ timeoutMs })).rejects.toThrow(
         `timeoutMs must be between 0 and 2147483647, but is ${timeoutMs}`,
       );
@@ -135,7 +135,7 @@ describe("a node that leaves a ring", () => {
 });
 
 it("waiting multicasts share one listener on their signal", async () => {
-  const [one] = await openTwo();
+  const { one } = await openTwo();
   while (one.tryMulticast(new Uint8Array(100_000)));
   const abort = new AbortController();
   const waiting = numbers(20).map((number) => one.multicast(text(number), { signal: abort.signal }));

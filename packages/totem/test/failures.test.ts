@@ -70,8 +70,11 @@ describe("a liveness probe (spec totem 2.10)", () => {
 
   it("is rejected when truncated", () => {
     const [node] = ringOf().nodes;
-    for (let length = 26; length < bytes.length; length++) node!.receive(bytes.slice(0, length), "node 7");
-    expect(node!.refused).toHaveLength(bytes.length - 26);
+    // Anything shorter is not recognized as a probe.
+    const shortestBytes = 26;
+    for (let length = shortestBytes; length < bytes.length; length++)
+      node!.receive(bytes.slice(0, length), "node 7");
+    expect(node!.refused).toHaveLength(bytes.length - shortestBytes);
   });
 
   it("is never sent in a healthy ring without a failure timeout", () => {
@@ -113,8 +116,12 @@ describe("lost packets (spec totem 10.7)", () => {
   it("do not end a new ring when the second commit token of the representative is lost", () => {
     const { network, nodes, timeUntil } = ringOf();
     let commits = 0;
-    network.filter = (packet) =>
-      packet.from !== 1 || typeOf(packet) !== PacketType.commitToken || ++commits < 2 || commits > 4;
+    network.filter = (packet) => {
+      if (packet.from !== 1 || typeOf(packet) !== PacketType.commitToken) return true;
+      commits++;
+      const isLost = commits >= 2 && commits <= 4;
+      return !isLost;
+    };
     nodes[1]!.totem.forceGather();
     expect(timeUntil(() => network.isRing(IDS))).toBeLessThan(200);
     expect(commits).toBeGreaterThan(4);

@@ -2,7 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { seededRandom, VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
 import { OrfToken, RTR_ENTRY_BYTES, writeInitialOrfToken } from "../src/wire/orf-token.ts";
-import { writeRingId } from "../src/wire/ring-id-field.ts";
+import { RING_ID_BYTES, writeRingId } from "../src/wire/ring-id-field.ts";
 import { stopAt } from "./node-states.ts";
 
 const RUNS = 100;
@@ -31,7 +31,7 @@ function drawToken(node: VirtualNode, random: () => number, tokenSeq: number): B
   for (let i = 0; i < requests; i++) {
     const at = OrfToken.rtrListAt + i * RTR_ENTRY_BYTES;
     writeRingId(view, at, random() < 0.5 ? node.totem.ringId : { representative: any(), sequence: any() });
-    view.setUint32(at + 12, any(), true);
+    view.setUint32(at + RING_ID_BYTES, any(), true);
   }
   return new ByteSpan(token);
 }
@@ -70,7 +70,8 @@ describe("a forged token", () => {
       for (const id of members) network.add(id, members);
       for (const node of network.nodes.values()) node.start();
       network.runUntil(() => network.isRing(members), 20_000);
-      const node = network.nodes.get(members[Math.floor(random() * members.length)]!)!;
+      const nodeId = members[Math.floor(random() * members.length)]!;
+      const node = network.nodes.get(nodeId)!;
       node.totem.receive(drawToken(node, random, 1_000_000), FOREIGN_ADDRESS);
       expectSound(network, members);
       refused += node.totem.counters.malformed_rx;

@@ -5,6 +5,8 @@ import { HEADER_BYTES, NODE_ID_AT } from "../src/wire/header.ts";
 import { freePort, MULTICAST_GROUP, openDatagramSocket, SOCKET_KINDS } from "./socket-ring.ts";
 
 const ADDRESS = `127.${20 + (process.pid % 200)}.251.1`;
+/** Host 10 in the same network. */
+const OTHER_ADDRESS = `${ADDRESS}0`;
 
 async function openEnd(open: OpenTransport, nodeId: number, members: readonly Member[]) {
   const transport = await open({ nodeId, members, config: totemConfig(members.length), log: () => {} });
@@ -96,12 +98,12 @@ it.each(["udpu", "knet"])(
   async (name) => {
     const port = await freePort(ADDRESS);
     const open = name === "udpu" ? udpu({ port }) : knet({ links: [{ port, pingIntervalMs: 50 }] });
-    const members = [ADDRESS, `${ADDRESS}0`].map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
+    const members = [ADDRESS, OTHER_ADDRESS].map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
     const one = await openEnd(open, 1, [members[0]!, { nodeId: 2, addresses: [null] }]);
     const two = await openEnd(open, 2, members);
     expect(one.send(2)).toBe(true);
     await waitFor(() => two.send(1) && one.unlisted.mock.calls.length > 0);
-    expect(one.unlisted.mock.calls[0]).toEqual([`${ADDRESS}0`]);
+    expect(one.unlisted.mock.calls[0]).toEqual([OTHER_ADDRESS]);
     expect(one.senders).toEqual([]);
     await one.transport.setMemberList(members);
     await waitFor(() => one.send(2) && two.senders.length > 0);

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { join, mcast } from "./protocol/scripted-packets.ts";
-import { ringIn, type ScriptedRing } from "./protocol/scripted-ring.ts";
+import { RETRANSMIT_MS, ringIn, type ScriptedRing, TOKEN_MS } from "./protocol/scripted-ring.ts";
 
 const IDS = [1, 2, 3];
 const FOREIGN = { representative: 7, sequence: 99 };
@@ -67,14 +67,14 @@ describe("the reason for a membership change", () => {
     network.nodes.get(3)!.crash();
     const diedMs = network.nowMs;
     for (const { cause, left, joined } of reasons(network, [1, 2])) {
-      // The node whose timer expires first calls the other.
+      // The node whose timer expires first loses the token; the other learns of it from a join.
       expect(["tokenLost", "joinReceived"]).toContain(cause.kind);
       // An idle token takes a retransmission timeout for a rotation.
-      expect(cause.ms).toBeGreaterThan(3650 - 869);
-      expect(cause.ms).toBeLessThanOrEqual(3650);
+      expect(cause.ms).toBeGreaterThan(TOKEN_MS - RETRANSMIT_MS);
+      expect(cause.ms).toBeLessThanOrEqual(TOKEN_MS);
       expect(joined).toEqual([]);
       expect(left).toMatchObject([{ kind: "silent", nodeIds: [3] }]);
-      expect(Math.abs(network.nowMs - diedMs - left[0]!.ms)).toBeLessThan(869);
+      expect(Math.abs(network.nowMs - diedMs - left[0]!.ms)).toBeLessThan(RETRANSMIT_MS);
     }
     const causes = [1, 2].map((id) => reasonOf(network, id).cause);
     const lost = causes.findIndex(({ kind }) => kind === "tokenLost");

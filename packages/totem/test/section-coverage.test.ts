@@ -14,6 +14,10 @@ const SECTIONS = [
 ];
 
 const PACKAGE = new URL("../", import.meta.url);
+/** The start of a test or suite. Group 1 is the quotation mark, and group 2 the title. */
+const TEST_TITLE = /\b(?:it|describe)\(\s*(["`])((?:(?!\1).)*)\1/gs;
+/** A citation of the specification. Group 1 is its list of sections. */
+const CITATION = /spec totem ((?:(?:Q?\d+(?:\.\d+)?)(?:, | and )?)+)/g;
 
 /** Titles of all tests, and the sections that event tables are given. */
 function titles(): string[] {
@@ -25,9 +29,7 @@ function titles(): string[] {
   );
   return files.flatMap((file) => {
     const text = readFileSync(file, "utf8");
-    const plain = [...text.matchAll(/\b(?:it|describe)\(\s*(["`])((?:(?!\1).)*)\1/gs)].map(
-      (match) => match[2]!,
-    );
+    const plain = [...text.matchAll(TEST_TITLE)].map((match) => match[2]!);
     const tables = [...text.matchAll(/\beventTable\("([\d.]+)"/g)].map((match) => `spec totem ${match[1]}`);
     return [...plain, ...tables];
   });
@@ -35,7 +37,7 @@ function titles(): string[] {
 
 /** "spec totem 4, 4.1 and Q3" names 4, 4.1 and Q3. */
 function sectionsNamed(title: string): string[] {
-  const lists = [...title.matchAll(/spec totem ((?:(?:Q?\d+(?:\.\d+)?)(?:, | and )?)+)/g)];
+  const lists = [...title.matchAll(CITATION)];
   return lists.flatMap((match) => match[1]!.match(/Q?\d+(?:\.\d+)?/g) ?? []);
 }
 

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
-import { PacketType, TYPE_AT } from "../src/wire/header.ts";
+import { ENCAPSULATED_AT, PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { Encapsulated } from "../src/wire/mcast.ts";
 import { OrfToken } from "../src/wire/orf-token.ts";
 
@@ -66,10 +66,11 @@ describe("a token visit", () => {
     let highestFcc = 0;
     network.filter = (packet) => {
       const { from, to, bytes } = packet;
+      const successor = (from % 3) + 1;
       if (bytes[TYPE_AT] === PacketType.orfToken) {
         sinceToken.set(from, 0);
         highestFcc = Math.max(highestFcc, u32(packet, OrfToken.fccAt));
-      } else if (bytes[TYPE_AT] === PacketType.mcast && to === (from % 3) + 1) {
+      } else if (bytes[TYPE_AT] === PacketType.mcast && to === successor) {
         expect(bytes.length).toBeLessThanOrEqual(1455);
         sinceToken.set(from, (sinceToken.get(from) ?? 0) + 1);
         most = Math.max(most, sinceToken.get(from)!);
@@ -107,8 +108,12 @@ describe("a token visit", () => {
 
   it("retransmits a lost token before any node times out", () => {
     const network = ring([1, 2, 3]);
-    let dropped = 0;
-    network.filter = ({ bytes }) => bytes[TYPE_AT] !== PacketType.orfToken || ++dropped > 1;
+    let tokens = 0;
+    network.filter = ({ bytes }) => {
+      if (bytes[TYPE_AT] !== PacketType.orfToken) return true;
+      tokens++;
+      return tokens > 1;
+    };
     const gathers = network.nodes.get(1)!.totem.counters.gather_entered;
     network.run(2000);
     network.nodes.get(2)!.send("after the loss");
@@ -192,6 +197,12 @@ describe("timers", () => {
   });
 });
 
+/** The texts of the messages, and the kinds of the configuration changes, that a node saw last. */
+function lastThreeEvents(network: VirtualNetwork, nodeId: number): string[] {
+  const { seen } = network.nodes.get(nodeId)!;
+  return seen.slice(-3).map((event) => (event.kind === "change" ? event.change.kind : event.text));
+}
+
 describe("recovery", () => {
   it("retransmits, encapsulated, messages of a crashed sender that only one member received", () => {
     const ids = [1, 2, 3];
@@ -207,11 +218,8 @@ describe("recovery", () => {
     const mcasts = watch(network, PacketType.mcast);
     network.runUntil(() => network.isRing([1, 2]), 10_000);
     expect(network.nodes.get(1)!.messages).toEqual(["heard by 2 alone"]);
-    expect(mcasts.some(({ bytes }) => bytes[4] === Encapsulated.recovery)).toBe(true);
-    const order = network.nodes
-      .get(1)!
-      .seen.slice(-3)
-      .map((e) => (e.kind === "change" ? e.change.kind : e.text));
+    expect(mcasts.some(({ bytes }) => bytes[ENCAPSULATED_AT] === Encapsulated.recovery)).toBe(true);
+    const order = lastThreeEvents(network, 1);
     expect(order).toEqual(["heard by 2 alone", "transitional", "regular"]);
   });
 
@@ -227,10 +235,7 @@ describe("recovery", () => {
     network.nodes.get(3)!.crash();
     network.runUntil(() => network.isRing([1, 2]), 10_000);
     for (const id of [1, 2]) {
-      const order = network.nodes
-        .get(id)!
-        .seen.slice(-3)
-        .map((e) => (e.kind === "change" ? e.change.kind : e.text));
+      const order = lastThreeEvents(network, id);
       expect(order).toEqual(["transitional", "behind the hole", "regular"]);
     }
   });

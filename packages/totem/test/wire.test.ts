@@ -2,7 +2,15 @@ import { ByteSpan, CodecError } from "@corosync/codec";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { decodeCommitToken, encodeCommitToken, newCommitToken } from "../src/wire/commit-token.ts";
-import { checkHeader, HeaderFault, PacketType } from "../src/wire/header.ts";
+import {
+  checkHeader,
+  ENCAPSULATED_AT,
+  HEADER_BYTES,
+  HeaderFault,
+  PacketType,
+  TARGET_NODE_ID_AT,
+  TYPE_AT,
+} from "../src/wire/header.ts";
 import { decodeHoldCancel, encodeHoldCancel } from "../src/wire/hold-cancel.ts";
 import { decodeJoin, encodeJoin } from "../src/wire/join.ts";
 import { Mcast, mcastFault, writeMcastHeader } from "../src/wire/mcast.ts";
@@ -16,8 +24,8 @@ const captured = capturedPackets();
 /** C leaves stack garbage in target_nodeid, and in `encapsulated` of all but mcasts (spec totem 2.1). */
 function withoutGarbage(bytes: Uint8Array): Uint8Array {
   const clean = bytes.slice();
-  if (clean[3] !== PacketType.mcast) clean[4] = 0;
-  clean.fill(0, 9, 13);
+  if (clean[TYPE_AT] !== PacketType.mcast) clean[ENCAPSULATED_AT] = 0;
+  clean.fill(0, TARGET_NODE_ID_AT, HEADER_BYTES);
   return clean;
 }
 
@@ -229,7 +237,8 @@ describe("malformed packets", () => {
         fc.nat(255),
         fc.nat(1500),
         ({ bytes }, at, value, cut) => {
-          const mutant = bytes.slice(0, Math.max(0, bytes.length - (cut % (bytes.length + 1))));
+          const cutBytes = cut % (bytes.length + 1);
+          const mutant = bytes.slice(0, bytes.length - cutBytes);
           if (mutant.length > 0) mutant[at % mutant.length] = value;
           for (const decode of decoders) {
             try {

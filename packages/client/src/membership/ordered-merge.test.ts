@@ -158,12 +158,13 @@ describe("the order of a membership change", () => {
           rings.forEach(({ taken, after }, i) => {
             const ring = 4 * (i + 1);
             const last = i === rings.length - 1;
-            const steps = last ? 6 : taken;
+            const steps = last ? SERVICE_OF_STEP.length : taken;
             for (let step = 0; step < steps; step++) {
-              queues[SERVICE_OF_STEP[step]!]!.push(event(SERVICE_OF_STEP[step]!, ring, step));
+              const service = SERVICE_OF_STEP[step]!;
+              queues[service]!.push(event(service, ring, step));
               changes.push(`${ring}.${step}`);
             }
-            if (steps < 6) return;
+            if (steps < SERVICE_OF_STEP.length) return;
             after.forEach((service, n) => {
               queues[service]!.push(event(service, ring, STEP.after, `${ring}.6 ${service} ${n}`));
             });
@@ -247,8 +248,8 @@ describe("a connection that ends", () => {
     const failing: AsyncIterator<PositionedEvent> = { next: () => Promise.reject(new Error("broken")) };
     const merged = mergeInOrder([
       { events: failing, steps: [STEP.configuration] },
-      { events: quorum, steps: STEPS[1]! },
-      { events: votes, steps: STEPS[2]! },
+      { events: quorum, steps: STEPS[QUORUM]! },
+      { events: votes, steps: STEPS[VOTEQUORUM]! },
     ]);
     quorum.arrive(event(QUORUM, 4, STEP.members), event(QUORUM, 4, STEP.decision));
     const given: string[] = [];

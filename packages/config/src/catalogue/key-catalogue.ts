@@ -87,7 +87,6 @@ const RING_ADDRESSES = Array.from({ length: 8 }, (_, link) => `ring${link}_addr`
 export function sectionKeys(path: string): readonly string[] {
   const within = KEY_CATALOGUE.filter((key) => sectionOf(key.path) === path);
   const names = within.map((key) => keyName(key.path));
-  return path === "nodelist.node"
-    ? [...names.filter((name) => name !== "ringX_addr"), ...RING_ADDRESSES]
-    : names;
+  if (path !== "nodelist.node") return names;
+  return [...names.filter((name) => name !== "ringX_addr"), ...RING_ADDRESSES];
 }

@@ -76,13 +76,11 @@ export function configuration(
   system: SystemSettings,
   warnings: readonly string[],
 ): Configuration {
-  const { map, environment, transport, configuredLinks } = draft;
+  const { map, transport, configuredLinks } = draft;
   const first = configuredLinks[0] ?? invariantViolated("a validated configuration has no link");
   const position = map.number("nodelist.local_node_pos", "u32");
   const wanted = wantedBindAddress(draft);
-  // knet binds exactly the node's address. udp and udpu look for an interface in its network.
-  let bound = wanted;
-  if (wanted !== null && transport !== "knet") bound = findBindAddress(wanted, environment.interfaces);
+  const bound = wanted === null ? null : addressToBind(draft, wanted);
   return {
     transport,
     totem,
@@ -110,6 +108,11 @@ export function configuration(
     riskWarnings: riskySettings(map).map(({ text, reason }) => `${text}. ${reason}`),
     warnings,
   };
+}
+
+/** knet binds exactly the node's address. udp and udpu look for an interface in its network. */
+function addressToBind({ transport, environment }: TotemDraft, wanted: IpAddress): IpAddress | null {
+  return transport === "knet" ? wanted : findBindAddress(wanted, environment.interfaces);
 }
 
 /** The address that this node has on the first link where it has any. knet prefers the one from the nodelist. */

@@ -79,16 +79,13 @@ function unknownKey(key: string, path: string): KeyLint | null {
   const section = sectionOf(path);
   const known = CATALOGUE_SECTIONS.has(section);
   const meant = known ? nearest(keyName(path), sectionKeys(section)) : nearest(section, CATALOGUE_SECTIONS);
+  // An unknown key may belong to another program, but one that resembles ours is more likely a typo.
+  const severity = meant === null ? "note" : "warning";
   const stored = "Corosync stores it for other programs, but does not use it.";
-  return {
-    // An unknown key may belong to another program, but one that resembles ours is more likely a typo.
-    severity: meant === null ? "note" : "warning",
-    key,
-    mark: "key",
-    text: known ? `unknown key ${key}` : `unknown section in ${key}`,
-    reason: known || meant === null ? stored : `${stored} Did you mean the section ${meant}?`,
-    suggestion: known ? meant : null,
-  };
+  if (known)
+    return { severity, key, mark: "key", text: `unknown key ${key}`, reason: stored, suggestion: meant };
+  const reason = meant === null ? stored : `${stored} Did you mean the section ${meant}?`;
+  return { severity, key, mark: "key", text: `unknown section in ${key}`, reason, suggestion: null };
 }
 
 /** Reports an invalid value for which C silently uses the default. */

@@ -35,7 +35,10 @@ export class SourceLines {
     return pieces.reduce((shown, piece) => shown.replaceAll(piece, HIDDEN), text);
   }
 
-  /** Secrets of the lines that open a section: after a stray `{`, messages about later lines quote the key as the name of a section. */
+  /**
+   * Returns the secrets of all lines that contain `{`. A stray brace makes the parser take a secret for the name of a
+   * section, which messages about later lines then quote.
+   */
   #longSecrets(): readonly string[] {
     const pieces = new Set<string>();
     for (const { content } of this.#files) {
@@ -80,7 +83,8 @@ export function unparsedLines(errors: readonly ConfigError[], source: SourceLine
       if (brace !== -1) open.push(text.slice(0, brace).trim());
       else if (text.startsWith("}")) open.pop();
     }
-    return [[...open, source.line(position).trim()].join(".")];
+    const path = [...open, source.line(position).trim()];
+    return [path.join(".")];
   });
 }
 
@@ -98,7 +102,8 @@ export function markedPart(line: string, mark: Mark): MarkedPart {
   const { start, end } = bounds(line, mark);
   // Only space and tab count as blanks. Another character that looks blank may be the cause of the error.
   const part = line.slice(start, end);
-  const first = start + (part.length - part.replace(/^[ \t]+/, "").length);
+  const leadingBlanks = part.length - part.replace(/^[ \t]+/, "").length;
+  const first = start + leadingBlanks;
   const last = start + part.replace(/[ \t\r]+$/, "").length;
   if (last > first) return { column: first + 1, length: last - first };
   return { column: Math.min(end, line.length) + 1, length: 1 };

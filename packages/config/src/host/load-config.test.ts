@@ -38,8 +38,9 @@ describe("loadConfig", () => {
   }
 
   const totem = "totem {\nversion: 2\ntransport: udpu\n}\n";
-  const nodes = (...addresses: string[]) =>
-    `nodelist {\n${addresses.map((a, n) => `node {\nring0_addr: ${a}\nnodeid: ${n + 1}\n}\n`).join("")}}\n`;
+  const node = (address: string, index: number) =>
+    `node {\nring0_addr: ${address}\nnodeid: ${index + 1}\n}\n`;
+  const nodes = (...addresses: string[]) => `nodelist {\n${addresses.map(node).join("")}}\n`;
 
   it("loads a cluster on loopback with the interfaces of this machine, and asks no name service", async () => {
     const { configuration, error } = await load(totem + nodes("127.0.0.2", "127.0.0.1"));

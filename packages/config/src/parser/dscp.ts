@@ -24,7 +24,7 @@ function namedDscp(name: string): number | null {
   return name === "ef" ? EXPEDITED_FORWARDING : null;
 }
 
-/** Reads what `strtol` with base 0 takes for a number that is not negative. For it, an empty text is 0. */
+/** Parses a non-negative integer as `strtol` does with base 0: hexadecimal, octal or decimal. An empty text is 0. */
 function integerInC(text: string): number | null {
   if (text === "" || /^-0+$/.test(text)) return 0;
   if (/^\+?0x[0-9a-f]+$/i.test(text)) return Number.parseInt(text, 16);

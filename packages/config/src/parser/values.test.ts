@@ -27,6 +27,9 @@ describe("parseInteger", () => {
       'Value of key "totem.token" is expected to be integer in range (0..4294967295), but "x" was given',
     );
     expect(() => parseInteger("k", "40", "i8", 30)).toThrow("range (-128..30)");
+  });
+
+  it("replaces an error that is too long for C's buffer", () => {
     expect(() => parseInteger("k", "y".repeat(300), "u8")).toThrow(/^Can't format parser error message$/);
   });
 

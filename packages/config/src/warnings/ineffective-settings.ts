@@ -48,7 +48,8 @@ export function ineffectiveSettingWarnings(map: ReadonlyConfigMap): readonly str
 }
 
 function ofKnet(key: string, transport: string): Problem | null {
-  if (transport === "knet" || !/^totem\.(link_mode|knet_|interface\..*\.knet_)/.test(key)) return null;
+  const isKnetKey = /^totem\.(link_mode|knet_|interface\..*\.knet_)/.test(key);
+  if (transport === "knet" || !isKnetKey) return null;
   return {
     at: "key",
     message: `has no effect with transport ${transport}`,

@@ -52,15 +52,16 @@ function longStall(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? 0;
   const stallMs = failureTimeoutMs > 0 ? failureTimeoutMs : effectiveMs("token") + effectiveMs("consensus");
   if (stallMs <= STALL_MAX_MS) return [];
-  const names = failureTimeoutMs > 0 ? ["failure_timeout"] : ["token", "token_coefficient", "consensus"];
-  const keys = names.map((name) => `totem.${name}`);
+  const mainKey = failureTimeoutMs > 0 ? "totem.failure_timeout" : "totem.token";
+  const otherKeys = failureTimeoutMs > 0 ? [] : ["totem.token_coefficient", "totem.consensus"];
+  const keyInFile = [mainKey, ...otherKeys].find((key) => map.position(key) !== undefined);
   const cause =
     failureTimeoutMs > 0
       ? "Lower failure_timeout."
       : `That is token (${effectiveMs("token")} ms for this number of nodes) plus consensus (${effectiveMs("consensus")} ms). Set failure_timeout, or lower token or token_coefficient.`;
   return [
     {
-      key: keys.find((key) => map.position(key) !== undefined) ?? keys[0]!,
+      key: keyInFile ?? mainKey,
       text: `a host that goes silent stops the ring for ${Math.round(stallMs / 1000)} s, which comes close to or exceeds the 60 s after which common watchdogs reset the other hosts`,
       reason: cause,
     },

@@ -166,26 +166,26 @@ export class ClientRequests {
   }
 
   #iterationInitialize(connection: GroupConnection, request: ByteSpan): RequestOutcome {
-    const { handle, error } = this.#openIteration(connection, request);
+    const opened = this.#openIteration(connection, request);
     const id = RESPONSE_ID.iterationInitialize;
-    return answerWith(connection.server, id, iterationInitializeResponse, { handle }, error);
+    if (typeof opened === "string")
+      return answerWith(connection.server, id, iterationInitializeResponse, { handle: 0n }, opened);
+    return answerWith(connection.server, id, iterationInitializeResponse, { handle: opened }, null);
   }
 
-  #openIteration(
-    connection: GroupConnection,
-    request: ByteSpan,
-  ): { handle: bigint; error: CsErrorName | null } {
+  /** Returns the handle of the new iteration, or the reason why there is none. */
+  #openIteration(connection: GroupConnection, request: ByteSpan): bigint | CsErrorName {
     const type = tryDecode(iterationInitializeRequest, request)?.type;
     if (type === undefined || type < ITERATION_TYPE.nameOnly || type > ITERATION_TYPE.all)
-      return { handle: 0n, error: "CS_ERR_INVALID_PARAM" };
+      return "CS_ERR_INVALID_PARAM";
     const oneGroup = type === ITERATION_TYPE.oneGroup;
     const name = oneGroup ? tryDecode(iterationInitializeName, request)?.name : undefined;
-    if (oneGroup && name === undefined) return { handle: 0n, error: "CS_ERR_INVALID_PARAM" };
+    if (oneGroup && name === undefined) return "CS_ERR_INVALID_PARAM";
     const { groups, host } = this.membership;
     const group = name === undefined ? null : groups.findName(name);
     connection.iterations ??= new Iterations();
     const handle = connection.iterations.open(this.#snapshots.of(type, group), host.random());
-    return handle === null ? { handle: 0n, error: "CS_ERR_NO_RESOURCES" } : { handle, error: null };
+    return handle ?? "CS_ERR_NO_RESOURCES";
   }
 
   #iterationNext(connection: GroupConnection, request: ByteSpan): RequestOutcome {

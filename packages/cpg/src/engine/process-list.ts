@@ -72,7 +72,7 @@ function positionAfter(list: readonly Process[], nodeId: number, pid: number): n
 /**
  * The entries in C's order (spec services-cpg-sam 6, "Iteration"): groups in reverse order of their
  * first process, and inside a group the first process, then the others backwards.
- * @param group the one group to list, for that type
+ * @param group the group to list if `type` is `oneGroup`
  */
 function snapshot(
   processes: readonly Process[],
@@ -92,7 +92,8 @@ function snapshot(
     if (taken === undefined) firstOf.set(process.group, { first: entry, rest: [] });
     else if (!nameOnly) taken.rest.push(entry);
   }
-  return [...firstOf.values()].reverse().flatMap(({ first, rest }) => [first, ...rest.reverse()]);
+  const lastGroupFirst = [...firstOf.values()].reverse();
+  return lastGroupFirst.flatMap(({ first, rest }) => [first, ...rest.reverse()]);
 }
 
 /**
@@ -110,7 +111,8 @@ export class Snapshots {
     const { all, version } = this.processes;
     if (version !== this.#version) this.#kept.clear();
     this.#version = version;
-    const key = type === ITERATION_TYPE.oneGroup ? (group ?? type) : type;
+    const isOfKnownGroup = type === ITERATION_TYPE.oneGroup && group !== null;
+    const key = isOfKnownGroup ? group : type;
     const entries = this.#kept.get(key) ?? snapshot(all, type, group);
     this.#kept.set(key, entries);
     return entries;

@@ -195,6 +195,13 @@ const events: Record<string, Check> = {
   },
 };
 
+/** The checks, by the direction and the name of a message. */
+const CHECKS: Readonly<Record<string, Readonly<Record<string, Check>>>> = {
+  request: requests,
+  response: responses,
+  event: events,
+};
+
 /** Our ids, by the names in the recording. Our responses to zero-copy requests differ from C's. */
 const IDS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   request: REQUEST_ID,
@@ -207,7 +214,7 @@ describe("IPC messages recorded between libcpg and the C daemon", () => {
   const seen = new Set<string>();
   for (const message of messages) {
     const expected = message.expect;
-    const check = { request: requests, response: responses, event: events }[message.dir]?.[expected.name];
+    const check = CHECKS[message.dir]?.[expected.name];
     it(`${message.dir} ${expected.name}, ${message.len} bytes`, () => {
       const bytes = bytesOf(message);
       const header = message.dir === "request" ? requestHeader : responseHeader;

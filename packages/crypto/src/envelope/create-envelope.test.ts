@@ -3,7 +3,7 @@ import { inspect } from "node:util";
 import { describe, expect, it } from "vitest";
 import { Authkey, AuthkeyError } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
-import { CIPHER_NAMES, CipherSuiteError } from "./cipher-suite.ts";
+import { CIPHER_NAMES, CipherSuiteError, DIGEST_BYTES, HEADER_BYTES, SALT_BYTES } from "./cipher-suite.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
@@ -44,12 +44,13 @@ describe("an envelope", () => {
   it("keeps working after the key is wiped", () => {
     const shortLived = new Authkey(new Uint8Array(128).fill(9));
     const options = { cipher: "aes256", hash: "sha1", key: shortLived, fillRandom } as const;
-    const before = [createEnvelope(options)!, createPortableEnvelope(options)!];
+    const sender = createEnvelope(options)!;
+    const receiver = createPortableEnvelope(options)!;
     shortLived.wipe();
     const packet = new Uint8Array(200);
     const out = new Uint8Array(200);
-    const sealedLength = before[0]!.seal(Uint8Array.of(1, 2, 3), 0, 3, packet, 0);
-    expect(before[1]!.open(packet, 0, sealedLength, out, 0)).toBe(3);
+    const sealedLength = sender.seal(Uint8Array.of(1, 2, 3), 0, 3, packet, 0);
+    expect(receiver.open(packet, 0, sealedLength, out, 0)).toBe(3);
   });
 
   it("cannot be created from a wiped key", () => {
@@ -92,6 +93,7 @@ describe("an envelope", () => {
 describe("rejected packets", () => {
   const options = { cipher: "aes128", hash: "sha256", key, fillRandom } as const;
   const envelope = createEnvelope(options)!;
+  const packetLength = (dataBytes: number) => HEADER_BYTES + SALT_BYTES + dataBytes + DIGEST_BYTES.sha256;
   const out = new Uint8Array(4096);
   const open = (packet: Uint8Array, by: PacketEnvelope = envelope) =>
     by.open(packet, 0, packet.length, out, 0);
@@ -106,7 +108,7 @@ describe("rejected packets", () => {
 
   it("reports a packet that is too short", () => {
     for (const length of [0, 1, 4]) expect(open(sealed("x").subarray(0, length))).toBe(OpenFailure.TooShort);
-    expect(open(sealed("x").subarray(0, 4 + 16 + 15 + 32))).toBe(OpenFailure.TooShort);
+    expect(open(sealed("x").subarray(0, packetLength(15)))).toBe(OpenFailure.TooShort);
     expect(reason(new Uint8Array(3))).toBe("Received message is too short...  ignoring");
   });
 
@@ -164,7 +166,7 @@ describe("rejected packets", () => {
   });
 
   it("rejects ciphertext that is not a whole number of blocks before decrypting", () => {
-    const packet = new Uint8Array(4 + 16 + 20 + 32);
+    const packet = new Uint8Array(packetLength(20));
     packet.set([0xfe, 0xfe]);
     expect(open(packet)).toBe(OpenFailure.Padding);
   });
@@ -181,7 +183,7 @@ describe("rejected packets", () => {
   });
 
   it("rejects a packet that is longer than a datagram", () => {
-    const huge = new Uint8Array(4 + 16 + 4096 * 16 + 32);
+    const huge = new Uint8Array(packetLength(4096 * 16));
     huge.set([0xfe, 0xfe]);
     expect(open(huge)).toBe(OpenFailure.TooLong);
     expect(envelope.open(huge, 0, huge.length, huge, 0)).toBe(OpenFailure.TooLong);
@@ -209,7 +211,7 @@ describe("rejected packets", () => {
 
   /** Returns the modified packet with a valid digest. */
   function resealed(packet: Uint8Array, change: (bytes: Uint8Array) => void): Uint8Array {
-    const bytes = packet.slice(0, packet.length - 32);
+    const bytes = packet.slice(0, packet.length - DIGEST_BYTES.sha256);
     change(bytes);
     const digest = key.withBytes((secret) =>
       createHmac("sha256", secret.subarray(0, 128)).update(bytes).digest(),

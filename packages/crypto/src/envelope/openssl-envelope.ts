@@ -12,7 +12,7 @@ import {
 } from "./cipher-suite.ts";
 import type { EnvelopeOptions } from "./envelope-options.ts";
 import { hmacKeyOf, suiteOf } from "./envelope-options.ts";
-import type { OpensslCalls } from "./openssl-calls.ts";
+import type { OpensslCalls, OpensslCipher, OpensslHmac } from "./openssl-calls.ts";
 import type { PacketEnvelope } from "./packet-envelope.ts";
 import {
   createPacketScratch,
@@ -187,7 +187,7 @@ class NodeCryptoCbc implements PacketCipher {
 /** Computes the HMAC directly on the scratch buffer. */
 class DirectHmac implements PacketAuthenticator {
   readonly digestBytes: number;
-  readonly #hmac: ReturnType<OpensslCalls["hmac"]>;
+  readonly #hmac: OpensslHmac;
   readonly #packetAt: number;
 
   constructor(
@@ -217,8 +217,8 @@ class DirectHmac implements PacketAuthenticator {
  */
 class DirectCbc implements PacketCipher {
   readonly blockBytes = SALT_BYTES;
-  readonly #encryption: ReturnType<OpensslCalls["cbc"]>;
-  readonly #decryption: ReturnType<OpensslCalls["cbc"]>;
+  readonly #encryption: OpensslCipher;
+  readonly #decryption: OpensslCipher;
 
   constructor(openssl: OpensslCalls, name: string, key: Uint8Array, scratch: PacketScratch) {
     this.#encryption = openssl.cbc(name, key, true, scratch);

@@ -142,7 +142,8 @@ export class MemberNames {
     if (this.#addressOf(nodeId, link) === null) return true;
     // With several links, a member may be in the ring although its name on one of them has moved.
     const links = this.#ring.transport.links?.(nodeId);
-    return links === undefined ? !this.#ring.totem.members.includes(nodeId) : links[link]?.connected !== true;
+    if (links !== undefined) return links[link]?.connected !== true;
+    return !this.#ring.totem.members.includes(nodeId);
   }
 
   #startLookups(): void {
@@ -236,7 +237,8 @@ export class MemberNames {
   #holderOf(address: string, name: HostName): Member | undefined {
     return this.#listedAt(address, name).find(({ nodeId }) => {
       const other = this.#nameOf(nodeId, name.link);
-      return other === undefined || !this.#isAway(other) || (other.answers?.includes(address) ?? true);
+      if (other === undefined || !this.#isAway(other)) return true;
+      return other.answers === null || other.answers.includes(address);
     });
   }
 
@@ -245,6 +247,7 @@ export class MemberNames {
     if (member === undefined) return;
     const { nodeId, names } = member;
     const other = this.#nameOf(nodeId, name.link);
+    // The holder may have moved too, so its name is looked up at once.
     if (other !== undefined && name.conflicts === 1) other.dueMs = 0;
     if (name.conflicts < CONFLICTS_BEFORE_WARNING) return;
     const who = nodeId === this.#self ? "this node" : `node ${nodeId}`;

@@ -20,8 +20,10 @@ function network(reportBytes: number, isLost: (datagramNumber: number) => boolea
       datagramBytes: 1200,
       isPeer: (id) => id !== nodeId && id <= 3,
       send: (to, datagram) => {
-        if (!isLost(sent.push({ to: to!, datagram })))
-          setTimeout(() => channels[to! - 1]?.receive(nodeId, datagram, ""), LATENCY_MS);
+        if (typeof to !== "number") throw new Error("a survey sends only to single nodes");
+        sent.push({ to, datagram });
+        if (isLost(sent.length)) return;
+        setTimeout(() => channels[to - 1]?.receive(nodeId, datagram, ""), LATENCY_MS);
       },
     });
   });
@@ -74,8 +76,11 @@ it("gets its reports over a lossy link, and measures the loss", () => {
 
 it("limits what a flood of arbitrary datagrams makes a node do", () => {
   const { channels, sent, reports } = network(REPORT_BYTES_MAX);
-  for (let i = 0; i < 3000; i++)
-    channels[1]!.receive(1, Uint8Array.of(i % 7, i, i >> 8, 0, 0, 0, 0, i % 2, 0).subarray(0, i % 11), "");
+  for (let i = 0; i < 3000; i++) {
+    const bytes = Uint8Array.of(i % 7, i, i >> 8, 0, 0, 0, 0, i % 2, 0);
+    const truncated = bytes.subarray(0, i % 11);
+    channels[1]!.receive(1, truncated, "");
+  }
   expect(reports()).toBe(4);
   expect(sent.length).toBeLessThan(250);
 });

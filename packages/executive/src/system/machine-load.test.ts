@@ -15,7 +15,13 @@ describe("the load of this machine", () => {
       "",
     ].join("\n");
     expect(parseMemory(text)).toEqual({ total: 1500 * 1024, free: 700 * 1024 });
+  });
+
+  it("counts missing lines as 0", () => {
     expect(parseMemory("MemTotal:   10 kB\n")).toEqual({ total: 10_240, free: 0 });
+  });
+
+  it("is unknown without the total memory", () => {
     expect(parseMemory("")).toBeNull();
   });
 

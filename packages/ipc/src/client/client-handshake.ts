@@ -56,9 +56,8 @@ export class ClientHandshake implements ByteSink {
 
   /** Sends the hello. */
   start(): void {
-    this.#channel.write(
-      encodeHello(this.#options.maxMessageBytes, this.#options.proof === null ? 0 : FEATURE_PROVE_IDENTITY),
-    );
+    const features = this.#options.proof === null ? 0 : FEATURE_PROVE_IDENTITY;
+    this.#channel.write(encodeHello(this.#options.maxMessageBytes, features));
   }
 
   received(bytes: Uint8Array): void {

@@ -79,7 +79,8 @@ describe("recorded handshakes of libqb", () => {
 
   it("include a refusal that is encoded byte for byte", () => {
     const refusal = vectors.handshakes.find(({ fields }) => fields.error === -13);
-    expect(encodeLibqbRefusal(-13)).toEqual(fromHex(refusal!.responseHeadHex, refusal!.responseLength));
+    if (refusal === undefined) throw new Error("no refusal was recorded");
+    expect(encodeLibqbRefusal(-13)).toEqual(fromHex(refusal.responseHeadHex, refusal.responseLength));
   });
 });
 
@@ -112,6 +113,9 @@ describe("handshake of the stream transport", () => {
   it("recognizes unknown protocols", () => {
     expect(decodeHello(Buffer.from("GET / HTTP/1.1\r\nHost: x\r\n"))).toMatchObject({ kind: "unknown" });
     expect(answerLength(Buffer.from("HTTP/1.1 400 Bad Request"))).toBeNull();
+  });
+
+  it("rejects an answer that declares a wrong size", () => {
     const wrongSize = encodeStreamAnswer({ error: 0, features: 0, maxMessageBytes: 1, connectionNumber: 1 });
     wrongSize[8] = 41;
     expect(answerLength(wrongSize)).toBeNull();

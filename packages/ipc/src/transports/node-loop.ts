@@ -21,7 +21,10 @@ export const clientLoop: TaskScheduler = {
   },
 };
 
-/** Node's event loop for a client in the ring's own thread, whose answer to a message can then leave with the next token. */
+/**
+ * Node's event loop, tuned for a client in the ring's own thread. Tasks run before any further I/O, so that the client's
+ * answer to a message can leave with the next token.
+ */
 export const ringLoop: TaskScheduler = { ...nodeLoop, schedule: (task) => process.nextTick(task) };
 
 let lastConnectionId = 0;

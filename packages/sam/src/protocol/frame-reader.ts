@@ -39,7 +39,8 @@ export class FrameReader {
     this.#layouts = layouts;
     this.#maxBodyBytes = maxBodyBytes;
     this.#receiver = receiver;
-    this.#fields = new Uint8Array(Math.max(...[...layouts.values()].map(({ fieldBytes }) => fieldBytes)));
+    const fieldLengths = [...layouts.values()].map(({ fieldBytes }) => fieldBytes);
+    this.#fields = new Uint8Array(Math.max(...fieldLengths));
     this.#view = new DataView(this.#fields.buffer);
   }
 

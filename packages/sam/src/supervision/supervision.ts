@@ -12,6 +12,7 @@ const SIGKILL = 9;
 const SIGTERM = 15;
 /** Highest number of a signal on Linux. */
 const MAX_SIGNAL = 64;
+const NO_ERROR = 0;
 const CS_ERR_INVALID_PARAM = 7;
 const CS_ERR_TOO_BIG = 26;
 /** The minimum pause in ms after a spawn failed for lack of resources. It prevents a busy loop of retries. */
@@ -22,7 +23,7 @@ const MAX_HELD_REPLIES = 64;
 /**
  * - idle: not begun
  * - awaitingSpawn: a plain program waits for quorum before it has a process
- * - stopped: the process is there, its health checks are not
+ * - stopped: the process runs, but its health checks are not started
  * - quorum, publishing: a start waits for quorum, then for cmap
  * - running: health checks run
  * - pause: between two instances
@@ -114,14 +115,14 @@ export class Supervision implements CommandReceiver {
   storeData(data: Uint8Array | null): void {
     this.#commandReceived();
     if (data !== null) this.#data = data;
-    this.#reply(data === null ? CS_ERR_TOO_BIG : 0);
+    this.#reply(data === null ? CS_ERR_TOO_BIG : NO_ERROR);
   }
 
   setWarnSignal(signal: number): void {
     this.#commandReceived();
     const valid = signal >= 0 && signal <= MAX_SIGNAL;
     if (valid) this.#warnSignal = signal;
-    this.#reply(valid ? 0 : CS_ERR_INVALID_PARAM);
+    this.#reply(valid ? NO_ERROR : CS_ERR_INVALID_PARAM);
   }
 
   markFailed(): void {
@@ -140,12 +141,12 @@ export class Supervision implements CommandReceiver {
   statePublished(publication: number, error: number): void {
     if (publication !== this.#publication) return;
     if (this.#phase === "publishing") {
-      if (error === 0) this.#run(this.#settings.intervalMs);
+      if (error === NO_ERROR) this.#run(this.#settings.intervalMs);
       else this.#phase = "stopped";
     } else if (this.#stopPublication) {
       this.#stopPublication = false;
       // As in C, the instance stays started if cmap refuses the new state.
-      if (error !== 0) this.#run(this.#settings.intervalMs);
+      if (error !== NO_ERROR) this.#run(this.#settings.intervalMs);
     } else return;
     this.#replyAll(error);
     if (this.#phase === "running" && this.#settings.policy.quorum && !this.#quorate)
@@ -189,9 +190,10 @@ export class Supervision implements CommandReceiver {
    */
   spawnFailed(outOfResources: boolean): void {
     this.#forgetInstance();
-    const again = outOfResources && this.#restarts > 0 && this.#restarts < this.#settings.maxRestarts;
-    if (again && !this.#terminating) this.#recover(SPAWN_RETRY_MS);
-    else this.#finish({ failed: this.#restarts > 0, exit: null });
+    const isRestart = this.#restarts > 0;
+    const mayRestart = this.#restarts < this.#settings.maxRestarts && !this.#terminating;
+    if (outOfResources && isRestart && mayRestart) this.#recover(SPAWN_RETRY_MS);
+    else this.#finish({ failed: isRestart, exit: null });
   }
 
   timerExpired(timer: SupervisionTimer): void {
@@ -250,7 +252,7 @@ export class Supervision implements CommandReceiver {
     this.#publishConfirmed("running");
     if (cmap) return;
     this.#run(this.#settings.intervalMs);
-    if (this.#settings.policy.quorum) this.#replyAll(0);
+    if (this.#settings.policy.quorum) this.#replyAll(NO_ERROR);
   }
 
   /** Publishes a state. With the cmap policy, the next step waits for the confirmation. */

@@ -103,7 +103,9 @@ export class CallQueue {
   #sendUnsent(connection: ClientConnection): void {
     while (this.#deferral === null && this.#unansweredBytes < WINDOW_BYTES) {
       const call = this.#unsent[this.#next];
-      if (call === undefined || (call.text === null && this.#calls.has(call))) break;
+      if (call === undefined) break;
+      const awaitsValidator = call.text === null && this.#calls.has(call);
+      if (awaitsValidator) break;
       this.#next++;
       try {
         if (call.text !== null) this.#send(connection, call, call.text);
@@ -111,6 +113,7 @@ export class CallQueue {
         this.#reject(call, error);
       }
     }
+    // The calls that were sent are dropped from the list once they are half of it.
     if (2 * this.#next < this.#unsent.length) return;
     this.#unsent = this.#unsent.slice(this.#next);
     this.#next = 0;
@@ -192,7 +195,8 @@ export class CallQueue {
   #expire(): void {
     const advice = `Timed out after ${LIMIT_SECONDS} s. ${this.#deferral ?? "The node has not answered."}`;
     for (const call of this.#calls) {
-      if (this.#seconds - Math.max(call.second, this.#lastAnswerSecond) <= LIMIT_SECONDS) return;
+      const waitedSeconds = this.#seconds - Math.max(call.second, this.#lastAnswerSecond);
+      if (waitedSeconds <= LIMIT_SECONDS) return;
       const { signal, operation } = call.request;
       if (signal !== undefined) continue;
       const ErrorClass = mayBeApplied(call) ? OutcomeUnknownError : NotAppliedError;

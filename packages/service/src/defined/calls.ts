@@ -8,7 +8,7 @@ import type { Availability } from "./service-status.ts";
 /** The most calls of all clients that wait for their answers, and the most bytes of them. Further ones wait in their connections. */
 const MAX_CALLS = 16_384;
 const MAX_CALL_BYTES = 8 * 1024 * 1024;
-/** A small query may have a result of 1 MiB. */
+/** Queries have a lower limit of their own, because even a small one may have a result of 1 MiB. */
 const MAX_QUERIES = 64;
 
 export const SUCCESS: Reply = { kind: "result", text: "" };
@@ -44,7 +44,7 @@ export interface Call {
 export interface SentCommand {
   readonly call: Call;
   readonly number: number;
-  /** Whether it came back in its round. A node gets all messages that it has sent, so otherwise no node applies it. */
+  /** Whether the ring delivered it to this node in its round. If not, no node applies it, as a sender misses none. */
   isOrdered: boolean;
   /** The client's queries between this command and its next one. */
   readonly queries: { readonly call: Call; readonly text: string }[];

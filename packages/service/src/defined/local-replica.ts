@@ -9,6 +9,7 @@ import { namesAllNodes } from "./voters.ts";
 
 /** When tasks of this size wait for the state machine, all members stop sending commands until half of them are done. */
 const BACKLOG_BYTES = 16 * 1024 * 1024;
+/** What each task counts towards the backlog, besides its text. */
 const TASK_BYTES = 512;
 
 interface PendingTask {
@@ -97,7 +98,8 @@ export class LocalReplica {
 
   #account(bytes: number): void {
     this.#pendingBytes += bytes;
-    const isFull = this.#pendingBytes > (this.isBacklogFull ? BACKLOG_BYTES / 2 : BACKLOG_BYTES);
+    const limitBytes = this.isBacklogFull ? BACKLOG_BYTES / 2 : BACKLOG_BYTES;
+    const isFull = this.#pendingBytes > limitBytes;
     if (isFull === this.isBacklogFull) return;
     this.isBacklogFull = isFull;
     this.backlogChanged();

@@ -82,7 +82,7 @@ export function decide(facts: RoundFacts): Decision {
   const { outline, members } = facts;
   const holders = members.filter((member): member is Holder => member.copy !== null);
   const chosen = outline.requireQuorum ? newestOf(holders) : partitionsOf(holders);
-  // Nodes that have just started may have an outdated list.
+  // A holder's nodelist is preferred, because nodes that have just started may have an outdated one.
   const { voters } = chosen[0] ?? members[0] ?? invariantViolated("a round has no members");
   const formerVoters = recordedVoters(members).filter(
     (list) => JSON.stringify(list) !== JSON.stringify(voters),
@@ -96,18 +96,18 @@ export function decide(facts: RoundFacts): Decision {
     loss = verdict.loss;
   }
   const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, holders));
-  const parts = [first, ...others] as const;
-  return (
-    versionConflict(members, first, others) ?? {
-      type: "serve",
-      parts,
-      copy: resultOf(facts, chosen, releaseOf(members, chosen, isComplete)),
-      nowMs: chosen.length > 0 ? Math.max(...chosen.map(({ nowMs }) => nowMs)) : medianTimeMs(members),
-      voters,
-      formerVoters,
-      loss,
-    }
-  );
+  const conflict = versionConflict(members, first, others);
+  if (conflict !== null) return conflict;
+  const holderTimesMs = chosen.map(({ nowMs }) => nowMs);
+  return {
+    type: "serve",
+    parts: [first, ...others],
+    copy: resultOf(facts, chosen, releaseOf(members, chosen, isComplete)),
+    nowMs: chosen.length > 0 ? Math.max(...holderTimesMs) : medianTimeMs(members),
+    voters,
+    formerVoters,
+    loss,
+  };
 }
 
 /** Returns the lists of the newest record. A member that saw its round complete has dropped the former ones. */
@@ -161,9 +161,8 @@ function judgeHistory(
       reason: "The nodes of the cluster are not known. Configure a nodelist or quorum.expected_votes.",
     };
   const witnesses = idsOf(members.filter(({ record, copy }) => record !== null || copy !== null));
-  const isOutdated = members.some(
-    ({ record }) => record !== null && (newest === null || compareEpochs(record.epoch, newest.epoch) > 0),
-  );
+  const isNewerThanState = (epoch: Epoch) => newest === null || compareEpochs(epoch, newest.epoch) > 0;
+  const isOutdated = members.some(({ record }) => record !== null && isNewerThanState(record.epoch));
   const listsInDoubt = [voters, ...formerVoters].filter((list) => isOutdated || !isMajority(list, witnesses));
   if (listsInDoubt.length === 0) return { loss: null };
 
@@ -196,7 +195,7 @@ function partOf({ nodeId, copy }: Holder, holders: readonly Holder[]): Part {
   return { copy, holders: idsOf(holders.filter(isSame)), sender: nodeId };
 }
 
-/** One node makes it for all, because their settings may differ. */
+/** One node makes the initial state for all, because their settings may differ. */
 function initialPart(members: readonly Announced[]): Part {
   return { copy: null, holders: [], sender: Math.min(...idsOf(members)) };
 }
@@ -262,7 +261,7 @@ function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holde
 
 function medianTimeMs(members: readonly Announced[]): number {
   const times = members.map(({ nowMs }) => nowMs).sort((a, b) => a - b);
-  return times[times.length >> 1] ?? 0;
+  return times[Math.floor(times.length / 2)] ?? 0;
 }
 
 function compareEpochs(a: Epoch, b: Epoch): number {

@@ -109,8 +109,13 @@ export class ServiceMember {
 
   /** A node has a service with this id, but cannot take part. It counts as absent. */
   noteConflict(nodeId: number, reason: string): void {
-    if (this.#phase.name === "betweenRings" && this.#ring.withoutService.delete(nodeId))
-      this.#ring.conflicts.add(reason);
+    if (this.#noteHasService(nodeId)) this.#ring.conflicts.add(reason);
+  }
+
+  /** Returns false if that was known already, or comes too late because the ring's rounds have begun. */
+  #noteHasService(nodeId: number): boolean {
+    if (this.#phase.name !== "betweenRings") return false;
+    return this.#ring.withoutService.delete(nodeId);
   }
 
   synchronized(): void {
@@ -124,8 +129,11 @@ export class ServiceMember {
   receive(nodeId: number, fn: number, bytes: ByteSpan): void {
     const { outline, host, status } = this.#parts;
     const decoded = decodeMessage(fn, bytes);
-    if (decoded === null) status.logRarely(`A message of node ${nodeId} is malformed.`);
-    if (decoded?.ring !== this.#ring.tag.ring) return;
+    if (decoded === null) {
+      status.logRarely(`A message of node ${nodeId} is malformed.`);
+      return;
+    }
+    if (decoded.ring !== this.#ring.tag.ring) return;
     const { round, message } = decoded;
     if (message.type === "hello") this.#receiveHello(nodeId, message);
     else if (outline.requireQuorum) host.whenSafe((isSafe) => this.#deliver(nodeId, round, message, isSafe));
@@ -141,11 +149,7 @@ export class ServiceMember {
       );
     else if (hello.requireQuorum !== requireQuorum)
       this.noteConflict(nodeId, `Node ${nodeId} has a state of its own, because its requireQuorum differs.`);
-    else if (
-      this.#phase.name === "betweenRings" &&
-      this.#ring.withoutService.delete(nodeId) &&
-      !hello.hasStopped
-    )
+    else if (this.#noteHasService(nodeId) && !hello.hasStopped)
       this.#ring.members.set(nodeId, { nodeId, incarnation: hello.incarnation });
   }
 
@@ -275,7 +279,7 @@ export class ServiceMember {
     this.#enter({ name: "exchanging", round, exchange });
   }
 
-  /** The task only waits for the state machine, whose pending results still answer their calls. */
+  /** Ends the open calls. This waits behind a `reset` task, so that the results of earlier tasks still answer theirs. */
   #abandonCalls(reason: string): void {
     const { replica, calls } = this.#parts;
     replica.run({ type: "reset" }, () => calls.abandon(({ isOrdered }) => isOrdered, reason));

@@ -9,7 +9,18 @@ import type { Round } from "./round.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { Effects, Entry } from "./tasks.ts";
 
+/** Points at the text of each command in turn, so that sending one needs no new span. */
 const payload = new ByteSpan(new Uint8Array(0));
+
+/** Only the lowest member watches the timers. When one is due it multicasts a tick, which advances the agreed time. */
+type Ticker =
+  /** Another member watches them, or the round has ended. */
+  | { readonly state: "off" }
+  /** No timer is awaited. */
+  | { readonly state: "idle" }
+  | { readonly state: "armed"; readonly atMs: number; cancel(): void }
+  /** A tick has been multicast, and is not applied yet. */
+  | { readonly state: "sent" };
 
 /**
  * The part of a round in which the members have one state: it multicasts commands, and applies them in the ring's order.
@@ -19,10 +30,7 @@ const payload = new ByteSpan(new Uint8Array(0));
  */
 export class Serving {
   readonly #comparison: StateComparison;
-  /** Only the lowest member watches the timers. When one is due it multicasts a tick, which advances the agreed time. */
-  #ticker:
-    | { readonly state: "off" | "idle" | "sent" }
-    | { readonly state: "armed"; readonly atMs: number; cancel(): void };
+  #ticker: Ticker;
 
   /** @param copy the replica's description, which this class keeps up to date */
   constructor(
@@ -31,7 +39,8 @@ export class Serving {
     beginNextRound: () => void,
   ) {
     this.#comparison = new StateComparison(round, beginNextRound);
-    this.#ticker = { state: copy.members[0] === round.self.nodeId ? "idle" : "off" };
+    const isLowestMember = copy.members[0] === round.self.nodeId;
+    this.#ticker = isLowestMember ? { state: "idle" } : { state: "off" };
   }
 
   start(nowMs: number, isSafe: boolean): void {
@@ -105,30 +114,34 @@ export class Serving {
     const { replica, calls, self, outline } = this.round;
     replica.releaseWithheld();
     const last = this.copy.lastCommands.find(({ nodeId }) => nodeId === self.nodeId);
-    const lastNumber = last?.incarnation === self.incarnation ? last.number : 0;
-    // Without requireQuorum, a command that is not in this state may be in that of another partition.
-    calls.abandon(
-      ({ number, isOrdered }) => (outline.requireQuorum ? number <= lastNumber : isOrdered),
-      "The members changed before this node had the result.",
-    );
+    const lastAppliedNumber = last?.incarnation === self.incarnation ? last.number : 0;
+    const mayBeApplied = ({ number, isOrdered }: SentCommand): boolean => {
+      if (outline.requireQuorum) return number <= lastAppliedNumber;
+      // A command that is not in this state may be in that of another partition.
+      return isOrdered;
+    };
+    calls.abandon(mayBeApplied, "The members changed before this node had the result.");
   }
 
   #applyCommand(sender: Member, { number, nowMs, connection, text }: CommandMessage, isSafe: boolean): void {
     const { self, calls } = this.round;
-    const { lastCommands } = this.copy;
-    const known = lastCommands.findIndex(({ nodeId }) => nodeId === sender.nodeId);
-    lastCommands[known < 0 ? lastCommands.length : known] = {
-      nodeId: sender.nodeId,
-      incarnation: sender.incarnation,
-      number,
-    };
+    this.#noteLastCommand(sender, number);
 
     const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
     const caller = callerOf(sender, connection);
     this.#apply({ type: "command", text, caller, nowMs, needsReply: own !== undefined }, isSafe, own);
     if (own === undefined) return;
-    if (own.call.client.awaited === own) own.call.client.awaited = null;
+    const { client } = own.call;
+    if (client.awaited === own) client.awaited = null;
     for (const query of own.queries) this.#runQuery(query.call, query.text, isSafe);
+  }
+
+  #noteLastCommand({ nodeId, incarnation }: Member, number: number): void {
+    const { lastCommands } = this.copy;
+    const last = { nodeId, incarnation, number };
+    const index = lastCommands.findIndex((command) => command.nodeId === nodeId);
+    if (index === -1) lastCommands.push(last);
+    else lastCommands[index] = last;
   }
 
   #runQuery(call: Call, text: string, isSafe: boolean): void {
@@ -158,7 +171,10 @@ export class Serving {
       return;
     }
     let { lostEvent } = effects;
-    for (const event of effects.events ?? []) if (!calls.emit(event)) lostEvent = "It is larger than 1 MiB.";
+    for (const event of effects.events ?? []) {
+      const isSent = calls.emit(event);
+      if (!isSent) lostEvent = "It is larger than 1 MiB.";
+    }
     if (lostEvent !== undefined) {
       status.logRarely(`An event cannot be sent. ${lostEvent}`);
       calls.closeSubscriptions(`An event of the service ${outline.name} cannot be sent.`);
@@ -179,11 +195,15 @@ export class Serving {
     this.round.send({ type: "callerLeft", caller, nowMs: this.round.replica.nowMs });
   }
 
-  /** A tick that comes too early, because its timer was cancelled, does no harm. */
+  /** Arms the ticker, or moves it to an earlier time. A needless tick, for a timer that was cancelled, does no harm. */
   #tickAt(atMs: number): void {
     const { host, replica, send } = this.round;
-    if (this.#ticker.state === "armed" && atMs < this.#ticker.atMs) this.#ticker.cancel();
-    else if (this.#ticker.state !== "idle") return;
+    const ticker = this.#ticker;
+    if (ticker.state === "off" || ticker.state === "sent") return;
+    if (ticker.state === "armed") {
+      if (ticker.atMs <= atMs) return;
+      ticker.cancel();
+    }
     const cancel = host.setTimer(Math.max(0, atMs - replica.nowMs), () => {
       this.#ticker = { state: "sent" };
       send({ type: "tick", nowMs: replica.nowMs });

@@ -61,8 +61,10 @@ export class StateComparison {
   }
 
   receiveDigest(nodeId: number, digest: number | null): void {
-    const digests = this.#digests?.set(nodeId, digest);
-    if (digests?.size !== this.round.members.size) return;
+    const digests = this.#digests;
+    if (digests === null) return;
+    digests.set(nodeId, digest);
+    if (digests.size !== this.round.members.size) return;
     this.#digests = null;
     if (new Set(digests.values()).size > 1) this.#resolveDifference(digests);
     else if (this.#isStateUsed) this.#schedule();

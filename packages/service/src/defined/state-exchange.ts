@@ -44,7 +44,9 @@ export class StateExchange {
     this.#senders = new Set(lacking.map(({ sender }) => sender));
     this.#clockOffsetMs = plan.nowMs - round.host.nowMs();
     if (this.#senders.size === 0) this.#prepare();
-    if (this.#senders.has(round.self.nodeId)) for (let i = 0; i < PIECES_IN_FLIGHT; i++) this.#sendPiece();
+    if (this.#senders.has(round.self.nodeId)) {
+      for (let i = 0; i < PIECES_IN_FLIGHT; i++) this.#sendPiece();
+    }
   }
 
   end(): void {
@@ -53,8 +55,6 @@ export class StateExchange {
   }
 
   deliver(nodeId: number, message: Message, isSafe: boolean): void {
-    const isLastOf = (heard: Set<number>) =>
-      !heard.has(nodeId) && heard.add(nodeId).size === this.round.members.size;
     switch (message.type) {
       case "piece":
         this.#receivePiece(nodeId, message);
@@ -64,10 +64,11 @@ export class StateExchange {
         if (!this.holdsFirstPart) this.listener.failed(message.reason);
         break;
       case "accepted":
-        if (isLastOf(this.#accepted) && this.#copy !== null) this.#record(this.#copy);
+        if (this.#completesSet(this.#accepted, nodeId) && this.#copy !== null) this.#record(this.#copy);
         break;
       case "recorded":
-        if (isLastOf(this.#recorded) && this.#copy !== null) this.#complete(this.#copy, isSafe);
+        if (this.#completesSet(this.#recorded, nodeId) && this.#copy !== null)
+          this.#complete(this.#copy, isSafe);
         break;
     }
   }
@@ -80,12 +81,19 @@ export class StateExchange {
     return this.plan.parts.length === 1 && this.holdsFirstPart;
   }
 
+  /** Adds a member to those that have been heard. Returns true if it was the last one missing. */
+  #completesSet(heard: Set<number>, nodeId: number): boolean {
+    if (heard.has(nodeId)) return false;
+    heard.add(nodeId);
+    return heard.size === this.round.members.size;
+  }
+
   #sendPiece(): void {
     if (this.#hasSentAll) return;
     const { replica, send, self } = this.round;
     replica.run({ type: "write", isInitial: this.plan.parts[0].copy === null }, (piece) => {
       if (this.#hasSentAll) return;
-      this.#hasSentAll = "failure" in piece || piece.text === "";
+      this.#hasSentAll = "failure" in piece || endsState(piece);
       if ("failure" in piece)
         send({ type: "failure", reason: `Node ${self.nodeId} cannot send its state. ${piece.failure}.` });
       else send(piece);
@@ -94,7 +102,7 @@ export class StateExchange {
 
   #receivePiece(sender: number, piece: Piece): void {
     if (!this.#senders.has(sender)) return;
-    if (piece.text === "") {
+    if (endsState(piece)) {
       this.#senders.delete(sender);
       if (this.#senders.size === 0) this.#prepare();
       return;
@@ -164,4 +172,8 @@ export class StateExchange {
     if (formerVoters.length > 0) this.round.replica.saveRecord(copy, [voters], () => undefined);
     this.listener.completed(copy, isSafe);
   }
+}
+
+function endsState(piece: Piece): boolean {
+  return piece.text === "";
 }

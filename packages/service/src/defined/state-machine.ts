@@ -208,8 +208,12 @@ export class StateMachine {
       return { upgradeFailure: null };
     }
     const upgraded = orFailure(() => this.#upgraded(first.snapshot, version));
-    this.#prepared = "failure" in upgraded ? first.snapshot : upgraded;
-    return { upgradeFailure: "failure" in upgraded ? upgraded.failure : null };
+    if ("failure" in upgraded) {
+      this.#prepared = first.snapshot;
+      return { upgradeFailure: upgraded.failure };
+    }
+    this.#prepared = upgraded;
+    return { upgradeFailure: null };
   }
 
   /** Converts a copy, so that an upgrade that throws leaves the state as it was. */

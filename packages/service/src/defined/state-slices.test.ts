@@ -30,7 +30,8 @@ it("keeps slices short, and references between them shared", () => {
     self: {},
   };
   state.self = state;
-  expect(Math.max(...[...writeSlices(state)].map(({ length }) => length))).toBeLessThan(200_000);
+  const lengths = Array.from(writeSlices(state), (slice) => slice.length);
+  expect(Math.max(...lengths)).toBeLessThan(200_000);
   const copied = copy(state);
   expect(copied.byName.get("user 19999")).toBe(copied.users[19_999]);
   expect(copied.keys[7]).toBe(copied.users[7]!.key);
@@ -41,7 +42,8 @@ it("keeps the holes of an array, which take no room", () => {
   const byId = Object.assign([], { 1000000: "last", length: 1_000_002 });
   expect([...writeSlices({ byId })].join("").length).toBeLessThan(100);
   const { byId: copied } = copy({ byId });
-  expect([Object.entries(copied), copied.length]).toEqual([[["1000000", "last"]], 1_000_002]);
+  expect(Object.entries(copied)).toEqual([["1000000", "last"]]);
+  expect(copied).toHaveLength(1_000_002);
 });
 
 it.each([[() => 1], [new (class Account {})()], [Symbol("s")]])("refuses %o", (value) => {

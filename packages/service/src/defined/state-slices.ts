@@ -10,6 +10,13 @@ import { VALUES } from "../serializer.ts";
 /** A JSON value as it is; `[kind]`, a new container; `[number]`, an object met before; or any other value, serialized. */
 type Item = string | number | boolean | null | [string | number] | { readonly value: string };
 
+/** A container whose items are to be written. */
+interface FoundContainer {
+  readonly container: object;
+  readonly kind: string;
+  readonly number: number;
+}
+
 /** The approximate length of a slice. A single string is never split. */
 const SLICE_CHARACTERS = 64 * 1024;
 const ITEM_CHARACTERS = 8;
@@ -38,7 +45,7 @@ const CREATE = new Map<unknown, () => object>([
 export function* writeSlices(state: object): Generator<string, void, undefined> {
   const root = [state];
   const numbers = new Map<object, number>([[root, 0]]);
-  const containers: [container: object, kind: string][] = [[root, "array"]];
+  const containers: FoundContainer[] = [{ container: root, kind: "array", number: 0 }];
   let runs: Item[][] = [];
   let characters = 0;
 
@@ -49,10 +56,11 @@ export function* writeSlices(state: object): Generator<string, void, undefined> 
     if (typeof value === "object") {
       const known = numbers.get(value);
       if (known !== undefined) return [known];
-      numbers.set(value, numbers.size);
+      const number = numbers.size;
+      numbers.set(value, number);
       const kind = kindOf(value);
       if (kind !== undefined) {
-        containers.push([value, kind]);
+        containers.push({ container: value, kind, number });
         return [kind];
       }
     }
@@ -61,21 +69,14 @@ export function* writeSlices(state: object): Generator<string, void, undefined> 
     return { value: text };
   };
 
-  for (const [container, kind] of containers) {
-    const number = numbers.get(container)!;
+  for (const { container, kind, number } of containers) {
     const isList = kind === "array" || kind === "set";
-    const names = () => [...Object.keys(container), ...(kind === "sparse" ? ["length"] : [])];
-    const keys = isList
-      ? (container as Iterable<unknown>)
-      : container instanceof Map
-        ? container.keys()
-        : names();
+    const keys = isList ? (container as Iterable<unknown>) : keysOf(container, kind);
     let run: Item[] = [number];
     runs.push(run);
     for (const key of keys) {
       run.push(item(key));
-      if (!isList)
-        run.push(item(container instanceof Map ? container.get(key) : Reflect.get(container, key)));
+      if (!isList) run.push(item(valueAt(container, key)));
       if (characters < SLICE_CHARACTERS) continue;
       yield JSON.stringify(runs);
       run = [number];
@@ -86,9 +87,20 @@ export function* writeSlices(state: object): Generator<string, void, undefined> 
   yield JSON.stringify(runs);
 }
 
+function keysOf(container: object, kind: string): Iterable<unknown> {
+  if (container instanceof Map) return container.keys();
+  const names = Object.keys(container);
+  if (kind === "sparse") names.push("length");
+  return names;
+}
+
+function valueAt(container: object, key: unknown): unknown {
+  return container instanceof Map ? container.get(key) : Reflect.get(container, key as string);
+}
+
 function kindOf(value: object): string | undefined {
   const kind = KINDS.get(Object.getPrototypeOf(value));
-  // A hole counts as undefined.
+  // `includes` finds holes too. An array that really holds undefined is also written as a sparse one.
   return kind === "array" && (value as unknown[]).includes(undefined) ? "sparse" : kind;
 }
 
@@ -118,11 +130,18 @@ export class SliceReader {
 
   #value(item: Item): unknown {
     if (typeof item !== "object" || item === null) return item;
-    if (Array.isArray(item) && !CREATE.has(item[0])) return this.#known(item[0]);
-    const value = Array.isArray(item) ? CREATE.get(item[0])!() : VALUES.parse(item.value);
-    if (Array.isArray(item) && item[0] === "sparse") this.#sparse.add(value);
-    if (typeof value === "object") this.#objects.push(value);
-    return value;
+    if (!Array.isArray(item)) {
+      const value = VALUES.parse(item.value);
+      if (typeof value === "object") this.#objects.push(value);
+      return value;
+    }
+    const kindOrNumber = item[0];
+    const create = CREATE.get(kindOrNumber);
+    if (create === undefined) return this.#known(kindOrNumber);
+    const container = create();
+    if (kindOrNumber === "sparse") this.#sparse.add(container);
+    this.#objects.push(container);
+    return container;
   }
 
   #known(number: unknown): object {

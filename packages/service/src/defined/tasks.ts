@@ -107,7 +107,8 @@ export class InlineRunner implements Runner {
   }
 
   run(task: Task): void {
-    if (this.#tasks.push(task) === 1) this.#schedule?.();
+    this.#tasks.push(task);
+    if (this.#tasks.length === 1) this.#schedule?.();
   }
 
   stop(): void {

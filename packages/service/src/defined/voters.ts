@@ -3,7 +3,7 @@ import type { Voters } from "./messages.ts";
 
 /** Stands for a node that the configuration counts, but whose id it does not give. */
 const UNKNOWN_NODE = 0;
-/** PROCESSOR_COUNT_MAX. */
+/** The most nodes that a ring can have (PROCESSOR_COUNT_MAX in C). */
 const NODES_MAX = 384;
 
 /** Returns the nodes of the cluster with their votes. The list is empty if the map does not say how many there are. */
@@ -17,7 +17,8 @@ export function votersOf(map: Icmap, ringMembers: readonly number[]): Voters {
   if (namesAllNodes(listed)) return listed;
 
   // With udp and udpu the list may lack ids, or be missing. Only the number of nodes is known then.
-  const count = listed.length || (map.number("quorum.expected_votes", "u32") ?? 0);
+  const expectedVotes = map.number("quorum.expected_votes", "u32") ?? 0;
+  const count = listed.length > 0 ? listed.length : expectedVotes;
   if (count === 0) return [];
   const length = Math.min(Math.max(count, ringMembers.length), NODES_MAX);
   return Array.from({ length }, (_, index) => ({ nodeId: ringMembers[index] ?? UNKNOWN_NODE, votes: 1 }));

@@ -12,6 +12,8 @@ const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
 const LONG_TASK_TIMEOUT_MS = 120_000;
 /** Time is counted in steps, so that a pause of the whole machine counts as one step and stops no service. */
 const STEP_MS = 100;
+/** The most names of unfinished calls in the reason for a failure. */
+const LISTED_CALLS_MAX = 5;
 
 /**
  * Runs the state machine of a service in a child process, and stops it if it hangs. A worker thread would not do: when
@@ -82,7 +84,8 @@ export class ProcessRunner implements Runner {
   run(task: Task): void {
     if (this.#node === null) return;
     this.#pending.push(task);
-    if (this.#unsentCount++ === 0) setImmediate(() => this.#sendTasks());
+    this.#unsentCount++;
+    if (this.#unsentCount === 1) setImmediate(() => this.#sendTasks());
   }
 
   stop(): void {
@@ -126,11 +129,13 @@ export class ProcessRunner implements Runner {
 
   #fail(reason: string): void {
     const listener = this.#node?.listener;
-    const names = new Set(this.#pending.flatMap((task) => ("text" in task ? operationOf(task.text) : [])));
+    const names = new Set<string>();
+    for (const task of this.#pending) {
+      if ("text" in task) names.add(operationOf(task.text));
+    }
+    const listed = [...names].slice(0, LISTED_CALLS_MAX).join(", ");
     this.stop();
-    listener?.failed(
-      names.size === 0 ? reason : `${reason} Unfinished calls: ${[...names].slice(0, 5).join(", ")}.`,
-    );
+    listener?.failed(names.size === 0 ? reason : `${reason} Unfinished calls: ${listed}.`);
   }
 
   #describeExit(code: number | null, signal: NodeJS.Signals | null): string {

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
-import { Packer } from "./packer.ts";
+import { Packer, TotempgHeader } from "./packer.ts";
 
 const LIMIT = 1410;
 
@@ -13,8 +13,10 @@ function packets(messages: readonly { length: number; whole: boolean }[]): numbe
   const view = new DataView(target.buffer);
   const found: number[][] = [];
   while (packer.nextPacket(target, view, 0, LIMIT) > 0) {
-    const count = view.getUint16(6, true);
-    found.push(Array.from({ length: count }, (_, i) => view.getUint16(8 + 2 * i, true)));
+    const count = view.getUint16(TotempgHeader.countAt, true);
+    found.push(
+      Array.from({ length: count }, (_, i) => view.getUint16(TotempgHeader.lengthsAt + 2 * i, true)),
+    );
   }
   return found;
 }

@@ -17,7 +17,7 @@ import { type RingProgress, SafeWaiters } from "./safe-waiters.ts";
 
 /** The size of each of the two queues: the 4 MiB of C (spec totem 3.3), plus room for the end of a large message. */
 const QUEUE_BYTES = 4 * 1024 * 1024;
-/** MESSAGE_SIZE_MAX. */
+/** The longest message that can be multicast: MESSAGE_SIZE_MAX in C. */
 const MESSAGE_BYTES_MAX = 1_048_576;
 
 /** The most senders whose messages are assembled: PROCESSOR_COUNT_MAX. */

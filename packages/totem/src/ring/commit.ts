@@ -23,16 +23,14 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
   switch (core.state) {
     case "operational":
       return;
-    case "gather":
-      if (
-        sameNodes(token.members, without(core.gather.processors, core.gather.failed)) &&
-        token.ringId.sequence > core.ringId.sequence &&
-        // Without this check a forged token with absent members would go round from this node to itself forever.
-        token.members[token.memberIndex] === core.nodeId
-      ) {
-        core.transitions.commit(token);
-      }
+    case "gather": {
+      const hasAgreedMembers = sameNodes(token.members, without(core.gather.processors, core.gather.failed));
+      const isNewer = token.ringId.sequence > core.ringId.sequence;
+      // Without this check a forged token with absent members would go round from this node to itself forever.
+      const isOwnTurn = token.members[token.memberIndex] === core.nodeId;
+      if (hasAgreedMembers && isNewer && isOwnTurn) core.transitions.commit(token);
       return;
+    }
     case "commit":
       if (
         sameRing(token.ringId, core.ringId) &&

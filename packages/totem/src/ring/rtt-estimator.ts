@@ -51,13 +51,14 @@ export class RttEstimator {
     const isLate = this.#ptoCount > 0;
     this.#ptoCount = 0;
     if (rotationMs === null) return;
+    const perHopMs = rotationMs / hops;
     // A late rotation is no sample, because it may contain the wait for any member's retransmission (Karn's algorithm).
     // Keeping the back-off, as TCP does, would admit just those waits as samples, and the members would inflate each
     // other's estimates. Instead the shortest of many late rotations counts.
-    this.#leastLateMs = Math.min(this.#leastLateMs, rotationMs / hops);
+    this.#leastLateMs = Math.min(this.#leastLateMs, perHopMs);
     if (isLate) this.#lateRotations++;
     if (isLate && this.#lateRotations < LATE_ROTATIONS) return;
-    this.#update(isLate ? this.#leastLateMs : rotationMs / hops);
+    this.#update(isLate ? this.#leastLateMs : perHopMs);
     this.#lateRotations = 0;
     this.#leastLateMs = Number.POSITIVE_INFINITY;
   }

@@ -53,8 +53,9 @@ export class TokenHold {
   requestedMs = 0;
   /** The moving average of the times of recent packets. */
   #activeMs = 0;
-  /** How long the token had been held when a C member last gave up on it, and the longest hold that follows. */
+  /** How long the token had been held when a C member last gave up on it. */
   #abandonedMs = 0;
+  /** The longest hold, once `abandoned` has shortened it. */
   limitMs = Number.POSITIVE_INFINITY;
 
   constructor(readonly core: Member) {}
@@ -82,7 +83,10 @@ export class TokenHold {
     this.#activeMs += (this.core.nowMs - this.#activeMs) * (1 - EARLIER_WEIGHT ** packets);
   }
 
-  /** Decides at the end of a visit. @param isRepairing whether `cancel_token_hold_on_retransmit` applies */
+  /**
+   * Decides at the end of a visit whether the token is held, idle or circulating.
+   * @param isRepairing whether `cancel_token_hold_on_retransmit` applies
+   */
   visited(token: DataView, isRepairing: boolean): void {
     const isQuiet = this.isEarly && this.#isRotationQuiet(token);
     const isLongIdle = this.#isLongIdle && !isRepairing;
@@ -111,7 +115,7 @@ export class TokenHold {
     return wasQuiet && !ringHasWork && tokenSent.length === 0 && rtt.smoothedMs(1) < HOP_MAX_MS;
   }
 
-  /** C also judges a token that it does not accept (spec totem Q11). */
+  /** Updates the state even for a token that may not be accepted, as C does (spec totem Q11). */
   judgeAnyToken(): void {
     if (!this.isHolding) this.#state = this.#isLongIdle ? "idle" : "circulating";
   }

@@ -29,7 +29,8 @@ export function tokenReturned(core: RingCore): void {
 export function awaitToken(core: RingCore): void {
   const { nowMs, config, hold, savedToken } = core;
   const isRunning = core.state === "operational";
-  const heldMs = isRunning && hold.mayBeHeld && hold.state !== "requested" ? hold.waitMs : 0;
+  const expectsHold = isRunning && hold.mayBeHeld && hold.state !== "requested";
+  const heldMs = expectsHold ? hold.waitMs : 0;
   savedToken.passedMs = nowMs;
   savedToken.sentMs = nowMs;
   armRetransmit(core, heldMs);

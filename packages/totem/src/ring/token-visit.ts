@@ -17,6 +17,8 @@ import { armRetransmit, awaitToken, requestToken, sendTokenAgain, tokenReturned 
 
 /** The rotations for which the token's aru must not advance to indicate a loss. A packet that is merely late takes one. */
 const LOSS_ROTATIONS = 2;
+/** The token's aru_addr while no member has lowered its aru. */
+const NO_NODE = 0;
 
 /**
  * Handles a visit of the ORF token; step numbers refer to spec totem section 10. Idle bookkeeping and freeing come
@@ -33,7 +35,8 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
     core.hold.judgeAnyToken();
   }
   if (!isRingIdAt(packet.view, packet.offset + OrfToken.ringIdAt, core.ringId)) {
-    if (!judgeAcceptedTokensOnly) armHeartbeat(core, !(core.isRepresentative && core.hold.needsRequest));
+    const wouldHold = core.isRepresentative && core.hold.needsRequest;
+    if (!judgeAcceptedTokensOnly) armHeartbeat(core, !wouldHold);
     return null;
   }
   if (sequenceAtMost(packet.u32(OrfToken.tokenSeqAt), rotation.tokenSeq)) return null;
@@ -169,19 +172,17 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
 function updateAru(core: RingCore, token: DataView, lastAru: number): void {
   const { messages, rotation } = core;
   const aruAddr = token.getUint32(OrfToken.aruAddrAt, true);
-  if (
-    sequenceLessThan(messages.aru, token.getUint32(OrfToken.aruAt, true)) ||
-    aruAddr === core.nodeId ||
-    aruAddr === 0 ||
-    !core.newMembers.includes(aruAddr)
-  ) {
+  const mustLower = sequenceLessThan(messages.aru, token.getUint32(OrfToken.aruAt, true));
+  const mayRaise = aruAddr === core.nodeId || aruAddr === NO_NODE || !core.newMembers.includes(aruAddr);
+  if (mustLower || mayRaise) {
     const complete = messages.aru === token.getUint32(OrfToken.seqAt, true);
-    const lowest = complete ? 0 : core.nodeId;
+    const lowest = complete ? NO_NODE : core.nodeId;
     token.setUint32(OrfToken.aruAt, messages.aru, true);
     token.setUint32(OrfToken.aruAddrAt, lowest, true);
   }
   const stuck =
-    token.getUint32(OrfToken.aruAt, true) === lastAru && token.getUint32(OrfToken.aruAddrAt, true) !== 0;
+    token.getUint32(OrfToken.aruAt, true) === lastAru &&
+    token.getUint32(OrfToken.aruAddrAt, true) !== NO_NODE;
   rotation.aruCount = stuck ? rotation.aruCount + 1 : 0;
 }
 
@@ -219,7 +220,7 @@ function passToken(core: RingCore, token: DataView, forward: boolean): void {
   core.tokenTimes.sent(core.environment.now());
 }
 
-/** Steps 19 and 21. */
+/** Steps 19 and 21: arms the retransmit timer, and the hold or the heartbeat timer. */
 function armAfterVisit(core: RingCore, token: DataView, forward: boolean): void {
   const { deadlines, nowMs } = core;
   awaitToken(core);

@@ -9,6 +9,9 @@ import { PendingDiscard } from "./packet-receiver.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
 import { refuseMemberPorts } from "./udp-options.ts";
 
+/** The target node id in the header of a multicast. */
+const ALL_NODES = 0;
+
 /** The links of a ring, by number. The members' addresses on them come from the member list. */
 export type KnetLinks = Omit<KnetNetwork, "hosts">;
 
@@ -123,8 +126,8 @@ export class KnetTransport implements Transport {
 
   #receive(packet: ByteSpan, from: number): void {
     if (this.#receiver === null || this.#discard.takes()) return;
-    const target = packet.length < HEADER_BYTES ? 0 : packet.u32(TARGET_NODE_ID_AT);
-    if (target !== 0 && target !== this.#nodeId) return;
+    const target = packet.length < HEADER_BYTES ? ALL_NODES : packet.u32(TARGET_NODE_ID_AT);
+    if (target !== ALL_NODES && target !== this.#nodeId) return;
     this.#receiver.receive(packet, this.#nameOf(from));
   }
 

@@ -106,9 +106,12 @@ export class PacketReceiver {
     if (receiver === null || this.#closed) return;
     if (this.#unheard.size > 0 && this.#unheard.has(from)) return;
     if (this.#envelope === null || this.#opened === null) {
-      if (bytes !== this.#span.bytes)
-        this.#span.pointAt(bytes, new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength), 0, 0);
-      this.#pass(receiver, this.#span.pointAt(bytes, this.#span.view, offset, length), from, reachesRing);
+      const isSameBuffer = bytes === this.#span.bytes;
+      const view = isSameBuffer
+        ? this.#span.view
+        : new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
+      this.#span.pointAt(bytes, view, offset, length);
+      this.#pass(receiver, this.#span, from, reachesRing);
       return;
     }
     const openedLength = this.#envelope.open(bytes, offset, length, this.#opened.bytes, 0);

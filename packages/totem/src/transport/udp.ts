@@ -61,14 +61,15 @@ export function udp(settings: UdpSettings): OpenTransport {
   return async (input) => {
     refuseMemberPorts(input.members, "udp");
     const options = udpOptions(settings, input);
-    if ((broadcast ? 4 : isIP(group)) !== isIP(options.bindAddress)) {
+    const groupAddress = broadcast ? BROADCAST_ADDRESS : group;
+    if (isIP(groupAddress) !== isIP(options.bindAddress)) {
       throw new RangeError(
         `udp: group ${group} and address ${options.bindAddress} belong to different address families`,
       );
     }
     return UdpTransport.open({
       ...options,
-      group: broadcast ? BROADCAST_ADDRESS : group,
+      group: groupAddress,
       ttl,
       broadcast,
       trafficClass,

@@ -11,6 +11,8 @@ const FAILURE_TIMEOUT_AT = 46;
 const TOKEN_TIMEOUT_AT = 50;
 const COUNT_AT = 54;
 const ENTRIES_AT = 56;
+/** The offset within an entry, which begins with a node id. */
+const ENTRY_SILENT_MS_AT = 4;
 const ENTRY_BYTES = 8;
 const IS_ANSWER = 1;
 const TOKEN_OVERDUE = 2;
@@ -58,8 +60,10 @@ export function decodeLivenessProbe({ view, offset, length }: ByteSpan): Livenes
       `${count} entries is not valid for a packet of ${length} bytes`,
     );
   const unresponsive = new Map<number, number>();
-  for (let i = 0, at = offset + ENTRIES_AT; i < count; i++, at += ENTRY_BYTES)
-    unresponsive.set(view.getUint32(at, true), view.getUint32(at + 4, true));
+  for (let i = 0; i < count; i++) {
+    const at = offset + ENTRIES_AT + i * ENTRY_BYTES;
+    unresponsive.set(view.getUint32(at, true), view.getUint32(at + ENTRY_SILENT_MS_AT, true));
+  }
   const flags = view.getUint8(offset + FLAGS_AT);
   return {
     sender: view.getUint32(offset + NODE_ID_AT, true),
@@ -93,7 +97,7 @@ export function encodeLivenessProbe(probe: LivenessProbe): Uint8Array {
   let at = ENTRIES_AT;
   for (const [nodeId, silentMs] of probe.unresponsive) {
     view.setUint32(at, nodeId, true);
-    view.setUint32(at + 4, Math.min(silentMs, 0xffff_ffff), true);
+    view.setUint32(at + ENTRY_SILENT_MS_AT, Math.min(silentMs, 0xffff_ffff), true);
     at += ENTRY_BYTES;
   }
   return bytes;

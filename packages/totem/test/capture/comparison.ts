@@ -1,4 +1,10 @@
-import { PacketType, TYPE_AT } from "../../src/wire/header.ts";
+import {
+  ENCAPSULATED_AT,
+  HEADER_BYTES,
+  PacketType,
+  TARGET_NODE_ID_AT,
+  TYPE_AT,
+} from "../../src/wire/header.ts";
 import { Mcast } from "../../src/wire/mcast.ts";
 import { readToken } from "../protocol/scripted-packets.ts";
 
@@ -30,8 +36,8 @@ export function comparable(packets: readonly Uint8Array[], node: number): string
   for (const packet of packets) {
     const bytes = packet.slice();
     const view = new DataView(bytes.buffer);
-    if (bytes[TYPE_AT] !== PacketType.mcast) bytes[4] = 0;
-    bytes.fill(0, 9, 13);
+    if (bytes[TYPE_AT] !== PacketType.mcast) bytes[ENCAPSULATED_AT] = 0;
+    bytes.fill(0, TARGET_NODE_ID_AT, HEADER_BYTES);
     if (bytes[TYPE_AT] === PacketType.mcast && view.getUint32(Mcast.systemFromAt, true) === node) {
       const seqno = view.getInt32(Mcast.thisSeqnoAt, true);
       firstSeqno ??= seqno;

@@ -29,10 +29,7 @@ function isMcastLost(packet: CapturedPacket, later: readonly CapturedPacket[], a
 
 /** Whether the node resends an older token instead of forwarding this one. */
 function isTokenLost(packet: CapturedPacket, later: readonly CapturedPacket[], address: string): boolean {
-  const next = later.find(
-    ({ src, decoded }) =>
-      src === address && /token$/.test(decoded.msg) && decoded.msg !== "token_hold_cancel",
-  );
+  const next = later.find(({ src, decoded }) => src === address && decoded.msg.endsWith("token"));
   if (!next || !packet.dst.includes(address) || ringName(next) !== ringName(packet)) return false;
   return (next.decoded["token_seq"] as number) <= (packet.decoded["token_seq"] as number);
 }

@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import type { TotemSettings } from "../../src/index.ts";
 import type { RingCounters } from "../../src/ring/counters.ts";
-import { PacketType } from "../../src/wire/header.ts";
+import { HEADER_BYTES, PacketType, TYPE_AT } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { GroupEnd } from "./group-end.ts";
@@ -25,8 +25,8 @@ interface CounterRow {
 }
 
 const headerOnly = (type: number): Uint8Array => {
-  const bytes = encodeHoldCancel(2, RING).subarray(0, 13).slice();
-  bytes[3] = type;
+  const bytes = encodeHoldCancel(2, RING).slice(0, HEADER_BYTES);
+  bytes[TYPE_AT] = type;
   return bytes;
 };
 

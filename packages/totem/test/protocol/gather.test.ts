@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { PacketType } from "../../src/wire/header.ts";
+import { NODE_ID_AT, PacketType } from "../../src/wire/header.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { commitToken, join, mcast } from "./scripted-packets.ts";
 import { CONSENSUS_MS, ringIn, ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
@@ -32,61 +32,89 @@ describe("start (spec totem 4, 4.1, 4.2)", () => {
 });
 
 describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
-  const reasons: readonly [number: number, text: string, enter: () => ScriptedRing][] = [
-    [
-      0,
-      "consensus timeout",
-      () =>
+  const reasons: readonly { number: number; text: string; enter: () => ScriptedRing }[] = [
+    {
+      number: 0,
+      text: "consensus timeout",
+      enter: () =>
         ringIn("gather")
           .receive(join(2, [1, 2], [], 1))
           .forget()
           .pass(CONSENSUS_MS),
-    ],
-    [2, "The token was lost in the OPERATIONAL state.", () => ringIn("operational").pass(TOKEN_MS)],
-    [
-      3,
-      "The consensus timeout expired.",
-      () => {
+    },
+    {
+      number: 2,
+      text: "The token was lost in the OPERATIONAL state.",
+      enter: () => ringIn("operational").pass(TOKEN_MS),
+    },
+    {
+      number: 3,
+      text: "The consensus timeout expired.",
+      enter: () => {
         const ring = ringIn("gather", { nodeId: 2 });
         return ring
           .receive(join(1, [1, 2], [], 1))
           .receive(join(1, [1, 2], [], 1))
           .pass(CONSENSUS_MS + TOKEN_MS);
       },
-    ],
-    [4, "The token was lost in the COMMIT state.", () => ringIn("commit").pass(TOKEN_MS)],
-    [5, "The token was lost in the RECOVERY state.", () => ringIn("recovery").pass(TOKEN_MS)],
-    [
-      6,
-      "failed to receive",
-      () => {
+    },
+    {
+      number: 4,
+      text: "The token was lost in the COMMIT state.",
+      enter: () => ringIn("commit").pass(TOKEN_MS),
+    },
+    {
+      number: 5,
+      text: "The token was lost in the RECOVERY state.",
+      enter: () => ringIn("recovery").pass(TOKEN_MS),
+    },
+    {
+      number: 6,
+      text: "failed to receive",
+      enter: () => {
         const ring = ringIn("operational", { settings: { failRecvConst: 1 } });
         return ring.token({ seq: 1, aru: 0, aruAddr: 1 }).token({ seq: 1, aru: 0, aruAddr: 1 });
       },
-    ],
-    [
-      7,
-      "foreign message in operational state",
-      () => ringIn("operational").receive(mcast(9, FOREIGN, 1, "x")),
-    ],
-    [8, "foreign message in gather state", () => ringIn("gather").receive(mcast(9, FOREIGN, 1, "x"))],
-    [
-      9,
-      "merge during operational state",
-      () => ringIn("operational").receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
-    ],
-    [
-      10,
-      "merge during gather state",
-      () => ringIn("gather").receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
-    ],
-    [11, "merge during join", () => ringIn("gather").receive(join(2, [2], [], 1))],
-    [12, "join during operational state", () => ringIn("operational").receive(join(2, [1, 2, 3], [], 5))],
-    [13, "join during commit state", () => ringIn("commit").receive(join(2, [1, 2, 3], [], 5))],
-    [14, "join during recovery", () => ringIn("recovery").receive(join(2, [1, 2, 3], [], 5))],
-    [15, "interface change", () => new ScriptedRing().start()],
+    },
+    {
+      number: 7,
+      text: "foreign message in operational state",
+      enter: () => ringIn("operational").receive(mcast(9, FOREIGN, 1, "x")),
+    },
+    {
+      number: 8,
+      text: "foreign message in gather state",
+      enter: () => ringIn("gather").receive(mcast(9, FOREIGN, 1, "x")),
+    },
+    {
+      number: 9,
+      text: "merge during operational state",
+      enter: () => ringIn("operational").receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
+    },
+    {
+      number: 10,
+      text: "merge during gather state",
+      enter: () => ringIn("gather").receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
+    },
+    { number: 11, text: "merge during join", enter: () => ringIn("gather").receive(join(2, [2], [], 1)) },
+    {
+      number: 12,
+      text: "join during operational state",
+      enter: () => ringIn("operational").receive(join(2, [1, 2, 3], [], 5)),
+    },
+    {
+      number: 13,
+      text: "join during commit state",
+      enter: () => ringIn("commit").receive(join(2, [1, 2, 3], [], 5)),
+    },
+    {
+      number: 14,
+      text: "join during recovery",
+      enter: () => ringIn("recovery").receive(join(2, [1, 2, 3], [], 5)),
+    },
+    { number: 15, text: "interface change", enter: () => new ScriptedRing().start() },
   ];
-  for (const [number, text, enter] of reasons) {
+  for (const { number, text, enter } of reasons) {
     it(`${number}: ${text}`, () => {
       expect(enter().logs).toContain(`debug entering GATHER state from ${number}(${text}).`);
     });
@@ -200,7 +228,7 @@ describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
 describe("foreign traffic (spec totem 6.6)", () => {
   it("is attributed to its system_from, whichever node forwarded it", () => {
     const packet = mcast(9, FOREIGN, 1, "x");
-    new DataView(packet.buffer).setUint32(5, 8, true);
+    new DataView(packet.buffer).setUint32(NODE_ID_AT, 8, true);
     expect(ringIn("gather").receive(packet).ring.processors).toEqual([1, 9]);
   });
 

@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
+import { TotempgHeader } from "../../src/group/packer.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 import { GroupEnd } from "./group-end.ts";
 
@@ -10,15 +11,16 @@ function bothSettings(name: keyof TotemBehaviour): { ours: TotemBehaviour; c: To
 /** A totempg packet of these pieces (spec totem 14.1). */
 function packet(fragmented: number, continuation: number, pieces: readonly string[]): ByteSpan {
   const data = Buffer.from(pieces.join(""), "latin1");
-  const bytes = new Uint8Array(8 + 2 * pieces.length + data.length);
+  const dataAt = TotempgHeader.lengthsAt + 2 * pieces.length;
+  const bytes = new Uint8Array(dataAt + data.length);
   const view = new DataView(bytes.buffer);
-  view.setUint8(4, fragmented);
-  view.setUint8(5, continuation);
-  view.setUint16(6, pieces.length, true);
+  view.setUint8(TotempgHeader.fragmentedAt, fragmented);
+  view.setUint8(TotempgHeader.continuationAt, continuation);
+  view.setUint16(TotempgHeader.countAt, pieces.length, true);
   pieces.forEach((piece, i) => {
-    view.setUint16(8 + 2 * i, piece.length, true);
+    view.setUint16(TotempgHeader.lengthsAt + 2 * i, piece.length, true);
   });
-  bytes.set(data, 8 + 2 * pieces.length);
+  bytes.set(data, dataAt);
   return new ByteSpan(bytes);
 }
 
@@ -80,12 +82,13 @@ describe("the switches of the process-group layer", () => {
 
   it("keepMessageInItsQueue (spec totem Q14): a message interrupted by a configuration change still arrives", () => {
     const { ours, c } = bothSettings("keepMessageInItsQueue");
+    const long = "L".repeat(2000);
     const arrive = (behaviour: TotemBehaviour) => {
       const sender = new GroupEnd(1, behaviour);
       const receiver = new GroupEnd(2, behaviour);
       const both = [sender, receiver];
       for (const end of both) end.groups.acknowledgeTransition();
-      sender.send("L".repeat(2000));
+      sender.send(long);
       for (const sent of sender.visit(1)) receiver.groups.receive(1, sent);
       for (const end of both) end.change("transitional").change("regular");
       sender.send("of the synchronization");
@@ -95,11 +98,11 @@ describe("the switches of the process-group layer", () => {
         sender.send(text);
         for (const sent of sender.visit()) receiver.groups.receive(1, sent);
       }
-      return receiver.delivered.map((text) => text.replaceAll("L", "").concat(`${text.length}`));
+      return receiver.delivered;
     };
-    expect(arrive(ours)).toEqual(["of the synchronization22", "2000", "after it8", "and on6"]);
+    expect(arrive(ours)).toEqual(["of the synchronization", long, "after it", "and on"]);
     // In C the tail is sent in the queue whose assembly lacks the head, so the messages packed after it are lost too.
     // The orphaned head then breaks the first packet after the synchronization.
-    expect(arrive(c)).toEqual(["and on6"]);
+    expect(arrive(c)).toEqual(["and on"]);
   });
 });

@@ -1,4 +1,6 @@
 import { describe, expect, it } from "vitest";
+import { ENCAPSULATED_AT } from "../../src/wire/header.ts";
+import { Encapsulated, Mcast } from "../../src/wire/mcast.ts";
 import { commitToken, join, mcast, mcastSeq, readToken } from "./scripted-packets.ts";
 import { ringIn, ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./scripted-ring.ts";
 
@@ -15,12 +17,13 @@ function recovering(
 ): ScriptedRing {
   const ring = ringIn("operational", { nodeId: 2, ...options });
   for (const seq of here) ring.receive(mcast(3, OLD_RING, seq, `m${seq}`));
-  const firstHole = [...here, 0].findIndex((seq, i) => seq !== i + 1);
-  const entry = (id: number) => ({ ringId: OLD_RING, aru: id === 3 ? aruOf3 : firstHole, received: false });
+  let ownAru = 0;
+  while (here.includes(ownAru + 1)) ownAru++;
+  const entry = (id: number) => ({ ringId: OLD_RING, aru: id === 3 ? aruOf3 : ownAru, received: false });
   return ring.agree([1, 2, 3], [1]).commit(entry).recover(entry);
 }
 
-const inner = (bytes: Uint8Array): number => mcastSeq(bytes.subarray(45));
+const inner = (bytes: Uint8Array): number => mcastSeq(bytes.subarray(Mcast.payloadAt));
 
 describe("entering RECOVERY (spec totem 8.1)", () => {
   it("forwards the commit token before anything else", () => {
@@ -52,9 +55,9 @@ describe("entering RECOVERY (spec totem 8.1)", () => {
     expect(ring.mcasts.map(inner)).toEqual([3, 5]);
     expect(ring.mcasts.map(mcastSeq)).toEqual([1, 2]);
     const [first] = ring.mcasts;
-    expect(Buffer.from(first!.subarray(45))).toEqual(Buffer.from(mcast(3, OLD_RING, 3, "m3")));
-    expect(first![4]).toBe(1);
-    expect(new DataView(first!.buffer).getUint32(13, true)).toBe(2);
+    expect(Buffer.from(first!.subarray(Mcast.payloadAt))).toEqual(Buffer.from(mcast(3, OLD_RING, 3, "m3")));
+    expect(first![ENCAPSULATED_AT]).toBe(Encapsulated.recovery);
+    expect(new DataView(first!.buffer).getUint32(Mcast.systemFromAt, true)).toBe(2);
   });
 });
 
@@ -109,7 +112,7 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
     }
   });
 
-  it("keep retrans_flg set while messages are queued, and only the node that set it clears it", () => {
+  it("keep retrans_flg set while messages are queued, and then clear it", () => {
     const here = Array.from({ length: 40 }, (_, i) => i + 1);
     const ring = recovering(here, 0).forget();
     const flags: number[] = [];
@@ -117,6 +120,9 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
       flags.push(readToken(ring.token({ retransFlg: 1 }).tokens.at(-1)!).retransFlg);
     // At 17 packets per visit, all 40 are sent after the third.
     expect(flags).toEqual([1, 1, 0]);
+  });
+
+  it("do not clear a retrans_flg that another node has set", () => {
     const other = ringIn("recovery", { nodeId: 2 }).token({ retransFlg: 1 });
     expect(readToken(other.tokens.at(-1)!).retransFlg).toBe(1);
   });

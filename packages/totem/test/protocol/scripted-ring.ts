@@ -120,7 +120,7 @@ export class ScriptedRing implements PacketSource {
       },
       configurationChanged: ({ reason, ...change }) => {
         this.changes.push(change);
-        this.reason = reason!;
+        this.reason = reason ?? null;
         this.trace.push(`${change.kind} ${change.members.join()}`);
       },
     };
@@ -235,7 +235,9 @@ export class ScriptedRing implements PacketSource {
     this.receive(commitToken(ringId, members, count, count + index, entry));
     if (index === 0) this.receive(commitToken(ringId, members, count, 2 * count, entry));
     this.#lastSeq = 0;
-    this.#lastTokenSeq = index === 0 ? -1 : index - 1 - count;
+    // The representative sends token_seq 0, and each hop adds 1. `token` adds a whole rotation before it delivers.
+    const firstTokenSeq = index === 0 ? count - 1 : index - 1;
+    this.#lastTokenSeq = firstTokenSeq - count;
     return this;
   }
 
@@ -275,8 +277,11 @@ export class ScriptedRing implements PacketSource {
     return this.logs.flatMap((line) => {
       const match = /entering GATHER state from (\d+)\(/.exec(line);
       if (match === null) return [];
-      const [name] = Object.entries(GatherReason).find(([, { number }]) => number === Number(match[1]))!;
-      return name;
+      const logged = Number(match[1]);
+      for (const [name, { number }] of Object.entries(GatherReason)) {
+        if (number === logged) return [name];
+      }
+      throw new Error(`unknown reason for GATHER: ${line}`);
     });
   }
 }

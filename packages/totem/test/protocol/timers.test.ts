@@ -4,16 +4,15 @@ import { commitToken, join, mcast, orfToken } from "./scripted-packets.ts";
 import { CONSENSUS_MS, HOLD_MS, RETRANSMIT_MS, ringIn, ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
 /** Lets the token come round until it is held. */
-
 function idle(ring: ScriptedRing): ScriptedRing {
   for (let i = 0; i < 40 && !ring.ring.tokenHeld; i++) ring.token();
   return ring.forget();
 }
 
-/** A ring of one that is looking for others, with what it needs to agree with node 2. */
+/** Node 1 or 2, just after it has agreed with the other on a ring of both. */
 function agreeing(nodeId: number): ScriptedRing {
   const ring = ringIn("gather", { nodeId });
-  const peer = 3 - nodeId;
+  const peer = nodeId === 1 ? 2 : 1;
   return ring
     .receive(join(peer, [1, 2], [], 1))
     .receive(join(peer, [1, 2], [], 1))

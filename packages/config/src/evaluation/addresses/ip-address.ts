@@ -36,7 +36,7 @@ export function sameAddress(a: IpAddress, b: IpAddress): boolean {
 
 /** Extracts the IPv4 address from an IPv4-mapped IPv6 address (`::ffff:192.0.2.1`), or returns null. */
 export function mappedIpv4({ family, bytes }: IpAddress): IpAddress | null {
-  const mapped = family === "ipv6" && MAPPED_PREFIX.every((byte, at) => bytes[at] === byte);
+  const mapped = family === "ipv6" && hasMappedPrefix(bytes);
   return mapped ? ipAddress(bytes.subarray(MAPPED_PREFIX.length)) : null;
 }
 
@@ -56,6 +56,10 @@ export function isLoopback(address: string | null): boolean {
   return address?.startsWith("127.") || address === "::1";
 }
 
+function hasMappedPrefix(bytes: Uint8Array): boolean {
+  return MAPPED_PREFIX.every((byte, at) => bytes[at] === byte);
+}
+
 function ipv6Bytes(text: string): Uint8Array {
   const groupsIn = (part: string) => (part === "" ? [] : part.split(":"));
   const [head = [], tail = []] = shortened(text).split("::").map(groupsIn);
@@ -65,8 +69,7 @@ function ipv6Bytes(text: string): Uint8Array {
 }
 
 function ipv6Text(bytes: Uint8Array): string {
-  if (MAPPED_PREFIX.every((byte, at) => bytes[at] === byte))
-    return `::ffff:${bytes.subarray(MAPPED_PREFIX.length).join(".")}`;
+  if (hasMappedPrefix(bytes)) return `::ffff:${bytes.subarray(MAPPED_PREFIX.length).join(".")}`;
   const view = new DataView(bytes.buffer, bytes.byteOffset);
   const groups = Array.from({ length: IPV6_GROUPS }, (_, index) => view.getUint16(2 * index));
   return shortened(groups.map((group) => group.toString(16)).join(":"));

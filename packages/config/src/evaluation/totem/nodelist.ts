@@ -36,7 +36,7 @@ function readLocalNodeId(draft: TotemDraft, position: number): void {
 
 function readNode(draft: TotemDraft, position: number, isLocal: boolean): void {
   const { map, transport, ipVersion, environment } = draft;
-  // A node whose id comes from its address would be another node at another address.
+  // Only a node with a configured id may change its address: an id derived from the address would change with it.
   const hasOwnId = (map.number(`nodelist.node.${position}.nodeid`, "u32") ?? 0) !== 0;
   const mayMove = hasOwnId && !isLocal && transport !== "udp";
   for (const { key, linkNumber, address } of ringAddresses(map, position)) {

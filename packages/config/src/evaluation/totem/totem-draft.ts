@@ -60,8 +60,8 @@ export class TotemDraft {
     const address = resolveAddress(value, this.ipVersion, this.environment);
     if (address !== null) return address;
     // A bindnetaddr that is not from the file is a copy of this node's address in the nodelist.
-    const original =
-      map.position(key) === undefined ? ringKeys(map).find((one) => map.string(one) === value) : key;
+    const isCopy = map.position(key) === undefined;
+    const original = isCopy ? ringKeys(map).find((one) => map.string(one) === value) : key;
     throw totemError("unresolved-address", `failed to parse ${role} address '${value}'`, {
       key: original ?? key,
       value,

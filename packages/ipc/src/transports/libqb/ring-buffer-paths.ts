@@ -17,6 +17,8 @@ import type { RingBufferPaths } from "../../protocol/handshake.ts";
 const FOLDER = /^\/dev\/shm\/qb-(\d+)-[^/]+$/;
 /** The flag of a process that is exiting (`PF_EXITING` in the kernel's `sched.h`). */
 const EXITING = 4;
+/** The positions of fields in `/proc/PID/stat`, counted from the first one after the command name. */
+const STAT_FIELD = { state: 0, flags: 6 } as const;
 
 /**
  * Checks the ring buffer paths that a daemon has sent to this client (spec ipc 5.1). While no daemon runs, anyone can
@@ -65,8 +67,8 @@ function isRunning(pid: number): boolean {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
     // The command name may contain any character, and ends at the last parenthesis.
     const afterName = stat.slice(stat.lastIndexOf(") ") + 2).split(" ");
-    const state = afterName[0];
-    const flags = Number(afterName[6]);
+    const state = afterName[STAT_FIELD.state];
+    const flags = Number(afterName[STAT_FIELD.flags]);
     return state !== "Z" && (flags & EXITING) === 0;
   } catch {
     return processExists(pid);

@@ -153,8 +153,8 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   }
 
   /**
-   * Passes the announced requests on. Whatever stops it leads to another call: `resume` ends a pause, and the timer of
-   * `#schedulePoll` runs as long as responses are queued.
+   * Passes the announced requests on, unless the channel is paused or responses are queued. No request is stranded:
+   * `resume` calls this method again, and so does the timer of `#schedulePoll` as long as responses are queued.
    */
   #takeRequests(): void {
     let taken = 0;

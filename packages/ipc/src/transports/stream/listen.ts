@@ -118,8 +118,9 @@ async function listenOn(listener: Server, address: string): Promise<void> {
     await tryListen(listener, address);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
-    if (!isFile || !lstatSync(address).isSocket() || (await isAddressServed(address)))
-      throw new AddressInUseError(address);
+    const isSocketFile = isFile && lstatSync(address).isSocket();
+    const isStale = isSocketFile && !(await isAddressServed(address));
+    if (!isStale) throw new AddressInUseError(address);
     // The file may have been removed in the meantime.
     rmSync(address, { force: true });
     await tryListen(listener, address);

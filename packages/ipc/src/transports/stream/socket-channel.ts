@@ -80,9 +80,8 @@ function socketDescriptor(socket: Socket): number | null {
   const handle: unknown = Reflect.get(socket, "_handle");
   if (typeof handle !== "object" || handle === null) return null;
   const descriptor: unknown = Reflect.get(handle, "fd");
-  return typeof descriptor === "number" && Number.isInteger(descriptor) && descriptor >= 0
-    ? descriptor
-    : null;
+  if (typeof descriptor !== "number") return null;
+  return Number.isInteger(descriptor) && descriptor >= 0 ? descriptor : null;
 }
 
 const INTERVAL_MS = 1000;
