@@ -37,10 +37,14 @@ export function listProblems(
     add("lists", `${lists}. Give the instances of a new cluster the same list.`);
   }
   const absent = wanted.filter((name) => !members.includes(name));
-  if (!isQuorate && absent.length > 0) add("absent", `waiting for ${list(absent)}.`, { isQuiet: true });
-  const votersWithData = statuses.filter(({ name, term }) => term !== null && voters.includes(name));
-  const onlyMinorityHasData = votersWithData.length > 0 && votersWithData.length <= voters.length / 2;
-  if (isQuorate && !isOpen && onlyMinorityHasData)
+  const presentVoters = statuses.filter(({ name }) => voters.includes(name));
+  const emptyCount = presentVoters.filter(({ term }) => term === null).length;
+  const copyCount = presentVoters.length - emptyCount;
+  const lacksCopies = !isOpen && copyCount > 0 && copyCount <= voters.length / 2;
+  if ((!isQuorate || lacksCopies) && absent.length > 0)
+    add("absent", `waiting for ${list(absent)}.`, { isQuiet: true });
+  // A voter that is merely absent may have acknowledged writes, which a recovery would give up.
+  if (isQuorate && lacksCopies && emptyCount >= voters.length / 2)
     add(
       "lost",
       'most voters have lost their directories. To go on without them, run "corosync-peers recover".',

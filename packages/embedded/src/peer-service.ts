@@ -109,8 +109,8 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   host!: ServiceHost;
   #phase: Phase = "empty";
   #ring: Ring = { sequence: 0, members: [], statuses: new Map(), isObsolete: false };
-  /** The address that this run has found or put in the store. */
-  #recordedAddress: string | null = null;
+  /** The epoch in which this run has found or put its address in the store, and that address. */
+  #recorded: string | null = null;
   /** The node list in the node's map, as JSON. */
   #published = "";
 
@@ -282,10 +282,14 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
 
   #recordAddress({ self, voters, isOpen }: PeersState): void {
     const { store, discovery } = this.environment;
-    if (!isOpen || !voters.includes(self) || this.#recordedAddress === discovery.address) return;
-    this.#recordedAddress = discovery.address;
-    if (this.knownPeers.get(self) !== discovery.address)
-      store.propose(recordCommand(ADDRESS_PREFIX + self, discovery.address), false, () => undefined);
+    if (!isOpen || !voters.includes(self)) return;
+    const recorded = `${store.state.lastTerm!.epoch} ${discovery.address}`;
+    if (this.#recorded === recorded) return;
+    this.#recorded = recorded;
+    if (this.knownPeers.get(self) === discovery.address) return;
+    store.propose(recordCommand(ADDRESS_PREFIX + self, discovery.address), false, (isApplied) => {
+      if (!isApplied) this.#recorded = null;
+    });
   }
 
   #publishNodeList(state: PeersState): void {

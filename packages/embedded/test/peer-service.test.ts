@@ -46,8 +46,16 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
     const status = { ring: sequence, name: namesOf(from)[0], option: namesOf(option), term: null, ...fields };
     node.receive(idsOf(from)[0]!, 0, writeJson(status, requestHeader.size));
   };
+  let response: Buffer | undefined;
+  /** The answer to the last request. */
+  const answer = () => {
+    if (response === undefined) return "pending";
+    if (response.length > responseHeader.size) return JSON.parse(`${response.subarray(responseHeader.size)}`);
+    const { error } = responseHeader.decode(response);
+    return ERRORS.find((code) => new CsError(code, "").number === error);
+  };
   return {
-    ...{ node, store, discovery, service, requestRing, readNodeList, report },
+    ...{ node, store, discovery, service, requestRing, readNodeList, report, answer },
     nodeList: () => store.setNodeList.mock.lastCall![0],
     problems: () => [...node.map.keys(PROBLEM_PREFIX)].map((key) => key.split(".").at(-1)),
     /** Forms a ring with other instances, which report these terms; with undefined, nothing. */
@@ -63,17 +71,19 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
       store.changed();
     },
     ask(request: PeersRequest) {
-      const responses: Buffer[] = [];
+      response = undefined;
       const respond = (size: number) => {
-        responses.push(Buffer.alloc(size));
-        return new ByteSpan(responses[0]!);
+        response = Buffer.alloc(size);
+        return new ByteSpan(response);
       };
       service.requests[0]!.handle({ respond } as never, new ByteSpan(writeJson(request, requestHeader.size)));
-      const [response] = responses;
-      if (response === undefined) return "pending";
-      if (response.length > responseHeader.size)
-        return JSON.parse(`${response.subarray(responseHeader.size)}`);
-      return ERRORS.find((code) => new CsError(code, "").number === responseHeader.decode(response).error);
+      return answer();
+    },
+    /** Ends the last proposal. */
+    settle({ isApplied }: { isApplied: boolean }) {
+      const [, , settle] = store.propose.mock.lastCall!;
+      settle(isApplied);
+      store.changed();
     },
   };
 }
@@ -170,17 +180,26 @@ describe("the quorum of a ring", () => {
     expect([a.service.isQuorate, a.requestRing.mock.calls.length]).toEqual([isQuorate, 0]);
   });
 
-  it("counts no status of another ring, of a stranger, or under another name", () => {
+  it.each([
+    { what: "of another ring", from: "b", fields: { ring: 7 } },
+    { what: "of a stranger", from: "c", fields: {} },
+    { what: "under another name", from: "b", fields: { name: "c:5405" } },
+    { what: "that is malformed", from: "b", fields: { option: 1 } },
+  ])("counts no status $what", ({ from, fields }) => {
     const a = instance("abc", { lastTerm: termOf("abc") });
     a.ring({ b: undefined });
-    a.report("b", { ring: 7 });
-    a.report("c", {});
-    a.report("b", { name: "c:5405" });
-    a.report("b", { option: 1 });
+    a.report(from, fields);
+    expect(a.service.isQuorate).toBe(false);
+  });
+
+  it("waits for the last status, which may have a later term, although a majority has reported", () => {
+    const a = instance("abc", { lastTerm: termOf("abc") });
+    a.ring({ b: termOf("abc"), c: undefined });
     expect(a.service.isQuorate).toBe(false);
   });
 
   it.each([
+    [termOf("abc"), null],
     [null, termOf("abc")],
     [termOf("abc"), termOf("abc", { epoch: 2 })],
   ])("is decided anew, once, when the store has news: %#", (lastTerm, next) => {
@@ -283,4 +302,78 @@ it("reports an option that is out of date only once the store has been in sync",
   a.change({ isOpen: true });
   a.change({ isOpen: false });
   expect(a.problems()).toEqual(["absent", "option"]);
+});
+
+describe("the advice to recover", () => {
+  it("is given when most voters have said that they are empty", () => {
+    const a = instance("abc", { lastTerm: termOf("abc") });
+    a.ring({ b: null, c: null });
+    expect(a.problems()).toEqual(["lost"]);
+  });
+
+  it("is not given while an absent voter could complete a majority of copies", () => {
+    const a = instance("abc", { lastTerm: termOf("abc") });
+    a.ring({ b: null });
+    expect(a.problems()).toEqual(["absent"]);
+  });
+});
+
+describe("the address of a voter", () => {
+  it("is recorded under its name", () => {
+    const [command] = instance("a", { lastTerm: termOf("a"), isOpen: true }).store.propose.mock.lastCall!;
+    expect(command).toEqual([expect.stringContaining('"address a:5405"'), '"192.0.2.1"']);
+  });
+
+  it.each([
+    { isApplied: true, proposals: 1 },
+    { isApplied: false, proposals: 2 },
+  ])("is proposed again only after an unknown outcome: %j", ({ isApplied, proposals }) => {
+    const a = instance("a", { lastTerm: termOf("a"), isOpen: true });
+    a.settle({ isApplied });
+    expect(a.store.propose).toHaveBeenCalledTimes(proposals);
+  });
+
+  it("is proposed again when the store of another epoch lacks it", () => {
+    const a = instance("a", { lastTerm: termOf("a"), isOpen: true });
+    a.change({ lastTerm: termOf("ab", { epoch: 2 }) });
+    expect(a.store.propose).toHaveBeenCalledTimes(2);
+  });
+});
+
+it.each([
+  { isApplied: true, answer: expect.objectContaining({ self: "a:5405" }) },
+  { isApplied: false, answer: "CS_ERR_TRY_AGAIN" },
+])(
+  "answers a request for voters with the outcome of its write: applied $isApplied",
+  ({ isApplied, answer }) => {
+    const a = instance("b", { lastTerm: termOf("b"), isOpen: true });
+    a.ring({ b: null });
+    a.ask({ names: namesOf("ab") });
+    a.settle({ isApplied });
+    expect(a.answer()).toEqual(answer);
+  },
+);
+
+it("knows a member of the ring that no list names", () => {
+  const a = instance("ab");
+  a.ring({ d: null });
+  expect([...a.service.knownPeers.keys()]).toEqual(namesOf("abd"));
+});
+
+it("reports neither voters nor members before it has a store and a ring", () => {
+  expect(instance().ask({})).toMatchObject({ voters: [], members: [] });
+});
+
+it("publishes the node list before the first ring, although the node is synchronizing", () => {
+  const a = instance();
+  a.readNodeList.mockClear();
+  a.node.synchronizing = true;
+  a.change({ lastTerm: termOf("ab") });
+  expect(a.readNodeList).toHaveBeenCalledOnce();
+});
+
+it("does not hold up a synchronization while statuses are missing", () => {
+  const a = instance();
+  a.ring({ b: undefined });
+  expect(a.service.process()).toBe(true);
 });
