@@ -12,12 +12,12 @@ import fs, {
 import { syncBuiltinESMExports } from "node:module";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
-import { fileURLToPath } from "node:url";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { StoreDirectory, storageError } from "../src/storage/directory.ts";
-import { openSqlite } from "../src/storage/sqlite.ts";
-import { checkDatabase, checkInProcess } from "../src/store/check-database.ts";
+import { BUSY_MS, openSqlite } from "../src/storage/sqlite.ts";
+import { checkDatabase } from "../src/store/check-database.ts";
 import { encodeKey } from "../src/store/entry.ts";
+import { errorWith, failWith } from "./coded-errors.ts";
 import { StoredMember } from "./storage/stored-member.ts";
 
 let folder: string;
@@ -56,6 +56,35 @@ async function read(at = path) {
   const { directory, member } = await open(at);
   await directory.close();
   return { sequences: member.sequences, keepsId: member.keepsId };
+}
+
+/** Opens the directory until the end of the test, with no transaction open. */
+async function openForTest(at = path) {
+  const opened = await open(at);
+  opened.member.database.commit();
+  onTestFinished(() => opened.directory.close());
+  return opened;
+}
+
+const FILLER_BYTES = 200_000;
+const sizeOf = (name: string) => statSync(join(path, name), { throwIfNoEntry: false })?.size ?? 0;
+
+function addFiller(directory: StoreDirectory) {
+  directory.connection.exec(`CREATE TABLE store.filler AS SELECT zeroblob(${FILLER_BYTES})`);
+  directory.reserveForCheckpoint();
+}
+
+/** Holds the present state of the database until the end of the test. */
+function startReader() {
+  const reader = openSqlite(file, "ro");
+  reader.exec("BEGIN");
+  reader.get("SELECT * FROM entries");
+  onTestFinished(() => reader.close());
+}
+
+function setVolume({ freeKib = 0, volumeKib = 10_000 }) {
+  vi.spyOn(fs, "statfsSync").mockReturnValue({ bavail: freeKib, blocks: volumeKib, bsize: 1024 } as never);
+  syncBuiltinESMExports();
 }
 
 it("has an entry on the medium before it counts as durable", async () => {
@@ -145,8 +174,6 @@ describe.each(["store.db", "store.db-wal"])("in use, notices that %s is", (name)
 });
 
 describe("the check of a database", () => {
-  const PROGRAM = fileURLToPath(new URL("../dist/thread-main.js", import.meta.url));
-
   it.each([
     ["UPDATE entries SET value = x'00' WHERE id = 2", "entry 2 has a wrong checksum"],
     ["UPDATE entries SET expires = 1 WHERE id = 3", "entry 3 has a wrong checksum"],
@@ -161,30 +188,6 @@ describe("the check of a database", () => {
     const before = readFileSync(file);
     await expect(open()).rejects.toThrow(`the database is damaged: ${message}`);
     expect(readFileSync(file).equals(before)).toBe(true);
-  });
-
-  it("runs in another process, which refuses an index that differs from its table", async () => {
-    await checkInProcess(PROGRAM, file);
-    const bytes = readFileSync(file);
-    encodeKey("F").copy(bytes, bytes.lastIndexOf(encodeKey("first key")));
-    writeFileSync(file, bytes);
-    await expect(checkInProcess(PROGRAM, file)).rejects.toThrow(/damaged: .*index.* Keep the directory/);
-  });
-
-  it("does not call it damage when it could not be made", async () => {
-    const program = join(folder, "without-libsql.mjs");
-    writeFileSync(
-      program,
-      `process.dlopen = () => { throw new Error("no addons") }; await import("${PROGRAM}")`,
-    );
-    await expect(checkInProcess(program, file)).rejects.toThrow(
-      /^The package libsql cannot be loaded.*program$/,
-    );
-  });
-
-  it("fails, and this program goes on, if that process is killed", async () => {
-    writeFileSync(join(folder, "dies.cjs"), "process.kill(process.pid, 'SIGKILL')");
-    await expect(checkInProcess(join(folder, "dies.cjs"), file)).rejects.toThrow("has ended with SIGKILL");
   });
 });
 
@@ -255,4 +258,243 @@ it("leaves no name of a temporary database, which goes on working", async () => 
   expect([fs.existsSync(directory.path), reader.all("SELECT * FROM numbers")]).toEqual([false, [[7]]]);
   reader.close();
   await directory.close();
+});
+
+it("keeps the write-ahead log while the database is missing, so that putting it back loses nothing", async () => {
+  const { member } = await openForTest();
+  await member.append(3);
+  const crashed = join(folder, "crashed");
+  mkdirSync(crashed);
+  cpSync(`${file}-wal`, join(crashed, "store.db-wal"));
+  await expect(open(crashed)).rejects.toThrow(/"store.db" is missing. Keep the directory/);
+  cpSync(file, join(crashed, "store.db"));
+  expect((await read(crashed)).sequences).toEqual([1, 2, 3]);
+});
+
+it.each(["old-store.db", "synced.txt", "reserved", "lost+found2"])(
+  "takes %s for another program's file",
+  async (name) => {
+    const other = join(folder, "other");
+    mkdirSync(join(other, name), { recursive: true });
+    await expect(open(other)).rejects.toMatchObject({
+      code: "CS_ERR_INVALID_PARAM",
+      message: expect.stringContaining(`contains "${name}"`),
+    });
+  },
+);
+
+it("tells the operator to keep a database that another program has locked", () => {
+  const error = new Error("failed", { cause: errorWith("SQLITE_BUSY_SNAPSHOT") });
+  expect(storageError("/a", error).message).toContain("Keep the directory");
+});
+
+it("keeps the full stops within the message of an error", () => {
+  expect(storageError("/a", new Error("store.db is broken")).message).toContain("store.db is broken.");
+});
+
+describe("a sync", () => {
+  /** A directory has to be opened to be synced. Returns a function that lists what was opened since. */
+  function watchOpens() {
+    const { mock } = vi.spyOn(fs.promises, "open");
+    syncBuiltinESMExports();
+    return () => mock.calls.map(([opened]) => opened);
+  }
+
+  it("covers the parent of each directory that was created", async () => {
+    const opened = watchOpens();
+    await openForTest(join(folder, "new", "store"));
+    expect(opened()).toEqual(expect.arrayContaining([join(folder, "new"), folder]));
+  });
+
+  it("covers the name of the write-ahead log, the first time only", async () => {
+    const { directory } = await openForTest();
+    const opened = watchOpens();
+    await directory.sync();
+    expect(opened()).toEqual([path]);
+    await directory.sync();
+    expect(opened()).toEqual([path]);
+  });
+
+  it("fails with the error of the disk", async () => {
+    const { directory } = await openForTest();
+    vi.spyOn(fs, "fdatasync").mockImplementation((_fd, done) => done(errorWith("EIO")));
+    syncBuiltinESMExports();
+    await expect(directory.sync()).rejects.toThrow("EIO");
+  });
+});
+
+it("closes every file that it has opened", async () => {
+  const { directory, member } = await open();
+  await member.append(3);
+  await directory.close();
+  const links = fs.readdirSync("/proc/self/fd").map((fd) => `/proc/self/fd/${fd}`);
+  const files = links.filter((link) => fs.existsSync(link)).map((link) => fs.readlinkSync(link));
+  expect(files.filter((name) => name.startsWith(folder))).toEqual([]);
+});
+
+it("identifies a file by its inode and its birth time", async () => {
+  const { directory } = await openForTest();
+  const { ino, birthtimeNs } = statSync(file, { bigint: true });
+  expect(directory.identity("store.db")).toEqual({ inode: `${ino}`, birth: `${birthtimeNs || ""}` });
+});
+
+it.each([
+  { changedNs: 1n, touches: 1 },
+  { changedNs: 2n, touches: 0 },
+])(
+  "trusts a birth time that differs from the last change, or outlasts one: touches $touches",
+  async ({ changedNs, touches }) => {
+    const { statSync: real } = fs;
+    vi.spyOn(fs, "statSync").mockImplementation(((name: string, options: { bigint: boolean }) => {
+      const stats = real(name, options);
+      return stats && options.bigint ? Object.assign(stats, { birthtimeNs: 1n, ctimeNs: changedNs }) : stats;
+    }) as never);
+    const touch = vi.spyOn(fs, "utimesSync");
+    syncBuiltinESMExports();
+    const { directory } = await openForTest();
+    expect(directory.identity("store.db")?.birth).toBe("1");
+    expect(touch).toHaveBeenCalledTimes(touches);
+  },
+);
+
+describe("the room on the volume", () => {
+  it("includes what the files have beyond their data", async () => {
+    const { directory } = await openForTest();
+    const dataBytes = statSync(file).size;
+    addFiller(directory);
+    directory.connection.exec("DROP TABLE filler");
+    setVolume({ freeKib: 10, volumeKib: 100 });
+    const walBytes = sizeOf("store.db-wal");
+    const roomBytes = 10_240 + sizeOf("store.db") + walBytes + sizeOf("reserve") - dataBytes;
+    expect(directory.measure()).toEqual({ volumeBytes: 102_400, freeBytes: 10_240, walBytes, roomBytes });
+  });
+
+  it("is unlimited on a file system that reports no size", async () => {
+    const { directory } = await openForTest();
+    setVolume({ freeKib: 0, volumeKib: 0 });
+    expect(directory.hasRoom()).toBe(true);
+  });
+
+  it.each([
+    { freeKib: 255, hasRoom: false },
+    { freeKib: 256, hasRoom: true },
+  ])("does not include a write-ahead log that a reader holds: %j", async ({ freeKib, hasRoom }) => {
+    const { directory } = await openForTest();
+    startReader();
+    addFiller(directory);
+    setVolume({ freeKib });
+    expect(directory.hasRoom()).toBe(hasRoom);
+  });
+
+  it("is lacking while a checkpoint finds none", async () => {
+    const { directory } = await openForTest();
+    vi.spyOn(directory.connection, "get").mockImplementation(failWith("SQLITE_FULL"));
+    expect(directory.hasRoom()).toBe(false);
+  });
+
+  it("is not blamed for a checkpoint that a failing disk refuses", async () => {
+    const { directory } = await openForTest();
+    vi.spyOn(directory.connection, "get").mockImplementationOnce(failWith("SQLITE_IOERR_WRITE"));
+    expect(() => directory.hasRoom()).toThrow("SQLITE_IOERR_WRITE");
+  });
+
+  it("is lacking when the largest file has reached the limit on the size of files", async () => {
+    const { directory } = await openForTest();
+    addFiller(directory);
+    vi.spyOn(fs, "truncateSync").mockImplementation((_path, bytes) => {
+      if (bytes! > sizeOf("store.db-wal")) throw errorWith("EFBIG");
+    });
+    syncBuiltinESMExports();
+    expect(directory.isOutOfRoom(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
+  });
+
+  it("is lacking when a quota leaves less than a block", async () => {
+    const { directory } = await openForTest();
+    vi.spyOn(fs, "writeFileSync").mockImplementation((_path, bytes) => {
+      if ((bytes as Buffer).length >= 4096) throw errorWith("ENOSPC");
+    });
+    syncBuiltinESMExports();
+    expect(directory.isOutOfRoom(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
+  });
+
+  it("is lacking when not even an empty file can be created", async () => {
+    const { directory } = await openForTest();
+    vi.spyOn(fs, "writeFileSync").mockImplementation(failWith("ENOSPC"));
+    syncBuiltinESMExports();
+    expect(directory.isOutOfRoom(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
+  });
+});
+
+describe("a checkpoint", () => {
+  it.each([
+    { mode: "RESTART", keepsRoom: true },
+    { mode: "TRUNCATE", keepsRoom: false },
+  ] as const)(
+    "keeps the room of the log and the reserve, or gives both back: %j",
+    async ({ mode, keepsRoom }) => {
+      const { directory } = await openForTest();
+      addFiller(directory);
+      expect(directory.checkpoint(mode, 0)).toBe(true);
+      expect(sizeOf("store.db-wal") > 0).toBe(keepsRoom);
+      expect(sizeOf("reserve") > 0).toBe(keepsRoom);
+    },
+  );
+
+  it("leaves the usual time limit for locks in force", async () => {
+    const { directory } = await openForTest();
+    directory.checkpoint("TRUNCATE", 0);
+    expect(directory.connection.get("PRAGMA busy_timeout")).toEqual([BUSY_MS]);
+  });
+
+  it("follows by itself when the log has reached the length that was set", async () => {
+    const { directory } = await openForTest();
+    directory.setCheckpointBytes(FILLER_BYTES / 2);
+    addFiller(directory);
+    expect(sizeOf("store.db")).toBeGreaterThan(FILLER_BYTES);
+  });
+});
+
+describe("the reserve", () => {
+  it("takes no room while the database file has all its pages", async () => {
+    (await openForTest()).directory.reserveForCheckpoint();
+    expect(sizeOf("reserve")).toBe(0);
+  });
+
+  it("can be changed only by its user", async () => {
+    addFiller((await openForTest()).directory);
+    expect(statSync(join(path, "reserve")).mode & 0o777).toBe(0o600);
+  });
+
+  it.each([false, true])(
+    "outlasts the program only if a reader keeps the log from being emptied: %s",
+    async (hasReader) => {
+      const { directory, member } = await open();
+      member.database.commit();
+      if (hasReader) startReader();
+      addFiller(directory);
+      await directory.close();
+      expect(sizeOf("reserve") > 0).toBe(hasReader);
+    },
+  );
+
+  it.each([false, true])(
+    "costs no look at the files until the database grows again: has grown %s",
+    async (hasGrown) => {
+      const { directory } = await openForTest();
+      if (hasGrown) addFiller(directory);
+      else directory.reserveForCheckpoint();
+      const stat = vi.spyOn(fs, "statSync");
+      syncBuiltinESMExports();
+      directory.reserveForCheckpoint();
+      expect(stat).not.toHaveBeenCalled();
+    },
+  );
+
+  it("is not made for a temporary database, whose directory is gone", async () => {
+    const directory = StoreDirectory.temporary();
+    onTestFinished(() => directory.close());
+    directory.connection.exec("CREATE TABLE store.numbers (number)");
+    directory.unlink();
+    expect(() => addFiller(directory)).not.toThrow();
+  });
 });

@@ -7,7 +7,7 @@ import { setTimeout as delay } from "node:timers/promises";
 import { lockDirectory, syncDirectory } from "@corosync/ipc/internal";
 import { CsError } from "@corosync/service";
 import { CheckpointReserve } from "./checkpoint-reserve.ts";
-import { PAGE_BYTES } from "./database.ts";
+import { DamageError, PAGE_BYTES } from "./database.ts";
 import { BUSY_MS, type Connection, codeOf, openSqlite } from "./sqlite.ts";
 
 export const DATABASE = "store.db";
@@ -86,7 +86,8 @@ export class StoreDirectory implements Directory {
   /**
    * Creates a directory if necessary, and locks it.
    * @param check is called with the path of an existing database before this process reads it
-   * @throws CsError CS_ERR_BUSY when it is in use, CS_ERR_INVALID_PARAM when it holds other files; the system's errors
+   * @throws CsError CS_ERR_BUSY when it is in use, CS_ERR_INVALID_PARAM when it holds other files; DamageError; the
+   *   system's errors
    */
   static async open(wanted: string, check: (file: string) => Promise<void>): Promise<StoreDirectory> {
     const firstCreated = await mkdir(wanted, { recursive: true, mode: 0o700 });
@@ -99,6 +100,8 @@ export class StoreDirectory implements Directory {
       const names = fs.readdirSync(path);
       const other = names.find((name) => !OWN_FILES.test(name));
       if (names.includes(DATABASE)) await check(join(path, DATABASE));
+      // SQLite would delete the write-ahead log, with the last writes of a database that may only have been moved.
+      else if (names.includes(WAL)) throw new DamageError(`the file "${DATABASE}" is missing`);
       else if (other !== undefined)
         throw refusal(
           path,
