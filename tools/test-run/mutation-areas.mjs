@@ -21,6 +21,45 @@ export const AREAS = {
     files: ["packages/replica/src/storage/log-storage.ts"],
     tests: ["packages/replica/test/storage/*.test.ts"],
   },
+  database: {
+    files: [
+      "packages/replica/src/storage/database.ts",
+      "packages/replica/src/store/{check-database,disk-space}.ts",
+    ],
+    tests: ["packages/replica/test/store/{database,disk-space}.test.ts"],
+  },
+  directory: {
+    files: ["packages/replica/src/storage/{directory,checkpoint-reserve}.ts"],
+    tests: ["packages/replica/test/directory.test.ts"],
+  },
+  tables: {
+    files: ["packages/replica/src/store/{tables,snapshot,snapshot-chunk}.ts"],
+    tests: ["packages/replica/test/store/tables.test.ts"],
+  },
+  "store-state": {
+    files: ["packages/replica/src/store/store-state.ts"],
+    tests: ["packages/replica/test/store/store-state.test.ts"],
+  },
+  store: {
+    files: ["packages/replica/src/store/store.ts"],
+    tests: ["packages/replica/test/store/member.test.ts"],
+  },
+  "store-ports": {
+    files: [
+      "packages/replica/src/store/{run-store,serve-store,store-link,store-messages,node-list,clock}.ts",
+    ],
+    tests: [
+      "packages/replica/test/store/{run-store,serve-store,store-link,store-messages,node-list,clock}.test.ts",
+    ],
+  },
+  "store-sizes": {
+    files: ["packages/replica/src/store/{entry,store-limits,store-settings}.ts"],
+    tests: ["packages/replica/test/store/{entry,store-settings}.test.ts"],
+  },
+  peers: {
+    files: ["packages/embedded/src/peer-service.ts"],
+    tests: ["packages/embedded/test/peer-service.test.ts"],
+  },
   "failure-detector": {
     files: ["packages/totem/src/ring/failure-detector.ts"],
     tests: ["packages/totem/src/ring/failure-detector.test.ts"],

@@ -83,7 +83,7 @@ export class Database {
   }
 
   rollBack(): void {
-    if (this.hasChanges) this.connection.rollBack();
+    this.connection.rollBack();
     this.hasChanges = false;
   }
 

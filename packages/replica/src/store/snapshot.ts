@@ -140,7 +140,7 @@ export function* scanEntries(tables: Tables, mapId: number | null): Generator<En
   tables.observers.add(observe);
   try {
     yield [];
-    while (readId < lastId || kept.length > 0) {
+    while (readId < lastId) {
       if (!tables.observers.has(observe)) throw new SnapshotLostError();
       const entries: Entry[] = [];
       for (let bytes = 0; bytes < CHUNK_BYTES; ) {

@@ -3,12 +3,10 @@ import { describe, expect, it, vi } from "vitest";
 import { StoreReader } from "../../src/api/store-reader.ts";
 import { replicatedMap } from "../../src/index.ts";
 import { openSqlite } from "../../src/storage/sqlite.ts";
+import { failWith } from "../coded-errors.ts";
 import { StoreGroup } from "./store-group.ts";
 
 const LARGE = "x".repeat(100_000);
-const failWith = (code: string) => () => {
-  throw Object.assign(new Error(`it has failed with ${code}`), { code });
-};
 
 async function alone() {
   const group = new StoreGroup();
