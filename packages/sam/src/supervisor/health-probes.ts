@@ -42,10 +42,18 @@ export class HealthProbes {
     const abort = new AbortController();
     this.#abort = abort;
     const overdue = setTimeout(() => abort.abort(), this.#intervalMs);
-    const healthy = await this.#probe(abort.signal).catch(() => false);
+    const healthy = await this.#isHealthy(abort.signal);
     clearTimeout(overdue);
     if (generation !== this.#generation) return;
     if (healthy) this.#healthy();
     this.#schedule(generation);
+  }
+
+  async #isHealthy(signal: AbortSignal): Promise<boolean> {
+    try {
+      return await this.#probe(signal);
+    } catch {
+      return false;
+    }
   }
 }
