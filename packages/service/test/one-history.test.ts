@@ -243,3 +243,19 @@ describe("when nodes are removed from the nodelist", () => {
     expect(await ring.on(4).all()).toEqual(["line"]);
   });
 });
+
+it("without a nodelist, a stale node does not serve when expected_votes is lowered", () => {
+  const ring = new JournalRing();
+  for (const nodeId of ring.nodeIds) {
+    ring.setNodelist(nodeId, []);
+    ring.node(nodeId).map.setNumber("quorum.expected_votes", "u32", 3);
+  }
+  ring.form(1, 2, 3);
+  ring.form(1, 2);
+  ring.form(1, 3);
+  expect(ring.status(1, "state")).toBe("serving");
+  ring.isQuorate = () => true;
+  ring.node(2).map.setNumber("quorum.expected_votes", "u32", 1);
+  ring.form(2);
+  expect(ring.status(2, "reason")).toContain("It waits for nodes 1, 3");
+});

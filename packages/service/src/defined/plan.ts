@@ -8,7 +8,7 @@
  *    round's epoch on its disk.
  * 2. A command is answered only when it is safe. So every copy of that epoch has it, and so has every later copy.
  * 3. Any later majority has a member of the last round that served. Its record names the epoch that is needed, even if
- *    it has restarted and has no copy. A node with neither record nor copy may have lost its disk, and does not count.
+ *    it has restarted and has no copy. A node without a record may have lost its disk, and does not count.
  * 4. Majorities of two nodelists need not share a node. So, as in Raft's joint consensus, rounds need a majority of
  *    both until all members of one such round have recorded the new list.
  *
@@ -160,7 +160,7 @@ function judgeHistory(
     return {
       reason: "The nodes of the cluster are not known. Configure a nodelist or quorum.expected_votes.",
     };
-  const witnesses = idsOf(members.filter(({ record, copy }) => record !== null || copy !== null));
+  const witnesses = idsOf(members.filter(({ record }) => record !== null));
   const isNewerThanState = (epoch: Epoch) => newest === null || compareEpochs(epoch, newest.epoch) > 0;
   const isOutdated = members.some(({ record }) => record !== null && isNewerThanState(record.epoch));
   const listsInDoubt = [voters, ...formerVoters].filter((list) => isOutdated || !isMajority(list, witnesses));
@@ -180,9 +180,10 @@ function judgeHistory(
   if (!isMajority(voters, idsOf(members)))
     return { reason: "It does not run on a majority of the cluster's nodes. Load it on more of them." };
   if (isOutdated) return { loss: `${LOSS_NOTICE}: all nodes that had it have stopped. ${outcome}` };
-  const forgetful = idsOf(members).filter(
-    (nodeId) => newest?.members.includes(nodeId) && !witnesses.includes(nodeId),
-  );
+  if (formerVoters.some((list) => !isMajority(list, idsOf(members))))
+    return { loss: `${LOSS_NOTICE}: it no longer runs on a majority of the former nodelist. ${outcome}` };
+  const empty = members.filter(({ record, copy }) => record === null && copy === null);
+  const forgetful = idsOf(empty).filter((nodeId) => newest?.members.includes(nodeId));
   if (forgetful.length === 0) return { loss: null };
   return {
     loss: `${LOSS_NOTICE}: its file is missing from the state directory of ${describeNodes(forgetful)}. ${outcome}`,

@@ -1,6 +1,7 @@
 import type { Copy, Message, Piece } from "./messages.ts";
 import { commonRelease, type Part, type Plan } from "./plan.ts";
 import type { Round } from "./round.ts";
+import { namesAllNodes } from "./voters.ts";
 
 /** The most pieces of this node that are queued or under way. Other programs' messages wait behind them. */
 const PIECES_IN_FLIGHT = 3;
@@ -169,7 +170,8 @@ export class StateExchange {
   #complete(copy: Copy, isSafe: boolean): void {
     const { voters, formerVoters } = this.plan;
     // If this write fails, the former lists stay on the disk, which is safe.
-    if (formerVoters.length > 0) this.round.replica.saveRecord(copy, [voters], () => undefined);
+    if (formerVoters.length > 0 && namesAllNodes(voters))
+      this.round.replica.saveRecord(copy, [voters], () => undefined);
     this.listener.completed(copy, isSafe);
   }
 }
