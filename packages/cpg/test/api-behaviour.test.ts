@@ -27,17 +27,17 @@ for (const { step, events } of steps) {
 
 /** Calls whose result libcpg decides, not the daemon. Our client has a different API for them, or none. */
 const IN_LIBRARY = [
-  "cpg_model_initialize", // flags and models: there is one way to join
+  "cpg_model_initialize", // our client has no models or flags to choose
   "cpg_membership_get(list NULL)",
   "cpg_max_atomic_msgsize_get", // MAX_ATOMIC_MESSAGE_BYTES, tested with the client
   "cpg_flow_control_state_get",
-  "cpg_dispatch", // events are iterated
+  "cpg_dispatch", // our client yields its events from an iterator
   "cpg_mcast_joined(bad handle)",
   "cpg_finalize twice",
   "cpg_iteration_initialize(ONE_GROUP, NULL)",
   "cpg_iteration_initialize(NAME_ONLY, g)",
   "cpg_iteration_finalize(bad handle)", // a handle of the library; the daemon's are tested below
-  "cpg_mcast_joined", // 60,000,000 bytes, interrupted: tested as fragments
+  "cpg_mcast_joined", // libcpg splits a message of 60 MB; the tests of fragments cover its interruption
 ];
 
 const used = new Set<Row>();
@@ -97,20 +97,28 @@ describe("responses match those of C", () => {
     );
   });
 
-  it("after a leave: identical with C's behaviour, and a reset connection with ours (D1)", () => {
-    const after = "after cpg_leave(g)";
-    for (const behaviour of [C_CPG_BEHAVIOUR, CPG_BEHAVIOUR]) {
-      const { node, client } = joined(behaviour);
-      client.leave("g");
-      node.flush();
-      expect(client.leave("g")).toBe(recorded(after, "cpg_leave"));
-      if (behaviour === CPG_BEHAVIOUR) expect(client.join("g")).toBe(OK);
-      else {
-        expect(client.join("g")).toBe(recorded(after, "cpg_join(g)"));
-        expect(client.join("h")).toBe(BUSY); // libcpg retries forever on this error
-        expect(recorded(after, "cpg_join(h)")).toBeNull();
-      }
-    }
+  const AFTER_LEAVE = "after cpg_leave(g)";
+
+  function clientThatLeft(behaviour: CpgBehaviour): CpgTestClient {
+    const { node, client } = joined(behaviour);
+    client.leave("g");
+    node.flush();
+    return client;
+  }
+
+  it("after a leave, with C's behaviour", () => {
+    const client = clientThatLeft(C_CPG_BEHAVIOUR);
+    expect(client.leave("g")).toBe(recorded(AFTER_LEAVE, "cpg_leave"));
+    expect(client.join("g")).toBe(recorded(AFTER_LEAVE, "cpg_join(g)"));
+    // libcpg does not pass this error on, so no result is recorded.
+    expect(client.join("h")).toBe(BUSY);
+    expect(recorded(AFTER_LEAVE, "cpg_join(h)")).toBeNull();
+  });
+
+  it("after a leave, except that with our behaviour the connection can join again (D1)", () => {
+    const client = clientThatLeft(CPG_BEHAVIOUR);
+    expect(client.leave("g")).toBe(recorded(AFTER_LEAVE, "cpg_leave"));
+    expect(client.join("g")).toBe(OK);
   });
 
   it("for a leave of another group: identical with C's behaviour, refused with ours (D2)", () => {

@@ -1,6 +1,6 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
-import { eventsOf, JournalRing, journal } from "./journal-ring.ts";
+import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
 describe("a caller", () => {
   it("stays the same until it reconnects", async () => {
@@ -51,10 +51,10 @@ describe("a caller", () => {
     expect(await ring.on(1).count()).toBe(1);
   });
 
-  it("keeps what it has registered on a restarted node before that has joined", async () => {
-    const ring = JournalRing.formed(
-      journal({ merge: (parts) => ({ lines: parts.flatMap(({ state }) => state.lines).slice(0, 1) }) }),
-    );
+  it("keeps what it registered between its node's restart and that node's joining", async () => {
+    // This would keep the entry of the former caller, unless that is removed before the merge.
+    const keepFirstLine: typeof concatenate = (parts) => ({ lines: concatenate(parts).lines.slice(0, 1) });
+    const ring = JournalRing.formed(journal({ merge: keepFirstLine }));
     await ring.on(3).addCaller();
     ring.start(3);
     ring.form(3);

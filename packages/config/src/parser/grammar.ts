@@ -97,7 +97,7 @@ class OpenSections<S> {
   }
 
   #enter(outer: OpenSection<S>, left: string, right: string, line: number): void {
-    // A section that is closed on the same line does not contain the lines that follow.
+    // `name { }` on one line is an error, which `sectionPath` throws. A tolerant read must not skip the lines after it.
     const closed = right.includes("}");
     // The section counts as skipped until the next two steps, which may throw, have succeeded.
     if (!closed) this.#open.push({ ...outer, line, skipped: true });

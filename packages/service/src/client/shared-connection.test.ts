@@ -65,9 +65,17 @@ describe("a shared connection", () => {
     await connector.handlers[1]!.resume(second, signal);
     expect(await next).toEqual(second);
     expect(await connector.shared.get()).toEqual(second);
-    connector.handlers[1]!.ended(null);
+    expect(connector.seen).toEqual(["lost CS_ERR_LIBRARY", "resumed second"]);
+  });
+
+  it("reports a session that ends without an error as CS_ERR_BAD_HANDLE, and reopens", async () => {
+    const connector = new Sessions();
+    const opening = connector.shared.get();
+    await connector.handlers[0]!.resume(connection("first"), signal);
+    await opening;
+    connector.handlers[0]!.ended(null);
     void connector.shared.get();
-    expect(connector.handlers).toHaveLength(3);
-    expect(connector.seen).toEqual(["lost CS_ERR_LIBRARY", "resumed second", "lost CS_ERR_BAD_HANDLE"]);
+    expect(connector.handlers).toHaveLength(2);
+    expect(connector.seen).toEqual(["resumed first", "lost CS_ERR_BAD_HANDLE"]);
   });
 });
