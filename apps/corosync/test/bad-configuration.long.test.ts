@@ -6,8 +6,6 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { daemonEntryPath } from "../src/index.ts";
 
 const NOBODY = 65534;
-/** Each test starts the daemon as a process, some several times. */
-const LIMIT_MS = 20_000;
 const GOOD = `totem {
 version: 2
 transport: udpu
@@ -52,7 +50,7 @@ function refusal(stderr: string) {
   return { exit: 8, stdout: "", stderr };
 }
 
-describe("a configuration that cannot be read", { timeout: LIMIT_MS }, () => {
+describe("a configuration that cannot be read", () => {
   it("is refused when it may not be read", () => {
     writeFileSync(path, GOOD, { mode: 0 });
     expect(test(path, { asNobody: true })).toEqual(refusal(`Can't read file ${path}: Permission denied\n`));
@@ -77,7 +75,7 @@ describe("a configuration that cannot be read", { timeout: LIMIT_MS }, () => {
   });
 });
 
-describe("a configuration with unusual content", { timeout: LIMIT_MS }, () => {
+describe("a configuration with unusual content", () => {
   it.each([
     ["a NUL byte", "totem {\nversion: 2\0\n", ":2: Line contains a NUL byte"],
     ["a line of a megabyte", `# comment\na: ${"x".repeat(1 << 20)}\n`, ":2: Line too long"],
@@ -136,7 +134,7 @@ describe("a configuration with unusual content", { timeout: LIMIT_MS }, () => {
   });
 });
 
-describe("corosync -t --explain and --json", { timeout: LIMIT_MS }, () => {
+describe("corosync -t --explain and --json", () => {
   const FAULTY = GOOD.replace("udpu", "updu").replace("timestamp: off", "timestamp: off\nfileline: onn");
 
   it("shows each finding with its line, after the C daemon's message", () => {

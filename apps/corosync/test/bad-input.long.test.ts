@@ -3,7 +3,7 @@ import { createSocket } from "node:dgram";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DaemonProcess, runDaemon, Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
+import { DaemonProcess, runDaemon, Sandbox, twoNodes } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 const sandboxes: Sandbox[] = [];
@@ -47,7 +47,7 @@ function syslogInto(folder: string) {
 
 const error = (text: string) => expect.stringContaining(`error   [MAIN  ] ${text}\n`);
 
-describe("a failing start", { timeout: START_MS }, () => {
+describe("a failing start", () => {
   it("names a configuration that is a folder: 8", async () => {
     const text = `Can't read file ${sandbox.path}: Is a directory\n`;
     expect(await startFails(["-c", sandbox.path, "-l", sandbox.pidPath])).toEqual([8, text]);
@@ -146,7 +146,7 @@ describe("a failing start", { timeout: START_MS }, () => {
   });
 });
 
-describe("a running daemon", { timeout: 40_000 }, () => {
+describe("a running daemon", () => {
   it("ends with 21 and the reason when it can no longer store a ring id", async () => {
     const pair = twoNodes(() => "transport: udpu\ntoken: 1000", "to_logfile: no");
     sandboxes.push(...pair);

@@ -3,7 +3,7 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { type Cluster, connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
+import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
 
 const sandboxes: Sandbox[] = [];
 const daemons: DaemonProcess[] = [];
@@ -63,7 +63,7 @@ function writeKey(node: Sandbox, key: Uint8Array): void {
   writeFileSync(node.keyPath, key, { mode: 0o400 });
 }
 
-describe("cfg in the daemon", { timeout: 2 * START_MS }, () => {
+describe("cfg in the daemon", () => {
   it("reports links, nodes and addresses", async () => {
     const { nodes } = await pair();
     const { cfg } = await clientOf(nodes[0]);

@@ -1,6 +1,6 @@
 import { connect } from "@corosync/client";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 /**
  * Preloaded into the daemon. On an otherwise unused signal, it collects garbage and prints the memory in use. It
@@ -34,7 +34,7 @@ beforeAll(async () => {
   sandbox = new Sandbox();
   daemon = new DaemonProcess(["-f", ...sandbox.args], { NODE_OPTIONS });
   await daemon.logged(READY);
-}, START_MS);
+});
 afterAll(async () => {
   await daemon.kill("SIGKILL");
   sandbox.remove();

@@ -1,6 +1,6 @@
 import { type CpgEvent, type CpgGroup, connect } from "@corosync/client";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 let daemon: DaemonProcess | null = null;
@@ -30,29 +30,25 @@ async function until(group: CpgGroup, type: CpgEvent["type"]): Promise<string[]>
 
 describe("a client of a daemon that is restarted", () => {
   for (const signal of ["SIGTERM", "SIGKILL"] as const)
-    it(
-      `is notified, and rejoins its group after ${signal}`,
-      async () => {
-        const first = await start();
-        await using cluster = await connect({ socketDirectory: sandbox.path, reconnect: { initialMs: 20 } });
-        const reported: string[] = [];
-        cluster.on("disconnected", () => reported.push("disconnected"));
-        cluster.on("reconnected", () => reported.push("reconnected"));
-        const group = await cluster.cpg.join("g");
-        expect(await until(group, "configuration")).toEqual(["membership", "configuration"]);
-        await first.kill(signal);
-        await start();
-        expect(await until(group, "configuration")).toEqual([
-          "disconnected",
-          "reconnected",
-          "membership",
-          "configuration",
-        ]);
-        await group.multicast(new TextEncoder().encode("after"));
-        expect(await until(group, "message")).toEqual(["message"]);
-        expect(await cluster.cpg.membership("g")).toEqual([{ nodeId: 1, pid: process.pid }]);
-        expect(reported).toEqual(["disconnected", "reconnected"]);
-      },
-      2 * START_MS,
-    );
+    it(`is notified, and rejoins its group after ${signal}`, async () => {
+      const first = await start();
+      await using cluster = await connect({ socketDirectory: sandbox.path, reconnect: { initialMs: 20 } });
+      const reported: string[] = [];
+      cluster.on("disconnected", () => reported.push("disconnected"));
+      cluster.on("reconnected", () => reported.push("reconnected"));
+      const group = await cluster.cpg.join("g");
+      expect(await until(group, "configuration")).toEqual(["membership", "configuration"]);
+      await first.kill(signal);
+      await start();
+      expect(await until(group, "configuration")).toEqual([
+        "disconnected",
+        "reconnected",
+        "membership",
+        "configuration",
+      ]);
+      await group.multicast(new TextEncoder().encode("after"));
+      expect(await until(group, "message")).toEqual(["message"]);
+      expect(await cluster.cpg.membership("g")).toEqual([{ nodeId: 1, pid: process.pid }]);
+      expect(reported).toEqual(["disconnected", "reconnected"]);
+    });
 });

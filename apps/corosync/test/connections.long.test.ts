@@ -2,7 +2,7 @@ import { connect as connectSocket, type Socket } from "node:net";
 import { type Cluster, connect } from "@corosync/client";
 import { serviceAddress } from "@corosync/ipc";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 const OPEN_FILES = 400;
 const SERVICES = ["cpg", "cmap", "cfg", "quorum"];
@@ -44,7 +44,7 @@ async function writesFlightData(): Promise<void> {
   await daemon.logged("Flight data written to ");
 }
 
-describe(`a daemon that may open ${OPEN_FILES} files`, { timeout: START_MS }, () => {
+describe(`a daemon that may open ${OPEN_FILES} files`, () => {
   it("serves a client that completes the handshake while idle connections fill the limit", async () => {
     for (let i = 0; i < OPEN_FILES; i++) await Promise.all(SERVICES.map(connectInSilence));
     await daemon.logged("handshake not finished and the connection limit is reached");

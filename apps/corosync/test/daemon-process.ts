@@ -7,8 +7,6 @@ import { daemonEntryPath } from "../src/index.ts";
 
 /** The line that a daemon logs when its first ring is complete. */
 export const READY = "Completed service synchronization, ready to provide service.";
-/** The timeout of a test that starts daemons, in milliseconds. */
-export const START_MS = 20_000;
 
 /**
  * A corosync.conf with folders of its own, for a cluster of one on an address of its own. The daemon

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, runDaemon, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, runDaemon, Sandbox } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 const daemons: DaemonProcess[] = [];
@@ -103,7 +103,7 @@ describe("the configuration test, -t", () => {
   });
 });
 
-describe("the running daemon", { timeout: START_MS }, () => {
+describe("the running daemon", () => {
   it("forms a ring of one, keeps pid file and log, and leaves cleanly at SIGTERM", async () => {
     const daemon = start(["-f", ...sandbox.args]);
     await daemon.logged(READY);
@@ -239,7 +239,7 @@ describe("the running daemon", { timeout: START_MS }, () => {
   });
 });
 
-describe("a start in the background", { timeout: START_MS }, () => {
+describe("a start in the background", () => {
   it("exits 0 when the daemon serves, and leaves it running", async () => {
     const { code, stderr } = await runDaemon(sandbox.args);
     expect(code).toBe(0);

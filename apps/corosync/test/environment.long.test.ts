@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 let daemon: DaemonProcess;
@@ -15,7 +15,6 @@ afterEach(async () => {
 
 it.each(["COROSYNC_RUN_DIR", "STATE_DIRECTORY"])(
   "configuration, key and %s come from the environment where nothing else names them",
-  { timeout: START_MS },
   async (variable) => {
     sandbox.configure({
       totem: "transport: udpu\nsecauth: on",

@@ -2,7 +2,7 @@ import { type Cluster, type CpgGroup, connect } from "@corosync/client";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
+import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
 import { residentMegabytes } from "./resident-memory.ts";
 
 /** The number of messages that a bystander sends, waiting for each one. */
@@ -24,7 +24,7 @@ beforeAll(async () => {
   bystander = await cluster.cpg.join("bystanders", { pid: 1 });
   bystander.on("configuration", ({ ringId }) => ring.push(ringId.sequence));
   await waitFor(() => ring.length > 0);
-}, START_MS);
+});
 
 afterAll(async () => {
   await cluster.close();
@@ -151,7 +151,7 @@ describe("a program that sends before it continues reading", { timeout: 120_000 
 });
 
 describe("a client that claims to read and does not", () => {
-  it("is disconnected, and its group is notified", { timeout: 60_000 }, async () => {
+  it("is disconnected, and its group is notified", async () => {
     const witness = await cluster.cpg.join("g", { pid: 3 });
     const gone = new Promise<string>((resolve) => {
       witness.on("membership", ({ left }) => {

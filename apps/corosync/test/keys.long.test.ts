@@ -27,9 +27,7 @@ function tracesOf(path: string): string[] {
   ]);
 }
 
-it("nodes with different keys never form one ring; both say why, at most once a second, and show no key", {
-  timeout: 40_000,
-}, async () => {
+it("nodes with different keys never form one ring; both say why, at most once a second, and show no key", async () => {
   const nodes = twoNodes((sandbox) => {
     sandbox.makeKey();
     return `transport: udpu\ntoken: 1000\ncrypto_cipher: aes256\ncrypto_hash: sha256\nkeyfile: ${sandbox.keyPath}`;

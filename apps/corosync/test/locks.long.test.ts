@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { leader, service as lockService } from "@corosync/lock";
 import { afterEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
+import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
 
 const daemons: DaemonProcess[] = [];
 let sandboxes: readonly Sandbox[] = [];
@@ -24,7 +24,7 @@ async function start(sandbox: Sandbox): Promise<DaemonProcess> {
   return daemon;
 }
 
-describe("the lock service, loaded by its name", { timeout: START_MS }, () => {
+describe("the lock service, loaded by its name", () => {
   it.each(["SIGKILL", "SIGSTOP"] as const)(
     "has one leader, who gives up before the next begins when its daemon gets %s",
     async (signal) => {

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { type Cluster, connect } from "@corosync/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 const GATHERED = "debug   [TOTEM ] entering GATHER state";
 
@@ -15,7 +15,7 @@ describe("the log of a running daemon", () => {
     daemon = new DaemonProcess(["-f", ...sandbox.args]);
     await daemon.logged(READY);
     cluster = await connect({ socketDirectory: sandbox.path });
-  }, START_MS);
+  });
 
   afterAll(async () => {
     await cluster?.close();
@@ -38,7 +38,7 @@ describe("the log of a running daemon", () => {
     writeFileSync(sandbox.configPath, readFileSync(sandbox.configPath, "utf8").replace(from, to));
   }
 
-  it("follows what is written to logging.* at once", { timeout: START_MS }, async () => {
+  it("follows what is written to logging.* at once", async () => {
     expect(await logOfNewRing()).not.toContain(GATHERED);
     await set("debug", "on");
     expect(await logOfNewRing()).toContain(GATHERED);
@@ -49,7 +49,7 @@ describe("the log of a running daemon", () => {
     expect(await logOfNewRing()).not.toContain(GATHERED);
   });
 
-  it("follows a reload, and stays as it is when that has wrong settings", { timeout: START_MS }, async () => {
+  it("follows a reload, and stays as it is when that has wrong settings", async () => {
     edit("debug: off", "debug: on");
     await cluster.cfg.reload();
     expect(await logOfNewRing()).toContain(GATHERED);

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { type Cluster, type CmapClient, connect } from "@corosync/client";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { DaemonProcess, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, Sandbox } from "./daemon-process.ts";
 
 const NODES = 3;
 
@@ -44,7 +44,7 @@ describe("the maps of a fresh cluster of three, transport udpu", () => {
     }
     await Promise.all(daemons.map((daemon) => daemon.logged("Members[3]: 1 2 3")));
     cluster = await connect({ socketDirectory: sandboxes[0]!.path });
-  }, START_MS);
+  });
 
   afterAll(async () => {
     await cluster?.close();

@@ -1,7 +1,7 @@
 import { appendFileSync } from "node:fs";
 import { type Cluster, connect, type MembershipEvent } from "@corosync/client";
 import { afterEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
+import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
 
 let nodes: readonly Sandbox[] = [];
 const daemons: DaemonProcess[] = [];
@@ -51,9 +51,7 @@ function changeTo(members: readonly number[], quorate: boolean): object[] {
 }
 
 describe("a client that reads its membership", () => {
-  it("is notified in a fixed order when a node is killed and when it rejoins", {
-    timeout: 2 * START_MS,
-  }, async () => {
+  it("is notified in a fixed order when a node is killed and when it rejoins", async () => {
     nodes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");
     for (const { configPath } of nodes)
       appendFileSync(configPath, "quorum {\nprovider: corosync_votequorum\n}\n");

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 let daemon: DaemonProcess | null;
@@ -38,7 +38,7 @@ function start(quorum: string, nodes: readonly string[] = [""]): DaemonProcess {
 const VOTES = "provider: corosync_votequorum";
 const DEVICE = "device {\nmodel: net\n}";
 
-describe("an invalid quorum section", { timeout: START_MS }, () => {
+describe("an invalid quorum section", () => {
   it.each<[string, string[], string, string]>([
     ["provider: nosuch", [""], "nosuch", "Invalid quorum provider"],
     [
@@ -102,7 +102,7 @@ describe("an invalid quorum section", { timeout: START_MS }, () => {
   });
 });
 
-describe("quorum on a daemon", { timeout: START_MS }, () => {
+describe("quorum on a daemon", () => {
   it("is reported in order with group events, follows the votes, and outlives the daemon when it is tracked", async () => {
     await start(`${VOTES}\nexpected_votes_tracking: 1`).logged(READY);
     const cluster = await connect({ socketDirectory: sandbox.path });

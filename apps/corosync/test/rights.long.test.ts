@@ -11,7 +11,7 @@ import {
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { daemonEntryPath } from "../src/index.ts";
-import { DaemonProcess, READY, runDaemon, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, runDaemon, Sandbox } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 const daemons: DaemonProcess[] = [];
@@ -56,7 +56,7 @@ const realtimeAllowed = spawnSync("chrt", ["--rr", "99", "true"]).status === 0;
 /** An account that owns nothing. */
 const NOBODY = 65_534;
 
-describe("a setuid or setgid daemon", { timeout: START_MS }, () => {
+describe("a setuid or setgid daemon", () => {
   it.each([
     ["setuid", "process.geteuid = () => process.getuid() + 1"],
     ["setgid", "process.getegid = () => process.getgid() + 1"],
@@ -90,7 +90,7 @@ describe("a setuid or setgid daemon", { timeout: START_MS }, () => {
   });
 });
 
-describe("priority and memory", { timeout: START_MS }, () => {
+describe("priority and memory", () => {
   it("is scheduled in real-time unless sched_rr is no, or says why not", async () => {
     sandbox.configure({
       system: `state_dir: ${sandbox.stateDirectory}\nipc_socket_dir: ${sandbox.path}\nmove_to_root_cgroup: no`,
@@ -155,7 +155,7 @@ function unprivileged(): string {
   } });`;
 }
 
-describe("an unprivileged user", { timeout: START_MS }, () => {
+describe("an unprivileged user", () => {
   it.each([
     ["configuration", 8, () => sandbox.configPath, "Can't read file PATH: Permission denied\n"],
     ["key", 8, () => sandbox.keyPath, "Could not open PATH: Permission denied"],

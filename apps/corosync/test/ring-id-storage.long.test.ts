@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openTotem, RingIdFile, totemConfig, udpu } from "@corosync/totem";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { DaemonProcess, READY, runDaemon, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, runDaemon, Sandbox } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 let ringIdPath: string;
@@ -45,7 +45,7 @@ async function joinAsSecondNode(address: string): Promise<void> {
   driver.start();
 }
 
-it("ends with 21 when the ring id can not be stored at the start", { timeout: START_MS }, async () => {
+it("ends with 21 when the ring id can not be stored at the start", async () => {
   mkdirSync(ringIdPath);
   const { code, stderr } = await runDaemon(["-f", ...sandbox.args]);
   expect(code).toBe(21);
@@ -55,7 +55,7 @@ it("ends with 21 when the ring id can not be stored at the start", { timeout: ST
   expect(stderr).toMatch(/Corosync Cluster Engine exiting with status 21 at /);
 });
 
-it("ends with 21 when the disk is full while it runs", { timeout: START_MS }, async () => {
+it("ends with 21 when the disk is full while it runs", async () => {
   const second = configureSecondNode();
   const daemon = new DaemonProcess(["-f", ...sandbox.args]);
   cleanups.push(() => daemon.signal("SIGKILL"));
@@ -71,7 +71,7 @@ it("ends with 21 when the disk is full while it runs", { timeout: START_MS }, as
   expect(stderr).not.toMatch(/\b(emerg|alert)\b/);
 });
 
-it("creates the state directory again if it is removed while it runs", { timeout: START_MS }, async () => {
+it("creates the state directory again if it is removed while it runs", async () => {
   const second = configureSecondNode();
   const daemon = new DaemonProcess(["-f", ...sandbox.args]);
   cleanups.push(() => daemon.kill("SIGKILL").then(() => undefined));

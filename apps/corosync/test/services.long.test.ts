@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 const daemons: DaemonProcess[] = [];
@@ -47,7 +47,7 @@ export const service = {
 };
 `;
 
-describe("a service section", { timeout: START_MS }, () => {
+describe("a service section", () => {
   it("loads a service that multicasts on the ring, and unloads it at shutdown", async () => {
     const file = join(sandbox.path, "echo.mjs");
     writeFileSync(file, ECHO);
@@ -96,7 +96,7 @@ describe("a service section", { timeout: START_MS }, () => {
   });
 });
 
-describe("resources", { timeout: START_MS }, () => {
+describe("resources", () => {
   /** Configures a file as the watchdog, and a limit for the memory in percent. @returns the file's path */
   function watchMemory(max: number): string {
     const device = join(sandbox.path, "watchdog");

@@ -6,7 +6,7 @@ import { flightDataText } from "@corosync/blackbox";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, Sandbox, START_MS } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
 let sandbox: Sandbox;
 let daemon: DaemonProcess;
@@ -27,7 +27,7 @@ const flightPath = () => join(sandbox.stateDirectory, "fdata");
 const flightLines = () => [...flightDataText(readFileSync(flightPath()))];
 const logFile = () => readFileSync(sandbox.logPath, "utf8");
 
-it("TERM stops a daemon cleanly during startup", { timeout: START_MS }, async () => {
+it("TERM stops a daemon cleanly during startup", async () => {
   daemon = new DaemonProcess(["-f", ...sandbox.args]);
   await daemon.logged("starting up");
   daemon.signal("SIGTERM");
@@ -37,7 +37,7 @@ it("TERM stops a daemon cleanly during startup", { timeout: START_MS }, async ()
   expect(code).toBe(0);
 });
 
-describe("signals that do not end the daemon", { timeout: START_MS }, () => {
+describe("signals that do not end the daemon", () => {
   it("PIPE changes nothing", async () => {
     await start();
     daemon.signal("SIGPIPE");
@@ -85,7 +85,7 @@ describe("signals that do not end the daemon", { timeout: START_MS }, () => {
   });
 });
 
-describe("a daemon that is stopped for a while", { timeout: START_MS }, () => {
+describe("a daemon that is stopped for a while", () => {
   it("logs and counts a pause that is long relative to the current token timeout", async () => {
     await start();
     await using cluster = await connect({ socketDirectory: sandbox.path });
@@ -104,7 +104,7 @@ describe("a daemon that is stopped for a while", { timeout: START_MS }, () => {
   });
 });
 
-describe("the flight recorder", { timeout: START_MS }, () => {
+describe("the flight recorder", () => {
   it("is written at USR2, with messages of levels that the log does not get", async () => {
     await start();
     daemon.signal("SIGUSR2");
@@ -166,7 +166,7 @@ describe("the flight recorder", { timeout: START_MS }, () => {
   });
 });
 
-describe("a full log disk", { timeout: START_MS }, () => {
+describe("a full log disk", () => {
   /** A file size limit simulates a full disk, and needs no privileges. */
   function limitFileSize(limit: string): void {
     const { status } = spawnSync("prlimit", ["--pid", String(daemon.pid), `--fsize=${limit}`]);

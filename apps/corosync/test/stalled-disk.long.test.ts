@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
-import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
+import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
 
 const PATH_KEY = "runtime.state_dir.stalled_path";
 const SINCE_KEY = "runtime.state_dir.stalled_since";
@@ -39,9 +39,7 @@ async function start(sandbox: Sandbox) {
   return daemon;
 }
 
-it("answers, names the disk and is not quorate while the ring id cannot be written; then rejoins", {
-  timeout: 3 * START_MS,
-}, async () => {
+it("answers, names the disk and is not quorate while the ring id cannot be written; then rejoins", async () => {
   const sandboxes = twoNodes(() => "transport: udpu\ntoken: 1000");
   const [first, second] = sandboxes;
   for (const { configPath } of sandboxes)

@@ -1,7 +1,7 @@
 import { appendFileSync } from "node:fs";
 import { type Cluster, connect } from "@corosync/client";
 import { afterEach, describe, expect, it } from "vitest";
-import { DaemonProcess, READY, type Sandbox, START_MS, twoNodes } from "./daemon-process.ts";
+import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
 
 let nodes: readonly Sandbox[] = [];
 const daemons: DaemonProcess[] = [];
@@ -38,7 +38,7 @@ async function until<E>(events: AsyncIterable<E>, wanted: (event: E) => boolean)
 }
 
 describe("what a client tracks at a daemon that is killed and started again", () => {
-  it("keeps receiving events: keys, quorum, votes and shutdowns", { timeout: 2 * START_MS }, async () => {
+  it("keeps receiving events: keys, quorum, votes and shutdowns", async () => {
     nodes = twoNodes(() => "transport: udpu\ntoken: 1000", "to_stderr: yes");
     for (const { configPath } of nodes)
       appendFileSync(configPath, "quorum {\nprovider: corosync_votequorum\n}\n");

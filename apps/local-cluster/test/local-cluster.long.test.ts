@@ -57,7 +57,7 @@ afterEach(() => {
   for (const run of runs.splice(0)) run.child.kill("SIGKILL");
 });
 
-describe("the cluster on this machine", { timeout: 60_000 }, () => {
+describe("the cluster on this machine", () => {
   it("runs three nodes, serves their page, checks the message order and cleans up", async () => {
     const run = start("--seconds", "3");
     const printed = /watch the cluster in a browser: (http:\/\/127\.0\.0\.1:\d+\/)\n/;

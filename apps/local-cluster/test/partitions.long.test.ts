@@ -39,7 +39,7 @@ function sees(...members: readonly string[]): Promise<void> {
   });
 }
 
-describe("a cluster under partitions and crashes", { timeout: 60_000 }, () => {
+describe("a cluster under partitions and crashes", () => {
   it("delivers messages within each partition, and to all nodes after healing", async () => {
     await cluster.start();
     await sees("1 2 3", "1 2 3", "1 2 3");

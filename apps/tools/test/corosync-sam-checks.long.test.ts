@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { endRuns, LONGEST_MS, run, shell } from "./sam-run.ts";
+import { endRuns, run, shell } from "./sam-run.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -18,7 +18,7 @@ afterEach(async () => {
   rmSync(folder, { recursive: true });
 });
 
-describe("the checks of corosync-sam", { timeout: LONGEST_MS }, () => {
+describe("the checks of corosync-sam", () => {
   it("exec: passes if the command succeeds, and leaves no process behind if it fails or hangs", async () => {
     writeFileSync(join(folder, "well"), "");
     const tool = run("-p", "quit", "-c", `exec:test -e ${folder}/well`, ...shell("exec sleep 60"));

@@ -7,7 +7,7 @@ import { fileURLToPath } from "node:url";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import type { SamCluster } from "@corosync/sam/internal";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { endRuns, FAST, LONGEST_MS, Run, run, shell } from "./sam-run.ts";
+import { endRuns, FAST, Run, run, shell } from "./sam-run.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -21,7 +21,7 @@ afterEach(async () => {
 /** Lines that a program has written to a file of the test. */
 const written = (name: string) => readFileSync(join(folder, name), "utf8").trimEnd().split("\n");
 
-describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
+describe("corosync-sam run", () => {
   it("restarts a program that ends, up to --max-restarts, and exits as the last did", async () => {
     const tool = run("-n", "2", ...shell(`echo up >> ${folder}/starts; exit 3`));
     expect(await tool.ended).toBe(3);
@@ -167,7 +167,7 @@ describe("corosync-sam run", { timeout: LONGEST_MS }, () => {
   });
 });
 
-describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
+describe("corosync-sam as a process", () => {
   const MAIN = fileURLToPath(new URL("../dist/sam/main.js", import.meta.url));
 
   it("keeps supervising when its output is closed", async () => {
@@ -205,7 +205,7 @@ describe("corosync-sam as a process", { timeout: LONGEST_MS }, () => {
   });
 });
 
-describe("corosync-sam and the cluster", { timeout: LONGEST_MS }, () => {
+describe("corosync-sam and the cluster", () => {
   it("shows its state in cmap, and does not start the program without quorum", async () => {
     const { cluster, keys, states, setQuorum } = fakeCluster(false);
     const tool = new Run(["run", ...FAST, "-C", "-p", "quorum-restart", "sleep", "60"], cluster);

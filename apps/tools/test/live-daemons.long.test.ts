@@ -9,7 +9,6 @@ import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { daemonPair, type PairedDaemon } from "./daemon-pair.ts";
 import { SupervisedProgram } from "./supervised-program.ts";
 
-const LONGEST_MS = 30_000;
 const SILENT_SUCCESS = { code: 0, stdout: "", stderr: "" };
 const QUORATE = "This node is within the primary component and will provide service.";
 
@@ -25,7 +24,7 @@ beforeAll(async () => {
   appendFileSync(config, `logging {\nto_logfile: yes\nlogfile: ${logFile()}\n}\n`);
   await Promise.all([first.start(), second.start()]);
   await Promise.all([first.logged(QUORATE), second.logged(QUORATE)]);
-}, LONGEST_MS);
+});
 afterAll(() => Promise.all([first.remove(), second.remove()]));
 
 const logFile = () => join(first.socketDirectory, "corosync.log");
@@ -68,7 +67,7 @@ function members(...rows: (readonly string[])[]): string {
 
 const HEAD = ["Nodeid", "Votes", "Name"];
 
-describe("corosync-quorumtool beside daemons", { timeout: LONGEST_MS }, () => {
+describe("corosync-quorumtool beside daemons", () => {
   it("-s: the whole status", async () => {
     const { code, stdout, stderr } = await quorumtool(["-s"]);
     expect([code, stderr]).toEqual([0, ""]);
@@ -147,7 +146,7 @@ ${members(HEAD, ["1", "1", `${hostname()} (local)`], ["2", "1", "peer2.invalid"]
   });
 });
 
-describe("corosync-cfgtool beside daemons", { timeout: LONGEST_MS }, () => {
+describe("corosync-cfgtool beside daemons", () => {
   it("-b: the status of links in brief", async () => {
     expect(await cfgtool("-s", "-b")).toEqual({
       code: 0,
@@ -168,7 +167,7 @@ describe("corosync-cfgtool beside daemons", { timeout: LONGEST_MS }, () => {
   });
 });
 
-describe("corosync-cpgtool beside daemons", { timeout: LONGEST_MS }, () => {
+describe("corosync-cpgtool beside daemons", () => {
   it("lists groups with the addresses of their members", async () => {
     await using cluster = await connect({ socketDirectory: first.socketDirectory });
     await cluster.cpg.join("alpha", { pid: 11 });
@@ -180,7 +179,7 @@ describe("corosync-cpgtool beside daemons", { timeout: LONGEST_MS }, () => {
   });
 });
 
-describe("tools when a daemon goes down", { timeout: LONGEST_MS }, () => {
+describe("tools when a daemon goes down", () => {
   it("corosync-quorumtool -n -v changes votes of another node", async () => {
     expect(await quorumtool(["-n", "2", "-v", "3"])).toEqual(SILENT_SUCCESS);
     await shown(["-l"], second, `         2          3 ${hostname()} (local)\n`);

@@ -57,7 +57,7 @@ beforeAll(async () => {
   writeFileSync(join(folder, "program.mjs"), PROGRAM);
   [node, other] = daemonPair();
   await Promise.all([node.start(), other.start()]);
-}, 60_000);
+});
 
 afterEach(async () => {
   await Promise.all(programs.splice(0).map((program) => program.kill()));

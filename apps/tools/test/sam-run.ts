@@ -57,8 +57,6 @@ export async function endRuns(): Promise<void> {
   await Promise.all(runs.splice(0).map((tool) => (tool.code === undefined ? tool.kill() : undefined)));
 }
 
-/** The test timeout, which allows for several programs starting one after another. */
-export const LONGEST_MS = 30_000;
 /** Options for a short interval and immediate restarts. */
 export const FAST = ["--interval", "1200", "--restart-delay", "0"];
 /** Supervises a command. */

@@ -190,7 +190,7 @@ describe("tracking through the client", () => {
     ]);
   });
 
-  it("of every key, and of ten thousand", { timeout: 20_000 }, async () => {
+  it("of every key, and of ten thousand", async () => {
     const { cmap, node } = client();
     const names = Array.from({ length: 10_000 }, (_, i) => `k.${i}`);
     const some = await cmap.track(names);

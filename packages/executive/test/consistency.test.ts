@@ -116,5 +116,5 @@ describe("whatever happens to the ring and its clients", () => {
       }),
       { numRuns: 40 },
     );
-  }, 60_000);
+  });
 });

@@ -90,7 +90,7 @@ describe("clients that never read", () => {
       groups: 1,
       departures: 0,
     });
-  }, 60_000);
+  });
 });
 
 describe("a client that joins and dies in a loop", () => {
@@ -108,7 +108,7 @@ describe("a client that joins and dies in a loop", () => {
     const expected = Array.from({ length: times }, () => ["7 join", "7 procDown"]).flat();
     expect(witness.seen).toEqual(["2 join", ...expected]);
     expect(cluster.engines.get(1)!.sizes).toEqual({ ...sizes, processes: 1, groups: 1 });
-  }, 60_000);
+  });
 
   it("does not slow down the ring, and neither do ten such clients", async () => {
     const alone = await send(3 * MESSAGES);
@@ -132,7 +132,7 @@ describe("a client that joins and dies in a loop", () => {
     expect(deaths).toBeGreaterThan(50);
     const seen = () => reader.seen.filter((line) => line.endsWith(" procDown")).length;
     await cluster.until(() => seen() === deaths);
-  }, 60_000);
+  });
 });
 
 describe("a thousand clients", () => {
@@ -223,5 +223,5 @@ describe("while the ring's queue is nearly full", () => {
     await cluster.until(() => member.messages === total);
     expect(member.seen.slice(1)).toEqual(Array.from({ length: total }, (_, i) => `1 ${i}`));
     await cluster.until(() => !member.group.flowControlled);
-  }, 60_000);
+  });
 });

@@ -130,7 +130,7 @@ async function three(): Promise<StackCluster> {
 
 const deliveries = ({ lines }: Member) => lines.filter((line) => !line.startsWith("joined"));
 
-describe("big messages (8.6)", { timeout: 30_000 }, () => {
+describe("big messages (8.6)", () => {
   it("go in the recorded fragments, and each is one delivery everywhere", async () => {
     const cluster = await three();
     const sender = await Member.join(cluster, 1, PID);

@@ -113,5 +113,5 @@ describe("three executives with CPG", () => {
     expect(b.lines.at(-1)).toBe(`members 1:${a.group.pid} left 2:${b.group.pid} joined `);
     await expect(b.group.multicast(new Uint8Array(1))).rejects.toThrow("CS_ERR_NOT_EXIST");
     await Promise.all([...cluster.executives.values()].map((executive) => cluster.during(executive.close())));
-  }, 30_000);
+  });
 });

@@ -179,5 +179,5 @@ describe("locks under any order of requests, deliveries, partitions, merges and 
       ),
       { numRuns: 200 },
     );
-  }, 60_000);
+  });
 });

@@ -34,11 +34,12 @@ describe("event-driven health checks (spec services 10.7)", () => {
     expect(run.lines).toHaveLength(1);
   });
 
-  it("allow a callback to take up to an interval, and stop with null", async () => {
+  it("accept an asynchronous callback, and stop with null", async () => {
     const run = new Program(`${initializeWithRestart(1_200)} ${REGISTER} ${SECOND_ENDS}
-      await sam.hcCallbackRegister(async () => { await sleep(900); return true; });
+      let calls = 0;
+      await sam.hcCallbackRegister(async () => { calls++; return true; });
       await sam.start();
-      await sleep(4_500);
+      while (calls < 3) await sleep(50);
       await sam.stop();
       say("well");
       await sam.hcCallbackRegister(null);

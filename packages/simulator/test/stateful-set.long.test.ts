@@ -21,7 +21,7 @@ async function resize(set: StatefulSet, count: number): Promise<void> {
   await set.scale(count);
 }
 
-describe("peers under a StatefulSet", { timeout: 60_000 }, () => {
+describe("peers under a StatefulSet", () => {
   it.for(Array.from({ length: RUNS }, (_, run) => SEED + run))(
     "go on writing through random planned changes, with seed %i",
     async (seed) => {

@@ -86,7 +86,7 @@ async function openNodes(
 }
 
 describe("a ring over knet", () => {
-  it("delivers short and long messages in one order", { timeout: 20_000 }, async () => {
+  it("delivers short and long messages in one order", async () => {
     const nodes = await openNodes(3, 2);
     await waitFor(() => nodes.every(({ rings }) => rings.at(-1) === "1,2,3"));
     for (let i = 0; i < 60; i++) {
@@ -107,7 +107,7 @@ describe("a ring over knet", () => {
     expect(warning()).toMatch(/packets\. A change of key .* and reload\.$/);
   });
 
-  it("stays together when a link dies, and reports it", { timeout: 20_000 }, async () => {
+  it("stays together when a link dies, and reports it", async () => {
     const nodes = await openNodes(2, 2);
     await waitFor(() => nodes.every(({ rings }) => rings.at(-1) === "1,2"));
     const rings = nodes.map((node) => node.rings.length);

@@ -11,9 +11,7 @@ function isRing(nodes: readonly Node[]): boolean {
 }
 
 describe.each(TRANSPORTS)("the member list of a live ring on sockets, %s", (transport) => {
-  it("removes a node, stops exchanging packets with it, and adds it again", {
-    timeout: 20_000,
-  }, async () => {
+  it("removes a node, stops exchanging packets with it, and adds it again", async () => {
     const { nodes, members, network } = await openNodes(3, BARE, { transport, settings });
     const rest = nodes.slice(0, 2);
     await waitFor(() => isRing(nodes));
@@ -97,7 +95,7 @@ describe("other changes of a live ring on sockets", () => {
   it.each([
     ["shorter", 5000, 400],
     ["longer", 400, 1500],
-  ])("finds a silent node after a token timeout made %s", { timeout: 20_000 }, async (_, fromMs, toMs) => {
+  ])("finds a silent node after a token timeout made %s", async (_, fromMs, toMs) => {
     const { nodes } = await openNodes(3, BARE, { settings: () => ({ tokenTimeoutMs: fromMs }) });
     await waitFor(() => isRing(nodes));
     const config = totemConfig(3, { tokenTimeoutMs: toMs });

@@ -166,7 +166,7 @@ describe("openTotem", () => {
     await driver.setMemberList([...members, { nodeId: 9, addresses: [`${network}.9`] }]);
     await waitFor(() => totem.counters.continuous_sendmsg_failures === 0);
     await waitFor(() => totem.counters.firewall_enabled_or_nic_failure === 0);
-  }, 20_000);
+  });
 
   it("starts although there is no route to a member", async () => {
     const { nodes } = await openNodes(1, () => null, {

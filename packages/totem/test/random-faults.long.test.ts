@@ -207,7 +207,7 @@ describe("rings under random faults", () => {
     for (let seed = first; seed < first + count; seed++) runSeed(seed);
   });
 
-  it("do so with the seeds that once failed", { timeout: 60_000 }, () => {
+  it("do so with the seeds that once failed", () => {
     for (const seed of ONCE_FAILED) runSeed(seed);
   });
 });

@@ -57,7 +57,7 @@ beforeAll(async () => {
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
 
 describe("the Debian package", () => {
-  it("is built reproducibly", { timeout: 120_000 }, async () => {
+  it("is built reproducibly", async () => {
     const again = await buildDistribution(true);
     try {
       expect(readFileSync(again.debianPackage!).equals(readFileSync(file))).toBe(true);

@@ -101,7 +101,7 @@ describe("a daemon of the npm tarball", () => {
 
   beforeAll(async () => {
     daemon = await startDaemon(join(prefix, "bin/corosync"), folder, 45405, environment());
-  }, 60_000);
+  });
 
   afterAll(() => daemon?.kill("SIGKILL"));
 

@@ -34,9 +34,7 @@ afterAll(() => {
 });
 
 describe("the unit's command, started as systemd does", () => {
-  it("reports readiness once its ring is formed and the lock service is loaded, and exits with 0 on SIGTERM", {
-    timeout: 60_000,
-  }, async () => {
+  it("reports readiness once its ring is formed and the lock service is loaded, and exits with 0 on SIGTERM", async () => {
     const [, command] = /^ExecStart=(.*)$/m.exec(unit)!;
     expect(unit).toMatch(/^Type=notify$/m);
     expect(unit).toMatch(/^NotifyAccess=all$/m);

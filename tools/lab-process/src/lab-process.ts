@@ -1,8 +1,6 @@
 import { type ChildProcess, type SpawnOptions, spawn } from "node:child_process";
 import { LineLog, type WaitOptions } from "./line-log.ts";
 
-const EXIT_LIMIT_MS = 20_000;
-
 export interface ProcessExit {
   readonly code: number | null;
   readonly signal: NodeJS.Signals | null;
@@ -83,21 +81,16 @@ export class LabProcess implements AsyncDisposable {
     return this.waitForExit(signal);
   }
 
-  /** @throws Error when the process, after `cause`, does not end within 20 s; it is killed then. */
+  /**
+   * Resolves with how the process ended. The time limit is that of any other wait for its output.
+   * @throws WaitError when the process does not end after `cause`; it is killed then.
+   */
   async waitForExit(cause: string): Promise<ProcessExit> {
-    let timer: NodeJS.Timeout | undefined;
-    const limit = new Promise<never>((_, reject) => {
-      timer = setTimeout(() => {
-        this.signal("SIGKILL");
-        reject(
-          new Error(`${this.title}: still running ${EXIT_LIMIT_MS} ms after ${cause}\n${this.log.tail()}`),
-        );
-      }, EXIT_LIMIT_MS);
-    });
     try {
-      return await Promise.race([this.exited, limit]);
-    } finally {
-      clearTimeout(timer);
+      return await this.log.until(() => this.exit, `exit after ${cause}`);
+    } catch (error) {
+      this.signal("SIGKILL");
+      throw error;
     }
   }
 

@@ -19,7 +19,7 @@ describe.each(TRANSPORTS)("bindnetaddr, %s", (transport) => {
     ["the network", (lab: Lab) => lab.identity.address(0)],
     ["the host's own address", (_lab: Lab, host: Host) => host.address],
     ["another address of the network", (lab: Lab) => lab.identity.address(99)],
-  ])("may be %s", { timeout: 60_000 }, (_name, bindnetaddr) => {
+  ])("may be %s", (_name, bindnetaddr) => {
     const config: ConfigOptions = { transport, tokenTimeoutMs: 1000 };
     return withCluster(MIX, config, async (cluster) => {
       const { lab } = cluster;
@@ -77,32 +77,28 @@ describe("ttl", () => {
     [32, "ipv4"],
     [255, "ipv4"],
     [32, "ipv6"],
-  ] as const)(
-    "%i is that of all multicasts on the wire, ours and C's, %s",
-    { timeout: 60_000 },
-    (ttl, family) =>
-      withCluster(MIX, { transport: "udp", family, ttl, tokenTimeoutMs: 1000 }, async (cluster) => {
-        const counts = cluster.lab.hosts.map((host) => new TtlCount(host, ttl, family));
-        await Promise.all(counts.map((count) => count.start()));
-        await cluster.startAll();
-        await expectDelivery(cluster);
-        for (const count of counts) {
-          const { equal, other } = await count.read();
-          expect(equal).toBeGreaterThan(5);
-          expect(other).toBe(0);
-        }
-      }),
+  ] as const)("%i is that of all multicasts on the wire, ours and C's, %s", (ttl, family) =>
+    withCluster(MIX, { transport: "udp", family, ttl, tokenTimeoutMs: 1000 }, async (cluster) => {
+      const counts = cluster.lab.hosts.map((host) => new TtlCount(host, ttl, family));
+      await Promise.all(counts.map((count) => count.start()));
+      await cluster.startAll();
+      await expectDelivery(cluster);
+      for (const count of counts) {
+        const { equal, other } = await count.read();
+        expect(equal).toBeGreaterThan(5);
+        expect(other).toBe(0);
+      }
+    }),
   );
 
-  it("0 keeps multicasts within the host", { timeout: 60_000 }, () =>
+  it("0 keeps multicasts within the host", () =>
     withCluster(MIX, { transport: "udp", ttl: 0, tokenTimeoutMs: 1000 }, async (cluster) => {
       const counts = cluster.lab.hosts.map((host) => new TtlCount(host, 0));
       await Promise.all(counts.map((count) => count.start()));
       for (const number of cluster.numbers) cluster.start(number);
       await Promise.all(cluster.numbers.map((number) => cluster.waitForRing([number])));
       for (const count of counts) expect(await count.read()).toEqual({ equal: 0, other: 0 });
-    }),
-  );
+    }));
 });
 
 describe("settings that both daemons reject with the same message", () => {
@@ -124,7 +120,7 @@ describe("settings that both daemons reject with the same message", () => {
     ],
   ];
 
-  it.each(cases)("%s", { timeout: 60_000 }, (_name, config, edit, complaint) =>
+  it.each(cases)("%s", (_name, config, edit, complaint) =>
     withCluster(MIX, config, async ({ lab }) => {
       const answers = [];
       for (const kind of KINDS) {

@@ -2,7 +2,6 @@ import { describe, expect, it } from "vitest";
 import { compileCProgram, runFileSystemLoad } from "../src/index.ts";
 import { withCluster } from "./interop-cluster.ts";
 
-const LIMIT_MS = 90_000;
 const PROGRAM_SECONDS = 1;
 const BACKLOG_MEBIBYTES = 64;
 /** Enough messages to exceed that backlog. */
@@ -21,7 +20,7 @@ const TOOLS: readonly string[] = [
 ];
 
 describe("C programs on a daemon of ours", () => {
-  it("get the same results as on a C daemon of the ring", { timeout: LIMIT_MS }, () =>
+  it("get the same results as on a C daemon of the ring", () =>
     withCluster(["ts", "c"], { votequorum: true }, async (cluster) => {
       const { lab } = cluster;
       await cluster.startAll();
@@ -34,25 +33,20 @@ describe("C programs on a daemon of ours", () => {
         const [ours, theirs] = [await outcome(1, tool), await outcome(2, tool)];
         expect({ tool, shown: ours }).toEqual({ tool, shown: theirs });
       }
-    }),
-  );
+    }));
 
-  it(
-    "keep their throughput when one thread alternates between sending and reading large messages",
-    { timeout: LIMIT_MS },
-    () =>
-      withCluster(["ts"], { system: { ipc_backlog_limit: BACKLOG_MEBIBYTES } }, async (cluster) => {
-        const { lab } = cluster;
-        await cluster.startAll();
-        const program = await compileCProgram("cpg-in-turn");
-        for (const sizeBytes of [600_000, 1_000_000]) {
-          const shown = await lab.host(1).run([program, String(sizeBytes), String(MESSAGES_IN_TURN)]);
-          expect(shown).toMatch(new RegExp(`^result ${sizeBytes} ${MESSAGES_IN_TURN} `));
-        }
-      }),
-  );
+  it("keep their throughput when one thread alternates between sending and reading large messages", () =>
+    withCluster(["ts"], { system: { ipc_backlog_limit: BACKLOG_MEBIBYTES } }, async (cluster) => {
+      const { lab } = cluster;
+      await cluster.startAll();
+      const program = await compileCProgram("cpg-in-turn");
+      for (const sizeBytes of [600_000, 1_000_000]) {
+        const shown = await lab.host(1).run([program, String(sizeBytes), String(MESSAGES_IN_TURN)]);
+        expect(shown).toMatch(new RegExp(`^result ${sizeBytes} ${MESSAGES_IN_TURN} `));
+      }
+    }));
 
-  it("may send 128 MiB before they read, and then write in turn, as pmxcfs does", { timeout: LIMIT_MS }, () =>
+  it("may send 128 MiB before they read, and then write in turn, as pmxcfs does", () =>
     withCluster(
       ["ts", "ts", "c"],
       { transport: "knet", crypto: { cipher: "aes256", hash: "sha256" } },
@@ -66,10 +60,9 @@ describe("C programs on a daemon of ours", () => {
         expect(writes).toBeGreaterThan(20);
         expect(received).toEqual(Array(2).fill(`received 128 ${128 * load.fileBytes} ${writes}\n`));
       },
-    ),
-  );
+    ));
 
-  it("leak no files when their zero-copy buffers are refused", { timeout: LIMIT_MS }, () =>
+  it("leak no files when their zero-copy buffers are refused", () =>
     withCluster(["ts"], {}, async (cluster) => {
       const { lab } = cluster;
       await cluster.startAll();
@@ -77,28 +70,23 @@ describe("C programs on a daemon of ours", () => {
       // libcpg reports the refusal only when a buffer is sent.
       expect(await lab.host(1).run([program, "40"])).toBe("1 19 1\n");
       expect(await lab.host(1).run(["ls", "/dev/shm"])).not.toMatch(/corosync_zerocopy/);
-    }),
-  );
+    }));
 
-  it(
-    "are refused when /dev/shm has no room for their memory, and the log says so",
-    { timeout: LIMIT_MS },
-    () =>
-      withCluster(["ts"], {}, async (cluster) => {
-        const { lab } = cluster;
-        await cluster.startAll();
-        const host = lab.host(1);
-        await host.run(["mount", "-o", "remount,size=5m", "/dev/shm"]);
-        expect(await host.run(["/usr/sbin/corosync-cmapctl", "-g", "totem.version"])).toMatch(/ = 2$/m);
-        await host.run(["fallocate", "-l", "3m", "/dev/shm/of-somebody"]);
-        await expect(host.run(["/usr/sbin/corosync-cmapctl", "-g", "totem.version"])).rejects.toThrow();
-        await cluster
-          .node(1)
-          .waitForLog(/no space for \/dev\/shm\/qb-\S+-data: it needs 1052672 bytes, and \S+ has \d+ left/);
-      }),
-  );
+  it("are refused when /dev/shm has no room for their memory, and the log says so", () =>
+    withCluster(["ts"], {}, async (cluster) => {
+      const { lab } = cluster;
+      await cluster.startAll();
+      const host = lab.host(1);
+      await host.run(["mount", "-o", "remount,size=5m", "/dev/shm"]);
+      expect(await host.run(["/usr/sbin/corosync-cmapctl", "-g", "totem.version"])).toMatch(/ = 2$/m);
+      await host.run(["fallocate", "-l", "3m", "/dev/shm/of-somebody"]);
+      await expect(host.run(["/usr/sbin/corosync-cmapctl", "-g", "totem.version"])).rejects.toThrow();
+      await cluster
+        .node(1)
+        .waitForLog(/no space for \/dev\/shm\/qb-\S+-data: it needs 1052672 bytes, and \S+ has \d+ left/);
+    }));
 
-  it("are woken by responses instead of finding them by polling", { timeout: LIMIT_MS }, () =>
+  it("are woken by responses instead of finding them by polling", () =>
     withCluster(["ts"], {}, async (cluster) => {
       const { lab } = cluster;
       await cluster.startAll();
@@ -108,6 +96,5 @@ describe("C programs on a daemon of ours", () => {
       const calls = [...shown.matchAll(/^result [gs]et (\d+) /gm)].map(([, count]) => Number(count));
       expect(calls.length).toBe(2);
       for (const count of calls) expect(count).toBeGreaterThan(500);
-    }),
-  );
+    }));
 });

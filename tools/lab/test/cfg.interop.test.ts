@@ -3,7 +3,6 @@ import { cfgtool, reloadFrom } from "./cfgtool.ts";
 import { type InteropCluster, MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 import { expectSameKeys, LATE_IN_C } from "./map-keys.ts";
 
-const LIMIT_MS = 120_000;
 const TOKEN = { tokenTimeoutMs: 1000 };
 
 /** One host of each kind, ours first. */
@@ -18,7 +17,7 @@ function formations(cluster: InteropCluster): number[] {
 }
 
 describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("cfg in %s", (_title, mix) => {
-  it("shows the same nodes with the tool of either kind", { timeout: LIMIT_MS }, () =>
+  it("shows the same nodes with the tool of either kind", () =>
     withCluster(mix, TOKEN, async (cluster) => {
       await cluster.startAll();
       const address = (number: number) => cluster.lab.identity.address(number);
@@ -44,10 +43,9 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("cfg 
         for (const other of cluster.numbers)
           expect(await cfgtool(cluster, number, "-a", String(other))).toBe(`${address(other)}\n`);
       }
-    }),
-  );
+    }));
 
-  it("reloads all nodes from one of either kind, and the ring goes on", { timeout: LIMIT_MS }, () =>
+  it("reloads all nodes from one of either kind, and the ring goes on", () =>
     withCluster(mix, { ...TOKEN, votequorum: true }, async (cluster) => {
       await cluster.startAll();
       const before = formations(cluster);
@@ -95,10 +93,9 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("cfg 
         await reloadFrom(cluster, asking);
       }
       expect(formations(cluster)).toEqual(before);
-    }),
-  );
+    }));
 
-  it("adds and removes a node by reload", { timeout: LIMIT_MS }, () =>
+  it("adds and removes a node by reload", () =>
     withCluster(mix, { ...TOKEN, hosts: [1, 2] }, async (cluster) => {
       cluster.start(1);
       cluster.start(2);
@@ -116,10 +113,9 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("cfg 
       cluster.lab.writeConfig({ ...TOKEN, hosts: [1, 2] });
       expect(await cfgtool(cluster, 2, "-R")).toContain("Done\n");
       await expect(cfgtool(cluster, 2, "-a", "3")).rejects.toThrow("Could not get node address for nodeid 3");
-    }),
-  );
+    }));
 
-  it("kills a node of the other kind, which exits with 255", { timeout: LIMIT_MS }, () =>
+  it("kills a node of the other kind, which exits with 255", () =>
     withCluster(mix, TOKEN, async (cluster) => {
       await cluster.startAll();
       for (const [killer, victim] of [oneOfEach(cluster), oneOfEach(cluster).reverse() as [number, number]]) {
@@ -131,26 +127,21 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("cfg 
         cluster.start(victim);
         await cluster.waitForRing(cluster.numbers);
       }
-    }),
-  );
+    }));
 
-  it(
-    "shuts down nodes of both kinds with exit code 0, and the others log which node left",
-    { timeout: LIMIT_MS },
-    () =>
-      withCluster(mix, TOKEN, async (cluster) => {
-        await cluster.startAll();
-        for (const number of oneOfEach(cluster)) {
-          const node = cluster.node(number);
-          expect(await cfgtool(cluster, number, "-H")).toBe("Shutting down corosync\n");
-          expect((await node.process.exited).code).toBe(0);
-          const others = cluster.numbers.filter((other) => other !== number);
-          for (const other of others)
-            await cluster.node(other).waitForLog(new RegExp(`Node ${number} was shut down by sysadmin`));
-          await cluster.waitForRing(others);
-          cluster.start(number);
-          await cluster.waitForRing(cluster.numbers);
-        }
-      }),
-  );
+  it("shuts down nodes of both kinds with exit code 0, and the others log which node left", () =>
+    withCluster(mix, TOKEN, async (cluster) => {
+      await cluster.startAll();
+      for (const number of oneOfEach(cluster)) {
+        const node = cluster.node(number);
+        expect(await cfgtool(cluster, number, "-H")).toBe("Shutting down corosync\n");
+        expect((await node.process.exited).code).toBe(0);
+        const others = cluster.numbers.filter((other) => other !== number);
+        for (const other of others)
+          await cluster.node(other).waitForLog(new RegExp(`Node ${number} was shut down by sysadmin`));
+        await cluster.waitForRing(others);
+        cluster.start(number);
+        await cluster.waitForRing(cluster.numbers);
+      }
+    }));
 });

@@ -34,7 +34,7 @@ function links(number: number): string[] {
 const token = () => /corosync-cluster join (\S+) --link ADDRESS0 --link ADDRESS1\n/.exec(printed)![1]!;
 const openPorts = (host: Host) => host.run(["ss", "--listening", "--tcp", "--no-header"]);
 
-describe("corosync-cluster", { timeout: 120_000 }, () => {
+describe("corosync-cluster", () => {
   it("makes three empty hosts a quorate, encrypted cluster in three commands", async () => {
     const began = performance.now();
     printed = await cluster(1, ["init", "shop", ...links(1)]);

@@ -4,7 +4,6 @@ import { type InteropCluster, withCluster } from "./interop-cluster.ts";
 
 const OURS = ["ts", "ts", "ts"] as const;
 const COUNT = 200;
-const LIMIT_MS = 120_000;
 
 /** Writes a Corosync 2.3.5 configuration to every host, with the lines that `totem` returns for it. */
 function writeFiles({ lab, numbers }: InteropCluster, totem: (node: number) => string): void {
@@ -44,7 +43,6 @@ async function exercise(cluster: InteropCluster, ids: readonly number[]): Promis
   await expectOneOrder(
     clients,
     clients.map((by) => ({ by, count: COUNT })),
-    60_000,
   );
   await cluster.node(2).kill("SIGKILL");
   await ring([1, 3]);
@@ -58,17 +56,12 @@ function automaticId(address: string): number {
 }
 
 describe("a configuration of Corosync 2.3.5 without nodelist", () => {
-  it(
-    "makes an encrypted cluster by multicast, its nodes named after their addresses",
-    {
-      timeout: LIMIT_MS,
-    },
-    () =>
-      withCluster(OURS, {}, async (cluster) => {
-        const { identity } = cluster.lab;
-        writeFiles(
-          cluster,
-          () => `
+  it("makes an encrypted cluster by multicast, its nodes named after their addresses", () =>
+    withCluster(OURS, {}, async (cluster) => {
+      const { identity } = cluster.lab;
+      writeFiles(
+        cluster,
+        () => `
   secauth: on
   interface {
     ringnumber: 0
@@ -77,30 +70,24 @@ describe("a configuration of Corosync 2.3.5 without nodelist", () => {
     mcastport: 5405
     ttl: 1
   }`,
-        );
-        await exercise(
-          cluster,
-          cluster.numbers.map((number) => automaticId(identity.address(number))),
-        );
-        const log = cluster.node(1).log.lines.join("\n");
-        expect(log).toContain("The file has no nodelist and is read as Corosync 2 reads it.");
-        expect(log).toMatch(/totem\.rrp_mode .*corosync\.conf:5/);
-      }),
-  );
+      );
+      await exercise(
+        cluster,
+        cluster.numbers.map((number) => automaticId(identity.address(number))),
+      );
+      const log = cluster.node(1).log.lines.join("\n");
+      expect(log).toContain("The file has no nodelist and is read as Corosync 2 reads it.");
+      expect(log).toMatch(/totem\.rrp_mode .*corosync\.conf:5/);
+    }));
 
-  it(
-    "makes a cluster of its member sections, with node ids that only each node itself knows",
-    {
-      timeout: LIMIT_MS,
-    },
-    () =>
-      withCluster(OURS, {}, async (cluster) => {
-        const members = cluster.numbers.map(
-          (number) => `    member {\n      memberaddr: ${cluster.lab.identity.address(number)}\n    }`,
-        );
-        writeFiles(
-          cluster,
-          (number) => `
+  it("makes a cluster of its member sections, with node ids that only each node itself knows", () =>
+    withCluster(OURS, {}, async (cluster) => {
+      const members = cluster.numbers.map(
+        (number) => `    member {\n      memberaddr: ${cluster.lab.identity.address(number)}\n    }`,
+      );
+      writeFiles(
+        cluster,
+        (number) => `
   transport: udpu
   secauth: off
   nodeid: ${number * 10}
@@ -110,8 +97,7 @@ describe("a configuration of Corosync 2.3.5 without nodelist", () => {
     mcastport: 5405
 ${members.join("\n")}
   }`,
-        );
-        await exercise(cluster, [10, 20, 30]);
-      }),
-  );
+      );
+      await exercise(cluster, [10, 20, 30]);
+    }));
 });

@@ -2,7 +2,6 @@ import { describe, expect, it } from "vitest";
 import { type DaemonKind, type Host, type StressClient, startStress } from "../src/index.ts";
 import { type InteropCluster, mixTitle, withCluster } from "./interop-cluster.ts";
 
-const LIMIT_MS = 60_000;
 const FOUR: readonly DaemonKind[] = ["ts", "c", "ts", "c"];
 const SIDES = [
   [1, 2],
@@ -146,7 +145,7 @@ class MergingSides {
 }
 
 describe(mixTitle(FOUR), () => {
-  it("reports a process's exit as C does, at any point of a merge (8.5)", { timeout: LIMIT_MS }, () =>
+  it("reports a process's exit as C does, at any point of a merge (8.5)", () =>
     withCluster(FOUR, CONFIG, async (cluster) => {
       const sides = await MergingSides.start(cluster);
       // Our node lets a process leave when the synchronization is over, after all its messages.
@@ -193,6 +192,5 @@ describe(mixTitle(FOUR), () => {
         [NODEUP, MESSAGES, PROCDOWN],
       ];
       expect(early.y).toEqual([here, here, there, there]);
-    }),
-  );
+    }));
 });

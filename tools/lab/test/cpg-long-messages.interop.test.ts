@@ -4,7 +4,6 @@ import { expectOneOrder } from "./delivery-check.ts";
 import { Callbacks, join, totem } from "./group-callbacks.ts";
 import { type InteropCluster, mixTitle, withCluster } from "./interop-cluster.ts";
 
-const LIMIT_MS = 120_000;
 const MIX: readonly DaemonKind[] = ["ts", "c", "ts"];
 /** Two fragments of maximum length, and a short one. */
 const TWO_MIB = 2_097_152;
@@ -21,7 +20,7 @@ function client(cluster: InteropCluster, host: number): Promise<StressClient> {
 }
 
 describe(mixTitle(MIX), () => {
-  it("messages of 2 MiB, sent by all at once, arrive whole and once (8.6)", { timeout: LIMIT_MS }, () =>
+  it("messages of 2 MiB, sent by all at once, arrive whole and once (8.6)", () =>
     withCluster(MIX, {}, async (cluster) => {
       await cluster.startAll();
       const clients: StressClient[] = [];
@@ -30,11 +29,10 @@ describe(mixTitle(MIX), () => {
       const count = 2;
       for (const one of clients) one.send(count);
       const sent = clients.map((by) => ({ by, count }));
-      await expectOneOrder(clients, sent, LIMIT_MS);
-    }),
-  );
+      await expectOneOrder(clients, sent);
+    }));
 
-  it("a join between two fragments ends a message, a later one arrives (8.6)", { timeout: LIMIT_MS }, () =>
+  it("a join between two fragments ends a message, a later one arrives (8.6)", () =>
     withCluster(MIX, {}, async (cluster) => {
       await cluster.startAll();
       const ring = totem(cluster, ...cluster.numbers);
@@ -66,6 +64,5 @@ describe(mixTitle(MIX), () => {
         await callbacks.expect([late], lateJoined, ring, ...messages);
         members.push(late);
       }
-    }),
-  );
+    }));
 });

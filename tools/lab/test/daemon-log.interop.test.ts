@@ -22,7 +22,6 @@ async function exercise(cluster: InteropCluster): Promise<void> {
   await expectOneOrder(
     clients,
     clients.map((by) => ({ by, count: 400 })),
-    60_000,
   );
   await cluster.node(3).stop();
   await cluster.waitForRing([1, 2]);

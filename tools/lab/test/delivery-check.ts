@@ -13,10 +13,9 @@ export interface Sent {
 export async function expectOneOrder(
   receivers: readonly StressClient[],
   sent: readonly Sent[],
-  timeoutMs: number,
 ): Promise<void> {
   const total = sent.reduce((sum, { count }) => sum + count, 0);
-  await Promise.all(receivers.map((receiver) => receiver.waitForDelivered(total, timeoutMs)));
+  await Promise.all(receivers.map((receiver) => receiver.waitForDelivered(total)));
   expectSameLines(receivers, (receiver) => receiver.messages);
   const messages = receivers[0]!.messages;
   expect(messages.length).toBe(total);

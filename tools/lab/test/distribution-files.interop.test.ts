@@ -179,7 +179,7 @@ async function writeNames(lab: Lab, names: readonly string[]): Promise<void> {
 }
 
 describe.concurrent("a file as administrators have it starts both daemons in one ring", () => {
-  it.each(FILES)("of %s", { timeout: 60_000 }, (_writer, links, write) =>
+  it.each(FILES)("of %s", (_writer, links, write) =>
     withCluster(["ts", "c"], {}, async (cluster) => {
       const { lab } = cluster;
       const names = ["alpha", "beta"];

@@ -8,7 +8,7 @@ import { detectable, runFaults } from "../src/doctor/run-faults.ts";
 /** Five faults in a running cluster and five in files. `npm test -- doctor` tests all of them. */
 const DRAWN = { knet: 5, files: 5 } as const;
 
-it("corosync-doctor diagnoses ten random faults", { timeout: 120_000 }, async () => {
+it("corosync-doctor diagnoses ten random faults", async () => {
   const seed = Number(process.env["TEST_SEED"]);
   const random = new SeededRandom(seed);
   const kind = random.next() < 0.5 ? "ts" : "c";

@@ -7,7 +7,6 @@ import { type Host, startStress } from "../src/index.ts";
 import { sharedCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
-const LIMIT_MS = 60_000;
 /** How long a page may take to show a change in the cluster, including a token timeout. */
 const TIMEOUT_MS = 20_000;
 const GROUP = '<img src="x" onerror="document.title=1">';
@@ -53,7 +52,7 @@ describe("the page of an exporter on a C daemon", () => {
   const shows = (text: string | RegExp) => page.getByText(text).first().waitFor({ timeout: TIMEOUT_MS });
   afterAll(() => browser?.close());
 
-  it("shows nodes, votes and groups", { timeout: LIMIT_MS }, async () => {
+  it("shows nodes, votes and groups", async () => {
     const { lab } = cluster();
     await cluster().startAll();
     await startStress(lab.host(3), "ts", { group: GROUP, seed: 1 });
@@ -72,7 +71,7 @@ describe("the page of an exporter on a C daemon", () => {
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(360);
   });
 
-  it("previews the outcome of a partition, by mouse and by keyboard", { timeout: LIMIT_MS }, async () => {
+  it("previews the outcome of a partition, by mouse and by keyboard", async () => {
     const forecast = page.locator(".forecast li");
     await page.locator(".picture button").nth(2).click();
     await forecast.nth(1).waitFor();
@@ -88,29 +87,25 @@ describe("the page of an exporter on a C daemon", () => {
     await shows("What if a node died");
   });
 
-  it.each(["light", "dark"] as const)(
-    "draws its data in %s colours",
-    { timeout: LIMIT_MS },
-    async (colorScheme) => {
-      const isBright = async (property: string) => {
-        const colour = await page.evaluate<string>(`getComputedStyle(document.body).${property}`);
-        return colour.match(/\d+/g)!.every((part) => Number(part) > 128);
-      };
-      await page.emulateMedia({ colorScheme });
-      expect(await isBright("backgroundColor")).toBe(colorScheme === "light");
-      expect(await isBright("color")).toBe(colorScheme === "dark");
-      const legend = async () => (await page.locator(".charts .legend li").allTextContents()).join(", ");
-      await waitFor(async () =>
-        expect(await legend()).toMatch(
-          /^sent [\d.]+, received [\d.]+, retransmitted [\d.]+, rotation (?!0,)[\d.]+, link 0 [\d.]+$/,
-        ),
-      );
-      expect(await page.locator(".chart").count()).toBe(3);
-      await waitFor(async () => expect(await page.evaluate(CHARTS_HAVE_LINES)).toBe(true));
-    },
-  );
+  it.each(["light", "dark"] as const)("draws its data in %s colours", async (colorScheme) => {
+    const isBright = async (property: string) => {
+      const colour = await page.evaluate<string>(`getComputedStyle(document.body).${property}`);
+      return colour.match(/\d+/g)!.every((part) => Number(part) > 128);
+    };
+    await page.emulateMedia({ colorScheme });
+    expect(await isBright("backgroundColor")).toBe(colorScheme === "light");
+    expect(await isBright("color")).toBe(colorScheme === "dark");
+    const legend = async () => (await page.locator(".charts .legend li").allTextContents()).join(", ");
+    await waitFor(async () =>
+      expect(await legend()).toMatch(
+        /^sent [\d.]+, received [\d.]+, retransmitted [\d.]+, rotation (?!0,)[\d.]+, link 0 [\d.]+$/,
+      ),
+    );
+    expect(await page.locator(".chart").count()).toBe(3);
+    await waitFor(async () => expect(await page.evaluate(CHARTS_HAVE_LINES)).toBe(true));
+  });
 
-  it("has metrics of the reloads, as has an exporter on our daemon", { timeout: LIMIT_MS }, async () => {
+  it("has metrics of the reloads, as has an exporter on our daemon", async () => {
     const { lab } = cluster();
     const exporter = lab.host(2).spawn(toolCommand("ts", "corosync-exporter"), "second exporter");
     await exporter.errors.waitFor(/^Metrics are at /);
@@ -138,7 +133,7 @@ describe("the page of an exporter on a C daemon", () => {
     await expectMetrics(2, 1);
   });
 
-  it("marks its view as old while the exporter hangs", { timeout: LIMIT_MS }, async () => {
+  it("marks its view as old while the exporter hangs", async () => {
     process.kill(exporter.pid, "SIGSTOP");
     onTestFinished(() => void process.kill(exporter.pid, "SIGCONT"));
     await shows(/^Showing the last known state, of .*\d/);
@@ -146,7 +141,7 @@ describe("the page of an exporter on a C daemon", () => {
     expect(await page.locator("h1 .verdict").textContent()).toBe("unknown");
   });
 
-  it("shows nodes and daemons that fail and recover", { timeout: LIMIT_MS }, async () => {
+  it("shows nodes and daemons that fail and recover", async () => {
     await cluster().node(3).kill("SIGKILL");
     await shows("2 of 3 votes present, 2 needed.");
     await shows(/ left$/);

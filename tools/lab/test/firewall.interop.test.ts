@@ -5,7 +5,7 @@ const WARNING =
   /Totem is unable to form a cluster because of an operating system or network fault \(reason: number of multicast sendmsg failures is above threshold\)/;
 
 describe("a firewall that drops outgoing multicasts", () => {
-  it("is reported by both daemons with the same message, udp", { timeout: 60_000 }, () =>
+  it("is reported by both daemons with the same message, udp", () =>
     withCluster(["ts", "c"], { transport: "udp", tokenTimeoutMs: 1000 }, async (cluster) => {
       const rule = ["OUTPUT", "-d", "224.0.0.0/4", "-p", "udp", "-j", "DROP"];
       const { hosts } = cluster.lab;
@@ -14,6 +14,5 @@ describe("a firewall that drops outgoing multicasts", () => {
       await Promise.all(cluster.numbers.map((number) => cluster.node(number).waitForLog(WARNING)));
       await Promise.all(hosts.map((host) => host.run(["iptables", "-w", "-D", ...rule])));
       await cluster.waitForRing(cluster.numbers);
-    }),
-  );
+    }));
 });

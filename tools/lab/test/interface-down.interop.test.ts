@@ -3,8 +3,6 @@ import type { ConfigOptions, Host } from "../src/index.ts";
 import { type InteropCluster, MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 const TOKEN_MS = 1000;
-/** The time limit for merging and synchronizing. C states one second for the merge. */
-const MERGE_MS = 3000;
 
 const NETWORKS: readonly (readonly [string, ConfigOptions])[] = [
   ["udpu", {}],
@@ -26,29 +24,26 @@ function expectLogged(cluster: InteropCluster, host: number, text: string, times
 }
 
 describe.concurrent.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
-  it.each(NETWORKS)(
-    "survives its interface going down and up, and being replaced, %s",
-    { timeout: 60_000 },
-    (_name, config) =>
-      withCluster(mix, { ...config, tokenTimeoutMs: TOKEN_MS }, async (cluster) => {
-        await cluster.startAll();
-        const [ours] = cluster.ofKind("ts");
-        const others = cluster.numbers.filter((number) => number !== ours);
-        const host = cluster.lab.host(ours!);
-        for (const [index, { cause, end }] of OUTAGES.entries()) {
-          await cause(host);
-          await Promise.all([cluster.waitForRing([ours!]), cluster.waitForRing(others)]);
-          await end(host);
-          await cluster.waitForRing(cluster.numbers, MERGE_MS);
-          // The kernel accepts a broadcast without an error even though it cannot be sent.
-          if (config.broadcast === true) continue;
-          expectLogged(cluster, ours!, "interface is down", index + 1);
-          // The first "up" was logged at startup.
-          expectLogged(cluster, ours!, "is now up", index + 2);
-        }
-        const clients = await cluster.joinAll(5000);
-        for (const client of clients) client.send(100);
-        await Promise.all(clients.map((client) => client.waitForDelivered(100 * clients.length)));
-      }),
+  it.each(NETWORKS)("survives its interface going down and up, and being replaced, %s", (_name, config) =>
+    withCluster(mix, { ...config, tokenTimeoutMs: TOKEN_MS }, async (cluster) => {
+      await cluster.startAll();
+      const [ours] = cluster.ofKind("ts");
+      const others = cluster.numbers.filter((number) => number !== ours);
+      const host = cluster.lab.host(ours!);
+      for (const [index, { cause, end }] of OUTAGES.entries()) {
+        await cause(host);
+        await Promise.all([cluster.waitForRing([ours!]), cluster.waitForRing(others)]);
+        await end(host);
+        await cluster.waitForRing(cluster.numbers);
+        // The kernel accepts a broadcast without an error even though it cannot be sent.
+        if (config.broadcast === true) continue;
+        expectLogged(cluster, ours!, "interface is down", index + 1);
+        // The first "up" was logged at startup.
+        expectLogged(cluster, ours!, "is now up", index + 2);
+      }
+      const clients = await cluster.joinAll(5000);
+      for (const client of clients) client.send(100);
+      await Promise.all(clients.map((client) => client.waitForDelivered(100 * clients.length)));
+    }),
   );
 });

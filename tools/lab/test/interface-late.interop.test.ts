@@ -1,10 +1,8 @@
 import { describe, it } from "vitest";
 import { MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
-const LIMIT_MS = 60_000;
-
 describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
-  it("starts while its interface is down, and joins when it comes up", { timeout: LIMIT_MS }, () =>
+  it("starts while its interface is down, and joins when it comes up", () =>
     withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {
       const [ours] = cluster.ofKind("ts");
       const others = cluster.numbers.filter((number) => number !== ours);
@@ -14,6 +12,5 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
       await Promise.all([cluster.node(ours!).waitForLog(/waiting for one/), cluster.waitForRing(others)]);
       await host.setLink("up");
       await cluster.waitForRing(cluster.numbers);
-    }),
-  );
+    }));
 });

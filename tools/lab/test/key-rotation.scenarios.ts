@@ -67,7 +67,7 @@ describe.each(["knet", "udpu"] as const)(
       console.log(
         `${sent.reduce((sum, { count }) => sum + count, 0)} messages were sent during three changes.`,
       );
-      await expectOneOrder(clients, sent, 60_000);
+      await expectOneOrder(clients, sent);
       expect([seen.size, staged()]).toEqual([4, []]);
       for (const number of ALL) expect(cluster().node(number).ring.ringId).toEqual(ringId);
       await restartThird();

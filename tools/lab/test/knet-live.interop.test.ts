@@ -27,7 +27,6 @@ const TWO_LINKS: ConfigOptions = { ...KNET, links: 2 };
 const DATA_MTU = 1397;
 const MESSAGES = 20_000;
 const LARGEST_BYTES = 5000;
-const LIMIT = { timeout: 60_000 };
 
 /** A tool's output on a host, without the date. */
 async function says(
@@ -56,7 +55,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
 
   function expectAllInOrder(): Promise<void> {
     const sent = clients.map((by) => ({ by, count: sentCount }));
-    return expectOneOrder(clients, sent, 50_000);
+    return expectOneOrder(clients, sent);
   }
 
   /** Reloads the configuration from one node while all clients send, and checks that the ring stays the same. */
@@ -87,7 +86,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     await waitFor(check);
   }
 
-  it("adds a node by reload, and logs which node has a different key", LIMIT, async () => {
+  it("adds a node by reload, and logs which node has a different key", async () => {
     const cluster = running();
     const { lab } = cluster;
     for (const number of [1, 2]) cluster.start(number);
@@ -107,13 +106,13 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     await cluster.waitForRing([1, 2, 3]);
   });
 
-  it(`delivers ${MESSAGES} messages of all nodes in one order`, LIMIT, async () => {
+  it(`delivers ${MESSAGES} messages of all nodes in one order`, async () => {
     clients = await running().joinAll(LARGEST_BYTES);
     send(Math.ceil(MESSAGES / clients.length));
     await expectAllInOrder();
   });
 
-  it("adds a link by reload, which waits for its address and logs that once", LIMIT, async () => {
+  it("adds a link by reload, which waits for its address and logs that once", async () => {
     const cluster = running();
     const { lab } = cluster;
     const address = (number: number) => lab.identity.linkAddress(number, 1);
@@ -130,7 +129,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     expect(said).toEqual([expect.stringContaining(`${address(ours)}, which this machine does not have`)]);
   });
 
-  it("shows the same with the tools of either kind", LIMIT, async () => {
+  it("shows the same with the tools of either kind", async () => {
     const cluster = running();
     // The new link's MTU changes when its discovery ends, which must not be between the calls that are compared.
     for (const number of cluster.numbers) await untilMtusKnown(number);
@@ -150,7 +149,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     }
   });
 
-  it("has the same links, statistics and settings on either kind", LIMIT, async () => {
+  it("has the same links, statistics and settings on either kind", async () => {
     const cluster = running();
     await expectSameKeys(cluster);
     // Hosts 1 and 2 are of different kinds, but must use the same keys for themselves and for each other.
@@ -171,5 +170,5 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     expect(first).toEqual(second);
   });
 
-  it("removes a link by reload", LIMIT, () => reloadUnderLoad(KNET, theirs, () => untilAllLinked(1)));
+  it("removes a link by reload", () => reloadUnderLoad(KNET, theirs, () => untilAllLinked(1)));
 });

@@ -23,7 +23,7 @@ const SETTINGS: readonly (readonly [string, ConfigOptions])[] = [
 describe.concurrent.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))(
   "knet, %s",
   (_title, mix) => {
-    it.each(SETTINGS)("is one ring %s", { timeout: 60_000 }, (_name, settings) =>
+    it.each(SETTINGS)("is one ring %s", (_name, settings) =>
       withCluster(mix, { transport: "knet", tokenTimeoutMs: 1000, ...settings }, async (cluster) => {
         const links = settings.links ?? 1;
         if (links > 1) await cluster.lab.addLink(1);
@@ -36,7 +36,7 @@ describe.concurrent.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as co
         const clients = await cluster.joinAll(LARGEST_BYTES);
         for (const client of clients) client.send(COUNT);
         const sent = clients.map((by) => ({ by, count: COUNT }));
-        await expectOneOrder(clients, sent, 30_000);
+        await expectOneOrder(clients, sent);
       }),
     );
   },

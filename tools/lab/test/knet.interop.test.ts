@@ -18,7 +18,7 @@ const TWO_LINKS: ConfigOptions = {
 };
 
 describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("knet, %s", (_title, mix) => {
-  it("is one ring over two encrypted links, and stays one when a link dies", { timeout: 120_000 }, () =>
+  it("is one ring over two encrypted links, and stays one when a link dies", () =>
     withCluster(mix, TWO_LINKS, async (cluster) => {
       await cluster.lab.addLink(1);
       await cluster.startAll();
@@ -41,35 +41,30 @@ describe.concurrent.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("kne
       await expectOneOrder(
         clients,
         clients.map((by) => ({ by, count: 500 })),
-        60_000,
       );
       expect(cluster.numbers.map((number) => cluster.node(number).ring.ringId)).toEqual(ringIds);
-    }),
-  );
+    }));
 
-  it.each([1, 2])(
-    "keeps the ring while key and hash change, begun on node %d",
-    { timeout: 120_000 },
-    (asked) =>
-      withCluster(mix, { ...TWO_LINKS, links: 1 }, async (cluster) => {
-        const { lab } = cluster;
-        await cluster.startAll();
-        const clients = await cluster.joinAll(20_000);
-        const ringIds = cluster.numbers.map((number) => cluster.node(number).ring.ringId);
-        for (const client of clients) client.send(1000);
-        lab.writeConfig({ transport: "knet", crypto: { cipher: "aes128", hash: "sha512" } });
-        const key = randomBytes(256);
-        for (const host of lab.hosts) host.writeEtc("authkey", key, 0o400);
-        await cfgtool(cluster, asked, "-R");
-        const sent = clients.map((by) => ({ by, count: 1000 }));
-        await expectOneOrder(clients, sent, 60_000);
-        expect(cluster.numbers.map((number) => cluster.node(number).ring.ringId)).toEqual(ringIds);
-        // A restarted node knows only the new key.
-        await cluster.node(2).kill();
-        await cluster.node(1).waitForMembers([1]);
-        cluster.start(2);
-        await cluster.waitForRing([1, 2]);
-      }),
+  it.each([1, 2])("keeps the ring while key and hash change, begun on node %d", (asked) =>
+    withCluster(mix, { ...TWO_LINKS, links: 1 }, async (cluster) => {
+      const { lab } = cluster;
+      await cluster.startAll();
+      const clients = await cluster.joinAll(20_000);
+      const ringIds = cluster.numbers.map((number) => cluster.node(number).ring.ringId);
+      for (const client of clients) client.send(1000);
+      lab.writeConfig({ transport: "knet", crypto: { cipher: "aes128", hash: "sha512" } });
+      const key = randomBytes(256);
+      for (const host of lab.hosts) host.writeEtc("authkey", key, 0o400);
+      await cfgtool(cluster, asked, "-R");
+      const sent = clients.map((by) => ({ by, count: 1000 }));
+      await expectOneOrder(clients, sent);
+      expect(cluster.numbers.map((number) => cluster.node(number).ring.ringId)).toEqual(ringIds);
+      // A restarted node knows only the new key.
+      await cluster.node(2).kill();
+      await cluster.node(1).waitForMembers([1]);
+      cluster.start(2);
+      await cluster.waitForRing([1, 2]);
+    }),
   );
 });
 
@@ -83,7 +78,7 @@ it.concurrent("a node that encrypts with @noble shares a ring, and its file, wit
       const clients = await cluster.joinAll(20_000);
       for (const client of clients) client.send(100);
       const sent = clients.map((by) => ({ by, count: 100 }));
-      await expectOneOrder(clients, sent, 60_000);
+      await expectOneOrder(clients, sent);
     },
   ));
 

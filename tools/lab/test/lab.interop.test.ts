@@ -5,7 +5,6 @@ import { execute } from "../src/execute.ts";
 import { createLab } from "../src/index.ts";
 import { processOwner } from "../src/lab-identity.ts";
 
-const LIMIT_MS = 60_000;
 const BUILT_LAB = resolve(import.meta.dirname, "../dist/index.js");
 
 /** A script that creates a lab with a running daemon, prints its name and waits to be killed. */
@@ -28,7 +27,7 @@ const TRY_TO_CONNECT = `
 `;
 
 describe("a lab", () => {
-  it("gives hosts a network and directories of their own", { timeout: LIMIT_MS }, async () => {
+  it("gives hosts a network and directories of their own", async () => {
     await using lab = await createLab(2);
     lab.host(1).writeEtc("mark", "one");
     expect(await lab.host(1).run(["cat", "/etc/corosync/mark"])).toBe("one");
@@ -38,13 +37,13 @@ describe("a lab", () => {
     expect(await lab.host(1).run(["stat", "-f", "-c", "%T", "/dev/shm"])).toBe("tmpfs\n");
   });
 
-  it("passes arguments as they are", { timeout: LIMIT_MS }, async () => {
+  it("passes arguments as they are", async () => {
     await using lab = await createLab(1);
     const odd = "$(reboot); `id` \"'";
     expect(await lab.host(1).run(["echo", odd])).toBe(`${odd}\n`);
   });
 
-  it("partitions the network, drops packets and heals", { timeout: LIMIT_MS }, async () => {
+  it("partitions the network, drops packets and heals", async () => {
     await using lab = await createLab();
     const connects = async (from: number, to: number) => {
       const command = [process.execPath, "-e", TRY_TO_CONNECT, lab.host(to).address];
@@ -66,7 +65,7 @@ describe("a lab", () => {
     await expect(lab.cut([1], [4])).rejects.toThrow("has no host 4");
   });
 
-  it("of a crashed run is removed when the next one is created", { timeout: LIMIT_MS }, async () => {
+  it("of a crashed run is removed when the next one is created", async () => {
     const args = ["--input-type=module", "-e", CRASHING_RUN, BUILT_LAB];
     const run = new LabProcess([process.execPath, ...args]);
     const name = await run.waitForLog(/^/);

@@ -2,7 +2,6 @@ import { describe, expect, it } from "vitest";
 import type { DaemonNode } from "../src/index.ts";
 import { type InteropCluster, MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
-const LIMIT_MS = 120_000;
 const COUNT = 3000;
 const BYTES = 1024;
 const REPORT = new RegExp(
@@ -46,7 +45,6 @@ const STARTERS = oneIn(2, MIXES).flatMap((mix) =>
 describe("the load test (spec services-cpg-sam 9)", () => {
   it.each(STARTERS)(
     "runs in %s when a node of %s starts it: all report it, C exits, ours only if it started the test",
-    { timeout: LIMIT_MS },
     async (_title, _kind, kind, mix) => {
       await withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {
         await cluster.startAll();

@@ -39,7 +39,7 @@ describe("a member list that changes on C nodes and on ours", () => {
   it.each([
     ["udpu", "udpu", {}],
     ["udp", GROUP, { transport: "udp" }],
-  ] as const)("adds our node and removes a dead C node, %s", { timeout: 90_000 }, (_, transport, network) => {
+  ] as const)("adds our node and removes a dead C node, %s", (_, transport, network) => {
     const config: ConfigOptions = { ...network, tokenTimeoutMs: 1000 };
     return withCluster(["c", "c", "ts"], { ...config, hosts: [1, 2] }, async ({ lab }) => {
       const first = lab.host(1).start("c");
@@ -63,7 +63,7 @@ describe("a member list that changes on C nodes and on ours", () => {
     });
   });
 
-  it("removes running nodes and adds them again, udpu", { timeout: 120_000 }, () => {
+  it("removes running nodes and adds them again, udpu", () => {
     const config: ConfigOptions = { tokenTimeoutMs: 1000 };
     return withCluster(["c", "c", "ts"], config, async ({ lab }) => {
       const first = lab.host(1).start("c");

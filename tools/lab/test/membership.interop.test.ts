@@ -4,7 +4,6 @@ import { expectOneOrder } from "./delivery-check.ts";
 import { type InteropCluster, MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
-const LIMIT_MS = 120_000;
 /** Short, so that a crash is noticed soon. */
 const QUICK = { tokenTimeoutMs: 1000 };
 /** The timeout is so long that it cannot explain anything that happens within a second. */
@@ -21,7 +20,6 @@ async function expectMessagesFlow(cluster: InteropCluster): Promise<void> {
   await expectOneOrder(
     clients,
     clients.map((by) => ({ by, count: 30 })),
-    30_000,
   );
   for (const client of clients) await client.quit();
 }
@@ -49,31 +47,26 @@ function others(cluster: InteropCluster, number: number): number[] {
 
 describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   for (const reversed of [false, true]) {
-    it(
-      `joins one after the other, ${reversed ? "the last" : "the first"} host first`,
-      { timeout: LIMIT_MS },
-      () =>
-        withCluster(mix, QUICK, async (cluster) => {
-          const order = reversed ? [...cluster.numbers].reverse() : cluster.numbers;
-          const started: number[] = [];
-          for (const number of order) {
-            cluster.start(number);
-            started.push(number);
-            await cluster.waitForRing(started);
-          }
-          await expectMessagesFlow(cluster);
-        }),
-    );
+    it(`joins one after the other, ${reversed ? "the last" : "the first"} host first`, () =>
+      withCluster(mix, QUICK, async (cluster) => {
+        const order = reversed ? [...cluster.numbers].reverse() : cluster.numbers;
+        const started: number[] = [];
+        for (const number of order) {
+          cluster.start(number);
+          started.push(number);
+          await cluster.waitForRing(started);
+        }
+        await expectMessagesFlow(cluster);
+      }));
   }
 
-  it("joins all at once", { timeout: LIMIT_MS }, () =>
+  it("joins all at once", () =>
     withCluster(mix, QUICK, async (cluster) => {
       await cluster.startAll();
       await expectMessagesFlow(cluster);
-    }),
-  );
+    }));
 
-  it("sees a node leave at once on SIGTERM, and rejoin", { timeout: LIMIT_MS }, () =>
+  it("sees a node leave at once on SIGTERM, and rejoin", () =>
     withCluster(mix, SLOW, async (cluster) => {
       await cluster.startAll();
       for (const leaver of oneOfEachKind(cluster)) {
@@ -86,10 +79,9 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         await cluster.waitForRing(cluster.numbers);
         await expectMessagesFlow(cluster);
       }
-    }),
-  );
+    }));
 
-  it("sees a killed node leave, and rejoin", { timeout: LIMIT_MS }, () =>
+  it("sees a killed node leave, and rejoin", () =>
     withCluster(mix, { ...QUICK, totem: { trust_port_unreachable: "yes" } }, async (cluster) => {
       await cluster.startAll();
       for (const victim of oneOfEachKind(cluster)) {
@@ -114,10 +106,9 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         for (const survivor of survivors) await survivor.quit();
         await expectMessagesFlow(cluster);
       }
-    }),
-  );
+    }));
 
-  it("reports why a process left its group", { timeout: LIMIT_MS }, () =>
+  it("reports why a process left its group", () =>
     withCluster(mix, QUICK, async (cluster) => {
       await cluster.startAll();
       const clients = await cluster.joinAll();
@@ -128,6 +119,5 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
       await first!.waitForGroup([first!]);
       const left = first!.configurationChanges.slice(-2).map((line) => / left (.*) joined$/.exec(line)?.[1]);
       expect(left).toEqual([`${third!.address}:${REASON_LEAVE}`, `${second!.address}:${REASON_PROCDOWN}`]);
-    }),
-  );
+    }));
 });

@@ -35,7 +35,7 @@ it(
         const clients = await cluster.joinAll(LARGEST_BYTES);
         for (const client of clients) client.send(MESSAGES);
         const sent = clients.map((by) => ({ by, count: MESSAGES }));
-        await expectOneOrder(clients, sent, 60_000);
+        await expectOneOrder(clients, sent);
 
         const hosts = await Promise.all(
           [newest, ours].map((host) => PacemakerHost.start(host, `${lab.name}${host.number}`, root)),

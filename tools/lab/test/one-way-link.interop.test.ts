@@ -19,35 +19,29 @@ async function waitForCalls(host: Host, count: number): Promise<void> {
 }
 
 describe("a node whose firewall drops all incoming packets", () => {
-  it(
-    "causes one ring change, is logged, and joins once the port is open",
-    {
-      timeout: 120_000,
-    },
-    () =>
-      withCluster(["ts", "ts", "ts"], { tokenTimeoutMs: 1000 }, async (cluster) => {
-        const host = cluster.lab.host(3);
-        await host.run(["iptables", "-w", "-A", ...RULE]);
-        for (const number of cluster.numbers) cluster.start(number);
-        await cluster.node(3).waitForMembers([3]);
-        for (const number of [1, 2])
-          await cluster
-            .node(number)
-            .waitForLog(
-              /Node 3 reaches this node but does not receive our packets\. Check that UDP port \d+ is open there/,
-            );
-        await cluster.waitForRing([1, 2]);
-        const { formedCount } = cluster.node(1).ring;
-        await waitForCalls(host, CALLS);
-        expect(cluster.node(1).ring.formedCount).toBe(formedCount);
+  it("causes one ring change, is logged, and joins once the port is open", () =>
+    withCluster(["ts", "ts", "ts"], { tokenTimeoutMs: 1000 }, async (cluster) => {
+      const host = cluster.lab.host(3);
+      await host.run(["iptables", "-w", "-A", ...RULE]);
+      for (const number of cluster.numbers) cluster.start(number);
+      await cluster.node(3).waitForMembers([3]);
+      for (const number of [1, 2])
+        await cluster
+          .node(number)
+          .waitForLog(
+            /Node 3 reaches this node but does not receive our packets\. Check that UDP port \d+ is open there/,
+          );
+      await cluster.waitForRing([1, 2]);
+      const { formedCount } = cluster.node(1).ring;
+      await waitForCalls(host, CALLS);
+      expect(cluster.node(1).ring.formedCount).toBe(formedCount);
 
-        await host.run(["iptables", "-w", "-D", ...RULE]);
-        await cluster.waitForRing(cluster.numbers);
-        await cluster.node(1).waitForLog(/Node 3 receives our packets again/);
-      }),
-  );
+      await host.run(["iptables", "-w", "-D", ...RULE]);
+      await cluster.waitForRing(cluster.numbers);
+      await cluster.node(1).waitForLog(/Node 3 receives our packets again/);
+    }));
 
-  it("is also logged over knet, where the ring gets none of its packets", { timeout: 60_000 }, () =>
+  it("is also logged over knet, where the ring gets none of its packets", () =>
     withCluster(["ts", "c", "ts"], { transport: "knet", tokenTimeoutMs: 1000 }, async (cluster) => {
       await cluster.startAll();
       const host = cluster.lab.host(3);
@@ -63,8 +57,7 @@ describe("a node whose firewall drops all incoming packets", () => {
       await host.run(["iptables", "-w", "-D", ...RULE]);
       await cluster.waitForRing(cluster.numbers);
       await first.waitForLog(/Node 3 receives our packets again/);
-    }),
-  );
+    }));
 });
 
 describe.concurrent("two nodes that do not hear each other, while a third hears both", () => {

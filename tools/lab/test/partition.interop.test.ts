@@ -3,7 +3,6 @@ import type { StressClient } from "../src/index.ts";
 import { expectSameLines } from "./delivery-check.ts";
 import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
 
-const LIMIT_MS = 120_000;
 const REASON_NODEDOWN = 3;
 const REASON_NODEUP = 4;
 
@@ -24,7 +23,7 @@ function messagesOf(receiver: StressClient, sender: StressClient): number {
 
 describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   for (const lonely of [1, 3]) {
-    it(`splits from host ${lonely} and merges again`, { timeout: LIMIT_MS }, () =>
+    it(`splits from host ${lonely} and merges again`, () =>
       withCluster(mix, { tokenTimeoutMs: 1000 }, async (cluster) => {
         const rest = cluster.numbers.filter((number) => number !== lonely);
         await cluster.startAll();
@@ -65,7 +64,6 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         // Messages sent on one side during the partition never reach the other.
         for (const client of alone) expect(messagesOf(client, together[0]!)).toBe(50);
         for (const client of together) expect(messagesOf(client, alone[0]!)).toBe(50);
-      }),
-    );
+      }));
   }
 });

@@ -7,7 +7,6 @@ import { expectSameKeys, LATE_IN_C } from "./map-keys.ts";
 import { CDevice } from "./quorum-device.ts";
 import { ORDERED, OurNode, type QuorumNode, quorumNode } from "./quorum-node.ts";
 
-const LIMIT_MS = 120_000;
 const CONFIG = { tokenTimeoutMs: 1000, votequorum: true };
 
 /** Runs a ring with a client of each node. */
@@ -62,7 +61,7 @@ async function deviceOfC(cluster: InteropCluster, nodes: readonly QuorumNode[]):
 }
 
 describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
-  it("votes changed on one node are seen on all, whoever changes them", { timeout: LIMIT_MS }, () =>
+  it("votes changed on one node are seen on all, whoever changes them", () =>
     withNodes(mix, async (_cluster, nodes) => {
       await allShow(nodes, { quorate: true, expected_votes: 3, total_votes: 3, quorum: 2 });
       for (const [index, node] of nodes.entries()) {
@@ -78,33 +77,28 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
         await node.setExpected(3);
         await allShow(nodes, { expected_votes: 3, total_votes: 3, quorum: 2 });
       }
-    }),
-  );
+    }));
 
-  it(
-    "votes and a quorum device that change in the files are the same on all after a reload",
-    { timeout: LIMIT_MS },
-    () =>
-      withNodes(mix, async (cluster, nodes) => {
-        const [ours, c] = [cluster.ofKind("ts")[0]!, cluster.ofKind("c")[0]!];
-        for (const [asking, quorumVotes, sum] of [
-          [ours, [2, 1, 1], 4],
-          [c, [2, 3, 1], 6],
-          [c, [2, 3, 2], 7],
-          [ours, [1, 3, 2], 6],
-        ] as const) {
-          cluster.lab.writeConfig({ ...CONFIG, quorumVotes });
-          await reloadFrom(cluster, asking);
-          await allShow(nodes, { expected_votes: sum, total_votes: sum, quorum: Math.floor(sum / 2) + 1 });
-          const keys = await expectSameKeys(cluster, LATE_IN_C);
-          const votes = cluster.numbers.map((_, position) => keys[`nodelist.node.${position}.quorum_votes`]);
-          expect(votes).toEqual(quorumVotes.map((number) => `(u32) = ${number}`));
-        }
-        await deviceOfC(cluster, nodes);
-      }),
-  );
+  it("votes and a quorum device that change in the files are the same on all after a reload", () =>
+    withNodes(mix, async (cluster, nodes) => {
+      const [ours, c] = [cluster.ofKind("ts")[0]!, cluster.ofKind("c")[0]!];
+      for (const [asking, quorumVotes, sum] of [
+        [ours, [2, 1, 1], 4],
+        [c, [2, 3, 1], 6],
+        [c, [2, 3, 2], 7],
+        [ours, [1, 3, 2], 6],
+      ] as const) {
+        cluster.lab.writeConfig({ ...CONFIG, quorumVotes });
+        await reloadFrom(cluster, asking);
+        await allShow(nodes, { expected_votes: sum, total_votes: sum, quorum: Math.floor(sum / 2) + 1 });
+        const keys = await expectSameKeys(cluster, LATE_IN_C);
+        const votes = cluster.numbers.map((_, position) => keys[`nodelist.node.${position}.quorum_votes`]);
+        expect(votes).toEqual(quorumVotes.map((number) => `(u32) = ${number}`));
+      }
+      await deviceOfC(cluster, nodes);
+    }));
 
-  it("a client of ours gets each change of membership in the documented order", { timeout: LIMIT_MS }, () =>
+  it("a client of ours gets each change of membership in the documented order", () =>
     withCluster(mix, CONFIG, async (cluster) => {
       await cluster.startAll();
       const number = cluster.ofKind("ts")[0]!;
@@ -134,6 +128,5 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
       } finally {
         await client.close();
       }
-    }),
-  );
+    }));
 });

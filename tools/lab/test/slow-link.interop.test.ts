@@ -7,7 +7,7 @@ const RATE = "20mbit";
 const CONFIG = { totem: { window_size: 300, max_messages: 200 } };
 const COUNT = 150;
 
-it("waits for a slow link, and neither loses the ring nor a message", { timeout: 120_000 }, () =>
+it("waits for a slow link, and neither loses the ring nor a message", () =>
   withCluster(["ts", "ts", "c"], CONFIG, async (cluster) => {
     await cluster.startAll();
     const shape = ["root", "tbf", "rate", RATE, "burst", "20kb", "latency", "10000ms"];
@@ -18,8 +18,6 @@ it("waits for a slow link, and neither loses the ring nor a message", { timeout:
     await expectOneOrder(
       clients,
       clients.map((by) => ({ by, count: COUNT })),
-      90_000,
     );
     expect(cluster.numbers.map((number) => cluster.node(number).ring.formedCount)).toEqual(formed);
-  }),
-);
+  }));

@@ -15,7 +15,7 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
       const share = Math.floor(MESSAGE_COUNT / clients.length);
       const sent = clients.map((by, i) => ({ by, count: i === 0 ? MESSAGE_COUNT - 2 * share : share }));
       for (const { by, count } of sent) by.send(count);
-      await expectOneOrder(clients, sent, 240_000);
+      await expectOneOrder(clients, sent);
     }),
   );
 
@@ -32,13 +32,12 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
         await expectOneOrder(
           clients,
           clients.map((by) => ({ by, count: LOSSY_COUNT })),
-          180_000,
         );
       },
     ),
   );
 
-  it("keeps one order of messages and changes while processes come and go", { timeout: 120_000 }, () =>
+  it("keeps one order of messages and changes while processes come and go", () =>
     withCluster(mix, {}, async (cluster) => {
       await cluster.startAll();
       const clients = await cluster.joinAll(5000);
@@ -69,6 +68,5 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
           end + 1,
         );
       });
-    }),
-  );
+    }));
 });

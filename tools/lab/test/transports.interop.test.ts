@@ -18,7 +18,7 @@ const NETWORKS: readonly (readonly [string, ConfigOptions])[] = [
 ];
 
 describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
-  it.each(NETWORKS)(`${COUNT} messages in one order over %s`, { timeout: 120_000 }, (_name, config) =>
+  it.each(NETWORKS)(`${COUNT} messages in one order over %s`, (_name, config) =>
     withCluster(mix, config, async (cluster) => {
       await cluster.startAll();
       const clients = await cluster.joinAll(LARGEST_BYTES);
@@ -26,14 +26,12 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
       await expectOneOrder(
         clients,
         clients.map((by) => ({ by, count: COUNT })),
-        90_000,
       );
     }),
   );
 
   it.each(["udpu", "udp"] as const)(
     "mixes nodes of netmtu 576, 65500 and 1500, long messages included, %s",
-    { timeout: 120_000 },
     (transport) =>
       withCluster(mix, { transport }, async (cluster) => {
         for (const [index, netmtu] of NETMTUS.entries()) {
@@ -45,12 +43,11 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
         await expectOneOrder(
           clients,
           clients.map((by) => ({ by, count: LONG_COUNT })),
-          90_000,
         );
       }),
   );
 
-  it("keeps one order over udp multicast while a tenth of the packets is lost", { timeout: 120_000 }, () =>
+  it("keeps one order over udp multicast while a tenth of the packets is lost", () =>
     withCluster(
       mix,
       {
@@ -67,9 +64,7 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
         await expectOneOrder(
           clients,
           clients.map((by) => ({ by, count: LOSSY_COUNT })),
-          90_000,
         );
       },
-    ),
-  );
+    ));
 });

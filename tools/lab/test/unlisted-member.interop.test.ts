@@ -8,7 +8,6 @@ const ALL = [1, 2, 3];
 /** The timeout is long because each query starts a process beside busy daemons. */
 const ANSWER_MS = 15_000;
 /** A starting daemon gets less CPU time than the running ones. */
-const START_MS = 60_000;
 
 /** Runs the tool that belongs to a host's daemon. */
 function tool(cluster: InteropCluster, number: number, name: string, ...args: string[]): Promise<string> {
@@ -29,7 +28,7 @@ async function addAtOneNode(cluster: InteropCluster): Promise<void> {
   lab.writeConfig({ ...CONFIG, hosts: ALL }, [1]);
   await tool(cluster, 1, "corosync-cfgtool", "-R");
   cluster.start(3);
-  await cluster.waitForRing([3], START_MS);
+  await cluster.waitForRing([3]);
 }
 
 async function expectAnswers(cluster: InteropCluster, number: number): Promise<void> {

@@ -2,7 +2,6 @@ import { expect, it } from "vitest";
 import { type InteropCluster, withCluster } from "./interop-cluster.ts";
 import { reportedQuorate } from "./quorum-log.ts";
 
-const LIMIT_MS = 60_000;
 const CONFIG = { tokenTimeoutMs: 1000, quorum: { provider: "corosync_ykd" } };
 
 /** Waits for a ring that is quorate on all its members. */
@@ -14,7 +13,7 @@ async function waitForPrimary(cluster: InteropCluster, numbers: readonly number[
 
 const isQuorate = ({ lines }: { readonly lines: readonly string[] }) => reportedQuorate(lines, Infinity);
 
-it("C and ours agree on the primary component of corosync_ykd", { timeout: LIMIT_MS }, () =>
+it("C and ours agree on the primary component of corosync_ykd", () =>
   withCluster(["ts", "c", "ts"], CONFIG, async (cluster) => {
     await cluster.startAll();
     await waitForPrimary(cluster, [1, 2, 3]);
@@ -23,5 +22,4 @@ it("C and ours agree on the primary component of corosync_ykd", { timeout: LIMIT
     expect(isQuorate(cluster.node(1).log)).toBe(false);
     await cluster.lab.heal();
     await waitForPrimary(cluster, [1, 2, 3]);
-  }),
-);
+  }));

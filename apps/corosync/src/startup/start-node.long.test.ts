@@ -112,7 +112,7 @@ async function answerTo(hello: Buffer, path: string): Promise<number> {
   }
 }
 
-describe("startNode", { timeout: 20_000 }, () => {
+describe("startNode", () => {
   it("joins nodes into one ring, and the others see a node leave before its token is missed", async () => {
     const [one, two] = await Promise.all([start(settings(1, 2)), start(settings(2, 2))]);
     await Promise.all([one.executive.ready, two.executive.ready]);
@@ -169,7 +169,7 @@ describe("startNode", { timeout: 20_000 }, () => {
     expect(lines).toContain(`error   [SERV  ] Service engine 'cmap' failed to load for reason '${text}'`);
   });
 
-  it("ends with 1 and says why when the port stays taken", { timeout: 20_000 }, async () => {
+  it("ends with 1 and says why when the port stays taken", async () => {
     const holder = createSocket("udp4");
     await new Promise<void>((resolve) => holder.bind(PORT, `${network}.1`, resolve));
     try {

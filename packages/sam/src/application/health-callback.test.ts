@@ -16,3 +16,20 @@ it("calls the callback with every fourth heartbeat, until it returns false (spec
   expect(callsMs).toEqual([400, 800]);
   expect(beatsMs).toEqual([100, 200, 300, 400, 500, 600, 700, 800]);
 });
+
+it.for([
+  { takesMs: 399, beats: 40 },
+  { takesMs: 401, beats: 8 },
+])(
+  "sends $beats heartbeats in ten intervals of 400 ms if the callback takes $takesMs ms",
+  async ({ takesMs, beats }) => {
+    vi.useFakeTimers();
+    const send = vi.fn();
+    const heartbeat = new Heartbeat(400, send);
+    heartbeat.set(() => new Promise((resolve) => setTimeout(() => resolve(true), takesMs)));
+    heartbeat.start();
+    await vi.advanceTimersByTimeAsync(10 * 400);
+    heartbeat.stop();
+    expect(send).toHaveBeenCalledTimes(beats);
+  },
+);
