@@ -1,13 +1,17 @@
 import { execFile } from "node:child_process";
 import { createHash } from "node:crypto";
-import { cpSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import type { ClosurePackage } from "../src/package-closure.ts";
+import { root } from "./build-distribution.ts";
 import { freeTcpPort } from "./deployment/free-ports.ts";
 
 const run = promisify(execFile);
+
+/** These 400 packages stay after the test, because a slow disk needs a long time to remove them. */
+const TOOLS_FOLDER = join(root, "node_modules/.cache/registry-tools");
 
 /** A verdaccio on loopback that knows no other registry. */
 export interface LocalRegistry {
@@ -19,12 +23,13 @@ export interface LocalRegistry {
   close(): void;
 }
 
-/** Installs the locked tools of `registry-tools` in `folder`, and starts the registry there. */
+/** Installs the locked tools of `registry-tools`, and starts a registry that has its files in `folder`. */
 export async function startRegistry(folder: string): Promise<LocalRegistry> {
-  cpSync(new URL("registry-tools", import.meta.url), folder, { recursive: true });
-  await run("npm", ["ci", "--prefix", folder, "--prefer-offline", "--ignore-scripts", "--no-audit"], {
-    cwd: folder,
+  cpSync(new URL("registry-tools", import.meta.url), TOOLS_FOLDER, { recursive: true });
+  await run("npm", ["ci", "--prefix", TOOLS_FOLDER, "--prefer-offline", "--ignore-scripts", "--no-audit"], {
+    cwd: TOOLS_FOLDER,
   });
+  mkdirSync(folder);
   const host = `127.0.0.1:${await freeTcpPort()}`;
   const url = `http://${host}/`;
   const config = {
@@ -44,7 +49,7 @@ export async function startRegistry(folder: string): Promise<LocalRegistry> {
     npm_config_userconfig: join(folder, "npmrc"),
     npm_config_registry: url,
   };
-  const bin = join(folder, "node_modules/.bin");
+  const bin = join(TOOLS_FOLDER, "node_modules/.bin");
   const command = [join(bin, "verdaccio"), "-c", "config.yaml", "-l", host];
   const server = new LabProcess(command, { cwd: folder, env, stdio: "ignore" });
   try {

@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import type { LabProcess } from "@corosync/lab-process";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { packageClosure, readManifest } from "../src/package-closure.ts";
 import { root } from "./build-distribution.ts";
 import { type LocalRegistry, mirror, startRegistry } from "./local-registry.ts";
@@ -41,6 +41,14 @@ function emptyProject(name: string): string {
   const project = join(folder, name);
   mkdirSync(project);
   writeFileSync(join(project, "package.json"), '{ "type": "module" }');
+  return project;
+}
+
+/** Installs one package into a project that is removed with the test, so that the files of all do not add up. */
+async function installAlone(name: string): Promise<string> {
+  const project = emptyProject(`alone-${name}`);
+  onTestFinished(() => rmSync(project, { recursive: true }));
+  await run(project, "npm", "install", `@corosync/${name}`);
   return project;
 }
 
@@ -84,54 +92,51 @@ afterAll(() => {
 });
 
 describe("a published package, installed alone into an empty project", { timeout: 120_000 }, () => {
-  it.concurrent.for(PUBLISHED)(
-    "@corosync/%s is complete, loads, and passes publint and attw",
-    async (name, { expect }) => {
-      const project = emptyProject(`alone-${name}`);
-      await run(project, "npm", "install", `@corosync/${name}`);
-      const installed = installedIn(project);
-      expect(installed).toEqual([...new Set(installed)]);
+  // These only compute, so running them concurrently would take the processors from the daemons of other files.
+  it.for(PUBLISHED)("@corosync/%s is complete, loads, and passes publint and attw", async (name) => {
+    const project = await installAlone(name);
+    const installed = installedIn(project);
+    expect(installed).toEqual([...new Set(installed)]);
 
-      const own = join(project, "node_modules/@corosync", name);
-      expect(readFileSync(join(own, "LICENSE"), "utf8")).toBe(readFileSync(join(root, "LICENSE"), "utf8"));
-      const files = readdirSync(own, { recursive: true, encoding: "utf8" });
-      expect(
-        files.filter((file) =>
-          /\.test\.|tsbuildinfo|tsconfig|turbo|^test\/|node_modules\/@corosync/.test(file),
-        ),
-      ).toEqual([]);
-      await run(project, process.execPath, "--input-type=module", "-e", `import "@corosync/${name}";`);
+    const own = join(project, "node_modules/@corosync", name);
+    expect(readFileSync(join(own, "LICENSE"), "utf8")).toBe(readFileSync(join(root, "LICENSE"), "utf8"));
+    const files = readdirSync(own, { recursive: true, encoding: "utf8" });
+    expect(
+      files.filter((file) =>
+        /\.test\.|tsbuildinfo|tsconfig|turbo|^test\/|node_modules\/@corosync/.test(file),
+      ),
+    ).toEqual([]);
+    await run(project, process.execPath, "--input-type=module", "-e", `import "@corosync/${name}";`);
 
-      const tarball = `${name}-${readManifest(own).version}.tgz`;
-      const published = join(folder, "registry/storage/@corosync", name, tarball);
-      await run(project, join(registry.bin, "publint"), "--strict", published);
-      await run(
-        project,
-        join(registry.bin, "attw"),
-        "--profile",
-        "esm-only",
-        "--no-definitely-typed",
-        published,
-      );
-    },
-  );
+    const tarball = `${name}-${readManifest(own).version}.tgz`;
+    const published = join(folder, "registry/storage/@corosync", name, tarball);
+    await run(project, join(registry.bin, "publint"), "--strict", published);
+    await run(
+      project,
+      join(registry.bin, "attw"),
+      "--profile",
+      "esm-only",
+      "--no-definitely-typed",
+      published,
+    );
+  });
 
-  it("@corosync/embedded is bundled, with the licences of what it has copied", () => {
-    const dist = join(folder, "alone-embedded/node_modules/@corosync/embedded/dist");
+  it("@corosync/embedded is bundled, with the licences of what it has copied", async () => {
+    const dist = join(await installAlone("embedded"), "node_modules/@corosync/embedded/dist");
     expect(readFileSync(join(dist, "thread-main.js"), "utf8")).not.toMatch(
       /^import .*"(\.|@corosync|valibot)/m,
     );
     expect(readFileSync(join(dist, "COPYRIGHT"), "utf8")).toContain("The package valibot:");
   });
 
-  it("@corosync/client brings neither totem, knet nor crypto", () => {
-    const installed = installedIn(join(folder, "alone-client"));
+  it("@corosync/client brings neither totem, knet nor crypto", async () => {
+    const installed = installedIn(await installAlone("client"));
     expect(installed).toContain("cpg");
     expect(installed.filter((name) => ["totem", "knet", "crypto"].includes(name))).toEqual([]);
   });
 
   it("@corosync/adapters brings no framework, and an entry needs only its own", async () => {
-    const project = join(folder, "alone-adapters");
+    const project = await installAlone("adapters");
     const peers = ["express-session", "keyv", "rate-limiter-flexible", "socket.io-adapter"];
     expect(peers.filter((name) => existsSync(join(project, "node_modules", name)))).toEqual([]);
     const load = (entry: string) =>
@@ -145,6 +150,7 @@ it("npm run install-into installs from the checkout, with one copy of each packa
   timeout: 120_000,
 }, async () => {
   const project = emptyProject("from-checkout");
+  onTestFinished(() => rmSync(project, { recursive: true }));
   const main = join(root, "tools/distribution/dist/install-into-main.js");
   await run(root, process.execPath, main, project, "@corosync/client", "@corosync/lock", "@corosync/totem");
   const installed = installedIn(project);
