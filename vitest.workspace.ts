@@ -14,10 +14,13 @@ const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
 const leftOut = process.env["TESTS_LEFT_OUT"] ?? "";
 
 function project(name: string, include: string, exclude: string[] = []): TestProjectInlineConfiguration {
+  // Simulations import the other packages from the build, which takes a quarter less time than transformed sources.
+  const simulates = name === "simulations" || name === "simulator";
   return {
-    ssr: { resolve: { conditions: ["@corosync/source"] } },
+    ssr: { resolve: { conditions: simulates ? [] : ["@corosync/source"] } },
     test: {
       name,
+      server: { deps: { external: simulates ? [/\/dist\//] : [] } },
       include: [include],
       exclude: ["**/*.interop.test.ts", "**/{dist,node_modules,template}/**", leftOut, ...exclude],
       // Loading all modules anew for each file took more than half of the time. A test leaves nothing behind in one.
@@ -25,7 +28,7 @@ function project(name: string, include: string, exclude: string[] = []): TestPro
       setupFiles: ["tools/test-run/setup.ts", "tools/test-run/failure-report.ts"],
       // Generous, because the only thing that a slow machine should change is how long it takes. Simulations may
       // have to wait for a processor, too.
-      testTimeout: name === "simulations" || name === "simulator" ? 600_000 : 60_000,
+      testTimeout: simulates ? 600_000 : 60_000,
       hookTimeout: 60_000,
     },
   };
@@ -48,7 +51,7 @@ const byFolder = () =>
 /**
  * The unit tests. With `--project`, every package, app and tool is a project, named after its folder:
  * `npx vitest run --config vitest.workspace.ts --project totem`. Workspace packages resolve to their sources, by the
- * "@corosync/source" export condition; tests that start programs take them from the build, which is brought up to date.
+ * "@corosync/source" export condition; simulations and tests that start programs use the build, which is brought up to date.
  */
 export default defineConfig({
   test: {
