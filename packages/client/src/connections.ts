@@ -137,7 +137,8 @@ export class Connections implements SessionEnvironment {
   }
 
   sessionRestored(session: ReconnectingSession): void {
-    if (!this.#reconnecting.delete(session) || this.#reconnecting.size > 0) return;
+    const wasReconnecting = this.#reconnecting.delete(session);
+    if (!wasReconnecting || this.#reconnecting.size > 0) return;
     if (!this.#lost || this.#abort.signal.aborted) return;
     this.#lost = false;
     this.listeners.emit({ type: "reconnected" });

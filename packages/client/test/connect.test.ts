@@ -1,12 +1,14 @@
 import { connect } from "@corosync/client";
 import type { OpenConnection } from "@corosync/client/internal";
+import { protocol } from "@corosync/cpg/internal";
 import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import { encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
+import { Errno } from "@corosync/ipc/internal";
+import { ACCEPTED, encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 
-const LOCAL_GET = 7;
-const RESPONSE_BYTES = 32;
-const NODE_ID_AT = 24;
+const NODE_ID_AT = protocol.localGetResponse.at.nodeId;
+const NODE_ID = 42;
+const COUNT_REQUEST_ID = 0;
 
 /** A service that answers local_get with its node id, over a memory transport. */
 class NodeIdService implements ConnectionHandler {
@@ -19,7 +21,7 @@ class NodeIdService implements ConnectionHandler {
   readonly open: OpenConnection = () => this.transport.connect();
 
   accept(): number {
-    return this.refusals.shift() ?? 0;
+    return this.refusals.shift() ?? ACCEPTED;
   }
 
   connectionOpened(): void {
@@ -31,21 +33,21 @@ class NodeIdService implements ConnectionHandler {
   }
 
   request(connection: Parameters<ConnectionHandler["request"]>[0]): "done" {
-    const response = connection.respond(RESPONSE_BYTES);
-    writeResponseHeader(response, LOCAL_GET, null);
-    response.setU32(NODE_ID_AT, 42);
+    const response = connection.respond(protocol.localGetResponse.size);
+    writeResponseHeader(response, protocol.RESPONSE_ID.localGet, null);
+    response.setU32(NODE_ID_AT, NODE_ID);
     return "done";
   }
 }
-
-const EAGAIN = -11;
-const EACCES = -13;
 
 describe("connect", () => {
   it("shares one connection for requests", async () => {
     const service = new NodeIdService();
     await using cluster = await connect({ open: service.open });
-    expect(await Promise.all([cluster.cpg.localNodeId(), cluster.cpg.localNodeId()])).toEqual([42, 42]);
+    expect(await Promise.all([cluster.cpg.localNodeId(), cluster.cpg.localNodeId()])).toEqual([
+      NODE_ID,
+      NODE_ID,
+    ]);
     expect(service.opened).toBe(1);
   });
 
@@ -67,14 +69,14 @@ describe("connect", () => {
 
   it("waits for an executive that does not accept clients yet", async () => {
     const service = new NodeIdService();
-    service.refusals.push(EAGAIN, EAGAIN);
+    service.refusals.push(-Errno.EAGAIN, -Errno.EAGAIN);
     await using cluster = await connect({ open: service.open });
-    expect(await cluster.cpg.localNodeId()).toBe(42);
+    expect(await cluster.cpg.localNodeId()).toBe(NODE_ID);
   });
 
   it("does not wait if waitUntilReady is false", async () => {
     const service = new NodeIdService();
-    service.refusals.push(EAGAIN);
+    service.refusals.push(-Errno.EAGAIN);
     await expect(connect({ open: service.open, waitUntilReady: false })).rejects.toMatchObject({
       code: "CS_ERR_TRY_AGAIN",
     });
@@ -89,7 +91,7 @@ describe("connect", () => {
         return service.transport.connect();
       },
     });
-    const request = encodeBareRequest(0);
+    const request = encodeBareRequest(COUNT_REQUEST_ID);
     const counter = cluster.service({
       ipcName: "count",
       createClient: (connector) => ({
@@ -100,7 +102,7 @@ describe("connect", () => {
         },
       }),
     });
-    expect(await counter.count()).toBe(42);
+    expect(await counter.count()).toBe(NODE_ID);
     expect(names).toEqual(["cpg", "count"]);
     await cluster.close();
     expect(service.closed).toBe(2);
@@ -118,20 +120,20 @@ describe("connect", () => {
 
   it("fails with the executive's error", async () => {
     const service = new NodeIdService();
-    service.refusals.push(EACCES);
+    service.refusals.push(-Errno.EACCES);
     await expect(connect({ open: service.open })).rejects.toMatchObject({ code: "CS_ERR_ACCESS" });
   });
 
   it("keeps connecting for other callers when the first one aborts", async () => {
     const service = new NodeIdService();
     await using cluster = await connect({ open: service.open, services: ["other"] });
-    service.refusals.push(EAGAIN);
+    service.refusals.push(-Errno.EAGAIN);
     const abort = new AbortController();
     const first = cluster.cpg.localNodeId(abort.signal);
     const second = cluster.cpg.localNodeId();
     abort.abort(new Error("enough"));
     await expect(first).rejects.toThrow("enough");
-    expect(await second).toBe(42);
+    expect(await second).toBe(NODE_ID);
   });
 
   it("reconnects for the next request after the connection broke", async () => {
@@ -141,7 +143,7 @@ describe("connect", () => {
     const first = await cluster.cpg.localNodeId().catch((error: unknown) => error);
     expect(first).toBeInstanceOf(CsError);
     service = new NodeIdService();
-    expect(await cluster.cpg.localNodeId()).toBe(42);
+    expect(await cluster.cpg.localNodeId()).toBe(NODE_ID);
     await cluster.close();
   });
 });

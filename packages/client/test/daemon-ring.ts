@@ -1,7 +1,8 @@
 import { createCpgEngine } from "@corosync/cpg";
 import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
-import type { ServiceEngine } from "@corosync/service";
+import { requestHeader, type ServiceEngine } from "@corosync/service";
+import { ACCEPTED, FLOW_CONTROL } from "@corosync/service/internal";
 import { TestNode, TestRing } from "@corosync/service/testing";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { OpenConnection } from "../src/connections.ts";
@@ -38,7 +39,7 @@ class DaemonNode extends TestNode {
   override setSynchronizing(synchronizing: boolean): void {
     super.setSynchronizing(synchronizing);
     for (const { server } of this.#transports.values()) {
-      server.setFlowControl(synchronizing ? 2 : 0);
+      server.setFlowControl(synchronizing ? FLOW_CONTROL.offForBulk : FLOW_CONTROL.open);
       if (!synchronizing) server.resume();
     }
   }
@@ -52,10 +53,12 @@ class DaemonNode extends TestNode {
 
   #handler(engine: ServiceEngine): ConnectionHandler {
     return {
-      accept: () => 0,
+      accept: () => ACCEPTED,
       connectionOpened: (connection) => engine.connectionOpened?.(connection),
       request: (connection, request) => {
-        const handler = engine.requests[request.i32(0)]!;
+        const id = request.i32(requestHeader.at.id);
+        const handler = engine.requests[id];
+        if (handler === undefined) throw new Error(`${engine.name} has no request ${id}`);
         if (handler.flowControl && this.synchronizing) return "later";
         const outcome = handler.handle(connection, request);
         this.cluster.settle();

@@ -1,4 +1,5 @@
 import type { OpenConnection } from "@corosync/client/internal";
+import { protocol } from "@corosync/cpg/internal";
 import {
   type ConnectionHandler,
   CsError,
@@ -7,10 +8,8 @@ import {
   type ServerConnection,
 } from "@corosync/ipc";
 import { responseHeader } from "@corosync/service";
-import { writeResponseHeader } from "@corosync/service/internal";
+import { ACCEPTED, writeResponseHeader } from "@corosync/service/internal";
 
-const LOCAL_GET = 7;
-const RESPONSE_BYTES = 32;
 const EVENT_ID = 1;
 const EVENT_BYTES = 28;
 
@@ -78,7 +77,7 @@ export class FakeExecutive implements ConnectionHandler {
   }
 
   accept(): number {
-    return this.refusals.shift() ?? 0;
+    return this.refusals.shift() ?? ACCEPTED;
   }
 
   connectionOpened(connection: ServerConnection): void {
@@ -92,8 +91,8 @@ export class FakeExecutive implements ConnectionHandler {
   }
 
   request(connection: ServerConnection): "done" {
-    const response = connection.respond(RESPONSE_BYTES);
-    writeResponseHeader(response, LOCAL_GET, null);
+    const response = connection.respond(protocol.localGetResponse.size);
+    writeResponseHeader(response, protocol.RESPONSE_ID.localGet, null);
     response.setU32(responseHeader.size, this.incarnation);
     return "done";
   }

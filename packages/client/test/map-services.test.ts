@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { createCmapEngine } from "@corosync/cmap";
 import { createPloadEngine } from "@corosync/pload";
 import { createMonEngine } from "@corosync/resources";
-import { expect, it } from "vitest";
+import { assert, expect, it } from "vitest";
 import { connect } from "../src/index.ts";
 import { DaemonRing } from "./daemon-ring.ts";
 
@@ -34,7 +34,8 @@ it("tracks the node's resources as in the README", async () => {
   const node = ring.start(1, createCmapEngine(), createMonEngine(machine));
   ring.form(1);
   await using cluster = await connect({ open: node.open });
-  const example = /## Watch memory and load.*?```ts[^\n]*\n(.*?)```/s.exec(README)![1]!;
+  const example = /## Watch memory and load.*?```ts[^\n]*\n(.*?)```/s.exec(README)?.[1];
+  assert(example, "the README has no such example");
   const AsyncFunction = (async () => undefined).constructor as FunctionConstructor;
   const said = new Promise<unknown[]>((resolve) => {
     const print = { log: (...args: unknown[]) => resolve(args) };

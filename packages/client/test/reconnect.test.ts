@@ -1,13 +1,13 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { type Cluster, CsError, connect, type ServiceClient } from "@corosync/client";
-import { ask, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/service";
+import { Errno } from "@corosync/ipc/internal";
+import { ask, responseHeader, type Subscription, type SubscriptionEvent, subscribe } from "@corosync/service";
 import { encodeBareRequest } from "@corosync/service/internal";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { FakeExecutive } from "./fake-executive.ts";
 
+const START_REQUEST_ID = 0;
 const FAST = { initialMs: 1, maxMs: 4 };
-const EAGAIN = -11;
-const EACCES = -13;
 
 interface NumberEvent {
   readonly type: "number";
@@ -20,9 +20,9 @@ const numbers: ServiceClient<ReturnType<typeof subscribe<NumberEvent>>> = {
   createClient: (connector) =>
     subscribe<NumberEvent>(connector, {
       start: async (connection, signal) => {
-        await ask(connection, encodeBareRequest(0), "numbers start", signal);
+        await ask(connection, encodeBareRequest(START_REQUEST_ID), "numbers start", signal);
       },
-      decode: (event) => ({ type: "number", value: event.u32(24) }),
+      decode: (event) => ({ type: "number", value: event.u32(responseHeader.size) }),
     }),
 };
 
@@ -136,7 +136,7 @@ describe("a cluster that reconnects", () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
     const back = nextEvent(cluster, "reconnected");
-    executive.refusals.push(EAGAIN, EAGAIN);
+    executive.refusals.push(-Errno.EAGAIN, -Errno.EAGAIN);
     executive.drop();
     await back;
     expect(executive.refusals).toEqual([]);
@@ -146,7 +146,7 @@ describe("a cluster that reconnects", () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, true);
     const subscription = await cluster.service(numbers);
-    executive.refusals.push(EACCES, EACCES);
+    executive.refusals.push(-Errno.EACCES, -Errno.EACCES);
     executive.drop();
     expect(await subscription.closed).toMatchObject({ code: "CS_ERR_ACCESS" });
     await expect(take(subscription, 2)).rejects.toThrow("CS_ERR_ACCESS");

@@ -4,7 +4,8 @@ export type ConfigStep = "file" | "logging" | "state-directory" | "totem" | "val
 /** Exit codes of the daemon for a configuration that it cannot run with (spec config 10.4). */
 export type ConfigExitCode = 7 | 8 | 16;
 
-const EXIT_CODES: Readonly<Record<ConfigStep, ConfigExitCode>> = {
+/** The exit code for an error in each step. */
+export const EXIT_CODES: Readonly<Record<ConfigStep, ConfigExitCode>> = {
   file: 8,
   logging: 7,
   "state-directory": 16,

@@ -108,7 +108,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     let start = 0;
     let after = keys.length;
     while (start < after) {
-      const middle = (start + after) >>> 1;
+      const middle = Math.floor((start + after) / 2);
       if (keys[middle]! < prefix) start = middle + 1;
       else after = middle;
     }

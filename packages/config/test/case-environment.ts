@@ -1,12 +1,8 @@
-import { parseIpAddress } from "../src/evaluation/addresses/ip-address.ts";
+import { constants } from "node:os";
+import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import type { ConfigEnvironment } from "../src/evaluation/environment.ts";
 import type { ConfigCase } from "./config-cases.ts";
-
-const address = (text: string) => {
-  const parsed = parseIpAddress(text);
-  if (parsed === null) throw new Error(`not an address: ${text}`);
-  return parsed;
-};
+import { address } from "./ip-literal.ts";
 
 function interfaceAddress(interfaceName: string, own: string, netmask: string) {
   const loopback = interfaceName === "lo";
@@ -38,10 +34,12 @@ export function caseEnvironment({ hostname, other_files }: ConfigCase): ConfigEn
       const content = files.get(path);
       return content === undefined
         ? { failed: "open", reason: "No such file or directory" }
-        : { lengthBytes: Math.min(content.length, 4096) };
+        : { lengthBytes: Math.min(content.length, MAX_AUTHKEY_BYTES) };
     },
     openLogFile: (path) =>
-      path.startsWith("/nonexistent/") ? { reason: "No such file or directory", errno: 2 } : null,
+      path.startsWith("/nonexistent/")
+        ? { reason: "No such file or directory", errno: constants.errno.ENOENT }
+        : null,
     enterDirectory: (path) => (path.startsWith("/nonexistent") ? "No such file or directory" : null),
   };
 }

@@ -30,7 +30,9 @@ function isAsInC(configCase: ConfigCase): boolean {
   const recorded = configCase.test;
   if (exit !== recorded.exit || stderr !== withoutSourcePositions(recorded.stderr)) return false;
   const cmap = configCase.start?.cmap?.filter((line) => !SERVICE_KEYS.test(line));
-  return cmap === undefined || keysOf(outcomeOf(configCase, false).map).join("\n") === cmap.join("\n");
+  if (cmap === undefined) return true;
+  const { map } = outcomeOf(configCase, { testOnly: false });
+  return keysOf(map).join("\n") === cmap.join("\n");
 }
 
 describe("the recorded configurations", () => {
@@ -68,7 +70,7 @@ describe("the recorded configurations", () => {
     (configCase) => {
       const { id, start } = configCase;
       assert(start?.cmap);
-      const { exit, map } = outcomeOf(configCase, false);
+      const { exit, map } = outcomeOf(configCase, { testOnly: false });
       expect(exit).toBe(0);
       const recorded = start.cmap.filter((line) => !SERVICE_KEYS.test(line));
       const { added, missing } = knownDifferences[id]?.cmap ?? { added: [], missing: [] };
@@ -81,7 +83,7 @@ describe("the recorded configurations", () => {
   it("fail at startup on what -t does not check", () => {
     const priority = configCases.find(({ id }) => id === "sem-priority");
     assert(priority?.start);
-    const { exit, stderr } = outcomeOf(priority, false);
+    const { exit, stderr } = outcomeOf(priority, { testOnly: false });
     expect(exit).toBe(priority.start.exit);
     expect(stderr.split("\n").slice(0, -1)).toEqual(
       priority.start.log_beyond_baseline.map(withoutSourcePositions),

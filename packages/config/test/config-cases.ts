@@ -39,8 +39,10 @@ export function caseFiles({ file, other_files }: ConfigCase): ConfigurationFiles
   };
 }
 
+const ACCOUNT_IDS: Readonly<Record<string, number>> = { daemon: 1 };
+
 /** Users and groups of the recording host that the cases name. */
 export const caseAccounts = {
-  userId: (name: string) => ({ daemon: 1 })[name] ?? null,
-  groupId: (name: string) => ({ daemon: 1 })[name] ?? null,
+  userId: (name: string) => ACCOUNT_IDS[name] ?? null,
+  groupId: (name: string) => ACCOUNT_IDS[name] ?? null,
 };

@@ -9,6 +9,10 @@ import { caseEnvironment } from "./case-environment.ts";
 import { type ConfigCase, caseAccounts, caseFiles, configCases } from "./config-cases.ts";
 import { outcomeOf } from "./printed-outcome.ts";
 
+const MIB = 2 ** 20;
+/** Supplies the host and the file name for configurations that the tests spell out. */
+const BASE_CASE = configCases[0]!;
+
 function findingsOf(configCase: ConfigCase, content?: Uint8Array): readonly Finding[] {
   const recorded = caseFiles(configCase);
   const files = content === undefined ? recorded : { ...recorded, main: { ...recorded.main, content } };
@@ -18,7 +22,7 @@ function findingsOf(configCase: ConfigCase, content?: Uint8Array): readonly Find
 }
 
 function findingsIn(text: string): readonly Finding[] {
-  return findingsOf(configCases[0]!, new TextEncoder().encode(text));
+  return findingsOf(BASE_CASE, new TextEncoder().encode(text));
 }
 
 /** Summarizes each finding by its position, text and suggestion. */
@@ -53,14 +57,34 @@ describe("the findings of the recorded configurations", () => {
 
 describe("ConfigError", () => {
   it.each([
-    ["token: 3s", "invalid-integer", { key: "totem.token", value: "3s", min: 0, max: 0xffff_ffff }],
-    ["crypto_model: größe", "invalid-choice", { key: "totem.crypto_model", value: "größe" }],
+    {
+      line: "token: 3s",
+      code: "invalid-integer",
+      details: { key: "totem.token", value: "3s", min: 0, max: 0xffff_ffff },
+    },
+    {
+      line: "crypto_model: größe",
+      code: "invalid-choice",
+      details: { key: "totem.crypto_model", value: "größe" },
+    },
     // The C daemon's message for this one does not say what is wrong.
-    [`token: ${"x".repeat(300)}`, "invalid-integer", { key: "totem.token", value: "x".repeat(300) }],
-    ["hold: 5", "timeout-too-short", { key: "totem.hold", value: "5", min: 14 }],
-    ["secauth: on", "unusable-key-file", { key: "totem.keyfile", value: "/etc/corosync/authkey" }],
-    ["ip_version: ipv6", "unresolved-address", { key: "nodelist.node.0.ring0_addr", value: "10.66.0.1" }],
-  ])("has a code and details (%#)", (line, code, details) => {
+    {
+      line: `token: ${"x".repeat(300)}`,
+      code: "invalid-integer",
+      details: { key: "totem.token", value: "x".repeat(300) },
+    },
+    { line: "hold: 5", code: "timeout-too-short", details: { key: "totem.hold", value: "5", min: 14 } },
+    {
+      line: "secauth: on",
+      code: "unusable-key-file",
+      details: { key: "totem.keyfile", value: "/etc/corosync/authkey" },
+    },
+    {
+      line: "ip_version: ipv6",
+      code: "unresolved-address",
+      details: { key: "nodelist.node.0.ring0_addr", value: "10.66.0.1" },
+    },
+  ])("has a code and details (%#)", ({ line, code, details }) => {
     const content = new TextEncoder().encode(`totem {\nversion: 2\n${line}\n}\n${NODELIST}`);
     expect(firstError({ main: { path: "corosync.conf", content }, uidgid: [] })).toMatchObject({
       code,
@@ -142,7 +166,7 @@ sytem {
     );
   });
 
-  it.each([
+  it.each<[lines: string, reason: string]>([
     ["interface {\nknet_transport: tcp\n}", 'knet_transport must be one of udp, sctp, but is "tcp".'],
     ["interface {\nlinknumber: 1\nmcastport: 0\n}", "mcastport must be between 1 and 65535, but is 0."],
     ["join: 5", "join must be at least 30 ms, but is 5 ms."],
@@ -164,11 +188,15 @@ sytem {
     expect(found.map(({ key }) => key)).toEqual(["logging.debug", "logging.logger_subsys.CPG.debug"]);
   });
 
-  it("omits errors that follow from an unparsed line", () => {
-    const version = "totem {\nversion: 2\ntransport: udpu\n}\n";
+  const version = "totem {\nversion: 2\ntransport: udpu\n}\n";
+
+  it("points out an invisible character", () => {
     const [unread] = findingsIn(`${version}${NODELIST.replace("ring0_addr", "\u00a0ring0_addr")}`);
     expect(unread).toMatchObject({ line: 7, column: 1, suggestion: "ring0_addr" });
     expect(unread?.reason).toContain("a no-break space (U+00A0)");
+  });
+
+  it("omits errors that follow from an unparsed line", () => {
     const texts = (nodes: string) => short(findingsIn(`${version}${nodes}`));
     expect(texts(NODELIST.replace("ring0_addr", "\u00a0ring0_addr"))).toHaveLength(1);
     expect(texts(NODELIST.replace("10.66.0.1", "10.66.0.1 # this"))).toEqual([
@@ -240,17 +268,17 @@ sytem {
   });
 
   it.each([
-    ["totem", "token: 1O00", "1000"],
-    ["totem", "token: l000", "1000"],
-    ["totem", "token: 1x", "126"],
-    ["totem", "token: 20", "126"],
-    ["totem", "hold: 5x", "14"],
-    ["totem", "token_warning: 1O1", "100"],
-    ["totem", "window_size: 5O", "50"],
-    ["totem", "window_size: abc", null],
-    ["logging", "syslog_priority: wanr", "warning"],
-    ["logging", "syslog_priority: ifno", "info"],
-  ])("suggests an accepted value for %s.%s: %s", (section, line, wanted) => {
+    { section: "totem", line: "token: 1O00", wanted: "1000" },
+    { section: "totem", line: "token: l000", wanted: "1000" },
+    { section: "totem", line: "token: 1x", wanted: "126" },
+    { section: "totem", line: "token: 20", wanted: "126" },
+    { section: "totem", line: "hold: 5x", wanted: "14" },
+    { section: "totem", line: "token_warning: 1O1", wanted: "100" },
+    { section: "totem", line: "window_size: 5O", wanted: "50" },
+    { section: "totem", line: "window_size: abc", wanted: null },
+    { section: "logging", line: "syslog_priority: wanr", wanted: "warning" },
+    { section: "logging", line: "syslog_priority: ifno", wanted: "info" },
+  ])("suggests an accepted value for $line in $section: $wanted", ({ section, line, wanted }) => {
     const text = section === "totem" ? `totem {\nversion: 2\n${line}\n}\n` : `logging {\n\n${line}\n}\n`;
     const found = findingsIn(`${text}${NODELIST}`).find((one) => one.line === 3);
     expect(found).toMatchObject({ severity: "error", suggestion: wanted });
@@ -276,11 +304,12 @@ sytem {
         ),
       }),
     ]);
-    expect(
-      errorsOf(withSecondNode("ring0_addr: localhost").replace("10.66.0.1", "fd66::9"))
-        .map(({ reason }) => reason)
-        .join(),
-    ).toContain("ring0_addr localhost (line 11, resolves to 127.0.0.1)");
+  });
+
+  it("shows what the host name of a node resolves to", () => {
+    const nodes = withSecondNode("ring0_addr: localhost").replace("10.66.0.1", "fd66::9");
+    const reasons = errorsOf(nodes).map(({ reason }) => reason);
+    expect(reasons.join()).toContain("ring0_addr localhost (line 11, resolves to 127.0.0.1)");
   });
 
   it("shows the nodes whose address families differ", () => {
@@ -328,7 +357,7 @@ sytem {
   });
 
   it("points at the first character beyond the limit of a line", () => {
-    const [finding] = findingsIn(`# ${"x".repeat(1 << 20)}\n`);
+    const [finding] = findingsIn(`# ${"x".repeat(MIB)}\n`);
     expect(finding).toMatchObject({ line: 1, column: 511, length: 1, text: "Line too long" });
   });
 
@@ -362,8 +391,8 @@ sytem {
     fc.assert(
       fc.property(fc.array(lines, { maxLength: 30 }), (chosen) => {
         const content = new TextEncoder().encode(chosen.join("\n"));
-        const recorded = caseFiles(configCases[0]!);
-        const errors = findingsOf(configCases[0]!, content).filter(({ severity }) => severity === "error");
+        const recorded = caseFiles(BASE_CASE);
+        const errors = findingsOf(BASE_CASE, content).filter(({ severity }) => severity === "error");
         expect(errors[0]?.text ?? null).toBe(
           firstError({ ...recorded, main: { ...recorded.main, content } })?.summary ?? null,
         );
@@ -376,7 +405,7 @@ sytem {
 /** Returns the error with which the daemon would exit, or null. */
 function firstError(files: ReturnType<typeof caseFiles>): ConfigError | null {
   try {
-    return evaluate(parseConfiguration(files, caseAccounts), caseEnvironment(configCases[0]!)).error;
+    return evaluate(parseConfiguration(files, caseAccounts), caseEnvironment(BASE_CASE)).error;
   } catch (error) {
     return error as ConfigError;
   }

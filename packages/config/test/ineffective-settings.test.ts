@@ -24,73 +24,73 @@ const ring = (lines: string) => `interface {\nlinknumber: 0\n${lines}\n}`;
 
 describe("keys and values without effect", () => {
   it.each([
-    [
-      "an unknown key",
-      totem("transport: udpu\ntoekn: 1000"),
-      ["Unknown keys, which have no effect: totem.toekn (corosync.conf:4)"],
-    ],
-    [
-      "a section of 1.x",
-      `${totem("transport: udpu")}aisexec {\nuser: root\n}\n`,
-      ["aisexec.user (corosync.conf:6) has no effect: user and group of the daemon of 1.x"],
-    ],
-    [
-      "section pload",
-      `${totem("transport: udpu")}pload {\ncount: 1\n}\n`,
-      [
+    {
+      what: "an unknown key",
+      text: totem("transport: udpu\ntoekn: 1000"),
+      wanted: ["Unknown keys, which have no effect: totem.toekn (corosync.conf:4)"],
+    },
+    {
+      what: "a section of 1.x",
+      text: `${totem("transport: udpu")}aisexec {\nuser: root\n}\n`,
+      wanted: ["aisexec.user (corosync.conf:6) has no effect: user and group of the daemon of 1.x"],
+    },
+    {
+      what: "section pload",
+      text: `${totem("transport: udpu")}pload {\ncount: 1\n}\n`,
+      wanted: [
         "pload.count (corosync.conf:6) has no effect: the load test takes these keys from the map while it runs, not from this file",
       ],
-    ],
-    [
-      "tags and an unknown subsystem",
-      `${totem("transport: udpu")}logging {\nlogger_subsys {\nsubsys: NOSUCH\ntags: enter\n}\n}\n`,
-      [
+    },
+    {
+      what: "tags and an unknown subsystem",
+      text: `${totem("transport: udpu")}logging {\nlogger_subsys {\nsubsys: NOSUCH\ntags: enter\n}\n}\n`,
+      wanted: [
         "logging.logger_subsys.NOSUCH.tags (corosync.conf:8) has no effect: kinds of messages of 1.x",
         "logging.logger_subsys.NOSUCH.subsys (corosync.conf:7) is not a known subsystem, so the section has no effect",
       ],
-    ],
-    [
-      "multicast with udpu",
-      totem(`transport: udpu\n${ring("mcastaddr: 239.1.1.1\nbroadcast: yes")}`),
-      [
+    },
+    {
+      what: "multicast with udpu",
+      text: totem(`transport: udpu\n${ring("mcastaddr: 239.1.1.1\nbroadcast: yes")}`),
+      wanted: [
         "totem.interface.0.broadcast (corosync.conf:7) has no effect with transport udpu",
         "totem.interface.0.mcastaddr (corosync.conf:6) has no effect with transport udpu",
       ],
-    ],
-    [
-      "multicast with broadcast",
-      totem(`transport: udp\n${ring("mcastaddr: 239.1.1.1\nbroadcast: yes")}`),
-      ["totem.interface.0.mcastaddr (corosync.conf:6) has no effect with broadcast: yes"],
-    ],
-    [
-      "another IPC transport",
-      `${totem("transport: udpu")}system {\nqb_ipc_type: socket\n}\n`,
-      ["system.qb_ipc_type (corosync.conf:6) socket has no effect: shared memory is used"],
-    ],
-    [
-      "an address of two nodes",
-      `${totem("transport: udpu")}${NODES.replace(/}\n$/, "node {\nnodeid: 2\nring0_addr: 10.66.0.1\n}\n}\n")}`,
-      ["nodelist.node.1.ring0_addr (corosync.conf:13) is the same as nodelist.node.0.ring0_addr"],
-    ],
-    [
-      "votes without a provider",
-      `${totem("transport: udpu")}quorum {\ntwo_node: 1\n}\n`,
-      ["quorum.two_node (corosync.conf:6) has no effect without quorum.provider"],
-    ],
-    [
-      "keys that depend on another key or on the nodelist",
-      `${totem("transport: udpu")}quorum {\nprovider: corosync_votequorum\nlast_man_standing_window: 9\nvotes: 2\ndevice {\ntimeout: 5\n}\n}\n`,
-      [
+    },
+    {
+      what: "multicast with broadcast",
+      text: totem(`transport: udp\n${ring("mcastaddr: 239.1.1.1\nbroadcast: yes")}`),
+      wanted: ["totem.interface.0.mcastaddr (corosync.conf:6) has no effect with broadcast: yes"],
+    },
+    {
+      what: "another IPC transport",
+      text: `${totem("transport: udpu")}system {\nqb_ipc_type: socket\n}\n`,
+      wanted: ["system.qb_ipc_type (corosync.conf:6) socket has no effect: shared memory is used"],
+    },
+    {
+      what: "an address of two nodes",
+      text: `${totem("transport: udpu")}${NODES.replace(/}\n$/, "node {\nnodeid: 2\nring0_addr: 10.66.0.1\n}\n}\n")}`,
+      wanted: ["nodelist.node.1.ring0_addr (corosync.conf:13) is the same as nodelist.node.0.ring0_addr"],
+    },
+    {
+      what: "votes without a provider",
+      text: `${totem("transport: udpu")}quorum {\ntwo_node: 1\n}\n`,
+      wanted: ["quorum.two_node (corosync.conf:6) has no effect without quorum.provider"],
+    },
+    {
+      what: "keys that depend on another key or on the nodelist",
+      text: `${totem("transport: udpu")}quorum {\nprovider: corosync_votequorum\nlast_man_standing_window: 9\nvotes: 2\ndevice {\ntimeout: 5\n}\n}\n`,
+      wanted: [
         "quorum.device.timeout (corosync.conf:10) has no effect without quorum.device.model",
         "quorum.last_man_standing_window (corosync.conf:7) has no effect without quorum.last_man_standing",
         "quorum.votes (corosync.conf:8) has no effect with a nodelist",
       ],
-    ],
-  ])("%s is named with its line at the start and by --explain", (_what, text, wanted) => {
+    },
+  ])("$what is named with its line at the start and by --explain", ({ text, wanted }) => {
     const { warnings, summaries } = read(text.includes("nodelist {") ? text : `${text}${NODES}`);
     expect(warnings).toEqual(wanted);
     for (const one of wanted) {
-      const line = /:([0-9]+)\)/.exec(one)![1];
+      const { line } = /:(?<line>[0-9]+)\)/.exec(one)?.groups ?? {};
       expect(summaries.filter((remark) => remark.startsWith(`warning ${line}: `))).toHaveLength(1);
     }
   });
@@ -125,18 +125,18 @@ describe("risky settings", () => {
   });
 
   it.each([
-    ["29 nodes with the defaults", "", 29, 45],
-    ["a long token timeout", "token: 30000", 2, 66],
-    ["a long failure timeout", "failure_timeout: 50000", 3, 50],
-  ])("warns that %s stop the ring for more than 45 s", (_what, lines, count, seconds) => {
+    { what: "29 nodes with the defaults", lines: "", count: 29, seconds: 45 },
+    { what: "a long token timeout", lines: "token: 30000", count: 2, seconds: 66 },
+    { what: "a long failure timeout", lines: "failure_timeout: 50000", count: 3, seconds: 50 },
+  ])("warns that $what stop the ring for more than 45 s", ({ lines, count, seconds }) => {
     const { summaries } = read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`);
     expect(summaries).toEqual([expect.stringContaining(`stops the ring for ${seconds} s`)]);
   });
 
   it.each([
-    ["28 nodes with the defaults", "", 28],
-    ["40 nodes with a failure timeout", "failure_timeout: 800", 40],
-  ])("accepts %s", (_what, lines, count) => {
+    { what: "28 nodes with the defaults", lines: "", count: 28 },
+    { what: "40 nodes with a failure timeout", lines: "failure_timeout: 800", count: 40 },
+  ])("accepts $what", ({ lines, count }) => {
     expect(read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`).summaries).toEqual([]);
   });
 

@@ -1,3 +1,5 @@
+import { EXIT_CODES } from "../src/config-error.ts";
+
 /** A deliberate difference from the C daemon, with our behaviour. */
 export interface KnownDifference {
   /** The first column of its row in docs/compatibility-appendix.md, which describes C's behaviour. */
@@ -14,14 +16,14 @@ const WITHOUT_NODELIST = "The file has no nodelist and is read as Corosync 2 rea
 
 /** The outcome for such a file without `secauth`, which then defaults to encryption. */
 const NO_KEY = {
-  exit: 8,
+  exit: EXIT_CODES.totem,
   stderr: `error   [MAIN  ] Could not open /etc/corosync/authkey: No such file or directory
 error   [MAIN  ] Corosync Cluster Engine exiting with status 8 at FILE:LINE.
 `,
 };
 
 function refused(line: number, reason: string): { exit: number; stderr: string } {
-  return { exit: 8, stderr: `parser error: /etc/corosync/corosync.conf:${line}: ${reason}\n` };
+  return { exit: EXIT_CODES.file, stderr: `parser error: /etc/corosync/corosync.conf:${line}: ${reason}\n` };
 }
 
 /** Exactly these cases differ: the test fails for any other, and for one of these that does not. */

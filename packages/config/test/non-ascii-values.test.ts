@@ -1,10 +1,12 @@
 import { Icmap } from "@corosync/icmap";
 import { stringBytes } from "@corosync/icmap/internal";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { storeConfiguration } from "../src/config-map.ts";
 import { inlineKey } from "../src/evaluation/totem/crypto-settings.ts";
 import { parseConfiguration } from "../src/parser/parse-configuration.ts";
 import { caseAccounts } from "./config-cases.ts";
+
+const NUL = 0;
 
 /** Parses a totem section with one key, and copies the result into a node's map. */
 function maps(name: string, value: Uint8Array) {
@@ -22,7 +24,7 @@ describe("a value that is not ASCII", () => {
     const utf8 = new TextEncoder().encode(text);
     for (const map of Object.values(maps("cluster_name", utf8))) {
       expect(map.string(KEY)).toBe(text);
-      expect(map.get(KEY)).toEqual({ type: "str", bytes: Uint8Array.of(...utf8, 0) });
+      expect(map.get(KEY)).toEqual({ type: "str", bytes: Uint8Array.of(...utf8, NUL) });
       map.setString("a.copy", text);
       expect(map.get("a.copy")).toEqual(map.get(KEY));
     }
@@ -33,7 +35,9 @@ describe("a value that is not ASCII", () => {
     const { file, node } = maps("key", bytes);
     for (const map of [file, node]) {
       expect(map.string("totem.key")).toBe("a\ufffd\ufffd\ufffd");
-      expect(stringBytes(map.get("totem.key")!)).toEqual(bytes);
+      const value = map.get("totem.key");
+      assert(value);
+      expect(stringBytes(value)).toEqual(bytes);
     }
     expect(inlineKey(file)).toEqual(bytes);
   });

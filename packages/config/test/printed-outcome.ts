@@ -13,7 +13,7 @@ export interface Outcome {
 }
 
 /** Runs parser and evaluation as `corosync -t` (or a start) does and prints what it prints. */
-export function outcomeOf(configCase: ConfigCase, testOnly = true): Outcome {
+export function outcomeOf(configCase: ConfigCase, { testOnly = true } = {}): Outcome {
   let map: ConfigMap;
   try {
     map = parseConfiguration(caseFiles(configCase), caseAccounts);

@@ -45,8 +45,10 @@ describe("derived timers", () => {
         expect(error?.message).toBe(`parse error in config: ${row.error}`);
         return;
       }
-      const found = Object.keys(row.values).map((key) => [key, configuration?.totem[FIELDS[key]!]]);
-      expect(Object.fromEntries(found)).toEqual(row.values);
+      for (const [key, value] of Object.entries(row.values)) {
+        const field = FIELDS[key] ?? expect.unreachable(`unknown timer ${key}`);
+        expect(configuration?.totem[field], key).toBe(value);
+      }
     });
   }
 });

@@ -5,18 +5,28 @@ import { afterAll, describe, expect, it } from "vitest";
 import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
 import { BUSY, NOT_EXIST, OK } from "./result-codes.ts";
 
+interface RecordedEvent {
+  readonly type: string;
+  readonly call?: string;
+  readonly rc?: number | null;
+}
+
+interface RecordedStep {
+  readonly step: string;
+  readonly events: Record<string, RecordedEvent[]>;
+}
+
 interface Row {
   readonly step: string;
   readonly call: string;
   readonly rc: number | null;
 }
 
-const { ITERATION_TYPE, REQUEST_ID } = protocol;
+const { CPG_NAME_MAX_BYTES, ITERATION_TYPE, REQUEST_ID } = protocol;
+const UNKNOWN_ITERATION_TYPE = 7;
 const { steps } = JSON.parse(
   readFileSync(new URL("./vectors/api-behaviour.json", import.meta.url), "utf8"),
-) as {
-  steps: { step: string; events: Record<string, { type: string; call?: string; rc?: number | null }[]> }[];
-};
+) as { steps: RecordedStep[] };
 
 const rows: Row[] = [];
 for (const { step, events } of steps) {
@@ -36,7 +46,7 @@ const IN_LIBRARY = [
   "cpg_finalize twice",
   "cpg_iteration_initialize(ONE_GROUP, NULL)",
   "cpg_iteration_initialize(NAME_ONLY, g)",
-  "cpg_iteration_finalize(bad handle)", // a handle of the library; the daemon's are tested below
+  "cpg_iteration_finalize(bad handle)", // a handle of the library; the daemon's are in hostile-requests.test.ts
   "cpg_mcast_joined", // libcpg splits a message of 60 MB; the tests of fragments cover its interruption
 ];
 
@@ -58,17 +68,31 @@ function joined(behaviour?: CpgBehaviour): { node: CpgNode; client: CpgTestClien
   return { node, client };
 }
 
+function openIteration(client: CpgTestClient, type: number) {
+  return client.request(
+    encodeRequest(REQUEST_ID.iterationInitialize, protocol.iterationInitializeRequest, { type }),
+  );
+}
+
 describe("responses match those of C", () => {
-  it("on a fresh connection", () => {
+  it("for a leave without a join", () => {
     const client = new CpgNode().client(5);
     expect(client.leave("g")).toBe(recorded("fresh", "cpg_leave"));
+  });
+
+  it("for a multicast without a join", () => {
+    const client = new CpgNode().client(5);
     expect(client.mcast(nameBytes("x"))).toBeNull(); // accepted, then logged and dropped
     expect(recorded("fresh", "cpg_mcast_joined")).toBe(OK);
+  });
+
+  it("for the members of an unknown group", () => {
+    const client = new CpgNode().client(5);
     const request = encodeRequest(REQUEST_ID.membershipGet, protocol.membershipGetRequest, {
       name: nameBytes("h"),
     });
     expect(client.request(request)).toBe(recorded("fresh", "cpg_membership_get(unknown group) -> 0 members"));
-    expect(protocol.decodeMembership(client.responses.at(-1)!.copy())).toEqual([]);
+    expect(protocol.decodeMembership(client.lastResponseBytes())).toEqual([]);
   });
 
   it("for names of every length", () => {
@@ -78,16 +102,22 @@ describe("responses match those of C", () => {
       pid: 1,
       flags: 0,
     });
-    new DataView(request.buffer).setUint32(16, 129, true);
+    new DataView(request.buffer).setUint32(protocol.joinRequest.at.name, CPG_NAME_MAX_BYTES + 1, true);
     expect(node.client(1).request(request)).toBe(recorded("join limits", "cpg_join(length 129)"));
-    expect(node.client(2).join("x".repeat(128))).toBe(recorded("join limits", "cpg_join(length 128)"));
+    expect(node.client(2).join("x".repeat(CPG_NAME_MAX_BYTES))).toBe(
+      recorded("join limits", "cpg_join(length 128)"),
+    );
     expect(node.client(3).join("")).toBe(recorded("join limits", "cpg_join(length 0)"));
   });
 
-  it("for a member, and for a second connection of its process", () => {
-    const { node, client } = joined();
+  it("for a second join on the same connection", () => {
+    const { client } = joined();
     expect(client.join("g")).toBe(recorded("joined to g", "cpg_join(g)"));
     expect(client.join("h")).toBe(recorded("joined to g", "cpg_join(h)"));
+  });
+
+  it("for a join on a second connection of the same process", () => {
+    const { node } = joined();
     const second = node.client(5);
     expect(second.join("g")).toBe(
       recorded("joined to g", "cpg_join(g) on a second connection of the same pid"),
@@ -127,15 +157,17 @@ describe("responses match those of C", () => {
     expect(joined().client.leave("h")).toBe(NOT_EXIST);
   });
 
-  it("for invalid and exhausted iterations", () => {
+  it("for an iteration of an unknown type", () => {
     const { client } = joined();
-    const open = (type: number) =>
-      client.request(
-        encodeRequest(REQUEST_ID.iterationInitialize, protocol.iterationInitializeRequest, { type }),
-      );
-    expect(open(7)).toBe(recorded("bad handles", "cpg_iteration_initialize(7)"));
-    expect(open(ITERATION_TYPE.all)).toBe(OK);
-    const { handle } = protocol.iterationInitializeResponse.decode(client.responses.at(-1)!.copy());
+    expect(openIteration(client, UNKNOWN_ITERATION_TYPE)).toBe(
+      recorded("bad handles", "cpg_iteration_initialize(7)"),
+    );
+  });
+
+  it("at the end of an iteration", () => {
+    const { client } = joined();
+    expect(openIteration(client, ITERATION_TYPE.all)).toBe(OK);
+    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponseBytes());
     const next = encodeRequest(REQUEST_ID.iterationNext, protocol.iterationRequest, { handle });
     expect(client.request(next)).toBe(OK);
     expect(client.request(next)).toBe(recorded("bad handles", "cpg_iteration_next at the end"));
@@ -143,6 +175,7 @@ describe("responses match those of C", () => {
 });
 
 afterAll(() => {
-  const left = rows.filter((row) => !used.has(row) && !IN_LIBRARY.some((call) => row.call.startsWith(call)));
+  const isInLibrary = (row: Row) => IN_LIBRARY.some((call) => row.call.startsWith(call));
+  const left = rows.filter((row) => !used.has(row) && !isInLibrary(row));
   expect(left, "recorded rows that no test looks at").toEqual([]);
 });

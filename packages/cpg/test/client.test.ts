@@ -2,12 +2,13 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { ByteSpan } from "@corosync/codec";
 import { type CpgEvent, CpgGroup, type CpgReceiver, type JoinOptions } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
-import { CsError, soleConnection } from "@corosync/service";
+import { CsError, responseHeader, soleConnection } from "@corosync/service";
 import { describe, expect, it } from "vitest";
 import { FakeConnection } from "./fake-connection.ts";
 import { BUSY, EXIST, INTERRUPT, OK, TOO_BIG, TRY_AGAIN } from "./result-codes.ts";
 
 const { PARTIAL_TYPE, REQUEST_ID } = protocol;
+const UNKNOWN_EVENT_ID = 999;
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text));
 
 async function joined(
@@ -20,7 +21,10 @@ async function joined(
 /** The next events of the group, as many as asked for. */
 async function take(group: CpgGroup, count: number): Promise<CpgEvent[]> {
   const events: CpgEvent[] = [];
-  for await (const event of group) if (events.push(event) === count) break;
+  for await (const event of group) {
+    events.push(event);
+    if (events.length === count) break;
+  }
   return events;
 }
 
@@ -30,7 +34,7 @@ describe("a join", () => {
     expect(protocol.joinRequest.decode(connection.requests[1]!.bytes)).toEqual({
       name: bytes("g"),
       pid: 5,
-      flags: 1,
+      flags: protocol.DELIVER_INITIAL_TOTEM_CONF,
     });
     expect(group.nodeId).toBe(1);
     expect(group.pid).toBe(5);
@@ -62,9 +66,9 @@ describe("a join", () => {
 
   it("refuses a name that is too long without asking the executive", async () => {
     const other = new FakeConnection();
-    await expect(CpgGroup.join(soleConnection(other), "x".repeat(129), { pid: 5 })).rejects.toThrow(
-      "CS_ERR_NAME_TOO_LONG",
-    );
+    await expect(
+      CpgGroup.join(soleConnection(other), "x".repeat(protocol.CPG_NAME_MAX_BYTES + 1), { pid: 5 }),
+    ).rejects.toThrow("CS_ERR_NAME_TOO_LONG");
     expect(other.requests).toEqual([]);
   });
 
@@ -196,7 +200,8 @@ describe("multicast", () => {
       const fragments: string[] = [];
       connection.request = (bytes) => {
         const { type, messageLength } = protocol.partialMcastRequest.decode(bytes);
-        if (fragments.push(`${type} of ${messageLength}`) === abortedAt) abort.abort(new Error("too late"));
+        fragments.push(`${type} of ${messageLength}`);
+        if (fragments.length === abortedAt) abort.abort(new Error("too late"));
         return request(bytes);
       };
       const sending = group.multicast(long, { signal: abort.signal });
@@ -281,7 +286,10 @@ describe("events", () => {
     connection.fragment(100, continued, 4, bytes("bc"));
     connection.fragment(101, last, 2, bytes("B"));
     connection.fragment(100, last, 4, bytes("d"));
-    const texts = (await take(group, 2)).map((e) => (e.type === "message" ? `${Buffer.from(e.data)}` : ""));
+    const events = await take(group, 2);
+    const texts = events.map((event) =>
+      event.type === "message" ? `${Buffer.from(event.data)}` : event.type,
+    );
     expect(texts).toEqual(["AB", "abcd"]);
   });
 
@@ -301,7 +309,7 @@ describe("events", () => {
     await take(group, 1);
     const { first, last } = PARTIAL_TYPE;
     connection.fragment(100, first, 2, bytes("a"));
-    connection.change([5], [100], []);
+    connection.change({ members: [5], left: [100], joined: [] });
     connection.fragment(100, last, 2, bytes("b")); // of a process that left
     expect((await take(group, 1))[0]).toMatchObject({ type: "membership" });
     connection.message(2, 100, bytes("next"));
@@ -314,7 +322,7 @@ describe("events", () => {
     group.on("membership", (event) => members.push(event.members.length));
     connection.fragment(100, PARTIAL_TYPE.first, 2, bytes("a"));
     connection.fragment(100, PARTIAL_TYPE.last, 2, bytes("b"));
-    connection.change([5, 100], [], [100]);
+    connection.change({ members: [5, 100], left: [], joined: [100] });
     await nextTurn();
     expect(members).toEqual([1, 2]);
   });
@@ -342,7 +350,7 @@ describe("events", () => {
     connection.event(protocol.EVENT_ID.deliver, new Uint8Array(100));
     connection.event(protocol.EVENT_ID.confchg, new Uint8Array(100));
     connection.event(protocol.EVENT_ID.partialDeliver, new Uint8Array(100));
-    connection.event(999, new Uint8Array(24));
+    connection.event(UNKNOWN_EVENT_ID, new Uint8Array(responseHeader.size));
     expect(group.malformedEvents).toBe(3);
   });
 
@@ -374,13 +382,13 @@ describe("the end of a group", () => {
     connection.drain();
     await Promise.all([waiting, leaving]);
     expect(connection.read()).toEqual(["last words"]);
-    connection.change([100], [5], []);
+    connection.change({ members: [100], left: [5], joined: [] });
     connection.message(2, 100, bytes("not for us"));
     const events: CpgEvent[] = [];
     for await (const event of group) events.push(event);
     expect(events).toHaveLength(2);
     expect(await group.closed).toBeNull();
-    expect(connection.requests.at(-1)!.id).toBe(REQUEST_ID.finalize);
+    expect(connection.requests.at(-1)?.id).toBe(REQUEST_ID.finalize);
   });
 
   it("by leaving, even when the wait is aborted", async () => {
@@ -394,7 +402,7 @@ describe("the end of a group", () => {
     connection.drain();
     await waiting;
     await nextTurn();
-    expect(connection.requests.at(-1)!.id).toBe(REQUEST_ID.leave);
+    expect(connection.requests.at(-1)?.id).toBe(REQUEST_ID.leave);
   });
 
   it("by closing: the iteration ends", async () => {
@@ -402,7 +410,7 @@ describe("the end of a group", () => {
     const iterating = take(group, 5);
     await group[Symbol.asyncDispose]();
     expect(await iterating).toHaveLength(1);
-    expect(connection.requests.at(-1)!.id).toBe(REQUEST_ID.finalize);
+    expect(connection.requests.at(-1)?.id).toBe(REQUEST_ID.finalize);
     await expect(group.multicast(bytes("x"))).rejects.toThrow("CS_ERR_BAD_HANDLE");
     expect(await group.closed).toBeNull();
   });

@@ -1,7 +1,16 @@
 import { createCpgEngine } from "@corosync/cpg";
 import { type CpgBehaviour, protocol } from "@corosync/cpg/internal";
-import { encodeRequest, requestHeader, responseHeader, type ServiceEngine } from "@corosync/service";
+import {
+  encodeRequest,
+  requestHeader,
+  responseHeader,
+  type ServiceEngine,
+  type SyncCallbacks,
+} from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
+
+/** The delivery guarantee `CPG_TYPE_AGREED`. */
+export const AGREED = 2;
 
 export const nameBytes = (text: string) => Uint8Array.from(Buffer.from(text));
 
@@ -30,26 +39,38 @@ export class CpgTestClient extends TestClient {
     return this.request(encodeRequest(protocol.REQUEST_ID.leave, protocol.leaveRequest, value));
   }
 
-  /** @param claimed the length that the request states, if it lies */
+  /** @param claimed the length that the request states, which may differ from that of `data` */
   mcast(data: Uint8Array, claimed = data.length) {
-    const bytes = protocol.mcastRequest.encode({ guarantee: 2, messageLength: claimed }, data.length);
+    const bytes = protocol.mcastRequest.encode({ guarantee: AGREED, messageLength: claimed }, data.length);
     requestHeader.encodeInto({ id: protocol.REQUEST_ID.mcast, size: bytes.length }, bytes);
     bytes.set(data, protocol.mcastRequest.size);
     return this.request(bytes);
   }
 
   partial(type: number, messageLength: number, data: Uint8Array) {
-    return this.request(protocol.encodePartialMcastRequest({ guarantee: 2, messageLength, type }, data));
+    return this.request(protocol.encodePartialMcastRequest({ guarantee: AGREED, messageLength, type }, data));
+  }
+
+  lastResponseBytes(): Uint8Array {
+    const response = this.responses.at(-1);
+    if (response === undefined) throw new Error("the client has received no response");
+    return response.copy();
+  }
+
+  lastEventBytes(): Uint8Array {
+    const event = this.events.at(-1);
+    if (event === undefined) throw new Error("the client has received no event");
+    return event.copy();
   }
 
   /** Header of the latest response. */
   response() {
-    return responseHeader.decode(this.responses.at(-1)!.copy());
+    return responseHeader.decode(this.lastResponseBytes());
   }
 
   /** Describes the latest event, with its lists as text. */
   lastEvent(): string {
-    const bytes = this.events.at(-1)!.copy();
+    const bytes = this.lastEventBytes();
     const { id, size } = responseHeader.decode(bytes);
     if (size !== bytes.length) throw new Error(`event of ${bytes.length} bytes claims ${size}`);
     if (id === protocol.EVENT_ID.totemConfchg) return `totem ${protocol.decodeTotemConfchg(bytes).members}`;
@@ -77,6 +98,12 @@ export class CpgNode extends TestNode {
         ...(behaviour && { behaviour }),
       }),
     );
+  }
+
+  syncCallbacks(): SyncCallbacks {
+    const { sync } = this.engine;
+    if (!sync) throw new Error("the engine has not started");
+    return sync;
   }
 
   /** A join or leave of a process on another node. */

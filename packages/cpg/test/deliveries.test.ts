@@ -18,7 +18,7 @@ describe("messages", () => {
       const common = { name: nameBytes("group"), messageLength: size, pid: 5 };
       expect(protocol.mcastHeader.decode(sent)).toEqual({ ...common, sourceNodeId: 1 });
       node.flush();
-      const event = client.events.at(-1)!.copy();
+      const event = client.lastEventBytes();
       expect(protocol.deliverHeader.decode(event)).toEqual({ ...common, nodeId: 1 });
       const expected = protocol.deliverHeader.encode({ ...common, nodeId: 1 }, size);
       expected.set(data, protocol.deliverHeader.size);
@@ -34,8 +34,15 @@ describe("messages", () => {
     const data = nameBytes("fragment");
     expect(client.partial(PARTIAL_TYPE.first, 20, data)).toBe(OK);
     node.flush();
-    const event = client.events.at(-1)!.copy();
-    const fields = { name: nameBytes("g"), messageLength: 20, fragmentLength: 8, nodeId: 1, pid: 5, type: 1 };
+    const event = client.lastEventBytes();
+    const fields = {
+      name: nameBytes("g"),
+      messageLength: 20,
+      fragmentLength: 8,
+      nodeId: 1,
+      pid: 5,
+      type: PARTIAL_TYPE.first,
+    };
     const expected = protocol.partialDeliverHeader.encode(fields, 8);
     expected.set(data, protocol.partialDeliverHeader.size);
     expect(event.subarray(responseHeader.size)).toEqual(expected.subarray(responseHeader.size));
@@ -57,7 +64,7 @@ describe("messages", () => {
     const node = new CpgNode();
     const client = node.member(5, "g");
     const data = nameBytes("fragment");
-    expect(client.partial(4, 20, data)).toBe(INVALID_PARAM);
+    expect(client.partial(PARTIAL_TYPE.last + 1, 20, data)).toBe(INVALID_PARAM);
     expect(client.response().id).toBe(protocol.RESPONSE_ID.partialSend);
   });
 
@@ -70,7 +77,7 @@ describe("messages", () => {
     expect(node.log.at(-1)).toContain("Unknown node 2 -> we will not deliver message");
     node.remote(2, RING_FN.procJoin, "g", 1, REASON.join); // the check is per node, not per process
     node.receive(2, RING_FN.mcast, protocol.mcastHeader.encode(fields));
-    expect(client.lastEvent()).toBe("event 5 of 184");
+    expect(client.lastEvent()).toBe(`event ${protocol.EVENT_ID.deliver} of ${protocol.deliverHeader.size}`);
   });
 
   it("of a client are dropped when truncated or too long", () => {
@@ -101,8 +108,8 @@ describe("messages", () => {
     fc.assert(
       fc.property(fc.string({ maxLength: 6 }), fc.nat(255), (group, byte) => {
         const pid = clients.size + 1;
-        if (!clients.has(group)) clients.set(group, node.member(pid, group));
-        const client = clients.get(group)!;
+        const client = clients.get(group) ?? node.member(pid, group);
+        clients.set(group, client);
         const before = eventsOfAll();
         const own = client.events.length;
         client.mcast(Uint8Array.of(byte));
@@ -129,14 +136,19 @@ describe("messages from peers", () => {
   const leave = (reason: number) => protocol.procChange.encode({ name, pid: 5, reason });
   const longName = (message: Uint8Array) => {
     const bytes = message.slice();
-    new DataView(bytes.buffer).setUint32(16, 129, true);
+    new DataView(bytes.buffer).setUint32(protocol.mcastHeader.at.name, protocol.CPG_NAME_MAX_BYTES + 1, true);
     return bytes;
   };
   const cases: [what: string, fn: number, message: Uint8Array, logged: string][] = [
     ["a name of 129 bytes", RING_FN.mcast, longName(mcast), "message of 184 bytes"],
-    ["a name of 129 bytes in a fragment", RING_FN.partialMcast, longName(partial(1)), "message of 200 bytes"],
-    ["a fragment of type 0", RING_FN.partialMcast, partial(0), "message of 200 bytes"],
-    ["a fragment of type 4", RING_FN.partialMcast, partial(4), "message of 200 bytes"],
+    [
+      "a name of 129 bytes in a fragment",
+      RING_FN.partialMcast,
+      longName(partial(PARTIAL_TYPE.first)),
+      "message of 200 bytes",
+    ],
+    ["a fragment of type 0", RING_FN.partialMcast, partial(PARTIAL_TYPE.first - 1), "message of 200 bytes"],
+    ["a fragment of type 4", RING_FN.partialMcast, partial(PARTIAL_TYPE.last + 1), "message of 200 bytes"],
     ["a leave with reason 1", RING_FN.procLeave, leave(REASON.join), "leave with reason 1"],
     ["a leave with reason 77", RING_FN.procLeave, leave(77), "leave with reason 77"],
   ];
@@ -152,12 +164,18 @@ describe("messages from peers", () => {
   it("with arbitrary bytes are dropped without an exception", () => {
     const node = new CpgNode();
     node.member(5, "g");
-    const seed = protocol.procChange.encode({ name: nameBytes("g"), pid: 5, reason: 1 });
+    const highestFn = RING_FN.partialMcast;
+    const seed = protocol.procChange.encode({ name: nameBytes("g"), pid: 5, reason: REASON.join });
     fc.assert(
-      fc.property(fc.nat(6), fc.uint8Array({ maxLength: 260 }), fc.nat(168), (fn, bytes, cut) => {
-        node.receive(1, fn, bytes);
-        node.receive(1, fn, seed.subarray(0, cut));
-      }),
+      fc.property(
+        fc.nat(highestFn),
+        fc.uint8Array({ maxLength: 260 }),
+        fc.nat(seed.length),
+        (fn, bytes, cut) => {
+          node.receive(1, fn, bytes);
+          node.receive(1, fn, seed.subarray(0, cut));
+        },
+      ),
     );
     expect(node.log.length).toBeGreaterThan(0);
   });

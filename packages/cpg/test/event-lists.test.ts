@@ -15,13 +15,14 @@ function crowd(library?: "libqb"): { node: CpgNode; client: CpgTestClient } {
   return { node, client };
 }
 
+/** The membership events from index `from` on. The last event is left out, because it is the ring's configuration. */
 function changes(client: CpgTestClient, from: number) {
   return client.events.slice(from, -1).map((event) => protocol.decodeConfchg(event.copy()));
 }
 
 /** Runs one synchronization for that ring, in which no member sends a joinlist. */
 function synchronize(node: CpgNode, members: number[], sequence: number): void {
-  const sync = node.engine.sync!;
+  const sync = node.syncCallbacks();
   sync.init({ transitional: members, members, ringId: { representative: 1, sequence } });
   sync.activate();
 }
@@ -29,7 +30,7 @@ function synchronize(node: CpgNode, members: number[], sequence: number): void {
 describe("the lists of a membership event", () => {
   it("are complete for our clients: 300 members, and 300 that leave at once", () => {
     const { node, client } = crowd();
-    expect(protocol.decodeConfchg(client.events.at(-1)!.copy()).members).toHaveLength(301);
+    expect(protocol.decodeConfchg(client.lastEventBytes()).members).toHaveLength(301);
     const before = client.events.length;
     synchronize(node, [1], 8);
     const sizes = changes(client, before).map(({ members, left }) => ({
@@ -43,7 +44,7 @@ describe("the lists of a membership event", () => {
 
   it("are limited to 128 entries for libcpg, the size of its arrays", () => {
     const { node, client } = crowd("libqb");
-    expect(protocol.decodeConfchg(client.events.at(-1)!.copy()).members).toHaveLength(128);
+    expect(protocol.decodeConfchg(client.lastEventBytes()).members).toHaveLength(128);
     expect(node.log.at(-1)).toContain("group g has 301 members; membership events list only the first 128");
     const before = client.events.length;
     synchronize(node, [1], 8);
@@ -55,7 +56,7 @@ describe("the lists of a membership event", () => {
     const ours = node.client(6);
     ours.join("g");
     node.flush();
-    expect(protocol.decodeConfchg(ours.events.at(-1)!.copy()).members).toHaveLength(302);
+    expect(protocol.decodeConfchg(ours.lastEventBytes()).members).toHaveLength(302);
     const before = client.events.length;
     synchronize(node, [1], 8);
     expect(changes(client, before)).toHaveLength(3);

@@ -5,6 +5,16 @@ import type { ClientConnection } from "@corosync/ipc";
 import { CS_OK } from "@corosync/ipc/internal";
 import { requestHeader, responseHeader } from "@corosync/service";
 
+const LOCAL_NODE_ID = 1;
+const REMOTE_NODE_ID = 2;
+/** Lower pids belong to the local node. */
+const FIRST_REMOTE_PID = 100;
+/** The client matches responses to requests by their order, and ignores their ids. */
+const ANY_RESPONSE_ID = 0;
+// Spans start inside their buffers, to detect code that ignores the offset.
+const SEND_OFFSET = 2;
+const EVENT_OFFSET = 9;
+
 /** A client connection for which the test plays the executive. */
 export class FakeConnection implements ClientConnection {
   readonly maxMessageBytes = 1024 * 1024;
@@ -41,19 +51,25 @@ export class FakeConnection implements ClientConnection {
     if (size !== bytes.length) throw new Error(`request ${id} of ${bytes.length} claims ${size}`);
     this.requests.push({ id, bytes });
     const error = this.errors.get(id)?.shift() ?? CS_OK;
-    const response = new Uint8Array(id === protocol.REQUEST_ID.localGet ? 32 : 24);
-    responseHeader.encodeInto({ id: 0, size: response.length, error }, response);
-    if (id === protocol.REQUEST_ID.localGet) new DataView(response.buffer).setUint32(24, 1, true);
+    const response =
+      id === protocol.REQUEST_ID.localGet
+        ? protocol.localGetResponse.encode({ nodeId: LOCAL_NODE_ID })
+        : new Uint8Array(responseHeader.size);
+    responseHeader.encodeInto({ id: ANY_RESPONSE_ID, size: response.length, error }, response);
     if (id === protocol.REQUEST_ID.join && error === CS_OK) {
       this.joinedAs = protocol.joinRequest.decode(bytes);
-      queueMicrotask(() => this.change([this.#member.pid], [], [this.#member.pid]));
+      queueMicrotask(() =>
+        this.change({ members: [this.#member.pid], left: [], joined: [this.#member.pid] }),
+      );
     }
     return Promise.resolve(response);
   }
 
   send(length: number): ByteSpan {
-    this.#spans.push(new ByteSpan(new Uint8Array(length + 2).fill(0xee), 2, length));
-    return this.#spans.at(-1)!;
+    const usedMemory = new Uint8Array(SEND_OFFSET + length).fill(0xee);
+    const span = new ByteSpan(usedMemory, SEND_OFFSET, length);
+    this.#spans.push(span);
+    return span;
   }
 
   /** Decodes the messages that the client has sent. */
@@ -101,11 +117,14 @@ export class FakeConnection implements ClientConnection {
   }
 
   event(id: number, bytes: Uint8Array): void {
-    responseHeader.encodeInto({ id, size: bytes.length, error: CS_OK }, bytes.subarray(0, 24));
-    const borrowed = new Uint8Array(bytes.length + 9);
-    borrowed.set(bytes, 9);
+    responseHeader.encodeInto(
+      { id, size: bytes.length, error: CS_OK },
+      bytes.subarray(0, responseHeader.size),
+    );
+    const borrowed = new Uint8Array(bytes.length + EVENT_OFFSET);
+    borrowed.set(bytes, EVENT_OFFSET);
     if (this.onEvent === null) throw new Error("the client takes no events");
-    this.onEvent(new ByteSpan(borrowed, 9));
+    this.onEvent(new ByteSpan(borrowed, EVENT_OFFSET));
     borrowed.fill(0xdd); // the bytes were valid only during the call
   }
 
@@ -117,16 +136,16 @@ export class FakeConnection implements ClientConnection {
   }
 
   fragment(pid: number, type: number, messageLength: number, data: Uint8Array): void {
-    const fields = { messageLength, fragmentLength: data.length, nodeId: 2, pid, type };
+    const fields = { messageLength, fragmentLength: data.length, nodeId: REMOTE_NODE_ID, pid, type };
     const bytes = protocol.partialDeliverHeader.encode({ name: this.#member.name, ...fields }, data.length);
     bytes.set(data, protocol.partialDeliverHeader.size);
     this.event(protocol.EVENT_ID.partialDeliver, bytes);
   }
 
-  /** A membership event; pids below 100 are of node 1, the others of node 2. */
-  change(members: number[], left: number[], joined: number[]): void {
+  /** Delivers a membership event with these pids. */
+  change({ members, left, joined }: { members: number[]; left: number[]; joined: number[] }): void {
     const list = (pids: number[], reason: number) =>
-      pids.map((pid) => ({ nodeId: pid < 100 ? 1 : 2, pid, reason }));
+      pids.map((pid) => ({ nodeId: pid < FIRST_REMOTE_PID ? LOCAL_NODE_ID : REMOTE_NODE_ID, pid, reason }));
     const change = {
       name: this.#member.name,
       members: list(members, protocol.REASON.undefined),

@@ -18,7 +18,7 @@ class EngineConnection extends FakeConnection {
 
   override async request(bytes: Uint8Array): Promise<Uint8Array> {
     this.#client.request(bytes);
-    const response = this.#client.responses.at(-1)!.copy();
+    const response = this.#client.lastResponseBytes();
     await nextTurn();
     return response;
   }

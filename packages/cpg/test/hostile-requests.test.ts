@@ -2,7 +2,7 @@ import { protocol } from "@corosync/cpg/internal";
 import { encodeRequest, requestHeader } from "@corosync/service";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
+import { AGREED, CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
 import {
   INVALID_PARAM,
   LIBRARY,
@@ -16,7 +16,6 @@ import {
 
 const { ITERATION_TYPE, PARTIAL_TYPE, REQUEST_ID, RESPONSE_ID, RING_FN } = protocol;
 
-const ZERO_COPY_RESPONSE_ID = 14;
 /** The offsets of fields in requests. */
 const AT = {
   nameLength: 16,
@@ -73,35 +72,35 @@ describe("a request that is too short for its fields", () => {
     {
       name: "membership_get",
       id: REQUEST_ID.membershipGet,
-      size: 152,
+      size: protocol.membershipGetRequest.size,
       responseId: RESPONSE_ID.membershipGet,
       error: INVALID_PARAM,
     },
     {
       name: "iteration_initialize",
       id: REQUEST_ID.iterationInitialize,
-      size: 160,
+      size: protocol.iterationInitializeRequest.size,
       responseId: RESPONSE_ID.iterationInitialize,
       error: INVALID_PARAM,
     },
     {
       name: "iteration_next",
       id: REQUEST_ID.iterationNext,
-      size: 24,
+      size: protocol.iterationRequest.size,
       responseId: RESPONSE_ID.iterationNext,
       error: LIBRARY,
     },
     {
       name: "iteration_finalize",
       id: REQUEST_ID.iterationFinalize,
-      size: 24,
+      size: protocol.iterationRequest.size,
       responseId: RESPONSE_ID.iterationFinalize,
       error: LIBRARY,
     },
     {
       name: "partial_mcast",
       id: REQUEST_ID.partialMcast,
-      size: 56,
+      size: protocol.partialMcastRequest.size,
       responseId: RESPONSE_ID.partialSend,
       error: INVALID_PARAM,
     },
@@ -110,7 +109,7 @@ describe("a request that is too short for its fields", () => {
     it(`${name}: is refused at every length, and nothing is multicast`, () => {
       const node = new CpgNode();
       const client = member(node);
-      for (let length = 16; length < size; length++)
+      for (let length = requestHeader.size; length < size; length++)
         expect(answer(client, raw(id, length)), `${length} bytes`).toEqual({ id: responseId, error });
       expect(node.sent).toEqual([]);
     });
@@ -118,32 +117,41 @@ describe("a request that is too short for its fields", () => {
   it("mcast: is dropped and logged, since it has no response", () => {
     const node = new CpgNode();
     const client = member(node);
-    for (let length = 16; length < 40; length++)
+    for (let length = requestHeader.size; length < protocol.mcastRequest.size; length++)
       expect(client.request(raw(REQUEST_ID.mcast, length))).toBeNull();
     expect(node.sent).toEqual([]);
-    expect(node.log).toHaveLength(24);
+    expect(node.log).toHaveLength(protocol.mcastRequest.size - requestHeader.size);
     expect(node.log[0]).toBe("warning mcast request of 16 bytes is malformed");
   });
 });
 
 describe("the length of a name", () => {
-  for (const length of [129, 0x8000_0000, 0xffff_ffff])
+  for (const length of [protocol.CPG_NAME_MAX_BYTES + 1, 0x8000_0000, 0xffff_ffff])
     it(`of ${length}: is refused in join, leave, membership_get and iteration_initialize`, () => {
       const node = new CpgNode();
       const client = member(node);
-      expect(answer(client, raw(REQUEST_ID.join, 168, { [AT.nameLength]: length }))).toEqual({
+      expect(
+        answer(client, raw(REQUEST_ID.join, protocol.joinRequest.size, { [AT.nameLength]: length })),
+      ).toEqual({
         id: RESPONSE_ID.join,
         error: NAME_TOO_LONG,
       });
-      expect(answer(client, raw(REQUEST_ID.leave, 160, { [AT.nameLength]: length }))).toEqual({
+      expect(
+        answer(client, raw(REQUEST_ID.leave, protocol.leaveRequest.size, { [AT.nameLength]: length })),
+      ).toEqual({
         id: RESPONSE_ID.leave,
         error: NAME_TOO_LONG,
       });
-      expect(answer(client, raw(REQUEST_ID.membershipGet, 152, { [AT.nameLength]: length }))).toEqual({
+      expect(
+        answer(
+          client,
+          raw(REQUEST_ID.membershipGet, protocol.membershipGetRequest.size, { [AT.nameLength]: length }),
+        ),
+      ).toEqual({
         id: RESPONSE_ID.membershipGet,
         error: NAME_TOO_LONG,
       });
-      const iteration = raw(REQUEST_ID.iterationInitialize, 160, {
+      const iteration = raw(REQUEST_ID.iterationInitialize, protocol.iterationInitializeRequest.size, {
         [AT.nameLength]: length,
         [AT.iterationType]: ITERATION_TYPE.oneGroup,
       });
@@ -157,7 +165,7 @@ describe("the length of a name", () => {
   it("is ignored for an iteration without a name", () => {
     const client = member(new CpgNode());
     for (const type of [ITERATION_TYPE.nameOnly, ITERATION_TYPE.all]) {
-      const request = raw(REQUEST_ID.iterationInitialize, 160, {
+      const request = raw(REQUEST_ID.iterationInitialize, protocol.iterationInitializeRequest.size, {
         [AT.nameLength]: 0xffff_ffff,
         [AT.iterationType]: type,
       });
@@ -170,7 +178,7 @@ describe("join", () => {
   it("accepts any pid and any flags, and uses only bit 0", () => {
     const node = new CpgNode();
     const client = node.client(0);
-    const request = raw(REQUEST_ID.join, 168, {
+    const request = raw(REQUEST_ID.join, protocol.joinRequest.size, {
       [AT.nameLength]: 1,
       [AT.pid]: 0xffff_ffff,
       [AT.flags]: 0xffff_fffe,
@@ -194,11 +202,11 @@ describe("leave", () => {
 });
 
 describe("mcast", () => {
-  for (const [what, claimed] of [
-    ["one byte more than there is", 4],
-    ["almost 4 GiB", 0xffff_ffff],
-    ["2 GiB, which is negative as an int32", 0x8000_0000],
-  ] as const)
+  for (const { what, claimed } of [
+    { what: "one byte more than there is", claimed: 4 },
+    { what: "almost 4 GiB", claimed: 0xffff_ffff },
+    { what: "2 GiB, which is negative as an int32", claimed: 0x8000_0000 },
+  ])
     it(`that claims ${what} is dropped and logged`, () => {
       const node = new CpgNode();
       const client = member(node);
@@ -211,7 +219,7 @@ describe("mcast", () => {
     const node = new CpgNode();
     const client = member(node);
     client.mcast(nameBytes("abc"), 2);
-    expect(node.sent[0]!.bytes).toHaveLength(186);
+    expect(node.sent[0]!.bytes).toHaveLength(protocol.mcastHeader.size + 2);
   });
 
   it("above the maximum length is dropped and logged", () => {
@@ -225,7 +233,12 @@ describe("mcast", () => {
     const node = new CpgNode();
     const client = member(node);
     for (const guarantee of [0, 3, 4, 0xffff_ffff])
-      client.request(raw(REQUEST_ID.mcast, 41, { [AT.guarantee]: guarantee, [AT.messageLength]: 1 }));
+      client.request(
+        raw(REQUEST_ID.mcast, protocol.mcastRequest.size + 1, {
+          [AT.guarantee]: guarantee,
+          [AT.messageLength]: 1,
+        }),
+      );
     expect(node.sent).toHaveLength(4);
   });
 });
@@ -233,14 +246,14 @@ describe("mcast", () => {
 describe("partial_mcast", () => {
   const partial = (fields: { type?: number; message?: number; fragment?: number; bytes?: number }) => {
     const { type = PARTIAL_TYPE.first, message = 100, fragment = 10, bytes = 10 } = fields;
-    return raw(REQUEST_ID.partialMcast, 56 + bytes, {
-      [AT.guarantee]: 2,
+    return raw(REQUEST_ID.partialMcast, protocol.partialMcastRequest.size + bytes, {
+      [AT.guarantee]: AGREED,
       [AT.messageLength]: message,
       [AT.fragmentLength]: fragment,
       [AT.fragmentType]: type,
     });
   };
-  const cases: [string, Uint8Array, number][] = [
+  const cases: [what: string, request: Uint8Array, error: number][] = [
     ["claims a fragment longer than its bytes", partial({ fragment: 11 }), INVALID_PARAM],
     ["claims a fragment of 4 GiB", partial({ fragment: 0xffff_ffff }), INVALID_PARAM],
     ["has a fragment longer than its message", partial({ message: 9 }), INVALID_PARAM],
@@ -249,7 +262,11 @@ describe("partial_mcast", () => {
     ["has type 2^32 - 1", partial({ type: 0xffff_ffff }), INVALID_PARAM],
     [
       "has a fragment above the longest message",
-      partial({ fragment: 1_047_553, bytes: 1_047_553, message: 2_000_000 }),
+      partial({
+        fragment: protocol.MAX_ATOMIC_MESSAGE_BYTES + 1,
+        bytes: protocol.MAX_ATOMIC_MESSAGE_BYTES + 1,
+        message: 2_000_000,
+      }),
       TOO_BIG,
     ],
   ];
@@ -287,39 +304,37 @@ describe("iterations", () => {
     const node = new CpgNode();
     const client = member(node);
     open(client, ITERATION_TYPE.all);
-    const { handle } = protocol.iterationInitializeResponse.decode(client.responses.at(-1)!.copy());
+    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponseBytes());
     const next = (who: CpgTestClient, value: bigint) =>
       who.request(encodeRequest(REQUEST_ID.iterationNext, protocol.iterationRequest, { handle: value }));
     expect(next(node.client(9), handle)).toBe(LIBRARY);
-    for (const guess of [
-      0n,
-      handle ^ (1n << 32n),
-      handle + 1n,
-      handle | 0xffff_ff00n,
-      0xffff_ffff_ffff_ffffn,
-    ])
+    // The lower 32 bits of a handle are its slot, and the upper 32 bits are a random check value.
+    const wrongCheck = handle ^ (1n << 32n);
+    const nextSlot = handle + 1n;
+    const slotOutOfRange = handle | 0xffff_ff00n;
+    for (const guess of [0n, wrongCheck, nextSlot, slotOutOfRange, 0xffff_ffff_ffff_ffffn])
       expect(next(client, guess), `${guess}`).toBe(LIBRARY);
     expect(next(client, handle)).toBe(OK);
   });
 });
 
 describe("zero copy", () => {
-  for (const [name, id] of [
-    ["zc_alloc", REQUEST_ID.zcAlloc],
-    ["zc_free", REQUEST_ID.zcFree],
-    ["zc_execute", REQUEST_ID.zcExecute],
-  ] as const)
+  for (const { name, id } of [
+    { name: "zc_alloc", id: REQUEST_ID.zcAlloc },
+    { name: "zc_free", id: REQUEST_ID.zcFree },
+    { name: "zc_execute", id: REQUEST_ID.zcExecute },
+  ])
     it(`${name}: is not supported, whatever its path, size and address (5.4)`, () => {
       const client = member(new CpgNode());
       for (const size of [16, 24, 32, 152])
-        expect(answer(client, raw(id, size))).toEqual({ id: ZERO_COPY_RESPONSE_ID, error: NOT_SUPPORTED });
+        expect(answer(client, raw(id, size))).toEqual({ id: RESPONSE_ID.zeroCopy, error: NOT_SUPPORTED });
     });
 
   it("removes the buffer file that libcpg leaves behind", () => {
     const node = new CpgNode();
     const request = raw(REQUEST_ID.zcAlloc, protocol.zeroCopyAllocRequest.size);
-    request.set(nameBytes("/dev/shm/a buffer\0"), 24);
-    expect(answer(member(node), request)).toEqual({ id: ZERO_COPY_RESPONSE_ID, error: NOT_SUPPORTED });
+    request.set(nameBytes("/dev/shm/a buffer\0"), protocol.zeroCopyAllocRequest.at.path);
+    expect(answer(member(node), request)).toEqual({ id: RESPONSE_ID.zeroCopy, error: NOT_SUPPORTED });
     expect(node.removed).toEqual(["/dev/shm/a buffer of 1000"]);
   });
 });
@@ -328,18 +343,23 @@ describe("arbitrary client bytes", () => {
   it("get one response, or none for mcast, and never throw", () => {
     const node = new CpgNode();
     const client = member(node);
+    const highestId = REQUEST_ID.partialMcast;
     fc.assert(
-      fc.property(fc.nat(12), fc.uint8Array({ minLength: 16, maxLength: 260 }), (id, bytes) => {
-        requestHeader.encodeInto({ id, size: bytes.length }, bytes.subarray(0, 16));
-        const other = node.client(6);
-        for (const one of [other, client]) {
-          const before = one.responses.length;
-          one.request(bytes);
-          expect(one.responses.length - before).toBe(id === REQUEST_ID.mcast ? 0 : 1);
-        }
-        other.close();
-        expect(node.sent.every(({ fn }) => fn !== RING_FN.joinlist)).toBe(true);
-      }),
+      fc.property(
+        fc.nat(highestId),
+        fc.uint8Array({ minLength: requestHeader.size, maxLength: 260 }),
+        (id, bytes) => {
+          requestHeader.encodeInto({ id, size: bytes.length }, bytes.subarray(0, requestHeader.size));
+          const other = node.client(6);
+          for (const one of [other, client]) {
+            const before = one.responses.length;
+            one.request(bytes);
+            expect(one.responses.length - before).toBe(id === REQUEST_ID.mcast ? 0 : 1);
+          }
+          other.close();
+          expect(node.sent.every(({ fn }) => fn !== RING_FN.joinlist)).toBe(true);
+        },
+      ),
     );
   });
 });

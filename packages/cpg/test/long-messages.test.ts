@@ -75,7 +75,7 @@ describe("a receiver's reassembly buffers", () => {
       connection.fragment(101, PARTIAL_TYPE.first, 1000, new Uint8Array(999));
       if (i === 0) connection.fragment(101, PARTIAL_TYPE.first, 0, new Uint8Array(0));
       else {
-        connection.change([5], [101], []);
+        connection.change({ members: [5], left: [101], joined: [] });
         expect(await next()).toHaveProperty("left.length", 1);
       }
     }

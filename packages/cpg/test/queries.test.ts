@@ -24,11 +24,11 @@ describe("queries", () => {
     const fields = { name: nameBytes(group), type };
     const layout = protocol.iterationInitializeName;
     expect(client.request(encodeRequest(REQUEST_ID.iterationInitialize, layout, fields))).toBe(OK);
-    const { handle } = protocol.iterationInitializeResponse.decode(client.responses.at(-1)!.copy());
+    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponseBytes());
     const step = (id: number) => encodeRequest(id, protocol.iterationRequest, { handle });
     const entries: string[] = [];
     while (client.request(step(REQUEST_ID.iterationNext)) === OK) {
-      const next = protocol.iterationNextResponse.decode(client.responses.at(-1)!.copy());
+      const next = protocol.iterationNextResponse.decode(client.lastResponseBytes());
       entries.push(`${Buffer.from(next.name)} ${next.nodeId} ${next.pid}`);
     }
     expect(client.response().error).toBe(NO_SECTIONS);
@@ -65,7 +65,7 @@ describe("queries", () => {
       const request = encodeRequest(REQUEST_ID.membershipGet, layout, { name: nameBytes(group) });
       expect(client.request(request)).toBe(OK);
       return protocol
-        .decodeMembership(client.responses.at(-1)!.copy())
+        .decodeMembership(client.lastResponseBytes())
         .map(({ nodeId, pid }) => ({ nodeId, pid }));
     };
     expect(ask("g1")).toEqual([

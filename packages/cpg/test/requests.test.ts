@@ -95,11 +95,15 @@ describe("states of a connection (3.1)", () => {
 
   it("names have 0 to 128 bytes", () => {
     const node = new CpgNode();
-    const request = new Uint8Array(168);
-    requestHeader.encodeInto({ id: REQUEST_ID.join, size: 168 }, request);
-    new DataView(request.buffer).setUint32(16, 129, true);
+    const request = new Uint8Array(protocol.joinRequest.size);
+    requestHeader.encodeInto({ id: REQUEST_ID.join, size: request.length }, request);
+    new DataView(request.buffer).setUint32(
+      protocol.joinRequest.at.name,
+      protocol.CPG_NAME_MAX_BYTES + 1,
+      true,
+    );
     expect(node.client(1).request(request)).toBe(NAME_TOO_LONG);
-    expect(node.client(2).join("x".repeat(128))).toBe(OK);
+    expect(node.client(2).join("x".repeat(protocol.CPG_NAME_MAX_BYTES))).toBe(OK);
     expect(node.client(3).join("")).toBe(OK);
   });
 
@@ -116,7 +120,7 @@ describe("states of a connection (3.1)", () => {
     const node = new CpgNode();
     const client = node.member(5, "g");
     const message = protocol.procChange.encode({ name: nameBytes("gone"), pid: 9, reason: REASON.join });
-    new DataView(message.buffer).setUint32(16, 1, true);
+    new DataView(message.buffer).setUint32(protocol.procChange.at.name, "g".length, true);
     node.receive(2, RING_FN.procJoin, message);
     expect(client.lastEvent()).toBe("members [1:5,2:9] left [] joined [2:9 join]");
   });

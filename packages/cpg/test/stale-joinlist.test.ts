@@ -12,14 +12,14 @@ function membersAfterAbort(behaviour: CpgBehaviour): string[] {
   const client = node.client(5);
   client.join("g");
   node.flush();
-  const sync = node.engine.sync!;
+  const sync = node.syncCallbacks();
   sync.init({ transitional: [1], members: [1, 2], ringId: { representative: 1, sequence: 4 } });
   node.receive(2, RING_FN.joinlist, encodeJoinlist([{ pid: 7, name }]));
   // `abort` is not called in between, because C omits it while waiting for barriers (spec services-cpg-sam 2.2).
   sync.init({ transitional: [1], members: [1], ringId: { representative: 1, sequence: 8 } });
   sync.activate();
   client.request(encodeRequest(REQUEST_ID.membershipGet, membershipGetRequest, { name }));
-  const members = protocol.decodeMembership(client.responses.at(-1)!.copy());
+  const members = protocol.decodeMembership(client.lastResponseBytes());
   return members.map(({ nodeId, pid }) => `${nodeId}:${pid}`);
 }
 

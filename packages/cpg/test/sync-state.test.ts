@@ -1,4 +1,5 @@
 import { readFileSync } from "node:fs";
+import { u32 } from "@corosync/codec";
 import { protocol } from "@corosync/cpg/internal";
 import { describe, expect, it } from "vitest";
 import { CpgNode } from "./cpg-node.ts";
@@ -15,8 +16,8 @@ interface Recorded {
   };
 }
 
+/** The length of the Totem group prefix that precedes each recorded message. */
 const GROUP_A_BYTES = 5;
-const LEFT_NODES_AT = 32;
 const FILES = [
   "sync-first-single-node",
   "sync-node-join",
@@ -33,7 +34,7 @@ function recorded(file: string): Recorded[] {
 /** The recorded bytes. In a downlist, the uninitialized memory after the node ids is zeroed. */
 function hexOf({ hex, expect: { msg, nodeids } }: Recorded): string {
   const bytes = Buffer.from(hex, "hex").subarray(GROUP_A_BYTES);
-  if (msg === "downlist") bytes.fill(0, LEFT_NODES_AT + 4 * nodeids.length);
+  if (msg === "downlist") bytes.fill(0, protocol.LEFT_NODES_AT + u32.size * nodeids.length);
   return bytes.toString("hex");
 }
 
@@ -43,7 +44,7 @@ function sent({ ring, from_node: nodeId, expect: downlist }: Recorded, members: 
   const processes = own.flatMap((message) => message.expect.entries ?? []);
   for (const { pid, cpg_group } of processes.reverse()) node.client(pid).join(cpg_group);
   node.flush();
-  const sync = node.engine.sync!;
+  const sync = node.syncCallbacks();
   const others = members.filter((member) => member !== nodeId);
   const stayed = [nodeId, ...others].slice(0, downlist.old_members - downlist.nodeids.length);
   const before = [...stayed, ...downlist.nodeids].sort();
@@ -80,7 +81,7 @@ it("resumes sending after a full queue, without duplicates", () => {
   const node = new CpgNode();
   node.client(5).join("g");
   node.flush();
-  const sync = node.engine.sync!;
+  const sync = node.syncCallbacks();
   sync.init({ transitional: [1], members: [1], ringId: { representative: 1, sequence: 4 } });
   node.room = 0;
   expect(sync.process()).toBe(false);

@@ -85,7 +85,8 @@ describe("secrecy", () => {
     ].join("\n");
     expect(shown).toContain("[Authkey 181 bytes]");
     expect(shown).not.toContain("GEHEIM");
-    expect(shown).not.toContain("71, 69");
+    const asNumbers = Buffer.from("GE").join(", ");
+    expect(shown).not.toContain(asNumbers);
   });
 
   it("is unusable after wiping", () => {

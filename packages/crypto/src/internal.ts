@@ -11,6 +11,7 @@ export { ChangingEnvelope } from "./envelope/changing-envelope.ts";
 export { CIPHER_NAMES, HASH_NAMES } from "./envelope/cipher-suite.ts";
 export { CRYPTO_LIBRARIES } from "./envelope/crypto-library.ts";
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
+export { isOpenFailure } from "./envelope/packet-envelope.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
 export { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";
 export { checkSecrets, secretEnvelope } from "./secret.ts";

@@ -17,8 +17,11 @@ it("encrypts a key so that only its recipient can read it", () => {
 it("refuses a key that was altered or cut", () => {
   const recipient = new KeyRecipient();
   const encrypted = Buffer.from(encryptAuthkey(key, recipient.publicKey), "base64url");
-  for (const at of [0, 20, 60, encrypted.length - 1]) {
-    for (const bad of [encrypted.with(at, encrypted[at]! ^ 1), encrypted.subarray(0, at)])
+  const offsets = { inKeyHeader: 0, inPublicKey: 20, inCiphertext: 60, inTag: encrypted.length - 1 };
+  for (const at of Object.values(offsets)) {
+    const withFlippedBit = encrypted.with(at, encrypted[at]! ^ 1);
+    const truncated = encrypted.subarray(0, at);
+    for (const bad of [withFlippedBit, truncated])
       expect(() => recipient.decrypt(Buffer.from(bad).toString("base64url"))).toThrow("cannot be decrypted");
   }
 });

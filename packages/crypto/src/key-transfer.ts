@@ -16,6 +16,8 @@ import { Authkey, AuthkeyError } from "./authkey.ts";
 const SPKI = { format: "der", type: "spki" } as const;
 const PUBLIC_KEY_BYTES = 44;
 const TAG_BYTES = 16;
+const CIPHER_KEY_BYTES = 32;
+const NO_SALT = "";
 /** Each cipher key encrypts one message, so the nonce need not vary. */
 const NONCE = new Uint8Array(12);
 
@@ -60,5 +62,5 @@ export function encryptAuthkey(key: Authkey, recipient: string): string {
 function cipherKey(privateKey: KeyObject, other: Buffer): Uint8Array {
   const publicKey = createPublicKey({ ...SPKI, key: other });
   const shared = diffieHellman({ privateKey, publicKey });
-  return new Uint8Array(hkdfSync("sha256", shared, "", "corosync authkey transfer", 32));
+  return new Uint8Array(hkdfSync("sha256", shared, NO_SALT, "corosync authkey transfer", CIPHER_KEY_BYTES));
 }

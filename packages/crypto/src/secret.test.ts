@@ -16,10 +16,13 @@ function send(from: PacketEnvelope, to: PacketEnvelope): number {
 
 describe("a list of secrets", () => {
   it.each([
-    ["in two rounds", [[NEW, OLD], [NEW]]],
-    ["in three rounds, of which the first only adds the new one", [[OLD, NEW], [NEW, OLD], [NEW]]],
-    ["and takes the change back", [[NEW, OLD], [OLD]]],
-  ])("changes the secret %s, while all instances hear each other", (_, rounds) => {
+    { how: "in two rounds", rounds: [[NEW, OLD], [NEW]] },
+    {
+      how: "in three rounds, of which the first only adds the new one",
+      rounds: [[OLD, NEW], [NEW, OLD], [NEW]],
+    },
+    { how: "and takes the change back", rounds: [[NEW, OLD], [OLD]] },
+  ])("changes the secret $how, while all instances hear each other", ({ rounds }) => {
     const instances = [0, 1, 2].map(() => secretEnvelope([OLD]));
     const exchange = () => instances.flatMap((from) => instances.map((to) => send(from, to)));
     for (const secrets of rounds) {

@@ -4,7 +4,7 @@ import { authkeyFromBytes, MIN_AUTHKEY_BYTES } from "./authkey.ts";
 import { CipherSuiteError } from "./envelope/cipher-suite.ts";
 import { CRYPTO_LIBRARIES, type CryptoLibrary } from "./envelope/crypto-library.ts";
 import type { PacketFormat } from "./envelope/envelope-options.ts";
-import type { PacketEnvelope } from "./envelope/packet-envelope.ts";
+import { isOpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.ts";
 import { fillSystemRandom } from "./system-random.ts";
 
 /** HKDF does not slow down guessing, so the secret itself must be too long to guess. */
@@ -71,11 +71,11 @@ export function secretEnvelope(
     seal: (plain, offset, length, out, outOffset) => sealing.seal(plain, offset, length, out, outOffset),
     open(packet, offset, length, out, outOffset) {
       const result = sealing.open(packet, offset, length, out, outOffset);
-      if (result >= 0) return result;
+      if (!isOpenFailure(result)) return result;
       for (const envelope of envelopes) {
         if (envelope === sealing) continue;
         const plainLength = envelope.open(packet, offset, length, out, outOffset);
-        if (plainLength < 0) continue;
+        if (isOpenFailure(plainLength)) continue;
         const isNewer = envelopes.indexOf(envelope) < envelopes.indexOf(sealing);
         if (isNewer) sealing = envelope;
         return plainLength;

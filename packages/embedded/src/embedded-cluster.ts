@@ -114,7 +114,7 @@ async function withProblems({ cmap }: Cluster, checking: Promise<Health>): Promi
   const checked = new AbortController();
   const problems: string[] = [];
   const read = async () => {
-    for await (const [, { value }] of cmap.entries(PROBLEM_PREFIX, { signal: checked.signal }))
+    for await (const [_key, { value }] of cmap.entries(PROBLEM_PREFIX, { signal: checked.signal }))
       problems.push(`${value}`);
   };
   // If the node cannot answer, the check says so.

@@ -10,7 +10,7 @@ import { RingIdFileError } from "@corosync/totem/internal/ring-id-file-error";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import { notLoaded } from "./load-services.ts";
 import type { PeerNodeOptions } from "./peer-node.ts";
-import type { FromThread, ThreadData, ToThread } from "./thread-messages.ts";
+import { type FromThread, LINE_COUNT_INDEX, type ThreadData, type ToThread } from "./thread-messages.ts";
 
 const ERROR_CLASSES = new Map(
   Object.entries({ CipherSuiteError, CsError, RingIdFileError, ServiceLoadError }),
@@ -31,7 +31,8 @@ export async function connectThread(
   }: { readonly logger?: Logger | undefined; readonly signal?: AbortSignal | undefined } = {},
 ): Promise<EmbeddedCluster> {
   signal?.throwIfAborted();
-  const queuedLines = logger === undefined ? null : new Int32Array(new SharedArrayBuffer(4));
+  const queuedLines =
+    logger === undefined ? null : new Int32Array(new SharedArrayBuffer(Int32Array.BYTES_PER_ELEMENT));
   // This path is valid both from the sources and from the build.
   const installed = import.meta.url && new URL("../dist/thread-main.js", import.meta.url);
   const thread = {
@@ -72,7 +73,7 @@ export async function connectThread(
       } else if (message.type === "warning") process.emitWarning(message.text, message.name);
       else if (logger && queuedLines) {
         const { subsys, level, text } = message;
-        Atomics.sub(queuedLines, 0, 1);
+        Atomics.sub(queuedLines, LINE_COUNT_INDEX, 1);
         const child = children.get(subsys) ?? logger.child({ subsys });
         children.set(subsys, child);
         child[level](text);

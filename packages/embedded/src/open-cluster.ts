@@ -74,6 +74,9 @@ export interface OpenClusterOptions extends NodeOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The `ringIdDirectory` of a node whose ring ids and service states are kept in memory. It is never opened. */
+const NO_DIRECTORY = "";
+const INITIAL_RING_SEQUENCE = 0;
 const LEASE_MIN_MS = 100;
 const LEASE_MAX_MS = 9_999_999;
 
@@ -176,10 +179,10 @@ async function openAlone(services: readonly ServiceOption[]): Promise<EmbeddedCl
     nodeId: 1,
     members: [{ nodeId: 1, addresses: ["127.0.0.1"] }],
     transport: createMemoryNetwork().transport,
-    ringIdDirectory: "",
+    ringIdDirectory: NO_DIRECTORY,
     services,
   };
-  const ringIds = () => ({ load: () => 0, store: () => undefined });
+  const ringIds = () => ({ load: () => INITIAL_RING_SEQUENCE, store: () => undefined });
   return await openInThisThread(options, {
     engines: [lockService.createEngine(new Map())],
     platform: { ringIds, serviceStorage: memoryStorage() },

@@ -3,9 +3,12 @@ import { isIP } from "node:net";
 import { hostname, networkInterfaces } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { isLoopback } from "@corosync/config/internal";
-import type { Peer } from "./peer-list.ts";
+import { isNumeric, type Peer } from "./peer-list.ts";
 import { bindError } from "./wait-for-port.ts";
 
+/** What `isIP` returns for an IPv4 address. */
+const IPV4 = 4;
+const ANY_PORT = 0;
 const LOOKUP_INTERVAL_MS = 250;
 /** A name that resolves this late is usual when a container starts, and is not worth a warning. */
 const LOOKUP_WARNING_MS = 2000;
@@ -26,7 +29,7 @@ export async function ownAddress(
   warn: (text: string) => void,
   system = { lookup: systemLookup, hostname, networkInterfaces },
 ): Promise<string> {
-  if (isIP(host) !== 0) return host;
+  if (isNumeric(host)) return host;
   const bestFirst = addressOrder(peers);
   const hostName = system.hostname().toLowerCase();
   const isOwnName = host === hostName || host.startsWith(`${hostName}.`);
@@ -62,8 +65,8 @@ export async function ownAddress(
  * of the numeric peers comes first, or IPv4 if there are none. Within a family, loopback addresses come last.
  */
 function addressOrder(peers: readonly Peer[]): AddressOrder {
-  const numericPeer = peers.find((peer) => isIP(peer.host) !== 0);
-  const family = numericPeer === undefined ? 4 : isIP(numericPeer.host);
+  const numericPeer = peers.find((peer) => isNumeric(peer.host));
+  const family = numericPeer === undefined ? IPV4 : isIP(numericPeer.host);
   return (a, b) => {
     if (isIP(a) !== isIP(b)) return isIP(a) === family ? -1 : 1;
     return Number(isLoopback(a)) - Number(isLoopback(b));
@@ -100,14 +103,15 @@ export function watchOwnAddress(
   lookUp = systemLookup,
   isLocal = canBind,
 ): () => void {
-  if (isIP(host) !== 0 || isLoopback(address)) return () => undefined;
+  if (isNumeric(host) || isLoopback(address)) return () => undefined;
   let isEnded = false;
   const check = async () => {
     const isStillOwn = await isLocal(address);
     const answers = isStillOwn ? [] : await lookUp(host).catch(() => []);
     for (const next of answers) {
       if (next === address || isIP(next) !== isIP(address) || isLoopback(next)) continue;
-      if (!(await isLocal(next)) || isEnded) continue;
+      const isNextLocal = await isLocal(next);
+      if (!isNextLocal || isEnded) continue;
       return moved(new Error(`self: ${host} has moved from ${address} to ${next}. Restart this instance.`));
     }
     if (!isEnded) timer.refresh();
@@ -130,5 +134,5 @@ export async function systemLookup(name: string): Promise<readonly string[]> {
 
 /** The list of interfaces would not do: it lacks 127.0.0.2, and has IPv6 addresses that are not usable yet. */
 async function canBind(address: string): Promise<boolean> {
-  return (await bindError(address, 0)) === null;
+  return (await bindError(address, ANY_PORT)) === null;
 }

@@ -3,8 +3,8 @@ import { OpenFailure } from "@corosync/crypto";
 import { openFailureReason } from "@corosync/crypto/internal";
 import type { NodePlatform } from "@corosync/executive/internal";
 import type { Member, TotemDriver } from "@corosync/totem";
-import { PEERS_MAX, type Peer, parsePeer } from "./peer-list.ts";
-import { ANNOUNCEMENT, type Names, readJson, writeJson } from "./peer-messages.ts";
+import { isNumeric, PEERS_MAX, type Peer, parsePeer } from "./peer-list.ts";
+import { ANNOUNCEMENT, type AnnouncedPeer, type Names, readJson, writeJson } from "./peer-messages.ts";
 import type { Problems } from "./problems.ts";
 
 const ANNOUNCE_MS = 250;
@@ -16,6 +16,7 @@ const FORGET_MS = 5000;
 const ANSWER_MS = 2000;
 /** The longest time between two lookups of an absent member's name. */
 const LOOKUP_MS = 5000;
+/** The reason for refusing a packet under another secret. It does not depend on the packet, so an empty one will do. */
 const WRONG_KEY = openFailureReason(OpenFailure.InvalidDigest, new Uint8Array(0), 0, 0);
 
 /** What the discovery needs of its node. */
@@ -108,7 +109,7 @@ export class PeerDiscovery {
   async #awaitOwnName(waitMs: number): Promise<void> {
     const { loop, lookup } = this.platform;
     if (this.#node === null || this.#isInCluster) return;
-    const isHostName = isIP(this.self.host) === 0;
+    const isHostName = !isNumeric(this.self.host);
     const answers = isHostName ? await lookup(this.self.host).catch(() => []) : [this.address];
     if (answers.some((answer) => answer === this.address)) this.#answersDueMs = loop.now() + waitMs;
     else loop.setTimer(ANNOUNCE_MS, () => void this.#awaitOwnName(ANSWER_MS + LOOKUP_MS));
@@ -131,7 +132,7 @@ export class PeerDiscovery {
       if (this.#announced.size < 2 * PEERS_MAX) this.#announced.set(name, known);
       known.namedMs = atMs;
       if (name === from) known.heard = { atMs, isInCluster };
-      // An instance's own word on its address outweighs that of others.
+      // The address that an instance announces for itself takes precedence over one that others report for it.
       const isBest = name === from || !this.#isRecent(known.heard, ADDRESS_MS);
       if (text !== null && isBest && !this.#isInRing(parsePeer(name, "peers").nodeId))
         known.address = { atMs, text };
@@ -164,7 +165,7 @@ export class PeerDiscovery {
   #member({ name, nodeId, host, port }: Peer): Member {
     const usable = (address: string) => [isIP(address) === isIP(this.address) ? address : null];
     const address = this.#announced.get(name)?.address;
-    if (isIP(host) !== 0) return { nodeId, port, addresses: usable(host) };
+    if (isNumeric(host)) return { nodeId, port, addresses: usable(host) };
     if (name === this.self.name) return { nodeId, port, addresses: [this.address], names: [host] };
     if (address !== undefined && this.#isRecent(address, ADDRESS_MS))
       return { nodeId, port, addresses: usable(address.text) };
@@ -198,20 +199,20 @@ export class PeerDiscovery {
     return true;
   }
 
-  /** What only another instance has announced is not passed on, so that it can be forgotten. */
+  /** Names that are known only from third parties are left out. Otherwise instances would keep them from expiring. */
   #announce(): void {
     if (this.#node === null || this.#peers.every(({ nodeId }) => this.#isInRing(nodeId))) return;
     const { channel, members } = this.#node.ring;
     const own = { from: this.self.name, address: this.address, isInCluster: this.#isInCluster };
-    const send = (peers: unknown[]) => channel.send(null, "announcement", writeJson({ ...own, peers }));
-    const peers: unknown[] = [];
+    const send = (peers: AnnouncedPeer[]) => channel.send(null, "announcement", writeJson({ ...own, peers }));
+    const peers: AnnouncedPeer[] = [];
     for (const { name, nodeId } of this.#peers) {
       const heard = this.#announced.get(name)?.heard;
       const isKnownFirstHand = this.#own.includes(name) || this.#isRecent(heard, FORGET_MS);
       if (name === own.from || !isKnownFirstHand) continue;
       const isInContact = this.#isInRing(nodeId) || this.#isRecent(heard, ADDRESS_MS);
       const address = members.find((member) => member.nodeId === nodeId)?.addresses[0] ?? null;
-      const entry = [name, isInContact ? address : null];
+      const entry: AnnouncedPeer = [name, isInContact ? address : null];
       const bytesWithEntry = writeJson({ ...own, peers: [...peers, entry] }).length;
       if (bytesWithEntry > channel.payloadBytes) send(peers.splice(0));
       peers.push(entry);

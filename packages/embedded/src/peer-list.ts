@@ -1,8 +1,9 @@
 import { createHash } from "node:crypto";
-import { isIP, isIPv6, SocketAddress } from "node:net";
+import { isIPv4, isIPv6, SocketAddress } from "node:net";
 
 /** Corosync's usual port. */
 const DEFAULT_PORT = 5405;
+const MAX_PORT = 65_535;
 /** The longest list. */
 export const PEERS_MAX = 64;
 const PEER = /^(?:\[(?<bracketed>[^\]]+)\]|(?<plain>[\w.-]{1,253}))(?::(?<port>\d{1,5}))?$/;
@@ -29,21 +30,27 @@ export function parsePeer(text: unknown, option: string): Peer {
   const { bracketed, plain, port: digits } = PEER.exec(withBrackets)?.groups ?? {};
   const host = bracketed === undefined ? plain?.toLowerCase() : canonicalIPv6(bracketed);
   const port = Number(digits ?? DEFAULT_PORT);
-  if (host === undefined || port < 1 || port > 65_535) {
+  if (host === undefined || port < 1 || port > MAX_PORT) {
     throw new TypeError(
       `${option}: ${JSON.stringify(text)} is not a host name or address with an optional port. Write it like "web-0.web", "10.0.0.1:5405" or "[fd00::1]:5405".`,
     );
   }
   if (host === "0.0.0.0" || host === "::")
     throw new TypeError(`${option}: other nodes cannot send to ${host}. Use this host's name or address.`);
-  const name = isIP(host) === 6 ? `[${host}]:${port}` : `${host}:${port}`;
+  const name = isIPv6(host) ? `[${host}]:${port}` : `${host}:${port}`;
   return { name, host, port, nodeId: nodeIdOf(name) };
 }
 
 /** The first 31 bits of the name's hash. No node may have the id 0. */
 function nodeIdOf(name: string): number {
   const digest = createHash("sha256").update(name).digest();
-  return Math.max(1, digest.readUInt32BE() >>> 1);
+  const first31Bits = digest.readUInt32BE() >>> 1;
+  return Math.max(1, first31Bits);
+}
+
+/** Whether a host is given by its IP address rather than by a name. */
+export function isNumeric(host: string): boolean {
+  return isIPv4(host) || isIPv6(host);
 }
 
 function canonicalIPv6(address: string): string | undefined {
@@ -79,8 +86,8 @@ export function parsePeers(texts: unknown): readonly Peer[] {
     peers.set(peer.nodeId, peer);
   }
   const sorted = [...peers.values()].sort((a, b) => (a.name < b.name ? -1 : 1));
-  const v4 = sorted.find(({ host }) => isIP(host) === 4);
-  const v6 = sorted.find(({ host }) => isIP(host) === 6);
+  const v4 = sorted.find(({ host }) => isIPv4(host));
+  const v6 = sorted.find(({ host }) => isIPv6(host));
   if (v4 !== undefined && v6 !== undefined)
     throw new RangeError(
       `peers: ${v4.name} is IPv4, but ${v6.name} is IPv6. Use one family for all instances.`,

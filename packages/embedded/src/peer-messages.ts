@@ -1,8 +1,12 @@
 /** What the instances tell each other and their clients. All of it is JSON. */
-import { isIP } from "node:net";
 import { VOTERS, type Voters } from "@corosync/replica/internal/link";
 import * as v from "valibot";
-import { PEERS_MAX, parsePeer } from "./peer-list.ts";
+import { isNumeric, PEERS_MAX, parsePeer } from "./peer-list.ts";
+
+/** The id of the peer service's only request, `PEERS_REQUEST`. */
+export const PEERS_REQUEST_ID = 0;
+/** The id of its only message on the ring, `PEER_STATUS`. */
+export const PEER_STATUS_ID = 0;
 
 /** Names of peers, sorted. */
 export type Names = readonly string[];
@@ -39,8 +43,11 @@ export const NAMES: v.GenericSchema<unknown, Names> = v.pipe(
   v.checkItems(isAfterPrevious),
 );
 
-export const ADDRESS = v.custom<string>((text) => typeof text === "string" && isIP(text) !== 0);
+export const ADDRESS = v.custom<string>((text) => typeof text === "string" && isNumeric(text));
 export const COUNT = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+/** An element of `peers` in an announcement, as it is sent. */
+export type AnnouncedPeer = [name: string, address: string | null];
 
 /** What an instance sends to the others outside any ring, so that they find each other. */
 export const ANNOUNCEMENT = v.object({

@@ -138,7 +138,9 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   await started.node.executive.serve(host.listen);
   const cluster = await connect({ open: started.open });
   store.join(cluster);
-  return { ...started, serveStore: (port) => store.connect(port, false) };
+  // The node owns the store, which therefore keeps running when the program closes it.
+  const isOwner = false;
+  return { ...started, serveStore: (port) => store.connect(port, isOwner) };
 }
 
 function ignore(): void {}

@@ -1,4 +1,4 @@
-import { ByteSpan, CodecError } from "@corosync/codec";
+import { ByteSpan, CodecError, invariantViolated } from "@corosync/codec";
 import { isLoopback } from "@corosync/config/internal";
 import type { ClusterNode } from "@corosync/executive/internal";
 import { allVotes, isMajorityOfNodes, type StoreLink } from "@corosync/replica/internal/link";
@@ -22,7 +22,9 @@ import {
   awaitedPeers,
   type Names,
   PEER_STATUS,
+  PEER_STATUS_ID,
   PEERS_REQUEST,
+  PEERS_REQUEST_ID,
   type PeerStatus,
   type PeersState,
   readJson,
@@ -38,6 +40,10 @@ import {
 } from "./peer-record.ts";
 import type { Problems } from "./problems.ts";
 import { publishNodeList } from "./publish-node-list.ts";
+
+const SERVICE_ID = 63;
+/** The ring sequence until the first ring has formed. */
+const BEFORE_FIRST_RING = 0;
 
 /** What the service needs of its node. */
 export interface PeerEnvironment {
@@ -95,7 +101,7 @@ export function isQuorate(statuses: ReadonlyMap<number, PeerStatus>): boolean {
  * has a majority of them. For that, each member sends its status before anything else in a ring.
  */
 export class PeerService implements ServiceEngine, SyncCallbacks {
-  readonly id = 63;
+  readonly id = SERVICE_ID;
   readonly name = "corosync_peers";
   readonly description = "corosync peer list service";
   readonly subsystem = "PEERS";
@@ -108,11 +114,11 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   readonly sync = this;
   host!: ServiceHost;
   #phase: Phase = "empty";
-  #ring: Ring = { sequence: 0, members: [], statuses: new Map(), isObsolete: false };
+  #ring: Ring = { sequence: BEFORE_FIRST_RING, members: [], statuses: new Map(), isObsolete: false };
   /** The epoch in which this run has found or put its address in the store, and that address. */
   #recorded: string | null = null;
-  /** The node list in the node's map, as JSON. */
-  #published = "";
+  /** The node list in the node's map, as JSON; null until the first is published. */
+  #published: string | null = null;
 
   constructor(readonly environment: PeerEnvironment) {}
 
@@ -134,14 +140,17 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   start(host: ServiceHost): void {
     this.host = host;
     const { store } = this.environment;
-    store.changed = () => store.stopped.aborted || this.#update();
+    store.changed = () => {
+      if (!store.stopped.aborted) this.#update();
+    };
     this.#update();
   }
 
   init({ members, ringId }: SyncStart): void {
     this.#ring = { sequence: ringId.sequence, members, statuses: new Map(), isObsolete: false };
     const status = new ByteSpan(writeJson(this.#status(), requestHeader.size));
-    this.#ring.isObsolete = !this.host.multicast(0, status);
+    const isSent = this.host.multicast(PEER_STATUS_ID, status);
+    this.#ring.isObsolete = !isSent;
   }
 
   process(): boolean {
@@ -155,6 +164,11 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   synchronized(): void {
     if (this.#ring.isObsolete) this.environment.later(({ ring }) => ring.totem.requestRing());
     this.#update();
+  }
+
+  get #epochOfOpenStore(): number {
+    const term = this.environment.store.state.lastTerm ?? invariantViolated("an open store has no term");
+    return term.epoch;
   }
 
   get #hasAllStatuses(): boolean {
@@ -211,9 +225,9 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     if (names === undefined) return response();
     if (!state.isOpen || awaitedPeers(names, state).length > 0) return "CS_ERR_TRY_AGAIN";
     store.propose(
-      recordCommand(VOTERS_KEY, { epoch: store.state.lastTerm!.epoch, names }),
+      recordCommand(VOTERS_KEY, { epoch: this.#epochOfOpenStore, names }),
       !isFirstList,
-      (isApplied) => sendResponse(connection, 0, isApplied ? response() : "CS_ERR_TRY_AGAIN"),
+      (isApplied) => sendResponse(connection, PEERS_REQUEST_ID, isApplied ? response() : "CS_ERR_TRY_AGAIN"),
     );
     return "pending";
   }
@@ -234,7 +248,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     this.#configureStore(state);
     discovery.setOwn([...this.knownPeers.keys()], store.state.lastTerm !== null);
     this.#recordAddress(state);
-    if (this.host.synchronizing && this.#ring.sequence !== 0) return;
+    if (this.host.synchronizing && this.#ring.sequence !== BEFORE_FIRST_RING) return;
     this.#publishNodeList(state);
     if (!this.#hasAllStatuses) return;
     this.#replaceObsoleteRing();
@@ -249,7 +263,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     return phase === "member" || phase === "recovering" ? phase : "joining";
   }
 
-  /** An instance that is silent may have the data, however long it takes. So each must have said that it has none. */
+  /** An absent instance may have data, so a cluster is founded only when every listed one has reported having none. */
   #mayFound(absent: Names): boolean {
     const { option, discovery } = this.environment;
     if (this.#phase === "founding") return true;
@@ -283,7 +297,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   #recordAddress({ self, voters, isOpen }: PeersState): void {
     const { store, discovery } = this.environment;
     if (!isOpen || !voters.includes(self)) return;
-    const recorded = `${store.state.lastTerm!.epoch} ${discovery.address}`;
+    const recorded = `${this.#epochOfOpenStore} ${discovery.address}`;
     if (this.#recorded === recorded) return;
     this.#recorded = recorded;
     if (this.knownPeers.get(self) === discovery.address) return;
@@ -310,7 +324,8 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
   #replaceObsoleteRing(): void {
     const { store, later } = this.environment;
     if (this.#ring.isObsolete) return;
-    const reported = this.#ring.statuses.get(this.host.nodeId)!.term;
+    const { term: reported } =
+      this.#ring.statuses.get(this.host.nodeId) ?? invariantViolated("the ring lacks this node's status");
     const hasOtherEpoch = reported !== null && reported.epoch !== store.state.lastTerm?.epoch;
     this.#ring.isObsolete = hasOtherEpoch || isQuorate(this.#currentStatuses) !== this.isQuorate;
     if (this.#ring.isObsolete) later(({ ring }) => ring.totem.requestRing());

@@ -2,10 +2,10 @@ import { expect, it } from "vitest";
 import { listLines } from "./peers-client.ts";
 
 it.each([
-  [null, []],
-  [["a", "b"], []],
-  [["a", "c"], ["requested: a c"]],
-])("lists a requested change until it is made: %j", (requested, last) => {
+  { requested: null, last: [] },
+  { requested: ["a", "b"], last: [] },
+  { requested: ["a", "c"], last: ["requested: a c"] },
+])("lists a requested change until it is made: $requested", ({ requested, last }) => {
   const state = { voters: ["a", "b"], members: ["a", "c"], requested };
   expect(listLines(state)).toEqual(["a voter present", "b voter absent", "c non-voter present", ...last]);
 });

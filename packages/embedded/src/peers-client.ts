@@ -9,7 +9,13 @@ import {
   stampRequest,
 } from "@corosync/service";
 import { writeRequestHeader } from "@corosync/service/internal";
-import { type Names, type PeersRequest, type PeersState, writeJson } from "./peer-messages.ts";
+import {
+  type Names,
+  PEERS_REQUEST_ID,
+  type PeersRequest,
+  type PeersState,
+  writeJson,
+} from "./peer-messages.ts";
 
 const POLL_MS = 25;
 
@@ -24,7 +30,7 @@ export class PeersClient {
   /** Repeats a request until it is accepted, and its answer satisfies `isDone`. */
   async ask(request: PeersRequest, isDone = (_state: PeersState) => true): Promise<PeersState> {
     const bytes = stampRequest(writeJson(request, requestHeader.size), FORMATS);
-    writeRequestHeader(bytes, 0);
+    writeRequestHeader(bytes, PEERS_REQUEST_ID);
     for (;;) {
       this.signal?.throwIfAborted();
       try {

@@ -2,6 +2,7 @@ import { mkdirSync, realpathSync, statSync } from "node:fs";
 import type { Listen } from "@corosync/executive";
 import { AddressInUseError, listenStream, serviceAddress } from "@corosync/ipc";
 
+const ROOT_UID = 0;
 /** The permission bits of users other than the owner and the group. */
 const OTHERS = 0o007;
 
@@ -22,7 +23,7 @@ export function socketListener(socketDirectory: string): Listen {
     throw refusal(`${(error as Error).message}. Name a directory that this user can write.`, error);
   }
   const { uid, mode } = statSync(directory);
-  if (uid !== 0 && uid !== process.geteuid?.())
+  if (uid !== ROOT_UID && uid !== process.geteuid?.())
     throw refusal(`${directory} belongs to user ${uid}. Name a directory that does not exist yet.`);
   if ((mode & OTHERS) !== 0) {
     throw refusal(

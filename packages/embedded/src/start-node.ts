@@ -107,6 +107,9 @@ const TOTEM_KEYS = {
   blockUnlistedIps: "block_unlisted_ips",
 } as const satisfies Record<Exclude<keyof TotemConfig, "sequenceOrigin">, string>;
 
+/** The `failureTimeoutMs` that leaves failure detection to the token timeout. */
+const NO_FAILURE_TIMEOUT = 0;
+
 const STOP_REASONS = {
   shutdown: "it was asked to shut down",
   killed: "it was killed",
@@ -130,7 +133,8 @@ export async function startNode(
   const { nodeId, members, transport, settings = {} } = options;
   const services = checkServices(options.services, "this");
   // A program that sets a token timeout has chosen how long a node may be silent.
-  const failureTimeoutMs = settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : 0;
+  const failureTimeoutMs =
+    settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : NO_FAILURE_TIMEOUT;
   const totem = ringConfig(members.length, { failureTimeoutMs, trustPortUnreachable: true, ...settings });
   const map = configurationMap(options, {
     ...settings,
@@ -207,7 +211,8 @@ function configurationMap({ nodeId, members }: NodeOptions, settings: TotemSetti
   // Unlike `token` in corosync.conf, `tokenTimeoutMs` does not grow with the number of nodes.
   if (settings.tokenTimeoutMs !== undefined) keys.setNumber("totem.token_coefficient", "u32", 0);
   const map = nodeMap(keys);
-  storeConfiguration(map, volatileTotem(keys, members.length, false).published);
+  const isKnet = false;
+  storeConfiguration(map, volatileTotem(keys, members.length, isKnet).published);
   for (const [position, member] of members.entries()) {
     map.setNumber(nodeKey(position, "nodeid"), "u32", member.nodeId);
     if (member.nodeId === nodeId) map.setNumber("nodelist.local_node_pos", "u32", position);

@@ -17,6 +17,10 @@ import { startNode } from "./start-node.ts";
 
 /** Short timeouts are safe here: the nodes share one thread, so whatever delays one of them delays all. */
 const SETTINGS = { failureTimeoutMs: 200, joinMs: 30, mergeMs: 30 } satisfies TotemSettings;
+/** The `ringIdDirectory` of a node whose ring ids and service states are kept in memory. It is never opened. */
+const NO_DIRECTORY = "";
+/** The partition of the hosts that are not cut off. */
+const MAIN_PARTITION = 0;
 const NODES_MAX = 32;
 const POLL_MS = 2;
 
@@ -93,7 +97,7 @@ class MemoryCluster implements TestCluster {
   readonly #network = createMemoryNetwork();
   readonly #hosts: readonly Host[];
   readonly #members: readonly Member[];
-  #lastPartition = 0;
+  #lastPartition = MAIN_PARTITION;
   #isClosed = false;
 
   constructor(nodeCount: number, options: TestClusterOptions) {
@@ -102,7 +106,7 @@ class MemoryCluster implements TestCluster {
       nodeId: index + 1,
       ringSequence: 0,
       serviceStorage: memoryStorage(),
-      partition: 0,
+      partition: MAIN_PARTITION,
       incarnation: null,
     }));
     // The ring ignores the address. Replicas use it to transfer states of more than 1 MB.
@@ -115,14 +119,14 @@ class MemoryCluster implements TestCluster {
   }
 
   async cut(...nodes: readonly TestNode[]): Promise<void> {
-    const partition = ++this.#lastPartition;
-    for (const host of nodes.map((node) => this.#hostOf(node))) host.partition = partition;
+    this.#lastPartition++;
+    for (const host of nodes.map((node) => this.#hostOf(node))) host.partition = this.#lastPartition;
     this.#applyPartitions();
     await this.#settle();
   }
 
   async heal(): Promise<void> {
-    for (const host of this.#hosts) host.partition = 0;
+    for (const host of this.#hosts) host.partition = MAIN_PARTITION;
     this.#applyPartitions();
     await this.#settle();
   }
@@ -172,7 +176,7 @@ class MemoryCluster implements TestCluster {
           return transport;
         },
         settings: { ...SETTINGS, ...settings },
-        ringIdDirectory: "",
+        ringIdDirectory: NO_DIRECTORY,
         services,
       },
       {

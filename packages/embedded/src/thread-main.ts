@@ -4,7 +4,13 @@ import type { Listen } from "@corosync/executive";
 import { type PortServer, servePorts } from "@corosync/ipc/internal";
 import type { Logger } from "@corosync/totem";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
-import type { FromThread, LoggerMethod, ThreadData, ToThread } from "./thread-messages.ts";
+import {
+  type FromThread,
+  LINE_COUNT_INDEX,
+  type LoggerMethod,
+  type ThreadData,
+  type ToThread,
+} from "./thread-messages.ts";
 
 /** The most log lines that wait for a busy program. Any more are dropped. */
 const QUEUED_LINES_MAX = 10_000;
@@ -24,8 +30,8 @@ const listen: Listen = (service, handler) => {
 /** A logger that sends its lines to the program. */
 function programLogger(queuedLines: Int32Array, subsys = "MAIN"): Logger {
   const at = (level: LoggerMethod) => (text: string) => {
-    if (Atomics.load(queuedLines, 0) >= QUEUED_LINES_MAX) return;
-    Atomics.add(queuedLines, 0, 1);
+    if (Atomics.load(queuedLines, LINE_COUNT_INDEX) >= QUEUED_LINES_MAX) return;
+    Atomics.add(queuedLines, LINE_COUNT_INDEX, 1);
     post({ type: "log", subsys, level, text });
   };
   return {

@@ -2,6 +2,9 @@ import type { MessagePort } from "node:worker_threads";
 import type { Logger } from "@corosync/totem";
 import type { PeerNodeOptions } from "./peer-node.ts";
 
+/** The index of the only element of `queuedLines`. */
+export const LINE_COUNT_INDEX = 0;
+
 /** What the thread of a node starts with. */
 export interface ThreadData {
   readonly options: PeerNodeOptions;

@@ -4,11 +4,12 @@ import { expect, it } from "vitest";
 import { portWaitMs, waitForPort } from "./wait-for-port.ts";
 
 it("waits until the port is free, but no longer than the limit", async () => {
-  const holder = createSocket("udp4").bind(0, "127.0.0.1");
+  const holder = createSocket("udp4").bind({ address: "127.0.0.1" });
   await once(holder, "listening");
   const wait = (waitMs: number) => waitForPort("127.0.0.1", holder.address().port, waitMs, () => undefined);
   const long = wait(60_000).then(() => "long");
-  expect(await Promise.race([long, wait(60).catch(({ code }) => code)])).toBe("EADDRINUSE");
+  const short = wait(60).catch(({ code }) => code);
+  expect(await Promise.race([long, short])).toBe("EADDRINUSE");
   holder.close();
   await long;
 });

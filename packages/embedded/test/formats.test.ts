@@ -24,7 +24,9 @@ async function mixedRing(formats: Formats) {
   });
   const present = await openCluster({ ...node, nodeId: 1, services: [locks, ledger] });
   const future = await openCluster({ ...node, nodeId: 2, services: [other(locks), other(ledger)] });
-  onTestFinished(async () => void (await Promise.all([present.close(), future.close()])));
+  onTestFinished(async () => {
+    await Promise.all([present.close(), future.close()]);
+  });
   await waitFor(async () => expect((await present.health()).ready).toBe(true));
   return { present, future, errors };
 }

@@ -14,7 +14,7 @@ afterAll(() => cluster.close());
 /** What a program without types can pass. */
 const wrong = (value: unknown) => value as never;
 
-it.each<[string, () => unknown]>([
+it.each<[message: string, call: () => unknown]>([
   ["name must be a string", () => replicatedMap(cluster, wrong(undefined))],
   ['"ttlMs" is not an option', () => replicatedMap(cluster, "other", wrong({ ttlMs: 1 }))],
   ["evict must be true or false", () => replicatedMap(cluster, "other", wrong({ evict: "false" }))],

@@ -21,6 +21,7 @@ const HOUR_MS = 3_600_000;
 const BRIEF_MS = 1;
 const STORE = { maxStoreBytes: 4 * 2 ** 20 };
 const NODES = [0, 1, 2];
+const NO_ENTRY_REVISION = 0;
 /** No step writes this value. */
 const NEVER_WRITTEN = -1;
 
@@ -63,7 +64,7 @@ class Model {
 /** Each makes one write to a map and to its model, and compares the results. */
 const WRITES = {
   set: async (map, model, { key, value, ttlMs }) => {
-    const before = map.getEntry(key)?.revision ?? 0;
+    const before = map.getEntry(key)?.revision ?? NO_ENTRY_REVISION;
     expect(await map.set(key, value, ttlMs === undefined ? {} : { ttlMs })).toBeGreaterThan(before);
     model.set(key, value, ttlMs ?? null);
   },
@@ -83,7 +84,7 @@ const WRITES = {
   },
   update: async (map, model, { key, other, value, ttlMs, isMet }) => {
     await map.sync();
-    const revision = map.getEntry(other)?.revision ?? 0;
+    const revision = map.getEntry(other)?.revision ?? NO_ENTRY_REVISION;
     const expectRevision = { [other]: isMet ? revision : revision + 1 };
     const update = {
       expectRevision,
@@ -233,8 +234,8 @@ class Comparison {
     }
   }
 
-  /** @param away a node that cannot write */
-  async run(steps: readonly Step[], away?: number): Promise<void> {
+  /** `away` is a node that cannot write. */
+  async run(steps: readonly Step[], { away }: { readonly away?: number } = {}): Promise<void> {
     const present = NODES.filter((node) => node !== away);
     for (const step of steps) {
       const writingNode = present[step.node % present.length]!;
@@ -298,7 +299,7 @@ it(
       await comparison.expectComplete();
 
       await cluster.cut(cluster.nodes[2]!);
-      await comparison.run(next(), 2);
+      await comparison.run(next(), { away: 2 });
       await comparison.outrunLog(0);
       await cluster.heal();
       expect(await comparison.check()).toEqual([[], [], NAMES.map(() => expect.any(ChangesLostError))]);
@@ -326,7 +327,7 @@ it(
       await comparison.run(next());
 
       await instances.nodes[0]!.close();
-      await comparison.run(next(), 0);
+      await comparison.run(next(), { away: 0 });
       await comparison.outrunLog(1);
       await instances.start(0, STORE);
       await comparison.open([0]);

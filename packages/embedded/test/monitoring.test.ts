@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import type { Cluster } from "@corosync/client";
+import type { Cluster, Health } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { replicatedMap } from "@corosync/replica";
 import { createMemoryNetwork, type OpenTransport } from "@corosync/totem";
@@ -47,9 +47,13 @@ async function openBoth() {
   return both;
 }
 
+/** The first reason of a node that is alone is the lack of quorum. */
+const reasonsBesidesQuorum = ({ reasons }: Health) => reasons.slice(1);
+
 describe("health", () => {
   it("is live but not ready without quorum, and says who is absent", async () => {
-    expect(await (await open(1)).health(patiently)).toEqual({
+    const one = await open(1);
+    expect(await one.health(patiently)).toEqual({
       live: true,
       ready: false,
       reasons: ["there is no quorum; waiting for node 2"],
@@ -60,7 +64,7 @@ describe("health", () => {
   it("adds the problems that the node has noticed, but only when it is not ready", async () => {
     const one = await open(1);
     await one.cmap.set("runtime.problems.secret", "str", "secret: differs");
-    expect((await one.health(patiently)).reasons.slice(1)).toEqual(["secret: differs"]);
+    expect(reasonsBesidesQuorum(await one.health(patiently))).toEqual(["secret: differs"]);
     await open(2);
     await waitFor(async () => expect(await one.health(patiently)).toEqual(READY));
   });
@@ -121,11 +125,11 @@ describe("health", () => {
     const one = await open(1);
     const remove = one.addReadinessCheck(() => "the cache is cold");
     one.addReadinessCheck(() => Promise.reject(new Error("no database")));
-    expect((await one.health(patiently)).reasons.slice(1)).toEqual(["the cache is cold", "no database"]);
+    expect(reasonsBesidesQuorum(await one.health(patiently))).toEqual(["the cache is cold", "no database"]);
     remove();
     one.addReadinessCheck(() => new Promise(() => undefined));
-    const { reasons } = await one.health({ timeoutMs: 300 });
-    expect(reasons.slice(1)).toEqual(["no database", "a readiness check did not answer in time"]);
+    const health = await one.health({ timeoutMs: 300 });
+    expect(reasonsBesidesQuorum(health)).toEqual(["no database", "a readiness check did not answer in time"]);
   });
 });
 
@@ -164,7 +168,8 @@ describe("registerMetrics", () => {
     clusters.push(cluster);
     const registry = new Registry();
     cluster.registerMetrics(registry);
-    await (await replicatedMap(cluster, "m", { maxStoreBytes: 2 ** 20 })).set("key", "x".repeat(6000));
+    const map = await replicatedMap(cluster, "m", { maxStoreBytes: 2 ** 20 });
+    await map.set("key", "x".repeat(6000));
     await waitFor(async () =>
       expect(await registry.metrics()).toMatch(/^corosync_store_permanent_bytes{store="default"} 6\d{3}$/m),
     );

@@ -9,6 +9,8 @@ import { pino } from "pino";
 import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
 import { openCluster } from "../src/index.ts";
 
+const PINO_LEVELS = { debug: 20, info: 30 };
+
 const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
 let ringIdDirectory: string;
 let network: ReturnType<typeof createMemoryNetwork>;
@@ -34,7 +36,8 @@ it("delivers a group's messages from one program to another", async () => {
   const [one, two] = await Promise.all([open(1), open(2)]);
   await waitFor(() => two.quorum.isQuorate());
   const group = await one.cpg.join("greetings");
-  await (await two.cpg.join("greetings")).multicast(new TextEncoder().encode("hello"));
+  const sender = await two.cpg.join("greetings");
+  await sender.multicast(new TextEncoder().encode("hello"));
   for await (const event of group)
     if (event.type === "message") {
       expect(`${event.nodeId} ${new TextDecoder().decode(event.data)}`).toBe("2 hello");
@@ -100,10 +103,15 @@ it("logs to a child of the pino logger for each subsystem", async () => {
   const { transport } = network;
   clusters.push(await openCluster({ nodeId: 1, members, transport, ringIdDirectory, logger }));
   const logged = (subsys: string, text: string) =>
-    expect.objectContaining({ level: 30, app: "mine", subsys, msg: expect.stringContaining(text) });
+    expect.objectContaining({
+      level: PINO_LEVELS.info,
+      app: "mine",
+      subsys,
+      msg: expect.stringContaining(text),
+    });
   expect(lines).toContainEqual(logged("TOTEM", "A new membership"));
   expect(lines).toContainEqual(logged("MAIN", "Completed service synchronization"));
-  expect(lines).not.toContainEqual(expect.objectContaining({ level: 20 }));
+  expect(lines).not.toContainEqual(expect.objectContaining({ level: PINO_LEVELS.debug }));
 });
 
 it("stops the node, but not the program, when another node kills it", async () => {

@@ -14,7 +14,10 @@ const PAGE = readFileSync(join(ROOT, "docs/operations.md"), "utf8");
 /** The named shell blocks of the page. */
 function namedScripts(): Map<string, string> {
   const scripts = new Map<string, string>();
-  for (const [, name = "", text = ""] of PAGE.matchAll(/```sh (\w+)\n(.*?)```/gs)) scripts.set(name, text);
+  for (const { groups } of PAGE.matchAll(/```sh (?<name>\w+)\n(?<text>.*?)```/gs)) {
+    const { name, text } = groups ?? {};
+    if (name !== undefined && text !== undefined) scripts.set(name, text);
+  }
   return scripts;
 }
 

@@ -68,7 +68,7 @@ it("waits while the lookup hangs or the name still has the old address, and says
   const warn = vi.fn();
   const lookUp = async () => {
     vi.advanceTimersByTime(2000);
-    return answers.shift()!;
+    return answers.shift() ?? expect.unreachable("there are more lookups than answers");
   };
   expect(await ownAddress(SELF, [SELF], warn, host(lookUp))).toBe("127.0.0.1");
   expect(warn.mock.calls).toEqual([
@@ -91,14 +91,17 @@ it("reports a move only when the address is gone and the name has another one of
     async () => state.answers,
     async (address) => state.local.includes(address),
   );
-  for (state of [
+  const statesWithoutMove = [
     { local: [old, next], answers: [next] },
     { local: [], answers: [old] },
     { local: [next], answers: [] },
     { local: [next], answers: [ELSEWHERE] },
     { local: ["127.0.1.1", "fd00::1"], answers: ["127.0.1.1", "fd00::1", old] },
-  ])
+  ];
+  for (const current of statesWithoutMove) {
+    state = current;
     await vi.advanceTimersByTimeAsync(2000);
+  }
   expect(moved).not.toHaveBeenCalled();
   state = { local: [next], answers: [next] };
   await vi.advanceTimersByTimeAsync(6000);

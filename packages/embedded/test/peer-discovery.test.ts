@@ -6,10 +6,20 @@ import { parsePeer } from "../src/peer-list.ts";
 import { writeJson } from "../src/peer-messages.ts";
 import { Problems } from "../src/problems.ts";
 
+const UNKNOWN_NODE_ID = 0;
 const SELF = "web-1:5405";
 const TWO = "web-2:5405";
 const THREE = "web-3:5405";
 const idOf = (name: string) => parsePeer(name, "peers").nodeId;
+
+interface Announcement {
+  readonly from: string;
+  readonly address: string;
+  /** Where the packet comes from. The default is `address`. */
+  readonly source?: string;
+  /** The addresses of other instances, by name. */
+  readonly knows?: Readonly<Record<string, string>>;
+}
 
 /** Returns a function that passes an announcement to this node, and returns the addresses that it then has. */
 function discover(inRing: readonly string[] = [SELF]) {
@@ -23,9 +33,10 @@ function discover(inRing: readonly string[] = [SELF]) {
     ring,
     setMemberList: async (next: readonly Member[]) => Object.assign(ring, { members: next }),
   });
-  return (source: string, from: string, address: string, peers: unknown[] = []) => {
-    const receive = channel.on.mock.lastCall![1];
-    receive(0, writeJson({ from, address, isInCluster: false, peers }), source);
+  return ({ from, address, source = address, knows = {} }: Announcement) => {
+    const peers = Object.entries(knows);
+    const [_event, receive] = channel.on.mock.lastCall ?? expect.unreachable("the discovery does not listen");
+    receive(UNKNOWN_NODE_ID, writeJson({ from, address, isInCluster: false, peers }), source);
     const addressOf = (name: string) =>
       ring.members.find(({ nodeId }) => nodeId === idOf(name))?.addresses[0];
     return { two: addressOf(TWO), three: addressOf(THREE) };
@@ -34,11 +45,11 @@ function discover(inRing: readonly string[] = [SELF]) {
 
 it("takes the addresses that are announced, and prefers what an instance says of itself", () => {
   const hear = discover();
-  expect(hear("10.0.0.2", TWO, "10.0.0.2", [[THREE, "10.0.0.3"]])).toEqual({
+  expect(hear({ from: TWO, address: "10.0.0.2", knows: { [THREE]: "10.0.0.3" } })).toEqual({
     two: "10.0.0.2",
     three: "10.0.0.3",
   });
-  expect(hear("10.0.0.13", THREE, "10.0.0.13", [[TWO, "10.0.0.12"]])).toEqual({
+  expect(hear({ from: THREE, address: "10.0.0.13", knows: { [TWO]: "10.0.0.12" } })).toEqual({
     two: "10.0.0.2",
     three: "10.0.0.13",
   });
@@ -46,12 +57,12 @@ it("takes the addresses that are announced, and prefers what an instance says of
 
 it("takes no address from a packet that comes from elsewhere", () => {
   const hear = discover();
-  expect(hear("10.0.0.99", TWO, "10.0.0.2").two).toBeNull();
+  expect(hear({ from: TWO, address: "10.0.0.2", source: "10.0.0.99" }).two).toBeNull();
 });
 
 it("takes no new address for a member of its ring", () => {
   const hear = discover([SELF, TWO]);
-  expect(hear("10.0.0.12", TWO, "10.0.0.12").two).toBeNull();
+  expect(hear({ from: TWO, address: "10.0.0.12" }).two).toBeNull();
 });
 
 it("counts its wait for the others from when its own name resolves", async () => {

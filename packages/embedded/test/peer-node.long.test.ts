@@ -14,6 +14,8 @@ import { parsePeer, parsePeers } from "../src/peer-list.ts";
 import { startPeerNode } from "../src/peer-node.ts";
 import { PeersClient } from "../src/peers-client.ts";
 
+const DEFAULT_LEASE_MS = 2200;
+
 /** Nodes with real sockets, but in this thread, so that a test can cut them off. They are numbered from 1. */
 function network({ onTestFinished }: TestContext) {
   const directory = mkdtempSync(join(tmpdir(), "peers-"));
@@ -37,8 +39,9 @@ function network({ onTestFinished }: TestContext) {
       { ...options, store, services: [], leaseMs: undefined, socketDirectory: undefined, waitForPortMs: 0 },
       {
         listen: (service, handler) => {
-          transports.set(service, memoryTransport(handler, { service }));
-          return transports.get(service)!.server;
+          const transport = memoryTransport(handler, { service });
+          transports.set(service, transport);
+          return transport.server;
         },
         store: startStoreThread().ring,
         logger: undefined,
@@ -46,7 +49,9 @@ function network({ onTestFinished }: TestContext) {
       },
     );
     const cluster = await connectNode(
-      { open: (service) => transports.get(service)!.connect() },
+      {
+        open: (service) => transports.get(service)?.connect() ?? expect.unreachable(`no service ${service}`),
+      },
       {
         end: started.leave,
         openPeers: () => started.open("peers"),
@@ -64,7 +69,7 @@ function network({ onTestFinished }: TestContext) {
       stateDirectory,
       problems: () => [...started.map.keys("runtime.problems.")].map((key) => started.map.string(key)),
       block: (...numbers: number[]) => ring.transport.block(numbers.map((other) => list(other)[0]!.nodeId)),
-      reaches: (members: number, quorate: boolean) =>
+      reaches: ({ members, quorate }: { members: number; quorate: boolean }) =>
         waitFor(() => {
           const { synchronizing, quorum } = executive;
           expect(synchronizing).toBe(false);
@@ -82,19 +87,19 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const three = list(1, 2, 3);
     const five = list(1, 2, 3, 4, 5);
     const [first, b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
-    await first.reaches(3, true);
+    await first.reaches({ members: 3, quorate: true });
     await first.cluster.close();
     for (const node of [b, c]) node.block(1, 4, 5);
     const side = [await start(1, five), await start(4, five), await start(5, five)];
     for (const node of side) node.block(2, 3);
-    await side[1]!.reaches(3, false);
-    await b.reaches(2, true);
+    await side[1]!.reaches({ members: 3, quorate: false });
+    await b.reaches({ members: 2, quorate: true });
     const second = leader(side[1]!.cluster, "job", { waitMs: 3000 });
     await leader(b.cluster, "job");
     await context.expect(second).rejects.toMatchObject({ code: "CS_ERR_TIMEOUT" });
-    for (const node of side) await node.reaches(3, false);
+    for (const node of side) await node.reaches({ members: 3, quorate: false });
     for (const node of [b, c, ...side]) node.block();
-    await b.reaches(5, true);
+    await b.reaches({ members: 5, quorate: true });
     const differs = expect.stringMatching(
       /^peers: the option has .*, but the voters are .*corosync-peers set/,
     );
@@ -108,12 +113,12 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const { list, start } = network(context);
     const a = await start(1);
     const [b] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
-    await b.reaches(3, true);
+    await b.reaches({ members: 3, quorate: true });
     expect((await replicatedMap(b.cluster, "any")).replicated.voters).toEqual([list(1)[0]!.nodeId]);
     await a.setPeers(list(1, 2, 3));
     await waitFor(() => expect(b.problems()).toEqual([]));
     await a.cluster.close();
-    await b.reaches(2, true);
+    await b.reaches({ members: 2, quorate: true });
   });
 
   it("keep a map that is closed while one grows to three, and may stop the first when setPeers resolves", async (context) => {
@@ -123,7 +128,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await map.set("paid", "old");
     await map.close();
     const [b] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
-    await b.reaches(3, true);
+    await b.reaches({ members: 3, quorate: true });
     await a.setPeers(list(1, 2, 3));
     await a.cluster.close();
     const again = await replicatedMap(b.cluster, "tenant");
@@ -136,7 +141,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const { list, start } = network(context);
     const voter = await start(1);
     const guest = await start(2, list(1, 2));
-    await guest.reaches(2, true);
+    await guest.reaches({ members: 2, quorate: true });
     const lock = await leader(guest.cluster, "job");
     guest.block(1);
     await voter.cluster.close();
@@ -146,7 +151,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await leader(restarted.cluster, "job");
     // This holder has noticed that it is alone. One whose node had paused would rely on its lease of 2.2 s.
     context.expect(lock.held).toBe(false);
-    context.expect(performance.now() - restartedMs >= 2200).toBe(true);
+    context.expect(performance.now() - restartedMs >= DEFAULT_LEASE_MS).toBe(true);
   });
 
   it("wait in setPeers for a new voter to run, and change nothing if the wait is given up", async (context) => {
@@ -158,7 +163,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       .expect(a.cluster.setPeers([name(1), name(2), name(3)], { signal }))
       .rejects.toThrow("timeout");
     const b = await start(2, list(1));
-    await (await replicatedMap(b.cluster, "m")).set("key", 1);
+    const mapOfB = await replicatedMap(b.cluster, "m");
+    await mapOfB.set("key", 1);
     expect(map.replicated.voters.length).toBe(1);
     expect(a.warnings).toEqual([]);
     const changing = b.setPeers(list(1, 2, 3));
@@ -169,29 +175,31 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
 
   it("keep no request for a list of which no majority runs, which would take effect later", async (context) => {
     const { list, name, start } = network(context);
-    const [a, , c] = await Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));
-    await a!.reaches(3, true);
-    await c!.cluster.close();
-    await a!.reaches(2, true);
-    const map = await replicatedMap(a!.cluster, "m");
+    const three = list(1, 2, 3);
+    const [a, _b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
+    await a.reaches({ members: 3, quorate: true });
+    await c.cluster.close();
+    await a.reaches({ members: 2, quorate: true });
+    const map = await replicatedMap(a.cluster, "m");
     const signal = AbortSignal.timeout(500);
-    await context.expect(a!.cluster.setPeers([name(1), name(3)], { signal })).rejects.toThrow("timeout");
+    await context.expect(a.cluster.setPeers([name(1), name(3)], { signal })).rejects.toThrow("timeout");
     await map.set("key", "after the request");
-    const client = new PeersClient(await a!.open("peers"));
+    const client = new PeersClient(await a.open("peers"));
     context.expect((await client.ask({})).requested).toBeNull();
-    await a!.setPeers(list(1, 2, 3));
+    await a.setPeers(list(1, 2, 3));
   });
 
   it("replace an instance, tell it so, and let it return without a vote", async (context) => {
     const { list, start } = network(context);
-    const [a, , c] = await Promise.all([1, 2, 3].map((at) => start(at, list(1, 2, 3))));
-    await a!.reaches(3, true);
+    const three = list(1, 2, 3);
+    const [a, _b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
+    await a.reaches({ members: 3, quorate: true });
     const d = await start(4, list(1, 2, 4));
-    await d.reaches(4, true);
-    await c!.setPeers(list(1, 2, 4));
-    await waitFor(() => expect(c!.warnings).toEqual([expect.stringContaining("so it runs without a vote")]));
-    await c!.cluster.close();
-    await d.reaches(3, true);
+    await d.reaches({ members: 4, quorate: true });
+    await c.setPeers(list(1, 2, 4));
+    await waitFor(() => expect(c.warnings).toEqual([expect.stringContaining("so it runs without a vote")]));
+    await c.cluster.close();
+    await d.reaches({ members: 3, quorate: true });
     const again = await start(3, list(1, 2, 3));
     const { replicated } = await replicatedMap(again.cluster, "m");
     expect(replicated.voters.toSorted()).toEqual(
@@ -209,13 +217,13 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const map = await replicatedMap(a.cluster, "m");
     await map.set("key", "kept");
     for (const { cluster } of nodes.slice(1)) await cluster.close();
-    await a.reaches(1, false);
+    await a.reaches({ members: 1, quorate: false });
     // The store's thread hears of the change after the node, and until then there is nothing to recover.
     await waitFor(() => expect(map.replicated.writable).toBe(false));
     await context.expect(map.replicated.recover({ waitMs: 1000 })).rejects.toThrow();
     const client = new PeersClient(await a.open("peers"));
     expect(await client.ask({ isForced: true }, ({ isOpen }) => isOpen)).toMatchObject({ voters: [name(1)] });
-    await a.reaches(1, true);
+    await a.reaches({ members: 1, quorate: true });
     expect(await map.read("key")).toBe("kept");
   });
 
@@ -224,10 +232,11 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     async (hasWrites, context) => {
       const { list, name, start } = network(context);
       const first = await start(1);
-      await (await replicatedMap(first.cluster, "m")).set("key", "first");
+      const mapOfFirst = await replicatedMap(first.cluster, "m");
+      await mapOfFirst.set("key", "first");
       await first.cluster.close();
       const [b, c] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
-      await b.reaches(2, false);
+      await b.reaches({ members: 2, quorate: false });
       await context
         .expect(replicatedMap(b.cluster, "m", { waitMs: 3000 }))
         .rejects.toThrow(`waiting for node ${name(1)}, which may have it`);
@@ -240,13 +249,15 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       const nodes = [await start(1, list(1, 2, 3)), b, c];
       const stopped = () =>
         nodes.flatMap(({ warnings }) => warnings).filter((text) => text.includes("has stopped"));
-      if (hasWrites)
-        return void (await waitFor(() => expect(stopped()[0]).toMatch(/CS_ERR_EXIST.* left unchanged/)));
+      if (hasWrites) {
+        await waitFor(() => expect(stopped()[0]).toMatch(/CS_ERR_EXIST.* left unchanged/));
+        return;
+      }
       await waitFor(() => {
         expect(map.get("key")).toEqual("first");
         expect(map.replicated.voters.length).toBe(1);
       });
-      await b.reaches(3, true);
+      await b.reaches({ members: 3, quorate: true });
       expect(stopped()).toEqual([]);
     },
   );
@@ -257,13 +268,13 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const nodes = await Promise.all([1, 2, 3].map((at) => start(at, peers, { secret: ["old"] })));
     for (const secret of [["new", "old"], ["new"]]) {
       for (const index of nodes.keys()) {
-        for (const node of nodes) await node.reaches(3, true);
+        for (const node of nodes) await node.reaches({ members: 3, quorate: true });
         await nodes[index]!.cluster.close();
-        await nodes[(index + 1) % 3]!.reaches(2, true);
+        await nodes[(index + 1) % 3]!.reaches({ members: 2, quorate: true });
         nodes[index] = await start(index + 1, peers, { secret });
       }
     }
-    for (const node of nodes) await node.reaches(3, true);
+    for (const node of nodes) await node.reaches({ members: 3, quorate: true });
     expect(nodes.flatMap(({ warnings }) => warnings)).toEqual([]);
   });
 
@@ -307,7 +318,7 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
 
   it("stop when their directory is emptied, although they have nothing to write", async (context) => {
     const a = await network(context).start(1);
-    await a.reaches(1, true);
+    await a.reaches({ members: 1, quorate: true });
     // biome-ignore lint/plugin: the writes of the start must be over, and nothing reports that
     await sleep(1500);
     rmSync(join(a.stateDirectory, "store-default"), { recursive: true });
@@ -319,14 +330,15 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
   it("stop, and do not agree, when a change cannot be stored", async (context) => {
     const { list, start } = network(context);
     const [a, b] = await Promise.all([start(1, list(1, 2)), start(2, list(1, 2))]);
-    await a.reaches(2, true);
-    await (await replicatedMap(a.cluster, "m")).set("key", 1);
+    await a.reaches({ members: 2, quorate: true });
+    const mapOfA = await replicatedMap(a.cluster, "m");
+    await mapOfA.set("key", 1);
     rmSync(join(b.stateDirectory, "store-default", "store.db"));
     a.setPeers(list(1)).catch(() => undefined);
     await waitFor(() => expect(b.warnings).toEqual([expect.stringMatching(/has stopped: storage /)]));
-    await a.reaches(1, false);
+    await a.reaches({ members: 1, quorate: false });
     // biome-ignore lint/plugin: gives the remaining node time to become quorate, which it must not
     await sleep(2500);
-    await a.reaches(1, false);
+    await a.reaches({ members: 1, quorate: false });
   });
 });

@@ -37,7 +37,7 @@ it("gives a peer an id that stays the same in all versions", () => {
   expect(parsePeer("127.0.9.1:5999", "peers").nodeId).toBe(553227472);
 });
 
-it.for<[Record<string, unknown>, RegExp]>([
+it.for<[change: Record<string, unknown>, message: RegExp]>([
   [{ self: undefined }, /^self: undefined is not a host name/],
   [{ peers: "a,b" }, /^peers: must be an array/],
   [{ peers: ["a", "http://b"] }, /^peers: "http:\/\/b" is not a host name/],

@@ -4,7 +4,7 @@ import { CsError, requestHeader, responseHeader } from "@corosync/service";
 import { TestNode } from "@corosync/service/testing";
 import { describe, expect, it, vi } from "vitest";
 import { parsePeer } from "../src/peer-list.ts";
-import { type PeersRequest, writeJson } from "../src/peer-messages.ts";
+import { PEER_STATUS_ID, PEERS_REQUEST_ID, type PeersRequest, writeJson } from "../src/peer-messages.ts";
 import { type PeerEnvironment, PeerService } from "../src/peer-service.ts";
 import { PROBLEM_PREFIX, Problems } from "../src/problems.ts";
 
@@ -18,8 +18,15 @@ const namesOf = (letters: string) => [...letters].map((letter) => `${letter}:540
 const idsOf = (letters: string) => namesOf(letters).map((name) => parsePeer(name, "peers").nodeId);
 const votesOf = (letters: string) => idsOf(letters).map((id, at) => [id, letters[at]!] as const);
 
-function termOf(voters: string, { term = 1, epoch = 1, previous = "" } = {}): Term {
-  const lists = { current: votesOf(voters), previous: previous === "" ? null : votesOf(previous) };
+interface TermOptions {
+  readonly term?: number;
+  readonly epoch?: number;
+  /** The former voters, while they change. */
+  readonly previous?: string;
+}
+
+function termOf(voters: string, { term = 1, epoch = 1, previous }: TermOptions = {}): Term {
+  const lists = { current: votesOf(voters), previous: previous === undefined ? null : votesOf(previous) };
   return { id: 100 + term, term, epoch, voters: lists } as unknown as Term;
 }
 
@@ -33,7 +40,8 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
     propose: vi.fn<Store["propose"]>(),
   };
   const discovery = { address: "192.0.2.1", hearsCluster: false, hasWaited: true, setOwn: vi.fn() };
-  const [requestRing, readNodeList] = [vi.fn(), vi.fn()];
+  const requestRing = vi.fn();
+  const readNodeList = vi.fn();
   const problems = new Problems(() => undefined);
   problems.publishIn(node.map);
   const later: PeerEnvironment["later"] = (work) =>
@@ -41,10 +49,13 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
   const service = node.start(
     new PeerService({ self: "a:5405", option: namesOf(option), problems, store, discovery, later }),
   );
+  const proposals = () =>
+    store.propose.mock.calls.map(([command, isWrite, settle]) => ({ command, isWrite, settle }));
+  const lastProposal = () => proposals().at(-1) ?? expect.unreachable("nothing was proposed");
   let sequence = 0;
   const report = (from: string, fields: object) => {
     const status = { ring: sequence, name: namesOf(from)[0], option: namesOf(option), term: null, ...fields };
-    node.receive(idsOf(from)[0]!, 0, writeJson(status, requestHeader.size));
+    node.receive(idsOf(from)[0]!, PEER_STATUS_ID, writeJson(status, requestHeader.size));
   };
   let response: Buffer | undefined;
   /** The answer to the last request. */
@@ -55,13 +66,26 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
     return ERRORS.find((code) => new CsError(code, "").number === error);
   };
   return {
-    ...{ node, store, discovery, service, requestRing, readNodeList, report, answer },
-    nodeList: () => store.setNodeList.mock.lastCall![0],
+    node,
+    store,
+    discovery,
+    service,
+    requestRing,
+    readNodeList,
+    report,
+    answer,
+    proposals,
+    lastProposal,
+    nodeList() {
+      const [list] = store.setNodeList.mock.lastCall ?? expect.unreachable("the store has no node list");
+      return list;
+    },
     problems: () => [...node.map.keys(PROBLEM_PREFIX)].map((key) => key.split(".").at(-1)),
-    /** Forms a ring with other instances, which report these terms; with undefined, nothing. */
+    /** Forms a ring with other instances, which report these terms. One whose term is undefined sends no status. */
     ring(others: Record<string, Term | undefined>) {
       const members = idsOf(`a${Object.keys(others).join("")}`);
-      service.init({ members, transitional: members, ringId: { representative: 1, sequence: ++sequence } });
+      sequence++;
+      service.init({ members, transitional: members, ringId: { representative: 1, sequence } });
       node.flush();
       for (const [from, term] of Object.entries(others)) if (term !== undefined) report(from, { term });
       service.synchronized();
@@ -76,13 +100,15 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
         response = Buffer.alloc(size);
         return new ByteSpan(response);
       };
-      service.requests[0]!.handle({ respond } as never, new ByteSpan(writeJson(request, requestHeader.size)));
+      service.requests[PEERS_REQUEST_ID]!.handle(
+        { respond } as never,
+        new ByteSpan(writeJson(request, requestHeader.size)),
+      );
       return answer();
     },
     /** Ends the last proposal. */
     settle({ isApplied }: { isApplied: boolean }) {
-      const [, , settle] = store.propose.mock.lastCall!;
-      settle(isApplied);
+      lastProposal().settle(isApplied);
       store.changed();
     },
   };
@@ -92,10 +118,8 @@ describe("a cluster is founded", () => {
   it("only while every listed instance has said that it is empty, however long that takes", () => {
     const a = instance();
     a.ring({ b: null, d: null });
-    expect([a.nodeList(), a.problems()]).toMatchObject([
-      { mayCreate: false, absent: idsOf("c") },
-      ["absent"],
-    ]);
+    expect(a.nodeList()).toMatchObject({ mayCreate: false, absent: idsOf("c") });
+    expect(a.problems()).toMatchObject(["absent"]);
     a.ring({ b: null, c: undefined });
     expect(a.nodeList().mayCreate).toBe(false);
     a.discovery.hasWaited = false;
@@ -106,27 +130,26 @@ describe("a cluster is founded", () => {
   });
 
   it.each(["in the ring", "heard"])(
-    "neither so nor by command while an instance with data is %s",
+    "neither automatically nor by command while an instance with data is %s",
     (where) => {
       const a = instance("ab");
       a.discovery.hearsCluster = where === "heard";
       a.ring({ b: null, d: where === "heard" ? null : termOf("abd") });
-      expect([a.ask({ founds: true }), a.nodeList().mayCreate]).toEqual(["CS_ERR_EXIST", false]);
+      expect(a.ask({ founds: true })).toEqual("CS_ERR_EXIST");
+      expect(a.nodeList().mayCreate).toEqual(false);
     },
   );
 
   it("by a list of one at once on loopback, and otherwise when others could have found it", () => {
     const a = instance("a");
-    const mayCreate = (address: string, hasWaited: boolean) => {
+    const mayCreate = (address: string, { hasWaited }: { hasWaited: boolean }) => {
       Object.assign(a.discovery, { address, hasWaited });
       a.ring({});
       return a.nodeList().mayCreate;
     };
-    expect([
-      mayCreate("127.0.0.1", false),
-      mayCreate("192.0.2.1", false),
-      mayCreate("192.0.2.1", true),
-    ]).toEqual([true, false, true]);
+    expect(mayCreate("127.0.0.1", { hasWaited: false })).toEqual(true);
+    expect(mayCreate("192.0.2.1", { hasWaited: false })).toEqual(false);
+    expect(mayCreate("192.0.2.1", { hasWaited: true })).toEqual(true);
   });
 
   it("by a command, which ends when another cluster is heard", () => {
@@ -169,15 +192,16 @@ describe("a forced recovery", () => {
 
 describe("the quorum of a ring", () => {
   it.each([
-    [null, true],
-    [undefined, false],
-    [termOf("bde", { term: 1 }), true],
-    [termOf("bde", { term: 3 }), false],
-    [termOf("bde", { term: 1, epoch: 2 }), false],
-  ])("needs all statuses, and a majority of the last term of each epoch: %#", (other, isQuorate) => {
+    { other: null, isQuorate: true },
+    { other: undefined, isQuorate: false },
+    { other: termOf("bde", { term: 1 }), isQuorate: true },
+    { other: termOf("bde", { term: 3 }), isQuorate: false },
+    { other: termOf("bde", { term: 1, epoch: 2 }), isQuorate: false },
+  ])("needs all statuses, and a majority of the last term of each epoch: %#", ({ other, isQuorate }) => {
     const a = instance("abc", { lastTerm: termOf("abc", { term: 2 }) });
     a.ring({ b: other });
-    expect([a.service.isQuorate, a.requestRing.mock.calls.length]).toEqual([isQuorate, 0]);
+    expect(a.service.isQuorate).toEqual(isQuorate);
+    expect(a.requestRing).not.toHaveBeenCalled();
   });
 
   it.each([
@@ -199,10 +223,10 @@ describe("the quorum of a ring", () => {
   });
 
   it.each([
-    [termOf("abc"), null],
-    [null, termOf("abc")],
-    [termOf("abc"), termOf("abc", { epoch: 2 })],
-  ])("is decided anew, once, when the store has news: %#", (lastTerm, next) => {
+    { lastTerm: termOf("abc"), next: null },
+    { lastTerm: null, next: termOf("abc") },
+    { lastTerm: termOf("abc"), next: termOf("abc", { epoch: 2 }) },
+  ])("is decided anew, once, when the store has news: %#", ({ lastTerm, next }) => {
     const a = instance("abc", { lastTerm });
     a.ring({ b: null });
     expect(a.requestRing).not.toHaveBeenCalled();
@@ -224,15 +248,17 @@ describe("a change of the voters", () => {
     const a = instance("b", { lastTerm: termOf("b") });
     a.ring({ b: null });
     const names = namesOf("ab");
-    expect([a.ask({ names }), a.ask({ names: [] })]).toEqual(["CS_ERR_TRY_AGAIN", "CS_ERR_INVALID_PARAM"]);
+    expect(a.ask({ names })).toEqual("CS_ERR_TRY_AGAIN");
+    expect(a.ask({ names: [] })).toEqual("CS_ERR_INVALID_PARAM");
     a.change({ isOpen: true });
-    expect([a.ask({ names: namesOf("abc") }), a.ask({ names }), a.ask({ names, isFirstList: true })]).toEqual(
-      ["CS_ERR_TRY_AGAIN", "pending", "pending"],
-    );
+    expect(a.ask({ names: namesOf("abc") })).toEqual("CS_ERR_TRY_AGAIN");
+    expect(a.ask({ names })).toEqual("pending");
+    expect(a.ask({ names, isFirstList: true })).toEqual("pending");
     const value = JSON.stringify({ epoch: 1, names });
-    expect(a.store.propose.mock.calls.map(([[, text], isWrite]) => [text, isWrite])).toEqual([
-      [value, true],
-      [value, false],
+    const written = a.proposals().map(({ command: [_head, text], isWrite }) => ({ text, isWrite }));
+    expect(written).toEqual([
+      { text: value, isWrite: true },
+      { text: value, isWrite: false },
     ]);
     a.change({ records: [{ key: "voters", value }] });
     expect(a.nodeList().request).toMatchObject({ termId: 101, nodes: idsOf("ab") });
@@ -241,21 +267,24 @@ describe("a change of the voters", () => {
   });
 
   it.each([
-    [{}, true],
-    [{ isOpen: false }, false],
-    [{ members: ["a"] }, false],
-    [{ lastTerm: termOf("cba", { previous: "a" }) }, false],
-  ])("is settled when it is complete, and each voter in the ring holds its vote: %#", (state, isSettled) => {
-    const a = instance("abc", { lastTerm: termOf("cba"), isOpen: true, members: ["a", "b"], ...state });
-    a.ring({ d: null, b: null });
-    expect(a.ask({})).toMatchObject({ isSettled, voters: namesOf("abc"), members: namesOf("abd") });
-  });
+    { state: {}, isSettled: true },
+    { state: { isOpen: false }, isSettled: false },
+    { state: { members: ["a"] }, isSettled: false },
+    { state: { lastTerm: termOf("cba", { previous: "a" }) }, isSettled: false },
+  ])(
+    "is settled when it is complete, and each voter in the ring holds its vote: %#",
+    ({ state, isSettled }) => {
+      const a = instance("abc", { lastTerm: termOf("cba"), isOpen: true, members: ["a", "b"], ...state });
+      a.ring({ d: null, b: null });
+      expect(a.ask({})).toMatchObject({ isSettled, voters: namesOf("abc"), members: namesOf("abd") });
+    },
+  );
 });
 
 it.each([
-  ["192.0.2.1", 0],
-  ["192.0.2.9", 1],
-])("records its address once, unless the store has it: %s", (address, count) => {
+  { address: "192.0.2.1", count: 0 },
+  { address: "192.0.2.9", count: 1 },
+])("records its address once, unless the store has it: $address", ({ address, count }) => {
   const a = instance("a", {
     lastTerm: termOf("a"),
     records: [{ key: "address a:5405", value: `"${address}"` }],
@@ -263,33 +292,32 @@ it.each([
   expect(a.store.propose).not.toHaveBeenCalled();
   a.change({ isOpen: true });
   a.change();
-  expect(a.store.propose.mock.calls.map(([, isWrite]) => isWrite)).toEqual(Array(count).fill(false));
+  expect(a.proposals().map(({ isWrite }) => isWrite)).toEqual(Array(count).fill(false));
 });
 
 it("looks for voters that its option lacks, but not for former ones", () => {
   const records = namesOf("bd").map((name) => ({ key: `address ${name}`, value: '"192.0.2.7"' }));
   const a = instance("ac", { lastTerm: termOf("ab"), records });
   expect(a.discovery.setOwn).toHaveBeenLastCalledWith(namesOf("abc"), true);
-  expect([[...a.nodeList().names.values()], [...a.nodeList().addresses.values()]]).toEqual([
-    namesOf("abc"),
-    [..."abc"],
-  ]);
+  expect([...a.nodeList().names.values()]).toEqual(namesOf("abc"));
+  expect([...a.nodeList().addresses.values()]).toEqual([..."abc"]);
   expect(instance("a").discovery.setOwn).toHaveBeenLastCalledWith(namesOf("a"), false);
 });
 
 it("publishes the voters and members when they change, but not during a synchronization", () => {
   const a = instance();
-  const published = () => [
-    [...a.node.map.keys("nodelist.node.")].filter((key) => key.endsWith(".nodeid")).length,
-    a.readNodeList.mock.calls.length,
-  ];
+  const published = () => {
+    const keys = [...a.node.map.keys("nodelist.node.")];
+    const idKeys = keys.filter((key) => key.endsWith(".nodeid"));
+    return { nodes: idKeys.length, times: a.readNodeList.mock.calls.length };
+  };
   a.ring({});
   a.node.synchronizing = true;
   a.change({ lastTerm: termOf("ab") });
-  expect(published()).toEqual([3, 1]);
+  expect(published()).toEqual({ nodes: 3, times: 1 });
   a.node.synchronizing = false;
   a.change();
-  expect(published()).toEqual([2, 2]);
+  expect(published()).toEqual({ nodes: 2, times: 2 });
 });
 
 it("reports an option that is out of date only once the store has been in sync", () => {
@@ -320,7 +348,7 @@ describe("the advice to recover", () => {
 
 describe("the address of a voter", () => {
   it("is recorded under its name", () => {
-    const [command] = instance("a", { lastTerm: termOf("a"), isOpen: true }).store.propose.mock.lastCall!;
+    const { command } = instance("a", { lastTerm: termOf("a"), isOpen: true }).lastProposal();
     expect(command).toEqual([expect.stringContaining('"address a:5405"'), '"192.0.2.1"']);
   });
 

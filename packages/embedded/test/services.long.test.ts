@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { createMemoryNetwork } from "@corosync/totem";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { openCluster, type PeerOptions, ServiceLoadError } from "../src/index.ts";
+import { type EmbeddedCluster, openCluster, type PeerOptions, ServiceLoadError } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./ledger-service.mjs";
@@ -31,6 +31,11 @@ function openPeer(self: string, peers: string[], services: NonNullable<PeerOptio
   return openCluster({ self, peers, insecure: true, stateDirectory: directory(), services });
 }
 
+async function ringCount(cluster: EmbeddedCluster): Promise<number> {
+  const history = await cluster.membershipHistory();
+  return history?.length ?? expect.unreachable("the node keeps no membership history");
+}
+
 describe("the option services", () => {
   it("gives a state of 10 MB to an instance that joins, without a further ring", async () => {
     const peers = await freePeers(2);
@@ -40,14 +45,14 @@ describe("the option services", () => {
     await waitFor(async () => expect((await first.health()).ready).toBe(true));
     const ledger = first.service(service);
     for (let step = 0; step < 10; step++) await ledger.open(10_000);
-    const rings = (await first.membershipHistory())!.length;
+    const rings = await ringCount(first);
 
     await using second = await openPeer(peers[1]!, peers, [MODULE]);
     const summary = () => second.service(service).summary();
     await waitFor(async () => expect(await summary()).toEqual({ title: "first", size: 100_000 }));
     expect(await second.service(service).open(1)).toBe(100_001);
     await waitFor(async () => expect((await second.health()).ready).toBe(true));
-    expect((await first.membershipHistory())!.length).toBe(rings + 1);
+    expect(await ringCount(first)).toBe(rings + 1);
   });
 
   it("takes the service itself in a cluster of one", async () => {
@@ -96,7 +101,7 @@ describe("the option services", () => {
     await expect(opening).rejects.toBeInstanceOf(ServiceLoadError);
   });
 
-  it.each([
+  it.each<[services: unknown[], text: string]>([
     [[service], "services[0]: the node runs in a thread of its own"],
     [["./ledger.js"], 'services[0]: "./ledger.js" is not a URL or an absolute path'],
     [["/no/such/module.js"], "services[0]: Cannot find module '/no/such/module.js'"],

@@ -6,6 +6,9 @@ import { createMemoryNetwork } from "@corosync/totem";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { openCluster } from "../src/index.ts";
 
+const PERMISSION_BITS = 0o777;
+const permissionsOf = (path: string) => statSync(path).mode & PERMISSION_BITS;
+
 let folder: string;
 beforeEach(() => {
   folder = mkdtempSync(join(tmpdir(), "embedded-"));
@@ -28,7 +31,7 @@ it("serves other programs", async () => {
 it("creates a directory that only this user can enter", async () => {
   const socketDirectory = join(folder, "run/sockets");
   await using _cluster = await open(socketDirectory);
-  expect(statSync(socketDirectory).mode & 0o777).toBe(0o700);
+  expect(permissionsOf(socketDirectory)).toBe(0o700);
 });
 
 it("removes its sockets when it is closed", async () => {
@@ -50,7 +53,7 @@ it("refuses a directory that all users can enter, and leaves it as it is", async
   mkdirSync(socketDirectory);
   chmodSync(socketDirectory, 0o751);
   await expect(open(socketDirectory)).rejects.toThrow(/^socketDirectory: .* is open to all users.*chmod o=/);
-  expect(statSync(socketDirectory).mode & 0o777).toBe(0o751);
+  expect(permissionsOf(socketDirectory)).toBe(0o751);
   expect(readdirSync(socketDirectory)).toEqual([]);
 });
 

@@ -1,5 +1,8 @@
 import type { PeerCredentials } from "@corosync/ipc";
 
+const ROOT_UID = 0;
+const ROOT_GID = 0;
+
 /** Decides whether a client may connect. */
 export type AccessPolicy = (credentials: PeerCredentials | null) => boolean;
 
@@ -25,7 +28,7 @@ export function accessPolicy(rules: AccessRules): AccessPolicy {
   return (credentials) => {
     if (credentials === null) return rules.unidentified === "accept";
     const { uid, gid } = credentials;
-    if (uid === 0 || gid === 0 || uid === rules.daemonUid) return true;
+    if (uid === ROOT_UID || gid === ROOT_GID || uid === rules.daemonUid) return true;
     return rules.uids?.has(uid) === true || rules.gids?.has(gid) === true;
   };
 }

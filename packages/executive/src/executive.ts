@@ -10,7 +10,7 @@ import {
   type ServiceStorage,
   type SyncCallbacks,
 } from "@corosync/service";
-import { memoryStorage } from "@corosync/service/internal";
+import { ACCEPTED, FLOW_CONTROL, memoryStorage } from "@corosync/service/internal";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
 import { MemberKeys } from "./map-keys.ts";
@@ -21,8 +21,9 @@ import { ServiceLoadError } from "./service-load-error.ts";
 import { ServiceTimers, type SetTimer } from "./service-timers.ts";
 import { SyncEngine } from "./sync-engine.ts";
 
-/** The values of the flow-control word that this executive uses (spec ipc 5.6). */
-const FLOW_CONTROL = { open: 0, offForBulk: 2 } as const;
+/** The names of C's process groups for the services' messages and for their synchronization. */
+const SERVICES_GROUP = "a";
+const SYNC_GROUP = "sync";
 
 /**
  * The share of its turn that a client gets, by how full the queue towards the ring is. C gives its clients high,
@@ -130,7 +131,7 @@ class RunningExecutive implements Executive {
     this.#rareLog = new RareLog(log, nowMs);
     this.#members = new MemberKeys(this.map, options.interfaces ?? (() => ""));
     this.ready = this.#whenReady.promise;
-    const services: TotemGroup = totem.join("a", {
+    const services: TotemGroup = totem.join(SERVICES_GROUP, {
       deliver: (nodeId, message) => this.#router.deliver(nodeId, message),
       configurationChanged: (change) => this.#configurationChanged(change),
     });
@@ -146,7 +147,9 @@ class RunningExecutive implements Executive {
     this.#engines.sort((a, b) => a.id - b.id);
     const callbacks = new Map<number, SyncCallbacks>();
     for (const { id, sync } of this.#engines) if (sync !== null) callbacks.set(id, sync);
-    const group = totem.join("sync", { deliver: (nodeId, message) => this.#sync.deliver(nodeId, message) });
+    const group = totem.join(SYNC_GROUP, {
+      deliver: (nodeId, message) => this.#sync.deliver(nodeId, message),
+    });
     this.#sync = new SyncEngine(
       {
         multicast: (message: ByteSpan) => group.multicast(message),
@@ -248,10 +251,10 @@ class RunningExecutive implements Executive {
     };
   }
 
-  /** Returns 0 if a client may connect, or a negative errno (spec ipc 3.4). */
+  /** Returns `ACCEPTED` if a client may connect, or a negative errno (spec ipc 3.4). */
   #accept(credentials: PeerCredentials | null): number {
     if (!this.#admitting) return -Errno.EAGAIN;
-    if (this.#options.access?.(credentials) ?? true) return 0;
+    if (this.#options.access?.(credentials) ?? true) return ACCEPTED;
     const who = credentials === null ? "an unidentified peer" : `${credentials.uid}:${credentials.gid}`;
     this.#rareLog.write("MAIN", "error", "denied", `Denied connection attempt from ${who}`);
     return -Errno.EACCES;

@@ -1,5 +1,8 @@
 import { MemoryGroups } from "@corosync/virtual-synchrony";
 
+/** Totem numbers its rings in steps of four. */
+const FIRST_RING_SEQUENCE = 4;
+
 /** Options of `LocalRing`. */
 export interface LocalRingOptions {
   readonly nodeId: number;
@@ -73,7 +76,7 @@ export class LocalRing extends MemoryGroups {
   #form(): void {
     this.#formed = true;
     const members = [this.nodeId];
-    const ringId = { representative: this.nodeId, sequence: 4 };
+    const ringId = { representative: this.nodeId, sequence: FIRST_RING_SEQUENCE };
     this.notify({ kind: "transitional", members, left: [], joined: [], ringId });
     this.notify({ kind: "regular", members, left: [], joined: members, ringId });
   }

@@ -6,7 +6,7 @@ import { MemberKeys, ServiceKeys } from "./map-keys.ts";
 
 const shown = (map: Icmap, prefix: string) =>
   [...map.keys(prefix)].map((key) => {
-    const type = map.get(key)!.type;
+    const type = map.get(key)?.type;
     const value = map.string(key) ?? map.u64(key) ?? map.number(key, "u32") ?? map.number(key, "u16");
     return `${key} (${type}) = ${value}`;
   });

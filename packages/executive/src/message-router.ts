@@ -2,7 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { unreadableFormat, writeStamp } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
 import { messageId, requestHeader, type ServiceEngine } from "@corosync/service";
-import { STAMP_AT } from "@corosync/service/internal";
+import { functionOf, STAMP_AT, serviceOf } from "@corosync/service/internal";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { ServiceKeys } from "./map-keys.ts";
 import type { RareLog } from "./rare-log.ts";
@@ -77,8 +77,8 @@ export class MessageRouter {
       return;
     }
     const id = message.i32(requestHeader.at.id);
-    const service = id >>> 16;
-    const fn = id & 0xffff;
+    const service = serviceOf(id);
+    const fn = functionOf(id);
     const engine = this.#engines[service];
     if (engine === null || engine === undefined) {
       this.#logAbsent(nodeId, service);

@@ -9,7 +9,13 @@ import type {
 } from "@corosync/ipc";
 import { Errno } from "@corosync/ipc/internal";
 import { requestHeader, responseHeader, type ServiceEngine } from "@corosync/service";
-import { answer, reserveResponse, STAMP_AT } from "@corosync/service/internal";
+import {
+  answer,
+  FLOW_CONTROL,
+  type FlowControlWord,
+  reserveResponse,
+  STAMP_AT,
+} from "@corosync/service/internal";
 
 /** Observes the clients of all services, for statistics. */
 export interface ClientObserver {
@@ -19,13 +25,13 @@ export interface ClientObserver {
   closed(service: ServiceEngine, connection: ServerConnection): void;
 }
 
-/** The flag that signals to clients whether to send (spec ipc 5.6). */
-type FlowControlWord = 0 | 1 | 2;
+/** The id of the response to a request that the service does not know. */
+const REFUSAL_ID = 0;
 
 export interface EndpointEnvironment {
   /** Whether the services are synchronizing or the send queue is full. */
   isRingBusy(): boolean;
-  /** 0 to accept, or a negative errno. */
+  /** Returns `ACCEPTED`, or a negative errno. */
   accept(credentials: PeerCredentials | null): number;
   /** A request found no room on the ring and waits for `offerAgain`. */
   requestWaits(): void;
@@ -37,7 +43,7 @@ export class ServiceEndpoint implements ConnectionHandler {
   readonly #servers: TransportServer[] = [];
   /** Open connections, oldest first. */
   readonly #connections = new Set<ServerConnection>();
-  #word: FlowControlWord = 0;
+  #word: FlowControlWord = FLOW_CONTROL.open;
   #turnShare = 1;
   #closed = false;
 
@@ -119,8 +125,8 @@ export class ServiceEndpoint implements ConnectionHandler {
   }
 }
 
-/** Answers a request that the service does not know with a bare header with id 0. */
+/** Answers a request that the service does not know with a bare header. */
 function refuse(connection: ServerConnection): void {
   if (connection.counters !== undefined) connection.counters.invalidRequests++;
-  answer(connection, 0, "CS_ERR_INVALID_PARAM");
+  answer(connection, REFUSAL_ID, "CS_ERR_INVALID_PARAM");
 }

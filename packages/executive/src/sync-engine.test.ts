@@ -1,10 +1,16 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan } from "@corosync/codec";
-import type { SyncCallbacks } from "@corosync/service";
+import { requestHeader, type SyncCallbacks } from "@corosync/service";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { describe, expect, it } from "vitest";
 import { SyncEngine } from "./sync-engine.ts";
-import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";
+import {
+  decodeSyncMessage,
+  encodeBarrier,
+  encodeServiceBuild,
+  MAX_LISTED_SERVICES,
+  serviceBuildLayout,
+} from "./sync-messages.ts";
 
 interface Recorded {
   ring: { rep: number; seq: number };
@@ -13,6 +19,13 @@ interface Recorded {
   expect: { group: string[]; msg: string; ring_id: { rep: number; seq: number }; service_list: number[] };
 }
 
+const CMAP = 0;
+const CPG = 2;
+const QUORUM = 3;
+const VOTEQUORUM = 5;
+/** The ids of the services that synchronize on a C node. */
+const SERVICES_OF_C = [CMAP, CPG, QUORUM, VOTEQUORUM];
+const UNKNOWN_MESSAGE_ID = 9;
 const SYNC_GROUP_BYTES = 8;
 const FILES = [
   "sync-first-single-node.json",
@@ -128,14 +141,14 @@ describe("messages recorded from C nodes", () => {
     const own = messages.filter((m) => m.from_node === members[0]).map(bytesOf);
 
     it(`lead a node with C's services through the same synchronization, ${name}`, () => {
-      const harness = replay([0, 2, 3, 5]);
+      const harness = replay(SERVICES_OF_C);
       expect(harness.sent).toEqual(own);
-      const rounds = [0, 2, 3, 5].flatMap((id) => [`process ${id}`, `activate ${id}`]);
-      expect(harness.calls.slice(4)).toEqual([...rounds, "completed"]);
+      const rounds = SERVICES_OF_C.flatMap((id) => [`process ${id}`, `activate ${id}`]);
+      expect(harness.calls.slice(SERVICES_OF_C.length)).toEqual([...rounds, "completed"]);
     });
 
     it(`lead a node that only has CPG, with barriers for the others' services, ${name}`, () => {
-      const harness = replay([2]);
+      const harness = replay([CPG]);
       expect(harness.sent.slice(1)).toEqual(own.slice(1));
       expect(harness.calls.slice(1)).toEqual(["process 2", "activate 2", "completed"]);
     });
@@ -145,14 +158,17 @@ describe("messages recorded from C nodes", () => {
 describe("the synchronization", () => {
   it("retries an unfinished service, and messages that did not fit the send queue", () => {
     let left = 3;
-    const harness = new Harness([2], () => --left <= 0);
+    const harness = new Harness([CPG], () => {
+      left--;
+      return left <= 0;
+    });
     harness.room = false;
     harness.install([1], ring(4));
     harness.token();
     expect(harness.sent).toEqual([]);
     harness.room = true;
     harness.token();
-    expect(harness.sent).toEqual([encodeServiceBuild(ring(4), [2])]);
+    expect(harness.sent).toEqual([encodeServiceBuild(ring(4), [CPG])]);
     harness.deliver(1, harness.sent[0]!);
     harness.token();
     harness.room = false;
@@ -169,9 +185,9 @@ describe("the synchronization", () => {
   });
 
   it("multicasts each round's messages with the last barrier before it, for the next token to take along", () => {
-    const harness = new Harness([2, 3]);
+    const harness = new Harness([CPG, QUORUM]);
     harness.install([1, 2], ring(4));
-    harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [2, 3]));
+    harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [CPG, QUORUM]));
     harness.deliverAll([1, 2], encodeBarrier(ring(4)));
     expect(harness.calls.slice(2)).toEqual(["process 2", "activate 2", "process 3"]);
     expect(harness.sent).toHaveLength(3);
@@ -179,25 +195,25 @@ describe("the synchronization", () => {
   });
 
   it("drops messages of another ring, also of one with the same sequence", () => {
-    const harness = new Harness([2]);
+    const harness = new Harness([CPG]);
     harness.install([1, 2], ring(4));
-    harness.deliverAll([1, 2], encodeServiceBuild(ring(8), [2]));
-    harness.deliverAll([1, 2], encodeServiceBuild({ representative: 2, sequence: 4 }, [2]));
+    harness.deliverAll([1, 2], encodeServiceBuild(ring(8), [CPG]));
+    harness.deliverAll([1, 2], encodeServiceBuild({ representative: 2, sequence: 4 }, [CPG]));
     harness.token();
     expect(harness.calls).not.toContain("process 2");
   });
 
   it("is aborted by a change, in the process phase and in the barrier phase", () => {
     let done = false;
-    const harness = new Harness([2], () => done);
+    const harness = new Harness([CPG], () => done);
     harness.install([1, 2], ring(4));
-    harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [2]));
+    harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [CPG]));
     harness.install([1, 2], ring(8));
     expect(harness.calls).toContain("abort 2");
     harness.token();
     expect(harness.calls.filter((call) => call === "process 2")).toHaveLength(1);
     done = true;
-    harness.deliverAll([1, 2], encodeServiceBuild(ring(8), [2]));
+    harness.deliverAll([1, 2], encodeServiceBuild(ring(8), [CPG]));
     harness.deliver(1, encodeBarrier(ring(8)));
     harness.install([1], ring(12));
     expect(harness.calls.filter((call) => call === "abort 2")).toHaveLength(2);
@@ -206,7 +222,7 @@ describe("the synchronization", () => {
   });
 
   it("reports as transitional only nodes that stayed through every change since the last activation", () => {
-    const harness = new Harness([2]);
+    const harness = new Harness([CPG]);
     harness.install([1, 2], ring(4));
     harness.install([1, 2, 3], ring(8), [1, 2]);
     harness.install([1], ring(12), [1]);
@@ -228,7 +244,7 @@ describe("the synchronization", () => {
   });
 
   it("reports a starting node as transitional from its first ring, even if that synchronization was aborted", () => {
-    const harness = new Harness([2]);
+    const harness = new Harness([CPG]);
     // The node has no previous ring, and meets others before it finishes its first synchronization.
     harness.install([2], ring(4), []);
     harness.install([1, 2], ring(8), [2]);
@@ -241,9 +257,9 @@ describe("the synchronization", () => {
   });
 
   it("reports transitional members since a service's own activation, even if later services were aborted", () => {
-    const harness = new Harness([2, 3]);
+    const harness = new Harness([CPG, QUORUM]);
     harness.install([1, 2], ring(4), [1]);
-    harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [2, 3]));
+    harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [CPG, QUORUM]));
     harness.token();
     harness.deliverAll([1, 2], encodeBarrier(ring(4)));
     harness.token();
@@ -260,14 +276,14 @@ describe("the synchronization", () => {
   });
 
   it("does not count malformed messages, or those of a node that is not a member", () => {
-    const harness = new Harness([2]);
+    const harness = new Harness([CPG]);
     harness.install([1, 2], ring(4));
-    const build = encodeServiceBuild(ring(4), [2]);
+    const build = encodeServiceBuild(ring(4), [CPG]);
     for (let length = 0; length < build.length; length += 7) harness.deliver(2, build.subarray(0, length));
     const count = build.slice();
-    new DataView(count.buffer).setInt32(32, 129, true);
+    new DataView(count.buffer).setInt32(serviceBuildLayout.at.count, MAX_LISTED_SERVICES + 1, true);
     harness.deliver(2, count);
-    new DataView(count.buffer).setInt32(32, -1, true);
+    new DataView(count.buffer).setInt32(serviceBuildLayout.at.count, -1, true);
     harness.deliver(2, count);
     harness.deliver(
       2,
@@ -277,7 +293,7 @@ describe("the synchronization", () => {
       ),
     );
     const other = build.slice();
-    other[0] = 9;
+    other[requestHeader.at.id] = UNKNOWN_MESSAGE_ID;
     harness.deliver(2, other);
     expect(harness.warnings.length).toBeGreaterThan(4);
     harness.deliver(7, build); // not a member

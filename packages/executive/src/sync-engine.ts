@@ -114,13 +114,15 @@ export class SyncEngine {
       return;
     }
     this.#services = [...union].sort((a, b) => a - b);
-    if (this.#heardFromAll(nodeId)) this.#enterRound(ringId);
+    this.#noteHeard(nodeId);
+    if (this.#hasHeardAll) this.#enterRound(ringId);
   }
 
   #barrierDelivered(nodeId: number, ringId: RingId): void {
     if (this.#phase !== "barrier" && this.#phase !== "process") return;
     this.#current?.memberDone?.(nodeId);
-    if (!this.#heardFromAll(nodeId)) return;
+    this.#noteHeard(nodeId);
+    if (!this.#hasHeardAll) return;
     this.#current?.activate();
     // This service has completed, even if the synchronization is aborted during a later service.
     this.#transitional.delete(this.#services[this.#round]!);
@@ -128,8 +130,11 @@ export class SyncEngine {
     this.#enterRound(ringId);
   }
 
-  #heardFromAll(nodeId: number): boolean {
+  #noteHeard(nodeId: number): void {
     if (this.#members.includes(nodeId)) this.#heard.add(nodeId);
+  }
+
+  get #hasHeardAll(): boolean {
     return this.#heard.size === this.#members.length;
   }
 
@@ -149,7 +154,10 @@ export class SyncEngine {
     this.#work(() => {
       if (this.#phase !== "process" && this.#phase !== "barrier")
         invariantViolated(`round ${this.#round} of the synchronization continues in phase ${this.#phase}`);
-      if (this.#phase === "process" && this.#current?.process() === false) return false;
+      if (this.#phase === "process") {
+        const hasSentState = this.#current?.process();
+        if (hasSentState === false) return false;
+      }
       this.#phase = "barrier";
       return this.environment.multicast(new ByteSpan(encodeBarrier(ringId)));
     });

@@ -7,14 +7,17 @@ import type { RingId } from "@corosync/virtual-synchrony";
 const SYNC_MESSAGE_ID = { barrier: 0, serviceBuild: 1 } as const;
 
 /** The number of service ids that fit into a service build message. */
-const MAX_LISTED_SERVICES = 128;
+export const MAX_LISTED_SERVICES = 128;
 
 const ringIdField = struct("ring id", 12, { representative: [0, u32], sequence: [4, u64] });
 
 const barrierLayout = struct("sync barrier", 32, { ringId: [16, ringIdField] });
 
-/** The ids follow at 40. */
-const serviceBuildLayout = struct("sync service build", 552, { ringId: [16, ringIdField], count: [32, i32] });
+/** The ids follow at `SERVICES_AT`. */
+export const serviceBuildLayout = struct("sync service build", 552, {
+  ringId: [16, ringIdField],
+  count: [32, i32],
+});
 const SERVICES_AT = 40;
 
 /** Encodes a barrier, which ends this node's part in a round. The total order implies which service it is for. */

@@ -5,7 +5,7 @@ import {
   type MemoryTransportOptions,
   memoryTransport,
 } from "@corosync/ipc";
-import { BusNode, TotalOrderBus } from "@corosync/service/testing";
+import { BusNode, type GroupMessage, type OrderedRing, TotalOrderBus } from "@corosync/service/testing";
 
 /** The options in which a test's executive differs from one whose log is ignored and whose timers never expire. */
 type NodeOptions = Pick<ExecutiveOptions, "services"> &
@@ -43,11 +43,29 @@ export class BusCluster {
   async serve(nodeId: number, options: MemoryTransportOptions = {}): Promise<void> {
     const transports = new Map<string, Served>();
     this.#transports.set(nodeId, transports);
-    await this.executives.get(nodeId)!.serve((service, handler) => {
+    await this.executive(nodeId).serve((service, handler) => {
       const transport = memoryTransport(handler, options);
       transports.set(service, { transport, handler });
       return transport.server;
     });
+  }
+
+  executive(nodeId: number): Executive {
+    const executive = this.executives.get(nodeId);
+    if (executive === undefined) throw new Error(`node ${nodeId} is not running`);
+    return executive;
+  }
+
+  busNode(nodeId: number): BusNode {
+    const node = this.bus.nodes.get(nodeId);
+    if (node === undefined) throw new Error(`node ${nodeId} is not running`);
+    return node;
+  }
+
+  ringOf(nodeId: number): OrderedRing<GroupMessage> {
+    const { ring } = this.busNode(nodeId);
+    if (ring === null) throw new Error(`node ${nodeId} is in no ring`);
+    return ring;
   }
 
   transport(nodeId: number, service = "cpg"): MemoryTransport {

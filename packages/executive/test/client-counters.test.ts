@@ -1,19 +1,22 @@
 import type { ServerConnection } from "@corosync/ipc";
-import type { RequestHandler } from "@corosync/service";
+import { type RequestHandler, responseHeader } from "@corosync/service";
 import { encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
 import type { TotalOrderBus } from "@corosync/service/testing";
 import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { silentService } from "./cpg-cluster.ts";
 
-const HEADER_BYTES = 24;
+const RESPONSE_ID = 0;
+const EVENT_IDS = [1, 2];
+
+// The ids of the requests
 const ANSWERED = 0;
 const WITH_TWO_EVENTS = 1;
 const DEFERRED_ONCE = 2;
 const UNKNOWN = 3;
 
 function answer(connection: ServerConnection): "done" {
-  writeResponseHeader(connection.respond(HEADER_BYTES), 0, null);
+  writeResponseHeader(connection.respond(responseHeader.size), RESPONSE_ID, null);
   return "done";
 }
 
@@ -22,7 +25,7 @@ function requestHandlers(bus: TotalOrderBus): RequestHandler[] {
   const handlers: RequestHandler["handle"][] = [];
   handlers[ANSWERED] = answer;
   handlers[WITH_TWO_EVENTS] = (connection) => {
-    for (const id of [1, 2]) writeResponseHeader(connection.event(HEADER_BYTES), id, null);
+    for (const id of EVENT_IDS) writeResponseHeader(connection.event(responseHeader.size), id, null);
     return answer(connection);
   };
   handlers[DEFERRED_ONCE] = (connection) => {

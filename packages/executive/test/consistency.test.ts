@@ -1,6 +1,6 @@
 import { CS_OK } from "@corosync/ipc/internal";
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 
 const NODES = [1, 2, 3];
@@ -47,7 +47,7 @@ class Run {
   act(action: Action): void {
     const { bus } = this.cluster;
     if (action.kind === "rotate") bus.rotate(action.first);
-    else if (action.kind === "catchUp") bus.catchUp(bus.nodes.get(action.node)!, action.count);
+    else if (action.kind === "catchUp") bus.catchUp(this.cluster.busNode(action.node), action.count);
     else if (action.kind === "heal") bus.install(NODES, action.safe);
     else if (action.kind === "split") {
       bus.install([action.alone], action.safe);
@@ -105,7 +105,8 @@ describe("whatever happens to the ring and its clients", () => {
         for (const line of sinceLastMerge(events["watch1"] ?? [])) expect(line).not.toContain("NODEUP");
         for (const id of NODES) run.cluster.connect(`last${id}`, id).join("g");
         run.cluster.settle();
-        const members = run.cluster.take()["watch1"]!.at(-1)!;
+        const members = run.cluster.take()["watch1"]?.at(-1);
+        assert(members);
         for (const { name } of run.clients.values()) {
           const client = run.cluster.client(name);
           const [joinResult, ...leaveResults] = client.results;

@@ -4,7 +4,12 @@ import { type CpgBehaviour, protocol } from "@corosync/cpg/internal";
 import type { Executive } from "@corosync/executive";
 import type { ConnectionHandler, ServerConnection, TransportServer } from "@corosync/ipc";
 import { encodeRequest, responseHeader, type ServiceEngine, type SyncCallbacks } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
+import {
+  encodeBareRequest,
+  FLOW_CONTROL,
+  type FlowControlWord,
+  writeRequestHeader,
+} from "@corosync/service/internal";
 import type { BusNode } from "@corosync/service/testing";
 import { BusCluster } from "./bus-cluster.ts";
 
@@ -20,9 +25,10 @@ export type Names = ReadonlyMap<number, string>;
 
 /** Responses and events start at an odd offset of their buffer, to catch an engine that assumes 0. */
 const ODD_OFFSET = 3;
-/** Where the message begins in a multicast request, and in the event that delivers it. */
-const MCAST_DATA_AT = 40;
-const DELIVER_DATA_AT = 184;
+const STALE_BYTE = 0xcc;
+/** The delivery guarantee `CPG_TYPE_AGREED` of libcpg. */
+export const AGREED_ORDER = 2;
+export const NO_JOIN_FLAGS = 0;
 
 let nextConnection = 1;
 
@@ -62,7 +68,7 @@ export class TestClient implements ServerConnection {
     this.server.handler.connectionClosed(this);
   }
 
-  join(group: string, flags = 0): void {
+  join(group: string, flags: number = NO_JOIN_FLAGS): void {
     const value = { name: nameBytes(group), pid: this.pid, flags };
     this.request(encodeRequest(REQUEST_ID.join, protocol.joinRequest, value));
   }
@@ -77,9 +83,12 @@ export class TestClient implements ServerConnection {
   }
 
   sendBytes(data: Uint8Array): void {
-    const bytes = protocol.mcastRequest.encode({ guarantee: 2, messageLength: data.length }, data.length);
-    bytes.set(data, MCAST_DATA_AT);
-    responseHeader.encodeInto({ id: REQUEST_ID.mcast, size: bytes.length, error: 0 }, bytes.subarray(0, 24));
+    const bytes = protocol.mcastRequest.encode(
+      { guarantee: AGREED_ORDER, messageLength: data.length },
+      data.length,
+    );
+    bytes.set(data, protocol.mcastRequest.size);
+    writeRequestHeader(bytes, REQUEST_ID.mcast);
     this.request(bytes);
   }
 
@@ -96,7 +105,8 @@ export class TestClient implements ServerConnection {
 
   offer(): void {
     while (this.#waiting.length > 0) {
-      if (this.server.handler.request(this, new ByteSpan(this.#waiting[0]!)) === "later") return;
+      const outcome = this.server.handler.request(this, new ByteSpan(this.#waiting[0]!));
+      if (outcome === "later") return;
       this.#waiting.shift();
     }
   }
@@ -120,7 +130,7 @@ export class TestClient implements ServerConnection {
 
   #reserve(kind: "response" | "event", length: number): ByteSpan {
     // Recycled memory: only the header is zeroed, so stale bytes elsewhere would be noticed.
-    const span = new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(0xcc), ODD_OFFSET, length);
+    const span = new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE), ODD_OFFSET, length);
     span.bytes.fill(0, ODD_OFFSET, ODD_OFFSET + responseHeader.size);
     if (this.open) this.#reserved.push({ kind, span });
     return span;
@@ -129,7 +139,7 @@ export class TestClient implements ServerConnection {
   #describe(id: number, bytes: Uint8Array): string {
     if (id === EVENT_ID.deliver) {
       const { name, pid, messageLength } = protocol.deliverHeader.decode(bytes);
-      const data = bytes.subarray(DELIVER_DATA_AT);
+      const data = bytes.subarray(protocol.deliverHeader.size);
       if (messageLength !== data.length)
         throw new Error(`${messageLength} bytes announced, ${data.length} there`);
       return `deliver[${nameText(name)}] ${this.#name(pid)}: ${nameText(data.subarray(0, 64))}`;
@@ -152,12 +162,12 @@ export class TestClient implements ServerConnection {
 
 /** A transport whose clients are objects of the test. */
 export class TestServer implements TransportServer {
-  word: 0 | 1 | 2 = 0;
+  word: FlowControlWord = FLOW_CONTROL.open;
   readonly clients = new Set<TestClient>();
 
   constructor(readonly handler: ConnectionHandler) {}
 
-  setFlowControl(word: 0 | 1 | 2): void {
+  setFlowControl(word: FlowControlWord): void {
     this.word = word;
   }
 
@@ -231,18 +241,17 @@ export class CpgCluster extends BusCluster {
         random: () => 0x1234,
         nowMs: () => this.nowMs,
       });
-      let server: TestServer | null = null;
       await executive.serve((_service, handler) => {
-        server = new TestServer(handler);
+        const server = new TestServer(handler);
+        this.nodes.set(id, { totem: this.busNode(id), executive, server, log });
         return server;
       });
-      this.nodes.set(id, { totem: this.bus.nodes.get(id)!, executive, server: server!, log });
     }
   }
 
   /** The daemon is killed: its clients notice, the ring does not yet. */
   override kill(id: number): void {
-    const node = this.nodes.get(id)!;
+    const node = this.node(id);
     for (const client of node.server.clients) client.open = false;
     super.kill(id);
     this.nodes.delete(id);
@@ -251,13 +260,21 @@ export class CpgCluster extends BusCluster {
   /** Connects a client, by default with the next pid. */
   connect(name: string, nodeId: number, pid = this.#nextPid++): TestClient {
     this.names.set(pid, name);
-    const client = new TestClient(this.nodes.get(nodeId)!.server, pid, this.names);
+    const client = new TestClient(this.node(nodeId).server, pid, this.names);
     this.clients.set(name, client);
     return client;
   }
 
+  node(nodeId: number): TestNode {
+    const node = this.nodes.get(nodeId);
+    if (node === undefined) throw new Error(`node ${nodeId} is not running`);
+    return node;
+  }
+
   client(name: string): TestClient {
-    return this.clients.get(name)!;
+    const client = this.clients.get(name);
+    if (client === undefined) throw new Error(`no client is named ${name}`);
+    return client;
   }
 
   /** Lets the ring run until it is idle. */

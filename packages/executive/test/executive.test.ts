@@ -2,15 +2,16 @@ import { ByteSpan } from "@corosync/codec";
 import { createCpgEngine } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
 import { accessPolicy } from "@corosync/executive/internal";
-import { requestHeader, type ServiceEngine } from "@corosync/service";
-import { CS_OK, encodeBareRequest } from "@corosync/service/internal";
+import { Errno } from "@corosync/ipc/internal";
+import type { ServiceEngine } from "@corosync/service";
+import { ACCEPTED, CS_OK, csErrorCode, encodeBareRequest, FLOW_CONTROL } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { CpgCluster, silentService } from "./cpg-cluster.ts";
 
-const CS_ERR_INVALID_PARAM = 7;
-const EAGAIN = -11;
-const EACCES = -13;
+const CS_ERR_INVALID_PARAM = csErrorCode("CS_ERR_INVALID_PARAM");
+/** The first id after those of CPG's requests, and one far beyond it. */
+const UNKNOWN_REQUEST_IDS = [13, 1_000_000];
 
 async function running(options?: ConstructorParameters<typeof CpgCluster>[0], ...nodes: number[]) {
   const cluster = new CpgCluster(options);
@@ -27,7 +28,7 @@ describe("executive", () => {
       silentService(0, "cmap"),
     ];
     const cluster = await running({ services }, 1);
-    const node = cluster.nodes.get(1)!;
+    const node = cluster.node(1);
     const closing = node.executive.close();
     cluster.settle();
     await closing;
@@ -52,19 +53,10 @@ describe("executive", () => {
       log: (_subsystem, level, text) => log.push(`${level} ${text}`),
       access: accessPolicy({ daemonUid: 77, uids, gids: new Set([33]), unidentified: "refuse" }),
     });
-    let accept = (_uid: number, _gid: number): number => 1;
-    let acceptUnknown = (): number => 1;
-    await executive.serve((_service, handler) => {
-      accept = (uid, gid) => handler.accept({ pid: 1, uid, gid });
-      acceptUnknown = () => handler.accept(null);
-      return {
-        setFlowControl: () => {},
-        setTurnShare: () => {},
-        resume: () => {},
-        close: () => Promise.resolve(),
-      };
-    });
-    expect(accept(0, 0)).toBe(EAGAIN);
+    await cluster.serve(1);
+    const handler = cluster.handler(1, "cpg");
+    const accept = (uid: number, gid: number) => handler.accept({ pid: 1, uid, gid });
+    expect(accept(0, 0)).toBe(-Errno.EAGAIN);
     bus.install([1]);
     bus.settle();
     await executive.ready;
@@ -75,12 +67,12 @@ describe("executive", () => {
       { uid: 1000, gid: 5 },
       { uid: 5, gid: 33 },
     ])
-      expect(accept(uid, gid), `${uid}:${gid}`).toBe(0);
-    expect(accept(5, 5)).toBe(EACCES);
-    expect(acceptUnknown()).toBe(EACCES);
+      expect(accept(uid, gid), `${uid}:${gid}`).toBe(ACCEPTED);
+    expect(accept(5, 5)).toBe(-Errno.EACCES);
+    expect(handler.accept(null)).toBe(-Errno.EACCES);
     expect(log).toContain("error Denied connection attempt from 5:5");
     uids.add(5);
-    expect(accept(5, 5)).toBe(0);
+    expect(accept(5, 5)).toBe(ACCEPTED);
   });
 
   it("stops clients while it synchronizes and loses none of their requests", async () => {
@@ -89,15 +81,15 @@ describe("executive", () => {
     a.join("g");
     cluster.settle();
     cluster.bus.install([1, 2]);
-    const { server } = cluster.nodes.get(1)!;
-    expect(server.word).toBe(2);
+    const { server } = cluster.node(1);
+    expect(server.word).toBe(FLOW_CONTROL.offForBulk);
     a.send("held");
     const late = cluster.connect("B", 1);
     late.join("g");
     late.send("of a connection made meanwhile"); // lost in C (D9)
     expect(a.waiting).toBe(1);
     cluster.settle();
-    expect(server.word).toBe(0);
+    expect(server.word).toBe(FLOW_CONTROL.open);
     expect(cluster.take()["A"]).toEqual([
       "confchg[g] m[A] l[] j[A/JOIN]",
       "totem 1,2",
@@ -118,7 +110,7 @@ describe("executive", () => {
       expect(client.results).toEqual([CS_OK]);
       expect(client.waiting).toBe(1);
     }
-    expect(cluster.nodes.get(1)!.executive.synchronizing).toBe(true);
+    expect(cluster.node(1).executive.synchronizing).toBe(true);
   });
 
   it("defers requests while the send queue is full, and delivers them all", async () => {
@@ -134,13 +126,13 @@ describe("executive", () => {
     expect(a.waiting).toBeGreaterThan(50);
     cluster.settle();
     expect(a.waiting).toBe(0);
-    const numbers = cluster.take()["A"]!.map((line) => Number(line.split(": ")[1]));
+    const numbers = cluster.take()["A"]?.map((line) => Number(line.split(": ")[1]));
     expect(numbers).toEqual(Array.from({ length: 100 }, (_, i) => i));
   });
 
   it("throttles clients as the queue fills, and stops reading at 75 %", async () => {
     const cluster = await running({}, 1);
-    const { totem, server } = cluster.nodes.get(1)!;
+    const { totem, server } = cluster.node(1);
     const group = totem.join("other", { deliver: () => {} });
     const shares = new Set([server.share]);
     while (totem.queueLevel !== "critical") {
@@ -148,17 +140,16 @@ describe("executive", () => {
       shares.add(server.share);
     }
     expect([...shares]).toEqual([1, 0.5, 0.25]);
-    expect(server.word).toBe(2);
+    expect(server.word).toBe(FLOW_CONTROL.offForBulk);
     cluster.settle();
-    expect(server.word).toBe(0);
+    expect(server.word).toBe(FLOW_CONTROL.open);
     expect(server.share).toBe(1);
   });
 
   it("answers unknown requests with id 0 and CS_ERR_INVALID_PARAM", async () => {
     const cluster = await running({}, 1);
     const a = cluster.connect("A", 1);
-    a.request(requestHeader.encode({ id: 13, size: 16 }));
-    a.request(requestHeader.encode({ id: 1_000_000, size: 16 }));
+    for (const id of UNKNOWN_REQUEST_IDS) a.request(encodeBareRequest(id));
     a.read();
     expect(a.results).toEqual([CS_ERR_INVALID_PARAM, CS_ERR_INVALID_PARAM]);
   });
@@ -171,8 +162,8 @@ describe("executive", () => {
     }
     cluster.take();
     let closed = false;
-    const closing = cluster.nodes
-      .get(2)!
+    const closing = cluster
+      .node(2)
       .executive.close()
       .then(() => {
         closed = true;
@@ -193,7 +184,7 @@ describe("executive", () => {
     cluster.connect("A", 1).join("g");
     cluster.settle();
     const abort = new AbortController();
-    const closing = cluster.nodes.get(1)!.executive.close(abort.signal);
+    const closing = cluster.node(1).executive.close(abort.signal);
     abort.abort();
     await closing;
   });
@@ -212,7 +203,7 @@ describe("executive", () => {
     const below = silentService(5, "below");
     const above: ServiceEngine = { ...silentService(3, "above"), start: (host) => host.load(below) };
     const cluster = await running({ services: () => [above] }, 1);
-    const loaded = cluster.nodes.get(1)!.log.filter((line) => line.includes("loaded"));
+    const loaded = cluster.node(1).log.filter((line) => line.includes("loaded"));
     expect(loaded.slice(-2)).toEqual([
       "SERV notice Service engine loaded: below [5]",
       "SERV notice Service engine loaded: above [3]",
@@ -238,7 +229,7 @@ describe("executive", () => {
   it("notifies listeners of each completed synchronization", async () => {
     const cluster = await running({}, 1);
     const seen: string[] = [];
-    const { executive } = cluster.nodes.get(1)!;
+    const { executive } = cluster.node(1);
     const stop = executive.onSynchronized((ring) => seen.push(String(ring.members)));
     await cluster.start(2);
     cluster.bus.install([1, 2]);

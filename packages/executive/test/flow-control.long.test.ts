@@ -2,7 +2,7 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { CpgGroup } from "@corosync/cpg";
 import { waitFor } from "@corosync/lab-process";
 import { soleConnection } from "@corosync/service";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { StackCluster } from "./stack-cluster.ts";
 
 const LIMIT_BYTES = 8 * 1024 * 1024;
@@ -84,7 +84,7 @@ describe("clients that never read", () => {
     expect(numbers).toEqual(Array.from({ length: MESSAGES }, (_, number) => `2 ${number}`));
     for (let i = 0; i < 10; i++) await cluster.until(() => reader.seen.includes(`${100 + i} procDown`));
     expect(cluster.log.filter((line) => /does not read/.test(line)).length).toBeGreaterThan(0);
-    expect(cluster.engines.get(1)!.sizes).toMatchObject({
+    expect(cluster.engine(1).sizes).toMatchObject({
       connections: 1,
       processes: 2,
       groups: 1,
@@ -97,7 +97,7 @@ describe("a client that joins and dies in a loop", () => {
   it("is seen to come and go each time, and leaves nothing behind", async () => {
     const cluster = await pair();
     const witness = new Member(await cluster.join(2, "g", { pid: 2 }));
-    const sizes = cluster.engines.get(1)!.sizes;
+    const sizes = cluster.engine(1).sizes;
     const times = 300;
     for (let i = 0; i < times; i++) {
       const connection = await cluster.transport(1).connect();
@@ -107,7 +107,7 @@ describe("a client that joins and dies in a loop", () => {
     await cluster.until(() => witness.seen.length === 1 + 2 * times);
     const expected = Array.from({ length: times }, () => ["7 join", "7 procDown"]).flat();
     expect(witness.seen).toEqual(["2 join", ...expected]);
-    expect(cluster.engines.get(1)!.sizes).toEqual({ ...sizes, processes: 1, groups: 1 });
+    expect(cluster.engine(1).sizes).toEqual({ ...sizes, processes: 1, groups: 1 });
   });
 
   it("does not slow down the ring, and neither do ten such clients", async () => {
@@ -148,15 +148,16 @@ describe("a thousand clients", () => {
     await cluster.until(() => members.every(({ messages }) => messages === 20));
     for (const [i, member] of members.entries()) {
       const messages = (one: Member) => one.seen.slice(-20);
-      const first = members.find((one) => groupText(one.group) === groupText(member.group))!;
+      const first = members.find((one) => groupText(one.group) === groupText(member.group));
+      assert(first);
       expect(messages(member), `member ${i}`).toEqual(messages(first));
     }
-    expect(cluster.engines.get(1)!.sizes).toMatchObject({ connections: 1000, processes: 1000, groups: 50 });
-    expect(cluster.engines.get(2)!.sizes).toMatchObject({ connections: 0, processes: 1000, groups: 50 });
+    expect(cluster.engine(1).sizes).toMatchObject({ connections: 1000, processes: 1000, groups: 50 });
+    expect(cluster.engine(2).sizes).toMatchObject({ connections: 0, processes: 1000, groups: 50 });
     await cluster.during(Promise.all(members.map(({ group }) => group.close())));
-    await cluster.until(() => cluster.engines.get(2)!.sizes.processes === 0);
+    await cluster.until(() => cluster.engine(2).sizes.processes === 0);
     for (const node of [1, 2])
-      expect(cluster.engines.get(node)!.sizes).toEqual({
+      expect(cluster.engine(node).sizes).toEqual({
         connections: 0,
         processes: 0,
         groups: 0,
@@ -190,7 +191,7 @@ describe("while a synchronization runs", () => {
     cluster.bus.install([2]);
     // Without a round of the ring the synchronization does not end; clients are notified when it takes long.
     await waitFor(() => member.group.flowControlled);
-    expect(cluster.executives.get(1)!.synchronizing).toBe(true);
+    expect(cluster.executive(1).synchronizing).toBe(true);
     for (let number = 0; number < 50; number++) await member.group.multicast(numbered(number, 100));
     const connection = await cluster.transport(1).connect();
     let joined = false;
@@ -216,9 +217,9 @@ describe("while the ring's queue is nearly full", () => {
     const total = 900;
     const sending = member.group.multicastBatch(Array.from({ length: total }, (_, i) => numbered(i)));
     await waitFor(() => member.group.flowControlled);
-    expect(cluster.bus.nodes.get(1)!.queueLevel).toBe("critical");
+    expect(cluster.busNode(1).queueLevel).toBe("critical");
     expect(member.messages).toBe(0);
-    expect(cluster.executives.get(1)!.synchronizing).toBe(false);
+    expect(cluster.executive(1).synchronizing).toBe(false);
     await cluster.during(sending);
     await cluster.until(() => member.messages === total);
     expect(member.seen.slice(1)).toEqual(Array.from({ length: total }, (_, i) => `1 ${i}`));

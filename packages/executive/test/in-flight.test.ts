@@ -1,33 +1,33 @@
 import { readFileSync } from "node:fs";
-import { beforeAll, describe, expect, it } from "vitest";
-import { CpgCluster, type TestClient } from "./cpg-cluster.ts";
+import { assert, beforeAll, describe, expect, it } from "vitest";
+import { CpgCluster } from "./cpg-cluster.ts";
 
 const NAMES = ["A", "B", "C", "D"];
 const MESSAGES = 1200;
 
 /** For each sender, the first number, last number and count of its messages between two configuration events. */
-type Segment = Record<string, [first: number, last: number, count: number]>;
+type Segment = Record<string, { first: number; last: number; count: number }>;
 
-const recorded: { segments: Record<string, (Segment | string)[]> } = JSON.parse(
+const recorded: { segments: Record<string, unknown[]> } = JSON.parse(
   readFileSync(new URL("./vectors/scenario-inflight.json", import.meta.url), "utf8"),
 );
 
-/** Converts a member's events to the format of the recording. */
+/** Keeps a member's configuration events, and summarizes the messages between them. */
 function segments(events: readonly string[]): (Segment | string)[] {
   const found: (Segment | string)[] = [];
   let segment: Segment = {};
   for (const event of events) {
-    const message = /^deliver\[g\] (\w): (\d+)$/.exec(event);
-    if (message === null) {
+    const message = /^deliver\[g\] (?<sender>\w): (?<number>\d+)$/.exec(event)?.groups;
+    const sender = message?.["sender"];
+    if (sender === undefined) {
       if (Object.keys(segment).length > 0) found.push(segment);
       found.push(event);
       segment = {};
       continue;
     }
-    const [, sender, text] = message as unknown as [string, string, string];
-    const number = Number(text);
-    const [first, , count] = segment[sender] ?? ([number, number, 0] as const);
-    segment[sender] = [first, number, count + 1];
+    const number = Number(message?.["number"]);
+    const { first, count } = segment[sender] ?? { first: number, count: 0 };
+    segment[sender] = { first, last: number, count: count + 1 };
   }
   if (Object.keys(segment).length > 0) found.push(segment);
   return found;
@@ -37,7 +37,8 @@ function segments(events: readonly string[]): (Segment | string)[] {
 function inRecordedFormat(event: string): string {
   const parts = /^confchg\[g\] m\[(.*)\] l\[(.*)\] j\[(.*)\]$/.exec(event);
   if (parts === null) return event.replaceAll(",", ", ");
-  return `confchg[g] members=${parts[1]} left=${parts[2]} joined=${parts[3]}`;
+  const [, members, left, joined] = parts;
+  return `confchg[g] members=${members} left=${left} joined=${joined}`;
 }
 
 const withoutRingIds = (line: string) =>
@@ -49,17 +50,15 @@ async function run(): Promise<Map<string, string[]>> {
   await cluster.start(1, 2, 3, 4);
   cluster.bus.install([1, 2, 3, 4]);
   cluster.settle();
-  const clients = new Map<string, TestClient>();
   for (const [index, name] of NAMES.entries()) {
-    clients.set(name, cluster.connect(name, index + 1));
-    clients.get(name)!.join("g", 0);
+    cluster.connect(name, index + 1).join("g");
     cluster.settle();
   }
   cluster.take();
   let next = 0;
   const send = (count: number) => {
     for (const until = next + count; next < until; next++)
-      for (const client of clients.values()) client.send(String(next));
+      for (const client of cluster.clients.values()) client.send(String(next));
   };
   send(400);
   for (let i = 0; i < 5; i++) cluster.bus.rotate(1 + (i % 4));
@@ -102,11 +101,13 @@ describe("messages in flight while a ring of four is partitioned and heals (8.4)
   });
 
   it.each(NAMES)("lie between the changes that were recorded for %s", (name) => {
-    const changes = (list: (Segment | string)[]) => list.filter((item) => typeof item === "string");
+    const changes = (list: unknown[]) => list.filter((item) => typeof item === "string");
     // The two processes of the other half may join in either order.
     const inAnyOrder = (line: string) => line.replace(/joined=\w\/NODEUP,\w\/NODEUP$/, "joined=two");
     const ours = changes(segments(eventsOf(name))).map(inRecordedFormat);
-    const theirs = changes(recorded.segments[name]!).map(withoutRingIds);
+    const recordedEvents = recorded.segments[name];
+    assert(recordedEvents);
+    const theirs = changes(recordedEvents).map(withoutRingIds);
     expect(ours.map(inAnyOrder)).toEqual(theirs.map(inAnyOrder));
   });
 
@@ -120,8 +121,9 @@ describe("messages in flight while a ring of four is partitioned and heals (8.4)
     const [before = {}, during = {}, after = {}] = messagesOf("A");
     expect(Object.keys(during).sort()).toEqual(["A", "B"]);
     expect(Object.keys(after).sort()).toEqual(NAMES);
-    const [, lastBefore] = before["C"]!;
-    const [firstAfter] = after["C"]!;
+    const lastBefore = before["C"]?.last;
+    const firstAfter = after["C"]?.first;
+    assert(lastBefore !== undefined);
     expect(firstAfter).toBeGreaterThan(lastBefore + 1);
   });
 });

@@ -1,11 +1,12 @@
 import { ByteSpan } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
-import type { ServiceHost } from "@corosync/service";
+import { requestHeader, type ServiceHost } from "@corosync/service";
 import { expect, it } from "vitest";
 import { BusCluster } from "./bus-cluster.ts";
 import { silentService } from "./cpg-cluster.ts";
 
-const HEADER_BYTES = 16;
+const UNUSED_FN = 0;
+const USED_FN = 1;
 /** A queue size that holds two messages, since each counts as a full packet. */
 const ROOM_FOR_TWO = 3000;
 
@@ -22,7 +23,7 @@ it("messages of a service are counted by function when sent and when received", 
   };
   cluster.add(1, { services: [talking], map, queueBytes: ROOM_FOR_TWO });
   cluster.form([1]);
-  const send = () => host!.multicast(1, new ByteSpan(new Uint8Array(HEADER_BYTES)));
+  const send = () => host?.multicast(USED_FN, new ByteSpan(new Uint8Array(requestHeader.size)));
   expect(send()).toBe(true);
   expect(send()).toBe(true);
   expect(send()).toBe(false);
@@ -30,9 +31,9 @@ it("messages of a service are counted by function when sent and when received", 
     sent: map.u64(`runtime.services.talking.${fn}.tx`),
     received: map.u64(`runtime.services.talking.${fn}.rx`),
   });
-  expect(countsOf(0)).toEqual({ sent: 0n, received: 0n });
-  expect(countsOf(1)).toEqual({ sent: 2n, received: 0n });
+  expect(countsOf(UNUSED_FN)).toEqual({ sent: 0n, received: 0n });
+  expect(countsOf(USED_FN)).toEqual({ sent: 2n, received: 0n });
   cluster.bus.settle();
-  expect(countsOf(0)).toEqual({ sent: 0n, received: 0n });
-  expect(countsOf(1)).toEqual({ sent: 2n, received: 2n });
+  expect(countsOf(UNUSED_FN)).toEqual({ sent: 0n, received: 0n });
+  expect(countsOf(USED_FN)).toEqual({ sent: 2n, received: 2n });
 });

@@ -1,4 +1,5 @@
 import { CPG_BEHAVIOUR, type CpgBehaviour } from "@corosync/cpg/internal";
+import { FLOW_CONTROL } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 
@@ -14,7 +15,7 @@ async function eventsOfSender(behaviour: CpgBehaviour): Promise<string[] | undef
   cluster.take();
   cluster.bus.install([1]);
   // In C, a connection that has not been notified of the synchronization can still send (spec services-cpg-sam 1.7).
-  sender.server.word = 0;
+  sender.server.word = FLOW_CONTROL.open;
   sender.send("hello");
   cluster.settle();
   return cluster.take()["sender"];

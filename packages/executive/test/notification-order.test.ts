@@ -44,6 +44,11 @@ function recordedText(event: RecordedCallback): string {
   return `quorum ${quorate} [${view}]`;
 }
 
+const JOIN = { name: new TextEncoder().encode("g"), pid: 7, flags: cpg.DELIVER_INITIAL_TOTEM_CONF };
+
+/** The first two words of an event's text: its connection and its kind. */
+const stepOf = (text: string) => text.split(" ", 2).join(" ");
+
 let nextId = 1;
 
 /** A client whose events go to a log that it shares with others, in the order in which they are written. */
@@ -136,7 +141,7 @@ class QuorumCluster extends BusCluster {
 
   /** Shuts a node down cleanly, so that it announces its leave. */
   async leave(nodeId: number): Promise<void> {
-    const closed = this.executives.get(nodeId)!.close();
+    const closed = this.executive(nodeId).close();
     this.bus.settle();
     await closed;
     this.kill(nodeId);
@@ -166,9 +171,9 @@ const trackVotes = (client: LoggingClient) => {
 function trackAll(cluster: QuorumCluster): LoggingClient {
   const old = cluster.client("quorum", quorumText);
   const voter = cluster.client("votequorum", votesText);
-  trackQuorum(cluster.client("quorum", quorumText), 1);
+  trackQuorum(cluster.client("quorum", quorumText), quorum.MODEL.v1);
   for (let time = 0; time < 2; time++) {
-    trackQuorum(old, 0);
+    trackQuorum(old, quorum.MODEL.v0);
     trackVotes(voter);
   }
   return voter;
@@ -251,17 +256,16 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
       const cluster = new QuorumCluster();
       await cluster.start(1);
       const clients = [
-        () => trackQuorum(cluster.client("quorum", quorumText), 1),
+        () => trackQuorum(cluster.client("quorum", quorumText), quorum.MODEL.v1),
         () => trackVotes(cluster.client("votequorum", votesText)),
       ];
       const member = cluster.client("cpg", cpgText);
-      const join = { name: Uint8Array.of(0x67), pid: 7, flags: 1 };
-      member.ask(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, join));
+      member.ask(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, JOIN));
       for (const track of first ? clients : clients.reverse()) track();
       cluster.bus.settle();
       cluster.take();
       for await (const _ of firstRun(cluster)) {
-        const steps = cluster.take().map((line) => line.split(" ").slice(0, 2).join(" "));
+        const steps = cluster.take().map(stepOf);
         expect(steps).toEqual([
           "cpg configuration",
           "quorum.v1 members",
@@ -280,28 +284,29 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
     const seen: string[] = [];
     const connected = async (service: string, describe: (event: Uint8Array) => string) => {
       const client = await cluster.transport(1, service).connect();
-      client.onEvent = (event) => seen.push(describe(event.copy()).split(" ").slice(0, 2).join(" "));
+      client.onEvent = (event) => seen.push(stepOf(describe(event.copy())));
       return client;
     };
-    const join = { name: Uint8Array.of(0x67), pid: 7, flags: 1 };
     const members = await connected("votequorum", votesText);
     const fields = { context: new Uint8Array(8), flags: votes.TRACK.changesOnly };
     await members.request(encodeRequest(votes.REQUEST_ID.trackStart, votes.trackStartRequest, fields));
     const decisions = await connected("quorum", quorumText);
     const { modelGetTypeRequest, REQUEST_ID, trackStartRequest } = quorum;
-    await decisions.request(encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model: 1 }));
+    await decisions.request(
+      encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model: quorum.MODEL.v1 }),
+    );
     await decisions.request(
       encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { trackFlags: quorum.TRACK.changesOnly }),
     );
     const group = await connected("cpg", cpgText);
-    await group.request(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, join));
+    await group.request(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, JOIN));
     cluster.bus.settle();
     await turnsOfTheLoop();
     seen.length = 0;
     cluster.kill(3);
     cluster.bus.install([1, 2]);
     const atStep: number[] = [];
-    while (cluster.executives.get(1)!.synchronizing) {
+    while (cluster.executive(1).synchronizing) {
       cluster.bus.rotate();
       await turnsOfTheLoop();
       atStep.push(seen.length);

@@ -4,8 +4,8 @@ interface RecordedEvent {
   readonly type: string;
   readonly group: string;
   readonly members: readonly (string | number)[];
-  readonly left: readonly (readonly [string, string])[];
-  readonly joined: readonly (readonly [string, string])[];
+  readonly left: readonly (readonly [name: string, reason: string])[];
+  readonly joined: readonly (readonly [name: string, reason: string])[];
   readonly sender: string;
   readonly data: string;
 }
@@ -27,7 +27,9 @@ export class RecordedScenario {
 
   /** The events of the next step, whose description must begin with `start`. */
   step(start: string): Record<string, string[]> {
-    const { step, events } = this.#steps[this.#next++]!;
+    const next = this.#steps[this.#next++];
+    if (next === undefined) throw new Error(`the recording ends before "${start}"`);
+    const { step, events } = next;
     if (!step.startsWith(start)) throw new Error(`the next step is "${step}", not "${start}"`);
     const expected: Record<string, string[]> = {};
     for (const [name, list] of Object.entries(events)) {

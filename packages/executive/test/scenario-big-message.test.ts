@@ -5,16 +5,16 @@ import { protocol } from "@corosync/cpg/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { waitFor } from "@corosync/lab-process";
 import { encodeRequest, requestHeader, responseHeader } from "@corosync/service";
-import { describe, expect, it } from "vitest";
+import { CS_OK, csErrorCode, functionOf } from "@corosync/service/internal";
+import { assert, describe, expect, it } from "vitest";
+import { AGREED_ORDER, NO_JOIN_FLAGS } from "./cpg-cluster.ts";
 import { StackCluster } from "./stack-cluster.ts";
 
 const { PARTIAL_TYPE, REQUEST_ID, RING_FN } = protocol;
-const OK = 1;
-const INTERRUPT = 16;
 const MAX_ATOMIC = 1_047_552;
 const TWO_MIB = 2_097_152;
-const MCAST_DATA = 184;
-const PARTIAL_DATA = 200;
+const MCAST_DATA_AT = 184;
+const PARTIAL_DATA_AT = 200;
 /** The pid of the sender in the recording. */
 const PID = 5300;
 
@@ -79,16 +79,18 @@ class Program {
 
   static async join(cluster: StackCluster): Promise<Program> {
     const program = new Program(cluster, await cluster.transport(1).connect());
-    const fields = { name: Uint8Array.from(Buffer.from("g")), pid: PID, flags: 0 };
+    const fields = { name: Uint8Array.from(Buffer.from("g")), pid: PID, flags: NO_JOIN_FLAGS };
     const error = await program.#ask(encodeRequest(REQUEST_ID.join, protocol.joinRequest, fields));
-    expect(error).toBe(OK);
+    expect(error).toBe(CS_OK);
     await cluster.turns(5);
     return program;
   }
 
   /** @returns the executive's error */
   fragment(type: number, messageLength: number, data: Uint8Array): Promise<number> {
-    return this.#ask(protocol.encodePartialMcastRequest({ guarantee: 2, messageLength, type }, data));
+    return this.#ask(
+      protocol.encodePartialMcastRequest({ guarantee: AGREED_ORDER, messageLength, type }, data),
+    );
   }
 
   async #ask(request: Uint8Array): Promise<number> {
@@ -98,13 +100,13 @@ class Program {
 
 /** The data messages on the current ring. */
 function onRing(cluster: StackCluster): RingMessage[] {
-  return cluster.bus.nodes.get(1)!.ring!.log.flatMap(({ message: { bytes } }): RingMessage[] => {
+  return cluster.ringOf(1).log.flatMap(({ message: { bytes } }): RingMessage[] => {
     const { id, size } = requestHeader.decode(bytes);
-    const fn = id & 0xffff;
+    const fn = functionOf(id);
     if (fn !== RING_FN.mcast && fn !== RING_FN.partialMcast) return [];
     const partial = fn === RING_FN.partialMcast ? protocol.partialMcastHeader.decode(bytes) : undefined;
     const { messageLength, pid, sourceNodeId } = partial ?? protocol.mcastHeader.decode(bytes);
-    const data = bytes.subarray(partial === undefined ? MCAST_DATA : PARTIAL_DATA);
+    const data = bytes.subarray(partial === undefined ? MCAST_DATA_AT : PARTIAL_DATA_AT);
     return [
       {
         msg: partial === undefined ? "mcast" : "partial_mcast",
@@ -154,8 +156,10 @@ describe("big messages (8.6)", () => {
     const bytes = body(1_100_000);
     const cuts = [0, 10, 10 + MAX_ATOMIC, bytes.length];
     const data = fragments.map((_, i) => bytes.subarray(cuts[i], cuts[i + 1]));
-    for (const [i, { type, msglen }] of fragments.entries())
-      expect(await program.fragment(type!, msglen, data[i]!)).toBe(OK);
+    for (const [i, { type, msglen }] of fragments.entries()) {
+      assert(type !== undefined);
+      expect(await program.fragment(type, msglen, data[i]!)).toBe(CS_OK);
+    }
     await cluster.until(() => members.every((member) => deliveries(member).length > 0));
     expect(onRing(cluster)).toEqual(fragments);
     for (const member of members) expect(deliveries(member)).toEqual([delivery(bytes)]);
@@ -171,14 +175,14 @@ describe("big messages (8.6)", () => {
       const types = [PARTIAL_TYPE.first, PARTIAL_TYPE.continued, PARTIAL_TYPE.last];
       const send = (i: number) => program.fragment(types[i]!, TWO_MIB, fragments[i]!);
 
-      for (let i = 0; i < afterFragments; i++) expect(await send(i)).toBe(OK);
+      for (let i = 0; i < afterFragments; i++) expect(await send(i)).toBe(CS_OK);
       members.push(await Member.join(cluster, 3));
-      expect(await send(afterFragments)).toBe(INTERRUPT);
+      expect(await send(afterFragments)).toBe(csErrorCode("CS_ERR_INTERRUPT"));
       await cluster.turns(20);
       expect(onRing(cluster)).toEqual(ofLength(TWO_MIB).slice(0, afterFragments));
       expect(members.flatMap(deliveries)).toEqual([]);
 
-      for (let i = 0; i < 3; i++) expect(await send(i)).toBe(OK);
+      for (let i = 0; i < 3; i++) expect(await send(i)).toBe(CS_OK);
       await cluster.until(() => members.every((member) => deliveries(member).length > 0));
       await cluster.turns(5);
       for (const member of members) expect(member.lines.at(-1)).toBe(delivery(bytes));
@@ -194,7 +198,7 @@ describe("big messages (8.6)", () => {
     // The fragments do not all fit into the queue, so the message is still being sent when the join arrives.
     const bytes = body(12 * MAX_ATOMIC);
     const sent = sender.group.multicast(bytes);
-    const node = cluster.bus.nodes.get(1)!;
+    const node = cluster.busNode(1);
     await waitFor(() => expect(node.queueLevel).toBe("critical"));
     members.push(await Member.join(cluster, 3));
     await cluster.during(sent);

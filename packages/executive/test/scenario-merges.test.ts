@@ -11,7 +11,7 @@ async function merge(behaviour?: CpgBehaviour): Promise<CpgCluster> {
   cluster.bus.install([3]);
   cluster.settle();
   for (const [name, node] of Object.entries({ A: 1, B: 2, X: 2, C: 3 })) {
-    cluster.connect(name, node).join("g", 0);
+    cluster.connect(name, node).join("g");
     cluster.settle();
   }
   cluster.take();
@@ -58,11 +58,11 @@ describe("a daemon ends while clients are connected (8.1)", () => {
     cluster.bus.install([1, 2, 3]);
     cluster.settle();
     for (const [name, node] of Object.entries({ A: 1, C0: 3, C1: 3, C2: 3 })) {
-      cluster.connect(name, node).join("g", 0);
+      cluster.connect(name, node).join("g");
       cluster.settle();
     }
     cluster.take();
-    const closing = cluster.nodes.get(3)!.executive.close();
+    const closing = cluster.node(3).executive.close();
     cluster.settle();
     await closing;
     cluster.kill(3);
@@ -78,7 +78,7 @@ describe("a daemon ends while clients are connected (8.1)", () => {
     cluster.bus.install([1, 2, 3]);
     cluster.settle();
     for (const [name, node] of Object.entries({ A: 1, C: 3 })) {
-      cluster.connect(name, node).join("g", 0);
+      cluster.connect(name, node).join("g");
       cluster.settle();
     }
     cluster.take();

@@ -1,14 +1,14 @@
-import { C_CPG_BEHAVIOUR } from "@corosync/cpg/internal";
+import { C_CPG_BEHAVIOUR, protocol } from "@corosync/cpg/internal";
 import { describe, expect, it } from "vitest";
-import { CpgCluster } from "./cpg-cluster.ts";
+import { CpgCluster, NO_JOIN_FLAGS } from "./cpg-cluster.ts";
 import { RecordedScenario } from "./recorded-scenario.ts";
 
 // Each process's events of a C cluster, replayed step by step on ours (spec services-cpg-sam 8).
 
 /** The flag of a join that asks for the ring's current configuration. */
-const WITH_TOTEM = 1;
+const WITH_TOTEM = protocol.DELIVER_INITIAL_TOTEM_CONF;
 
-function join(cluster: CpgCluster, name: string, node: number, group: string, flags = 0, pid?: number) {
+function join(cluster: CpgCluster, name: string, node: number, group: string, flags?: number, pid?: number) {
   const client = cluster.connect(name, node, pid);
   client.join(group, flags);
   return client;
@@ -117,7 +117,7 @@ describe("recorded scenarios", () => {
     check("each sends while alone");
     cluster.bus.install([1, 2, 3, 4]);
     check("heal all", 4);
-    const closing = cluster.nodes.get(4)!.executive.close();
+    const closing = cluster.node(4).executive.close();
     cluster.settle();
     await closing;
     cluster.kill(4);
@@ -188,7 +188,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
     cluster.settle(2);
     expect(withoutC(cluster.take())).toEqual(recorded.step("nodes {1,2,3}; X dies"));
     await cluster.start(3);
-    join(cluster, "C", 3, "g", 0, cluster.client("C").pid);
+    join(cluster, "C", 3, "g", NO_JOIN_FLAGS, cluster.client("C").pid);
     cluster.bus.install([3]);
     cluster.settle();
     cluster.client("C").join("g");

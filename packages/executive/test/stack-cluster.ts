@@ -33,6 +33,12 @@ export class StackCluster extends BusCluster {
     }
   }
 
+  engine(nodeId: number): CpgServiceEngine {
+    const engine = this.engines.get(nodeId);
+    if (engine === undefined) throw new Error(`node ${nodeId} is not running`);
+    return engine;
+  }
+
   async join(nodeId: number, name: string, options: Partial<JoinOptions> = {}): Promise<CpgGroup> {
     const connection = await this.transport(nodeId).connect();
     return this.during(CpgGroup.join(soleConnection(connection), name, { pid: this.#nextPid++, ...options }));

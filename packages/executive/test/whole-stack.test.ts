@@ -5,11 +5,13 @@ import { StackCluster } from "./stack-cluster.ts";
 
 /** Message sizes from one byte up to three fragments. */
 const SIZES = [1, 64, 1600, 8192, 70_000, 900_000, 2_500_000];
+/** Each message begins with its sender and number as text. */
+const LABEL_BYTES = 16;
 
 function message(sender: string, number: number): Uint8Array {
   const size = SIZES[(number * 5 + sender.charCodeAt(0)) % SIZES.length]!;
-  const bytes = new Uint8Array(Math.max(size, 16)).fill(number & 0xff);
-  bytes.set(Buffer.from(`${sender} ${number} `.padEnd(16)));
+  const bytes = new Uint8Array(Math.max(size, LABEL_BYTES)).fill(number);
+  bytes.set(Buffer.from(`${sender} ${number} `.padEnd(LABEL_BYTES)));
   return bytes;
 }
 
@@ -30,7 +32,7 @@ class Recorder {
     for await (const event of this.group) {
       if (event.type === "message") {
         const digest = createHash("sha1").update(event.data).digest("hex").slice(0, 8);
-        this.lines.push(`${Buffer.from(event.data.subarray(0, 16)).toString().trim()} ${digest}`);
+        this.lines.push(`${Buffer.from(event.data.subarray(0, LABEL_BYTES)).toString().trim()} ${digest}`);
       } else if (event.type === "membership") {
         const who = (list: readonly { nodeId: number; pid: number }[]) =>
           list.map((member) => `${member.nodeId}:${member.pid}`).sort();
@@ -51,11 +53,14 @@ describe("three executives with CPG", () => {
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);
     await cluster.during(Promise.all([...cluster.executives.values()].map((e) => e.ready)));
-    const members: Recorder[] = [];
     const options = { initialConfiguration: false, maxQueuedBytes: 100_000 };
-    for (const [label, node] of Object.entries({ a: 1, b: 2, c: 3, d: 2 }))
-      members.push(new Recorder(label, await cluster.join(node, "orders", options)));
-    const [a, b, c, d] = members as [Recorder, Recorder, Recorder, Recorder];
+    const join = async (label: string, nodeId: number) =>
+      new Recorder(label, await cluster.join(nodeId, "orders", options));
+    const a = await join("a", 1);
+    const b = await join("b", 2);
+    const c = await join("c", 3);
+    const d = await join("d", 2);
+    const members = [a, b, c, d];
     await cluster.turns(20);
 
     const sendAll = (from: number, to: number, senders = members) =>

@@ -1,9 +1,10 @@
 import type { ByteSpan } from "@corosync/codec";
-import type {
-  ConnectionHandler,
-  PeerCredentials,
-  RequestOutcome,
-  ServerConnection,
+import {
+  ACCEPTED,
+  type ConnectionHandler,
+  type PeerCredentials,
+  type RequestOutcome,
+  type ServerConnection,
 } from "./protocol/connection.ts";
 import { CS_OK, CsError, csErrorCode } from "./protocol/cs-error.ts";
 import { Errno } from "./protocol/errno.ts";
@@ -98,7 +99,7 @@ class RequestDispatcher implements ConnectionHandler {
   accept(credentials: PeerCredentials | null): number {
     const { accept = () => "CS_OK" } = this.#options;
     const verdict = accept(credentials);
-    if (verdict === "CS_OK") return 0;
+    if (verdict === "CS_OK") return ACCEPTED;
     return verdict === "CS_ERR_TRY_AGAIN" ? -Errno.EAGAIN : -Errno.EACCES;
   }
 

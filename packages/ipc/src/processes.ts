@@ -1,9 +1,12 @@
 import { readFileSync } from "node:fs";
 
+/** With this signal, kill(2) checks for errors but sends nothing. */
+const NULL_SIGNAL = 0;
+
 /** Whether a process exists. This works even when it belongs to another user, and when /proc hides it. */
 export function processExists(pid: number): boolean {
   try {
-    return process.kill(pid, 0);
+    return process.kill(pid, NULL_SIGNAL);
   } catch (error) {
     return (error as NodeJS.ErrnoException).code !== "ESRCH";
   }

@@ -2,9 +2,21 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { ClientConnection } from "../src/index.ts";
+import { ACCEPTED, FlowControl } from "../src/protocol/connection.ts";
 import { CsError } from "../src/protocol/cs-error.ts";
-import { ASK, Echo, POST } from "./echo.ts";
-import { fillReply, fillRequest, isReply, range, request } from "./messages.ts";
+import { Errno } from "../src/protocol/errno.ts";
+import { FRAME_HEADER_BYTES, REQUEST_HEADER_BYTES } from "../src/protocol/frame.ts";
+import { ASK, Echo, EXTRA_RESPONSE_BYTES, POST, shortRequest } from "./echo.ts";
+import {
+  EVENT_ID,
+  fillReply,
+  fillRequest,
+  isReply,
+  REPLY_NUMBER_AT,
+  REQUEST_NUMBER_AT,
+  range,
+  request,
+} from "./messages.ts";
 import { type OpenOptions, TRANSPORTS, type TransportUnderTest } from "./transports.ts";
 
 function post(client: ClientConnection, from: number, to: number, length = 64): void {
@@ -19,7 +31,7 @@ function events(client: ClientConnection, count: number): Promise<number[]> {
   return new Promise((resolve) => {
     const numbers: number[] = [];
     client.onEvent = (event) => {
-      numbers.push(event.u32(24));
+      numbers.push(event.u32(REPLY_NUMBER_AT));
       if (numbers.length === count) resolve(numbers);
     };
   });
@@ -57,7 +69,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const lengths = [20, 25, 51, 1000, 32_760, 32_768, 65_528, 65_536, 200_000, 1_048_568, 24, 99];
       const answers = await Promise.all(lengths.map((length, n) => client.request(request(ASK, length, n))));
       answers.forEach((answer, n) => {
-        expect(answer.length).toBe(lengths[n]! + 8);
+        expect(answer.length).toBe(lengths[n]! + EXTRA_RESPONSE_BYTES);
         expect(isReply(answer, n)).toBe(true);
       });
       await client.close();
@@ -81,22 +93,22 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const client = await connect();
       expect(client.maxMessageBytes).toBe(20_000);
       expect(() => client.send(20_001)).toThrow(/CS_ERR_TOO_BIG/);
-      expect(() => client.send(15)).toThrow(/CS_ERR_INVALID_PARAM/);
+      expect(() => client.send(REQUEST_HEADER_BYTES - 1)).toThrow(/CS_ERR_INVALID_PARAM/);
       await expect(client.request(new Uint8Array(20_001))).rejects.toThrow(/CS_ERR_TOO_BIG/);
-      expect(isReply(await client.request(request(ASK, 19_992, 5)), 5)).toBe(true);
+      expect(isReply(await client.request(request(ASK, 20_000 - EXTRA_RESPONSE_BYTES, 5)), 5)).toBe(true);
     });
 
     it("that make a handler throw close only that client's connection", async () => {
       const { connect } = await start();
       echo.before = (_, message) => {
-        if (message.u32(16) === 13) throw new Error("unlucky");
+        if (message.u32(REQUEST_NUMBER_AT) === 13) throw new Error("unlucky");
         return "done";
       };
       const client = await connect();
       const other = await connect();
-      await expect(client.request(request(ASK, 24, 13))).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
+      await expect(client.request(shortRequest(13))).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
       expect(await client.closed).toBeInstanceOf(CsError);
-      expect(isReply(await other.request(request(ASK, 24, 14)), 14)).toBe(true);
+      expect(isReply(await other.request(shortRequest(14)), 14)).toBe(true);
       expect(echo.closed).toEqual([echo.opened[0]]);
       expect(lines).toEqual([expect.stringMatching(/^warning ipc .*client \d+ disconnected: unlucky$/)]);
     });
@@ -107,7 +119,10 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const { connect, server } = await start();
       const client = await connect();
       let room = 3;
-      echo.before = () => (room-- > 0 ? "done" : "later");
+      echo.before = () => {
+        room--;
+        return room >= 0 ? "done" : "later";
+      };
       post(client, 0, 2000);
       await echo.until(() => room < 0);
       await someTurns();
@@ -126,24 +141,25 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const { connect, server } = await start();
       const client = await connect();
       const other = await connect();
-      await client.request(request(ASK, 24, 0));
-      server.setFlowControl(2);
+      await client.request(shortRequest(0));
+      server.setFlowControl(FlowControl.offForBulk);
       post(client, 1, 500);
-      const answer = other.request(request(ASK, 24, 500));
+      const answer = other.request(shortRequest(500));
       const late = await connect();
-      for (const each of [client, other, late]) await waitFor(() => expect(each.flowControl).toBe(2));
-      server.setFlowControl(0);
+      for (const each of [client, other, late])
+        await waitFor(() => expect(each.flowControl).toBe(FlowControl.offForBulk));
+      server.setFlowControl(FlowControl.open);
       expect(isReply(await answer, 500)).toBe(true);
       await echo.until(() => echo.taken.length === 501);
       expect(echo.taken.filter((number) => number < 500)).toEqual(range(0, 500));
-      await client.request(request(ASK, 24, 501));
-      await waitFor(() => expect(client.flowControl).toBe(0));
+      await client.request(shortRequest(501));
+      await waitFor(() => expect(client.flowControl).toBe(FlowControl.open));
     });
 
     it("handles a disconnected client's remaining requests when they are no longer deferred", async () => {
       const { connect, server } = await start();
       const client = await connect();
-      await client.request(request(ASK, 24, 0));
+      await client.request(shortRequest(0));
       const release = echo.hold(server);
       post(client, 1, 300);
       const closing = client.close();
@@ -161,7 +177,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const modest = await connect();
       post(greedy, 0, 20_000);
       await echo.until(() => echo.taken.length > 0);
-      expect(isReply(await modest.request(request(ASK, 24, 1_000_000)), 1_000_000)).toBe(true);
+      expect(isReply(await modest.request(shortRequest(1_000_000)), 1_000_000)).toBe(true);
       expect(echo.taken.length).toBeLessThan(20_000);
       await echo.until(() => echo.taken.length === 20_001);
     });
@@ -195,8 +211,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
     it("arrive complete and in order", async () => {
       const { connect } = await start();
       echo.before = (connection, message) => {
-        const number = message.u32(16);
-        fillReply(connection.event(number % 100 === 0 ? 50_000 : 64), 9, number);
+        const number = message.u32(REQUEST_NUMBER_AT);
+        fillReply(connection.event(number % 100 === 0 ? 50_000 : 64), EVENT_ID, number);
         return "done";
       };
       const client = await connect();
@@ -208,20 +224,20 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
     it("wait while the client pauses, but responses do not", async () => {
       const { connect } = await start();
       const client = await connect();
-      await client.request(request(ASK, 24, 0));
+      await client.request(shortRequest(0));
       const numbers: number[] = [];
       const received = new Promise<void>((resolve) => {
         client.onEvent = (event) => {
-          numbers.push(event.u32(24));
+          numbers.push(event.u32(REPLY_NUMBER_AT));
           if (numbers.length === 500) resolve();
         };
       });
       client.pause();
-      for (const number of range(0, 250)) fillReply(echo.opened[0]!.event(4000), 9, number);
+      for (const number of range(0, 250)) fillReply(echo.opened[0]!.event(4000), EVENT_ID, number);
       await someTurns();
-      const answer = client.request(request(ASK, 24, 1));
+      const answer = client.request(shortRequest(1));
       expect(isReply(await answer, 1)).toBe(true);
-      for (const number of range(250, 500)) fillReply(echo.opened[0]!.event(4000), 9, number);
+      for (const number of range(250, 500)) fillReply(echo.opened[0]!.event(4000), EVENT_ID, number);
       await someTurns();
       expect(numbers).toEqual([]);
       client.resume();
@@ -233,21 +249,21 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const { connect } = await start({ limits: { queuedBytes: 8 * 1024 * 1024 } });
       const client = await connect();
       const other = await connect();
-      await client.request(request(ASK, 24, 0));
+      await client.request(shortRequest(0));
       client.pause();
       const connection = echo.opened[0]!;
       let handedOut = 0;
       while (connection.open && handedOut < 100) {
-        fillReply(connection.event(1_000_000), 9, handedOut++);
+        fillReply(connection.event(1_000_000), EVENT_ID, handedOut++);
         if (handedOut % 8 === 0) await someTurns();
       }
       expect(handedOut).toBeLessThan(16);
-      fillReply(connection.event(100), 9, 0);
+      fillReply(connection.event(100), EVENT_ID, 0);
       await echo.until(() => echo.closed.length === 1);
       expect(lines).toEqual([
         expect.stringMatching(/does not read its events in time: \d+ bytes .* is 8388608$/),
       ]);
-      expect(isReply(await other.request(request(ASK, 24, 7)), 7)).toBe(true);
+      expect(isReply(await other.request(shortRequest(7)), 7)).toBe(true);
       client.resume();
       expect(await client.closed).toBeInstanceOf(CsError);
     });
@@ -255,27 +271,27 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
     it("handlers that throw close the connection with their error", async () => {
       const { connect } = await start();
       const client = await connect();
-      await client.request(request(ASK, 24, 0));
+      await client.request(shortRequest(0));
       client.onEvent = () => {
         throw new Error("cannot take it");
       };
-      fillReply(echo.opened[0]!.event(100), 9, 0);
+      fillReply(echo.opened[0]!.event(100), EVENT_ID, 0);
       expect(await client.closed).toMatchObject({ cause: { message: "cannot take it" } });
       await echo.until(() => echo.closed.length === 1);
     });
   });
 
   describe("connections", () => {
-    it.each([
-      [-11, "CS_ERR_TRY_AGAIN"],
-      [-13, "CS_ERR_ACCESS"],
-      [-38, "CS_ERR_NOT_SUPPORTED"],
+    it.each<[errno: number, code: string]>([
+      [-Errno.EAGAIN, "CS_ERR_TRY_AGAIN"],
+      [-Errno.EACCES, "CS_ERR_ACCESS"],
+      [-Errno.ENOSYS, "CS_ERR_NOT_SUPPORTED"],
     ])("that the handler refuses with %i fail with %s", async (errno, code) => {
       const { connect } = await start();
       echo.verdict = errno;
       await expect(connect()).rejects.toMatchObject({ name: "CsError", code });
       expect(echo.opened).toEqual([]);
-      echo.verdict = 0;
+      echo.verdict = ACCEPTED;
       await (await connect()).close();
     });
 
@@ -283,7 +299,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const { connect } = await start();
       const client = await connect();
       post(client, 0, 50, 1000);
-      await client.close(request(ASK, 24, 50));
+      await client.close(shortRequest(50));
       expect(echo.taken).toEqual(range(0, 51));
       expect(await client.closed).toBeNull();
     });
@@ -292,7 +308,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const { connect } = await start({ clientLimits: { stallTimeoutMs: 100 } });
       const client = await connect();
       echo.before = () => "later";
-      await client.close(request(ASK, 24, 0));
+      await client.close(shortRequest(0));
       expect(await client.closed).toBeNull();
     });
 
@@ -306,10 +322,10 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       it("that the service closes still receive the buffered output", async () => {
         const { connect } = await start();
         const client = await connect();
-        await client.request(request(ASK, 24, 0));
+        await client.request(shortRequest(0));
         const received = events(client, 3000);
         const connection = echo.opened[0]!;
-        for (const number of range(0, 3000)) fillReply(connection.event(1000), 9, number);
+        for (const number of range(0, 3000)) fillReply(connection.event(1000), EVENT_ID, number);
         connection.close("enough");
         expect(connection.open).toBe(false);
         expect(echo.closed).toEqual([]);
@@ -317,18 +333,18 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
         expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
         expect(echo.closed).toEqual([connection]);
         expect(() => client.send(64)).toThrow(CsError);
-        await expect(client.request(request(ASK, 24))).rejects.toThrow(CsError);
+        await expect(client.request(shortRequest())).rejects.toThrow(CsError);
         await expect(client.drained()).rejects.toThrow(CsError);
       });
 
     it("reject pending requests and drains when the server closes", async () => {
       const { connect, server } = await start({ clientLimits: { lowWaterBytes: 0 } });
       const client = await connect();
-      await client.request(request(ASK, 24, 0));
+      await client.request(shortRequest(0));
       echo.hold(server);
       post(client, 1, 200, 100_000);
       const drained = client.drained();
-      const answer = client.request(request(ASK, 24, 1));
+      const answer = client.request(shortRequest(1));
       const lost = Promise.all([
         expect(drained).rejects.toBeInstanceOf(CsError),
         expect(answer).rejects.toBeInstanceOf(CsError),
@@ -355,11 +371,11 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
   it("reports the pending bytes to the client, and when they have drained", async () => {
     const { connect, server } = await start({ clientLimits: { pendingBytes: 30_000_000 } });
     const client = await connect();
-    await client.request(request(ASK, 24, 0));
+    await client.request(shortRequest(0));
     await client.drained();
     const release = echo.hold(server);
     post(client, 1, 201, 100_000);
-    expect(client.pendingBytes).toBe(200 * 100_008);
+    expect(client.pendingBytes).toBe(200 * (FRAME_HEADER_BYTES + 100_000));
     expect(() => post(client, 201, 400, 100_000)).toThrow(/CS_ERR_TRY_AGAIN/);
     let drained = false;
     const draining = client.drained().then(() => {

@@ -1,19 +1,30 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ConnectionHandler, RequestOutcome, ServerConnection, TransportServer } from "../src/index.ts";
-import { fillReply } from "./messages.ts";
+import { ACCEPTED } from "../src/protocol/connection.ts";
+import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "../src/protocol/frame.ts";
+import { request as encodeRequest, fillReply, REQUEST_NUMBER_AT } from "./messages.ts";
 
-/** Request ids that the echo treats in its own way; all others get a response. */
+/** The id of a request that gets a response. */
 export const ASK = 3;
+/** The id of a request that gets no response. */
 export const POST = 2;
+export const SHORT_REQUEST_BYTES = 24;
+/** A response is this much longer than its request, because its header is. */
+export const EXTRA_RESPONSE_BYTES = RESPONSE_HEADER_BYTES - REQUEST_HEADER_BYTES;
 
-/** Answers each request with the same number, in a response that is 8 bytes longer. A `POST` gets no response. */
+/** A short request that is answered with `number`. */
+export function shortRequest(number = 0): Uint8Array {
+  return encodeRequest(ASK, SHORT_REQUEST_BYTES, number);
+}
+
+/** Answers each request with the same number. A `POST` gets no response. */
 export class Echo implements ConnectionHandler {
   readonly opened: ServerConnection[] = [];
   readonly closed: ServerConnection[] = [];
   /** Numbers of all requests taken, in order. */
   readonly taken: number[] = [];
   /** The return value of `accept`. */
-  verdict = 0;
+  verdict = ACCEPTED;
   /** Called before a request is handled. Returning `later` defers the request. */
   before: (connection: ServerConnection, request: ByteSpan) => RequestOutcome = () => "done";
   #waiting: { readonly met: () => boolean; readonly resolve: () => void }[] = [];
@@ -41,9 +52,10 @@ export class Echo implements ConnectionHandler {
       this.#check();
       return "later";
     }
-    const number = request.u32(16);
+    const number = request.u32(REQUEST_NUMBER_AT);
     this.taken.push(number);
-    if (request.i32(0) !== POST) fillReply(connection.respond(request.length + 8), request.i32(0), number);
+    const id = request.i32(MessageHeader.idAt);
+    if (id !== POST) fillReply(connection.respond(request.length + EXTRA_RESPONSE_BYTES), id, number);
     this.#check();
     return "done";
   }

@@ -6,12 +6,22 @@ import { dirname, join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { listenStream, serviceAddress, type TransportServer } from "../src/index.ts";
-import { decodeAnswer, encodeHello, LIBQB_REPLY_BYTES, type LibqbReply } from "../src/protocol/handshake.ts";
+import { Errno } from "../src/protocol/errno.ts";
+import {
+  decodeAnswer,
+  encodeHello,
+  LIBQB_REPLY_BYTES,
+  type LibqbReply,
+  NO_FEATURES,
+} from "../src/protocol/handshake.ts";
+import { WORD_BYTES } from "../src/transports/libqb/ring-buffer.ts";
 import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
-import { ASK, Echo } from "./echo.ts";
+import { ASK, Echo, shortRequest } from "./echo.ts";
 import { connectLibqb, memoryOfFiles, ownCredentials, withoutMagic } from "./libqb-transport.ts";
 import { isReply, request } from "./messages.ts";
 
+/** A client announces each request with one byte on the socket. */
+const ONE_NOTIFICATION = Uint8Array.of(1);
 const SEED = Number(process.env["TEST_SEED"]);
 
 let directory: string;
@@ -51,7 +61,7 @@ function ringFolders(): number {
 async function intruder(): Promise<{ socket: Socket; paths: LibqbReply["paths"] }> {
   const socket = connect(serviceAddress("test", directory));
   socket.on("error", () => undefined);
-  socket.write(withoutMagic(encodeHello(1_048_576, 0)));
+  socket.write(withoutMagic(encodeHello(1_048_576, NO_FEATURES)));
   let reply = Buffer.alloc(0);
   while (reply.length < LIBQB_REPLY_BYTES) {
     const [bytes] = (await once(socket, "data")) as [Buffer];
@@ -62,10 +72,14 @@ async function intruder(): Promise<{ socket: Socket; paths: LibqbReply["paths"] 
   return { socket, paths: answer.paths };
 }
 
-const ATTEMPTS: readonly [string, (paths: LibqbReply["paths"]) => Uint8Array, RegExp][] = [
+const ATTEMPTS: readonly [
+  title: string,
+  attempt: (paths: LibqbReply["paths"]) => Uint8Array,
+  reason: RegExp,
+][] = [
   [
     "announces a request that it has not written",
-    () => Uint8Array.of(1),
+    () => ONE_NOTIFICATION,
     /an announced message is not in the ring buffer/,
   ],
   [
@@ -77,15 +91,15 @@ const ATTEMPTS: readonly [string, (paths: LibqbReply["paths"]) => Uint8Array, Re
     "truncates its requests",
     ({ request }) => {
       truncateSync(`${request}-data`, SEED % 4096);
-      return Uint8Array.of(1);
+      return ONE_NOTIFICATION;
     },
     /it truncated its ring buffer files|not in the ring buffer/,
   ],
   [
     "truncates the header of its requests",
     ({ request }) => {
-      truncateSync(`${request}-header`, SEED % 4);
-      return Uint8Array.of(1);
+      truncateSync(`${request}-header`, SEED % WORD_BYTES);
+      return ONE_NOTIFICATION;
     },
     /an announced message is not in the ring buffer/,
   ],
@@ -93,8 +107,8 @@ const ATTEMPTS: readonly [string, (paths: LibqbReply["paths"]) => Uint8Array, Re
     "truncates everything",
     ({ request, response, event }) => {
       for (const ring of [request, response, event])
-        for (const part of ["header", "data"]) truncateSync(`${ring}-${part}`, SEED % 4);
-      return Uint8Array.of(1);
+        for (const part of ["header", "data"]) truncateSync(`${ring}-${part}`, SEED % WORD_BYTES);
+      return ONE_NOTIFICATION;
     },
     /it truncated its ring buffer files/,
   ],
@@ -108,7 +122,7 @@ it.each(ATTEMPTS)("a client that %s is disconnected, and others are not", async 
   await once(socket, "close");
   expect(lines).toEqual([expect.stringMatching(reason)]);
   await waitFor(() => !existsSync(dirname(paths.request)));
-  expect(isReply(await other.request(request(ASK, 24, 1)), 1)).toBe(true);
+  expect(isReply(await other.request(shortRequest(1)), 1)).toBe(true);
   await other.close();
 });
 
@@ -133,7 +147,7 @@ it("refuses a client with the system error when there is no space for its ring b
   server = await listen({
     ...memoryOfFiles,
     shareWords() {
-      throw Object.assign(new Error("no room"), { errno: -28 });
+      throw Object.assign(new Error("no room"), { errno: -Errno.ENOSPC });
     },
   });
   const before = ringFolders();

@@ -1,17 +1,56 @@
+import { u32 } from "@corosync/codec";
 import fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import type { ByteSink, IdentityCheck } from "../src/protocol/byte-channel.ts";
-import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
-import { encodeHello, FEATURE_PROVE_IDENTITY } from "../src/protocol/handshake.ts";
+import { ACCEPTED } from "../src/protocol/connection.ts";
+import { Errno } from "../src/protocol/errno.ts";
+import {
+  CHALLENGE_BYTES,
+  DISCONNECT_ID,
+  encodeFrame,
+  FRAME_HEADER_BYTES,
+  FrameType,
+  MessageHeader,
+  REQUEST_HEADER_BYTES,
+  writeFrameHeader,
+} from "../src/protocol/frame.ts";
+import {
+  AnswerAt,
+  AUTHENTICATE,
+  encodeHello,
+  FEATURE_PROVE_IDENTITY,
+  HELLO_BYTES,
+  HeadAt,
+  LIBQB_REPLY_BYTES,
+  NO_FEATURES,
+} from "../src/protocol/handshake.ts";
 import { IpcServer } from "../src/server/ipc-server.ts";
 import type { ServerLimits } from "../src/server/limits.ts";
 import { MemoryChannel } from "../src/transports/memory/memory-transport.ts";
-import { ASK, Echo } from "./echo.ts";
+import { UNKNOWN_PID } from "../src/transports/stream/identity.ts";
+import { Echo, EXTRA_RESPONSE_BYTES, SHORT_REQUEST_BYTES, shortRequest } from "./echo.ts";
 import { ManualLoop } from "./manual-loop.ts";
 import { request } from "./messages.ts";
 
-const HELLO = encodeHello(1_048_576, 0);
+const HELLO = encodeHello(1_048_576, NO_FEATURES);
+const LIBQB_HELLO = Buffer.from("ffffffff0000000018000000000000000000100000000000", "hex");
 const ANSWER_BYTES = 40;
+const ANY_ID = 1;
+const RESERVED_ID = -1;
+const UNKNOWN_FRAME_TYPE: number = 0x63;
+
+function requestFrameHeader(lengthBytes: number): Uint8Array {
+  const header = new Uint8Array(FRAME_HEADER_BYTES);
+  writeFrameHeader(new DataView(header.buffer), 0, FrameType.request, lengthBytes);
+  return header;
+}
+
+/** A short request whose header declares the given size. */
+function requestDeclaring(size: number): Uint8Array {
+  const bytes = request(ANY_ID, SHORT_REQUEST_BYTES);
+  new DataView(bytes.buffer).setInt32(MessageHeader.sizeAt, size, true);
+  return bytes;
+}
 
 /** A peer that sends arbitrary bytes and records the bytes it receives. */
 class RawPeer implements ByteSink {
@@ -20,7 +59,7 @@ class RawPeer implements ByteSink {
   over = false;
 
   constructor(loop: ManualLoop, server: IpcServer) {
-    const [near, far] = MemoryChannel.pair(loop);
+    const { near, far } = MemoryChannel.pair(loop);
     this.channel = near;
     near.sink = this;
     server.accept(far);
@@ -73,12 +112,14 @@ describe("a hostile peer", () => {
   });
 
   afterEach(() => {
-    send(bystander, encodeFrame(FrameType.request, request(ASK, 24, 77)));
-    expect(bystander.got.length).toBe(ANSWER_BYTES + 8 + 32);
+    send(bystander, encodeFrame(FrameType.request, shortRequest(77)));
+    expect(bystander.got.length).toBe(
+      ANSWER_BYTES + FRAME_HEADER_BYTES + SHORT_REQUEST_BYTES + EXTRA_RESPONSE_BYTES,
+    );
     expect(bystander.over).toBe(false);
   });
 
-  it.each<[string, (peer: RawPeer) => void, RegExp]>([
+  it.each<[what: string, attack: (peer: RawPeer) => void, reason: RegExp]>([
     [
       "no hello",
       (peer) => send(peer, Buffer.from("GET / HTTP/1.1\r\nHost: \r\n")),
@@ -87,17 +128,18 @@ describe("a hostile peer", () => {
     ["bytes after the hello", (peer) => send(peer, Buffer.concat([HELLO, HELLO])), /longer than 24 bytes/],
     [
       "a frame longer than allowed",
-      (peer) => send(peer, HELLO, Uint8Array.of(0, 0, 0, 127, 0, 0, 0, 0)),
+      (peer) => send(peer, HELLO, requestFrameHeader(2_130_706_432)),
       /frame of 2130706432 bytes exceeds the limit of 1048576/,
     ],
     [
       "an unknown frame",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, request(1, 24)).fill(99, 4, 5)),
+      (peer) =>
+        send(peer, HELLO, encodeFrame(UNKNOWN_FRAME_TYPE as FrameType, request(ANY_ID, SHORT_REQUEST_BYTES))),
       /type or flags 0x63/,
     ],
     [
       "a response",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.response, request(1, 24))),
+      (peer) => send(peer, HELLO, encodeFrame(FrameType.response, request(ANY_ID, SHORT_REQUEST_BYTES))),
       /response frame from a client/,
     ],
     [
@@ -107,22 +149,23 @@ describe("a hostile peer", () => {
     ],
     [
       "a request without a header",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, new Uint8Array(15))),
+      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, new Uint8Array(REQUEST_HEADER_BYTES - 1))),
       /15 bytes is shorter than its header/,
     ],
     [
       "a request of another size",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, request(1, 24).fill(25, 8, 9))),
+      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, requestDeclaring(SHORT_REQUEST_BYTES + 1))),
       /request 1 declares 25 bytes but has 24/,
     ],
     [
       "a negative id",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, request(-1, 24))),
+      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, request(RESERVED_ID, SHORT_REQUEST_BYTES))),
       /reserved id -1/,
     ],
     [
       "libqb's disconnect",
-      (peer) => send(peer, HELLO, encodeFrame(FrameType.request, request(-3, 24))),
+      (peer) =>
+        send(peer, HELLO, encodeFrame(FrameType.request, request(DISCONNECT_ID, SHORT_REQUEST_BYTES))),
       /requested the disconnect/,
     ],
   ])("that sends %s is disconnected", (_, attack, reason) => {
@@ -137,7 +180,7 @@ describe("a hostile peer", () => {
 
   it("that sends an incomplete hello is disconnected after the timeout", () => {
     const silent = new RawPeer(loop, server);
-    send(silent, HELLO.subarray(0, 23));
+    send(silent, HELLO.subarray(0, HELLO_BYTES - 1));
     loop.advance(9_999);
     expect(silent.over).toBe(false);
     loop.advance(1);
@@ -149,7 +192,7 @@ describe("a hostile peer", () => {
     const slow = new RawPeer(loop, server);
     for (const byte of HELLO) send(slow, Uint8Array.of(byte));
     expect(slow.got.length).toBe(ANSWER_BYTES);
-    send(slow, encodeFrame(FrameType.request, request(ASK, 24, 5)));
+    send(slow, encodeFrame(FrameType.request, shortRequest(5)));
     expect(echo.taken).toEqual([5]);
     loop.advance(60_000);
     expect(slow.over).toBe(false);
@@ -157,16 +200,16 @@ describe("a hostile peer", () => {
 
   it("that uses an unsupported version is refused", () => {
     const peer = new RawPeer(loop, server);
-    send(peer, HELLO.slice().fill(0, 12, 16));
-    expect(peer.got.readInt32LE(16)).toBe(-22);
+    send(peer, HELLO.slice().fill(0, HeadAt.version, HeadAt.version + u32.size));
+    expect(peer.got.readInt32LE(AnswerAt.error)).toBe(-Errno.EINVAL);
     expect(peer.over).toBe(true);
   });
 
   it("that floods is logged ten times a second, and the rest is counted", () => {
-    for (let n = 0; n < 100; n++) send(new RawPeer(loop, server), new Uint8Array(24));
+    for (let n = 0; n < 100; n++) send(new RawPeer(loop, server), new Uint8Array(HELLO_BYTES));
     expect(lines.length).toBe(10);
     loop.advance(1000);
-    send(new RawPeer(loop, server), new Uint8Array(24));
+    send(new RawPeer(loop, server), new Uint8Array(HELLO_BYTES));
     expect(lines.slice(10)).toEqual([expect.stringMatching(/\(90 more suppressed\)$/)]);
   });
 
@@ -192,11 +235,11 @@ describe("a hostile peer", () => {
       sizes.push(bytes.length);
       peer.got = Buffer.from(bytes);
     };
-    send(peer, Buffer.from("ffffffff0000000018000000000000000000100000000000", "hex"));
-    expect(sizes).toEqual([12328]);
-    expect(peer.got.readInt32LE(0)).toEqual(-1);
-    expect(peer.got.readInt32LE(8)).toBe(12328);
-    expect(peer.got.readInt32LE(16)).toEqual(-95);
+    send(peer, LIBQB_HELLO);
+    expect(sizes).toEqual([LIBQB_REPLY_BYTES]);
+    expect(peer.got.readInt32LE(HeadAt.id)).toEqual(AUTHENTICATE);
+    expect(peer.got.readInt32LE(HeadAt.size)).toBe(LIBQB_REPLY_BYTES);
+    expect(peer.got.readInt32LE(AnswerAt.error)).toEqual(-Errno.ENOTSUP);
     expect(peer.over).toBe(true);
   });
 
@@ -213,13 +256,19 @@ describe("a hostile peer", () => {
   });
 
   describe("that must prove its identity", () => {
+    const CHALLENGE_FRAME_HEX = `1000000010000000${"07".repeat(CHALLENGE_BYTES)}`;
+    const ADMISSION_FRAME_HEX = "040000001200000000000000";
+    const ADMISSION_AT = ANSWER_BYTES + FRAME_HEADER_BYTES + CHALLENGE_BYTES;
     const PROOF = encodeFrame(FrameType.identityProof, new Uint8Array(0));
     const hello = encodeHello(1_048_576, FEATURE_PROVE_IDENTITY);
     let found: Promise<{ pid: number; uid: number; gid: number } | null> = Promise.resolve(null);
 
     beforeEach(() => {
-      found = Promise.resolve({ pid: 0, uid: 42, gid: 43 });
-      server = newServer({}, { challenge: () => new Uint8Array(16).fill(7), owner: () => found });
+      found = Promise.resolve({ pid: UNKNOWN_PID, uid: 42, gid: 43 });
+      server = newServer(
+        {},
+        { challenge: () => new Uint8Array(CHALLENGE_BYTES).fill(7), owner: () => found },
+      );
     });
 
     async function checked(): Promise<void> {
@@ -232,32 +281,32 @@ describe("a hostile peer", () => {
       const judged: unknown[] = [];
       echo.accept = (...args: unknown[]) => {
         judged.push(...args);
-        return 0;
+        return ACCEPTED;
       };
       const peer = new RawPeer(loop, server);
       send(peer, hello);
-      expect(peer.got.subarray(ANSWER_BYTES).toString("hex")).toBe(`1000000010000000${"07".repeat(16)}`);
+      expect(peer.got.subarray(ANSWER_BYTES).toString("hex")).toBe(CHALLENGE_FRAME_HEX);
       send(peer, PROOF);
       await checked();
-      expect(judged).toEqual([{ pid: 0, uid: 42, gid: 43 }]);
-      expect(peer.got.subarray(ANSWER_BYTES + 24).toString("hex")).toBe("040000001200000000000000");
-      send(peer, encodeFrame(FrameType.request, request(ASK, 24, 5)));
+      expect(judged).toEqual([{ pid: UNKNOWN_PID, uid: 42, gid: 43 }]);
+      expect(peer.got.subarray(ADMISSION_AT).toString("hex")).toBe(ADMISSION_FRAME_HEX);
+      send(peer, encodeFrame(FrameType.request, shortRequest(5)));
       expect(echo.taken).toEqual([5]);
-      expect(echo.opened.at(-1)!.credentials).toEqual({ pid: 0, uid: 42, gid: 43 });
+      expect(echo.opened.at(-1)!.credentials).toEqual({ pid: UNKNOWN_PID, uid: 42, gid: 43 });
     });
 
     it("is notified when it is refused", async () => {
-      echo.verdict = -13;
+      echo.verdict = -Errno.EACCES;
       const peer = new RawPeer(loop, server);
       send(peer, hello, PROOF);
       await checked();
-      expect(peer.got.readInt32LE(ANSWER_BYTES + 24 + 8)).toBe(-13);
+      expect(peer.got.readInt32LE(ADMISSION_AT + FRAME_HEADER_BYTES)).toBe(-Errno.EACCES);
       expect(peer.over).toBe(true);
       expect(echo.opened.length).toBe(1);
     });
 
     it("may not send requests before that", async () => {
-      const early = encodeFrame(FrameType.request, request(ASK, 24, 5));
+      const early = encodeFrame(FrameType.request, shortRequest(5));
       const one = new RawPeer(loop, server);
       const two = new RawPeer(loop, server);
       const three = new RawPeer(loop, server);

@@ -2,20 +2,28 @@ import { ByteSpan } from "@corosync/codec";
 import { expect, it } from "vitest";
 import { IpcClient } from "../src/client/ipc-client.ts";
 import type { ByteChannel } from "../src/protocol/byte-channel.ts";
+import { FlowControl } from "../src/protocol/connection.ts";
 import { FrameReader } from "../src/protocol/frame-reader.ts";
 import { type ClientRingBuffers, LibqbClientChannel } from "../src/transports/libqb/client-channel.ts";
-import { COMMITTED, MESSAGE_HEADER_BYTES } from "../src/transports/libqb/ring-buffer.ts";
+import {
+  COMMITTED,
+  MESSAGE_HEADER_BYTES,
+  MESSAGE_LENGTH_AT,
+  MESSAGE_MARK_AT,
+  WORD_BYTES,
+} from "../src/transports/libqb/ring-buffer.ts";
+import { POST } from "./echo.ts";
 import { ManualLoop } from "./manual-loop.ts";
-import { fillReply, request } from "./messages.ts";
+import { EVENT_ID, fillReply, REPLY_NUMBER_AT, request } from "./messages.ts";
 
 const MAX_MESSAGE_BYTES = 1024;
 const EVENT_BYTES = 40;
 
 /** A client on the ring buffers of a C daemon that does nothing by itself. */
-function clientOfStandingDaemon() {
+function clientOfStalledDaemon() {
   const loop = new ManualLoop();
   const events = new Uint8Array(4096);
-  const requests = { wordCount: 1024, messageCount: 0, flowControl: 0 };
+  const requests = { wordCount: 1024, messageCount: 0, flowControl: FlowControl.open };
   const buffers: ClientRingBuffers = {
     request: Object.assign(requests, {
       write: () => undefined,
@@ -27,7 +35,8 @@ function clientOfStandingDaemon() {
     response: { wordCount: 1024, holdsMessage: () => false, read: () => undefined, release: () => undefined },
     event: {
       wordCount: 1024,
-      read: (into, fromWord) => into.set(events.subarray(fromWord * 4, fromWord * 4 + into.length)),
+      read: (into, fromWord) =>
+        into.set(events.subarray(fromWord * WORD_BYTES, fromWord * WORD_BYTES + into.length)),
       release: () => undefined,
     },
     close: () => undefined,
@@ -52,8 +61,8 @@ function clientOfStandingDaemon() {
 }
 
 it("does not disconnect before a stalled daemon has read the requests", () => {
-  const { loop, requests, socket, client } = clientOfStandingDaemon();
-  client.send(40).write(0, request(2, 40));
+  const { loop, requests, socket, client } = clientOfStalledDaemon();
+  client.send(40).write(0, request(POST, 40));
   loop.run();
   expect(requests.messageCount).toBe(1);
   expect(client.pendingBytes > 0).toBe(true);
@@ -67,17 +76,17 @@ it("does not disconnect before a stalled daemon has read the requests", () => {
 });
 
 it("delivers the remaining events of a closed daemon, even while paused", () => {
-  const { loop, events, socket, client } = clientOfStandingDaemon();
+  const { loop, events, socket, client } = clientOfStalledDaemon();
   const numbers: number[] = [];
-  client.onEvent = (event) => numbers.push(event.u32(24));
+  client.onEvent = (event) => numbers.push(event.u32(REPLY_NUMBER_AT));
   client.pause();
   loop.run();
   for (const number of [0, 1, 2]) {
     const at = number * (MESSAGE_HEADER_BYTES + EVENT_BYTES);
     const header = new DataView(events.buffer, at);
-    header.setUint32(0, EVENT_BYTES, true);
-    header.setUint32(4, COMMITTED, true);
-    fillReply(new ByteSpan(events, at + MESSAGE_HEADER_BYTES, EVENT_BYTES), 9, number);
+    header.setUint32(MESSAGE_LENGTH_AT, EVENT_BYTES, true);
+    header.setUint32(MESSAGE_MARK_AT, COMMITTED, true);
+    fillReply(new ByteSpan(events, at + MESSAGE_HEADER_BYTES, EVENT_BYTES), EVENT_ID, number);
   }
   socket.sink.received(new Uint8Array(3));
   loop.run();

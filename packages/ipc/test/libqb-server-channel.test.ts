@@ -1,14 +1,27 @@
 import { describe, expect, it } from "vitest";
 import { type ByteChannel, NO_SINK } from "../src/protocol/byte-channel.ts";
-import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
+import {
+  encodeFrame,
+  FrameType,
+  REQUEST_HEADER_BYTES,
+  RESPONSE_HEADER_BYTES,
+} from "../src/protocol/frame.ts";
 import { FrameReader } from "../src/protocol/frame-reader.ts";
-import { dataFileBytes, RingBufferReader, RingBufferWriter } from "../src/transports/libqb/ring-buffer.ts";
+import {
+  dataFileBytes,
+  RingBufferReader,
+  RingBufferWriter,
+  WORD_BYTES,
+} from "../src/transports/libqb/ring-buffer.ts";
 import { LibqbServerChannel } from "../src/transports/libqb/server-channel.ts";
 import { ManualLoop } from "./manual-loop.ts";
 import { MemoryRingBuffer } from "./memory-ring-buffer.ts";
 
+/** A client announces each request with one byte on the socket. */
+const ONE_NOTIFICATION = Uint8Array.of(0);
+const PAGE_BYTES = 4096;
 const MAX_BYTES = 10_000;
-const WORDS = dataFileBytes(MAX_BYTES, 4096) / 4;
+const WORDS = dataFileBytes(MAX_BYTES, PAGE_BYTES) / WORD_BYTES;
 
 const QUIET: Omit<ByteChannel, "sink"> = {
   write: () => undefined,
@@ -63,22 +76,24 @@ class Program {
     this.#channel.sink = { ...NO_SINK, received };
   }
 
-  /** Sends one request if there is room. With `inTurn`, it then reads the available events. */
-  send(inTurn: boolean): void {
+  /** Sends one request if there is room. With `thenRead`, it then reads the available events. */
+  send({ thenRead }: { thenRead: boolean }): void {
     if (this.#requests.write(this.#frame.slice(), 0).count === 0) return;
     this.sent++;
-    const there = inTurn ? this.#announced : 0;
+    const available = thenRead ? this.#announced : 0;
     // The service sees the request while the program is still reading, before the event ring buffer has room again.
-    this.#channel.received(Uint8Array.of(0));
-    this.readEvents(there);
+    this.#channel.received(ONE_NOTIFICATION);
+    this.readEvents(available);
   }
 
   readEvents(count = this.#announced): void {
     this.#announced -= count;
-    for (let left = count; left > 0; this.#events.release()) {
+    let left = count;
+    while (left > 0) {
       const taken = this.#events.take(left).count;
       left -= taken;
       this.read += taken;
+      this.#events.release();
     }
   }
 }
@@ -91,7 +106,7 @@ describe("the ring buffers of a libqb client", () => {
       let most = 0;
       for (let ms = 0; program.sent < 500 && ms < 5000; ms++) {
         for (let tries = 0; tries < 20; tries++) {
-          program.send(true);
+          program.send({ thenRead: true });
           program.loop.run();
         }
         program.loop.advance(1);
@@ -105,7 +120,7 @@ describe("the ring buffers of a libqb client", () => {
   it("do not stall a program that reads only after sending everything", () => {
     const program = new Program(10_000);
     for (let ms = 0; program.sent < 60 && ms < 500; ms++) {
-      program.send(false);
+      program.send({ thenRead: false });
       program.loop.run();
       program.loop.advance(1);
     }
@@ -156,15 +171,18 @@ describe("the ring buffers of a libqb client", () => {
         channel.writeResponses(encodeFrame(FrameType.response, new Uint8Array(bytes)));
       respond(MAX_BYTES);
       respond(MAX_BYTES);
-      new RingBufferWriter(request).write(encodeFrame(FrameType.request, new Uint8Array(16)), 0);
-      channel.received(Uint8Array.of(0));
+      new RingBufferWriter(request).write(
+        encodeFrame(FrameType.request, new Uint8Array(REQUEST_HEADER_BYTES)),
+        0,
+      );
+      channel.received(ONE_NOTIFICATION);
       loop.advance(1);
       expect(received).toBe(0);
 
       const responses = new RingBufferReader(response, FrameType.response, MAX_BYTES);
       responses.take(1);
       responses.release();
-      if (trigger === "another response") respond(24);
+      if (trigger === "another response") respond(RESPONSE_HEADER_BYTES);
       loop.advance(64);
       expect(received).toBe(1);
       expect(loop.timers).toBe(0);

@@ -3,6 +3,8 @@ import { readSync, writeSync } from "node:fs";
 import { connect } from "node:net";
 import type { ClientConnection, ClientLimits } from "../src/index.ts";
 import { CsError } from "../src/protocol/cs-error.ts";
+import { HeadAt, HelloAt } from "../src/protocol/handshake.ts";
+import { WORD_BYTES } from "../src/transports/libqb/ring-buffer.ts";
 import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
 import { performHandshake } from "../src/transports/stream/connect.ts";
 import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
@@ -13,18 +15,19 @@ export const memoryOfFiles: SharedMemory = {
   directAccess: false,
   semaphoreShared: 0x80,
   shareWords(descriptor) {
-    const word = new DataView(new ArrayBuffer(4));
+    const word = new DataView(new ArrayBuffer(WORD_BYTES));
     const add = (at: number, amount: number) => {
-      if (readSync(descriptor, word, 0, 4, at) !== 4) throw new Error("EFAULT: the file was cut off");
+      if (readSync(descriptor, word, 0, WORD_BYTES, at) !== WORD_BYTES)
+        throw new Error("EFAULT: the file was cut off");
       word.setInt32(0, word.getInt32(0, true) + amount, true);
-      writeSync(descriptor, word, 0, 4, at);
+      writeSync(descriptor, word, 0, WORD_BYTES, at);
     };
     return {
       add,
       clear(at) {
         // Adding nothing throws if the file was truncated, as the real call does.
         add(at, 0);
-        writeSync(descriptor, new Uint8Array(4), 0, 4, at);
+        writeSync(descriptor, new Uint8Array(WORD_BYTES), 0, WORD_BYTES, at);
       },
       wake: () => undefined,
       memory: () => new ArrayBuffer(0),
@@ -33,16 +36,16 @@ export const memoryOfFiles: SharedMemory = {
   },
 };
 
-export const ownCredentials: GetPeerCredentials = () => ({
-  pid: process.pid,
-  uid: process.geteuid!(),
-  gid: process.getegid!(),
-});
+export const ownCredentials: GetPeerCredentials = () => {
+  if (!process.geteuid || !process.getegid) throw new Error("this platform has no user ids");
+  return { pid: process.pid, uid: process.geteuid(), gid: process.getegid() };
+};
 
 /** Turns our client's hello into that of a libqb client by zeroing the fields in libqb's padding. */
 export function withoutMagic(hello: Uint8Array): Uint8Array {
   const plain = hello.slice();
-  for (const padding of [4, 12, 20]) plain.fill(0, padding, padding + 4);
+  for (const padding of [HeadAt.magic, HeadAt.version, HelloAt.features])
+    plain.fill(0, padding, padding + WORD_BYTES);
   return plain;
 }
 

@@ -9,6 +9,7 @@ import {
   RingBufferHeader,
   RingBufferReader,
   RingBufferWriter,
+  WORD_BYTES,
 } from "../src/transports/libqb/ring-buffer.ts";
 import type { SharedWords } from "../src/transports/libqb/shared-memory.ts";
 
@@ -27,7 +28,7 @@ function newRingBuffer() {
     memory: () => memory,
     unmap: () => undefined,
   });
-  const data = new ArrayBuffer(WORDS * 4);
+  const data = new ArrayBuffer(WORDS * WORD_BYTES);
   const ring = new MappedRingBuffer(nothing, nothing, words(header), WORDS, () => words(data));
   return { ring, header: new DataView(header), woken };
 }
@@ -61,7 +62,7 @@ it("a mapped ring buffer makes a system call only when a process is waiting", ()
   const { ring, header, woken } = newRingBuffer();
   ring.post(3, 1);
   expect(woken).toEqual([]);
-  const waiterCountAt = RingBufferHeader.messageCount + 4;
+  const waiterCountAt = RingBufferHeader.messageCount + WORD_BYTES;
   header.setUint32(waiterCountAt, 1, true);
   ring.post(6, 2);
   expect(woken).toEqual([{ at: RingBufferHeader.messageCount, count: 2 }]);

@@ -1,5 +1,12 @@
-import type { WritableRingBuffer } from "../src/transports/libqb/ring-buffer.ts";
+import {
+  FRESH_BUFFER_WORD,
+  WORD_BYTES,
+  type WritableRingBuffer,
+} from "../src/transports/libqb/ring-buffer.ts";
 import type { IncomingRingBuffer } from "../src/transports/libqb/server-channel.ts";
+
+/** What libqb writes over the header of a message that it has read: a length of zero, and a mark. */
+const RELEASED_HEADER = Uint8Array.of(0, 0, 0, 0, 0xd0, 0xd0, 0xd0, 0xd0);
 
 /** Both ends of a ring buffer in memory, whose reader marks what it has taken as libqb's does. */
 export class MemoryRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
@@ -11,16 +18,18 @@ export class MemoryRingBuffer implements IncomingRingBuffer, WritableRingBuffer 
 
   constructor(wordCount: number) {
     this.wordCount = wordCount;
-    this.data = new Uint8Array(wordCount * 4);
-    this.data[0] = 5;
+    this.data = new Uint8Array(wordCount * WORD_BYTES);
+    this.data[0] = FRESH_BUFFER_WORD;
   }
 
   read(into: Uint8Array, fromWord: number): void {
-    for (let i = 0; i < into.length; i++) into[i] = this.data[(fromWord * 4 + i) % this.data.length]!;
+    for (let i = 0; i < into.length; i++)
+      into[i] = this.data[(fromWord * WORD_BYTES + i) % this.data.length]!;
   }
 
   write(bytes: Uint8Array, fromWord: number): void {
-    for (let i = 0; i < bytes.length; i++) this.data[(fromWord * 4 + i) % this.data.length] = bytes[i]!;
+    for (let i = 0; i < bytes.length; i++)
+      this.data[(fromWord * WORD_BYTES + i) % this.data.length] = bytes[i]!;
   }
 
   messageCount(): number {
@@ -38,7 +47,7 @@ export class MemoryRingBuffer implements IncomingRingBuffer, WritableRingBuffer 
 
   release(nextWord: number, count: number): void {
     // Our reader does not need libqb's marks, because it only reads messages that were announced.
-    if (count === 1) this.write(Uint8Array.of(0, 0, 0, 0, 0xd0, 0xd0, 0xd0, 0xd0), this.releasedWord);
+    if (count === 1) this.write(RELEASED_HEADER, this.releasedWord);
     this.releasedWord = nextWord;
     this.messages -= count;
   }

@@ -1,8 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { type ClientConnection, memoryTransport } from "../src/index.ts";
-import { ASK, Echo } from "./echo.ts";
+import { FlowControl } from "../src/protocol/connection.ts";
+import { ASK, Echo, shortRequest } from "./echo.ts";
 import { ManualLoop } from "./manual-loop.ts";
-import { fillReply, range, request } from "./messages.ts";
+import { EVENT_ID, fillReply, REPLY_NUMBER_AT, REQUEST_NUMBER_AT, range, request } from "./messages.ts";
 
 /** Lets promises settle, which an injected loop does not run. */
 async function settle(): Promise<void> {
@@ -29,13 +30,13 @@ describe("memory transport on an injected loop", () => {
         await connected(loop, transport.connect()),
       ];
       echo.before = (connection, message) => {
-        trace.push(`request ${message.u32(16)} of ${connection.id}`);
-        for (const other of echo.opened) fillReply(other.event(64), 1, message.u32(16));
+        trace.push(`request ${message.u32(REQUEST_NUMBER_AT)} of ${connection.id}`);
+        for (const other of echo.opened) fillReply(other.event(64), EVENT_ID, message.u32(REQUEST_NUMBER_AT));
         return "done";
       };
       for (const [index, client] of clients.entries()) {
-        client.onEvent = (event) => trace.push(`event ${event.u32(24)} at ${index}`);
-        for (const number of range(0, 20)) void client.request(request(ASK, 24, index * 100 + number));
+        client.onEvent = (event) => trace.push(`event ${event.u32(REPLY_NUMBER_AT)} at ${index}`);
+        for (const number of range(0, 20)) void client.request(shortRequest(index * 100 + number));
       }
       expect(trace).toEqual([]);
       loop.run();
@@ -60,11 +61,11 @@ describe("memory transport on an injected loop", () => {
     const echo = new Echo();
     const transport = memoryTransport(echo, { loop });
     const client = await connected(loop, transport.connect());
-    transport.server.setFlowControl(2);
-    void client.request(request(ASK, 24, 5));
+    transport.server.setFlowControl(FlowControl.offForBulk);
+    void client.request(shortRequest(5));
     loop.run();
     expect(echo.taken).toEqual([5]);
-    expect(client.flowControl).toBe(2);
+    expect(client.flowControl).toBe(FlowControl.offForBulk);
   });
 
   it("times out a client that waits for a stalled server", async () => {
@@ -133,8 +134,8 @@ describe("memory transport on an injected loop", () => {
     client.onEvent = () => events++;
     const ask = async (readsEvents: boolean) => {
       client.pause();
-      for (const number of range(0, 10)) fillReply(echo.opened[0]!.event(100), 1, number);
-      const answer = client.request(request(ASK, 24));
+      for (const number of range(0, 10)) fillReply(echo.opened[0]!.event(100), EVENT_ID, number);
+      const answer = client.request(shortRequest());
       answer.catch(() => undefined);
       loop.run();
       if (readsEvents) client.resume();

@@ -10,6 +10,7 @@ import {
   listen,
   type MessageServerOptions,
 } from "../src/index.ts";
+import { DISCONNECT_ID } from "../src/protocol/frame.ts";
 
 async function serve(options: Partial<MessageServerOptions> = {}) {
   const name = randomUUID();
@@ -83,7 +84,7 @@ it("forgets a client that has left", async () => {
   await waitFor(() => expect(server.clients).toEqual([]));
 });
 
-it.each([-3, 1.5, 2 ** 31])("does not send a request with the id %d", async (id) => {
+it.each([DISCONNECT_ID, 1.5, 2 ** 31])("does not send a request with the id %d", async (id) => {
   const client = await connect((await serve()).name);
   await expect(client.request(id)).rejects.toThrow(RangeError);
 });

@@ -3,8 +3,16 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeFrame, FRAME_HEADER_BYTES, FrameType, ProtocolError } from "../src/protocol/frame.ts";
 import { FrameReader } from "../src/protocol/frame-reader.ts";
-import { dataFileBytes, RingBufferReader, RingBufferWriter } from "../src/transports/libqb/ring-buffer.ts";
+import {
+  COMMITTED,
+  dataFileBytes,
+  RingBufferReader,
+  RingBufferWriter,
+  WORD_BYTES,
+} from "../src/transports/libqb/ring-buffer.ts";
 import { MemoryRingBuffer } from "./memory-ring-buffer.ts";
+
+const PAGE_BYTES = 4096;
 
 interface Step {
   readonly op: string;
@@ -27,9 +35,15 @@ function payload(n: number, lengthBytes: number): Uint8Array {
   return Uint8Array.from({ length: lengthBytes }, (_, i) => 0x10 + n + i);
 }
 
+/** Writes the header of a complete message at the start of the ring buffer. */
+function writeMessageHeader(ring: MemoryRingBuffer, lengthBytes: number): void {
+  const header = Uint32Array.of(lengthBytes, COMMITTED);
+  ring.write(new Uint8Array(header.buffer), 0);
+}
+
 describe("a libqb ring buffer", () => {
   it(`has the same bytes as libqb's after each of ${recorded.length} steps`, () => {
-    const ring = new MemoryRingBuffer(dataFileBytes(recorded[0]!.len, 4096) / 4);
+    const ring = new MemoryRingBuffer(dataFileBytes(recorded[0]!.len, PAGE_BYTES) / WORD_BYTES);
     const writer = new RingBufferWriter(ring);
     const reader = new RingBufferReader(ring, FrameType.request, 4096);
     const waiting: Uint8Array[] = [];
@@ -44,7 +58,9 @@ describe("a libqb ring buffer", () => {
         const { count, frames } = reader.take(1);
         reader.release();
         expect(count).toBe(1);
-        expect(frames).toEqual(encodeFrame(FrameType.request, waiting.shift()!));
+        const oldest = waiting.shift();
+        if (oldest === undefined) throw new Error(`step ${index} reads a message that was not written`);
+        expect(frames).toEqual(encodeFrame(FrameType.request, oldest));
       }
       expect({ index, ...numbers(ring) }).toEqual({
         index,
@@ -93,24 +109,18 @@ describe("a libqb ring buffer", () => {
   it("rejects a message that is too long", () => {
     const ring = new MemoryRingBuffer(1024);
     const reader = new RingBufferReader(ring, FrameType.request, 1000);
-    const put = (lengthBytes: number) => {
-      ring.write(new Uint8Array(Uint32Array.of(lengthBytes, 0xa1a1a1a1).buffer), 0);
-    };
-    put(1001);
+    writeMessageHeader(ring, 1001);
     expect(() => reader.take(1)).toThrow(/message of 1001 bytes exceeds the limit of 1000/);
   });
 
   it("rejects a message that is modified while it is read", () => {
     const ring = new MemoryRingBuffer(1024);
     const reader = new RingBufferReader(ring, FrameType.request, 1000);
-    const put = (lengthBytes: number) => {
-      ring.write(new Uint8Array(Uint32Array.of(lengthBytes, 0xa1a1a1a1).buffer), 0);
-    };
-    put(600);
+    writeMessageHeader(ring, 600);
     const { read } = ring;
     ring.read = (into, fromWord) => {
       read.call(ring, into, fromWord);
-      put(900);
+      writeMessageHeader(ring, 900);
     };
     expect(() => reader.take(1)).toThrow(/changed while it was being read/);
   });

@@ -2,7 +2,7 @@ import { expect, it } from "vitest";
 import { memoryTransport } from "../src/index.ts";
 import { Echo } from "./echo.ts";
 import { ManualLoop } from "./manual-loop.ts";
-import { fillReply, range } from "./messages.ts";
+import { EVENT_ID, fillReply, range } from "./messages.ts";
 
 const EVENT_BYTES = 10_000;
 const EVENTS_PER_ROUND = 20;
@@ -39,7 +39,7 @@ async function slowReaders(count: number) {
   const round = () => {
     for (const reader of readers.filter(({ served }) => served.open))
       for (const _ of range(0, EVENTS_PER_ROUND))
-        fillReply(reader.served.event(EVENT_BYTES), 9, reader.sent++);
+        fillReply(reader.served.event(EVENT_BYTES), EVENT_ID, reader.sent++);
     loop.advance(100);
     readOn();
   };

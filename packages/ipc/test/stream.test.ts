@@ -16,14 +16,28 @@ import { inspect } from "node:util";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { connectStream, listenStream, serviceAddress, type TransportServer } from "../src/index.ts";
+import { ACCEPTED } from "../src/protocol/connection.ts";
+import { Errno } from "../src/protocol/errno.ts";
 import { encodeFrame, FrameType } from "../src/protocol/frame.ts";
-import { encodeHello } from "../src/protocol/handshake.ts";
+import {
+  AnswerAt,
+  AUTHENTICATE,
+  encodeHello,
+  HeadAt,
+  LIBQB_REPLY_BYTES,
+  NO_FEATURES,
+  PathAt,
+  SHARED_MEMORY_CONNECTION_TYPE,
+} from "../src/protocol/handshake.ts";
 import { BacklogLimit } from "../src/server/backlog-limit.ts";
 import { isAddressServed } from "../src/transports/stream/address.ts";
+import { UNKNOWN_PID } from "../src/transports/stream/identity.ts";
 import { AddressInUseError } from "../src/transports/stream/listen.ts";
 import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
-import { ASK, Echo, POST } from "./echo.ts";
-import { fillReply, isReply, range, request } from "./messages.ts";
+import { Echo, POST, shortRequest } from "./echo.ts";
+import { EVENT_ID, fillReply, isReply, REPLY_NUMBER_AT, range, request } from "./messages.ts";
+
+const SOCKET_CONNECTION_TYPE = 0;
 
 describe("service addresses", () => {
   it("are abstract names of the full 108 bytes", () => {
@@ -55,9 +69,9 @@ it("names the address when nothing is listening, and gives advice", async () => 
 });
 
 describe("stream transport", () => {
-  let directory = "";
-  let abstract = "";
-  let path = "";
+  let directory: string;
+  let abstract: string;
+  let path: string;
   const servers: (TransportServer | Server)[] = [];
   const listen = async (
     address: string,
@@ -86,7 +100,7 @@ describe("stream transport", () => {
     await expect(second).rejects.toBeInstanceOf(AddressInUseError);
     await expect(second).rejects.toThrow(kind === "path" ? path : `@${directory.replaceAll("/", "_")}`);
     const client = await connectStream({ address });
-    expect(isReply(await client.request(request(ASK, 24, 1)), 1)).toBe(true);
+    expect(isReply(await client.request(shortRequest(1)), 1)).toBe(true);
   });
 
   it("counts the events of all services against a shared backlog limit", async () => {
@@ -95,10 +109,10 @@ describe("stream transport", () => {
     for (const address of [abstract, path]) {
       servers.push(await listenStream({ service: "test", address, handler: echo, backlogLimit }));
       const client = await connectStream({ address });
-      await client.request(request(ASK, 24, 0));
+      await client.request(shortRequest(0));
     }
-    fillReply(echo.opened[0]!.event(700_000), 9, 0);
-    fillReply(echo.opened[1]!.event(400_000), 9, 0);
+    fillReply(echo.opened[0]!.event(700_000), EVENT_ID, 0);
+    fillReply(echo.opened[1]!.event(400_000), EVENT_ID, 0);
     expect(echo.opened.map(({ open }) => open)).toEqual([false, true]);
     for (const server of servers.splice(0)) await server.close();
     expect(backlogLimit.bytes).toBe(0);
@@ -122,10 +136,10 @@ describe("stream transport", () => {
     const server = await listen(path, echo);
     const client = await connectStream({ address: path });
     const numbers: number[] = [];
-    client.onEvent = (event) => numbers.push(event.u32(24));
+    client.onEvent = (event) => numbers.push(event.u32(REPLY_NUMBER_AT));
     client.pause();
     await waitFor(() => expect(echo.opened).toHaveLength(1));
-    for (const number of range(0, 10)) fillReply(echo.opened[0]!.event(1000), 9, number);
+    for (const number of range(0, 10)) fillReply(echo.opened[0]!.event(1000), EVENT_ID, number);
     await server.close();
     expect(numbers).toEqual([]);
     expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
@@ -164,20 +178,24 @@ describe("stream transport", () => {
     await expect(connectStream({ address: path })).rejects.toMatchObject({ code: "CS_ERR_NOT_EXIST" });
   });
 
-  it.each([
-    ["closes at once", (): string => "", "CS_ERR_LIBRARY"],
-    ["is not an executive", (): string => "48545450".repeat(10), "CS_ERR_LIBRARY"],
-    ["uses libqb's socket transport", (): string => libqbReply(0, 0), "CS_ERR_NOT_SUPPORTED"],
+  it.each<[what: string, answer: Buffer, code: string]>([
+    ["closes at once", Buffer.alloc(0), "CS_ERR_LIBRARY"],
+    ["is not an executive", Buffer.from("HTTP".repeat(10)), "CS_ERR_LIBRARY"],
+    ["uses libqb's socket transport", libqbReply(ACCEPTED, SOCKET_CONNECTION_TYPE), "CS_ERR_NOT_SUPPORTED"],
     [
       "names ring buffers that do not exist",
-      (): string => libqbReply(0, 1, "/dev/shm/qb-1-x"),
+      libqbReply(ACCEPTED, SHARED_MEMORY_CONNECTION_TYPE, "/dev/shm/qb-1-x"),
       "CS_ERR_NOT_EXIST",
     ],
-    ["names ring buffers outside /dev/shm", (): string => libqbReply(0, 1, "/etc"), "CS_ERR_LIBRARY"],
-    ["refuses as libqb does", (): string => libqbReply(-11, 0), "CS_ERR_TRY_AGAIN"],
+    [
+      "names ring buffers outside /dev/shm",
+      libqbReply(ACCEPTED, SHARED_MEMORY_CONNECTION_TYPE, "/etc"),
+      "CS_ERR_LIBRARY",
+    ],
+    ["refuses as libqb does", libqbReply(-Errno.EAGAIN, SOCKET_CONNECTION_TYPE), "CS_ERR_TRY_AGAIN"],
   ])("fails to connect to a daemon that %s", async (_, answer, code) => {
     const daemon = createServer((socket) => {
-      socket.once("data", () => socket.end(Buffer.from(answer(), "hex")));
+      socket.once("data", () => socket.end(answer));
     }).listen({ path: abstract });
     servers.push(daemon);
     await once(daemon, "listening");
@@ -202,7 +220,7 @@ describe("stream transport", () => {
     await listen(abstract, echo);
     const client = await connectStream({ address: abstract });
     const { uid, gid } = statSync(directory);
-    expect(echo.opened[0]!.credentials).toEqual({ pid: 0, uid, gid });
+    expect(echo.opened[0]!.credentials).toEqual({ pid: UNKNOWN_PID, uid, gid });
     await client.close();
   });
 
@@ -215,7 +233,7 @@ describe("stream transport", () => {
       return peer;
     });
     const socket = dial({ path: abstract });
-    socket.write(encodeHello(1_048_576, 0));
+    socket.write(encodeHello(1_048_576, NO_FEATURES));
     await once(socket, "data");
     socket.destroy();
     await (await connectStream({ address: abstract })).close();
@@ -230,7 +248,7 @@ describe("stream transport", () => {
     });
     await (await connectStream({ address: abstract })).close();
     const { uid, gid } = statSync(directory);
-    expect(echo.opened[0]!.credentials).toEqual({ pid: 0, uid, gid });
+    expect(echo.opened[0]!.credentials).toEqual({ pid: UNKNOWN_PID, uid, gid });
   });
 
   it("handles a dead client's remaining requests, including deferred ones", async () => {
@@ -243,7 +261,7 @@ describe("stream transport", () => {
       return open ? "done" : "later";
     };
     const socket = dial({ path: abstract });
-    socket.write(encodeHello(1_048_576, 0));
+    socket.write(encodeHello(1_048_576, NO_FEATURES));
     await once(socket, "data");
     const count = 2000;
     const frames = Array.from({ length: count }, (_, n) =>
@@ -262,15 +280,13 @@ describe("stream transport", () => {
   });
 });
 
-function libqbReply(error: number, connectionType: number, folder = ""): string {
-  const reply = Buffer.alloc(12328);
-  reply.writeInt32LE(-1, 0);
-  reply.writeInt32LE(12328, 8);
-  reply.writeInt32LE(error, 16);
-  reply.writeInt32LE(connectionType, 24);
-  reply.writeInt32LE(1_048_576, 28);
-  ["request", "response", "event"].forEach((ring, index) => {
-    reply.write(`${folder}/qb-${ring}-cmap`, 40 + 4096 * index);
-  });
-  return reply.toString("hex");
+function libqbReply(error: number, connectionType: number, folder = ""): Buffer {
+  const reply = Buffer.alloc(LIBQB_REPLY_BYTES);
+  reply.writeInt32LE(AUTHENTICATE, HeadAt.id);
+  reply.writeInt32LE(LIBQB_REPLY_BYTES, HeadAt.size);
+  reply.writeInt32LE(error, AnswerAt.error);
+  reply.writeInt32LE(connectionType, AnswerAt.connectionType);
+  reply.writeInt32LE(1_048_576, AnswerAt.maxMessageBytes);
+  for (const [ring, at] of Object.entries(PathAt)) reply.write(`${folder}/qb-${ring}-cmap`, at);
+  return reply;
 }

@@ -13,7 +13,7 @@ import {
   serviceAddress,
   type TransportServer,
 } from "../src/index.ts";
-import { ROOT_RESERVE } from "../src/server/limits.ts";
+import { DEFAULT_SERVER_LIMITS, ROOT_RESERVE, ROOT_UID } from "../src/server/limits.ts";
 import type { TransportLog } from "../src/server/transport-log.ts";
 import { connectPort, servePorts } from "../src/transports/port/port-transport.ts";
 import { connectLibqb, memoryOfFiles, ownCredentials } from "./libqb-transport.ts";
@@ -85,7 +85,14 @@ const FILES_OF_LIBQB = 7;
 
 /** The connection limit that admits this many clients from this process. */
 function filesOf(clients: number): number {
-  return FILES_OF_LIBQB * clients - (process.geteuid!() === 0 ? ROOT_RESERVE : 0);
+  const reserve = process.geteuid?.() === ROOT_UID ? ROOT_RESERVE : 0;
+  return FILES_OF_LIBQB * clients - reserve;
+}
+
+/** Converts the limit on connections from clients to open files. */
+function withFileLimit(limits: Partial<ServerLimits>): Partial<ServerLimits> {
+  const clients = limits.connections ?? DEFAULT_SERVER_LIMITS.connections;
+  return { ...limits, connections: filesOf(clients) };
 }
 
 /** The transport that C programs use. */
@@ -102,7 +109,7 @@ const libqb: TransportKind = {
       getPeerCredentials: ownCredentials,
       sharedMemory: () => memoryOfFiles,
       ...options,
-      ...(limits && { limits: { ...limits, connections: filesOf(limits.connections ?? 1024) } }),
+      ...(limits && { limits: withFileLimit(limits) }),
     });
     return {
       server,

@@ -1,5 +1,7 @@
+import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, it } from "vitest";
+import { NO_TIME_LIMIT } from "../src/supervision/supervision-environment.ts";
 import {
   childrenOf,
   gone,
@@ -12,24 +14,30 @@ import {
 
 afterEach(removePrograms);
 
+const firstWord = (line: string) => line.split(" ")[0];
+const trailingPid = (line: string) => Number(line.split(" ").at(-1));
+
 describe("a self-supervised application", () => {
   it("continues after register as instance 1, 2, 3 and so on, in child processes", async () => {
     const run =
-      new Program(`${initializeWithRestart(0)} ${REGISTER} say(instanceId, process.pid, process.ppid);
+      new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER} say(instanceId, process.pid, process.ppid);
       await sam.start();
       if (instanceId === 3) await sam.stop();
       process.exit(7);`);
     expect(await run.ended).toBe(7);
-    const fields = run.lines.map((line) => line.split(" ").map(Number));
-    expect(fields.map(([instance]) => instance)).toEqual([1, 2, 3]);
-    expect(new Set(fields.map(([, pid]) => pid)).size).toBe(3);
-    expect(fields.map(([, , parent]) => parent)).toEqual([run.pid, run.pid, run.pid]);
+    const instances = run.lines.map((line) => {
+      const [instanceId, pid, parent] = line.split(" ").map(Number);
+      return { instanceId, pid, parent };
+    });
+    expect(instances.map(({ instanceId }) => instanceId)).toEqual([1, 2, 3]);
+    expect(new Set(instances.map(({ pid }) => pid)).size).toBe(3);
+    expect(instances.map(({ parent }) => parent)).toEqual([run.pid, run.pid, run.pid]);
   });
 
   it("keeps its arguments and Node options", async () => {
     const run = new Program(
       `process.argv.push("x");
-  ${initializeWithRestart(0)} ${REGISTER}
+  ${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
        say(process.execArgv, process.argv[2]);`,
       "--stack-size=900",
     );
@@ -38,44 +46,51 @@ describe("a self-supervised application", () => {
   });
 
   it("does not pass its instance variables to children", async () => {
-    const run = new Program(`${initializeWithRestart(0)} ${REGISTER}
+    const run = new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
       say(JSON.stringify(Object.keys(process.env).filter((name) => name.includes("SAM"))));`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["[]"]);
   });
 
-  it.each([
-    [
-      "passes on the exit code of a started instance under quit",
-      "quit",
-      "await sam.start(); process.exit(3);",
-      3,
-    ],
-    [
-      "passes on the exit code of an instance that has not started, under quit",
-      "quit",
-      "process.exit(4);",
-      4,
-    ],
-    ["does not restart an instance that exits before it has started", "restart", "process.exit(5);", 5],
-    [
-      "exits with 0 when its instance is killed under quit, as in C",
-      "quit",
-      "await sam.start(); process.kill(process.pid, 'SIGKILL');",
-      0,
-    ],
-  ])("%s", async (_name, recovery, source, code) => {
-    const run = new Program(
-      `await sam.initialize({ intervalMs: 0, recovery: "${recovery}" });
+  for (const { title, recovery, source, code } of [
+    {
+      title: "passes on the exit code of a started instance under quit",
+      recovery: "quit",
+      source: "await sam.start(); process.exit(3);",
+      code: 3,
+    },
+    {
+      title: "passes on the exit code of an instance that has not started, under quit",
+      recovery: "quit",
+      source: "process.exit(4);",
+      code: 4,
+    },
+    {
+      title: "does not restart an instance that exits before it has started",
+      recovery: "restart",
+      source: "process.exit(5);",
+      code: 5,
+    },
+    {
+      title: "exits with 0 when its instance is killed under quit, as in C",
+      recovery: "quit",
+      source: "await sam.start(); process.kill(process.pid, 'SIGKILL');",
+      code: 0,
+    },
+  ]) {
+    it(title, async () => {
+      const run = new Program(
+        `await sam.initialize({ intervalMs: 0, recovery: "${recovery}" });
         ${REGISTER} ${source}`,
-    );
-    expect(await run.ended).toBe(code);
-  });
+      );
+      expect(await run.ended).toBe(code);
+    });
+  }
 
   it("exits with 128 plus the signal number with signalExitCode", async () => {
     const run = new Program(`await sam.initialize({ intervalMs: 0, recovery: "quit", signalExitCode: true });
       ${REGISTER} process.kill(process.pid, "SIGSEGV");`);
-    expect(await run.ended).toBe(139);
+    expect(await run.ended).toBe(128 + constants.signals.SIGSEGV);
   });
 
   it("fails its health check when it hangs between two heartbeats", async () => {
@@ -85,7 +100,7 @@ describe("a self-supervised application", () => {
       say("silent");
       await sleep(100_000);`);
     expect(await run.ended).toBe(0);
-    expect(run.lines.map((line) => line.split(" ")[0])).toEqual(["silent", "second"]);
+    expect(run.lines.map(firstWord)).toEqual(["silent", "second"]);
   });
 
   it("fails its health check with a blocked event loop, even if the callback reports health", async () => {
@@ -99,7 +114,7 @@ describe("a self-supervised application", () => {
     await run.waitForLog(/busy/);
     const busyAt = performance.now();
     expect(await run.ended).toBe(0);
-    expect(run.lines.map((line) => line.split(" ")[0])).toEqual(["busy", "second"]);
+    expect(run.lines.map(firstWord)).toEqual(["busy", "second"]);
     expect(performance.now() - busyAt).toBeGreaterThan(1_400);
   });
 
@@ -136,13 +151,12 @@ describe("a self-supervised application", () => {
     expect(run.lines).toEqual(["last words"]);
   });
 
-  const program = (handler: string) => `${initializeWithRestart(0)} ${REGISTER} ${handler}
+  it("gets the signal that terminates its supervisor, and is not restarted", async () => {
+    const polite = new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
+      process.on("SIGTERM", () => { say("bye"); process.exit(5); });
       await sam.start();
       say("up", instanceId, process.pid);
-      await sleep(100_000);`;
-
-  it("gets the signal that terminates its supervisor, and is not restarted", async () => {
-    const polite = new Program(program(`process.on("SIGTERM", () => { say("bye"); process.exit(5); });`));
+      await sleep(100_000);`);
     await polite.waitForLog(/^up 1/);
     polite.signal("SIGTERM");
     expect(await polite.ended).toBe(5);
@@ -151,11 +165,14 @@ describe("a self-supervised application", () => {
 
   it("is killed if it ignores the signal that terminates its supervisor", async () => {
     const stubborn = new Program(
-      program(`process.on("SIGTERM", () => say("no"));`)
-        .replace("0, rec", "0, killAfterMs: 100, rec")
-        .replace("await sleep", "await sam.stop(); await sleep"),
+      `await sam.initialize({ intervalMs: 0, killAfterMs: 100, recovery: "restart" }); ${REGISTER}
+      process.on("SIGTERM", () => say("no"));
+      await sam.start();
+      say("up", instanceId, process.pid);
+      await sam.stop();
+      await sleep(100_000);`,
     );
-    const pid = Number((await stubborn.waitForLog(/^up 1/)).split(" ")[2]);
+    const pid = trailingPid(await stubborn.waitForLog(/^up 1/));
     stubborn.signal("SIGTERM");
     expect(await stubborn.ended).toBe(0);
     await gone(pid);
@@ -224,7 +241,7 @@ describe("a self-supervised application", () => {
 
 describe("the supervising process", () => {
   it("has one child at a time and leaves no orphans or zombies over many restarts", async () => {
-    const run = new Program(`${initializeWithRestart(0)} ${REGISTER} say(instanceId, process.pid);
+    const run = new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER} say(instanceId, process.pid);
       await sam.start();
       if (instanceId === 12) await sam.stop();
       process.exit(1);`);
@@ -233,6 +250,6 @@ describe("the supervising process", () => {
       expect(childrenOf(run.pid).length).toBeLessThanOrEqual(1);
     }
     expect(await run.ended).toBe(1);
-    for (const line of run.lines) await gone(Number(line.split(" ")[1]));
+    for (const line of run.lines) await gone(trailingPid(line));
   });
 });

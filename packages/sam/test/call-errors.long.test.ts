@@ -1,5 +1,7 @@
 import { randomBytes } from "node:crypto";
+import { constants } from "node:os";
 import { afterEach, describe, expect, it } from "vitest";
+import { NO_TIME_LIMIT } from "../src/supervision/supervision-environment.ts";
 import { initializeWithRestart, Program, REGISTER, removePrograms } from "./program.ts";
 
 afterEach(removePrograms);
@@ -16,7 +18,7 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
       "dataStore(bytes('x'))",
       "dataGetSize()",
       "dataRestore()",
-      "warnSignalSet(15)",
+      `warnSignalSet(${constants.signals.SIGTERM})`,
       "markFailed()",
     ];
     const callsByName = calls.map((call) => `"${call.split("(")[0]}": () => sam.${call}`).join(", ");
@@ -71,11 +73,11 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
   });
 
   it.each([
-    ["a callback without an interval", "hcCallbackRegister(() => true)"],
-    ["an invalid signal number", "warnSignalSet(65)"],
-    ["an unknown signal name", "warnSignalSet('SIGNOT')"],
-  ])("reject %s", async (_what, call) => {
-    const run = new Program(`${initializeWithRestart(0)} ${REGISTER}
+    { what: "a callback without an interval", call: "hcCallbackRegister(() => true)" },
+    { what: "an invalid signal number", call: "warnSignalSet(65)" },
+    { what: "an unknown signal name", call: "warnSignalSet('SIGNOT')" },
+  ])("reject $what", async ({ call }) => {
+    const run = new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
       await sam.${call}.catch((error) => say(error.code));`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["CS_ERR_INVALID_PARAM"]);
@@ -96,7 +98,7 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
     const secret = randomBytes(4).toString("hex");
     const run = new Program(`Object.assign(process.env, { COROSYNC_SAM_INSTANCE: "1", COROSYNC_SAM_FD: "0",
         COROSYNC_SAM_POLICY: "1", COROSYNC_SAM_INTERVAL: "0", COROSYNC_SAM_ON_DEMAND: "0" });
-      ${initializeWithRestart(0)} await sam.register().catch((error) => say("${secret}", error.message));`);
+      ${initializeWithRestart(NO_TIME_LIMIT)} await sam.register().catch((error) => say("${secret}", error.message));`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual([`${secret} sam register: CS_ERR_LIBRARY`]);
   });

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { daemonCluster } from "../src/cluster/daemon-cluster.ts";
 import { ProcessKeys } from "../src/cluster/process-keys.ts";
 import { QuorumWatch } from "../src/cluster/quorum-watch.ts";
+import { NO_ERROR } from "../src/protocol/replies.ts";
 import { FakeCluster } from "./fake-cluster.ts";
 import { policyOf } from "./supervision-harness.ts";
 
@@ -17,9 +18,9 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
   it("match those of C, including types, and are deleted after a clean exit", async () => {
     const cluster = new FakeCluster();
     const keys = await register(cluster);
-    expect(await keys.publish("stopped")).toBe(0);
+    expect(await keys.publish("stopped")).toBe(NO_ERROR);
     keys.touch();
-    expect(await keys.publish("running")).toBe(0);
+    expect(await keys.publish("running")).toBe(NO_ERROR);
     await cluster.until(() => cluster.value("last_updated", PID) !== undefined);
     expect(Object.fromEntries(cluster.map)).toEqual({
       "resources.process.4711.recovery": { type: "str", value: "restart" },
@@ -80,8 +81,8 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
     keys.touch();
     await cluster.until(() => cluster.value("last_updated", PID) !== undefined);
     cluster.stop();
-    expect(await keys.publish("stopped")).toBe(0);
-    expect(await keys.publish("running")).toBe(0);
+    expect(await keys.publish("stopped")).toBe(NO_ERROR);
+    expect(await keys.publish("running")).toBe(NO_ERROR);
     cluster.restart();
     await cluster.until(() => cluster.map.size === 4);
     expect(cluster.value("state", PID)).toBe("running");

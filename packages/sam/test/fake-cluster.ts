@@ -6,8 +6,8 @@ export class FakeCluster implements SamCluster {
   readonly map = new Map<string, ProcessKeyValue>();
   /** Changes of the map, as `key = value` and `delete key`, the pid left out. */
   readonly trace: string[] = [];
-  /** The error with which writes fail, or 0 if they succeed. */
-  refusal = 0;
+  /** The error with which writes fail, or null if they succeed. */
+  refusal: number | null = null;
   /** For each watcher, a function that reports the current state to it. */
   readonly #quorumWatches = new Set<() => void>();
   readonly #mapWatches = new Set<() => void>();
@@ -81,7 +81,7 @@ export class FakeCluster implements SamCluster {
     const written = async (text: string, change: () => void) => {
       await Promise.resolve();
       if (daemon !== this.#daemon) throw new CsError("CS_ERR_LIBRARY", "cmap");
-      if (this.refusal !== 0) throw new CsError(this.refusal, "cmap");
+      if (this.refusal !== null) throw new CsError(this.refusal, "cmap");
       change();
       this.trace.push(text.replace(/resources\.process\.\d+\./, ""));
       for (const wake of [...this.#waiters]) wake();

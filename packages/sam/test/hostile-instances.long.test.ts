@@ -1,12 +1,20 @@
 import { execFileSync } from "node:child_process";
+import { constants } from "node:os";
 import { afterEach, describe, expect, it } from "vitest";
 import { type SuperviseOptions, type SupervisionEvent, supervise } from "../src/index.ts";
+import { encodeCommand, MAX_STORED_BYTES } from "../src/protocol/commands.ts";
+import { CHANNEL_FD } from "../src/supervisor/instance-process.ts";
 import { childrenOf, gone, memoryOf, Program, removePrograms, writeProgram } from "./program.ts";
+import { START, signalName } from "./supervision-harness.ts";
+
+const { SIGKILL, SIGTERM } = constants.signals;
 
 afterEach(removePrograms);
 
-/** Writes the command "start" to the channel, which is descriptor 3. */
-const SEND_START = "writeSync(3, Uint8Array.of(0));";
+/** A statement that writes the command "start" to the channel. */
+const SEND_START = `writeSync(${CHANNEL_FD}, Uint8Array.of(${START}));`;
+const SUPERVISOR_EXIT_CODE = 3;
+const SIGNAL_EXIT_BASE = 128;
 /** How much memory a supervisor may use beyond its idle size, in MiB. */
 const ROOM_MIB = 60;
 
@@ -16,8 +24,8 @@ function supervisorOf(source: string, options: string): Program {
   return new Program(`const supervisor = await supervise(process.execPath, [${JSON.stringify(program)}],
       { ${options}, onEvent: (event) => { if (event.type !== "state") say(JSON.stringify(event)); } });
     const { failed, restarts, exitCode } = await supervisor.outcome;
-    say("outcome", failed, restarts, exitCode);
-    process.exit(3);`);
+    say("failed", failed, "restarts", restarts, "exitCode", exitCode);
+    process.exit(${SUPERVISOR_EXIT_CODE});`);
 }
 
 /** Runs a program under a supervisor of this process. */
@@ -31,7 +39,7 @@ async function underSupervision(source: string, options: Partial<SuperviseOption
   });
   const outcome = await supervisor.outcome;
   const signals = events.flatMap((event) =>
-    event.type === "signal" ? [`${event.signal} ${event.reason}`] : [],
+    event.type === "signal" ? [`${signalName(event.signal)} ${event.reason}`] : [],
   );
   return { outcome, signals, supervisor };
 }
@@ -39,9 +47,9 @@ async function underSupervision(source: string, options: Partial<SuperviseOption
 describe("the supervisor survives an instance that", () => {
   it("floods its channel with garbage: memory stays bounded, and the health checks fail", async () => {
     const run = supervisorOf(
-      `const garbage = new Uint8Array(1 << 16).fill(0xee);
+      `const garbage = new Uint8Array(65_536).fill(0xee);
        process.on("SIGTERM", () => {});
-       ${SEND_START} for (;;) writeSync(3, garbage);`,
+       ${SEND_START} for (;;) writeSync(${CHANNEL_FD}, garbage);`,
       `intervalMs: 1500, recovery: "restart", maxRestarts: 1`,
     );
     await run.waitForLog(/"instance"/);
@@ -50,34 +58,34 @@ describe("the supervisor survives an instance that", () => {
     const watch = setInterval(() => {
       most = Math.max(most, childrenOf(run.pid).length > 0 ? memoryOf(run.pid) : 0);
     }, 100);
-    expect(await run.ended).toBe(3);
+    expect(await run.ended).toBe(SUPERVISOR_EXIT_CODE);
     clearInterval(watch);
     expect(most - atRest).toBeLessThan(ROOM_MIB);
-    expect(run.lines.at(-1)).toBe("outcome true 1 0");
+    expect(run.lines.at(-1)).toBe("failed true restarts 1 exitCode 0");
     expect(run.lines.filter((line) => line.includes("missed health check"))).toHaveLength(2);
   });
 
   it("floods commands and reads no replies: reading stops, and memory stays bounded", async () => {
-    // Each group of five bytes is the command "set the warning signal to 15", which gets a reply.
+    const command = encodeCommand.setWarnSignal(SIGTERM);
     const run = supervisorOf(
       `const ask = new Uint8Array(50_000);
-        for (let at = 0; at < ask.length; at += 5) ask.set([4, 15, 0, 0, 0], at);
+        for (let at = 0; at < ask.length; at += ${command.length}) ask.set([${command}], at);
        process.on("SIGTERM", () => {});
-       ${SEND_START} for (;;) writeSync(3, ask);`,
+       ${SEND_START} for (;;) writeSync(${CHANNEL_FD}, ask);`,
       `intervalMs: 1500, recovery: "quit"`,
     );
     await run.waitForLog(/"instance"/);
     const atRest = memoryOf(run.pid);
     await run.waitForLog(/missed health check/);
     expect(memoryOf(run.pid) - atRest).toBeLessThan(ROOM_MIB);
-    expect(await run.ended).toBe(3);
-    expect(run.lines.at(-1)).toBe("outcome true 0 0");
+    expect(await run.ended).toBe(SUPERVISOR_EXIT_CODE);
+    expect(run.lines.at(-1)).toBe("failed true restarts 0 exitCode 0");
   });
 
   it("announces more data than it sends, and dies", async () => {
-    // The bytes are "start", then "store data" with a size of 64 MiB, and only three bytes of that data.
+    const header = encodeCommand.storeData(MAX_STORED_BYTES);
     const { outcome, supervisor } = await underSupervision(
-      `writeSync(3, Uint8Array.of(0, 3, 0, 0, 0, 4, 0, 0, 0, 0, 1, 2, 3));
+      `writeSync(${CHANNEL_FD}, Uint8Array.of(${START}, ${header}, 1, 2, 3));
         process.exit(6);`,
       {},
     );
@@ -88,17 +96,17 @@ describe("the supervisor survives an instance that", () => {
   it("closes the channel after starting: it is warned, then killed", async () => {
     const { outcome, signals } = await underSupervision(
       `process.on("SIGTERM", () => {});
-        ${SEND_START} closeSync(3);
+        ${SEND_START} closeSync(${CHANNEL_FD});
         await sleep(100_000);`,
       { killAfterMs: 200 },
     );
-    expect(signals).toEqual(["15 channel closed", "9 warning ignored"]);
-    expect(outcome).toMatchObject({ failed: true, exit: { code: null, signal: 9 }, exitCode: 0 });
+    expect(signals).toEqual(["SIGTERM channel closed", "SIGKILL warning ignored"]);
+    expect(outcome).toMatchObject({ failed: true, exit: { code: null, signal: SIGKILL }, exitCode: 0 });
   });
 
   it("closes the channel before starting: it may run unsupervised", async () => {
     const { outcome, signals } = await underSupervision(
-      `closeSync(3);
+      `closeSync(${CHANNEL_FD});
       await sleep(300);
       process.exit(8);`,
       {
@@ -131,21 +139,20 @@ describe("the supervisor survives an instance that", () => {
           await sleep(100_000);`,
         { signalExitCode: true },
       );
-      expect(outcome.exitCode).toBeGreaterThan(128);
+      expect(outcome.exitCode).toBeGreaterThan(SIGNAL_EXIT_BASE);
       expect(outcome.failed).toBe(true);
     }
   });
 
   it("leaves behind a process that keeps the channel open", async () => {
-    // The instance sends "start", and then stores the pid of the process that it leaves behind, in four bytes.
+    // The instance sends "start", and then stores the pid of the process that it leaves behind.
+    const header = encodeCommand.storeData(Uint32Array.BYTES_PER_ELEMENT);
     const { outcome, supervisor } = await underSupervision(
       `const { spawn } = await import("node:child_process");
-       const left = spawn("sleep", ["100"], { stdio: ["ignore", "ignore", "ignore", 3], detached: true });
+       const left = spawn("sleep", ["100"], { stdio: ["ignore", "ignore", "ignore", ${CHANNEL_FD}], detached: true });
        await sleep(50);
-       const size = new Uint8Array(9);
-       size[0] = 3;
-       size[1] = 4;
-       writeSync(3, Uint8Array.of(0, ...size, ...new Uint8Array(new Uint32Array([left.pid]).buffer)));
+       const pid = new Uint8Array(Uint32Array.of(left.pid).buffer);
+       writeSync(${CHANNEL_FD}, Uint8Array.of(${START}, ${header}, ...pid));
        process.exit(2);`,
       {},
     );
@@ -162,8 +169,8 @@ describe("the supervisor survives an instance that", () => {
         await sleep(100_000);`,
       { intervalMs: 200 },
     );
-    expect(signals).toEqual(["15 missed health check", "9 warning ignored"]);
-    expect(outcome.exit).toEqual({ code: null, signal: 9 });
+    expect(signals).toEqual(["SIGTERM missed health check", "SIGKILL warning ignored"]);
+    expect(outcome.exit).toEqual({ code: null, signal: SIGKILL });
   });
 
   it("exhausted the file descriptors: the spawn is retried until it succeeds", async () => {
@@ -178,8 +185,8 @@ describe("the supervisor survives an instance that", () => {
     limit("3:");
     await run.waitForLog(/"spawn failed".*"EMFILE"/);
     limit("1024:");
-    expect(await run.ended).toBe(3);
-    expect(run.lines.at(-1)).toBe("outcome true 3 1");
+    expect(await run.ended).toBe(SUPERVISOR_EXIT_CODE);
+    expect(run.lines.at(-1)).toBe("failed true restarts 3 exitCode 1");
   });
 
   it("cannot be started", async () => {

@@ -1,5 +1,8 @@
+import { constants } from "node:os";
 import { describe, expect, it } from "vitest";
 import { BEAT, policyOf, START, STOP, SupervisionHarness } from "./supervision-harness.ts";
+
+const { SIGINT, SIGKILL, SIGTERM } = constants.signals;
 
 describe("beyond libsam", () => {
   it("requests health checks in the middle of the interval", async () => {
@@ -11,7 +14,7 @@ describe("beyond libsam", () => {
     expect(run.taken().slice(1)).toEqual([
       { atMs: 200, what: "check?" },
       { atMs: 400, what: "check?" },
-      { atMs: 600, what: "signal 15: missed health check" },
+      { atMs: 600, what: "signal SIGTERM: missed health check" },
     ]);
   });
 
@@ -68,7 +71,7 @@ describe("beyond libsam", () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), restartDelayMs: 50 });
     await run.write(START);
     run.exit(1);
-    run.supervision.terminate(15);
+    run.supervision.terminate(SIGTERM);
     run.pass(1_000);
     expect(run.taken()).toEqual([
       { atMs: 0, what: "instance 1" },
@@ -89,12 +92,15 @@ describe("beyond libsam", () => {
       { atMs: 0, what: "stopped" },
       { atMs: 0, what: "instance 1" },
       { atMs: 0, what: "running" },
-      { atMs: 1_299, what: "signal 15: missed health check" },
+      { atMs: 1_299, what: "signal SIGTERM: missed health check" },
     ]);
   });
 
   it("does not spawn a plain program before there is quorum", async () => {
-    const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap"), plain: true }, false);
+    const run = new SupervisionHarness(
+      { policy: policyOf("restart", "quorum", "cmap"), plain: true },
+      { quorate: false },
+    );
     run.pass(10_000);
     expect(run.taken().map(({ what }) => what)).toEqual(["stopped", "waiting for quorum"]);
     run.supervision.quorumChanged(true);
@@ -103,11 +109,11 @@ describe("beyond libsam", () => {
     expect(run.taken().map(({ what }) => what)).toEqual([
       "instance 1",
       "running",
-      "signal 15: quorum lost",
+      "signal SIGTERM: quorum lost",
       "stopped",
       "waiting for quorum",
     ]);
-    run.supervision.terminate(2);
+    run.supervision.terminate(SIGINT);
     expect(run.taken().map(({ what }) => what)).toEqual(["ended"]);
   });
 
@@ -123,14 +129,14 @@ describe("beyond libsam", () => {
   it("forwards every termination request, but only the first sets the kill deadline", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart") });
     await run.write(START);
-    run.supervision.terminate(15);
+    run.supervision.terminate(SIGTERM);
     run.pass(300);
-    run.supervision.terminate(2);
+    run.supervision.terminate(SIGINT);
     run.pass(300);
     expect(run.taken().slice(1)).toEqual([
-      { atMs: 0, what: "signal 15: shutdown" },
-      { atMs: 300, what: "signal 2: shutdown" },
-      { atMs: 400, what: "signal 9: warning ignored" },
+      { atMs: 0, what: "signal SIGTERM: shutdown" },
+      { atMs: 300, what: "signal SIGINT: shutdown" },
+      { atMs: 400, what: "signal SIGKILL: warning ignored" },
     ]);
   });
 
@@ -138,15 +144,15 @@ describe("beyond libsam", () => {
     const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") });
     await run.write(START);
     run.taken();
-    run.supervision.terminate(15);
+    run.supervision.terminate(SIGTERM);
     await run.write(STOP);
     run.supervision.quorumChanged(false);
     run.pass(400);
-    run.exit(null, 9);
+    run.exitBySignal(SIGKILL);
     expect(run.taken()).toEqual([
-      { atMs: 0, what: "signal 15: shutdown" },
+      { atMs: 0, what: "signal SIGTERM: shutdown" },
       { atMs: 0, what: "stopped" },
-      { atMs: 400, what: "signal 9: warning ignored" },
+      { atMs: 400, what: "signal SIGKILL: warning ignored" },
       { atMs: 400, what: "ended" },
     ]);
   });

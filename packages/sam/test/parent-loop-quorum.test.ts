@@ -1,9 +1,13 @@
+import { constants } from "node:os";
 import { describe, expect, it } from "vitest";
-import { BEAT, policyOf, START, SupervisionHarness } from "./supervision-harness.ts";
+import { NO_ERROR } from "../src/protocol/replies.ts";
+import { BEAT, OK, policyOf, START, SupervisionHarness } from "./supervision-harness.ts";
+
+const { SIGSEGV } = constants.signals;
 
 describe("quorum (spec services 10.5)", () => {
   it("delays the reply to a start until there is quorum", async () => {
-    const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") }, false);
+    const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") }, { quorate: false });
     await run.write(START);
     run.pass(10_000);
     expect(run.answerHex).toBe("");
@@ -15,9 +19,9 @@ describe("quorum (spec services 10.5)", () => {
       "waiting for quorum",
       "running",
     ]);
-    expect(run.answerHex).toBe("00");
+    expect(run.answerHex).toBe(OK);
     run.pass(400);
-    expect(run.taken()).toEqual([{ atMs: 10_400, what: "signal 15: missed health check" }]);
+    expect(run.taken()).toEqual([{ atMs: 10_400, what: "signal SIGTERM: missed health check" }]);
   });
 
   it("warns when quorum is lost, and kills an interval later even if it returns", async () => {
@@ -32,8 +36,8 @@ describe("quorum (spec services 10.5)", () => {
     await run.write(BEAT);
     run.pass(300);
     expect(run.taken()).toEqual([
-      { atMs: 100, what: "signal 15: quorum lost" },
-      { atMs: 500, what: "signal 9: warning ignored" },
+      { atMs: 100, what: "signal SIGTERM: quorum lost" },
+      { atMs: 500, what: "signal SIGKILL: warning ignored" },
     ]);
   });
 
@@ -43,15 +47,15 @@ describe("quorum (spec services 10.5)", () => {
     for (const quorate of [false, true, false]) run.supervision.quorumChanged(quorate);
     expect(run.taken().map(({ what }) => what)).toEqual([
       "instance 1",
-      "signal 15: quorum lost",
-      "signal 9: quorum lost",
+      "signal SIGTERM: quorum lost",
+      "signal SIGKILL: quorum lost",
     ]);
   });
 
   it("replaces an instance that dies while waiting for quorum, and does not report it as running", async () => {
-    const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") }, false);
+    const run = new SupervisionHarness({ policy: policyOf("restart", "quorum", "cmap") }, { quorate: false });
     await run.write(START);
-    run.exit(null, 11);
+    run.exitBySignal(SIGSEGV);
     expect(run.taken().map(({ what }) => what)).toEqual([
       "stopped",
       "instance 1",
@@ -79,9 +83,9 @@ describe("quorum (spec services 10.5)", () => {
     run.cmapError = null;
     await run.write(START);
     run.supervision.quorumChanged(false);
-    run.cmapError = 0;
+    run.cmapError = NO_ERROR;
     run.confirm();
-    expect(run.answerHex).toBe("00");
-    expect(run.taken().at(-1)).toEqual({ atMs: 0, what: "signal 15: quorum lost" });
+    expect(run.answerHex).toBe(OK);
+    expect(run.taken().at(-1)).toEqual({ atMs: 0, what: "signal SIGTERM: quorum lost" });
   });
 });

@@ -1,11 +1,15 @@
+import { constants } from "node:os";
 import { describe, expect, it } from "vitest";
 import { encodeCommand, MAX_STORED_BYTES } from "../src/protocol/commands.ts";
-import { policyOf, START, STOP, SupervisionHarness } from "./supervision-harness.ts";
+import { NO_ERROR } from "../src/protocol/replies.ts";
+import { OK, policyOf, START, STOP, SupervisionHarness } from "./supervision-harness.ts";
 
+const { SIGTERM } = constants.signals;
 const CS_ERR_ACCESS = 11;
+const MAX_HELD_REPLIES = 64;
+const MAX_SIGNAL = 64;
 
-// Replies in hexadecimal: 00, or 01 and the number of the error.
-const OK = "00";
+// Error replies in hexadecimal: 01 and the number of the error.
 const INVALID_PARAM = "0107000000";
 const ACCESS = "010b000000";
 const TOO_BIG = "011a000000";
@@ -17,15 +21,16 @@ describe("replies", () => {
     await run.write(START);
     run.exit(1);
     await run.write(START);
-    run.supervision.statePublished(1, 0);
+    const firstPublication = 1;
+    run.supervision.statePublished(firstPublication, NO_ERROR);
     expect(run.answerHex).toBe("");
-    run.cmapError = 0;
+    run.cmapError = NO_ERROR;
     run.confirm();
     expect(run.answerHex).toBe(OK);
   });
 
   it("keep the order of the commands, and wait behind a pending start", async () => {
-    const run = new SupervisionHarness({ policy: policyOf("quit", "quorum") }, false);
+    const run = new SupervisionHarness({ policy: policyOf("quit", "quorum") }, { quorate: false });
     await run.write(START, ...encodeCommand.setWarnSignal(255));
     expect(run.answerHex).toBe("");
     run.supervision.quorumChanged(true);
@@ -33,12 +38,12 @@ describe("replies", () => {
   });
 
   it("above the queue limit fail the instance", async () => {
-    const run = new SupervisionHarness({ policy: policyOf("quit", "quorum") }, false);
+    const run = new SupervisionHarness({ policy: policyOf("quit", "quorum") }, { quorate: false });
     await run.write(START);
-    for (let i = 0; i < 65; i++) await run.write(...encodeCommand.setWarnSignal(15));
-    expect(run.taken().at(-1)).toEqual({ atMs: 0, what: "signal 15: protocol broken" });
+    for (let i = 0; i < MAX_HELD_REPLIES + 1; i++) await run.write(...encodeCommand.setWarnSignal(SIGTERM));
+    expect(run.taken().at(-1)).toEqual({ atMs: 0, what: "signal SIGTERM: protocol broken" });
     run.supervision.quorumChanged(true);
-    expect(run.answers).toHaveLength(65);
+    expect(run.answers).toHaveLength(MAX_HELD_REPLIES + 1);
   });
 
   it("report cmap's errors: a start leaves the instance stopped, a stop leaves it started", async () => {
@@ -47,14 +52,14 @@ describe("replies", () => {
     await run.write(START);
     expect(run.answerHex).toBe(ACCESS);
     run.pass(1_000);
-    run.cmapError = 0;
+    run.cmapError = NO_ERROR;
     await run.write(START);
     run.cmapError = CS_ERR_ACCESS;
     await run.write(STOP);
     expect(run.answerHex).toBe(ACCESS + OK + ACCESS);
     run.taken();
     run.pass(400);
-    expect(run.taken()).toEqual([{ atMs: 1_400, what: "signal 15: missed health check" }]);
+    expect(run.taken()).toEqual([{ atMs: 1_400, what: "signal SIGTERM: missed health check" }]);
   });
 
   it("reject oversized data, and keep what was stored", async () => {
@@ -67,8 +72,8 @@ describe("replies", () => {
 
   it("reject an invalid signal, and keep the one that was set", async () => {
     const run = new SupervisionHarness({ policy: policyOf("quit") });
-    await run.write(...encodeCommand.setWarnSignal(65));
+    await run.write(...encodeCommand.setWarnSignal(MAX_SIGNAL + 1));
     expect(run.answerHex).toBe(INVALID_PARAM);
-    expect(run.supervision.warnSignal).toBe(15);
+    expect(run.supervision.warnSignal).toBe(SIGTERM);
   });
 });

@@ -5,6 +5,7 @@ import { fileURLToPath } from "node:url";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 
 const PACKAGE = new URL("../dist/index.js", import.meta.url).href;
+const ZOMBIE_STATE = "Z";
 
 /** Folders of programs, removed by `removePrograms`. */
 const folders: string[] = [];
@@ -36,7 +37,11 @@ export type ProgramEnd = number | NodeJS.Signals;
 
 /** A program as a process of its own, with the lines that it and its instances print. */
 export class Program extends LabProcess {
-  readonly ended: Promise<ProgramEnd> = this.exited.then(({ code, signal }) => code ?? signal!);
+  readonly ended: Promise<ProgramEnd> = this.exited.then(({ code, signal }) => {
+    const end = code ?? signal;
+    if (end === null) throw new Error("the program ended with neither an exit code nor a signal");
+    return end;
+  });
   readonly lines = this.log.lines;
 
   constructor(source: string, ...options: readonly string[]) {
@@ -83,7 +88,7 @@ function processFields(pid: string): { state: string; parent: number } | null {
 export async function gone(pid: number): Promise<void> {
   await waitFor(() => {
     const fields = processFields(String(pid));
-    return fields === null || fields.state === "Z";
+    return fields === null || fields.state === ZOMBIE_STATE;
   });
 }
 

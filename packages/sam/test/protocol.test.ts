@@ -1,10 +1,15 @@
 import { readFileSync } from "node:fs";
+import { constants } from "node:os";
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { commandReader, encodeCommand, MAX_STORED_BYTES } from "../src/protocol/commands.ts";
-import { encodeReply, replyReader } from "../src/protocol/replies.ts";
+import { encodeReply, NO_ERROR, replyReader } from "../src/protocol/replies.ts";
 import { policyNumber, policyOfNumber } from "../src/recovery-policy.ts";
-import { policyOf, SupervisionHarness } from "./supervision-harness.ts";
+import { DATA, OK, policyOf, SupervisionHarness } from "./supervision-harness.ts";
+
+const { SIGKILL, SIGTERM, SIGUSR1 } = constants.signals;
+const CS_ERR_NOT_EXIST = 12;
+const UNKNOWN_FRAME_TYPE = 9;
 
 interface Vectors {
   readonly cases: readonly {
@@ -14,7 +19,7 @@ interface Vectors {
   }[];
   readonly timelines: readonly {
     readonly policy: string;
-    readonly events: readonly [number | string, string][];
+    readonly events: readonly [ms: number | string, what: string][];
   }[];
 }
 
@@ -50,7 +55,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
     for (const part of one.c2p) await run.write(...Buffer.from(part, "hex"));
     // We reply once to each command, whereas C replies twice to a start with both quorum and cmap.
     const { quorum, cmap } = one.policy;
-    const expected = quorum && cmap ? one.c2p.map(() => "00") : one.p2c;
+    const expected = quorum && cmap ? one.c2p.map(() => OK) : one.p2c;
     expect(run.answerHex).toBe(expected.join(""));
   });
 
@@ -60,7 +65,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
       [encodeCommand.start(), encodeCommand.heartbeat()],
       [encodeCommand.start(), encodeCommand.stop()],
       [encodeCommand.start(), encodeCommand.stop(), encodeCommand.start()],
-      [encodeCommand.setWarnSignal(10)],
+      [encodeCommand.setWarnSignal(SIGUSR1)],
       [encodeCommand.storeData(data.length), data],
       [encodeCommand.markFailed()],
     ];
@@ -76,7 +81,7 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
       await run.write(...encodeCommand.start(), ...encodeCommand.heartbeat());
       run.pass(1_000);
       for (const { what, atMs } of run.taken()) if (what.startsWith("signal")) times.push(atMs);
-      run.exit(null, 9);
+      run.exitBySignal(SIGKILL);
     }
     expect(times).toEqual([500, 1_000, 1_500, 2_000]);
     for (const [index, ms] of recorded.slice(1).entries())
@@ -93,7 +98,11 @@ describe("the policies (spec services 10.1)", () => {
       policyOfNumber(number),
     );
     expect(valid).toEqual([1, 2, 9, 10, 17, 18, 25, 26]);
-    for (const number of valid) expect(policyNumber(policyOfNumber(number)!)).toBe(number);
+    for (const number of valid) {
+      const policy = policyOfNumber(number);
+      assert(policy !== null);
+      expect(policyNumber(policy)).toBe(number);
+    }
   });
 });
 
@@ -166,7 +175,7 @@ describe("readers", () => {
     const tooLarge = encodeCommand.storeData(MAX_STORED_BYTES + 1);
     const body = new Uint8Array(MAX_STORED_BYTES + 1);
     expect(readCommands([tooLarge, body, encodeCommand.heartbeat()])).toEqual(["store null", "heartbeat"]);
-    const endless = Uint8Array.of(3, 255, 255, 255, 255, 255, 255, 255, 255);
+    const endless = Uint8Array.of(DATA, 255, 255, 255, 255, 255, 255, 255, 255);
     expect(readCommands([endless, encodeCommand.heartbeat()])).toEqual(["store null"]);
   });
 
@@ -179,21 +188,21 @@ describe("readers", () => {
       broken: () => calls.push("broken"),
     });
     const stream = [
-      encodeReply.instance(10, 3),
+      encodeReply.instance(SIGUSR1, 3),
       Uint8Array.of(7, 8, 9),
-      encodeReply.reply(0),
-      encodeReply.reply(12),
+      encodeReply.reply(NO_ERROR),
+      encodeReply.reply(CS_ERR_NOT_EXIST),
       encodeReply.check(),
-      encodeReply.instance(15, 0),
-      Uint8Array.of(9),
+      encodeReply.instance(SIGTERM, 0),
+      Uint8Array.of(UNKNOWN_FRAME_TYPE),
     ];
     for (const byte of Buffer.concat(stream)) reader.push(Uint8Array.of(byte));
     expect(calls).toEqual([
-      { warnSignal: 10, data: [7, 8, 9] },
-      { error: 0 },
-      { error: 12 },
+      { warnSignal: SIGUSR1, data: [7, 8, 9] },
+      { error: NO_ERROR },
+      { error: CS_ERR_NOT_EXIST },
       "check",
-      { warnSignal: 15, data: [] },
+      { warnSignal: SIGTERM, data: [] },
       "broken",
     ]);
   });

@@ -1,4 +1,5 @@
 import { afterEach, describe, expect, it } from "vitest";
+import { NO_TIME_LIMIT } from "../src/supervision/supervision-environment.ts";
 import { initializeWithRestart, Program, REGISTER, removePrograms } from "./program.ts";
 
 afterEach(removePrograms);
@@ -8,13 +9,16 @@ describe("stored data (spec services 10.2)", () => {
     const sum = (data) => createHash("sha256").update(data).digest("hex");`;
 
   it("survive a crash of the instance byte for byte, up to the limit", async () => {
-    const run = new Program(`${SUM} ${initializeWithRestart(0)} ${REGISTER}
+    const run = new Program(`${SUM} ${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
       const sizes = [11, 65_537, 3_000_001, MAX_STORED_BYTES];
       const restored = await sam.dataRestore();
       if (instanceId > 1) say(restored.length, await sam.dataGetSize(), sum(restored));
       if (instanceId > sizes.length) process.exit(0);
       const data = new Uint8Array(sizes[instanceId - 1]);
-      for (let at = 0; at < data.length; at++) data[at] = (at * 31 + instanceId + (at >> 8)) & 255;
+      for (let at = 0; at < data.length; at++) {
+        const block = Math.floor(at / 256);
+        data[at] = (at * 31 + instanceId + block) % 256;
+      }
       await sam.start();
       await sam.dataStore(data);
       say(data.length, data.length, sum(data));
@@ -25,7 +29,7 @@ describe("stored data (spec services 10.2)", () => {
   });
 
   it("above the limit are refused, and the stored data is kept", async () => {
-    const run = new Program(`${initializeWithRestart(0)} ${REGISTER}
+    const run = new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
       if (instanceId === 2) { say(text(await sam.dataRestore())); process.exit(0); }
       await sam.start();
       await sam.dataStore(bytes("before"));
@@ -52,7 +56,7 @@ describe("stored data (spec services 10.2)", () => {
       restored: "[first]",
     },
   ])("$what", async ({ change, restored }) => {
-    const run = new Program(`${initializeWithRestart(0)}
+    const run = new Program(`${initializeWithRestart(NO_TIME_LIMIT)}
       await sam.dataStore(bytes("first"));
       ${REGISTER}
       if (instanceId === 1) {
@@ -66,7 +70,7 @@ describe("stored data (spec services 10.2)", () => {
   });
 
   it("and other concurrent commands each get a reply", async () => {
-    const run = new Program(`${initializeWithRestart(0)} ${REGISTER}
+    const run = new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
       const stored = Array.from({ length: 50 }, (_, i) => sam.dataStore(bytes("n" + i)));
       const others = Array.from({ length: 50 }, (_, i) => i % 2 ? sam.warnSignalSet(i) : sam.dataGetSize());
       await Promise.all([...stored, ...others]);

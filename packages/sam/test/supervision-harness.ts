@@ -1,6 +1,7 @@
+import { constants } from "node:os";
 import { commandReader } from "../src/protocol/commands.ts";
 import type { FrameReader } from "../src/protocol/frame-reader.ts";
-import { encodeReply } from "../src/protocol/replies.ts";
+import { encodeReply, NO_ERROR } from "../src/protocol/replies.ts";
 import type { RecoveryPolicy } from "../src/recovery-policy.ts";
 import { Supervision } from "../src/supervision/supervision.ts";
 import type {
@@ -14,8 +15,17 @@ export const START = 0;
 export const STOP = 1;
 export const BEAT = 2;
 export const DATA = 3;
-export const WARN = 4;
 export const FAILED = 5;
+
+/** The reply to a command that was carried out, in hexadecimal. */
+export const OK = "00";
+
+export function signalName(signal: number): string {
+  for (const [name, number] of Object.entries(constants.signals)) {
+    if (number === signal) return name;
+  }
+  return String(signal);
+}
 
 export const policyOf = (recovery: "quit" | "restart", ...flags: ("quorum" | "cmap")[]): RecoveryPolicy => ({
   recovery,
@@ -37,13 +47,13 @@ export class SupervisionHarness {
   end: SupervisionEnd | null = null;
   nowMs = 0;
   /** The result with which cmap confirms a state, or null to withhold the confirmation. */
-  cmapError: number | null = 0;
+  cmapError: number | null = NO_ERROR;
   instanceId = 0;
   #commands: FrameReader;
   #publication = 0;
   #timers = new Map<SupervisionTimer, number>();
 
-  constructor(settings: Partial<SupervisionSettings> & { policy: RecoveryPolicy }, quorate = true) {
+  constructor(settings: Partial<SupervisionSettings> & { policy: RecoveryPolicy }, { quorate = true } = {}) {
     this.supervision = new Supervision(
       {
         intervalMs: 400,
@@ -62,7 +72,7 @@ export class SupervisionHarness {
           this.#commands = commandReader(this.supervision);
           this.#note(`instance ${instanceId}`);
         },
-        signal: (signal, reason) => this.#note(`signal ${signal}: ${reason}`),
+        signal: (signal, reason) => this.#note(`signal ${signalName(signal)}: ${reason}`),
         reply: (error) => void this.answers.push(encodeReply.reply(error)),
         requestCheck: () => this.#note("check?"),
         setTimer: (timer, ms) => {
@@ -110,8 +120,12 @@ export class SupervisionHarness {
     this.nowMs = untilMs;
   }
 
-  exit(code: number | null, signal: number | null = null): void {
-    this.supervision.exited({ code, signal });
+  exit(code: number): void {
+    this.supervision.exited({ code, signal: null });
+  }
+
+  exitBySignal(signal: number): void {
+    this.supervision.exited({ code: null, signal });
   }
 
   /** What happened since the last call. */

@@ -1,8 +1,13 @@
+import { constants } from "node:os";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { NO_ERROR } from "../src/protocol/replies.ts";
 import type { RecoveryPolicy } from "../src/recovery-policy.ts";
 import { Supervision } from "../src/supervision/supervision.ts";
-import type { SupervisionTimer } from "../src/supervision/supervision-environment.ts";
+import { NO_TIME_LIMIT, type SupervisionTimer } from "../src/supervision/supervision-environment.ts";
+
+const { SIGKILL, SIGTERM } = constants.signals;
+const CS_ERR_NOT_EXIST = 12;
 
 /** Anything that can happen to a supervision, at any moment. */
 const input = fc.oneof(
@@ -19,8 +24,8 @@ const settings = fc.record({
     quorum: fc.boolean(),
     cmap: fc.boolean(),
   }),
-  intervalMs: fc.constantFrom(0, 400),
-  startTimeoutMs: fc.constantFrom(0, 400),
+  intervalMs: fc.constantFrom(NO_TIME_LIMIT, 400),
+  startTimeoutMs: fc.constantFrom(NO_TIME_LIMIT, 400),
   killAfterMs: fc.constant(400),
   restartDelayMs: fc.constantFrom(0, 50),
   maxRestarts: fc.constantFrom(0, 2, Number.POSITIVE_INFINITY),
@@ -58,11 +63,12 @@ class Judge {
         signal: (signal) => {
           expect(this.alive).toBe(true);
           // Only a termination request may send a signal after SIGKILL.
-          if (signal === 9) this.killed = true;
+          if (signal === SIGKILL) this.killed = true;
         },
         reply: () => {
           expect(this.alive).toBe(true);
-          expect(--this.answersOwed).toBeGreaterThanOrEqual(0);
+          this.answersOwed--;
+          expect(this.answersOwed).toBeGreaterThanOrEqual(0);
         },
         requestCheck: () => expect(this.alive).toBe(true),
         setTimer: (timer, ms) => {
@@ -95,8 +101,9 @@ class Judge {
     if (what.startsWith("timer ")) this.#expire(what.slice("timer ".length) as SupervisionTimer);
     else if (what === "quorate") supervision.quorumChanged(true);
     else if (what === "not quorate") supervision.quorumChanged(false);
-    else if (what === "terminate") supervision.terminate(15);
-    else if (what === "published" || what === "not published") this.#confirm(what === "published" ? 0 : 12);
+    else if (what === "terminate") supervision.terminate(SIGTERM);
+    else if (what === "published") this.#confirm(NO_ERROR);
+    else if (what === "not published") this.#confirm(CS_ERR_NOT_EXIST);
     else if (this.alive) this.#instance(what);
     expect(this.ended && this.alive).toBe(false);
   }
@@ -122,7 +129,8 @@ class Judge {
   }
 
   #expire(timer: SupervisionTimer): void {
-    if (this.timers.delete(timer)) this.supervision.timerExpired(timer);
+    const wasSet = this.timers.delete(timer);
+    if (wasSet) this.supervision.timerExpired(timer);
   }
 
   #confirm(error: number): void {

@@ -1,6 +1,7 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
-import { describe, expect, it } from "vitest";
+import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
+import { assert, describe, expect, it } from "vitest";
 import {
   messageHandler,
   type RequestResult,
@@ -12,11 +13,18 @@ import {
 } from "./index.ts";
 import { requestHeader } from "./message-header.ts";
 
+const REQUEST_ID = 7;
+const OTHER_REQUEST_ID = 8;
+const EVENT_ID = 2;
+/** Messages start at an odd offset of their buffer, to catch code that assumes 0 or an alignment. */
+const ODD_OFFSET = 3;
+const STALE_BYTE = 0xee;
+
 /** A connection that records its output, in memory that is filled with stale bytes. */
 function connection() {
   const written: ByteSpan[] = [];
   const reserve = (length: number) => {
-    written.push(new ByteSpan(new Uint8Array(length + 3).fill(0xee), 3, length));
+    written.push(new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE), ODD_OFFSET, length));
     return written.at(-1)!;
   };
   const server: ServerConnection = {
@@ -34,21 +42,29 @@ const request = (id: number) => new ByteSpan(requestHeader.encode({ id, size: re
 
 function answerOf(answer: () => RequestResult) {
   const { server, written } = connection();
-  const outcome = requestHandler(false, answer).handle(server, request(7));
+  const outcome = requestHandler(false, answer).handle(server, request(REQUEST_ID));
   const bytes = written[0]?.copy();
   return { outcome, bytes, header: bytes === undefined ? null : responseHeader.decode(bytes) };
 }
 
 describe("requestHandler", () => {
   it("responds to success and errors with a bare header", () => {
-    expect(answerOf(() => "CS_OK")).toMatchObject({ outcome: "done", header: { id: 7, size: 24, error: 1 } });
-    expect(answerOf(() => "CS_ERR_EXIST").header).toEqual({ id: 7, size: 24, error: 14 });
+    expect(answerOf(() => "CS_OK")).toMatchObject({
+      outcome: "done",
+      header: { id: REQUEST_ID, size: responseHeader.size, error: CS_OK },
+    });
+    expect(answerOf(() => "CS_ERR_EXIST").header).toEqual({
+      id: REQUEST_ID,
+      size: responseHeader.size,
+      error: csErrorCode("CS_ERR_EXIST"),
+    });
   });
 
   it("writes the header of a response and keeps its fields", () => {
     const { bytes, header } = answerOf(() => new Uint8Array(28).fill(5));
-    expect(header).toEqual({ id: 7, size: 28, error: 1 });
-    expect([...bytes!.subarray(24)]).toEqual([5, 5, 5, 5]);
+    expect(header).toEqual({ id: REQUEST_ID, size: 28, error: CS_OK });
+    assert(bytes);
+    expect([...bytes.subarray(responseHeader.size)]).toEqual([5, 5, 5, 5]);
   });
 
   it("defers a request without responding", () => {
@@ -58,11 +74,11 @@ describe("requestHandler", () => {
   it("leaves a pending response to the engine, which sends it in the same format", () => {
     expect(answerOf(() => "pending")).toEqual({ outcome: "done", bytes: undefined, header: null });
     const { server, written } = connection();
-    sendResponse(server, 7, "CS_ERR_EXIST");
-    sendResponse(server, 8, new Uint8Array(28).fill(5));
+    sendResponse(server, REQUEST_ID, "CS_ERR_EXIST");
+    sendResponse(server, OTHER_REQUEST_ID, new Uint8Array(28).fill(5));
     expect(written.map((bytes) => responseHeader.decode(bytes.copy()))).toEqual([
-      { id: 7, size: 24, error: 14 },
-      { id: 8, size: 28, error: 1 },
+      { id: REQUEST_ID, size: responseHeader.size, error: csErrorCode("CS_ERR_EXIST") },
+      { id: OTHER_REQUEST_ID, size: 28, error: CS_OK },
     ]);
   });
 
@@ -70,7 +86,11 @@ describe("requestHandler", () => {
     const malformed = () => {
       throw new CodecError("x", "y", "z");
     };
-    expect(answerOf(malformed).header).toEqual({ id: 7, size: 24, error: 7 });
+    expect(answerOf(malformed).header).toEqual({
+      id: REQUEST_ID,
+      size: responseHeader.size,
+      error: csErrorCode("CS_ERR_INVALID_PARAM"),
+    });
   });
 
   it("rethrows other errors", () => {
@@ -93,7 +113,7 @@ describe("messageHandler", () => {
       if (message.length < 17) throw new CodecError("x", "size", "too short");
       heard.push(`${nodeId}: ${message.length}`);
     });
-    handler(3, new ByteSpan(new Uint8Array(30), 3, 17));
+    handler(3, new ByteSpan(new Uint8Array(30), ODD_OFFSET, 17));
     handler(4, new ByteSpan(new Uint8Array(16)));
     expect(heard).toEqual(["3: 17"]);
     expect(logged).toEqual(["warning node 4: from node 4: x.size: too short"]);
@@ -103,8 +123,8 @@ describe("messageHandler", () => {
 describe("sendEvent", () => {
   it("writes the header into the first 24 bytes", () => {
     const { server, written } = connection();
-    sendEvent(server, 2, new Uint8Array(32).fill(9));
-    expect(responseHeader.decode(written[0]!.copy())).toEqual({ id: 2, size: 32, error: 1 });
-    expect([...written[0]!.copy(24)]).toEqual(new Array(8).fill(9));
+    sendEvent(server, EVENT_ID, new Uint8Array(32).fill(9));
+    expect(responseHeader.decode(written[0]!.copy())).toEqual({ id: EVENT_ID, size: 32, error: CS_OK });
+    expect([...written[0]!.copy(responseHeader.size)]).toEqual(new Array(8).fill(9));
   });
 });

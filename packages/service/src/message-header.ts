@@ -46,7 +46,21 @@ function writeI32(bytes: Uint8Array, at: number, value: number): void {
   bytes[at + 3] = value >> 24;
 }
 
+/** A message id has the function in its low bits, and the service above them. */
+const FUNCTION_BITS = 16;
+const FUNCTION_MASK = 0xffff;
+
 /** The id that a message of a service's function carries on the ring. */
 export function messageId(service: number, fn: number): number {
-  return (service << 16) | fn;
+  return (service << FUNCTION_BITS) | fn;
+}
+
+/** The service of a message id. */
+export function serviceOf(id: number): number {
+  return id >>> FUNCTION_BITS;
+}
+
+/** The function of a message id. */
+export function functionOf(id: number): number {
+  return id & FUNCTION_MASK;
 }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { multicastAll, Outbox, type OutgoingMessage, type ServiceHost } from "./index.ts";
+import { multicastAll, Outbox, type OutgoingMessage, requestHeader, type ServiceHost } from "./index.ts";
 
 /** A host in which the test decides whether the ring has room. */
 class Ring {
@@ -24,7 +24,7 @@ class Ring {
   }
 }
 
-const message = () => new Uint8Array(16);
+const message = () => new Uint8Array(requestHeader.size);
 
 describe("multicastAll", () => {
   it("resumes where the ring's queue was full", () => {
@@ -76,7 +76,10 @@ describe("an outbox", () => {
     const ring = new Ring();
     ring.synchronizing = true;
     let made = 0;
-    ring.outbox.post(1, () => new Uint8Array(16 + made++));
+    ring.outbox.post(1, () => {
+      made++;
+      return message();
+    });
     ring.outbox.post(2, message);
     ring.token();
     expect(ring.sent).toEqual([]);

@@ -44,7 +44,7 @@ function assertSupported(value: unknown): false {
 
 /** These tuples are the stored and replicated format. */
 type ReducedView = [className: string, base64: string];
-type ReducedObject = [hasNullPrototype: boolean, ...entries: [string, unknown][]];
+type ReducedObject = [hasNullPrototype: boolean, ...entries: [key: string, value: unknown][]];
 
 /** devalue offers every value to each reducer, which returns false to leave it alone. */
 const REDUCERS = {

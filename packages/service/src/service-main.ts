@@ -9,6 +9,8 @@ import { type FromProcess, isLongTask, type ToProcess } from "./process/process-
 
 /** Results are sent at least this often, so that many slow commands do not look like one that hangs. */
 const TURN_MS = 20;
+const NORMAL_PRIORITY = 0;
+const OOM_SCORE_KILL_FIRST = "1000";
 
 const sendToNode = process.send?.bind(process);
 // Libraries that find this function take the parent for a process manager, and send messages of their own.
@@ -70,15 +72,15 @@ async function fail(error: unknown): Promise<void> {
   process.exit(1);
 }
 
-// A command runs on all nodes, so ending for what it has left unawaited would lose every copy of the state.
+// A command runs on all nodes, so exiting on its unhandled error would lose every copy of the state.
 process.on("uncaughtException", report);
 process.on("unhandledRejection", report);
 // A terminal or a service manager signals the whole group. The node decides when this process ends.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
 process.on("disconnect", () => process.exit());
 // The daemon's priority, and its protection from Linux's out-of-memory killer, are inherited but meant for the ring.
-if (getPriority() < 0) setPriority(0);
-writeFile("/proc/self/oom_score_adj", "1000").catch(() => undefined);
+if (getPriority() < NORMAL_PRIORITY) setPriority(NORMAL_PRIORITY);
+writeFile("/proc/self/oom_score_adj", OOM_SCORE_KILL_FIRST).catch(() => undefined);
 
 process.on("message", (message: ToProcess) => {
   if (message.type !== "load") return;

@@ -11,7 +11,7 @@ describe("a caller", () => {
     expect((await ring.on(2).context()).caller).not.toBe(caller);
   });
 
-  it.each<[string, (ring: JournalRing) => unknown]>([
+  it.each<[when: string, fault: (ring: JournalRing) => unknown]>([
     ["it disconnects", (ring) => ring.disconnect(3)],
     ["its node is cut off", (ring) => ring.form(1, 2)],
     [

@@ -1,7 +1,14 @@
 import { waitFor } from "@corosync/lab-process";
 import * as v from "valibot";
 import { describe, expect, expectTypeOf, it } from "vitest";
-import { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "../src/index.ts";
+import { MESSAGE } from "../src/defined/messages.ts";
+import {
+  NotAppliedError,
+  OutcomeUnknownError,
+  requestHeader,
+  ServiceError,
+  TooLargeError,
+} from "../src/index.ts";
 import { type Client, concatenate, JournalRing, journal } from "./journal-ring.ts";
 
 describe("commands and queries", () => {
@@ -183,7 +190,7 @@ describe("a call on a node without quorum", () => {
   });
 });
 
-it.each<[string, (ring: JournalRing, abort: AbortController) => unknown]>([
+it.each<[when: string, end: (ring: JournalRing, abort: AbortController) => unknown]>([
   ["its signal aborts", (_, abort) => abort.abort()],
   ["its connection is lost", (ring) => ring.disconnect(1)],
 ])("a command that was sent has an unknown outcome when %s", async (_, end) => {
@@ -199,14 +206,18 @@ it.each<[string, (ring: JournalRing, abort: AbortController) => unknown]>([
   expect(await outcome).toBeInstanceOf(OutcomeUnknownError);
 });
 
-it.each([0, 1, 2, 3])("a truncated message of kind %i is logged and changes nothing", async (fn) => {
-  const ring = JournalRing.formed();
-  for (let length = 16; length < 64; length++) ring.node(1).receive(2, fn, new Uint8Array(length));
-  expect(ring.errors(1)).toContain("error Service journal: A message of node 2 is malformed.");
-  expect(await ring.on(1).add("line")).toBe(1);
-});
+it.each(Object.values(MESSAGE))(
+  "a truncated message of kind %i is logged and changes nothing",
+  async (fn) => {
+    const ring = JournalRing.formed();
+    for (let length = requestHeader.size; length < 64; length++)
+      ring.node(1).receive(2, fn, new Uint8Array(length));
+    expect(ring.errors(1)).toContain("error Service journal: A message of node 2 is malformed.");
+    expect(await ring.on(1).add("line")).toBe(1);
+  },
+);
 
-it.each<[object, string]>([
+it.each<[options: object, message: string]>([
   [{ id: 16 }, "id must be an integer between 18 and 62, but is 16"],
   [{ name: "My Service" }, "name must be 1 to 64 characters"],
   [{ version: 1.5 }, "version must be a positive integer"],

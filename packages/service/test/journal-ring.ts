@@ -4,7 +4,13 @@ import * as v from "valibot";
 import { onTestFinished } from "vitest";
 import { defineService, type ServiceDefinition } from "../src/index.ts";
 import { createDefinedClient } from "../src/internal.ts";
-import { TestConnector, TestNode, TestRing } from "../src/testing/index.ts";
+import {
+  type OrderedRing,
+  type RingMessage,
+  TestConnector,
+  TestNode,
+  TestRing,
+} from "../src/testing/index.ts";
 
 export interface Journal {
   lines: unknown[];
@@ -142,6 +148,12 @@ export class JournalRing extends TestRing<TestNode> {
 
   node(nodeId: number): TestNode {
     return this.addedNode(nodeId);
+  }
+
+  ringOf(nodeId: number): OrderedRing<RingMessage> {
+    const { ring } = this.node(nodeId);
+    if (ring === null) throw new Error(`node ${nodeId} is in no ring`);
+    return ring;
   }
 
   /** The client of a node. Its default limit runs on the node's clock. */

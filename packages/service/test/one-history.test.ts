@@ -1,5 +1,5 @@
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
@@ -20,9 +20,10 @@ describe("a command that is not safe when its ring ends", () => {
       .catch((error) => error);
     await ring.requests(1);
     const [command] = ring.node(1).sent.splice(0);
+    assert(command);
     for (const nodeId of receivers) {
       ring.node(nodeId).confirmsSafe = false;
-      ring.node(nodeId).deliver(1, command!);
+      ring.node(nodeId).deliver(1, command);
     }
     ring.flows = true;
     ring.settle();
@@ -154,7 +155,7 @@ it("a ring serves when it becomes quorate without a change of its members", asyn
   ring.isQuorate = () => false;
   ring.form(1, 2);
   expect(ring.status(1, "state")).toBe("waiting");
-  for (const node of [ring.node(1), ring.node(2)]) node.quorum.report([1, 2], true, node.ring!.id);
+  for (const nodeId of [1, 2]) ring.node(nodeId).quorum.report([1, 2], true, ring.ringOf(nodeId).id);
   expect(await ring.on(1).add("line")).toBe(1);
 });
 

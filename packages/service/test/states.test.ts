@@ -5,7 +5,7 @@ import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 const mergingRing = () => JournalRing.formed(journal({ merge: concatenate }));
 
 function slicesSent(ring: JournalRing): number {
-  return ring.node(1).ring!.log.filter(({ message }) => message.fn === MESSAGE.slice).length;
+  return ring.ringOf(1).log.filter(({ message }) => message.fn === MESSAGE.slice).length;
 }
 
 describe("when the members change", () => {
@@ -118,7 +118,7 @@ describe("the comparison of states", () => {
   it("sends nothing while the service is not used", () => {
     const ring = JournalRing.formed();
     ring.pass(1000);
-    const { log } = ring.node(1).ring!;
+    const { log } = ring.ringOf(1);
     const before = log.length;
     ring.pass(60_000);
     expect(log).toHaveLength(before);

@@ -5,13 +5,17 @@ import { expect, it, vi } from "vitest";
 import { TotemDriver } from "./driver.ts";
 import { totemConfig } from "./ring/totem-config.ts";
 import { createMemoryNetwork } from "./transport/memory-network.ts";
-import { PacketType, TYPE_AT } from "./wire/header.ts";
+import { MAGIC, PacketType, TYPE_AT, VERSION } from "./wire/header.ts";
 import { encodeMergeDetect } from "./wire/merge-detect.ts";
 import { encodeOutOfBand } from "./wire/out-of-band.ts";
 
 const MEMBERS = [{ nodeId: 1, addresses: ["127.0.0.1"] }];
 /** The offset of the byte by which a test tells its packets apart. */
 const MARK_AT = TYPE_AT + 1;
+const KNOWN_FORMAT = 1;
+const NEWER_FORMAT = 9;
+/** The kind of out-of-band datagram that is accepted from any node (spec totem 2.11). */
+const ANNOUNCEMENT = 5;
 
 /** A driver that shows which packets its ring is given. */
 async function watched(sleep?: (ms: number) => void) {
@@ -41,7 +45,9 @@ async function watched(sleep?: (ms: number) => void) {
 }
 
 function packet(type: number, mark: number): ByteSpan {
-  return new ByteSpan(Uint8Array.of(0x70, 0xc0, 3, type, mark));
+  const magic = Buffer.alloc(Uint16Array.BYTES_PER_ELEMENT);
+  magic.writeUint16LE(MAGIC);
+  return new ByteSpan(Uint8Array.of(...magic, VERSION, type, mark));
 }
 
 it("logs the address of another node with this node's id, and ignores its packets", async () => {
@@ -61,9 +67,13 @@ it("drops a message beside the ring that is in a newer format, and says so", asy
   const malformed = vi.spyOn(driver.totem, "malformed");
   const payloads: number[][] = [];
   driver.channel.on("announcement", (_nodeId, payload) => payloads.push([...payload]));
-  for (const format of [1, 9])
-    driver.receive(new ByteSpan(encodeOutOfBand(2, Uint8Array.of(format, 9, 5, format))), "192.0.2.9");
-  expect(payloads).toEqual([[1]]);
+  for (const format of [KNOWN_FORMAT, NEWER_FORMAT]) {
+    const stamp = Uint8Array.of(format, NEWER_FORMAT);
+    // The payload repeats the format, to show which datagram was passed on.
+    const datagram = Uint8Array.of(...stamp, ANNOUNCEMENT, format);
+    driver.receive(new ByteSpan(encodeOutOfBand(2, datagram)), "192.0.2.9");
+  }
+  expect(payloads).toEqual([[KNOWN_FORMAT]]);
   expect(malformed.mock.calls).toEqual([
     ["192.0.2.9", expect.stringContaining("has format 9, which is from a newer release")],
   ]);

@@ -263,7 +263,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     }
     const outOfBand = decodeOutOfBand(packet);
     if (outOfBand !== null) {
-      const unreadable = unreadableFormat(outOfBand.payload[0]);
+      const format = outOfBand.payload[0];
+      const unreadable = unreadableFormat(format);
       if (unreadable !== null) this.refused(from, `a message beside the ring ${unreadable}`);
       else this.channel.receive(outOfBand.sender, outOfBand.payload.subarray(STAMP_BYTES), from);
       return;
@@ -446,7 +447,12 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     }
     const isToken =
       packet.length > TYPE_AT && packet.view.getInt8(packet.offset + TYPE_AT) === PacketType.orfToken;
-    if (!isToken || this.#letThrough()) {
+    if (!isToken) {
+      this.handOver(packet, from);
+      return;
+    }
+    const isAdmitted = this.#letThrough();
+    if (isAdmitted) {
       this.handOver(packet, from);
     } else if (this.#tokens.length < WAITING_TOKENS_MAX) {
       this.#tokens.push({ packet: new ByteSpan(packet.copy()), from });
@@ -479,7 +485,9 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     // These tokens belong to the ring that the node has left for COMMIT.
     if (this.#held !== null) this.#tokens.length = 0;
     const token = this.#tokens[0];
-    if (token === undefined || !this.#letThrough()) return;
+    if (token === undefined) return;
+    const isAdmitted = this.#letThrough();
+    if (!isAdmitted) return;
     this.#tokens.shift();
     this.handOver(token.packet, token.from);
   };

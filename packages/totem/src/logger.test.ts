@@ -4,6 +4,9 @@ import { createRing } from "./create-ring/create-ring.ts";
 import { subsystemLogs } from "./logger.ts";
 import { createMemoryNetwork } from "./transport/memory-network.ts";
 
+/** pino's numbers, and that of the custom level `notice`. */
+const LEVELS = { info: 30, notice: 35, warn: 40, fatal: 60 };
+
 function collect() {
   const lines: unknown[] = [];
   return { lines, destination: { write: (line: string) => void lines.push(JSON.parse(line)) } };
@@ -12,16 +15,16 @@ function collect() {
 it("logs at a custom level where the logger has one, and else at pino's nearest level", () => {
   const { lines, destination } = collect();
   const log = subsystemLogs(
-    pino({ base: null, timestamp: false, customLevels: { notice: 35 } }, destination),
+    pino({ base: null, timestamp: false, customLevels: { notice: LEVELS.notice } }, destination),
   );
   log("CPG", "notice", "100%s");
   log("CPG", "warning", "w");
   log("MAIN", "crit", "c");
   log("MAIN", "debug", "below the logger's level");
   expect(lines).toEqual([
-    { level: 35, subsys: "CPG", msg: "100%s" },
-    { level: 40, subsys: "CPG", msg: "w" },
-    { level: 60, subsys: "MAIN", msg: "c" },
+    { level: LEVELS.notice, subsys: "CPG", msg: "100%s" },
+    { level: LEVELS.warn, subsys: "CPG", msg: "w" },
+    { level: LEVELS.fatal, subsys: "MAIN", msg: "c" },
   ]);
 });
 
@@ -35,5 +38,5 @@ it("lets createRing log to a child of a pino logger", async () => {
   });
   await ring.leave();
   const msg = expect.stringContaining("A new membership");
-  expect(lines).toContainEqual(expect.objectContaining({ level: 30, subsys: "TOTEM", msg }));
+  expect(lines).toContainEqual(expect.objectContaining({ level: LEVELS.info, subsys: "TOTEM", msg }));
 });

@@ -2,13 +2,14 @@ import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { withSender } from "./member-list.ts";
 import type { Member } from "./transport/transport.ts";
-import { HEADER_BYTES, PacketType, writeHeader } from "./wire/header.ts";
+import { HEADER_BYTES, NOT_MCAST, PacketType, writeHeader } from "./wire/header.ts";
+import { LEAVE_NODE_ID, PROCESSOR_COUNT_MAX } from "./wire/join.ts";
 
 const SELF = { nodeId: 1, addresses: ["192.0.2.1"] };
 
 function packet(nodeId: number, type: number = PacketType.join): ByteSpan {
   const span = new ByteSpan(new Uint8Array(HEADER_BYTES + 4), 2);
-  writeHeader(span.view, span.offset, type, 0, nodeId);
+  writeHeader(span.view, span.offset, type, NOT_MCAST, nodeId);
   return span;
 }
 
@@ -26,22 +27,27 @@ describe("member discovery from a packet's sender", () => {
     const unnamed = { nodeId: 0xffff0000, addresses: ["192.0.2.2"] };
     const named = heard([SELF, unnamed], packet(20), "192.0.2.2");
     expect(named).toEqual([SELF, { nodeId: 20, addresses: ["192.0.2.2"] }]);
-    expect(heard(named!, packet(20), "192.0.2.9")).toEqual([SELF, { nodeId: 20, addresses: ["192.0.2.9"] }]);
+    expect(heard(named ?? [], packet(20), "192.0.2.9")).toEqual([
+      SELF,
+      { nodeId: 20, addresses: ["192.0.2.9"] },
+    ]);
   });
 
   it("ignores other packets, this node's own, and those from its address", () => {
     // A retransmitted message carries the id of its original sender.
     expect(heard([SELF], packet(2, PacketType.mcast), "192.0.2.2")).toBeNull();
     expect(heard([SELF], packet(1), "192.0.2.2")).toBeNull();
-    expect(heard([SELF], packet(0), "192.0.2.2")).toBeNull();
+    expect(heard([SELF], packet(LEAVE_NODE_ID), "192.0.2.2")).toBeNull();
     expect(heard([SELF], packet(2), "192.0.2.1")).toBeNull();
     expect(heard([SELF], new ByteSpan(new Uint8Array(3)), "192.0.2.2")).toBeNull();
   });
 
   it("never exceeds the maximum ring size", () => {
     let members: readonly Member[] = [SELF];
-    for (let nodeId = 2; nodeId < 500; nodeId++)
-      members = heard(members, packet(nodeId), `10.0.${nodeId >> 8}.${nodeId & 255}`) ?? members;
-    expect(members).toHaveLength(384);
+    for (let nodeId = 2; nodeId < 500; nodeId++) {
+      const address = `10.0.${Math.floor(nodeId / 256)}.${nodeId % 256}`;
+      members = heard(members, packet(nodeId), address) ?? members;
+    }
+    expect(members).toHaveLength(PROCESSOR_COUNT_MAX);
   });
 });

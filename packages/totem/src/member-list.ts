@@ -2,7 +2,9 @@ import { isIP, isIPv6, SocketAddress } from "node:net";
 import type { ByteSpan } from "@corosync/codec";
 import type { Member } from "./transport/transport.ts";
 import { checkHeader, NODE_ID_AT, PacketType } from "./wire/header.ts";
-import { PROCESSOR_COUNT_MAX } from "./wire/join.ts";
+import { LEAVE_NODE_ID, PROCESSOR_COUNT_MAX } from "./wire/join.ts";
+
+const NODE_ID_MAX = 0xffff_ffff;
 
 /**
  * Returns the members with their addresses in the kernel's notation, for comparison with those of received packets.
@@ -18,8 +20,8 @@ export function memberList(nodeId: number, members: readonly Member[]): readonly
   const ids = new Set(members.map((member) => member.nodeId));
   if (ids.size !== members.length) throw new RangeError("members: node ids must be unique");
   for (const id of ids) {
-    if (!Number.isInteger(id) || id < 1 || id > 0xffffffff) {
-      throw new RangeError(`members: node id must be an integer between 1 and 4294967295, but is ${id}`);
+    if (!Number.isInteger(id) || id < 1 || id > NODE_ID_MAX) {
+      throw new RangeError(`members: node id must be an integer between 1 and ${NODE_ID_MAX}, but is ${id}`);
     }
   }
   if (!ids.has(nodeId)) throw new RangeError(`nodeId: ${nodeId} is not in the member list`);
@@ -38,7 +40,7 @@ export function requireDistinctAddresses(members: readonly Member[]): void {
   const nodeIds = new Map<string, number>();
   for (const { nodeId, addresses, port } of members) {
     for (const text of addresses) {
-      if (text === null || isIP(text) === 0) continue;
+      if (text === null || !isIP(text)) continue;
       const address = port === undefined ? canonical(text) : `${canonical(text)} and the port ${port}`;
       const other = nodeIds.get(address);
       if (other !== undefined) {
@@ -64,7 +66,7 @@ export function withSender(
 ): readonly Member[] | null {
   if (checkHeader(view, offset, length) !== PacketType.join) return null;
   const nodeId = view.getUint32(offset + NODE_ID_AT, true);
-  if (nodeId === self || nodeId === 0) return null;
+  if (nodeId === self || nodeId === LEAVE_NODE_ID) return null;
   if (members.some((member) => member.nodeId === nodeId && member.addresses[0] === from)) return null;
   const others = members.filter((member) => member.nodeId !== nodeId && member.addresses[0] !== from);
   if (others.length >= PROCESSOR_COUNT_MAX) return null;

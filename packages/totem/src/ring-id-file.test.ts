@@ -4,6 +4,11 @@ import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { RingIdFile } from "./ring-id-file.ts";
 import { RingIdFileError } from "./ring-id-file-error.ts";
+import { RING_SEQUENCE_MAX } from "./wire/ring-id-field.ts";
+
+const PERMISSION_BITS = 0o777;
+/** A sequence that follows the clock advances by 4 every 250 ms. */
+const SEQUENCES_PER_MINUTE = 4 * 240;
 
 let directory: string;
 beforeEach(() => {
@@ -16,7 +21,7 @@ describe("RingIdFile", () => {
     expect(new RingIdFile(directory, 7).load()).toBe(0);
     const path = join(directory, "ringid_7");
     expect([...readFileSync(path)]).toEqual([0, 0, 0, 0, 0, 0, 0, 0]);
-    expect(statSync(path).mode & 0o777).toBe(0o600);
+    expect(statSync(path).mode & PERMISSION_BITS).toBe(0o600);
   });
 
   it("keeps a sequence as eight little-endian bytes, as the C daemon does", async () => {
@@ -30,7 +35,7 @@ describe("RingIdFile", () => {
     const first = new RingIdFile(directory, 1, true).load();
     vi.useFakeTimers({ now: Date.now() + 60_000 });
     try {
-      expect(new RingIdFile(directory, 2, true).load()).toBeGreaterThanOrEqual(first + 4 * 240);
+      expect(new RingIdFile(directory, 2, true).load()).toBeGreaterThanOrEqual(first + SEQUENCES_PER_MINUTE);
       await new RingIdFile(directory, 2).store(2 * first);
       expect(new RingIdFile(directory, 2, true).load()).toBe(2 * first);
       vi.setSystemTime(Date.UTC(2200, 0));
@@ -43,7 +48,7 @@ describe("RingIdFile", () => {
   it("starts over when the file is truncated or its value is out of range", () => {
     const path = join(directory, "ringid_1");
     const outOfRange = Buffer.alloc(8);
-    outOfRange.writeBigUInt64LE(5_000_000_000_000_000n);
+    outOfRange.writeBigUInt64LE(BigInt(RING_SEQUENCE_MAX));
     for (const bytes of [Buffer.alloc(7, 1), Buffer.alloc(8, 0xff), outOfRange]) {
       writeFileSync(path, bytes);
       expect(new RingIdFile(directory, 1).load()).toBe(0);

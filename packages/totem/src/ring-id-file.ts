@@ -110,7 +110,8 @@ export class RingIdFile {
     try {
       const fd = openSync(this.path, WRITE_IN_PLACE, FILE_MODE);
       try {
-        if (writeSync(fd, new Uint8Array(FILE_BYTES)) !== FILE_BYTES) throw new Error("short write");
+        const bytesWritten = writeSync(fd, new Uint8Array(FILE_BYTES));
+        if (bytesWritten !== FILE_BYTES) throw new Error("short write");
         ftruncateSync(fd, FILE_BYTES);
         if (this.#mustGrow) fdatasyncSync(fd);
       } finally {

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
-import { expect, it, onTestFinished } from "vitest";
+import { assert, expect, it, onTestFinished } from "vitest";
 import { LONG_TIMEOUTS, type Node, openNodes } from "./socket-ring.ts";
 
 /** The number of bits to flip, one in each copy: the first, the last, and some in between. */
@@ -14,13 +14,17 @@ const pairs = ciphers.flatMap((cipher) => hashes.map((hash) => ({ cipher, hash }
 
 function sealedBy({ cipher, hash }: (typeof pairs)[number]): PacketEnvelope {
   const key = new Authkey(new Uint8Array(128).fill(7));
-  return createEnvelope({ cipher, hash, key, fillRandom: fillSystemRandom })!;
+  const created = createEnvelope({ cipher, hash, key, fillRandom: fillSystemRandom });
+  assert(created !== null, "only a suite without cipher and hash has no envelope");
+  return created;
 }
 
 /** Returns a copy with one bit flipped. */
 function altered(packet: Buffer, bit: number): Buffer {
   const copy = Buffer.from(packet);
-  copy[bit >> 3]! ^= 1 << (bit & 7);
+  const byteAt = Math.floor(bit / 8);
+  const mask = 1 << (bit % 8);
+  copy[byteAt]! ^= mask;
   return copy;
 }
 

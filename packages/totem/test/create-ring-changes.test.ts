@@ -10,6 +10,7 @@ import {
   udp,
   udpu,
 } from "../src/index.ts";
+import { PROCESSOR_COUNT_MAX } from "../src/wire/join.ts";
 import { freePort, LONG_TIMEOUTS, loopbackNetwork, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
 const member = (nodeId: number, network = "10.0.0") => ({ nodeId, addresses: [`${network}.${nodeId}`] });
@@ -96,9 +97,9 @@ describe("live changes to a ring from createRing", () => {
     await expect(ring.setMemberList([member(2)])).rejects.toThrow("nodeId: 1 is not in the member list");
     const twice = [member(1), { nodeId: 2, addresses: ["10.0.0.1"] }];
     await expect(ring.setMemberList(twice)).rejects.toThrow("nodes 1 and 2 both have the address 10.0.0.1");
-    const many = Array.from({ length: 385 }, (_, i) => ({
+    const many = Array.from({ length: PROCESSOR_COUNT_MAX + 1 }, (_, i) => ({
       nodeId: i + 1,
-      addresses: [`10.1.${i >> 8}.${i & 255}`],
+      addresses: [`10.1.${Math.floor(i / 256)}.${i % 256}`],
     }));
     await expect(ring.setMemberList(many)).rejects.toThrow(
       "a ring supports at most 384 nodes, but 385 are listed",
@@ -123,12 +124,12 @@ describe("the transports of createRing", () => {
   const group = "239.255.7.2";
 
   it.each([
-    ["udpu", (port: number) => udpu({ port })],
-    ["udpu, encrypted", (port: number) => udpu({ port, envelope })],
-    ["udp", (port: number) => udp({ port, group })],
-    ["udp with broadcast", (port: number) => udp({ port, group: "broadcast" })],
-    ["udp, encrypted", (port: number) => udp({ port, group, ttl: 0, envelope })],
-  ])("carry messages of all lengths, %s", async (_, transport) => {
+    { name: "udpu", transport: (port: number) => udpu({ port }) },
+    { name: "udpu, encrypted", transport: (port: number) => udpu({ port, envelope }) },
+    { name: "udp", transport: (port: number) => udp({ port, group }) },
+    { name: "udp with broadcast", transport: (port: number) => udp({ port, group: "broadcast" }) },
+    { name: "udp, encrypted", transport: (port: number) => udp({ port, group, ttl: 0, envelope }) },
+  ])("carry messages of all lengths, $name", async ({ transport }) => {
     const network = loopbackNetwork();
     const port = await freePort(`${network}.1`);
     const rings = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport(port), { network })));
@@ -146,43 +147,43 @@ describe("the transports of createRing", () => {
   });
 
   it.each([
-    [
-      "a name",
-      () => udpu({ port: 5405 }),
-      ["localhost"],
-      'address "localhost" of this node is not a numeric IP address',
-    ],
-    [
-      "one address for two nodes",
-      () => udpu({ port: 5405 }),
-      ["127.0.0.1", "127.0.0.1"],
-      "nodes 1 and 2 both have the address 127.0.0.1",
-    ],
-    [
-      "one address in two spellings",
-      () => udpu({ port: 5405 }),
-      ["::1", "0:0:0:0:0:0:0:1"],
-      "nodes 1 and 2 both have the address ::1",
-    ],
-    [
-      "two families",
-      () => udpu({ port: 5405 }),
-      ["127.0.0.1", "::1"],
-      'address "::1" of node 2 is not an IPv4',
-    ],
-    [
-      "a group of another family",
-      () => udp({ port: 5405, group: "ff15::1" }),
-      ["127.0.0.1"],
-      "different address families",
-    ],
-    [
-      "broadcast with IPv6",
-      () => udp({ port: 5405, group: "broadcast" }),
-      ["::1"],
-      "different address families",
-    ],
-  ] as const)("refuse %s", async (_, transport, addresses, complaint) => {
+    {
+      name: "a name",
+      transport: () => udpu({ port: 5405 }),
+      addresses: ["localhost"],
+      complaint: 'address "localhost" of this node is not a numeric IP address',
+    },
+    {
+      name: "one address for two nodes",
+      transport: () => udpu({ port: 5405 }),
+      addresses: ["127.0.0.1", "127.0.0.1"],
+      complaint: "nodes 1 and 2 both have the address 127.0.0.1",
+    },
+    {
+      name: "one address in two spellings",
+      transport: () => udpu({ port: 5405 }),
+      addresses: ["::1", "0:0:0:0:0:0:0:1"],
+      complaint: "nodes 1 and 2 both have the address ::1",
+    },
+    {
+      name: "two families",
+      transport: () => udpu({ port: 5405 }),
+      addresses: ["127.0.0.1", "::1"],
+      complaint: 'address "::1" of node 2 is not an IPv4',
+    },
+    {
+      name: "a group of another family",
+      transport: () => udp({ port: 5405, group: "ff15::1" }),
+      addresses: ["127.0.0.1"],
+      complaint: "different address families",
+    },
+    {
+      name: "broadcast with IPv6",
+      transport: () => udp({ port: 5405, group: "broadcast" }),
+      addresses: ["::1"],
+      complaint: "different address families",
+    },
+  ] as const)("refuse $name", async ({ transport, addresses, complaint }) => {
     const members = addresses.map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
     const opening = createRing({ nodeId: 1, members, transport: transport() });
     await expect(opening).rejects.toThrow(RangeError);
@@ -190,59 +191,72 @@ describe("the transports of createRing", () => {
   });
 
   it.each([
-    ["port 0", () => udpu({ port: 0 }), "port must be an integer between 1 and 65535, but is 0"],
-    [
-      "port 1, which has no port below it",
-      () => udp({ port: 1, group }),
-      "port must be an integer between 2 and 65535, but is 1",
-    ],
-    [
-      "a ttl of 256",
-      () => udp({ port: 5405, group, ttl: 256 }),
-      "ttl must be an integer between 0 and 255, but is 256",
-    ],
-    [
-      "an address that is not a multicast group",
-      () => udp({ port: 5405, group: "192.0.2.1" }),
-      "neither a multicast address",
-    ],
-  ])("refuse %s", (_, transport, complaint) => {
+    {
+      name: "port 0",
+      transport: () => udpu({ port: 0 }),
+      complaint: "port must be an integer between 1 and 65535, but is 0",
+    },
+    {
+      name: "port 1, which has no port below it",
+      transport: () => udp({ port: 1, group }),
+      complaint: "port must be an integer between 2 and 65535, but is 1",
+    },
+    {
+      name: "a ttl of 256",
+      transport: () => udp({ port: 5405, group, ttl: 256 }),
+      complaint: "ttl must be an integer between 0 and 255, but is 256",
+    },
+    {
+      name: "a unicast address as the group",
+      transport: () => udp({ port: 5405, group: "192.0.2.1" }),
+      complaint: "neither a multicast address",
+    },
+  ])("refuse $name", ({ transport, complaint }) => {
     expect(transport).toThrow(RangeError);
     expect(transport).toThrow(complaint);
   });
 });
 
 describe("the settings of createRing", () => {
-  it.each<[TotemSettings, string]>([
-    [
-      { tokenTimeoutMs: 100 },
-      "settings: tokenRetransmitMs must be an integer between 30 and 4294967295, but is 23",
-    ],
-    [
-      { tokenTimeoutMs: Number.NaN },
-      "settings: tokenTimeoutMs must be an integer between 30 and 4294967295, but is NaN",
-    ],
-    [{ netMtuBytes: 575 }, "settings: netMtuBytes must be an integer between 576 and 65500, but is 575"],
-    [
-      { sequenceOrigin: -1 },
-      "settings: sequenceOrigin must be an integer between 0 and 4294967295, but is -1",
-    ],
-    [
-      { windowSizePackets: 0 },
-      "settings: windowSizePackets must be an integer between 1 and 16384, but is 0",
-    ],
-    [{ joinMs: 400, consensusMs: 300 }, "settings: consensusMs must be at least joinMs (400), but is 300"],
-    [
-      { tokenTimeoutMs: 300, tokenRetransmitMs: 300 },
-      "settings: tokenRetransmitMs must be less than tokenTimeoutMs (300), but is 300",
-    ],
-    [{ tokenTimeout: 5 } as TotemSettings, 'settings: unknown setting "tokenTimeout"'],
-    [{ toString: 5 } as unknown as TotemSettings, 'settings: unknown setting "toString"'],
-    [
-      { blockUnlistedIps: 1 } as unknown as TotemSettings,
-      "settings: blockUnlistedIps must be true or false, but is 1",
-    ],
-  ])("refuse %o", async (settings, complaint) => {
+  it.each<{ settings: TotemSettings; complaint: string }>([
+    {
+      settings: { tokenTimeoutMs: 100 },
+      complaint: "settings: tokenRetransmitMs must be an integer between 30 and 4294967295, but is 23",
+    },
+    {
+      settings: { tokenTimeoutMs: Number.NaN },
+      complaint: "settings: tokenTimeoutMs must be an integer between 30 and 4294967295, but is NaN",
+    },
+    {
+      settings: { netMtuBytes: 575 },
+      complaint: "settings: netMtuBytes must be an integer between 576 and 65500, but is 575",
+    },
+    {
+      settings: { sequenceOrigin: -1 },
+      complaint: "settings: sequenceOrigin must be an integer between 0 and 4294967295, but is -1",
+    },
+    {
+      settings: { windowSizePackets: 0 },
+      complaint: "settings: windowSizePackets must be an integer between 1 and 16384, but is 0",
+    },
+    {
+      settings: { joinMs: 400, consensusMs: 300 },
+      complaint: "settings: consensusMs must be at least joinMs (400), but is 300",
+    },
+    {
+      settings: { tokenTimeoutMs: 300, tokenRetransmitMs: 300 },
+      complaint: "settings: tokenRetransmitMs must be less than tokenTimeoutMs (300), but is 300",
+    },
+    { settings: { tokenTimeout: 5 } as TotemSettings, complaint: 'settings: unknown setting "tokenTimeout"' },
+    {
+      settings: { toString: 5 } as unknown as TotemSettings,
+      complaint: 'settings: unknown setting "toString"',
+    },
+    {
+      settings: { blockUnlistedIps: 1 } as unknown as TotemSettings,
+      complaint: "settings: blockUnlistedIps must be true or false, but is 1",
+    },
+  ])("refuse $settings", async ({ settings, complaint }) => {
     const { transport } = createMemoryNetwork();
     const opening = createRing({ nodeId: 1, members: [member(1)], transport, settings });
     await expect(opening).rejects.toThrow(complaint);

@@ -5,13 +5,16 @@ import { createMemoryNetwork, createRing, type JoinedRing, type OpenTransport } 
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
+/** A memory network finds its nodes by their ids. */
+const UNUSED_ADDRESS = "";
+
 const UNTIL_DELIVERED = { timeoutMs: 600_000 };
 
 async function openTwo({
   transport = createMemoryNetwork().transport,
   settings = LONG_TIMEOUTS,
 } = {}): Promise<{ one: JoinedRing; two: JoinedRing }> {
-  const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [""] }));
+  const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [UNUSED_ADDRESS] }));
   const open = async (nodeId: number): Promise<JoinedRing> => {
     const ring = await createRing({ nodeId, members, transport, settings });
     onTestFinished(() => ring.close());

@@ -16,23 +16,26 @@ const TRANSPORTS: Record<string, (port: number) => OpenTransport> = {
 };
 
 describe("createRing with a secret", () => {
-  it.each(Object.keys(TRANSPORTS))("admits only the members that have it, over %s", async (name) => {
-    const transport = TRANSPORTS[name]!(await freePort("127.0.0.1"));
-    const open = async (nodeId: number, options: { secret?: string | string[] }) => {
-      const ring = await createRing({ nodeId, members, transport, settings, ...options });
-      onTestFinished(() => ring.close());
-      return ring;
-    };
-    const strangers = [await open(3, { secret: OTHER }), await open(4, {})];
-    const first = await open(1, { secret: SECRET });
-    const second = await open(2, { secret: ["n".repeat(32), `${SECRET}\n`] });
-    const received: string[] = [];
-    second.on("message", ({ data }) => received.push(`${Buffer.from(data)}`));
-    await waitFor(() => first.members.includes(2) && second.members.includes(1));
-    await first.multicast(Buffer.from("hello"));
-    await waitFor(() => received.includes("hello"));
-    expect([first, ...strangers].map((ring) => ring.members)).toEqual([[1, 2], [3], [4]]);
-  });
+  it.each(Object.entries(TRANSPORTS))(
+    "admits only the members that have it, over %s",
+    async (_name, transportOn) => {
+      const transport = transportOn(await freePort("127.0.0.1"));
+      const open = async (nodeId: number, options: { secret?: string | string[] }) => {
+        const ring = await createRing({ nodeId, members, transport, settings, ...options });
+        onTestFinished(() => ring.close());
+        return ring;
+      };
+      const strangers = [await open(3, { secret: OTHER }), await open(4, {})];
+      const first = await open(1, { secret: SECRET });
+      const second = await open(2, { secret: ["n".repeat(32), `${SECRET}\n`] });
+      const received: string[] = [];
+      second.on("message", ({ data }) => received.push(`${Buffer.from(data)}`));
+      await waitFor(() => first.members.includes(2) && second.members.includes(1));
+      await first.multicast(Buffer.from("hello"));
+      await waitFor(() => received.includes("hello"));
+      expect([first, ...strangers].map((ring) => ring.members)).toEqual([[1, 2], [3], [4]]);
+    },
+  );
 
   it("forms a ring of members that use different libraries", async () => {
     const noble = vi.spyOn(CRYPTO_LIBRARIES, "noble");

@@ -5,6 +5,9 @@ import type { TotemSettings } from "../src/index.ts";
 import { createMemoryNetwork, createRing, type JoinedRing, type RingEvent } from "../src/index.ts";
 import { LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
+/** A memory network finds its nodes by their ids. */
+const UNUSED_ADDRESS = "";
+
 const rings: JoinedRing[] = [];
 afterEach(async () => {
   for (const ring of rings.splice(0)) await ring.close();
@@ -15,7 +18,7 @@ async function openRings(
   options: { maxQueuedBytes?: number; settings?: TotemSettings } = {},
 ): Promise<JoinedRing[]> {
   const { transport } = createMemoryNetwork();
-  const members = Array.from({ length: count }, (_, i) => ({ nodeId: i + 1, addresses: [""] }));
+  const members = Array.from({ length: count }, (_, i) => ({ nodeId: i + 1, addresses: [UNUSED_ADDRESS] }));
   const opened = await Promise.all(
     members.map(({ nodeId }) =>
       createRing({ nodeId, members, transport, settings: LONG_TIMEOUTS, ...options }),
@@ -137,7 +140,7 @@ describe("createRing", () => {
 
   it("stops opening when its signal aborts", async () => {
     const { transport } = createMemoryNetwork();
-    const members = [{ nodeId: 1, addresses: [""] }];
+    const members = [{ nodeId: 1, addresses: [UNUSED_ADDRESS] }];
     const abort = new AbortController();
     const opening = createRing({ nodeId: 1, members, transport, signal: abort.signal });
     abort.abort(new Error("too late"));
@@ -146,7 +149,7 @@ describe("createRing", () => {
 
   it("refuses a node id that is not in the member list", async () => {
     const { transport } = createMemoryNetwork();
-    const members = [{ nodeId: 1, addresses: [""] }];
+    const members = [{ nodeId: 1, addresses: [UNUSED_ADDRESS] }];
     await expect(createRing({ nodeId: 2, members, transport })).rejects.toThrow(
       "2 is not in the member list",
     );
@@ -180,7 +183,7 @@ describe("createRing", () => {
     "refuses %o for maxQueuedBytes",
     async (value) => {
       const { transport } = createMemoryNetwork();
-      const members = [{ nodeId: 1, addresses: [""] }];
+      const members = [{ nodeId: 1, addresses: [UNUSED_ADDRESS] }];
       const opening = createRing({ nodeId: 1, members, transport, maxQueuedBytes: value as number });
       await expect(opening).rejects.toThrow(RangeError);
       await expect(opening).rejects.toThrow(

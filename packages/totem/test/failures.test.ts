@@ -11,6 +11,7 @@ import { NO_RING } from "../src/wire/ring-id-field.ts";
 import { openNodes, SOCKET_KINDS } from "./socket-ring.ts";
 
 const IDS = [1, 2, 3];
+const NO_FAILURE_TIMEOUT = 0;
 const TRUST = { trustPortUnreachable: true };
 
 /** An idle ring of three, with the settings of each node. */
@@ -100,11 +101,14 @@ describe("lost packets (spec totem 10.7)", () => {
     expect(delayOf(2) + delayOf(1)).toBeLessThan(20);
   });
 
-  it.each([[[]], [[1]]])("delay it by milliseconds when its hold cancel is lost, with C on %j", (cNodes) => {
-    const { delayOf, loseOne } = ringOf([], cNodes);
-    loseOne((packet) => packet.to === 1 && typeOf(packet) === PacketType.holdCancel);
-    expect(delayOf(3)).toBeLessThan(10);
-  });
+  it.each([{ cNodes: [] }, { cNodes: [1] }])(
+    "delay it by milliseconds when its hold cancel is lost, with C on $cNodes",
+    ({ cNodes }) => {
+      const { delayOf, loseOne } = ringOf([], cNodes);
+      loseOne((packet) => packet.to === 1 && typeOf(packet) === PacketType.holdCancel);
+      expect(delayOf(3)).toBeLessThan(10);
+    },
+  );
 
   it("are repaired on request when an idle token was lost", () => {
     const { network, delayOf, loseOne } = ringOf();
@@ -130,18 +134,19 @@ describe("lost packets (spec totem 10.7)", () => {
 
 describe("the repair of a lost packet (spec totem 10.8)", () => {
   it.each([
-    [[], 4],
-    [IDS, 7],
+    { cNodes: [], rotations: 4 },
+    { cNodes: IDS, rotations: 7 },
   ])(
-    "takes fewer rotations on a long line than miss_count_const allows, with C on %j",
-    (cNodes, rotations) => {
+    "takes fewer rotations on a long line than miss_count_const allows, with C on $cNodes",
+    ({ cNodes, rotations }) => {
       const { network, delayOf, loseOne } = ringOf([], cNodes);
       network.delayMs = 20;
+      const rotationMs = IDS.length * network.delayMs;
       for (let i = 0; i < 40; i++) delayOf(1);
       loseOne((packet) => packet.to === 3 && typeOf(packet) === PacketType.mcast);
       const delayMs = delayOf(1);
-      expect(delayMs).toBeLessThan(rotations * 60);
-      expect(delayMs).toBeGreaterThan((rotations - 2) * 60);
+      expect(delayMs).toBeLessThan(rotations * rotationMs);
+      expect(delayMs).toBeGreaterThan((rotations - 2) * rotationMs);
     },
   );
 
@@ -174,11 +179,11 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
   }
 
   it.each([
-    ["refused", 0, "its host reports that the port is closed"],
-    ["restarted", 1000, "its daemon has restarted"],
+    { evidence: "refused", waitMs: 0, text: "its host reports that the port is closed" },
+    { evidence: "restarted", waitMs: 1000, text: "its daemon has restarted" },
   ] as const)(
-    "excludes the node when it is %s, after %i ms, and gives the reason",
-    (evidence, waitMs, text) => {
+    "excludes the node when it is $evidence, after $waitMs ms, and gives the reason",
+    ({ evidence, waitMs, text }) => {
       const { nodes, stallMs } = killed(evidence, evidence === "refused" ? TRUST : {});
       expect(stallMs).toBeGreaterThan(waitMs);
       expect(stallMs).toBeLessThan(waitMs + 200);
@@ -227,16 +232,19 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
     expect(killed("refused").stallMs).toBeGreaterThan(7900);
   });
 
-  it.each([[[]], [[3]]])("does not end a ring in which the node is alive, with C on %j", (cNodes) => {
-    const { network, nodes, delayOf } = ringOf([TRUST, TRUST, TRUST], cNodes);
-    const { ringId } = nodes[0]!.totem;
-    for (let i = 0; i < 300; i++) {
-      if (i % 100 === 0) delayOf(2);
-      for (const node of nodes) node.totem.suspect(3, "refused");
-      network.run(20);
-    }
-    expect(nodes.map(({ totem }) => totem.ringId)).toEqual([ringId, ringId, ringId]);
-  });
+  it.each([{ cNodes: [] }, { cNodes: [3] }])(
+    "does not end a ring in which the node is alive, with C on $cNodes",
+    ({ cNodes }) => {
+      const { network, nodes, delayOf } = ringOf([TRUST, TRUST, TRUST], cNodes);
+      const { ringId } = nodes[0]!.totem;
+      for (let i = 0; i < 300; i++) {
+        if (i % 100 === 0) delayOf(2);
+        for (const node of nodes) node.totem.suspect(3, "refused");
+        network.run(20);
+      }
+      expect(nodes.map(({ totem }) => totem.ringId)).toEqual([ringId, ringId, ringId]);
+    },
+  );
 
   it.each(SOCKET_KINDS)("comes from udpu when a port is closed, with %s sockets", async (sockets) => {
     const { nodes } = await openNodes(3, () => null, { sockets, settings: () => TRUST });
@@ -253,11 +261,15 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
   const warnings = (logs: readonly string[]) => logs.filter((line) => line.startsWith("warning"));
 
   it.each([
-    ["ours", [], "The token timeout is 30000 ms on node 1 and 1000 ms on this node"],
-    ["C", [1, 2], undefined],
+    {
+      representative: "ours",
+      cNodes: [],
+      text: "The token timeout is 30000 ms on node 1 and 1000 ms on this node",
+    },
+    { representative: "C", cNodes: [1, 2], text: undefined },
   ] as const)(
-    "keep an idle ring whose representative is %s and holds the token for too long",
-    (_, cNodes, text) => {
+    "keep an idle ring whose representative is $representative and holds the token for too long",
+    ({ cNodes, text }) => {
       const { network, nodes } = ringOf([LONG, LONG, SHORT], cNodes);
       const { ringId } = nodes[2]!.totem;
       network.run(60_000);
@@ -293,7 +305,7 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
   });
 
   it("apply none while a member has none, and follow a change at run time", () => {
-    const ring = withTimeouts(800, 800, 0);
+    const ring = withTimeouts(800, 800, NO_FAILURE_TIMEOUT);
     expect(warnings(ring.nodes[0]!.logs)).toEqual([expect.stringContaining("it is not set on node 3")]);
     ring.nodes[2]!.totem.reconfigure(totemConfig(3, { failureTimeoutMs: 800 }));
     ring.network.run(1000);

@@ -1,25 +1,51 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
+import { TotempgHeader } from "../src/group/packer.ts";
 import type { RingId } from "../src/index.ts";
 import { SORT_QUEUE_SLOTS } from "../src/ring/packet-store.ts";
 import { seededRandom, VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
-import { PacketType, TYPE_AT } from "../src/wire/header.ts";
-import { encodeJoin } from "../src/wire/join.ts";
+import { ENCAPSULATED_AT, HEADER_BYTES, PacketType, TYPE_AT } from "../src/wire/header.ts";
+import { encodeJoin, PROCESSOR_COUNT_MAX } from "../src/wire/join.ts";
 import { Encapsulated, Mcast, writeMcastHeader } from "../src/wire/mcast.ts";
+import { OrfToken } from "../src/wire/orf-token.ts";
 import { capturedPackets } from "./capture/captures.ts";
 import { STATES, stopAt } from "./node-states.ts";
+import {
+  CommitTokenLayout,
+  FIRST_UNKNOWN_TYPE,
+  GroupHeaderLayout,
+  HOLD_CANCEL_BYTES,
+  JoinLayout,
+  MERGE_DETECT_BYTES,
+  PACKET_NAMES,
+  SOLE_MESSAGE_AT,
+} from "./wire-layout.ts";
 
 const FOREIGN_ADDRESS = "10.0.0.9";
+const MAGIC = [0x70, 0xc0];
+const VERSION = 3;
 const ALL_ONES = new Uint8Array(2000).fill(0xff);
 /** The minimum length of each type of packet (spec totem 2.3 to 2.7). */
-const FIXED_BYTES = [57, 45, 29, 33, 41, 25];
+const FIXED_BYTES: Readonly<Record<number, number>> = {
+  [PacketType.orfToken]: OrfToken.rtrListAt,
+  [PacketType.mcast]: Mcast.payloadAt,
+  [PacketType.mergeDetect]: MERGE_DETECT_BYTES,
+  [PacketType.join]: JoinLayout.listsAt,
+  [PacketType.commitToken]: CommitTokenLayout.membersAt,
+  [PacketType.holdCancel]: HOLD_CANCEL_BYTES,
+};
 
-/** The packet type and offset of every count field, and the packet's length without the counted entries. */
+/** The packet type and offset of every count field. */
 const COUNTS = [
-  { kind: "token", field: "rtr_list_entries", type: PacketType.orfToken, at: 53, bytes: 57 },
-  { kind: "join", field: "proc_list_entries", type: PacketType.join, at: 17, bytes: 33 },
-  { kind: "join", field: "failed_list_entries", type: PacketType.join, at: 21, bytes: 33 },
-  { kind: "commit token", field: "addr_entries", type: PacketType.commitToken, at: 37, bytes: 41 },
+  { kind: "token", field: "rtr_list_entries", type: PacketType.orfToken, at: OrfToken.rtrEntriesAt },
+  { kind: "join", field: "proc_list_entries", type: PacketType.join, at: JoinLayout.processorCountAt },
+  { kind: "join", field: "failed_list_entries", type: PacketType.join, at: JoinLayout.failedCountAt },
+  {
+    kind: "commit token",
+    field: "addr_entries",
+    type: PacketType.commitToken,
+    at: CommitTokenLayout.memberCountAt,
+  },
 ];
 
 const random = seededRandom(3);
@@ -28,8 +54,10 @@ function below(limit: number): number {
   return Math.floor(random() * limit);
 }
 
-function header({ magic = [0x70, 0xc0], version = 3, type = PacketType.orfToken as number }): Uint8Array {
-  return Uint8Array.of(...magic, version, type, 0, 0, 0, 0, 0, 0, 0, 0, 0);
+function header({ magic = MAGIC, version = VERSION, type = PacketType.orfToken as number }): Uint8Array {
+  const bytes = new Uint8Array(HEADER_BYTES);
+  bytes.set([...magic, version, type]);
+  return bytes;
 }
 
 /** A message of node 2 with that many bytes of zeros. */
@@ -73,14 +101,20 @@ describe("the receive path", () => {
 
   it("counts and reports a malformed packet, and continues", () => {
     const { network, node } = STATES.operational();
-    const bad: [Uint8Array, RegExp][] = [
-      [ALL_ONES.slice(0, 1 + below(12)), /too short \(\d+ bytes\)/],
-      [ALL_ONES.slice(0, 13 + below(1000)), /bad magic number \(probably sent by Corosync 2.2\)/],
-      [header({ version: 4 + below(100) }), /unsupported version \d+/],
-      [header({ type: 6 + below(100) }), /wrong type \d+/],
-      [header({ magic: [0xc0, 0x70], type: below(6) }), /other byte order/],
+    const bad = [
+      { bytes: ALL_ONES.slice(0, 1 + below(HEADER_BYTES - 1)), reason: /too short \(\d+ bytes\)/ },
+      {
+        bytes: ALL_ONES.slice(0, HEADER_BYTES + below(1000)),
+        reason: /bad magic number \(probably sent by Corosync 2.2\)/,
+      },
+      { bytes: header({ version: VERSION + 1 + below(100) }), reason: /unsupported version \d+/ },
+      { bytes: header({ type: FIRST_UNKNOWN_TYPE + below(100) }), reason: /wrong type \d+/ },
+      {
+        bytes: header({ magic: MAGIC.toReversed(), type: below(FIRST_UNKNOWN_TYPE) }),
+        reason: /other byte order/,
+      },
     ];
-    for (const [bytes, reason] of bad) {
+    for (const { bytes, reason } of bad) {
       node.totem.receive(new ByteSpan(bytes), FOREIGN_ADDRESS);
       expect(node.refused.at(-1)).toMatch(reason);
       expect(node.refused.at(-1)).toMatch(/^10\.0\.0\.9: /);
@@ -92,26 +126,29 @@ describe("the receive path", () => {
   it("refuses each kind of packet at every length that its fields exceed", () => {
     const { network, node } = STATES.operational();
     const byType = new Map(capturedPackets().map(({ bytes }) => [bytes[TYPE_AT], bytes]));
-    expect(byType.size).toBe(6);
+    expect(byType.size).toBe(PACKET_NAMES.length);
     let refused = 0;
     for (const [type, bytes] of byType) {
       const fixed = FIXED_BYTES[type!]!;
       for (let length = 0; length < fixed; length++) {
         node.totem.receive(new ByteSpan(bytes, 0, length), FOREIGN_ADDRESS);
-        expect(node.totem.counters.malformed_rx, `type ${type}, ${length} bytes`).toBe(++refused);
+        refused++;
+        expect(node.totem.counters.malformed_rx, `type ${type}, ${length} bytes`).toBe(refused);
       }
     }
     expectAlive(network, node);
   });
 
-  it.each(COUNTS)("refuses a $kind whose $field exceeds the packet or the limit", ({ type, at, bytes }) => {
+  it.each(COUNTS)("refuses a $kind whose $field exceeds the packet or the limit", ({ type, at }) => {
+    const bytes = FIXED_BYTES[type]!;
     const { network, node } = STATES.operational();
     for (let run = 1; run <= 200; run++) {
       const packet = new Uint8Array(bytes + below(400));
       packet.set(header({ type }));
       const view = new DataView(packet.buffer);
       const least = packet.length - bytes + 1;
-      view.setUint32(at, least + below(2 ** (10 + below(23)) - least), true);
+      const countBits = 10 + below(23);
+      view.setUint32(at, least + below(2 ** countBits - least), true);
       node.totem.receive(new ByteSpan(packet), FOREIGN_ADDRESS);
       expect(node.refused.at(-1)).toMatch(/_entries: | entries do not fit /);
       expect(node.totem.counters.malformed_rx).toBe(run);
@@ -153,8 +190,8 @@ describe("the receive path", () => {
   it("delivers what a ring sends whatever else was numbered in RECOVERY", () => {
     for (let run = 0; run < 50; run++) {
       const { network, node } = stopAt("recovery");
-      const kind = 1 + below(2);
-      node.totem.receive(mcast(1 + below(20), node.totem.ringId, kind, 45), FOREIGN_ADDRESS);
+      const kind = below(2) === 0 ? Encapsulated.recovery : Encapsulated.normal;
+      node.totem.receive(mcast(1 + below(20), node.totem.ringId, kind, Mcast.payloadAt), FOREIGN_ADDRESS);
       network.runUntil(() => network.isRing([1, 2]), 20_000, "a ring of two");
       const texts = Array.from({ length: 5 }, (_, i) => `${run}.${i}`);
       for (const text of texts) {
@@ -178,7 +215,8 @@ describe("the receive path", () => {
     let lost: readonly number[] = [PacketType.mcast];
     network.filter = ({ from, to, bytes }) => {
       if (lost.includes(bytes[TYPE_AT]!)) return false;
-      const isRecovered = bytes[TYPE_AT] === PacketType.mcast && bytes[4] === Encapsulated.recovery;
+      const isRecovered =
+        bytes[TYPE_AT] === PacketType.mcast && bytes[ENCAPSULATED_AT] === Encapsulated.recovery;
       if (from !== 2 || to !== 1 || !isRecovered) return true;
       const changed = Buffer.concat([bytes.slice(0, Mcast.payloadAt), change(bytes.slice(Mcast.payloadAt))]);
       network.schedule(network.nowMs + 0.1, () => node.totem.receive(new ByteSpan(changed), "10.0.0.2"));
@@ -211,7 +249,11 @@ describe("the receive path", () => {
 
   it("rejects a recovered message whose lengths exceed its size", () => {
     const node = recoverWith((inner) => {
-      new DataView(inner.buffer).setUint16(Mcast.payloadAt + 8, inner.length + below(60_000), true);
+      new DataView(inner.buffer).setUint16(
+        Mcast.payloadAt + TotempgHeader.lengthsAt,
+        inner.length + below(60_000),
+        true,
+      );
       return inner;
     });
     // The fault is found at delivery, possibly long after the packet arrived, so the report names its original sender.
@@ -225,12 +267,13 @@ describe("the receive path", () => {
   it("counts a message whose group list overruns it", () => {
     const { network, node } = STATES.operational();
     const bytes = 6 + below(40);
-    const packet = mcast(1, node.totem.ringId, Encapsulated.normal, 8 + 2 + bytes);
+    const packet = mcast(1, node.totem.ringId, Encapsulated.normal, SOLE_MESSAGE_AT + bytes);
     const { view } = packet;
-    view.setUint16(Mcast.payloadAt + 6, 1, true);
-    view.setUint16(Mcast.payloadAt + 8, bytes, true);
-    view.setUint16(Mcast.payloadAt + 10, 1, true);
-    view.setUint16(Mcast.payloadAt + 12, bytes + below(1000), true);
+    view.setUint16(Mcast.payloadAt + TotempgHeader.countAt, 1, true);
+    view.setUint16(Mcast.payloadAt + TotempgHeader.lengthsAt, bytes, true);
+    const messageAt = Mcast.payloadAt + SOLE_MESSAGE_AT;
+    view.setUint16(messageAt + GroupHeaderLayout.countAt, 1, true);
+    view.setUint16(messageAt + GroupHeaderLayout.lengthsAt, bytes + below(1000), true);
     node.totem.receive(packet, FOREIGN_ADDRESS);
     expect(node.refused).toEqual([
       `node 2: totempg: group list does not fit in the message of ${bytes} bytes`,
@@ -243,10 +286,13 @@ describe("the receive path", () => {
     const { network, node } = STATES.operational();
     for (let i = 0; i < 2000; i++) {
       const mcast = new Uint8Array(80);
-      writeMcastHeader(new DataView(mcast.buffer), 0, 2, 1000 + i, 1, 0, { representative: 9, sequence: 99 });
+      writeMcastHeader(new DataView(mcast.buffer), 0, Encapsulated.normal, 1000 + i, 1, 0, {
+        representative: 9,
+        sequence: 99,
+      });
       node.totem.receive(new ByteSpan(mcast), FOREIGN_ADDRESS);
     }
-    expect(node.totem.processors.length).toBeLessThanOrEqual(384);
+    expect(node.totem.processors.length).toBeLessThanOrEqual(PROCESSOR_COUNT_MAX);
     network.runUntil(() => network.isRing([1]), 20_000, "a ring of one again");
   });
 });

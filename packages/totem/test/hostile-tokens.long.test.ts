@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { seededRandom, VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
-import { OrfToken, RTR_ENTRY_BYTES, writeInitialOrfToken } from "../src/wire/orf-token.ts";
+import { OrfToken, RTR_ENTRIES_MAX, RTR_ENTRY_BYTES, writeInitialOrfToken } from "../src/wire/orf-token.ts";
 import { RING_ID_BYTES, writeRingId } from "../src/wire/ring-id-field.ts";
 import { stopAt } from "./node-states.ts";
 
@@ -20,7 +20,7 @@ const FIELDS = [
 function drawToken(node: VirtualNode, random: () => number, tokenSeq: number): ByteSpan {
   const below = (limit: number): number => Math.floor(random() * limit);
   const any = (): number => below(random() < 0.6 ? 100 : 2 ** 32);
-  const requests = random() < 0.3 ? below(31) : 0;
+  const requests = random() < 0.3 ? below(RTR_ENTRIES_MAX + 1) : 0;
   const token = new Uint8Array(OrfToken.rtrListAt + requests * RTR_ENTRY_BYTES);
   const view = new DataView(token.buffer);
   writeInitialOrfToken(view, 0, 1, node.totem.ringId, false);
@@ -62,23 +62,26 @@ function expectSound(network: VirtualNetwork, members: readonly number[]): void 
 }
 
 describe("a forged token", () => {
-  it.each([[[1]], [[1, 2]], [[1, 2, 3]]])("does not stall a ring of %j for long", (members) => {
-    const random = seededRandom(members.length);
-    let refused = 0;
-    for (let run = 0; run < RUNS; run++) {
-      const network = new VirtualNetwork(run);
-      for (const id of members) network.add(id, members);
-      for (const node of network.nodes.values()) node.start();
-      network.runUntil(() => network.isRing(members), 20_000);
-      const nodeId = members[Math.floor(random() * members.length)]!;
-      const node = network.nodes.get(nodeId)!;
-      node.totem.receive(drawToken(node, random, 1_000_000), FOREIGN_ADDRESS);
-      expectSound(network, members);
-      refused += node.totem.counters.malformed_rx;
-    }
-    expect(refused).toBeGreaterThan(0);
-    expect(refused).toBeLessThan(RUNS / 2);
-  });
+  it.each([{ members: [1] }, { members: [1, 2] }, { members: [1, 2, 3] }])(
+    "does not stall a ring of $members for long",
+    ({ members }) => {
+      const random = seededRandom(members.length);
+      let refused = 0;
+      for (let run = 0; run < RUNS; run++) {
+        const network = new VirtualNetwork(run);
+        for (const id of members) network.add(id, members);
+        for (const node of network.nodes.values()) node.start();
+        network.runUntil(() => network.isRing(members), 20_000);
+        const nodeId = members[Math.floor(random() * members.length)]!;
+        const node = network.nodes.get(nodeId)!;
+        node.totem.receive(drawToken(node, random, 1_000_000), FOREIGN_ADDRESS);
+        expectSound(network, members);
+        refused += node.totem.counters.malformed_rx;
+      }
+      expect(refused).toBeGreaterThan(0);
+      expect(refused).toBeLessThan(RUNS / 2);
+    },
+  );
 
   it("does not keep a node in RECOVERY", () => {
     const random = seededRandom(4);

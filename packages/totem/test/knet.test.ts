@@ -3,7 +3,7 @@ import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "
 import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { assert, describe, expect, it, onTestFinished } from "vitest";
 import { knet, openTotem, type TotemDriver, totemConfig } from "../src/index.ts";
 import type { KnetTransport } from "../src/transport/knet.ts";
 import { freePort } from "./socket-ring.ts";
@@ -21,25 +21,34 @@ interface Node {
 /** An envelope whose key consists of one byte value. */
 function envelopeOf(keyByte: number): PacketEnvelope {
   const key = new Authkey(new Uint8Array(256).fill(keyByte));
-  return createEnvelope({
+  const created = createEnvelope({
     cipher: "aes256",
     hash: "sha256",
     format: "knet",
     key,
     fillRandom: fillSystemRandom,
-  })!;
+  });
+  assert(created !== null, "only a suite without cipher and hash has no envelope");
+  return created;
+}
+
+interface NodesOptions {
+  readonly count: number;
+  readonly links: number;
+  readonly envelope?: (nodeId: number) => PacketEnvelope;
+  readonly pingIntervalMs?: number;
 }
 
 /** A ring on encrypted links on loopback. */
-async function openNodes(
-  count: number,
-  links: number,
-  envelope: (nodeId: number) => PacketEnvelope = () => envelopeOf(7),
+async function openNodes({
+  count,
+  links,
+  envelope = () => envelopeOf(7),
   pingIntervalMs = 250,
-): Promise<Node[]> {
+}: NodesOptions): Promise<Node[]> {
   const network = `127.${20 + (process.pid % 200)}.`;
-  const third = Math.floor(Math.random() * 120) * 2;
-  const address = (link: number, node: number) => `${network}${third + link}.${node}`;
+  const firstSubnet = Math.floor(Math.random() * 120) * 2;
+  const address = (link: number, node: number) => `${network}${firstSubnet + link}.${node}`;
   const ports = await Promise.all(Array.from({ length: links }, (_, link) => freePort(address(link, 1))));
   const members = Array.from({ length: count }, (_, i) => ({
     nodeId: i + 1,
@@ -87,7 +96,7 @@ async function openNodes(
 
 describe("a ring over knet", () => {
   it("delivers short and long messages in one order", async () => {
-    const nodes = await openNodes(3, 2);
+    const nodes = await openNodes({ count: 3, links: 2 });
     await waitFor(() => nodes.every(({ rings }) => rings.at(-1) === "1,2,3"));
     for (let i = 0; i < 60; i++) {
       const repeats = 1 + ((i * 997) % 20_000);
@@ -101,14 +110,19 @@ describe("a ring over knet", () => {
   it("suspects the key, not the port, when a link is one-way during a change of key", async () => {
     const changing = new ChangingEnvelope(envelopeOf(7));
     changing.accept(envelopeOf(8));
-    const [node] = await openNodes(2, 1, (nodeId) => (nodeId === 1 ? changing : envelopeOf(8)), 50);
+    const [node] = await openNodes({
+      count: 2,
+      links: 1,
+      envelope: (nodeId) => (nodeId === 1 ? changing : envelopeOf(8)),
+      pingIntervalMs: 50,
+    });
     const warning = () => node!.logs.find((line) => line.includes("does not receive our packets"));
     await waitFor(() => warning() !== undefined);
     expect(warning()).toMatch(/packets\. A change of key .* and reload\.$/);
   });
 
   it("stays together when a link dies, and reports it", async () => {
-    const nodes = await openNodes(2, 2);
+    const nodes = await openNodes({ count: 2, links: 2 });
     await waitFor(() => nodes.every(({ rings }) => rings.at(-1) === "1,2"));
     const rings = nodes.map((node) => node.rings.length);
     const transport = nodes[0]!.driver.transport as KnetTransport;

@@ -59,9 +59,9 @@ describe("joins in a large ring (spec totem 6.2)", () => {
     expect(sentTo(VICTIM)).toBe(16);
   });
 
-  it.each([[[]], [[1]], [[7, 8, 23]]])(
-    "exclude only the dead node when three in ten are lost, with C on %j",
-    (cNodes) => {
+  it.each([{ cNodes: [] }, { cNodes: [1] }, { cNodes: [7, 8, 23] }])(
+    "exclude only the dead node when three in ten are lost, with C on $cNodes",
+    ({ cNodes }) => {
       const network = afterCrash(cNodes);
       network.filter = ({ bytes }) => bytes[TYPE_AT] !== PacketType.join || network.random() > 0.3;
       network.run(TIMEOUTS.tokenTimeoutMs + TIMEOUTS.consensusMs + 500);
@@ -72,23 +72,23 @@ describe("joins in a large ring (spec totem 6.2)", () => {
 
 describe("probes in a large ring (spec totem 13.6)", () => {
   it.each([
-    [[], [1, 6, 7]],
-    [
-      [6, 8],
-      [1, 6, 7, 8, 9],
-    ],
-  ])("go to the representative and up to the second successor of ours, with C on %j", (cNodes, expected) => {
-    const network = afterCrash(cNodes);
-    const probed = new Set<number>();
-    network.filter = ({ from, to, bytes }) => {
-      const packet = new ByteSpan(bytes);
-      const isProbe = bytes[TYPE_AT] === PacketType.holdCancel && isLivenessProbe(packet);
-      if (from === 5 && isProbe && !decodeLivenessProbe(packet).isAnswer) probed.add(to);
-      return true;
-    };
-    network.run(3000);
-    expect(probed).toEqual(new Set(expected));
-  });
+    { cNodes: [], expected: [1, 6, 7] },
+    { cNodes: [6, 8], expected: [1, 6, 7, 8, 9] },
+  ])(
+    "go to the representative and up to the second successor of ours, with C on $cNodes",
+    ({ cNodes, expected }) => {
+      const network = afterCrash(cNodes);
+      const probed = new Set<number>();
+      network.filter = ({ from, to, bytes }) => {
+        const packet = new ByteSpan(bytes);
+        const isProbe = bytes[TYPE_AT] === PacketType.holdCancel && isLivenessProbe(packet);
+        if (from === 5 && isProbe && !decodeLivenessProbe(packet).isAnswer) probed.add(to);
+        return true;
+      };
+      network.run(3000);
+      expect(probed).toEqual(new Set(expected));
+    },
+  );
 
   it("make all nodes witnesses when one has evidence", () => {
     const network = afterCrash([], { trustPortUnreachable: true });

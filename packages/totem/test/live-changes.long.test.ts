@@ -93,9 +93,9 @@ describe("other changes of a live ring on sockets", () => {
   });
 
   it.each([
-    ["shorter", 5000, 400],
-    ["longer", 400, 1500],
-  ])("finds a silent node after a token timeout made %s", async (_, fromMs, toMs) => {
+    { change: "shorter", fromMs: 5000, toMs: 400 },
+    { change: "longer", fromMs: 400, toMs: 1500 },
+  ])("finds a silent node after a token timeout made $change", async ({ fromMs, toMs }) => {
     const { nodes } = await openNodes(3, BARE, { settings: () => ({ tokenTimeoutMs: fromMs }) });
     await waitFor(() => isRing(nodes));
     const config = totemConfig(3, { tokenTimeoutMs: toMs });

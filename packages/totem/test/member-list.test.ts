@@ -73,7 +73,10 @@ describe("a member list that changes under a live ring (spec totem 15.5)", () =>
     network.runUntil(() => network.isRing([1, 2, 3]));
     let sent = 0;
     const flood = (): void => {
-      for (let i = 0; i < 20; i++) if (network.nodes.get(1)!.send(`m${sent}`)) sent++;
+      for (let i = 0; i < 20; i++) {
+        const isQueued = network.nodes.get(1)!.send(`m${sent}`);
+        if (isQueued) sent++;
+      }
       network.run(10);
     };
     for (let round = 0; round < 4; round++) {
@@ -106,19 +109,19 @@ describe("member lists", () => {
   });
 
   it.each([
-    [4, [], "nodeId: 4 is not in the member list"],
-    [1, [{ nodeId: 1, addresses: ["::2"] }], "members: node ids must be unique"],
-    [
-      1,
-      [{ nodeId: 0, addresses: ["::2"] }],
-      "members: node id must be an integer between 1 and 4294967295, but is 0",
-    ],
-    [
-      1,
-      [{ nodeId: 1.5, addresses: ["::2"] }],
-      "members: node id must be an integer between 1 and 4294967295, but is 1.5",
-    ],
-  ])("are rejected when invalid: %#", (nodeId, more, text) => {
+    { nodeId: 4, more: [], text: "nodeId: 4 is not in the member list" },
+    { nodeId: 1, more: [{ nodeId: 1, addresses: ["::2"] }], text: "members: node ids must be unique" },
+    {
+      nodeId: 1,
+      more: [{ nodeId: 0, addresses: ["::2"] }],
+      text: "members: node id must be an integer between 1 and 4294967295, but is 0",
+    },
+    {
+      nodeId: 1,
+      more: [{ nodeId: 1.5, addresses: ["::2"] }],
+      text: "members: node id must be an integer between 1 and 4294967295, but is 1.5",
+    },
+  ])("are rejected when invalid: %#", ({ nodeId, more, text }) => {
     expect(() => memberList(nodeId, [...members, ...more])).toThrow(text);
   });
 
@@ -132,10 +135,10 @@ describe("member lists", () => {
   });
 
   it.each([
-    ["192.0.2.1", "192.0.2.1", "192.0.2.1"],
-    ["::1", "0:0:0:0:0:0:0:1", "::1"],
-    ["fe80::1%eth0", "FE80:0::1%eth0", "fe80::1%eth0"],
-  ])("reject duplicate addresses: %s and %s", (one, other, address) => {
+    { one: "192.0.2.1", other: "192.0.2.1", address: "192.0.2.1" },
+    { one: "::1", other: "0:0:0:0:0:0:0:1", address: "::1" },
+    { one: "fe80::1%eth0", other: "FE80:0::1%eth0", address: "fe80::1%eth0" },
+  ])("reject duplicate addresses: $one and $other", ({ one, other, address }) => {
     const list = [one, "192.0.2.9", other].map((text, i) => ({ nodeId: i + 1, addresses: [text] }));
     expect(() => requireDistinctAddresses(list)).toThrow(
       `members: nodes 1 and 3 both have the address ${address}`,

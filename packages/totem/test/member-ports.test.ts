@@ -102,18 +102,24 @@ it.each(["udpu", "knet"])(
     const one = await openEnd(open, 1, [members[0]!, { nodeId: 2, addresses: [null] }]);
     const two = await openEnd(open, 2, members);
     expect(one.send(2)).toBe(true);
-    await waitFor(() => two.send(1) && one.unlisted.mock.calls.length > 0);
+    await waitFor(() => {
+      const isSent = two.send(1);
+      return isSent && one.unlisted.mock.calls.length > 0;
+    });
     expect(one.unlisted.mock.calls[0]).toEqual([OTHER_ADDRESS]);
     expect(one.senders).toEqual([]);
     await one.transport.setMemberList(members);
-    await waitFor(() => one.send(2) && two.senders.length > 0);
+    await waitFor(() => {
+      const isSent = one.send(2);
+      return isSent && two.senders.length > 0;
+    });
   },
 );
 
 it.each([
-  ["knet", knet({ links: [{ port: 5405 }] })],
-  ["udp", udp({ port: 5405, group: MULTICAST_GROUP })],
-])("%s refuses a member with a port of its own", async (name, open) => {
+  { name: "knet", open: knet({ links: [{ port: 5405 }] }) },
+  { name: "udp", open: udp({ port: 5405, group: MULTICAST_GROUP }) },
+])("$name refuses a member with a port of its own", async ({ name, open }) => {
   await expect(openEnd(open, 1, [{ nodeId: 1, addresses: [ADDRESS], port: 7000 }])).rejects.toThrow(
     `node 1 has a port of its own, which ${name} does not support`,
   );

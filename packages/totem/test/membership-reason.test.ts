@@ -1,5 +1,5 @@
 import type { MembershipReason } from "@corosync/virtual-synchrony";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { join, mcast } from "./protocol/scripted-packets.ts";
@@ -56,7 +56,7 @@ describe("the reason for a membership change", () => {
     const alone = ringIn("gather").agree([1, 2, 3], [2, 3]);
     alone.pass(60_000).loopBack().agree([1]).recover().install();
     expect(alone.ring.members).toEqual([1]);
-    alone.forget().receive(join(1, [1], [], alone.ring.ringId.sequence));
+    alone.forget().receive(join({ from: 1, processors: [1], ringSequence: alone.ring.ringId.sequence }));
     expect(alone.ring.state).toBe("commit");
     alone.recover().install();
     expect(alone.reason).toMatchObject({ cause: { kind: "joinReceived", by: [1] }, left: [], joined: [] });
@@ -76,9 +76,10 @@ describe("the reason for a membership change", () => {
       expect(left).toMatchObject([{ kind: "silent", nodeIds: [3] }]);
       expect(Math.abs(network.nowMs - diedMs - left[0]!.ms)).toBeLessThan(RETRANSMIT_MS);
     }
-    const causes = [1, 2].map((id) => reasonOf(network, id).cause);
-    const lost = causes.findIndex(({ kind }) => kind === "tokenLost");
-    expect(causes[lost]!.by).toEqual([lost === 0 ? 3 : 1]);
+    const timedOut = [1, 2].find((id) => reasonOf(network, id).cause.kind === "tokenLost");
+    assert(timedOut !== undefined);
+    const predecessor = timedOut === 1 ? 3 : 1;
+    expect(reasonOf(network, timedOut).cause.by).toEqual([predecessor]);
   });
 
   it("is the node that shut down", () => {
@@ -183,16 +184,23 @@ describe("the reason for a membership change", () => {
 
 describe("a paused process (spec totem 13.3)", () => {
   it.each([
-    ["its timers", (ring: ScriptedRing) => ring.wakeNext()],
-    ["a join", (ring: ScriptedRing) => ring.receive(join(2, [1, 2, 3], [], 5))],
-    ["a message of another ring", (ring: ScriptedRing) => ring.receive(mcast(7, FOREIGN, 1, "x"))],
-  ])("reports the pause when it first sees %s", (_, notice) => {
+    { event: "its timers", notice: (ring: ScriptedRing) => ring.wakeNext() },
+    {
+      event: "a join",
+      notice: (ring: ScriptedRing) => ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 })),
+    },
+    {
+      event: "a message of another ring",
+      notice: (ring: ScriptedRing) => ring.receive(mcast(7, FOREIGN, 1, "x")),
+    },
+  ])("reports the pause when it first sees $event", ({ notice }) => {
     const scripted = ringIn("operational").token().pass(700).forget();
     scripted.nowMs += 10_000;
     notice(scripted);
     scripted.wakeNext();
     scripted.agree([1, 2, 3, 7], [3, 7]).commit().recover().install();
-    const { kind, ms } = scripted.reason!.cause;
+    assert(scripted.reason !== null);
+    const { kind, ms } = scripted.reason.cause;
     // The pause timer runs every fifth of the token timeout.
     expect(ms).toBeGreaterThanOrEqual(10_000);
     expect(ms).toBeLessThanOrEqual(10_730);

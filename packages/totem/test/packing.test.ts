@@ -4,18 +4,27 @@ import { describe, expect, it } from "vitest";
 import { Assembly, totempgFault } from "../src/group/assembly.ts";
 import { MessageFifo, Packer, TotempgHeader } from "../src/group/packer.ts";
 import { readVector } from "./capture/captures.ts";
+import { LENGTH_BYTES, NO_FRAGMENT, SOLE_MESSAGE_AT } from "./wire-layout.ts";
 
 const NO_PREFIX = new Uint8Array(0);
 const LIMIT = 1410;
+/** Packets do not start their buffers, so that code that ignores the offset fails. */
+const PACKET_AT = 3;
 
 function pattern(length: number, seed: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, i) => (seed * 31 + i * 7) & 0xff);
+  return Uint8Array.from({ length }, (_, i) => (seed * 31 + i * 7) % 256);
 }
 
 function nextPacket(packer: Packer, limit = LIMIT): ByteSpan | null {
-  const target = new Uint8Array(limit + 3);
-  const length = packer.nextPacket(target, new DataView(target.buffer), 3, limit);
-  return length === 0 ? null : new ByteSpan(target, 3, length);
+  const target = new Uint8Array(PACKET_AT + limit);
+  const length = packer.nextPacket(target, new DataView(target.buffer), PACKET_AT, limit);
+  return length === 0 ? null : new ByteSpan(target, PACKET_AT, length);
+}
+
+function requirePacket(packer: Packer): ByteSpan {
+  const packet = nextPacket(packer);
+  if (packet === null) throw new Error("the packer has nothing to send");
+  return packet;
 }
 
 function* drain(packer: Packer, limit = LIMIT): Generator<ByteSpan> {
@@ -28,7 +37,7 @@ type Header = [fragmented: number, continuation: number, lengths: number[]];
 function describePacket(packet: ByteSpan) {
   const count = packet.view.getUint16(packet.offset + TotempgHeader.countAt, true);
   const lengths = Array.from({ length: count }, (_, i) =>
-    packet.view.getUint16(packet.offset + TotempgHeader.lengthsAt + 2 * i, true),
+    packet.view.getUint16(packet.offset + TotempgHeader.lengthsAt + LENGTH_BYTES * i, true),
   );
   const fragmented = packet.view.getUint8(packet.offset + TotempgHeader.fragmentedAt);
   const continuation = packet.view.getUint8(packet.offset + TotempgHeader.continuationAt);
@@ -86,7 +95,7 @@ describe("packing", () => {
           }
         }
         for (const packet of drain(packer, limit)) {
-          if (packer.fifo.count > 0) expect(packet.length).toBeGreaterThanOrEqual(limit - 2);
+          if (packer.fifo.count > 0) expect(packet.length).toBeGreaterThanOrEqual(limit - LENGTH_BYTES);
           got.push(...assemble([packet], assembly));
         }
         expect(got.map((m) => m.length)).toEqual(sizes);
@@ -102,7 +111,7 @@ describe("packing", () => {
     const numbers: number[] = [];
     for (const packet of drain(packer)) numbers.push(describePacket(packet).fragmented);
     expect(numbers.slice(253, 257)).toEqual([254, 255, 1, 2]);
-    expect(numbers.at(-1)).toBe(0);
+    expect(numbers.at(-1)).toBe(NO_FRAGMENT);
   });
 
   it("ends a packet after a message that a configuration change interrupted, so that joiners lose nothing else", () => {
@@ -112,8 +121,8 @@ describe("packing", () => {
     packer.configurationChanged();
     packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(10, 2)), undefined);
     packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(5000, 3)), undefined);
-    const tail = nextPacket(packer)!;
-    expect(describePacket(tail)).toEqual({ fragmented: 0, continuation: 1, lengths: [600] });
+    const tail = requirePacket(packer);
+    expect(describePacket(tail)).toEqual({ fragmented: NO_FRAGMENT, continuation: 1, lengths: [600] });
     const rest: ByteSpan[] = [tail];
     for (const packet of drain(packer)) rest.push(packet);
     expect(assemble(rest).map((m) => m.length)).toEqual([10, 5000]);
@@ -129,7 +138,7 @@ describe("assembly", () => {
     const packets: ByteSpan[] = [];
     for (const packet of drain(packer)) packets.push(packet);
     packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(77, 9)), undefined);
-    packets.push(nextPacket(packer)!);
+    packets.push(requirePacket(packer));
     expect(assemble(packets).map((m) => m.length)).toEqual([2000, 30, 2500, 40, 77]);
     expect(assemble(packets.slice(1)).map((m) => m.length)).toEqual([77]);
   });
@@ -137,19 +146,19 @@ describe("assembly", () => {
   it("refuses packets whose lengths do not add up", () => {
     const packer = new Packer();
     packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(20, 1)), undefined);
-    const packet = nextPacket(packer)!;
+    const packet = requirePacket(packer);
     expect(totempgFault(packet.view, packet.offset, packet.length - 1)).toMatch(
       /msg_len: lengths add up to 30/,
     );
-    expect(totempgFault(packet.view, packet.offset, 7)).toMatch(/7 bytes/);
+    expect(totempgFault(packet.view, packet.offset, TotempgHeader.lengthsAt - 1)).toMatch(/7 bytes/);
     packet.view.setUint16(packet.offset + TotempgHeader.countAt, 60000, true);
     expect(totempgFault(packet.view, packet.offset, packet.length)).toMatch(/msg_count: 60000/);
   });
 
   it("drops a message that exceeds the maximum size, and recovers with the next complete packet", () => {
     const assembly = new Assembly(true);
-    const piece = (fragmented: number, continuation: number, length: number): ByteSpan => {
-      const bytes = new Uint8Array(10 + length);
+    const piece = ({ fragmented = NO_FRAGMENT, continuation = NO_FRAGMENT, length = 0 }): ByteSpan => {
+      const bytes = new Uint8Array(SOLE_MESSAGE_AT + length);
       bytes[TotempgHeader.fragmentedAt] = fragmented;
       bytes[TotempgHeader.continuationAt] = continuation;
       new DataView(bytes.buffer).setUint16(TotempgHeader.countAt, 1, true);
@@ -157,11 +166,11 @@ describe("assembly", () => {
       return new ByteSpan(bytes);
     };
     const flood = [
-      piece(1, 0, 60_000),
-      ...Array.from({ length: 30 }, () => piece(1, 1, 60_000)),
-      piece(0, 1, 5),
+      piece({ fragmented: 1, length: 60_000 }),
+      ...Array.from({ length: 30 }, () => piece({ fragmented: 1, continuation: 1, length: 60_000 })),
+      piece({ continuation: 1, length: 5 }),
     ];
-    expect(assemble([...flood, piece(0, 0, 9)], assembly).map((m) => m.length)).toEqual([9]);
+    expect(assemble([...flood, piece({ length: 9 })], assembly).map((m) => m.length)).toEqual([9]);
   });
 });
 

@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 
@@ -107,21 +107,24 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
 
 describe("a running member that the others remove from their lists (spec totem 6.7)", () => {
   it.each([
-    [false, 0],
-    [true, 7000],
-  ])("with trustPortUnreachable: %s, stays in the old ring for %i ms after its exclusion", (trust, ms) => {
-    const network = new VirtualNetwork(1);
-    const nodes = [1, 2, 3].map((id) => network.add(id, [1, 2, 3], { trustPortUnreachable: trust }));
-    for (const node of nodes) node.start();
-    network.runUntil(() => network.isRing([1, 2, 3]));
-    for (const node of nodes.slice(0, 2)) node.memberIds = [1, 2];
-    for (const node of nodes.slice(0, 2)) node.totem.memberListChanged();
-    network.runUntil(() => network.isRing([1, 2]));
-    const excludedMs = network.nowMs;
-    network.runUntil(() => network.isRing([3]));
-    expect(network.nowMs - excludedMs).toBeGreaterThanOrEqual(ms);
-    expect(network.nowMs - excludedMs).toBeLessThan(1.2 * ms + 50);
-  });
+    { trust: false, ms: 0 },
+    { trust: true, ms: 7000 },
+  ])(
+    "with trustPortUnreachable: $trust, stays in the old ring for $ms ms after its exclusion",
+    ({ trust, ms }) => {
+      const network = new VirtualNetwork(1);
+      const nodes = [1, 2, 3].map((id) => network.add(id, [1, 2, 3], { trustPortUnreachable: trust }));
+      for (const node of nodes) node.start();
+      network.runUntil(() => network.isRing([1, 2, 3]));
+      for (const node of nodes.slice(0, 2)) node.memberIds = [1, 2];
+      for (const node of nodes.slice(0, 2)) node.totem.memberListChanged();
+      network.runUntil(() => network.isRing([1, 2]));
+      const excludedMs = network.nowMs;
+      network.runUntil(() => network.isRing([3]));
+      expect(network.nowMs - excludedMs).toBeGreaterThanOrEqual(ms);
+      expect(network.nowMs - excludedMs).toBeLessThan(1.2 * ms + 50);
+    },
+  );
 });
 
 /** The fraction of the time for which exactly these nodes form a ring. */
@@ -148,7 +151,10 @@ function filteredNetwork(count: number, hears: Hears, likeC: readonly number[] =
   network.jitterMs = 0.3;
   network.behaviourOf = (id) => (likeC.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
   // Stagger the timeouts: the node whose timeout expires first decides for all.
-  for (const id of ids) network.add(id, ids, { consensusMs: 6000 + 30 * ((id * 2) % 5) }).start();
+  for (const id of ids) {
+    const expiryRank = (id * 2) % 5;
+    network.add(id, ids, { consensusMs: 6000 + 30 * expiryRank }).start();
+  }
   network.runUntil(() => network.isRing(ids));
   network.filter = ({ from, to }) => hears(to, from);
   return network;
@@ -204,7 +210,7 @@ describe("a node that the others exclude (spec totem 6.7)", () => {
   function afterExclusion(): VirtualNetwork {
     const network = cluster({ 1: [1, 2, 3], 2: [1, 2, 3], 3: [1, 2, 3] });
     network.runUntil(() => network.isRing([1, 2, 3]));
-    network.filter = ({ from, to }) => from + to !== 5;
+    network.filter = cutBetween(2, 3);
     network.runUntil(() => network.isRing([2]) && network.isRing([1, 3]));
     return network;
   }
@@ -242,27 +248,24 @@ describe("nodes that do not all hear each other (spec totem 6.7)", () => {
     expect(nodes.map(rings)).toEqual(before.map((count) => count + 1));
   });
 
-  const pairs = (...cuts: readonly (readonly [number, number])[]): Hears => {
+  const pairs = (...cuts: readonly (readonly [one: number, other: number])[]): Hears => {
     return (id, sender) => !cuts.some((pair) => pair.includes(id) && pair.includes(sender));
   };
-  it.each([
-    ["two of five", pairs([1, 2]), 4],
-    ["the last two of five", pairs([4, 5]), 4],
-    ["one that another does not hear", (id, sender) => id !== 2 || sender !== 1, 4],
-    ["one that hears a single other", (id, sender) => id !== 1 || sender === 3, 4],
-    ["two pairs", pairs([1, 2], [3, 4]), 3],
-  ] as readonly (readonly [string, Hears, number])[])(
-    "agree on a stable ring of most of them, and merge again afterwards: %s",
-    (_, hears, size) => {
-      const network = filteredNetwork(5, hears);
-      network.run(60_000);
-      const ring = [...network.nodes.values()]
-        .map(({ totem }) => totem.members)
-        .find((members) => members.length === size);
-      expect(ring).toBeDefined();
-      expect(shareOfRing(network, ring!, 60_000)).toBe(1);
-      network.filter = () => true;
-      network.runUntil(() => network.isRing([1, 2, 3, 4, 5]), 10_000, "a ring of all");
-    },
-  );
+  it.each<{ name: string; hears: Hears; size: number }>([
+    { name: "two of five", hears: pairs([1, 2]), size: 4 },
+    { name: "the last two of five", hears: pairs([4, 5]), size: 4 },
+    { name: "one that another does not hear", hears: (id, sender) => id !== 2 || sender !== 1, size: 4 },
+    { name: "one that hears a single other", hears: (id, sender) => id !== 1 || sender === 3, size: 4 },
+    { name: "two pairs", hears: pairs([1, 2], [3, 4]), size: 3 },
+  ])("agree on a stable ring of most of them, and merge again afterwards: $name", ({ hears, size }) => {
+    const network = filteredNetwork(5, hears);
+    network.run(60_000);
+    const ring = [...network.nodes.values()]
+      .map(({ totem }) => totem.members)
+      .find((members) => members.length === size);
+    assert(ring !== undefined);
+    expect(shareOfRing(network, ring, 60_000)).toBe(1);
+    network.filter = () => true;
+    network.runUntil(() => network.isRing([1, 2, 3, 4, 5]), 10_000, "a ring of all");
+  });
 });

@@ -73,10 +73,10 @@ function stretches(seen: readonly Seen[]): Stretch[] {
 
 /** C1, C4: configurations alternate and ring ids grow. M1: no message is delivered twice. */
 function checkIncarnation({ node, nodeId }: Incarnation): void {
-  let previous = -1;
+  let previous: number | undefined;
   for (const change of node.changes) {
     if (change.kind === "transitional") {
-      expect(change.ringId.sequence).toBeGreaterThan(previous);
+      if (previous !== undefined) expect(change.ringId.sequence).toBeGreaterThan(previous);
       previous = change.ringId.sequence;
     }
     if (change.kind === "regular") expect(change.members).toContain(nodeId);
@@ -111,11 +111,11 @@ function checkOrder(incarnations: readonly Incarnation[]): void {
   for (const a of incarnations) {
     const position = new Map(a.node.messages.map((text, i) => [nameOf(text), i]));
     for (const b of incarnations) {
-      let last = -1;
+      let last: number | undefined;
       for (const text of b.node.messages) {
         const at = position.get(nameOf(text));
         if (at === undefined) continue;
-        if (at < last)
+        if (last !== undefined && at < last)
           throw new Error(`nodes ${a.nodeId} and ${b.nodeId} disagree on the order of ${nameOf(text)}`);
         last = at;
       }
@@ -146,7 +146,8 @@ function runFaults(seed: number): void {
       for (let i = Math.floor(random() * 8); i > 0; i--) {
         const maxSize = random() < 0.1 ? 20_000 : 200;
         const size = Math.floor(random() * maxSize);
-        node.send(`${node.nodeId}.${born}:${counter++} ${"m".repeat(size)}`);
+        node.send(`${node.nodeId}.${born}:${counter} ${"m".repeat(size)}`);
+        counter++;
       }
     }
   };
@@ -178,7 +179,8 @@ function runFaults(seed: number): void {
     const last = alive.map((id) => {
       const { seen } = network.nodes.get(id)!;
       const lastChange = seen.findLastIndex((event) => event.kind === "change");
-      return seen.slice(lastChange + 1).map((event) => (event.kind === "message" ? nameOf(event.text) : ""));
+      const sinceChange = seen.slice(lastChange + 1);
+      return sinceChange.flatMap((event) => (event.kind === "message" ? [nameOf(event.text)] : []));
     });
     for (const names of last) expectSame(names, last[0]!, `seed ${seed}`);
   }

@@ -3,6 +3,9 @@ import { type TotemSettings, totemConfig } from "../src/index.ts";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 
+/** The value of heartbeatFailuresAllowed that turns the heartbeat off. */
+const NO_HEARTBEAT = 0;
+
 function ring(ids: readonly number[], settings: TotemSettings = {}): VirtualNetwork {
   const network = new VirtualNetwork(1);
   for (const id of ids) network.add(id, ids, settings).start();
@@ -63,13 +66,13 @@ describe("a live change of values (spec totem section 5)", () => {
   });
 
   it.each([
-    ["on", 0, 1],
-    ["off", 1, 0],
-  ])("turns the heartbeat %s", (_to, before, after) => {
+    { to: "on", before: NO_HEARTBEAT, after: 1 },
+    { to: "off", before: 1, after: NO_HEARTBEAT },
+  ])("turns the heartbeat $to", ({ to, before, after }) => {
     const network = ring([1, 2, 3], { heartbeatFailuresAllowed: before });
     reconfigure(network, { heartbeatFailuresAllowed: after });
     network.run(5000);
-    expect(heartbeatDetects(network)).toBe(after > 0);
+    expect(heartbeatDetects(network)).toBe(to === "on");
   });
 
   it("sends the packets of a raised window and max_messages", () => {

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { ByteSpan } from "@corosync/codec";
 import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { loadNative } from "@corosync/native";
-import { onTestFinished } from "vitest";
+import { assert, onTestFinished } from "vitest";
 import {
   type Member,
   type OpenTransport,
@@ -41,7 +41,9 @@ export const LONG_TIMEOUTS: TotemSettings = {
 
 export function envelope(keyByte: number): PacketEnvelope {
   const key = new Authkey(new Uint8Array(128).fill(keyByte));
-  return createEnvelope({ cipher: "aes256", hash: "sha256", key, fillRandom: fillSystemRandom })!;
+  const created = createEnvelope({ cipher: "aes256", hash: "sha256", key, fillRandom: fillSystemRandom });
+  assert(created !== null, "only a suite without cipher and hash has no envelope");
+  return created;
 }
 
 /** The first three bytes of addresses in 127/8 that no other test uses. */

@@ -72,8 +72,9 @@ describe("a token visit", () => {
         highestFcc = Math.max(highestFcc, u32(packet, OrfToken.fccAt));
       } else if (bytes[TYPE_AT] === PacketType.mcast && to === successor) {
         expect(bytes.length).toBeLessThanOrEqual(1455);
-        sinceToken.set(from, (sinceToken.get(from) ?? 0) + 1);
-        most = Math.max(most, sinceToken.get(from)!);
+        const sent = (sinceToken.get(from) ?? 0) + 1;
+        sinceToken.set(from, sent);
+        most = Math.max(most, sent);
       }
       return true;
     };

@@ -12,12 +12,19 @@ import {
   TYPE_AT,
 } from "../src/wire/header.ts";
 import { decodeHoldCancel, encodeHoldCancel } from "../src/wire/hold-cancel.ts";
-import { decodeJoin, encodeJoin } from "../src/wire/join.ts";
+import { decodeJoin, encodeJoin, PROCESSOR_COUNT_MAX } from "../src/wire/join.ts";
 import { Mcast, mcastFault, writeMcastHeader } from "../src/wire/mcast.ts";
 import { decodeMergeDetect, encodeMergeDetect } from "../src/wire/merge-detect.ts";
 import { OrfToken, orfTokenFault, orfTokenLength, writeInitialOrfToken } from "../src/wire/orf-token.ts";
-import { formatRingId, isRingIdAt, readRingId } from "../src/wire/ring-id-field.ts";
+import { formatRingId, isRingIdAt, RING_ID_BYTES, readRingId } from "../src/wire/ring-id-field.ts";
 import { capturedPackets } from "./capture/captures.ts";
+import {
+  CommitTokenLayout,
+  HOLD_CANCEL_BYTES,
+  JoinLayout,
+  LEAVE_NODE_ID,
+  MERGE_DETECT_BYTES,
+} from "./wire-layout.ts";
 
 const captured = capturedPackets();
 
@@ -57,7 +64,7 @@ describe("captures of the C daemon", () => {
       const { decoded } = packet;
       expect(join).toEqual({
         systemFrom: decoded["system_from"],
-        leave: decoded.header.nodeid === 0,
+        leave: decoded.header.nodeid === LEAVE_NODE_ID,
         ringSequence: decoded["ring_seq"],
         processors: decoded["proc_list"],
         failed: decoded["failed_list"],
@@ -66,7 +73,9 @@ describe("captures of the C daemon", () => {
       });
       expect(encodeJoin(join)).toEqual(withoutGarbage(bytes));
     }
-    expect(ofType("memb_join").some(({ packet }) => packet.decoded.header.nodeid === 0)).toBe(true);
+    expect(ofType("memb_join").some(({ packet }) => packet.decoded.header.nodeid === LEAVE_NODE_ID)).toBe(
+      true,
+    );
   });
 
   it("decode to the recorded commit tokens, and encode back to the same bytes (spec totem 2.7)", () => {
@@ -189,17 +198,17 @@ describe("malformed packets", () => {
       unlisted: null,
       unheard: [],
     });
-    const lists = new Uint8Array(33);
-    lists.set(join.subarray(0, 33));
-    new DataView(lists.buffer).setUint32(17, 385, true);
-    expect(() => decodeJoin(new ByteSpan(join.subarray(0, 40).slice()))).toThrow(/memb_join.lists/);
+    const lists = new Uint8Array(JoinLayout.listsAt);
+    lists.set(join.subarray(0, JoinLayout.listsAt));
+    new DataView(lists.buffer).setUint32(JoinLayout.processorCountAt, PROCESSOR_COUNT_MAX + 1, true);
+    expect(() => decodeJoin(new ByteSpan(join.slice(0, -1)))).toThrow(/memb_join.lists/);
     expect(() => decodeJoin(new ByteSpan(lists))).toThrow(
       /memb_join.proc_list_entries: must be at most 384, but is 385/,
     );
   });
 
   it("name the faulty members of a commit token", () => {
-    expect(() => decodeCommitToken(new ByteSpan(new Uint8Array(41)))).toThrow(
+    expect(() => decodeCommitToken(new ByteSpan(new Uint8Array(CommitTokenLayout.membersAt)))).toThrow(
       /memb_commit_token.addr_entries: must be between 1 and 384, but is 0/,
     );
     for (const members of [
@@ -214,16 +223,22 @@ describe("malformed packets", () => {
   });
 
   it("name the length of a truncated hold cancel or merge detect", () => {
-    expect(() => decodeHoldCancel(new ByteSpan(new Uint8Array(24)))).toThrow(/token_hold_cancel.length/);
-    expect(() => decodeMergeDetect(new ByteSpan(new Uint8Array(28)))).toThrow(/memb_merge_detect.length/);
+    expect(() => decodeHoldCancel(new ByteSpan(new Uint8Array(HOLD_CANCEL_BYTES - 1)))).toThrow(
+      /token_hold_cancel.length/,
+    );
+    expect(() => decodeMergeDetect(new ByteSpan(new Uint8Array(MERGE_DETECT_BYTES - 1)))).toThrow(
+      /memb_merge_detect.length/,
+    );
   });
 
   it("name the faulty retransmit list of a token", () => {
-    const token = new Uint8Array(57);
+    const token = new Uint8Array(OrfToken.rtrListAt);
     new DataView(token.buffer).setInt32(OrfToken.rtrEntriesAt, 1, true);
-    expect(orfTokenFault(new DataView(token.buffer), 0, 57)).toMatch(/rtr_list: 1 entries do not fit/);
+    expect(orfTokenFault(new DataView(token.buffer), 0, token.length)).toMatch(
+      /rtr_list: 1 entries do not fit/,
+    );
     new DataView(token.buffer).setInt32(OrfToken.rtrEntriesAt, -1, true);
-    expect(orfTokenFault(new DataView(token.buffer), 0, 57)).toMatch(
+    expect(orfTokenFault(new DataView(token.buffer), 0, token.length)).toMatch(
       /rtr_list_entries: must be between 0 and 30, but is -1/,
     );
   });
@@ -260,10 +275,12 @@ describe("ring ids", () => {
   });
 
   it("compare as pairs (spec totem 2.2)", () => {
-    const bytes = new Uint8Array(12);
+    const bytes = new Uint8Array(RING_ID_BYTES);
     const view = new DataView(bytes.buffer);
-    view.setUint32(0, 7, true);
-    view.setUint32(8, 1, true);
+    const representativeAt = 0;
+    const sequenceHighWordAt = 8;
+    view.setUint32(representativeAt, 7, true);
+    view.setUint32(sequenceHighWordAt, 1, true);
     expect(isRingIdAt(view, 0, { representative: 7, sequence: 2 ** 32 })).toBe(true);
     expect(isRingIdAt(view, 0, { representative: 8, sequence: 2 ** 32 })).toBe(false);
     expect(isRingIdAt(view, 0, { representative: 7, sequence: 1 })).toBe(false);

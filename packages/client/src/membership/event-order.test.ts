@@ -4,7 +4,7 @@ import { CsError, type SubscriptionEvent } from "@corosync/service";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import type { PositionedEvent } from "./event-order.ts";
-import { positionGroupEvents, positionQuorumEvents, positionVoteEvents } from "./event-order.ts";
+import { positionGroupEvents, positionQuorumEvents, positionVoteEvents, STEP } from "./event-order.ts";
 
 const LOST = { type: "disconnected", error: new CsError("CS_ERR_LIBRARY", "test") } as const;
 const BACK = { type: "reconnected" } as const;
@@ -38,54 +38,67 @@ async function* arriving<E>(events: readonly E[]): AsyncGenerator<E, void, undef
   yield* events;
 }
 
+const stepName = (step: number) => Object.entries(STEP).find(([, value]) => value === step)?.[0];
+
 /** Each event as `ring.step type`, or its type alone where it has no position. */
 async function positions(positioned: AsyncIterable<PositionedEvent>): Promise<string[]> {
   const texts: string[] = [];
   for await (const { position, event } of positioned) {
     const { type } = "event" in event ? event.event : event;
-    texts.push(position === null ? type : `${position.ring}.${position.step} ${type}`);
+    texts.push(position === null ? type : `${position.ring}.${stepName(position.step)} ${type}`);
   }
   return texts;
 }
 
 describe("the position of a group event", () => {
-  it.each<[string, CpgEvent[], string[]]>([
+  it.each<[rule: string, events: CpgEvent[], expected: string[]]>([
     [
       "the process's own join precedes its configuration",
       [changed("join"), configuration(4)],
-      ["4.0 membership", "4.1 configuration"],
+      ["4.processes membership", "4.configuration configuration"],
     ],
     [
       "what follows a configuration is in its ring",
       [configuration(4), message, changed("leave")],
-      ["4.1 configuration", "4.6 message", "4.6 membership"],
+      ["4.configuration configuration", "4.after message", "4.after membership"],
     ],
     [
       "processes that go and come with nodes belong to the next ring",
       [configuration(4), changed("nodeDown"), changed("nodeUp"), configuration(8)],
-      ["4.1 configuration", "8.0 membership", "8.0 membership", "8.1 configuration"],
+      [
+        "4.configuration configuration",
+        "8.processes membership",
+        "8.processes membership",
+        "8.configuration configuration",
+      ],
     ],
     [
       "a change without a configuration goes at the end of the previous ring",
       [configuration(4), changed("nodeDown"), LOST, BACK, changed("join"), configuration(12)],
       [
-        "4.1 configuration",
-        "4.6 membership",
+        "4.configuration configuration",
+        "4.after membership",
         "disconnected",
         "reconnected",
-        "12.0 membership",
-        "12.1 configuration",
+        "12.processes membership",
+        "12.configuration configuration",
       ],
     ],
     [
       "a join without a configuration precedes all rings",
       [changed("join"), LOST, BACK, changed("join"), configuration(4)],
-      ["0.6 membership", "disconnected", "reconnected", "4.0 membership", "4.1 configuration"],
+      [
+        "0.after membership",
+        "disconnected",
+        "reconnected",
+        "4.processes membership",
+        "4.configuration configuration",
+      ],
     ],
     [
       "the last change is yielded when the group is left",
       [configuration(4), changed("nodeDown")],
-      ["4.1 configuration", "4.6 membership"],
+      ["4.configuration configuration", "4.after membership"],
     ],
   ])("%s", async (_rule, events, expected) => {
     expect(await positions(positionGroupEvents({} as CpgGroup, arriving(events)))).toEqual(expected);
@@ -100,30 +113,30 @@ describe("the position of a group event", () => {
 });
 
 describe("the position of a quorum event", () => {
-  it.each<[string, boolean, SubscriptionEvent<QuorumEvent>[], string[]]>([
+  it.each<[rule: string, decides: boolean, events: SubscriptionEvent<QuorumEvent>[], expected: string[]]>([
     [
       "the first decision for a ring is part of its change, a later one is not",
       true,
       [members(4), decided(4), decided(4)],
-      ["4.2 members", "4.4 quorum", "4.6 quorum"],
+      ["4.members members", "4.decision quorum", "4.after quorum"],
     ],
     [
       "the previous ring's decision precedes that of the new ring",
       true,
       [members(8), decided(4), decided(8)],
-      ["8.2 members", "8.2 quorum", "8.4 quorum"],
+      ["8.members members", "8.members quorum", "8.decision quorum"],
     ],
     [
       "where no decision has to follow, none is part of the change",
       false,
       [members(4), decided(0), members(8)],
-      ["4.2 members", "4.6 quorum", "8.2 members"],
+      ["4.members members", "4.after quorum", "8.members members"],
     ],
     [
       "positions restart after a reconnect",
       true,
       [members(8), LOST, BACK, members(4), decided(4)],
-      ["8.2 members", "disconnected", "reconnected", "4.2 members", "4.4 quorum"],
+      ["8.members members", "disconnected", "reconnected", "4.members members", "4.decision quorum"],
     ],
   ])("%s", async (_rule, decides, events, expected) => {
     expect(await positions(positionQuorumEvents(arriving(events), decides))).toEqual(expected);
@@ -131,21 +144,21 @@ describe("the position of a quorum event", () => {
 });
 
 describe("the position of a votequorum event", () => {
-  it.each<[string, SubscriptionEvent<VotequorumEvent>[], string[]]>([
+  it.each<[rule: string, events: SubscriptionEvent<VotequorumEvent>[], expected: string[]]>([
     [
       "the first decision after the members is part of the change, a later one is not",
       [members(4), voted, voted],
-      ["4.3 members", "4.5 quorum", "4.6 quorum"],
+      ["4.voters members", "4.votes quorum", "4.after quorum"],
     ],
     [
       "expected votes belong to the change while it lasts",
       [members(4), expectedVotes, voted, expectedVotes],
-      ["4.3 members", "4.3 expectedVotes", "4.5 quorum", "4.6 expectedVotes"],
+      ["4.voters members", "4.voters expectedVotes", "4.votes quorum", "4.after expectedVotes"],
     ],
     [
       "positions restart after a reconnect",
       [members(8), LOST, BACK, members(4), voted],
-      ["8.3 members", "disconnected", "reconnected", "4.3 members", "4.5 quorum"],
+      ["8.voters members", "disconnected", "reconnected", "4.voters members", "4.votes quorum"],
     ],
   ])("%s", async (_rule, events, expected) => {
     expect(await positions(positionVoteEvents(arriving(events)))).toEqual(expected);

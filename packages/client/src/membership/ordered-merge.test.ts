@@ -121,7 +121,7 @@ describe("the order of a membership change", () => {
     expect(await settled()).toEqual(["4.1", "4.2", "4.3", "4.4", "4.5"]);
     cpg.arrive(event(CPG, 4, STEP.after, "late"));
     expect(await settled()).toEqual(["late"]);
-    cpg.arrive(event(CPG, 8, 0), event(CPG, 8, STEP.configuration));
+    cpg.arrive(event(CPG, 8, STEP.processes), event(CPG, 8, STEP.configuration));
     expect(await settled()).toEqual(["8.0", "8.1", "8.2", "8.3", "8.4", "8.5"]);
   });
 
@@ -143,15 +143,15 @@ describe("the order of a membership change", () => {
     const history = fc.array(
       fc.record({
         /** The number of steps completed before the next change. */
-        taken: fc.integer({ min: 1, max: 6 }),
-        after: fc.array(fc.integer({ min: 0, max: 2 }), { maxLength: 4 }),
+        taken: fc.integer({ min: 1, max: SERVICE_OF_STEP.length }),
+        after: fc.array(fc.integer({ min: CPG, max: VOTEQUORUM }), { maxLength: 4 }),
       }),
       { minLength: 1, maxLength: 6 },
     );
     await fc.assert(
       fc.asyncProperty(
         history,
-        fc.array(fc.integer({ min: 0, max: 2 }), { maxLength: 80 }),
+        fc.array(fc.integer({ min: CPG, max: VOTEQUORUM }), { maxLength: 80 }),
         async (rings, reads) => {
           const queues: PositionedEvent[][] = [[], [], []];
           const changes: string[] = [];
@@ -166,7 +166,9 @@ describe("the order of a membership change", () => {
             }
             if (steps < SERVICE_OF_STEP.length) return;
             after.forEach((service, n) => {
-              queues[service]!.push(event(service, ring, STEP.after, `${ring}.6 ${service} ${n}`));
+              queues[service]!.push(
+                event(service, ring, STEP.after, `${ring}.${STEP.after} ${service} ${n}`),
+              );
             });
           });
           const all = queues.flat().length;
@@ -180,7 +182,7 @@ describe("the order of a membership change", () => {
           for (const connection of connections) connection.end();
           await done;
           expect(given).toHaveLength(all);
-          expect(given.filter((text) => !text.includes(".6"))).toEqual(changes);
+          expect(given.filter((text) => !text.includes(`.${STEP.after}`))).toEqual(changes);
           const rank = given.map((text) => Number(text.split(".")[0]));
           expect(rank).toEqual([...rank].sort((a, b) => a - b));
         },

@@ -49,6 +49,7 @@ const TIMEOUT_MS = 800;
 const SILENCE_MS = 10_000;
 /** Programs in containers can share a process id, so a check joins under a random one above all that Linux gives out. */
 const FIRST_PID = 2 ** 22;
+const PID_COUNT = 2 ** 30;
 
 /** Decides whether a program is live and ready. It does nothing between checks. */
 export class HealthMonitor {
@@ -166,7 +167,7 @@ async function ringReason(
   timeoutMs: number,
 ): Promise<string | null> {
   const { cpg, quorum } = services;
-  const pid = FIRST_PID + Math.floor(Math.random() * 2 ** 30);
+  const pid = FIRST_PID + Math.floor(Math.random() * PID_COUNT);
   const delivery = deferred();
   const probe = async () => {
     const group = await cpg.join(`health:${pid}`, {

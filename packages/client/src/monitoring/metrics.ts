@@ -24,6 +24,8 @@ interface Metric extends Omit<MetricDefinition, "samples"> {
 }
 
 const SECONDS_PER_MS = 1e-3;
+const MS_PER_SECOND = 1000;
+const QUORUM_DEVICE_NODE_ID = 0;
 
 /**
  * The metrics of a cluster. The first five have the names, labels and meanings that ClusterLabs' ha_cluster_exporter
@@ -64,7 +66,13 @@ const METRICS: readonly Metric[] = [
         samples.push(sample(votes.votes, { ...nodeLabels(node), local: String(isLocal) }));
         const { registered, castsVote, votes: deviceVotes } = votes.device;
         if (isLocal && registered)
-          samples.push(sample(castsVote ? deviceVotes : 0, { node_id: 0, node: "Qdevice", local: "false" }));
+          samples.push(
+            sample(castsVote ? deviceVotes : 0, {
+              node_id: QUORUM_DEVICE_NODE_ID,
+              node: "Qdevice",
+              local: "false",
+            }),
+          );
       }
       return samples;
     },
@@ -136,7 +144,7 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "corosync_link_latency_seconds",
     help: "Mean time from ping to pong on a link (knet)",
-    read: (state) => linkSamples(state, "latencyMs", 1000),
+    read: (state) => linkSamples(state, "latencyMs", MS_PER_SECOND),
   },
   {
     type: "gauge",

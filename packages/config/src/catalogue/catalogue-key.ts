@@ -42,5 +42,8 @@ export function section(path: string, keys: readonly SectionKey[], use: KeyUse =
   return keys.map(({ name, ...key }) => ({ path: `${path}.${name}`, fallback: null, use, ...key }));
 }
 
+/** The maximum number of links in a cluster (INTERFACE_MAX). */
+export const MAX_LINKS = 8;
+
 export const YES_NO: readonly string[] = ["yes", "no"];
 export const ON_OFF: readonly string[] = ["on", "off"];

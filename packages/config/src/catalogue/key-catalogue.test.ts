@@ -20,14 +20,14 @@ describe("the catalogue of keys", () => {
     }
   });
 
-  it.each(KEY_CATALOGUE.map(({ path }) => [path]))("the manual page has %s", (path) => {
+  it.each(KEY_CATALOGUE.map(({ path }) => path))("the manual page has %s", (path) => {
     const names = path === "nodelist.node.ringX_addr" ? ["ring0_addr"] : path.split(".").slice(1);
     // Keys of sections within resources are free; the page names the sections.
     const wanted = /^(resources|quorum\.device)\./.test(path) ? names.slice(0, 1) : names.slice(-1);
     for (const name of wanted) expect(manual).toMatch(new RegExp(`\\b${name}\\b`));
   });
 
-  it.each([
+  it.each<[key: string, path: string]>([
     ["nodelist.node.10.ring0_addr", "nodelist.node.ring0_addr"],
     ["totem.interface.7.mcastport", "totem.interface.mcastport"],
     ["totem.interface.0.member.3", "totem.interface.member.memberaddr"],

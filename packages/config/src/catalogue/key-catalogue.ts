@@ -1,4 +1,4 @@
-import type { CatalogueKey } from "./catalogue-key.ts";
+import { type CatalogueKey, MAX_LINKS } from "./catalogue-key.ts";
 import { OTHER_CATALOGUE } from "./other-keys.ts";
 import { TOTEM_CATALOGUE } from "./totem-keys.ts";
 
@@ -74,14 +74,15 @@ export function isUnknownKey(path: string): boolean {
 }
 
 /** The paths of all sections that have keys in the catalogue, and of their parent sections. */
-export const CATALOGUE_SECTIONS: ReadonlySet<string> = new Set(
-  KEY_CATALOGUE.flatMap(({ path }) => {
-    const names = path.split(".").slice(0, -1);
-    return names.map((_, index) => names.slice(0, index + 1).join("."));
-  }),
-);
+export const CATALOGUE_SECTIONS: ReadonlySet<string> = new Set(KEY_CATALOGUE.flatMap(enclosingSections));
 
-const RING_ADDRESSES = Array.from({ length: 8 }, (_, link) => `ring${link}_addr`);
+/** Returns `totem` and `totem.interface` for `totem.interface.ttl`. */
+function enclosingSections({ path }: CatalogueKey): string[] {
+  const names = path.split(".").slice(0, -1);
+  return names.map((_, index) => names.slice(0, index + 1).join("."));
+}
+
+const RING_ADDRESSES = Array.from({ length: MAX_LINKS }, (_, link) => `ring${link}_addr`);
 
 /** The names of the keys that a section can have. */
 export function sectionKeys(path: string): readonly string[] {

@@ -7,7 +7,7 @@ import type { LogSettings } from "./logging.ts";
 import type { SystemSettings } from "./system-settings.ts";
 import type { CryptoSettings } from "./totem/crypto-settings.ts";
 import type { TransportName } from "./totem/totem-draft.ts";
-import type { TotemTimers } from "./totem/totem-timers.ts";
+import { DEFAULT_MTU_SEARCH_INTERVAL_S, DISCOVER_MTU, type TotemTimers } from "./totem/totem-timers.ts";
 
 /** A node and its address on one link. */
 export interface ConfiguredMember {
@@ -140,11 +140,12 @@ function ringMember(nodeId: number, byLink: readonly (ConfiguredMember | undefin
 export function knetLinks({ links, linkMode, cmap }: Configuration) {
   const byNumber: (ReturnType<typeof knetLink> | undefined)[] = [];
   for (const link of links) byNumber[link.linkNumber] = knetLink(link);
-  const mtuSearchIntervalS = cmap.number("runtime.config.totem.knet_pmtud_interval", "u32") ?? 30;
+  const mtuSearchIntervalS =
+    cmap.number("runtime.config.totem.knet_pmtud_interval", "u32") ?? DEFAULT_MTU_SEARCH_INTERVAL_S;
   return {
     links: Array.from(byNumber, (link) => link ?? null),
     policy: linkMode,
-    mtuBytes: cmap.number("runtime.config.totem.knet_mtu", "u32") ?? 0,
+    mtuBytes: cmap.number("runtime.config.totem.knet_mtu", "u32") ?? DISCOVER_MTU,
     mtuSearchIntervalMs: mtuSearchIntervalS * 1000,
   };
 }

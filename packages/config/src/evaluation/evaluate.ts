@@ -19,6 +19,9 @@ import { readTotem, type TotemReading } from "./totem/read-totem.ts";
 import { type Link, type TotemDraft, totemWarnings } from "./totem/totem-draft.ts";
 import { validateTotem } from "./totem/totem-validation.ts";
 
+const NO_CONFIG_VERSION = 0n;
+const NO_DSCP = 0;
+
 /** Options of an evaluation. */
 export interface EvaluationOptions {
   /** Skips the checks that are made only at startup, as `corosync -t` does. */
@@ -85,7 +88,7 @@ export function configuration(
     transport,
     totem,
     clusterName: map.string("totem.cluster_name") ?? null,
-    configVersion: map.u64("totem.config_version") ?? 0n,
+    configVersion: map.u64("totem.config_version") ?? NO_CONFIG_VERSION,
     nodeId: draft.nodeId,
     localNode: position === undefined ? null : { position, name: nodeName(map, position) },
     members: linkSettings(map, first).members,
@@ -94,7 +97,7 @@ export function configuration(
     wantedBindAddress: wanted?.text ?? null,
     port: first.port,
     ipVersion: draft.ipVersion,
-    dscp: map.number("totem.ip_dscp", "u8") ?? 0,
+    dscp: map.number("totem.ip_dscp", "u8") ?? NO_DSCP,
     linkMode: linkMode(map),
     links: configuredLinks.map((link) => linkSettings(map, link)),
     multicast: transport === "udp" ? multicast(first, draft.broadcast) : null,

@@ -1,3 +1,4 @@
+import { constants } from "node:os";
 import { describe, expect, it } from "vitest";
 import { parseConfiguration } from "../parser/parse-configuration.ts";
 import type { ConfigEnvironment } from "./environment.ts";
@@ -13,7 +14,7 @@ const environment: ConfigEnvironment = {
   readKeyFile: () => ({ lengthBytes: 0 }),
   openLogFile: (path) => {
     opened.push(path);
-    return path === "/no" ? { reason: "Permission denied", errno: 13 } : null;
+    return path === "/no" ? { reason: "Permission denied", errno: constants.errno.EACCES } : null;
   },
   enterDirectory: () => null,
 };

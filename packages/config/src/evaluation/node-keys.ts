@@ -10,7 +10,7 @@ export interface NodeKey {
   readonly name: string;
 }
 
-const RING_ADDRESS = /^ring([0-9]+)_addr$/;
+const RING_ADDRESS = /^ring(?<link>[0-9]+)_addr$/;
 
 /** The keys of all nodes in the order of cmap, in which node 10 comes before node 2 (spec config 1.5). */
 export function* nodeKeys(map: ReadonlyConfigMap): Generator<NodeKey> {
@@ -22,7 +22,8 @@ export function* nodeKeys(map: ReadonlyConfigMap): Generator<NodeKey> {
 
 /** The positions of all nodes in the order of cmap. */
 export function nodePositions(map: ReadonlyConfigMap): readonly number[] {
-  return [...new Set([...nodeKeys(map)].map(({ position }) => position))];
+  const positions = Array.from(nodeKeys(map), ({ position }) => position);
+  return [...new Set(positions)];
 }
 
 /** The addresses of one node: `ringX_addr` with X in decimal, in the order of cmap. */
@@ -32,9 +33,9 @@ export function* ringAddresses(
 ): Generator<{ readonly key: string; readonly linkNumber: number; readonly address: string }> {
   const prefix = nodeKey(position, "");
   for (const key of map.keysUnder(prefix)) {
-    const match = RING_ADDRESS.exec(key.slice(prefix.length));
+    const { link } = RING_ADDRESS.exec(key.slice(prefix.length))?.groups ?? {};
     const address = map.string(key);
-    if (match !== null && address !== undefined) yield { key, linkNumber: Number(match[1]), address };
+    if (link !== undefined && address !== undefined) yield { key, linkNumber: Number(link), address };
   }
 }
 

@@ -24,6 +24,7 @@ export interface SystemSettings {
   readonly moveToRootCgroup: "yes" | "no" | "auto";
 }
 
+const AUTOMATIC_BACKLOG_LIMIT = 0;
 const INTEGER = /^[ \t\n\v\f\r]*[+-]?[0-9]+$/;
 const MIN_I32 = -0x8000_0000;
 const MAX_I32 = 0x7fff_ffff;
@@ -59,7 +60,7 @@ export function readSystem(
   return {
     stateDirectory: readStateDirectory(map, environment),
     ipcSocketDirectory: map.string("system.ipc_socket_dir") || null,
-    ipcBacklogMebibytes: map.number("system.ipc_backlog_limit", "u32") ?? 0,
+    ipcBacklogMebibytes: map.number("system.ipc_backlog_limit", "u32") ?? AUTOMATIC_BACKLOG_LIMIT,
     cryptoLibrary: map.string("system.crypto_library") === "noble" ? "noble" : "openssl",
     realtimeScheduling: (map.string("system.sched_rr") ?? "yes") === "yes",
     priority: priority(map.string("system.priority"), testOnly),

@@ -34,6 +34,8 @@ export interface Explanation {
 
 /** The maximum number of keys that an explanation lists. */
 const MAX_LISTED_KEYS = 16;
+/** Matches `name value` and `name = value`. */
+const SETTING_WITHOUT_COLON = /^\s*(?<name>[A-Za-z][\w.-]*)\s*(?:=\s*|\s)(?<value>\S.*)$/;
 const NODELIST = ["nodelist."];
 
 /**
@@ -67,8 +69,8 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
     mark: "line",
     reason: 'Expected "key: value", "section {", "}" or a comment that begins with #.',
     suggestion: ({ source }) => {
-      const match = /^\s*([A-Za-z][\w.-]*)\s*(?:=\s*|\s)(\S.*)$/.exec(source);
-      return match === null ? null : `${match[1]}: ${match[2]}`;
+      const { name, value } = SETTING_WITHOUT_COLON.exec(source)?.groups ?? {};
+      return name === undefined ? null : `${name}: ${value}`;
     },
   },
   "missing-section-name": { mark: "line", reason: 'Expected a name before the brace, as in "totem {".' },
@@ -323,22 +325,25 @@ function addresses({ interfaces }: ConfigEnvironment): string {
 
 /** Lists the names, values and line numbers of the related keys, in file order. A long list is truncated. */
 function relatedLines({ map, environment, relatedKeys = [] }: ErrorContext): string {
-  const line = (key: string) => map.position(key)?.line ?? 0;
-  const keys = relatedKeys.filter((key) => line(key) > 0).sort((a, b) => line(a) - line(b));
+  const keys = relatedKeys.flatMap((key) => {
+    const position = map.position(key);
+    return position === undefined ? [] : [{ key, line: position.line }];
+  });
+  keys.sort((a, b) => a.line - b.line);
   const resolution = (key: string) => {
     const text = map.string(key) ?? "";
     const found = key.endsWith("_addr") && isHostName(text) ? environment.resolve(text) : [];
     return found.length === 0 ? "" : `, resolves to ${found.map((one) => one.text).join(" and ")}`;
   };
-  const listed = keys.slice(0, MAX_LISTED_KEYS).map((key) => {
+  const listed = keys.slice(0, MAX_LISTED_KEYS).map(({ key, line }) => {
     const value = map.string(key) ?? map.number(key, "u32");
-    return `${keyName(key)} ${value} (line ${line(key)}${resolution(key)})`;
+    return `${keyName(key)} ${value} (line ${line}${resolution(key)})`;
   });
   if (keys.length > listed.length) listed.push(`${keys.length - listed.length} more`);
   return listed.join(", ") || "none";
 }
 
-/** Returns the lowest node id that is not in the nodelist. */
+/** Returns a low node id that is not in the nodelist. */
 function freeNodeId(map: ReadonlyConfigMap): number {
   const taken = new Set(map.keysUnder("nodelist.node.").map((key) => map.number(key, "u32")));
   let nodeId = 1;

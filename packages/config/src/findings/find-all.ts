@@ -151,7 +151,7 @@ class Checker {
     const withoutComment = mark === "value" ? beforeComment(value) : null;
     const reasons = [
       typeof reason === "string" ? reason : reason(context),
-      withoutComment === null ? "" : COMMENT_HINT,
+      withoutComment === null ? null : COMMENT_HINT,
       invisibleCharacterHint(source),
     ];
     return {
@@ -159,7 +159,7 @@ class Checker {
       ...this.locate(position ?? positionOf(map, shownKey), mark),
       key: shownKey ?? null,
       text: summary,
-      reason: reasons.filter((one) => one !== "").join(" "),
+      reason: reasons.filter((one) => one !== null).join(" "),
       suggestion: suggestion?.(context) ?? withoutComment,
     };
   }

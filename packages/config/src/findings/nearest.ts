@@ -13,7 +13,7 @@ const ABBREVIATION_CHARACTERS = 4;
 export function nearest(word: string, candidates: Iterable<string>): string | null {
   const limit = Math.max(1, Math.floor(word.length / 3));
   let best: string | null = null;
-  // The half leaves room for the fractional distances, but not for another edit.
+  // Adding 0.5 admits a difference in case or an abbreviation on top of the limit, but not another edit.
   let least = limit + 0.5;
   for (const candidate of candidates) {
     if (abbreviates(word, candidate) && ABBREVIATION_DISTANCE < least) {

@@ -128,10 +128,10 @@ const CHARACTER_NAMES: ReadonlyMap<number, string> = new Map([
   [0xfeff, "a byte order mark"],
 ]);
 
-/** Points out an invisible character in a line, or returns "". */
-export function invisibleCharacterHint(line: string): string {
+/** Points out an invisible character in a line, or returns null. */
+export function invisibleCharacterHint(line: string): string | null {
   const code = INVISIBLE.exec(line)?.[0].codePointAt(0);
-  if (code === undefined) return "";
+  if (code === undefined) return null;
   const name = CHARACTER_NAMES.get(code) ?? "an invisible character";
   const number = code.toString(16).toUpperCase().padStart(4, "0");
   return `The line contains ${name} (U+${number}), which is not treated as whitespace. Retype the line.`;

@@ -33,7 +33,7 @@ function readNames(file: string): ReadonlyMap<string, number> {
     return names;
   }
   for (const line of text.split("\n")) {
-    const [name = "", , id = ""] = line.split(":");
+    const [name = "", _password, id = ""] = line.split(":");
     if (/^[0-9]{1,10}$/.test(id) && !names.has(name)) names.set(name, Number(id));
   }
   return names;

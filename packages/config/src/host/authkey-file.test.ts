@@ -5,6 +5,9 @@ import { AuthkeyError } from "@corosync/crypto";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from "vitest";
 import { readAuthkey } from "./authkey-file.ts";
 
+const ROOT_ID = 0;
+const OTHER_UID = 12_345;
+
 let folder: string;
 
 beforeAll(() => {
@@ -47,7 +50,7 @@ describe("reading a key file", () => {
   it("warns if the key belongs to another user", () => {
     const path = keyFile("foreign", new Uint8Array(128), 0o400);
     // A key that belongs to root gets no warning.
-    if (statSync(path).uid === 0) chownSync(path, 12_345, 0);
+    if (statSync(path).uid === ROOT_ID) chownSync(path, OTHER_UID, ROOT_ID);
     const owner = statSync(path).uid;
     const geteuid = vi.spyOn(process, "geteuid").mockReturnValue(owner + 1);
     onTestFinished(() => geteuid.mockRestore());

@@ -3,6 +3,9 @@ import { strerror } from "@corosync/codec/internal";
 import { type Authkey, AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 
+const ROOT_UID = 0;
+const PERMISSION_BITS = 0o7777;
+const WORLD_READABLE = 0o004;
 const GROUP_OR_WORLD_READABLE = 0o044;
 
 /** A key that was read, and any warning about the permissions of its file. */
@@ -58,11 +61,11 @@ function readUpTo(descriptor: number, content: Uint8Array): number {
 }
 
 function permissionWarning(path: string, { mode, uid }: Stats): string | null {
-  if (uid !== 0 && uid !== process.geteuid?.()) {
+  if (uid !== ROOT_UID && uid !== process.geteuid?.()) {
     return `Authkey ${path} belongs to user ${uid}, who can read and replace it; it should belong to root.`;
   }
   if ((mode & GROUP_OR_WORLD_READABLE) === 0) return null;
-  const octal = (mode & 0o7777).toString(8).padStart(4, "0");
-  const readers = (mode & 0o004) !== 0 ? "everyone" : "its group";
+  const octal = (mode & PERMISSION_BITS).toString(8).padStart(4, "0");
+  const readers = (mode & WORLD_READABLE) !== 0 ? "everyone" : "its group";
   return `Authkey ${path} has mode ${octal} and can be read by ${readers}; it should be 0400.`;
 }

@@ -44,9 +44,12 @@ describe("parseInterfaces", () => {
     ]);
   });
 
-  it.each([[null], [{}], ["x"], [[1, "x", []]]])("returns no interfaces for %j", (listing) => {
-    expect(parseInterfaces(listing)).toEqual([]);
-  });
+  it.each([{ listing: null }, { listing: {} }, { listing: "x" }, { listing: [1, "x", []] }])(
+    "returns no interfaces for $listing",
+    ({ listing }) => {
+      expect(parseInterfaces(listing)).toEqual([]);
+    },
+  );
 });
 
 describe("kernelInterfaces", () => {

@@ -3,6 +3,8 @@ import { promisify } from "node:util";
 import { ipAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import type { InterfaceAddress } from "../evaluation/environment.ts";
 
+const BITS_PER_BYTE = 8;
+const ALL_ONES = 0xff;
 const LIMIT_MS = 2_000;
 
 /**
@@ -43,7 +45,8 @@ function list(value: unknown): Record<string, unknown>[] {
 
 function prefixMask(lengthBytes: number, prefix: number): Uint8Array {
   return Uint8Array.from({ length: lengthBytes }, (_, index) => {
-    const bits = Math.min(8, Math.max(0, prefix - index * 8));
-    return 0xff & (0xff << (8 - bits));
+    const remainingBits = Math.max(0, prefix - index * BITS_PER_BYTE);
+    const hostBits = Math.max(0, BITS_PER_BYTE - remainingBits);
+    return (ALL_ONES << hostBits) & ALL_ONES;
   });
 }

@@ -2,9 +2,12 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
+import { address } from "../../test/ip-literal.ts";
+import { EXIT_CODES } from "../config-error.ts";
 import { type LoadConfigOptions, loadConfig } from "./load-config.ts";
 import type { NameService } from "./name-service.ts";
+
+const MIB = 2 ** 20;
 
 describe("loadConfig", () => {
   let directory: string;
@@ -18,7 +21,7 @@ describe("loadConfig", () => {
   const names: NameService = {
     addresses: async (name) => {
       asked.push(name);
-      return name === "one" ? [parseIpAddress("127.0.0.1")!] : [];
+      return name === "one" ? [address("127.0.0.1")] : [];
     },
     hostName: async ({ text }) => {
       asked.push(text);
@@ -38,8 +41,7 @@ describe("loadConfig", () => {
   }
 
   const totem = "totem {\nversion: 2\ntransport: udpu\n}\n";
-  const node = (address: string, index: number) =>
-    `node {\nring0_addr: ${address}\nnodeid: ${index + 1}\n}\n`;
+  const node = (host: string, index: number) => `node {\nring0_addr: ${host}\nnodeid: ${index + 1}\n}\n`;
   const nodes = (...addresses: string[]) => `nodelist {\n${addresses.map(node).join("")}}\n`;
 
   it("loads a cluster on loopback with the interfaces of this machine, and asks no name service", async () => {
@@ -78,7 +80,7 @@ describe("loadConfig", () => {
     const missing = await loadConfig(join(directory, "none.conf"));
     expect(missing.error).toMatchObject({
       message: `Can't read file ${directory}/none.conf: No such file or directory`,
-      exitCode: 8,
+      exitCode: EXIT_CODES.file,
     });
     const folder = await loadConfig(directory);
     expect(folder.error?.message).toBe(`Can't read file ${directory}: Is a directory`);
@@ -98,7 +100,7 @@ describe("loadConfig", () => {
   it("fails if the log file cannot be opened", async () => {
     const log = await load(`${totem}logging {\nlogfile: DIR/no/log\n}\n${nodes("127.0.0.1")}`);
     expect(log.error).toMatchObject({
-      exitCode: 7,
+      exitCode: EXIT_CODES.logging,
       message: `parse error in config: Can't open logfile '${directory}/no/log' for reason: No such file or directory (2).`,
     });
   });
@@ -107,7 +109,7 @@ describe("loadConfig", () => {
     writeFileSync(join(directory, "key"), "");
     const state = await load(`${totem}system {\nstate_dir: DIR/key\n}\n${nodes("127.0.0.1")}`);
     expect(state.error).toMatchObject({
-      exitCode: 16,
+      exitCode: EXIT_CODES["state-directory"],
       message: `Cannot chdir to state directory ${directory}/key. Not a directory`,
     });
   });
@@ -119,7 +121,7 @@ describe("loadConfig", () => {
   });
 
   it("refuses a line of a megabyte", async () => {
-    const { error } = await load(`a: ${"x".repeat(1 << 20)}`);
+    const { error } = await load(`a: ${"x".repeat(MIB)}`);
     expect(error?.message).toMatch(/:1: Line too long$/);
   });
 });

@@ -6,6 +6,9 @@ import { findLocalNode, localNodeCandidates } from "../evaluation/addresses/loca
 import { namesToResolve } from "../evaluation/addresses/name-resolution.ts";
 import type { ConfigEnvironment, InterfaceAddress } from "../evaluation/environment.ts";
 
+/** `lookupService` needs a port, although only the host name is used. */
+const ANY_PORT = 0;
+
 /** Forward and reverse name lookups. Neither throws; a failed lookup gives an empty result. */
 export interface NameService {
   /** Returns the addresses of a name, in the order of the system's resolver. */
@@ -28,7 +31,7 @@ export const systemNameService: NameService = {
   },
   async hostName(address) {
     try {
-      return (await lookupService(address.text, 0)).hostname;
+      return (await lookupService(address.text, ANY_PORT)).hostname;
     } catch {
       return null;
     }

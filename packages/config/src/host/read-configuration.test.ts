@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
+import { address } from "../../test/ip-literal.ts";
 import { readConfiguration } from "./load-config.ts";
 import type { NameService } from "./name-service.ts";
 
@@ -31,7 +31,7 @@ describe("reading the configuration of a daemon that runs", () => {
     const nameService: NameService = {
       addresses: (name) => {
         asked.push(name);
-        return Promise.resolve([parseIpAddress("192.0.2.7")!]);
+        return Promise.resolve([address("192.0.2.7")]);
       },
       hostName: () => Promise.resolve(null),
     };

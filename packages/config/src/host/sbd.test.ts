@@ -22,16 +22,16 @@ async function findings(line: string, files: Readonly<Record<string, string>>): 
 
 describe("trust_port_unreachable beside sbd", () => {
   it.each([
-    ["etc/default/sbd", "/etc/default/sbd exists"],
-    ["etc/sysconfig/sbd", "/etc/sysconfig/sbd exists"],
-    ["proc/77/comm", "it is running"],
-  ])("is a warning on a host with %s", async (name, sign) => {
+    { name: "etc/default/sbd", sign: "/etc/default/sbd exists" },
+    { name: "etc/sysconfig/sbd", sign: "/etc/sysconfig/sbd exists" },
+    { name: "proc/77/comm", sign: "it is running" },
+  ])("is a warning on a host with $name", async ({ name, sign }) => {
     expect(await findings("trust_port_unreachable: yes", { [name]: "sbd\n" })).toEqual([
       expect.stringContaining(`warning 2: trust_port_unreachable is on beside sbd (${sign})`),
     ]);
   });
 
-  it("is none without sbd, or with the option off", async () => {
+  it("is no warning without sbd, or with the option off", async () => {
     expect(await findings("trust_port_unreachable: yes", { "proc/77/comm": "usbd\n" })).toEqual([]);
     for (const line of ["trust_port_unreachable: no", ""])
       expect(await findings(line, { "etc/default/sbd": "" })).toEqual([]);

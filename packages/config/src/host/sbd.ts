@@ -32,7 +32,7 @@ async function signOfSbd(root: string): Promise<string | null> {
   const entries = await readdir(join(root, "proc")).catch(() => []);
   for (const pid of entries.filter((name) => /^\d+$/.test(name))) {
     // The process may have exited in the meantime.
-    const name = await readFile(join(root, "proc", pid, "comm"), "utf8").catch(() => "");
+    const name = await readFile(join(root, "proc", pid, "comm"), "utf8").catch(() => null);
     if (name === "sbd\n") return "it is running";
   }
   for (const path of SBD_FILES) {

@@ -1,6 +1,9 @@
 import { quotingError } from "../config-error.ts";
 
 const DSCP_MAX = 63;
+/** The upper three bits of a code point hold its class, and the next two its drop precedence. */
+const CLASS_STEP = 8;
+const DROP_PRECEDENCE_STEP = 2;
 const EXPEDITED_FORWARDING = 46;
 
 /**
@@ -19,8 +22,10 @@ export function parseDscp(key: string, text: string): number {
 
 /** The class selectors of RFC 2474, assured forwarding of RFC 2597, and expedited forwarding of RFC 3246. */
 function namedDscp(name: string): number | null {
-  if (/^cs[0-7]$/.test(name)) return 8 * Number(name[2]);
-  if (/^af[1-4][1-3]$/.test(name)) return 8 * Number(name[2]) + 2 * Number(name[3]);
+  const { selector } = /^cs(?<selector>[0-7])$/.exec(name)?.groups ?? {};
+  if (selector !== undefined) return CLASS_STEP * Number(selector);
+  const { afClass, drop } = /^af(?<afClass>[1-4])(?<drop>[1-3])$/.exec(name)?.groups ?? {};
+  if (afClass !== undefined) return CLASS_STEP * Number(afClass) + DROP_PRECEDENCE_STEP * Number(drop);
   return name === "ef" ? EXPEDITED_FORWARDING : null;
 }
 

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { ConfigError, LineError } from "../config-error.ts";
+import { ConfigError, EXIT_CODES, LineError } from "../config-error.ts";
 import { readSections, type SectionReader } from "./grammar.ts";
 
 /** Parses a text and returns one line per event. The state of a section is its depth. */
@@ -62,21 +62,25 @@ describe("readSections", () => {
   });
 
   it.each([
-    ["a {\n", 1, "Missing closing brace"],
-    ["a {\n}\n}\n", 3, "Unexpected closing brace"],
-    ["a { # c\n}\n", 1, "Extra characters after opening bracket '{'"],
-    ["a {\n} b\n", 2, "Extra characters before or after closing bracket '}'"],
-    [" {\n}\n", 1, "Missing section name before opening bracket '{'"],
-    ["\n\nword\n", 3, "Line is not opening or closing section or key value"],
-    ["a: \0\n", 1, "Line contains a NUL byte"],
-    [`ok: 1\n${"x".repeat(511)}`, 2, "Line too long"],
-    [`${"s".repeat(200)} {\n${"k".repeat(60)}: v\n}\n`, 2, "New key makes total cmap path too long"],
-    [`${"s".repeat(254)} {\n}\n`, 1, "Start of section makes total cmap path too long"],
-  ])("refuses %j", (text, line, reason) => {
+    { text: "a {\n", line: 1, reason: "Missing closing brace" },
+    { text: "a {\n}\n}\n", line: 3, reason: "Unexpected closing brace" },
+    { text: "a { # c\n}\n", line: 1, reason: "Extra characters after opening bracket '{'" },
+    { text: "a {\n} b\n", line: 2, reason: "Extra characters before or after closing bracket '}'" },
+    { text: " {\n}\n", line: 1, reason: "Missing section name before opening bracket '{'" },
+    { text: "\n\nword\n", line: 3, reason: "Line is not opening or closing section or key value" },
+    { text: "a: \0\n", line: 1, reason: "Line contains a NUL byte" },
+    { text: `ok: 1\n${"x".repeat(511)}`, line: 2, reason: "Line too long" },
+    {
+      text: `${"s".repeat(200)} {\n${"k".repeat(60)}: v\n}\n`,
+      line: 2,
+      reason: "New key makes total cmap path too long",
+    },
+    { text: `${"s".repeat(254)} {\n}\n`, line: 1, reason: "Start of section makes total cmap path too long" },
+  ])("refuses $text", ({ text, line, reason }) => {
     const found = error(text);
     expect(found.message).toBe(`parser error: f.conf:${line}: ${reason}`);
     expect(found.details.position).toEqual({ file: "f.conf", line });
-    expect(found.exitCode).toBe(8);
+    expect(found.exitCode).toBe(EXIT_CODES.file);
   });
 
   it("names the line of a key that the reader refuses", () => {
@@ -109,7 +113,7 @@ describe("readSections", () => {
       item: (_path, value) => values.push(value),
       leave: () => {},
     };
-    readSections("f", Uint8Array.of(0x61, 0x3a, 0xff, 0x80, 0x0a), reader);
+    readSections("f", Buffer.from("a:\xff\x80\n", "latin1"), reader);
     expect(values).toEqual(["\xff\x80"]);
   });
 

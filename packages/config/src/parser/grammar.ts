@@ -2,6 +2,8 @@ import { ConfigError, type FilePosition, LineError, UNPRINTABLE_ERROR } from "..
 import { MAX_KEY_CHARACTERS } from "../config-map.ts";
 import { byteText, displayText } from "./byte-text.ts";
 
+const TOP_LEVEL_PATH = "";
+const BEFORE_FIRST_LINE = 0;
 /** Longest text of a parser error that C can print, file name included (spec config 1.8). */
 const MAX_ERROR_BYTES = 383;
 
@@ -44,7 +46,7 @@ export function readSections<S>(
   reader: SectionReader<S>,
   tolerate?: (error: ConfigError) => void,
 ): void {
-  let line = 0;
+  let line = BEFORE_FIRST_LINE;
   const attempt = (step: () => void): void => {
     try {
       step();
@@ -71,7 +73,12 @@ class OpenSections<S> {
 
   constructor(reader: SectionReader<S>) {
     this.#reader = reader;
-    this.#topLevel = { path: "", state: reader.topLevel, line: 0, skipped: false };
+    this.#topLevel = {
+      path: TOP_LEVEL_PATH,
+      state: reader.topLevel,
+      line: BEFORE_FIRST_LINE,
+      skipped: false,
+    };
   }
 
   readLine(text: string, position: FilePosition): void {
@@ -107,13 +114,13 @@ class OpenSections<S> {
   }
 
   #leave(section: OpenSection<S>, line: string): void {
-    const nested = this.#open.pop() !== undefined;
+    const closed = this.#open.pop();
     if (line !== "}")
       throw new LineError(
         "text-around-closing-brace",
         "Extra characters before or after closing bracket '}'",
       );
-    if (!nested) throw new LineError("unexpected-closing-brace", "Unexpected closing brace");
+    if (closed === undefined) throw new LineError("unexpected-closing-brace", "Unexpected closing brace");
     if (!section.skipped) this.#reader.leave(section.path, section.state);
   }
 }
@@ -128,7 +135,7 @@ function sectionPath(outer: string, left: string, right: string): string {
   if (outer.length + name.length + 1 > MAX_KEY_CHARACTERS) {
     throw new LineError("path-too-long", "Start of section makes total cmap path too long");
   }
-  return outer === "" ? name : `${outer}.${name}`;
+  return outer === TOP_LEVEL_PATH ? name : `${outer}.${name}`;
 }
 
 function keyPath(section: string, left: string): string {
@@ -138,7 +145,7 @@ function keyPath(section: string, left: string): string {
   if (section.length + name.length + 1 > MAX_KEY_CHARACTERS) {
     throw new LineError("path-too-long", "New key makes total cmap path too long");
   }
-  return section === "" ? name : `${section}.${name}`;
+  return section === TOP_LEVEL_PATH ? name : `${section}.${name}`;
 }
 
 /** Only space and tab are blank. */

@@ -51,13 +51,13 @@ describe("service sections", () => {
   });
 
   it.each([
-    [["name: corosync_pload"]],
-    [["name: openais_ckpt"]],
-    [["name: pacemaker"]],
-    [["name: mine", "ver: 0"]],
-    [["ver: 1", "name: mine"]],
-    [["use_logd: yes"]],
-  ])("of corosync 1.x are reported as ineffective (spec config 6.1): %j", (lines) => {
+    { lines: ["name: corosync_pload"] },
+    { lines: ["name: openais_ckpt"] },
+    { lines: ["name: pacemaker"] },
+    { lines: ["name: mine", "ver: 0"] },
+    { lines: ["ver: 1", "name: mine"] },
+    { lines: ["use_logd: yes"] },
+  ])("of corosync 1.x are reported as ineffective (spec config 6.1): $lines", ({ lines }) => {
     const map = parse("service {", ...lines, "}");
     expect(names(map)).toEqual([]);
     expect(unusedKeys(map).map(({ kind }) => kind)).toEqual(lines.map(() => "never"));

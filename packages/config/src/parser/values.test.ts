@@ -4,14 +4,14 @@ import { parseInteger, parseUnsigned64 } from "./values.ts";
 
 describe("parseInteger", () => {
   it.each([
-    ["0", 0],
-    ["-0", 0],
-    ["+5000", 5000],
-    ["05000", 5000],
-    [" \t42", 42],
-    ["4294967295", 4294967295],
-    ["00000000000000000000000000000001", 1],
-  ])("reads %j", (text, value) => {
+    { text: "0", value: 0 },
+    { text: "-0", value: 0 },
+    { text: "+5000", value: 5000 },
+    { text: "05000", value: 5000 },
+    { text: " \t42", value: 42 },
+    { text: "4294967295", value: 4294967295 },
+    { text: "00000000000000000000000000000001", value: 1 },
+  ])("reads $text", ({ text, value }) => {
     expect(parseInteger("k", text, "u32")).toBe(value);
   });
 

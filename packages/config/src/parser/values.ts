@@ -7,24 +7,32 @@ import { rawString } from "./byte-text.ts";
 import { parseDscp } from "./dscp.ts";
 
 /** Keys that are not strings, by their path in the file (spec config 2). */
-export const NUMBER_KEYS: ReadonlyMap<string, Exclude<KeyType, "str">> = new Map(
-  KEY_CATALOGUE.flatMap(({ path, type }) => (type === "str" ? [] : [[path, type]])),
-);
+export const NUMBER_KEYS = numberKeys();
+
+function numberKeys(): ReadonlyMap<string, Exclude<KeyType, "str">> {
+  const types = new Map<string, Exclude<KeyType, "str">>();
+  for (const { path, type } of KEY_CATALOGUE) if (type !== "str") types.set(path, type);
+  return types;
+}
 
 const INTERFACE = "totem.interface.";
-const interfaceKeys = KEY_CATALOGUE.filter(({ path }) => path.startsWith(INTERFACE)).map((key) => {
-  return { ...key, name: key.path.slice(INTERFACE.length) };
-});
+
+interface InterfaceNumber {
+  readonly type: IntegerType;
+  readonly maximum: number | undefined;
+}
 
 /** The numeric keys of an interface section, with any limits below those of their types (spec config 2.2). */
-export const INTERFACE_NUMBERS: ReadonlyMap<
-  string,
-  { readonly type: IntegerType; readonly maximum: number | undefined }
-> = new Map(
-  interfaceKeys.flatMap(({ name, type, maximum }) =>
-    type === "str" || type === "u64" ? [] : [[name, { type, maximum }]],
-  ),
-);
+export const INTERFACE_NUMBERS = interfaceNumbers();
+
+function interfaceNumbers(): ReadonlyMap<string, InterfaceNumber> {
+  const numbers = new Map<string, InterfaceNumber>();
+  for (const { path, type, maximum } of KEY_CATALOGUE) {
+    if (!path.startsWith(INTERFACE) || type === "str" || type === "u64") continue;
+    numbers.set(path.slice(INTERFACE.length), { type, maximum });
+  }
+  return numbers;
+}
 
 /** The string keys of an interface section that are stored under the number of their link. */
 export const INTERFACE_TEXTS: ReadonlySet<string> = new Set([

@@ -9,8 +9,9 @@ import { RELOAD_BEHAVIOUR, type ReloadBehaviour } from "./reload-behaviour.ts";
 import { ownAddressChanges, planReload, type ReloadPlan } from "./reload-plan.ts";
 
 const ERROR_KEY = "config.reload_error_message";
-const OK = 1;
-const INVALID_PARAM = 7;
+/** The values of `config.reload_status`. */
+export const CS_OK = 1;
+export const CS_ERR_INVALID_PARAM = 7;
 
 const FAILURES: Readonly<Record<ReloadStage, string>> = {
   interfaces: "Cannot configure new interface definitions",
@@ -111,7 +112,7 @@ export class NodeReload {
     this.#target.log("CFG", "error", text);
     this.#report([text]);
     if (this.#behaviour.endsUnreadable) {
-      this.#map.setNumber("config.reload_status", "i32", INVALID_PARAM);
+      this.#map.setNumber("config.reload_status", "i32", CS_ERR_INVALID_PARAM);
       this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
     }
     return { ok: false, unapplied: [] };
@@ -125,7 +126,7 @@ export class NodeReload {
       this.#target.log("CFG", "warning", text);
     const prepared = this.#prepare(plan);
     const report = prepared === null ? this.#refuse(plan) : this.#commit(files, plan, prepared);
-    this.#map.setNumber("config.reload_status", "i32", report.ok ? OK : INVALID_PARAM);
+    this.#map.setNumber("config.reload_status", "i32", report.ok ? CS_OK : CS_ERR_INVALID_PARAM);
     this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
     this.#map.setNumber("config.reload_in_progress", "u8", 0);
     return report;

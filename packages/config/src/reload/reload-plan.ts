@@ -186,7 +186,7 @@ function values(
   fixed: ReadonlySet<string>,
   kept: (key: string) => boolean,
 ): ReloadPlan["values"] {
-  const found: [string, IcmapValue][] = [];
+  const found: [key: string, value: IcmapValue][] = [];
   const pings = evaluated.keysUnder(PING_PREFIX).toReversed();
   for (const key of [...byLink(pings), ...evaluated.keys()]) {
     const isDropped = key.startsWith("totem.interface.") && !kept(key);

@@ -1,5 +1,6 @@
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
+import { NO_FAILURE_TIMEOUT } from "../evaluation/totem/totem-timers.ts";
 import { timerConflictsInFile } from "./timer-conflicts.ts";
 
 /** The longest advisable time without a ring. Common watchdogs fire after 60 s, and the new ring needs time too. */
@@ -49,16 +50,16 @@ function twoNodeWithMoreNodes(map: ReadonlyConfigMap): readonly RiskySetting[] {
 
 function longStall(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const effectiveMs = (name: string) => map.number(`runtime.config.totem.${name}`, "u32") ?? 0;
-  const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? 0;
-  const stallMs = failureTimeoutMs > 0 ? failureTimeoutMs : effectiveMs("token") + effectiveMs("consensus");
+  const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? NO_FAILURE_TIMEOUT;
+  const hasFailureTimeout = failureTimeoutMs !== NO_FAILURE_TIMEOUT;
+  const stallMs = hasFailureTimeout ? failureTimeoutMs : effectiveMs("token") + effectiveMs("consensus");
   if (stallMs <= STALL_MAX_MS) return [];
-  const mainKey = failureTimeoutMs > 0 ? "totem.failure_timeout" : "totem.token";
-  const otherKeys = failureTimeoutMs > 0 ? [] : ["totem.token_coefficient", "totem.consensus"];
+  const mainKey = hasFailureTimeout ? "totem.failure_timeout" : "totem.token";
+  const otherKeys = hasFailureTimeout ? [] : ["totem.token_coefficient", "totem.consensus"];
   const keyInFile = [mainKey, ...otherKeys].find((key) => map.position(key) !== undefined);
-  const cause =
-    failureTimeoutMs > 0
-      ? "Lower failure_timeout."
-      : `That is token (${effectiveMs("token")} ms for this number of nodes) plus consensus (${effectiveMs("consensus")} ms). Set failure_timeout, or lower token or token_coefficient.`;
+  const cause = hasFailureTimeout
+    ? "Lower failure_timeout."
+    : `That is token (${effectiveMs("token")} ms for this number of nodes) plus consensus (${effectiveMs("consensus")} ms). Set failure_timeout, or lower token or token_coefficient.`;
   return [
     {
       key: keyInFile ?? mainKey,

@@ -1,9 +1,9 @@
+import { MAX_LINKS } from "../catalogue/catalogue-key.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys } from "../evaluation/node-keys.ts";
+import { UNSET } from "../evaluation/totem/totem-draft.ts";
 import { pingTimers } from "../evaluation/totem/totem-timers.ts";
 import { volatileTotem } from "../evaluation/totem/totem-validation.ts";
-
-const LINKS_MAX = 8;
 
 /** Two timers, each valid by itself, that cannot work together. C Corosync accepts them. */
 export interface TimerConflict {
@@ -26,7 +26,7 @@ const RING_RULES = [
   },
 ];
 
-const LINK_RULES = Array.from({ length: LINKS_MAX }, (_, link) => ({
+const LINK_RULES = Array.from({ length: MAX_LINKS }, (_, link) => ({
   shorter: `totem.interface.${link}.knet_ping_interval`,
   longer: `totem.interface.${link}.knet_ping_timeout`,
   effect: `link ${link} can go down between two pings`,
@@ -67,13 +67,13 @@ export function timerConflictsInFile(map: ReadonlyConfigMap): readonly TimerConf
     ["totem.send_join", totem.sendJoinMs],
     ["totem.consensus", totem.consensusMs],
   ]);
-  for (let link = 0; link < LINKS_MAX; link++) {
+  for (let link = 0; link < MAX_LINKS; link++) {
     if (nodesOn(link) === 0) continue;
     const prefix = `totem.interface.${link}.`;
     const configured = {
-      pingIntervalMs: map.number(`${prefix}knet_ping_interval`, "u32") ?? 0,
-      pingTimeoutMs: map.number(`${prefix}knet_ping_timeout`, "u32") ?? 0,
-      pongCount: map.number(`${prefix}knet_pong_count`, "u32") ?? 0,
+      pingIntervalMs: map.number(`${prefix}knet_ping_interval`, "u32") ?? UNSET,
+      pingTimeoutMs: map.number(`${prefix}knet_ping_timeout`, "u32") ?? UNSET,
+      pongCount: map.number(`${prefix}knet_pong_count`, "u32") ?? UNSET,
     };
     const { pingIntervalMs, pingTimeoutMs } = pingTimers(configured, totem.tokenTimeoutMs);
     timersMs.set(`${prefix}knet_ping_interval`, pingIntervalMs);

@@ -12,7 +12,8 @@ export interface UnusedKey {
   readonly position: FilePosition;
   /** `never` is an obsolete key, `notYet` is one that this version does not use, and `unknown` is unrecognized. */
   readonly kind: "never" | "notYet" | "unknown";
-  readonly meaning: string;
+  /** The purpose of the key. An unknown key has none. */
+  readonly meaning?: string;
 }
 
 /** The keys of the file that have no effect here, in sections that Corosync knows. */
@@ -29,7 +30,7 @@ export function unusedKeys(map: ReadonlyConfigMap): readonly UnusedKey[] {
     else if (entry?.use === "later") unused.push({ key, position, kind: "notYet", meaning: entry.meaning });
     else if (entry?.use === "legacy" || entry?.use === "stored") {
       unused.push({ key, position, kind: "never", meaning: entry.meaning });
-    } else if (isUnknownKey(path)) unused.push({ key, position, kind: "unknown", meaning: "" });
+    } else if (isUnknownKey(path)) unused.push({ key, position, kind: "unknown" });
   }
   return unused;
 }

@@ -1,14 +1,14 @@
-import { describe, expect, it } from "vitest";
-import { parseIpAddress } from "../../src/evaluation/addresses/ip-address.ts";
+import { assert, describe, expect, it } from "vitest";
 import { ringMembers } from "../../src/evaluation/configuration.ts";
 import { evaluate } from "../../src/evaluation/evaluate.ts";
 import { parseConfiguration } from "../../src/parser/parse-configuration.ts";
+import { address } from "../ip-literal.ts";
 import { environmentOf, ReloadHarness } from "./reload-harness.ts";
 
 const HOSTS = { one: "10.66.0.1", two: "10.66.0.2" };
 
 function resolving(hosts: Readonly<Record<string, string>>) {
-  const resolve = (name: string) => (hosts[name] === undefined ? [] : [parseIpAddress(hosts[name])!]);
+  const resolve = (name: string) => (hosts[name] === undefined ? [] : [address(hosts[name])]);
   return environmentOf("one", ["10.66.0.1"], { resolve });
 }
 
@@ -16,7 +16,7 @@ const file = (second = "nodeid: 2\nring0_addr: two", transport = "udpu") =>
   `totem {\nversion: 2\ncluster_name: c\ntransport: ${transport}\n}\nnodelist {\nnode {\nnodeid: 1\nring0_addr: one\n}\nnode {\n${second}\n}\n}\n`;
 
 describe("a name that does not resolve at the start", () => {
-  function start(text: string, hosts: Readonly<Record<string, string>>, allowUnresolved = true) {
+  function start(text: string, hosts: Readonly<Record<string, string>>, { allowUnresolved = true } = {}) {
     const main = { path: "corosync.conf", content: new TextEncoder().encode(text) };
     const map = parseConfiguration({ main, uidgid: [] }, { userId: () => null, groupId: () => null });
     return evaluate(map, resolving(hosts), { allowUnresolved });
@@ -24,28 +24,45 @@ describe("a name that does not resolve at the start", () => {
 
   it.each(["udpu", "knet"])("leaves another node without an address over %s", (transport) => {
     const { configuration } = start(file(undefined, transport), { one: HOSTS.one });
-    expect(ringMembers(configuration!)).toEqual([
+    assert(configuration);
+    expect(ringMembers(configuration)).toEqual([
       { nodeId: 1, addresses: [HOSTS.one] },
       { nodeId: 2, addresses: [null], names: ["two"] },
     ]);
   });
 
   it.each([
-    ["by default", start(file(), { one: HOSTS.one }, false), "address 'two'"],
-    ["for this node", start(file(), { two: HOSTS.two }), "address 'one'"],
-    ["if the node id comes from it", start(file("ring0_addr: two"), { one: HOSTS.one }), "address 'two'"],
-    ["over udp", start(file(undefined, "udp"), { one: HOSTS.one }), "address 'two'"],
-    ["if it is a mistyped address", start(file("nodeid: 2\nring0_addr: 10.66.0.256"), HOSTS), "0.256'"],
-  ])("is an error %s", (_, { error }, text) => {
-    expect(error?.message).toContain(text);
+    {
+      when: "by default",
+      evaluation: start(file(), { one: HOSTS.one }, { allowUnresolved: false }),
+      text: "address 'two'",
+    },
+    { when: "for this node", evaluation: start(file(), { two: HOSTS.two }), text: "address 'one'" },
+    {
+      when: "if the node id comes from it",
+      evaluation: start(file("ring0_addr: two"), { one: HOSTS.one }),
+      text: "address 'two'",
+    },
+    {
+      when: "over udp",
+      evaluation: start(file(undefined, "udp"), { one: HOSTS.one }),
+      text: "address 'two'",
+    },
+    {
+      when: "if it is a mistyped address",
+      evaluation: start(file("nodeid: 2\nring0_addr: 10.66.0.256"), HOSTS),
+      text: "0.256'",
+    },
+  ])("is an error $when", ({ evaluation, text }) => {
+    expect(evaluation.error?.message).toContain(text);
   });
 });
 
 describe("a reload", () => {
-  it.each([
+  it.each<[what: string, hosts: Record<string, string>]>([
     ["another node's name has moved", { ...HOSTS, two: "10.66.0.22" }],
     ["no name resolves", {}],
-  ])("succeeds when %s", (_, hosts) => {
+  ])("succeeds when %s", (_what, hosts) => {
     const harness = new ReloadHarness(file(), resolving(HOSTS));
     expect(harness.reload(file(), resolving(hosts))).toEqual({ ok: true, unapplied: [] });
     expect(harness.node.running.bindAddress).toEqual(HOSTS.one);

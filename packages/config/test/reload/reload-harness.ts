@@ -4,7 +4,6 @@ import {
   type ConfigurationFiles,
   evaluate,
   parseConfiguration,
-  parseIpAddress,
 } from "@corosync/config/internal";
 import { Icmap } from "@corosync/icmap";
 import { storeConfiguration } from "../../src/config-map.ts";
@@ -15,8 +14,7 @@ import {
   type ReloadTarget,
 } from "../../src/reload/node-reload.ts";
 import { RELOAD_BEHAVIOUR, type ReloadBehaviour } from "../../src/reload/reload-behaviour.ts";
-
-const address = (text: string) => parseIpAddress(text)!;
+import { address } from "../ip-literal.ts";
 
 /** A machine with these addresses. */
 export function environmentOf(

@@ -1,5 +1,6 @@
+import { MAX_VALUE_BYTES } from "@corosync/icmap/internal";
 import { describe, expect, it } from "vitest";
-import { ReloadRefusal } from "../../src/reload/node-reload.ts";
+import { CS_ERR_INVALID_PARAM, CS_OK, ReloadRefusal } from "../../src/reload/node-reload.ts";
 import { printedChange } from "./printed-value.ts";
 import { environmentOf, ReloadHarness } from "./reload-harness.ts";
 
@@ -31,7 +32,7 @@ const refused = (reason: string) => [
   "create> config.totemconfig_reload_in_progress (u8) = 1",
   "create> config.reload_in_progress (u8) = 1",
   `create> ${ERROR_KEY} (str) = ${reason}`,
-  "create> config.reload_status (i32) = 7",
+  `create> config.reload_status (i32) = ${CS_ERR_INVALID_PARAM}`,
   "modify> config.totemconfig_reload_in_progress (u8) = 0",
   "modify> config.reload_in_progress (u8) = 0",
 ];
@@ -60,7 +61,7 @@ it("a reload has five stages: read, compare, prepare, apply, notify", () => {
     "modify> runtime.config.totem.join (u32) = 60",
     "create> totem.join (u32) = 60",
     "applied",
-    "create> config.reload_status (i32) = 1",
+    `create> config.reload_status (i32) = ${CS_OK}`,
     "modify> config.totemconfig_reload_in_progress (u8) = 0",
     "modify> config.reload_in_progress (u8) = 0",
   ]);
@@ -68,32 +69,34 @@ it("a reload has five stages: read, compare, prepare, apply, notify", () => {
 
 describe("an invalid file", () => {
   it.each([
-    [
-      "a value below its limit",
-      file({ totem: "token: 20\n" }),
-      "Configuration is not valid: parse error in config: The token timeout parameter (20 ms) may not be less than (30 ms).",
-    ],
-    [
-      "a list without this node",
-      file({ nodes: nodeSection(2) + nodeSection(3) }),
-      "Configuration is not valid: parse error in config: No valid name found for local host",
-    ],
-    [
-      "another id for this node",
-      file({ nodes: nodeSection(5, "10.66.0.1") + nodeSection(2) }),
-      "Configuration is not valid: The nodeid of this node can not change from 1 to 5 at run-time",
-    ],
-    [
-      "a cipher without hash",
-      file({ totem: "crypto_cipher: aes256\n" }),
-      "Crypto configuration is not valid: crypto_cipher requires crypto_hash with value other than none",
-    ],
-    [
-      "no nodelist",
-      "totem {\nversion: 2\ntransport: udp\ninterface {\nringnumber: 0\nbindnetaddr: 10.66.0.0\nmcastaddr: 239.1.1.1\nmcastport: 5405\n}\n}\n",
-      /^Cannot configure new interface definitions|^Configuration is not valid/,
-    ],
-  ])("leaves everything as it was: %s", (_what, text, reason) => {
+    {
+      what: "a value below its limit",
+      text: file({ totem: "token: 20\n" }),
+      reason:
+        "Configuration is not valid: parse error in config: The token timeout parameter (20 ms) may not be less than (30 ms).",
+    },
+    {
+      what: "a list without this node",
+      text: file({ nodes: nodeSection(2) + nodeSection(3) }),
+      reason: "Configuration is not valid: parse error in config: No valid name found for local host",
+    },
+    {
+      what: "another id for this node",
+      text: file({ nodes: nodeSection(5, "10.66.0.1") + nodeSection(2) }),
+      reason: "Configuration is not valid: The nodeid of this node can not change from 1 to 5 at run-time",
+    },
+    {
+      what: "a cipher without hash",
+      text: file({ totem: "crypto_cipher: aes256\n" }),
+      reason:
+        "Crypto configuration is not valid: crypto_cipher requires crypto_hash with value other than none",
+    },
+    {
+      what: "no nodelist",
+      text: "totem {\nversion: 2\ntransport: udp\ninterface {\nringnumber: 0\nbindnetaddr: 10.66.0.0\nmcastaddr: 239.1.1.1\nmcastport: 5405\n}\n}\n",
+      reason: /^Cannot configure new interface definitions|^Configuration is not valid/,
+    },
+  ])("leaves everything as it was: $what", ({ text, reason }) => {
     const harness = new ReloadHarness(file(), environment);
     const found = events(harness);
     const { running } = harness.node;
@@ -122,7 +125,7 @@ describe("an invalid file", () => {
     harness.reload("junk\n");
     expect(harness.reload(file()).ok).toBe(true);
     expect(harness.map.has(ERROR_KEY)).toBe(false);
-    expect(harness.map.number("config.reload_status", "i32")).toBe(1);
+    expect(harness.map.number("config.reload_status", "i32")).toBe(CS_OK);
   });
 
   it("includes one whose change cannot be prepared", () => {
@@ -239,7 +242,7 @@ describe("an applied file", () => {
   it("reports failures whatever clients store in the key", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.reload(file({ nodes: nodeSection(1) + nodeSection(2) + nodeSection(3) }));
-    harness.map.setString(ERROR_KEY, "x".repeat(16_384));
+    harness.map.setString(ERROR_KEY, "x".repeat(MAX_VALUE_BYTES));
     harness.failed("no socket");
     expect(harness.map.string(ERROR_KEY)).toBe("no socket");
   });
@@ -249,7 +252,9 @@ describe("an applied file", () => {
     harness.reload(file());
     harness.failed("no socket");
     harness.failed("y".repeat(20_000));
-    expect(harness.map.string(ERROR_KEY)).toBe(`no socket; ${"y".repeat(16_384 - "no socket; ".length)}`);
+    expect(harness.map.string(ERROR_KEY)).toBe(
+      `no socket; ${"y".repeat(MAX_VALUE_BYTES - "no socket; ".length)}`,
+    );
   });
 
   it("removes the keys that clients have added", () => {

@@ -13,7 +13,7 @@ function contents(map: Icmap): Record<string, string> {
   const keys = [...map.keys()].filter((key) => !key.startsWith("config."));
   return Object.fromEntries(
     keys.map((key) => {
-      const { type, bytes } = map.get(key)!;
+      const { type, bytes } = map.get(key) ?? expect.unreachable(`${key} is listed, but has no value`);
       return [key, `${type} ${Buffer.from(bytes).toString("hex")}`];
     }),
   );

@@ -18,10 +18,14 @@ import { MAX_MESSAGE_BYTES, REQUEST_ID } from "../protocol/message-ids.ts";
 import { leaveRequest } from "../protocol/requests.ts";
 import type { CpgEvent } from "./cpg-event.ts";
 import { EventReader, type GroupObserver } from "./event-reader.ts";
-import type { JoinOptions } from "./group-options.ts";
+import type { CpgReceiver, JoinOptions } from "./group-options.ts";
 import { requestJoin } from "./join-request.ts";
 import { type GroupName, groupNameBytes, readLocalNodeId } from "./queries.ts";
 import { Sender } from "./sender.ts";
+
+const FLOW_CONTROL_OPEN = 0;
+const DEFAULT_MAX_ASSEMBLY_BYTES = 4 * MAX_MESSAGE_BYTES;
+const DEFAULT_MAX_PENDING_BYTES = 1024 * 1024;
 
 /** `joining` lasts until this process's first join is delivered. */
 type State = "joining" | "joined" | "disconnected" | "closed";
@@ -97,7 +101,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    * also true while the executive is unavailable, in which case multicasts are refused.
    */
   get flowControlled(): boolean {
-    return this.#connection === null || this.#connection.flowControl !== 0;
+    return this.#connection === null || this.#connection.flowControl !== FLOW_CONTROL_OPEN;
   }
 
   /**
@@ -208,7 +212,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     this.#connection = connection;
     this.#nodeId = await readLocalNodeId(connection, signal);
     const reader = new EventReader({ nodeId: this.#nodeId, pid: this.pid }, this.#observer(connection), {
-      maxAssemblyBytes: this.#options.maxAssemblyBytes ?? 4 * MAX_MESSAGE_BYTES,
+      maxAssemblyBytes: this.#options.maxAssemblyBytes ?? DEFAULT_MAX_ASSEMBLY_BYTES,
       initialConfiguration: this.#options.initialConfiguration ?? true,
     });
     this.#earlierMalformed = this.malformedEvents;
@@ -231,17 +235,9 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
 
   #observer(connection: ClientConnection): GroupObserver {
     const { receiver } = this.#options;
-    const stream = this.#stream;
-    const message: GroupObserver["message"] =
-      receiver === undefined
-        ? (nodeId, pid, data, owned) =>
-            stream.push({ type: "message", nodeId, pid, data: owned ?? data.copy() })
-        : (nodeId, pid, data) => receiver.message(nodeId, pid, data);
+    const delivery = receiver === undefined ? deliveryToStream(this.#stream) : deliveryToReceiver(receiver);
     return {
-      message,
-      membership: (event) => (receiver === undefined ? stream.push(event) : receiver.membership?.(event)),
-      configuration: (event) =>
-        receiver === undefined ? stream.push(event) : receiver.configuration?.(event),
+      ...delivery,
       ownJoin: () => this.#ownJoin(connection),
       ownLeave: () => {
         this.#finish(new CsError("CS_ERR_NOT_EXIST", "cpg group was left"));
@@ -269,7 +265,9 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     }
     this.#state = "joined";
     this.#stream.flow = connection;
-    this.#sender = new Sender(connection, { maxPendingBytes: this.#options.maxPendingBytes ?? 1024 * 1024 });
+    this.#sender = new Sender(connection, {
+      maxPendingBytes: this.#options.maxPendingBytes ?? DEFAULT_MAX_PENDING_BYTES,
+    });
     this.#onJoined();
   }
 
@@ -329,4 +327,23 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     this.#refuse(error);
     void this.#session?.close();
   }
+}
+
+type Delivery = Pick<GroupObserver, "message" | "membership" | "configuration">;
+
+function deliveryToStream(stream: EventStream<CpgEvent>): Delivery {
+  return {
+    message: (nodeId, pid, data, owned) =>
+      stream.push({ type: "message", nodeId, pid, data: owned ?? data.copy() }),
+    membership: (event) => stream.push(event),
+    configuration: (event) => stream.push(event),
+  };
+}
+
+function deliveryToReceiver(receiver: CpgReceiver): Delivery {
+  return {
+    message: (nodeId, pid, data) => receiver.message(nodeId, pid, data),
+    membership: (event) => receiver.membership?.(event),
+    configuration: (event) => receiver.configuration?.(event),
+  };
 }

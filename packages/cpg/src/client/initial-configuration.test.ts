@@ -1,5 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { responseHeader } from "@corosync/service";
+import { CS_OK } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import { encodeConfchg, totemConfchgLength, writeTotemConfchg } from "../protocol/events.ts";
 import { EVENT_ID, REASON } from "../protocol/message-ids.ts";
@@ -24,7 +25,7 @@ function group(initialConfiguration = true) {
     { maxAssemblyBytes: 1000, initialConfiguration },
   );
   const take = (bytes: Uint8Array, id: number) => {
-    responseHeader.encodeInto({ id, size: bytes.length, error: 1 }, bytes);
+    responseHeader.encodeInto({ id, size: bytes.length, error: CS_OK }, bytes);
     reader.take(new ByteSpan(bytes));
   };
   return {

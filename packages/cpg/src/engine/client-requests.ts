@@ -8,6 +8,7 @@ import {
   DELIVER_INITIAL_TOTEM_CONF,
   ITERATION_TYPE,
   REASON,
+  REQUEST_ID,
   RESPONSE_ID,
   RING_FN,
 } from "../protocol/message-ids.ts";
@@ -35,6 +36,9 @@ import type { GroupMembership } from "./membership.ts";
 import type { Multicast } from "./multicast.ts";
 import { Snapshots } from "./process-list.ts";
 
+/** The handle in a response that refuses an iteration. */
+const NO_HANDLE = 0n;
+
 /** The error for an undecodable request made of a name and numbers: it is too short, or the name is too long. */
 function nameError(layout: Struct<unknown>, request: ByteSpan): CsErrorName {
   return request.length >= layout.size ? "CS_ERR_NAME_TOO_LONG" : "CS_ERR_INVALID_PARAM";
@@ -58,21 +62,39 @@ export class ClientRequests {
     const waitsForRing = { flowControl: true };
     const atOnce = { flowControl: false };
     const mcastFlow = this.membership.behaviour.keepMulticastsWhileSynchronizing ? waitsForRing : atOnce;
-    return [
-      this.#handler(waitsForRing, (connection, request) => this.#join(connection, request)),
-      this.#handler(waitsForRing, (connection, request) => this.#leave(connection, request)),
-      this.#handler(mcastFlow, (connection, request) => this.multicast.request(connection, request)),
-      this.#handler(atOnce, (connection, request) => this.#membershipGet(connection, request)),
-      this.#handler(atOnce, (connection) => this.#localGet(connection)),
-      this.#handler(atOnce, (connection, request) => this.#iterationInitialize(connection, request)),
-      this.#handler(atOnce, (connection, request) => this.#iterationNext(connection, request)),
-      this.#handler(atOnce, (connection, request) => this.#iterationFinalize(connection, request)),
-      this.#handler(atOnce, (connection) => this.#finalize(connection)),
-      this.#handler(atOnce, (connection, request) => this.#zeroCopyAlloc(connection, request)),
-      this.#handler(atOnce, zeroCopy),
-      this.#handler(atOnce, zeroCopy),
-      this.#handler(waitsForRing, (connection, request) => this.#partialMcast(connection, request)),
-    ];
+    const handlers: RequestHandler[] = [];
+    handlers[REQUEST_ID.join] = this.#handler(waitsForRing, (connection, request) =>
+      this.#join(connection, request),
+    );
+    handlers[REQUEST_ID.leave] = this.#handler(waitsForRing, (connection, request) =>
+      this.#leave(connection, request),
+    );
+    handlers[REQUEST_ID.mcast] = this.#handler(mcastFlow, (connection, request) =>
+      this.multicast.request(connection, request),
+    );
+    handlers[REQUEST_ID.membershipGet] = this.#handler(atOnce, (connection, request) =>
+      this.#membershipGet(connection, request),
+    );
+    handlers[REQUEST_ID.localGet] = this.#handler(atOnce, (connection) => this.#localGet(connection));
+    handlers[REQUEST_ID.iterationInitialize] = this.#handler(atOnce, (connection, request) =>
+      this.#iterationInitialize(connection, request),
+    );
+    handlers[REQUEST_ID.iterationNext] = this.#handler(atOnce, (connection, request) =>
+      this.#iterationNext(connection, request),
+    );
+    handlers[REQUEST_ID.iterationFinalize] = this.#handler(atOnce, (connection, request) =>
+      this.#iterationFinalize(connection, request),
+    );
+    handlers[REQUEST_ID.finalize] = this.#handler(atOnce, (connection) => this.#finalize(connection));
+    handlers[REQUEST_ID.zcAlloc] = this.#handler(atOnce, (connection, request) =>
+      this.#zeroCopyAlloc(connection, request),
+    );
+    handlers[REQUEST_ID.zcFree] = this.#handler(atOnce, zeroCopy);
+    handlers[REQUEST_ID.zcExecute] = this.#handler(atOnce, zeroCopy);
+    handlers[REQUEST_ID.partialMcast] = this.#handler(waitsForRing, (connection, request) =>
+      this.#partialMcast(connection, request),
+    );
+    return handlers;
   }
 
   #handler(
@@ -169,7 +191,7 @@ export class ClientRequests {
     const opened = this.#openIteration(connection, request);
     const id = RESPONSE_ID.iterationInitialize;
     if (typeof opened === "string")
-      return answerWith(connection.server, id, iterationInitializeResponse, { handle: 0n }, opened);
+      return answerWith(connection.server, id, iterationInitializeResponse, { handle: NO_HANDLE }, opened);
     return answerWith(connection.server, id, iterationInitializeResponse, { handle: opened }, null);
   }
 

@@ -2,7 +2,7 @@ import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { PeerCredentials, ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import { CPG_BEHAVIOUR, type CpgBehaviour } from "../cpg-behaviour.ts";
-import { CPG_SERVICE_ID, REASON } from "../protocol/message-ids.ts";
+import { CPG_SERVICE_ID, REASON, RING_FN } from "../protocol/message-ids.ts";
 import { procChange } from "../protocol/ring-messages.ts";
 import { ClientRequests } from "./client-requests.ts";
 import { Departures } from "./departures.ts";
@@ -89,16 +89,17 @@ class CpgEngine implements CpgServiceEngine {
       multicast,
       this.options.removeBuffer,
     ).handlers();
-    // In the order of `RING_FN`.
-    this.messages = [
-      (nodeId, message) => procJoinDelivered(membership, nodeId, message),
-      (nodeId, message) => procLeaveDelivered(membership, departures, ringState, nodeId, message),
-      (nodeId, message) => ringState.joinlistDelivered(nodeId, message),
-      (nodeId, message) => multicast.delivered(nodeId, message),
-      (nodeId) => host.logRarely("warning", "old downlist", `downlist OLD from node ${nodeId} ignored`),
-      (nodeId, message) => ringState.downlistDelivered(nodeId, message),
-      (nodeId, message) => multicast.partialDelivered(nodeId, message),
-    ];
+    const messages: MessageHandler[] = [];
+    messages[RING_FN.procJoin] = (nodeId, message) => procJoinDelivered(membership, nodeId, message);
+    messages[RING_FN.procLeave] = (nodeId, message) =>
+      procLeaveDelivered(membership, departures, ringState, nodeId, message);
+    messages[RING_FN.joinlist] = (nodeId, message) => ringState.joinlistDelivered(nodeId, message);
+    messages[RING_FN.mcast] = (nodeId, message) => multicast.delivered(nodeId, message);
+    messages[RING_FN.downlistOld] = (nodeId) =>
+      host.logRarely("warning", "old downlist", `downlist OLD from node ${nodeId} ignored`);
+    messages[RING_FN.downlist] = (nodeId, message) => ringState.downlistDelivered(nodeId, message);
+    messages[RING_FN.partialMcast] = (nodeId, message) => multicast.partialDelivered(nodeId, message);
+    this.messages = messages;
   }
 
   /**

@@ -9,8 +9,8 @@ export interface Process {
   readonly nodeId: number;
   readonly pid: number;
   readonly group: Group;
-  /** The number of the last synchronization whose joinlists named this process, or 0 if none has. */
-  listedIn: number;
+  /** The number of the last synchronization whose joinlists named this process, or null if none has. */
+  listedIn: number | null;
 }
 
 /** The progress of a connection in joining and leaving its group (spec services-cpg-sam 3.1). */
@@ -151,9 +151,12 @@ function equals(name: Uint8Array, bytes: Uint8Array, start: number, length: numb
   return true;
 }
 
+const FNV_OFFSET_BASIS = 0x811c9dc5;
+const FNV_PRIME = 0x01000193;
+
 /** FNV-1a. */
 function hashOf(bytes: Uint8Array, start: number, length: number): number {
-  let hash = 0x811c9dc5;
-  for (let i = start; i < start + length; i++) hash = Math.imul(hash ^ bytes[i]!, 0x01000193);
+  let hash = FNV_OFFSET_BASIS;
+  for (let i = start; i < start + length; i++) hash = Math.imul(hash ^ bytes[i]!, FNV_PRIME);
   return hash;
 }

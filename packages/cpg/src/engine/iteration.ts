@@ -16,8 +16,18 @@ interface OpenIteration {
   next: number;
 }
 
+const SLOT_BITS = 32;
+
+function handleOf(slot: number, check: number): bigint {
+  return (BigInt(check) << BigInt(SLOT_BITS)) | BigInt(slot);
+}
+
+function checkOf(handle: bigint): number {
+  return Number(handle >> BigInt(SLOT_BITS));
+}
+
 function slotOf(handle: bigint): number {
-  return Number(BigInt.asUintN(32, handle));
+  return Number(BigInt.asUintN(SLOT_BITS, handle));
 }
 
 /** The open iterations of one connection. A handle is a slot and 32 random bits that must match. */
@@ -31,8 +41,9 @@ export class Iterations {
       if (this.#slots.length === MAX_ITERATIONS) return null;
       slot = this.#slots.length;
     }
-    this.#slots[slot] = { check: check >>> 0, entries, next: 0 };
-    return (BigInt(check >>> 0) << 32n) | BigInt(slot);
+    const unsignedCheck = check >>> 0;
+    this.#slots[slot] = { check: unsignedCheck, entries, next: 0 };
+    return handleOf(slot, unsignedCheck);
   }
 
   /** The next entry; "end" after the last; "unknown" for a handle that is not open. */
@@ -51,6 +62,6 @@ export class Iterations {
 
   #find(handle: bigint): OpenIteration | null {
     const open = this.#slots[slotOf(handle)] ?? null;
-    return open !== null && open.check === Number(handle >> 32n) ? open : null;
+    return open !== null && open.check === checkOf(handle) ? open : null;
   }
 }

@@ -1,14 +1,16 @@
 import { ByteSpan } from "@corosync/codec";
+import { responseHeader } from "@corosync/service";
 import { expect, it } from "vitest";
 import { cpgName, groupText } from "../protocol/cpg-name.ts";
 import { encodeJoinlist, joinlistEntryAt } from "../protocol/ring-messages.ts";
 import { Joinlists } from "./joinlists.ts";
 
+const OWN_NODE_ID = 1;
 const name = (text: string) => new TextEncoder().encode(text);
 
 function listed(lists: Joinlists): string[] {
   const entries: string[] = [];
-  lists.backwards(1, (nodeId, pid, message, nameAt) => {
+  lists.backwards(OWN_NODE_ID, (nodeId, pid, message, nameAt) => {
     const group = cpgName.read(message.view, message.offset + nameAt);
     entries.push(`${nodeId}/${pid} ${groupText(group)}`);
   });
@@ -35,9 +37,9 @@ it("stores only the entries of a message", () => {
   long.set(encodeJoinlist([{ pid: 7, name: name("a") }]));
   const kept: number[] = [];
   const bare = new Uint8Array(1024 * 1024);
-  new DataView(bare.buffer).setInt32(8, 24, true);
+  new DataView(bare.buffer).setInt32(responseHeader.at.size, responseHeader.size, true);
   for (const message of [long, bare]) lists.add(2, new ByteSpan(message));
-  lists.backwards(1, (_nodeId, _pid, { bytes }) => kept.push(bytes.buffer.byteLength));
+  lists.backwards(OWN_NODE_ID, (_nodeId, _pid, { bytes }) => kept.push(bytes.buffer.byteLength));
   expect(kept).toEqual([joinlistEntryAt(1)]);
 });
 

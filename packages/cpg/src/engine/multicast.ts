@@ -206,7 +206,7 @@ function startEvent(event: ByteSpan, group: Group, id: number): void {
 /** C aligns these fields to 8 bytes. The padding is cleared, because the event's memory may have been used before. */
 function writePaddedU32(view: DataView, at: number, value: number): void {
   view.setUint32(at, value, true);
-  view.setUint32(at + 4, 0, true);
+  view.setUint32(at + Uint32Array.BYTES_PER_ELEMENT, 0, true);
 }
 
 function copy(from: Uint8Array, fromAt: number, to: Uint8Array, toAt: number, length: number): void {

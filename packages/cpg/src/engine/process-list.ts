@@ -2,6 +2,9 @@ import { ITERATION_TYPE } from "../protocol/message-ids.ts";
 import type { Group, Process } from "./group.ts";
 import type { IterationEntry } from "./iteration.ts";
 
+/** The node id and pid that C reports in an iteration over names only. */
+const OMITTED_ID = 0;
+
 /**
  * The processes of all groups and nodes, sorted by node id, pid and order of arrival. This determines the order of
  * every member list (spec services-cpg-sam 3). The class also maintains each group's own list.
@@ -24,7 +27,7 @@ export class ProcessList {
   }
 
   add(nodeId: number, pid: number, group: Group): Process {
-    const process: Process = { nodeId, pid, group, listedIn: 0 };
+    const process: Process = { nodeId, pid, group, listedIn: null };
     this.version++;
     this.#all.splice(positionAfter(this.#all, nodeId, pid), 0, process);
     group.processes.splice(positionAfter(group.processes, nodeId, pid), 0, process);
@@ -85,8 +88,8 @@ function snapshot(
     const nameOnly = type === ITERATION_TYPE.nameOnly;
     const entry: IterationEntry = {
       name: process.group.name,
-      nodeId: nameOnly ? 0 : process.nodeId,
-      pid: nameOnly ? 0 : process.pid,
+      nodeId: nameOnly ? OMITTED_ID : process.nodeId,
+      pid: nameOnly ? OMITTED_ID : process.pid,
     };
     const taken = firstOf.get(process.group);
     if (taken === undefined) firstOf.set(process.group, { first: entry, rest: [] });

@@ -7,7 +7,8 @@ import { CPG_NAME_DATA_AT, cpgName } from "./cpg-name.ts";
 
 const EVENT_HEADER_BYTES = 24;
 
-const confchgHeader = struct("cpg confchg", 184, {
+/** The header of a membership event. The lists of processes follow it. */
+export const confchgHeader = struct("cpg confchg", 184, {
   name: [24, cpgName],
   memberCount: [160, u32],
   joinedCount: [168, u32],
@@ -44,7 +45,7 @@ export function writeConfchg(event: ByteSpan, change: MembershipChange): void {
   event.setU32(confchgHeader.at.leftCount, left.length);
   let at = confchgHeader.size;
   for (const { nodeId, pid } of members) {
-    event.setU32(at, nodeId);
+    event.setU32(at + addressEntry.at.nodeId, nodeId);
     event.setU32(at + addressEntry.at.pid, pid);
     at += addressEntry.size;
   }
@@ -62,7 +63,7 @@ export function encodeConfchg(change: MembershipChange): Uint8Array {
 function writeChanged(event: ByteSpan, start: number, changed: readonly ProcessAddress[]): void {
   let at = start;
   for (const { nodeId, pid, reason } of changed) {
-    event.setU32(at, nodeId);
+    event.setU32(at + addressEntry.at.nodeId, nodeId);
     event.setU32(at + addressEntry.at.pid, pid);
     event.setU32(at + addressEntry.at.reason, reason);
     at += addressEntry.size;
@@ -107,7 +108,8 @@ export const partialDeliverHeader = struct("cpg partial deliver", 200, {
   type: [192, u32],
 });
 
-const totemConfchgHeader = struct("cpg totem_confchg", 44, {
+/** The header of a ring event. The node ids follow it. */
+export const totemConfchgHeader = struct("cpg totem_confchg", 44, {
   ringNodeId: [24, u32],
   ringSequence: [32, u64],
   memberCount: [40, u32],
@@ -119,9 +121,12 @@ export interface TotemConfchg {
   readonly members: readonly number[];
 }
 
-/** The event's size. It counts the list from offset 48 although it starts at 44, so the last 4 bytes are unused. */
+/** C counts the padding of the header in the event's size, although the list starts before that padding. */
+const TOTEM_CONFCHG_PADDING_BYTES = 4;
+
+/** The size of the event for a ring with that many members, in bytes. */
 export function totemConfchgLength(members: number): number {
-  return 48 + 4 * members;
+  return totemConfchgHeader.size + u32.size * members + TOTEM_CONFCHG_PADDING_BYTES;
 }
 
 /** Writes all but the 24-byte header. */

@@ -1,19 +1,21 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan } from "@corosync/codec";
 import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/service";
-import { encodeBareRequest } from "@corosync/service/internal";
+import { CS_OK, encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import {
+  confchgHeader,
   confchgLength,
   decodeConfchg,
   decodeTotemConfchg,
   deliverHeader,
   partialDeliverHeader,
+  totemConfchgHeader,
   totemConfchgLength,
   writeConfchg,
   writeTotemConfchg,
 } from "./events.ts";
-import { EVENT_ID, REQUEST_ID, RESPONSE_ID } from "./message-ids.ts";
+import { EVENT_ID, REASON, REQUEST_ID, RESPONSE_ID } from "./message-ids.ts";
 import {
   encodePartialMcastRequest,
   iterationInitializeName,
@@ -30,9 +32,12 @@ import {
   iterationInitializeResponse,
   iterationNextResponse,
   localGetResponse,
+  MEMBERSHIP_COUNT_AT,
   MEMBERSHIP_GET_RESPONSE_BYTES,
   writeMembership,
 } from "./responses.ts";
+
+type RecordedAddress = [nodeId: number, pid: number, reason?: number];
 
 interface Expectation {
   id: number;
@@ -51,9 +56,9 @@ interface Expectation {
   iteration_type: number;
   iteration_handle_hex: string;
   local_nodeid: number;
-  members: number[][];
-  left: number[][];
-  joined: number[][];
+  members: RecordedAddress[];
+  left: RecordedAddress[];
+  joined: RecordedAddress[];
   ring: { nodeid: number; seq: number };
 }
 interface Recorded {
@@ -64,6 +69,9 @@ interface Recorded {
   expect: Expectation;
 }
 
+/** Fills a buffer beforehand, to show which bytes an encoder leaves alone. */
+const UNWRITTEN = 0xaa;
+
 const messages: Recorded[] = JSON.parse(
   readFileSync(new URL("../../test/vectors/ipc-cpg.json", import.meta.url), "utf8"),
 ).messages.filter((m: Recorded) => m.hex !== undefined);
@@ -71,7 +79,7 @@ const bytesOf = (m: Recorded) => Uint8Array.from(Buffer.from(m.hex, "hex"));
 const text = (name: Uint8Array) => Buffer.from(name).toString();
 const name = (group: string) => Uint8Array.from(Buffer.from(group));
 const handle = (hex: string) => Buffer.from(hex, "hex").readBigUInt64LE();
-const address = ([nodeId, pid, reason = 0]: number[]) => ({ nodeId, pid, reason });
+const address = ([nodeId, pid, reason = REASON.undefined]: RecordedAddress) => ({ nodeId, pid, reason });
 
 /** Checks a recorded message against its expected fields. */
 type Check = (bytes: Uint8Array, expected: Expectation) => void;
@@ -133,7 +141,7 @@ const responses: Record<string, Check> = {
       handle: handle(expected.iteration_handle_hex),
     }),
   iteration_next: (bytes, expected) => {
-    if (expected.error !== 1) {
+    if (expected.error !== CS_OK) {
       expect(() => decodeResponse(bytes, iterationNextResponse, "cpg iteration_next")).toThrow(
         "cpg iteration_next: CS_ERR_NO_SECTIONS",
       );
@@ -156,10 +164,10 @@ const events: Record<string, Check> = {
     expect(change.joined).toEqual(expected.joined.map(address));
     expect(change.members.map((m) => [m.nodeId, m.pid])).toEqual(expected.members);
     expect(confchgLength(change)).toBe(bytes.length);
-    const ours = new Uint8Array(bytes.length).fill(0xaa);
+    const ours = new Uint8Array(bytes.length).fill(UNWRITTEN);
     writeConfchg(new ByteSpan(ours), change);
     expect(decodeConfchg(ours)).toEqual(change);
-    expect(ours[0]).toBe(0xaa); // the header is the caller's
+    expect(ours[0]).toBe(UNWRITTEN); // the header is the caller's
   },
   totem_confchg: (bytes, expected) => {
     const change = decodeTotemConfchg(bytes);
@@ -168,7 +176,7 @@ const events: Record<string, Check> = {
       members: expected.members,
     });
     expect(totemConfchgLength(change.members.length)).toBe(bytes.length);
-    const ours = new Uint8Array(bytes.length).fill(0xaa);
+    const ours = new Uint8Array(bytes.length).fill(UNWRITTEN);
     writeTotemConfchg(new ByteSpan(ours), change);
     expect(decodeTotemConfchg(ours)).toEqual(change);
   },
@@ -220,7 +228,7 @@ describe("IPC messages recorded between libcpg and the C daemon", () => {
       const header = message.dir === "request" ? requestHeader : responseHeader;
       expect(header.decode(bytes)).toMatchObject({ id: expected.id, size: expected.size });
       if (message.dir === "request" || /^\w+$/.test(expected.name))
-        expect(IDS[message.dir]![camelCase(expected.name)]).toBe(expected.id);
+        expect(IDS[message.dir]?.[camelCase(expected.name)]).toBe(expected.id);
       check?.(bytes, expected);
     });
     if (check !== undefined) seen.add(`${message.dir} ${expected.name}`);
@@ -235,14 +243,14 @@ describe("IPC messages recorded between libcpg and the C daemon", () => {
 
 describe("arbitrary IPC messages", () => {
   it("are rejected when a count exceeds the message length", () => {
-    const event = new Uint8Array(184);
-    new DataView(event.buffer).setUint32(176, 1, true);
+    const event = new Uint8Array(confchgHeader.size);
+    new DataView(event.buffer).setUint32(confchgHeader.at.leftCount, 1, true);
     expect(() => decodeConfchg(event)).toThrow(/1 entries in 184 bytes/);
-    const ring = new Uint8Array(48);
-    new DataView(ring.buffer).setUint32(40, 2, true);
+    const ring = new Uint8Array(totemConfchgLength(0));
+    new DataView(ring.buffer).setUint32(totemConfchgHeader.at.memberCount, 2, true);
     expect(() => decodeTotemConfchg(ring)).toThrow(/2 nodes in 48 bytes/);
     const members = new Uint8Array(40);
-    new DataView(members.buffer).setUint32(24, 1, true);
+    new DataView(members.buffer).setUint32(MEMBERSHIP_COUNT_AT, 1, true);
     expect(() => decodeMembership(members)).toThrow(/1 in 40 bytes/);
   });
 });

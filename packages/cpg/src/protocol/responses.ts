@@ -21,7 +21,8 @@ export const iterationNextResponse = struct("cpg iteration_next response", 168, 
 
 /** Length of a membership_get response, whatever its count. */
 export const MEMBERSHIP_GET_RESPONSE_BYTES = 9248;
-const MEMBERSHIP_COUNT_AT = 24;
+/** The offset of the number of members in a membership_get response. */
+export const MEMBERSHIP_COUNT_AT = 24;
 const MEMBERSHIP_ENTRIES_AT = 32;
 /** The number of processes that fit into a membership_get response. */
 export const MEMBERSHIP_GET_MAX_ENTRIES =

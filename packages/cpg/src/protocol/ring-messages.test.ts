@@ -1,16 +1,20 @@
 import { readFileSync } from "node:fs";
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, u32 } from "@corosync/codec";
 import { messageId, requestHeader } from "@corosync/service";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CPG_SERVICE_ID, RING_FN } from "./message-ids.ts";
+import { CPG_NAME_DATA_AT } from "./cpg-name.ts";
+import { CPG_SERVICE_ID, MAX_NODES, RING_FN } from "./message-ids.ts";
 import {
   decodeDownlist,
+  downlistLayout,
   encodeDownlist,
   encodeJoinlist,
   type JoinlistEntry,
+  joinlistEntry,
   joinlistEntryAt,
   joinlistLength,
+  LEFT_NODES_AT,
   mcastHeader,
   partialMcastHeader,
   procChange,
@@ -40,6 +44,8 @@ interface Recorded {
   expect: Expectation;
 }
 
+const OPAQUE_SOURCE_AT = 176;
+/** The length of the Totem group prefix that precedes each recorded message. */
 const GROUP_A_BYTES = 5;
 const vector = (file: string): Recorded[] =>
   JSON.parse(readFileSync(new URL(`../../test/vectors/${file}`, import.meta.url), "utf8")).messages;
@@ -56,16 +62,24 @@ const recorded = files
   .filter((m) => m.expect.service === "cpg")
   .map((m) => ({
     expected: m.expect,
-    bytes: Uint8Array.from(Buffer.from(m.hex!, "hex").subarray(GROUP_A_BYTES)),
+    bytes: messageBytes(m.hex),
   }));
 const text = (name: Uint8Array) => Buffer.from(name).toString();
 const name = (group: string) => Uint8Array.from(Buffer.from(group));
+
+function messageBytes(hex: string | undefined): Uint8Array {
+  if (hex === undefined) throw new Error("the bytes of the message were not recorded");
+  return Uint8Array.from(Buffer.from(hex, "hex").subarray(GROUP_A_BYTES));
+}
 
 function decodeJoinlist(bytes: Uint8Array): JoinlistEntry[] {
   const message = new ByteSpan(bytes);
   return Array.from({ length: joinlistLength(message) }, (_, i) => {
     const at = joinlistEntryAt(i);
-    return { pid: message.u32(at), name: message.copy(at + 16, at + 16 + message.u32(at + 8)) };
+    const nameAt = at + joinlistEntry.at.name;
+    const start = nameAt + CPG_NAME_DATA_AT;
+    const end = start + message.u32(nameAt);
+    return { pid: message.u32(at + joinlistEntry.at.pid), name: message.copy(start, end) };
   });
 }
 
@@ -103,7 +117,7 @@ describe("ring messages recorded from C nodes", () => {
       it(`${label} decodes and encodes to the same bytes except for ids after the list`, () => {
         const list = decodeDownlist(new ByteSpan(bytes));
         expect(list).toEqual({ oldMembers: expected.old_members, left: expected.nodeids });
-        const listed = 32 + 4 * list.left.length;
+        const listed = LEFT_NODES_AT + u32.size * list.left.length;
         const encoded = headed(RING_FN.downlist, encodeDownlist(list));
         expect(encoded).toHaveLength(bytes.length);
         expect(encoded.subarray(0, listed)).toEqual(bytes.subarray(0, listed));
@@ -117,11 +131,11 @@ describe("ring messages recorded from C nodes", () => {
           pid: expected.pid,
           sourceNodeId: expected.source_nodeid,
         });
-        expect(text(bytes.subarray(184))).toBe(expected.data);
+        expect(text(bytes.subarray(mcastHeader.size))).toBe(expected.data);
         const encoded = mcastHeader.encode(fields, fields.messageLength);
-        encoded.set(bytes.subarray(184), 184);
+        encoded.set(bytes.subarray(mcastHeader.size), mcastHeader.size);
         const plain = bytes.slice();
-        plain.fill(0, 176, 184);
+        plain.fill(0, OPAQUE_SOURCE_AT, mcastHeader.size);
         expect(headed(RING_FN.mcast, encoded)).toEqual(plain);
       });
     }
@@ -129,8 +143,11 @@ describe("ring messages recorded from C nodes", () => {
 
   for (const { expect: expected, group_and_header_hex } of vector("big-partials.json")) {
     it(`${expected.msg} of a big message, ${expected.size} bytes`, () => {
-      const bytes = Uint8Array.from(Buffer.from(group_and_header_hex!, "hex").subarray(GROUP_A_BYTES));
-      expect(requestHeader.decode(bytes)).toEqual({ id: (2 << 16) | expected.fn, size: expected.size });
+      const bytes = messageBytes(group_and_header_hex);
+      expect(requestHeader.decode(bytes)).toEqual({
+        id: messageId(CPG_SERVICE_ID, expected.fn),
+        size: expected.size,
+      });
       const common = {
         name: name(expected.cpg_group),
         messageLength: expected.msglen,
@@ -154,11 +171,11 @@ describe("arbitrary ring messages", () => {
     fc.assert(
       fc.property(
         fc.constantFrom(...seeds),
-        fc.array(fc.tuple(fc.nat(300), fc.nat(255)), { maxLength: 6 }),
+        fc.array(fc.record({ at: fc.nat(300), value: fc.nat(255) }), { maxLength: 6 }),
         fc.nat(2000),
         (seed, patches, cut) => {
           const bytes = seed.slice(0, cut);
-          for (const [at, value] of patches) if (at < bytes.length) bytes[at] = value;
+          for (const { at, value } of patches) if (at < bytes.length) bytes[at] = value;
           const message = new ByteSpan(bytes);
           for (const decode of [
             () => decodeJoinlist(bytes),
@@ -185,7 +202,7 @@ describe("arbitrary ring messages", () => {
 
   it("refuse a downlist that counts more nodes than a cluster has", () => {
     const bytes = encodeDownlist({ oldMembers: 1, left: [] });
-    new DataView(bytes.buffer).setUint32(24, 385, true);
+    new DataView(bytes.buffer).setUint32(downlistLayout.at.leftCount, MAX_NODES + 1, true);
     expect(() => decodeDownlist(new ByteSpan(bytes))).toThrow(/left_nodes/);
   });
 });

@@ -31,9 +31,10 @@ export const partialMcastHeader = struct("partial mcast", 200, {
   sourceNodeId: [184, u32],
 });
 
-/** The nodes that left follow at 32. */
-const downlistLayout = struct("downlist", 1568, { oldMembers: [16, u32], leftCount: [24, u32] });
-const LEFT_NODES_AT = 32;
+/** DOWNLIST; the nodes that left follow at `LEFT_NODES_AT`. */
+export const downlistLayout = struct("downlist", 1568, { oldMembers: [16, u32], leftCount: [24, u32] });
+/** The offset of the node ids in a downlist. */
+export const LEFT_NODES_AT = 32;
 
 /** DOWNLIST: how many nodes the sender's previous view had, and which of them it lost. */
 export interface Downlist {
@@ -55,7 +56,11 @@ export function encodeDownlist({ oldMembers, left }: Downlist): Uint8Array {
 export function decodeDownlist(message: ByteSpan): Downlist {
   const { oldMembers, leftCount } = downlistLayout.decodeSpan(message);
   if (leftCount > MAX_NODES || oldMembers > MAX_NODES)
-    throw new CodecError("downlist", "left_nodes", `counts ${leftCount} of ${oldMembers}, limit 384`);
+    throw new CodecError(
+      "downlist",
+      "left_nodes",
+      `counts ${leftCount} of ${oldMembers}, limit ${MAX_NODES}`,
+    );
   return { oldMembers, left: list(u32, message.subarray(), LEFT_NODES_AT, leftCount) };
 }
 

@@ -1,5 +1,5 @@
 import { AuthkeyError, type FillRandom } from "../authkey.ts";
-import { HEADER_BYTES, MAX_PACKET_BYTES, SALT_BYTES } from "./cipher-suite.ts";
+import { FORMAT_MARK, HEADER_BYTES, Header, MAX_PACKET_BYTES, SALT_BYTES } from "./cipher-suite.ts";
 import type { PacketFormat } from "./envelope-options.ts";
 import { IvPool } from "./iv-pool.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
@@ -12,8 +12,9 @@ import {
   SALT_AT,
 } from "./packet-scratch.ts";
 
-/** "Cipher type 2.3" and "hash type 2.3": the only values that bytes 0 and 1 have in this format. */
-const FORMAT_MARK = 0xfe;
+/** The block size without a cipher, and the length of the header in the format of knet. */
+const NO_BLOCKS = 0;
+const NO_HEADER = 0;
 
 /**
  * Encrypts and then authenticates, using the given implementations of HMAC and CBC. The layout is
@@ -29,12 +30,11 @@ export class CbcEnvelope implements PacketEnvelope {
   readonly #digest: Uint8Array;
   /** The offset of a packet in the scratch buffer. */
   readonly #packetAt: number;
-  /** The length of the header, which is 0 for knet. */
   readonly #headerBytes: number;
   /** Offset of the data in a packet. */
   readonly #dataOffset: number;
   readonly #digestBytes: number;
-  /** The block size of the cipher, or 0 without a cipher. */
+  /** The block size of the cipher, or `NO_BLOCKS`. */
   readonly #blockBytes: number;
   #wiped = false;
 
@@ -51,11 +51,11 @@ export class CbcEnvelope implements PacketEnvelope {
     this.#cipher = cipher;
     this.#ivPool = new IvPool(fillRandom);
     this.#packetAt = packetStart(format);
-    this.#headerBytes = format === "knet" ? 0 : HEADER_BYTES;
+    this.#headerBytes = format === "knet" ? NO_HEADER : HEADER_BYTES;
     this.#dataOffset = this.#headerBytes + (cipher === null ? 0 : SALT_BYTES);
     this.#digestBytes = authenticator.digestBytes;
     this.#digest = new Uint8Array(this.#digestBytes);
-    this.#blockBytes = cipher === null ? 0 : cipher.blockBytes;
+    this.#blockBytes = cipher === null ? NO_BLOCKS : cipher.blockBytes;
     this.overheadBytes = this.#dataOffset + 2 * this.#blockBytes + this.#digestBytes;
   }
 
@@ -66,7 +66,7 @@ export class CbcEnvelope implements PacketEnvelope {
   plainLimit(sealedBytes: number): number {
     const room = sealedBytes - this.#dataOffset - this.#digestBytes;
     // Padding takes at least one byte of the last block.
-    return this.#blockBytes === 0 ? room : room - (room % this.#blockBytes) - 1;
+    return this.#blockBytes === NO_BLOCKS ? room : room - (room % this.#blockBytes) - 1;
   }
 
   seal(plain: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
@@ -83,11 +83,11 @@ export class CbcEnvelope implements PacketEnvelope {
 
     const scratch = this.#scratch;
     const packetAt = this.#packetAt;
-    if (this.#headerBytes !== 0) {
-      scratch[packetAt] = FORMAT_MARK;
-      scratch[packetAt + 1] = FORMAT_MARK;
-      scratch[packetAt + 2] = 0;
-      scratch[packetAt + 3] = 0;
+    if (this.#headerBytes !== NO_HEADER) {
+      scratch[packetAt + Header.cipherTypeAt] = FORMAT_MARK;
+      scratch[packetAt + Header.hashTypeAt] = FORMAT_MARK;
+      scratch[packetAt + Header.firstReservedAt] = 0;
+      scratch[packetAt + Header.secondReservedAt] = 0;
     }
     scratch.set(plain.subarray(offset, offset + length), packetAt + this.#dataOffset);
     if (this.#cipher !== null) {
@@ -107,17 +107,17 @@ export class CbcEnvelope implements PacketEnvelope {
 
   open(packet: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
     // As in C, the marks are checked before the exact length, so a short packet of another format is reported as such.
-    const marked = this.#headerBytes !== 0;
+    const marked = this.#headerBytes !== NO_HEADER;
     if (length <= this.#headerBytes || offset < 0 || offset + length > packet.length)
       return OpenFailure.TooShort;
     if (this.#wiped) return OpenFailure.InvalidDigest;
-    if (marked && packet[offset] !== FORMAT_MARK) return OpenFailure.CipherType;
-    if (marked && packet[offset + 1] !== FORMAT_MARK) return OpenFailure.HashType;
+    if (marked && packet[offset + Header.cipherTypeAt] !== FORMAT_MARK) return OpenFailure.CipherType;
+    if (marked && packet[offset + Header.hashTypeAt] !== FORMAT_MARK) return OpenFailure.HashType;
     const authenticLength = length - this.#digestBytes;
     const dataLength = authenticLength - this.#dataOffset;
     const blockBytes = this.#blockBytes;
     if (dataLength < blockBytes) return OpenFailure.TooShort;
-    if (blockBytes !== 0 && dataLength % blockBytes !== 0) return OpenFailure.Padding;
+    if (blockBytes !== NO_BLOCKS && dataLength % blockBytes !== 0) return OpenFailure.Padding;
     const room = out.length - outOffset;
     if (outOffset < 0 || length > MAX_PACKET_BYTES || dataLength - blockBytes > room)
       return OpenFailure.TooLong;
@@ -126,7 +126,7 @@ export class CbcEnvelope implements PacketEnvelope {
     scratch.set(packet.subarray(offset, offset + authenticLength), this.#packetAt);
     this.#authenticator.digest(authenticLength, this.#digest);
     if (!this.#digestMatches(packet, offset + authenticLength)) return OpenFailure.InvalidDigest;
-    if (marked && (packet[offset + 2] !== 0 || packet[offset + 3] !== 0)) return OpenFailure.ReservedBits;
+    if (marked && usesReservedBytes(packet, offset)) return OpenFailure.ReservedBits;
 
     let plainLength = dataLength;
     if (this.#cipher !== null) {
@@ -152,7 +152,7 @@ export class CbcEnvelope implements PacketEnvelope {
 
   #paddedLength(plainLength: number): number {
     const blockBytes = this.#blockBytes;
-    return blockBytes === 0 ? plainLength : plainLength - (plainLength % blockBytes) + blockBytes;
+    return blockBytes === NO_BLOCKS ? plainLength : plainLength - (plainLength % blockBytes) + blockBytes;
   }
 
   /** Compares in constant time, so that an attacker cannot find a digest byte by byte. */
@@ -170,4 +170,8 @@ export class CbcEnvelope implements PacketEnvelope {
     for (let at = end - padding; at < end; at++) if (this.#scratch[at] !== padding) return null;
     return padding;
   }
+}
+
+function usesReservedBytes(packet: Uint8Array, offset: number): boolean {
+  return packet[offset + Header.firstReservedAt] !== 0 || packet[offset + Header.secondReservedAt] !== 0;
 }

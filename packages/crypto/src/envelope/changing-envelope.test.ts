@@ -3,7 +3,7 @@ import { Authkey, AuthkeyError } from "../authkey.ts";
 import { ChangingEnvelope } from "./changing-envelope.ts";
 import type { CipherName, HashName } from "./cipher-suite.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
-import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { suiteFingerprint } from "./suite-fingerprint.ts";
 
 const keyOf = (byte: number) => new Authkey(new Uint8Array(128).fill(byte));
@@ -11,9 +11,10 @@ const keyOf = (byte: number) => new Authkey(new Uint8Array(128).fill(byte));
 function envelope(byte: number, cipher: CipherName = "aes256", hash: HashName = "sha256"): PacketEnvelope {
   let counter = 0;
   const fillRandom = (bytes: Uint8Array) => {
-    for (let i = 0; i < bytes.length; i++) bytes[i] = counter++ & 0xff;
+    for (let i = 0; i < bytes.length; i++) bytes[i] = (counter + i) % 256;
+    counter += bytes.length;
   };
-  return createEnvelope({ cipher, hash, key: keyOf(byte), fillRandom })!;
+  return createEnvelope({ cipher, hash, key: keyOf(byte), fillRandom }) ?? expect.unreachable("no envelope");
 }
 
 const PLAIN = Uint8Array.from({ length: 60 }, (_, i) => i);
@@ -26,8 +27,9 @@ function sealed(by: PacketEnvelope): Uint8Array {
 function opens(by: PacketEnvelope, packet: Uint8Array): boolean {
   const out = new Uint8Array(200);
   const length = by.open(packet, 0, packet.length, out, 0);
-  if (length >= 0) expect(out.subarray(0, length)).toEqual(PLAIN);
-  return length >= 0;
+  if (isOpenFailure(length)) return false;
+  expect(out.subarray(0, length)).toEqual(PLAIN);
+  return true;
 }
 
 describe("an envelope during a key change", () => {

@@ -1,5 +1,5 @@
 import { BARE_ENVELOPE } from "./bare-envelope.ts";
-import type { PacketEnvelope } from "./packet-envelope.ts";
+import { isOpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 
 /**
  * An envelope whose key, cipher or hash can be replaced while it is in use. A cluster changes in three phases. First,
@@ -66,10 +66,10 @@ export class ChangingEnvelope implements PacketEnvelope {
     const first = isSealingBare ? other : this.#sealing;
     const second = isSealingBare ? this.#sealing : other;
     const opened = first.open(packet, offset, length, out, outOffset);
-    if (opened >= 0) return opened;
+    if (!isOpenFailure(opened)) return opened;
     const openedSecond = second.open(packet, offset, length, out, outOffset);
     // When no suite opens a packet, the error is that of the suite in use.
-    return openedSecond >= 0 ? openedSecond : opened;
+    return isOpenFailure(openedSecond) ? opened : openedSecond;
   }
 
   wipe(): void {

@@ -1,9 +1,20 @@
 import { createHmac } from "node:crypto";
 import { inspect } from "node:util";
 import { describe, expect, it } from "vitest";
-import { Authkey, AuthkeyError } from "../authkey.ts";
+import { Authkey, AuthkeyError, MIN_AUTHKEY_BYTES } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
-import { CIPHER_NAMES, CipherSuiteError, DIGEST_BYTES, HEADER_BYTES, SALT_BYTES } from "./cipher-suite.ts";
+import {
+  CIPHER_BLOCK_BYTES,
+  CIPHER_NAMES,
+  CipherSuiteError,
+  DIGEST_BYTES,
+  FORMAT_MARK,
+  HEADER_BYTES,
+  Header,
+  HMAC_KEY_BYTES,
+  MAX_PACKET_BYTES,
+  SALT_BYTES,
+} from "./cipher-suite.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
 import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
@@ -12,6 +23,23 @@ import { createPortableEnvelope } from "./portable-envelope.ts";
 const key = new Authkey(new TextEncoder().encode("SECRETKEY".repeat(20)));
 const fillRandom = fillSystemRandom;
 
+/** The first bytes of packets in other formats (spec totem 2.1). */
+const MAGIC_HIGH = 0xc0;
+const MAGIC_LOW = 0x70;
+const TOTEM_VERSION = 2;
+const COROSYNC_2_2_MARK = 0xff;
+const KNET_VERSION = 0x01;
+const ORF_TOKEN_TYPE = 0;
+const UNKNOWN_MARK = 0x88;
+
+const LAST_IV_BYTE_AT = HEADER_BYTES + SALT_BYTES - 1;
+/** Fills an output buffer that must not be written to. */
+const UNTOUCHED = 0xaa;
+
+function required(envelope: PacketEnvelope | null): PacketEnvelope {
+  return envelope ?? expect.unreachable("no envelope");
+}
+
 describe("choice of cipher and hash", () => {
   it("has no envelope for none/none", () => {
     expect(createEnvelope({ cipher: "none", hash: "none", key, fillRandom })).toBeNull();
@@ -19,7 +47,7 @@ describe("choice of cipher and hash", () => {
   });
 
   it("requires a hash for a cipher", () => {
-    for (const cipher of CIPHER_NAMES.slice(1)) {
+    for (const cipher of CIPHER_NAMES.filter((name) => name !== "none")) {
       expect(() => createEnvelope({ cipher, hash: "none", key, fillRandom })).toThrow(
         new CipherSuiteError("crypto_cipher requires crypto_hash with value other than none"),
       );
@@ -42,10 +70,10 @@ describe("choice of cipher and hash", () => {
 
 describe("an envelope", () => {
   it("keeps working after the key is wiped", () => {
-    const shortLived = new Authkey(new Uint8Array(128).fill(9));
+    const shortLived = new Authkey(new Uint8Array(MIN_AUTHKEY_BYTES).fill(9));
     const options = { cipher: "aes256", hash: "sha1", key: shortLived, fillRandom } as const;
-    const sender = createEnvelope(options)!;
-    const receiver = createPortableEnvelope(options)!;
+    const sender = required(createEnvelope(options));
+    const receiver = required(createPortableEnvelope(options));
     shortLived.wipe();
     const packet = new Uint8Array(200);
     const out = new Uint8Array(200);
@@ -54,19 +82,19 @@ describe("an envelope", () => {
   });
 
   it("cannot be created from a wiped key", () => {
-    const shortLived = new Authkey(new Uint8Array(128).fill(9));
+    const shortLived = new Authkey(new Uint8Array(MIN_AUTHKEY_BYTES).fill(9));
     const options = { cipher: "aes256", hash: "sha1", key: shortLived, fillRandom } as const;
     shortLived.wipe();
     expect(() => createEnvelope(options)).toThrow(AuthkeyError);
   });
 
   it.each([
-    ["OpenSSL's", createEnvelope],
-    ["the portable", createPortableEnvelope],
-  ])("opens and seals nothing once it is wiped: %s", (_whose, create) => {
+    { whose: "OpenSSL's", create: createEnvelope },
+    { whose: "the portable", create: createPortableEnvelope },
+  ])("opens and seals nothing once it is wiped: $whose", ({ create }) => {
     for (const cipher of ["none", "aes128", "aes256"] as const) {
-      const wiped = create({ cipher, hash: "sha256", key, fillRandom })!;
-      const other = create({ cipher, hash: "sha256", key, fillRandom })!;
+      const wiped = required(create({ cipher, hash: "sha256", key, fillRandom }));
+      const other = required(create({ cipher, hash: "sha256", key, fillRandom }));
       const packet = new Uint8Array(wiped.sealedLength(3));
       wiped.seal(Uint8Array.of(1, 2, 3), 0, 3, packet, 0);
       const plain = new Uint8Array(3);
@@ -92,7 +120,7 @@ describe("an envelope", () => {
 
 describe("rejected packets", () => {
   const options = { cipher: "aes128", hash: "sha256", key, fillRandom } as const;
-  const envelope = createEnvelope(options)!;
+  const envelope = required(createEnvelope(options));
   const packetLength = (dataBytes: number) => HEADER_BYTES + SALT_BYTES + dataBytes + DIGEST_BYTES.sha256;
   const out = new Uint8Array(4096);
   const open = (packet: Uint8Array, by: PacketEnvelope = envelope) =>
@@ -113,78 +141,84 @@ describe("rejected packets", () => {
   });
 
   it("names the probable sender of another format", () => {
-    const bare = Uint8Array.of(0xc0, 0x70, 2, 0, 0, 0, 0, 0);
+    const bare = Uint8Array.of(MAGIC_HIGH, MAGIC_LOW, TOTEM_VERSION, 0, 0, 0, 0, 0);
     expect(open(bare)).toBe(OpenFailure.CipherType);
     const rejection = (who: string) => `Unsupported incoming packet (probably sent by ${who}). Rejecting`;
     expect(reason(bare)).toBe(rejection("Corosync 3.x"));
-    expect(reason(Uint8Array.of(0x70, 0xc0, 2, 0, 0))).toBe(rejection("Corosync 3.x"));
-    expect(reason(Uint8Array.of(0xff, 0xff, 0, 0, 0))).toBe(rejection("Corosync 2.2"));
-    expect(reason(Uint8Array.of(1, 0, 0, 0, 0))).toBe(rejection("unencrypted Kronosnet"));
-    expect(reason(Uint8Array.of(0, 0, 0, 0, 0))).toBe(rejection("unencrypted Corosync 2.0/2.1/1.x/OpenAIS"));
-    expect(reason(Uint8Array.of(0x88, 0, 0, 0, 0))).toBe(
+    expect(reason(Uint8Array.of(MAGIC_LOW, MAGIC_HIGH, TOTEM_VERSION, 0, 0))).toBe(rejection("Corosync 3.x"));
+    expect(reason(Uint8Array.of(COROSYNC_2_2_MARK, COROSYNC_2_2_MARK, 0, 0, 0))).toBe(
+      rejection("Corosync 2.2"),
+    );
+    expect(reason(Uint8Array.of(KNET_VERSION, 0, 0, 0, 0))).toBe(rejection("unencrypted Kronosnet"));
+    expect(reason(Uint8Array.of(ORF_TOKEN_TYPE, 0, 0, 0, 0))).toBe(
+      rejection("unencrypted Corosync 2.0/2.1/1.x/OpenAIS"),
+    );
+    expect(reason(Uint8Array.of(UNKNOWN_MARK, 0, 0, 0, 0))).toBe(
       rejection("encrypted Kronosnet/Corosync 2.0/2.1/1.x/OpenAIS or unknown"),
     );
   });
 
   it("reports another hash type", () => {
-    expect(open(Uint8Array.of(0xfe, 0xff, 0, 0, 0))).toBe(OpenFailure.HashType);
-    expect(reason(Uint8Array.of(0xfe, 0xff, 0, 0, 0))).toBe(
+    expect(open(Uint8Array.of(FORMAT_MARK, COROSYNC_2_2_MARK, 0, 0, 0))).toBe(OpenFailure.HashType);
+    expect(reason(Uint8Array.of(FORMAT_MARK, COROSYNC_2_2_MARK, 0, 0, 0))).toBe(
       "Incoming packet has different hash type. Rejecting",
     );
   });
 
   it("refuses another key, hash and cipher", () => {
-    const otherKey = new Authkey(new Uint8Array(128).fill(1));
-    const packet = sealed("hello", createEnvelope({ ...options, key: otherKey })!);
+    const otherKey = new Authkey(new Uint8Array(MIN_AUTHKEY_BYTES).fill(1));
+    const packet = sealed("hello", required(createEnvelope({ ...options, key: otherKey })));
     expect(open(packet)).toBe(OpenFailure.InvalidDigest);
     expect(reason(packet)).toBe("Received message has invalid digest... ignoring.");
-    expect(open(sealed("x".repeat(60), createEnvelope({ ...options, hash: "sha512" })!))).toBeLessThan(0);
-    expect(open(sealed("hello", createEnvelope({ ...options, cipher: "none" })!))).toBeLessThan(0);
+    const otherHash = required(createEnvelope({ ...options, hash: "sha512" }));
+    expect(open(sealed("x".repeat(60), otherHash))).toBeLessThan(0);
+    const otherCipher = required(createEnvelope({ ...options, cipher: "none" }));
+    expect(open(sealed("hello", otherCipher))).toBeLessThan(0);
   });
 
   it("rejects nonzero reserved bytes, but only after authentication", () => {
     const packet = resealed(sealed("hello"), (bytes) => {
-      bytes[3] = 1;
+      bytes[Header.secondReservedAt] = 1;
     });
     expect(open(packet)).toBe(OpenFailure.ReservedBits);
     expect(reason(packet)).toContain("features not supported by this version");
-    packet[2] = 1;
+    packet[Header.firstReservedAt] = 1;
     expect(open(packet)).toBe(OpenFailure.InvalidDigest);
   });
 
   it("refuses wrong padding of an authentic packet", () => {
     // In CBC a flipped bit of the IV flips that bit of the first block of plaintext, here the only one.
     const packet = resealed(sealed("hello"), (bytes) => {
-      bytes[19]! ^= 0x80;
+      bytes[LAST_IV_BYTE_AT]! ^= 0x80;
     });
     expect(open(packet)).toBe(OpenFailure.Padding);
     expect(reason(packet)).toBe("Invalid packet data");
     const inconsistent = resealed(sealed("hello"), (bytes) => {
-      bytes[18]! ^= 0x01;
+      bytes[LAST_IV_BYTE_AT - 1]! ^= 0x01;
     });
     expect(open(inconsistent)).toBe(OpenFailure.Padding);
   });
 
   it("rejects ciphertext that is not a whole number of blocks before decrypting", () => {
     const packet = new Uint8Array(packetLength(20));
-    packet.set([0xfe, 0xfe]);
+    packet.set([FORMAT_MARK, FORMAT_MARK]);
     expect(open(packet)).toBe(OpenFailure.Padding);
   });
 
   it("rejects a packet that does not fit and leaves the output unchanged", () => {
     const packet = sealed("x".repeat(100));
-    const small = new Uint8Array(99).fill(0xaa);
+    const small = new Uint8Array(99).fill(UNTOUCHED);
     expect(envelope.open(packet, 0, packet.length, small, 0)).toBe(OpenFailure.TooLong);
-    const tiny = new Uint8Array(10).fill(0xaa);
+    const tiny = new Uint8Array(10).fill(UNTOUCHED);
     expect(envelope.open(packet, 0, packet.length, tiny, 0)).toBe(OpenFailure.TooLong);
-    expect(small).toEqual(new Uint8Array(99).fill(0xaa));
+    expect(small).toEqual(new Uint8Array(99).fill(UNTOUCHED));
     expect(envelope.open(packet, 0, packet.length, out, out.length - 99)).toBe(OpenFailure.TooLong);
     expect(envelope.open(packet, 0, packet.length, new Uint8Array(100), 0)).toBe(100);
   });
 
   it("rejects a packet that is longer than a datagram", () => {
-    const huge = new Uint8Array(packetLength(4096 * 16));
-    huge.set([0xfe, 0xfe]);
+    const huge = new Uint8Array(packetLength(4096 * CIPHER_BLOCK_BYTES.aes128));
+    huge.set([FORMAT_MARK, FORMAT_MARK]);
     expect(open(huge)).toBe(OpenFailure.TooLong);
     expect(envelope.open(huge, 0, huge.length, huge, 0)).toBe(OpenFailure.TooLong);
   });
@@ -192,8 +226,8 @@ describe("rejected packets", () => {
   it("handles the longest packet that fits in a datagram", () => {
     const plain = Uint8Array.from({ length: 65_471 }, (_, i) => i);
     expect(envelope.sealedLength(plain.length)).toBe(65_524);
-    const packet = new Uint8Array(65_535);
-    const opened = new Uint8Array(65_535);
+    const packet = new Uint8Array(MAX_PACKET_BYTES);
+    const opened = new Uint8Array(MAX_PACKET_BYTES);
     const sealedLength = envelope.seal(plain, 0, plain.length, packet, 0);
     expect(envelope.open(packet, 0, sealedLength, opened, 0)).toBe(plain.length);
     expect(Buffer.compare(opened.subarray(0, plain.length), plain)).toBe(0);
@@ -214,7 +248,7 @@ describe("rejected packets", () => {
     const bytes = packet.slice(0, packet.length - DIGEST_BYTES.sha256);
     change(bytes);
     const digest = key.withBytes((secret) =>
-      createHmac("sha256", secret.subarray(0, 128)).update(bytes).digest(),
+      createHmac("sha256", secret.subarray(0, HMAC_KEY_BYTES)).update(bytes).digest(),
     );
     return Uint8Array.from([...bytes, ...digest]);
   }

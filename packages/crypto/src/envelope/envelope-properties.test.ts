@@ -2,14 +2,15 @@ import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { Authkey } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
-import { CIPHER_NAMES, HASH_NAMES } from "./cipher-suite.ts";
+import { CIPHER_NAMES, FORMAT_MARK, HASH_NAMES, Header } from "./cipher-suite.ts";
 import type { EnvelopeOptions } from "./envelope-options.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
-import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
-const key = new Authkey(Uint8Array.from({ length: 200 }, (_, i) => (i * 37 + 11) & 0xff));
+const FILLER = 0xcc;
+const key = new Authkey(Uint8Array.from({ length: 200 }, (_, i) => (i * 37 + 11) % 256));
 
 interface Implementation {
   name: string;
@@ -19,10 +20,10 @@ interface Implementation {
 
 /** Each implementation with itself, and each opening what the other sealed. */
 function combinationsOf(options: EnvelopeOptions): Implementation[] {
-  const openssl = createEnvelope(options)!;
+  const openssl = createEnvelope(options) ?? expect.unreachable("no envelope");
   const name = `${options.cipher}/${options.hash}`;
   if (options.cipher === "3des") return [{ name: `${name} openssl`, seals: openssl, opens: openssl }];
-  const portable = createPortableEnvelope(options)!;
+  const portable = createPortableEnvelope(options) ?? expect.unreachable("no envelope");
   return [
     { name: `${name} openssl`, seals: openssl, opens: openssl },
     { name: `${name} portable`, seals: portable, opens: portable },
@@ -47,9 +48,9 @@ function sealedPacket(by: PacketEnvelope, plain: Uint8Array): Uint8Array {
   return packet;
 }
 
-/** Whether all but the range is still 0xcc. */
+/** Whether all but the range is still `FILLER`. */
 function untouched(buffer: Uint8Array, offset: number, length: number): boolean {
-  return buffer.every((byte, at) => byte === 0xcc || (at >= offset && at < offset + length));
+  return buffer.every((byte, at) => byte === FILLER || (at >= offset && at < offset + length));
 }
 
 describe.each(combinations)("$name", ({ seals, opens }) => {
@@ -60,10 +61,10 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
         from.set(plain, before);
         const sealedLength = seals.sealedLength(plain.length);
         expect(sealedLength - plain.length).toBeLessThanOrEqual(seals.overheadBytes);
-        const wire = new Uint8Array(after + sealedLength + before).fill(0xcc);
+        const wire = new Uint8Array(after + sealedLength + before).fill(FILLER);
         expect(seals.seal(from, before, plain.length, wire, after)).toBe(sealedLength);
         expect(untouched(wire, after, sealedLength)).toBe(true);
-        const out = new Uint8Array(before + plain.length + after).fill(0xcc);
+        const out = new Uint8Array(before + plain.length + after).fill(FILLER);
         expect(opens.open(wire, after, sealedLength, out, before)).toBe(plain.length);
         expect(Buffer.compare(out.subarray(before, before + plain.length), plain)).toBe(0);
         expect(untouched(out, before, plain.length)).toBe(true);
@@ -94,8 +95,8 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
       packet[at]! ^= flipped;
       return code;
     });
-    expect(codes.slice(0, 2)).toEqual([OpenFailure.CipherType, OpenFailure.HashType]);
-    expect(new Set(codes.slice(2))).toEqual(new Set([OpenFailure.InvalidDigest]));
+    expect(codes.slice(0, Header.firstReservedAt)).toEqual([OpenFailure.CipherType, OpenFailure.HashType]);
+    expect(new Set(codes.slice(Header.firstReservedAt))).toEqual(new Set([OpenFailure.InvalidDigest]));
     expect(out).toEqual(new Uint8Array(300));
     expect(opens.open(packet, 0, packet.length, out, 0)).toBe(57);
   });
@@ -109,7 +110,7 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
     );
     longer.set(packet);
     const lengths = [...longer.keys()];
-    const opened = lengths.filter((length) => opens.open(longer, 0, length, out, 0) >= 0);
+    const opened = lengths.filter((length) => !isOpenFailure(opens.open(longer, 0, length, out, 0)));
     expect(opened).toEqual([packet.length]);
     expect(opens.open(packet, 1, packet.length, out, 0)).toBe(OpenFailure.TooShort);
   });
@@ -118,7 +119,7 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
     const out = new Uint8Array(2000);
     const marked = fc
       .uint8Array({ maxLength: 300 })
-      .map((bytes) => Uint8Array.from([0xfe, 0xfe, 0, 0, ...bytes]));
+      .map((bytes) => Uint8Array.from([FORMAT_MARK, FORMAT_MARK, 0, 0, ...bytes]));
     fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), marked), (bytes) => {
         const code = opens.open(bytes, 0, bytes.length, out, 0);

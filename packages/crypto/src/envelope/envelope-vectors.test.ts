@@ -2,9 +2,20 @@ import { createCipheriv, createDecipheriv } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { authkeyFromBytes, type FillRandom } from "../authkey.ts";
-import { CIPHER_BLOCK_BYTES, CIPHER_KEY_BYTES, type CipherName, type HashName } from "./cipher-suite.ts";
+import {
+  CIPHER_BLOCK_BYTES,
+  CIPHER_KEY_BYTES,
+  type CipherName,
+  DIGEST_BYTES,
+  type HashName,
+  HEADER_BYTES,
+  SALT_BYTES,
+} from "./cipher-suite.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
+
+const SALT_AT = HEADER_BYTES;
+const CIPHERTEXT_AT = SALT_AT + SALT_BYTES;
 
 interface Vector {
   cipher: CipherName;
@@ -19,7 +30,7 @@ const file: { key: string; vectors: Vector[] } = JSON.parse(
 );
 const keyBytes = Buffer.from(file.key, "hex");
 const key = authkeyFromBytes(keyBytes, "vectors");
-// none/none has a header in 2.3.5; here it is bare (spec totem 16).
+// none/none is left out: 2.3.5 gives such packets a header, but this implementation does not (spec totem 16).
 const vectors = file.vectors.filter(({ hash }) => hash !== "none");
 
 const nothingRandom: FillRandom = () => {
@@ -43,7 +54,8 @@ it("the vectors cover every pair of cipher and hash", () => {
 describe.each(implementations)("packets of corosync 2.3.5, $name", ({ name, create }) => {
   const offered = vectors.filter(({ cipher }) => name !== "portable" || cipher !== "3des");
   it.each(offered)("opens $cipher/$hash $packet", ({ cipher, hash, packet, plaintext }) => {
-    const envelope = create({ cipher, hash, key, fillRandom: nothingRandom })!;
+    const envelope =
+      create({ cipher, hash, key, fillRandom: nothingRandom }) ?? expect.unreachable("no envelope");
     const received = Buffer.from(packet, "hex");
     const out = new Uint8Array(received.length);
     const length = envelope.open(received, 0, received.length, out, 0);
@@ -54,7 +66,8 @@ describe.each(implementations)("packets of corosync 2.3.5, $name", ({ name, crea
   it.each(offered)(
     "has the same overhead as C: $cipher/$hash",
     ({ cipher, hash, sec_header_size, packet, plaintext }) => {
-      const envelope = create({ cipher, hash, key, fillRandom: nothingRandom })!;
+      const envelope =
+        create({ cipher, hash, key, fillRandom: nothingRandom }) ?? expect.unreachable("no envelope");
       expect(envelope.overheadBytes).toBe(sec_header_size);
       expect(envelope.sealedLength(plaintext.length / 2)).toBe(packet.length / 2);
     },
@@ -64,14 +77,14 @@ describe.each(implementations)("packets of corosync 2.3.5, $name", ({ name, crea
 describe("sealing the same bytes", () => {
   const sealed = (create: typeof createEnvelope, { cipher, hash, plaintext }: Vector, random: FillRandom) => {
     const plain = Buffer.from(plaintext, "hex");
-    const envelope = create({ cipher, hash, key, fillRandom: random })!;
+    const envelope = create({ cipher, hash, key, fillRandom: random }) ?? expect.unreachable("no envelope");
     const out = new Uint8Array(envelope.sealedLength(plain.length));
     expect(envelope.seal(plain, 0, plain.length, out, 0)).toBe(out.length);
     return Buffer.from(out).toString("hex");
   };
 
   it.each(vectors.filter(({ cipher }) => cipher !== "3des"))("portable, $cipher/$hash $packet", (vector) => {
-    const salt = Buffer.from(vector.packet, "hex").subarray(4, 20);
+    const salt = Buffer.from(vector.packet, "hex").subarray(SALT_AT, CIPHERTEXT_AT);
     expect(sealed(createPortableEnvelope, vector, startingWith(salt))).toBe(vector.packet);
   });
 
@@ -83,33 +96,34 @@ describe("sealing the same bytes", () => {
     }
     // The OpenSSL envelope sends the encrypted random block as IV: the random bytes that give the vector's IV
     // are found by decrypting it. With 3DES the second half of the salt is unused and sent as it is.
-    const salt = Buffer.from(packet, "hex").subarray(4, 20);
+    const salt = Buffer.from(packet, "hex").subarray(SALT_AT, CIPHERTEXT_AT);
     const block = CIPHER_BLOCK_BYTES[cipher];
     const algorithm = cipher === "3des" ? "des-ede3-ecb" : `aes-${CIPHER_KEY_BYTES[cipher] * 8}-ecb`;
     const decipher = createDecipheriv(algorithm, keyBytes.subarray(0, CIPHER_KEY_BYTES[cipher]), null);
     const random = decipher.setAutoPadding(false).update(salt.subarray(0, block));
-    const pool = block === 16 ? random : Buffer.concat([salt.subarray(8, 16), random]);
+    const pool = block === SALT_BYTES ? random : Buffer.concat([salt.subarray(block), random]);
     expect(sealed(createEnvelope, vector, startingWith(pool))).toBe(packet);
   });
 });
 
 it("produces packets that an independent cipher decrypts with the sent IV", () => {
-  const envelope = createEnvelope({
-    cipher: "3des",
-    hash: "md5",
-    key,
-    fillRandom: (bytes) => bytes.set(bytes.map((_, i) => i * 31)),
-  })!;
+  const envelope =
+    createEnvelope({
+      cipher: "3des",
+      hash: "md5",
+      key,
+      fillRandom: (bytes) => bytes.set(bytes.map((_, i) => i * 31)),
+    }) ?? expect.unreachable("no envelope");
   const salts = new Set<string>();
   for (let round = 0; round < 300; round++) {
     const plain = Buffer.from(`message ${round} ${"x".repeat(round % 40)}`);
     const packet = Buffer.alloc(envelope.sealedLength(plain.length));
     envelope.seal(plain, 0, plain.length, packet, 0);
-    const iv = packet.subarray(4, 12);
+    const iv = packet.subarray(SALT_AT, SALT_AT + CIPHER_BLOCK_BYTES["3des"]);
     salts.add(iv.toString("hex"));
-    const cipher = createCipheriv("des-ede3-cbc", keyBytes.subarray(0, 24), iv);
+    const cipher = createCipheriv("des-ede3-cbc", keyBytes.subarray(0, CIPHER_KEY_BYTES["3des"]), iv);
     const expected = Buffer.concat([cipher.update(plain), cipher.final()]);
-    expect(packet.subarray(20, packet.length - 16)).toEqual(expected);
+    expect(packet.subarray(CIPHERTEXT_AT, packet.length - DIGEST_BYTES.md5)).toEqual(expected);
   }
   // The random source repeats itself after 256 packets; chaining alone must not make IVs repeat.
   expect(salts.size).toBe(300);

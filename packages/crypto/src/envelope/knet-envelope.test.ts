@@ -4,10 +4,12 @@ import { type Authkey, authkeyFromBytes, type FillRandom } from "../authkey.ts";
 import { fillSystemRandom } from "../system-random.ts";
 import { BARE_ENVELOPE } from "./bare-envelope.ts";
 import { ChangingEnvelope } from "./changing-envelope.ts";
-import type { CipherName, HashName } from "./cipher-suite.ts";
+import { type CipherName, type HashName, SALT_BYTES } from "./cipher-suite.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
-import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
+
+const FLIPPED_BIT = 0x10;
 
 interface Vector {
   cipher: CipherName;
@@ -23,13 +25,15 @@ const file: { key: string; vectors: Vector[] } = JSON.parse(
 const key: Authkey = authkeyFromBytes(Buffer.from(file.key, "hex"), "vectors");
 
 function envelopeOf(cipher: CipherName, hash: HashName, fillRandom: FillRandom = fillSystemRandom) {
-  return createEnvelope({ cipher, hash, key, fillRandom, format: "knet" })!;
+  return (
+    createEnvelope({ cipher, hash, key, fillRandom, format: "knet" }) ?? expect.unreachable("no envelope")
+  );
 }
 
 function opened(by: PacketEnvelope, packet: Uint8Array): string | number {
   const out = new Uint8Array(packet.length);
   const length = by.open(packet, 0, packet.length, out, 0);
-  return length < 0 ? length : Buffer.from(out.subarray(0, length)).toString("hex");
+  return isOpenFailure(length) ? length : Buffer.from(out.subarray(0, length)).toString("hex");
 }
 
 function sealed(by: PacketEnvelope, plain: Uint8Array): Uint8Array {
@@ -43,27 +47,32 @@ describe.each(file.vectors)("a frame of libknet, $cipher/$hash $name (spec knet 
 
   it.each([createEnvelope, createPortableEnvelope])("opens with %o", (create) => {
     const { cipher, hash, plain } = vector;
-    expect(opened(create({ cipher, hash, key, fillRandom: () => {}, format: "knet" })!, packet)).toBe(plain);
+    const envelope =
+      create({ cipher, hash, key, fillRandom: () => {}, format: "knet" }) ??
+      expect.unreachable("no envelope");
+    expect(opened(envelope, packet)).toBe(plain);
   });
 
   it("is reproduced by sealing the same bytes with the same salt", () => {
     const { cipher, hash, plain } = vector;
-    const salted = (bytes: Uint8Array) => bytes.set(packet.subarray(0, 16));
-    const envelope = createPortableEnvelope({ cipher, hash, key, fillRandom: salted, format: "knet" })!;
+    const salted = (bytes: Uint8Array) => bytes.set(packet.subarray(0, SALT_BYTES));
+    const envelope =
+      createPortableEnvelope({ cipher, hash, key, fillRandom: salted, format: "knet" }) ??
+      expect.unreachable("no envelope");
     expect(Buffer.from(sealed(envelope, Buffer.from(plain, "hex"))).toString("hex")).toBe(vector.packet);
   });
 });
 
 describe("the knet envelope", () => {
-  const SUITES: [CipherName, HashName][] = [
-    ["none", "md5"],
-    ["aes128", "sha1"],
-    ["aes192", "sha384"],
-    ["aes256", "sha256"],
-    ["aes256", "sha512"],
+  const SUITES: { cipher: CipherName; hash: HashName }[] = [
+    { cipher: "none", hash: "md5" },
+    { cipher: "aes128", hash: "sha1" },
+    { cipher: "aes192", hash: "sha384" },
+    { cipher: "aes256", hash: "sha256" },
+    { cipher: "aes256", hash: "sha512" },
   ];
 
-  it.each(SUITES)("%s/%s: computes the longest frame that fits in a datagram", (cipher, hash) => {
+  it.each(SUITES)("$cipher/$hash: computes the longest frame that fits in a datagram", ({ cipher, hash }) => {
     const envelope = envelopeOf(cipher, hash);
     for (let bytes = 130; bytes < 200; bytes++) {
       const limit = envelope.plainLimit(bytes);
@@ -72,13 +81,13 @@ describe("the knet envelope", () => {
     }
   });
 
-  it.each(SUITES)("%s/%s: refuses a changed byte anywhere", (cipher, hash) => {
+  it.each(SUITES)("$cipher/$hash: refuses a changed byte anywhere", ({ cipher, hash }) => {
     const envelope = envelopeOf(cipher, hash);
     const packet = sealed(envelope, new Uint8Array(40).fill(7));
     for (let at = 0; at < packet.length; at++) {
-      packet[at]! ^= 0x10;
+      packet[at]! ^= FLIPPED_BIT;
       expect(opened(envelope, packet)).toBe(OpenFailure.InvalidDigest);
-      packet[at]! ^= 0x10;
+      packet[at]! ^= FLIPPED_BIT;
     }
     expect(opened(envelope, packet)).toBe("07".repeat(40));
   });

@@ -1,5 +1,13 @@
 import { OpenFailure } from "./packet-envelope.ts";
 
+/** The magic of a bare 3.x packet, which comes in its sender's byte order (spec totem 2.1). */
+const MAGIC_HIGH = 0xc0;
+const MAGIC_LOW = 0x70;
+/** The first bytes of packets in other formats. */
+const COROSYNC_2_2_MARK = 0xff;
+const KNET_VERSION = 0x01;
+const PACKET_TYPE_MAX = 5;
+
 /**
  * Explains for the log why a packet could not be opened, in the wording of Corosync 2.x where possible.
  * @param code the result of `PacketEnvelope.open`
@@ -27,11 +35,11 @@ export function openFailureReason(code: number, packet: Uint8Array, offset: numb
 
 function probableSender(packet: Uint8Array, offset: number, length: number): string {
   const [first, second] = packet.subarray(offset, offset + length);
-  // The magic of a bare 3.x packet, in either byte order (spec totem 2.1).
-  if ((first === 0xc0 && second === 0x70) || (first === 0x70 && second === 0xc0)) return "Corosync 3.x";
-  if (first === 0xff) return "Corosync 2.2";
-  if (first === 0x01) return "unencrypted Kronosnet";
+  if (first === MAGIC_HIGH && second === MAGIC_LOW) return "Corosync 3.x";
+  if (first === MAGIC_LOW && second === MAGIC_HIGH) return "Corosync 3.x";
+  if (first === COROSYNC_2_2_MARK) return "Corosync 2.2";
+  if (first === KNET_VERSION) return "unencrypted Kronosnet";
   // The oldest formats begin with the packet type.
-  if (first !== undefined && first <= 5) return "unencrypted Corosync 2.0/2.1/1.x/OpenAIS";
+  if (first !== undefined && first <= PACKET_TYPE_MAX) return "unencrypted Corosync 2.0/2.1/1.x/OpenAIS";
   return "encrypted Kronosnet/Corosync 2.0/2.1/1.x/OpenAIS or unknown";
 }

@@ -24,6 +24,10 @@ import {
   SALT_AT,
 } from "./packet-scratch.ts";
 
+/** ipad and opad of HMAC (RFC 2104). */
+const INNER_PAD = 0x36;
+const OUTER_PAD = 0x5c;
+
 const OPENSSL_CIPHERS: Readonly<Record<RealCipherName, string>> = {
   aes256: "aes-256-cbc",
   aes192: "aes-192-cbc",
@@ -108,8 +112,8 @@ class NodeCryptoHmac implements PacketAuthenticator {
     const blockKey = hmacKey.length > blockBytes ? digestOf(hash, hmacKey, "buffer") : hmacKey;
     for (let i = 0; i < blockBytes; i++) {
       const keyByte = blockKey[i] ?? 0;
-      scratch[this.#innerAt + i] = keyByte ^ 0x36;
-      this.#outer[i] = keyByte ^ 0x5c;
+      scratch[this.#innerAt + i] = keyByte ^ INNER_PAD;
+      this.#outer[i] = keyByte ^ OUTER_PAD;
     }
     if (blockKey !== hmacKey) blockKey.fill(0);
     // Fails here and not at the first packet if OpenSSL lacks the hash.

@@ -37,7 +37,7 @@ describe("an OpenSSL that lacks algorithms", () => {
       expect(() => createEnvelope(options)).toThrow(
         `hash ${hash} is not supported by the OpenSSL in use (${process.versions.openssl})`,
       );
-      const envelope = createPortableEnvelope(options)!;
+      const envelope = createPortableEnvelope(options) ?? expect.unreachable("no envelope");
       const packet = new Uint8Array(200);
       const sealedLength = envelope.seal(Uint8Array.of(1, 2, 3), 0, 3, packet, 0);
       expect(envelope.open(packet, 0, sealedLength, packet, 0)).toBe(3);

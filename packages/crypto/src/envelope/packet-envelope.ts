@@ -51,3 +51,8 @@ export const OpenFailure = {
   /** The ciphertext is not a whole number of blocks, or it is authentic but wrongly padded. */
   Padding: -7,
 } as const;
+
+/** Whether a result of `PacketEnvelope.open` is an `OpenFailure` instead of a length. */
+export function isOpenFailure(result: number): boolean {
+  return result < 0;
+}

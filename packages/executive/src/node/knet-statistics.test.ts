@@ -1,5 +1,6 @@
 import { StatisticsMap } from "@corosync/cmap/internal";
 import { BARE_ENVELOPE } from "@corosync/crypto/internal";
+import { bigValue } from "@corosync/icmap/internal";
 import { KnetCore, type KnetTopology } from "@corosync/knet";
 import { createCompression } from "@corosync/knet/internal";
 import { describe, expect, it } from "vitest";
@@ -56,7 +57,7 @@ function open() {
 function keysOf(map: StatisticsMap, prefix: string): string[] {
   const found: string[] = [];
   for (let key = map.nextKey(prefix, null); key !== undefined; key = map.nextKey(prefix, key))
-    found.push(`${key.slice(prefix.length)} ${map.shape(key)!.type}`);
+    found.push(`${key.slice(prefix.length)} ${map.shape(key)?.type}`);
   return found;
 }
 
@@ -71,10 +72,10 @@ describe("the statistics of knet (spec knet 14)", () => {
   it("are reset when cleared", () => {
     const { core, map } = open();
     core.tick();
-    const pings = () => map.get("stats.knet.node2.link1.tx_ping_packets")?.bytes[0];
-    expect(pings()).toBe(1);
+    const pings = () => map.get("stats.knet.node2.link1.tx_ping_packets");
+    expect(pings()).toEqual(bigValue("u64", 1n));
     map.set("stats.clear.knet");
-    expect(pings()).toBe(0);
+    expect(pings()).toEqual(bigValue("u64", 0n));
   });
 
   it("are added and removed with the links", () => {

@@ -3,6 +3,7 @@ import { count } from "@corosync/cmap/internal";
 import { bigValue } from "@corosync/icmap/internal";
 import type { KnetCore } from "@corosync/knet";
 import type { KnetCounters, Link, LinkCounters, Traffic, WorkTimes } from "@corosync/knet/internal";
+import { LOOPBACK_MTU_BYTES } from "./link-status.ts";
 
 /** The value of a minimum before the first sample, as in C. */
 const NEVER_U32 = 0xffff_ffff;
@@ -65,7 +66,7 @@ function linkToItself({ toSelf }: KnetCounters): Readonly<Record<string, Statist
 const ALWAYS_UP: Readonly<Record<string, Statistic>> = {
   enabled: count("u8", () => 1),
   connected: count("u8", () => 1),
-  mtu: count("u32", () => 65_535),
+  mtu: count("u32", () => LOOPBACK_MTU_BYTES),
   latency_min: count("u32", () => NEVER_U32),
   latency_max: count("u32", () => 0),
   latency_ave: count("u32", () => 0),

@@ -16,14 +16,18 @@ export function isKnet(transport: Transport): transport is Transport & KnetContr
 }
 
 const HOST_NAME_LENGTH_MAX = 253;
+/** The MTU that knet reports for the link of a node to itself. */
+export const LOOPBACK_MTU_BYTES = 65_535;
+/** How the responses of cfg show a link without an address. */
+const NO_ADDRESS = "";
 
 const NO_LINK: NodeLinkStatus = {
   enabled: false,
   connected: false,
   dynamicallyConnected: false,
   mtuBytes: 0,
-  source: "",
-  destination: "",
+  source: NO_ADDRESS,
+  destination: NO_ADDRESS,
 };
 
 /**
@@ -71,7 +75,7 @@ function linksTo(nodeId: number, ring: TotemDriver, self: number): readonly Node
   const member = ring.members.find((one) => one.nodeId === nodeId);
   for (const [number, name] of member?.names?.entries() ?? []) {
     if (name === null || member?.addresses[number] !== null) continue;
-    const source = addressesOf(self, ring)[number] ?? "";
+    const source = addressesOf(self, ring)[number] ?? NO_ADDRESS;
     links[number] = { ...NO_LINK, enabled: true, source, destination: name.slice(0, HOST_NAME_LENGTH_MAX) };
   }
   return Array.from(links, (link) => link ?? NO_LINK);
@@ -84,7 +88,10 @@ function digit(link: NodeLinkStatus | undefined): string {
 }
 
 function addressesOf(nodeId: number, { members }: TotemDriver): readonly string[] {
-  return members.find((member) => member.nodeId === nodeId)?.addresses.map((address) => address ?? "") ?? [];
+  return (
+    members.find((member) => member.nodeId === nodeId)?.addresses.map((address) => address ?? NO_ADDRESS) ??
+    []
+  );
 }
 
 /**
@@ -105,8 +112,8 @@ export function nodeStatus(nodeId: number, ring: TotemDriver, self: number): Cfg
     connected: reachable,
     dynamicallyConnected: false,
     mtuBytes: ring.totem.netMtuBytes,
-    source: address ?? "",
-    destination: "",
+    source: address ?? NO_ADDRESS,
+    destination: NO_ADDRESS,
   };
   return { ...known, reachable, links: [address === undefined ? NO_LINK : link] };
 }
@@ -117,7 +124,7 @@ function linkToItself(address: string): NodeLinkStatus {
     ...NO_LINK,
     enabled: true,
     connected: true,
-    mtuBytes: 65_535,
+    mtuBytes: LOOPBACK_MTU_BYTES,
     source: address,
     destination: address,
   };
@@ -146,6 +153,6 @@ export function nodeAddresses(
 /** A node's addresses as C prints them: `r(0) ip(192.0.2.1) `. */
 export function interfacesText(nodeId: number, ring: TotemDriver): string {
   return addressesOf(nodeId, ring)
-    .map((address, link) => (address === "" ? "" : `r(${link}) ip(${address}) `))
+    .map((address, link) => (address === NO_ADDRESS ? "" : `r(${link}) ip(${address}) `))
     .join("");
 }

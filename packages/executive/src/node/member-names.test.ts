@@ -159,27 +159,31 @@ it("uses this node's address family for members that share a host and differ in 
 });
 
 it.each([
-  [
-    { n2: ["10.0.0.1", "10.0.0.2"] },
-    ["10.0.0.2", null],
-    "The name n2 of node 2 resolves to several addresses (10.0.0.1, 10.0.0.2). Use a name that has only the address of that node.",
-  ],
-  [
-    { n2: ["10.0.0.2"], n3: ["10.0.0.2"] },
-    ["10.0.0.2", null],
-    "The name n3 of node 3 resolves to 10.0.0.2, where node 2 (n2) has the same port. Correct the name, or give each node its own address or port.",
-  ],
-  [
-    { n2: ["10.0.0.1"] },
-    [null, null],
-    "The name n2 of node 2 resolves to 10.0.0.1, where this node (10.0.0.1) has the same port. Correct the name, or give each node its own address or port.",
-  ],
-  [
-    { n2: ["fd00::2"] },
-    [null, null],
-    "The name n2 of node 2 resolves only to fd00::2, but this node uses 10.0.0.1. Give it an IPv4 address.",
-  ],
-])("warns once about %j", async (answers, expected, warning) => {
+  {
+    answers: { n2: ["10.0.0.1", "10.0.0.2"] },
+    expected: ["10.0.0.2", null],
+    warning:
+      "The name n2 of node 2 resolves to several addresses (10.0.0.1, 10.0.0.2). Use a name that has only the address of that node.",
+  },
+  {
+    answers: { n2: ["10.0.0.2"], n3: ["10.0.0.2"] },
+    expected: ["10.0.0.2", null],
+    warning:
+      "The name n3 of node 3 resolves to 10.0.0.2, where node 2 (n2) has the same port. Correct the name, or give each node its own address or port.",
+  },
+  {
+    answers: { n2: ["10.0.0.1"] },
+    expected: [null, null],
+    warning:
+      "The name n2 of node 2 resolves to 10.0.0.1, where this node (10.0.0.1) has the same port. Correct the name, or give each node its own address or port.",
+  },
+  {
+    answers: { n2: ["fd00::2"] },
+    expected: [null, null],
+    warning:
+      "The name n2 of node 2 resolves only to fd00::2, but this node uses 10.0.0.1. Give it an IPv4 address.",
+  },
+])("warns once about $answers", async ({ answers, expected, warning }) => {
   const { hosts, addresses, warnings } = start([SELF, named(2), named(3)]);
   Object.assign(hosts, answers);
   await pass(60_000);

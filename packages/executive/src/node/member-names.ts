@@ -14,6 +14,8 @@ const LOOKUPS_MAX = 2;
 const SLOW_LOOKUP_MS = 1000;
 /** Members that exchange addresses seem to share one until both names have been looked up, so a warning waits. */
 const CONFLICTS_BEFORE_WARNING = 3;
+/** A time that has always passed. */
+const DUE_AT_ONCE_MS = 0;
 
 /** What `MemberNames` needs of a ring. */
 export interface NamedRing extends Pick<TotemDriver, "members" | "setMemberList"> {
@@ -27,7 +29,7 @@ type Fault = "unresolved" | "family" | "several" | "conflict";
 class HostName {
   /** Null while the member is present. */
   awaySinceMs: number | null = null;
-  dueMs = 0;
+  dueMs = DUE_AT_ONCE_MS;
   wasSlow = false;
   /** The result of the last lookup, which is empty if that failed. Null before the first. */
   answers: readonly string[] | null = null;
@@ -248,7 +250,7 @@ export class MemberNames {
     const { nodeId, names } = member;
     const other = this.#nameOf(nodeId, name.link);
     // The holder may have moved too, so its name is looked up at once.
-    if (other !== undefined && name.conflicts === 1) other.dueMs = 0;
+    if (other !== undefined && name.conflicts === 1) other.dueMs = DUE_AT_ONCE_MS;
     if (name.conflicts < CONFLICTS_BEFORE_WARNING) return;
     const who = nodeId === this.#self ? "this node" : `node ${nodeId}`;
     const holder = `${who} (${names?.[name.link] ?? address})`;

@@ -1,5 +1,5 @@
 import { ConfigMap } from "@corosync/config";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { nodeMap } from "./node-map.ts";
 
 describe("the map that a node starts with", () => {
@@ -11,6 +11,8 @@ describe("the map that a node starts with", () => {
     const map = nodeMap(configuration);
     expect(map.u64("totem.config_version")).toBe(2n ** 64n - 1n);
     expect(map.number("totem.knet_compression_level", "i32")).toBe(-1);
-    expect(Buffer.from(map.get("nodelist.node.0.name")!.bytes).toString()).toBe("Müller\0");
+    const name = map.get("nodelist.node.0.name");
+    assert(name);
+    expect(Buffer.from(name.bytes).toString()).toBe("Müller\0");
   });
 });

@@ -3,7 +3,7 @@ import type { IcmapValue } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { encodeStatus, keysOf, ownStatus, type StatusSources } from "./own-status.ts";
 import type { NodePlatform } from "./platform.ts";
-import type { RingCrypto } from "./ring-crypto.ts";
+import { KEYLESS_FINGERPRINT, type RingCrypto } from "./ring-crypto.ts";
 import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";
 
 /** A client starts a survey by writing any value to this key. */
@@ -60,7 +60,7 @@ export function serveReports(
     if (file === null || platform.describeFiles === undefined) finish(measured);
     else
       void platform
-        .describeFiles(file, crypto?.fingerprint ?? 0)
+        .describeFiles(file, crypto?.fingerprint ?? KEYLESS_FINGERPRINT)
         .then((files) => finish({ ...measured, ...files }));
   };
   const surveyor = new Surveyor({
@@ -87,7 +87,8 @@ export function serveReports(
       const roundTrips = roundTripsMs.map((ms) => ms.toFixed(1)).join(" ");
       add(`node${id}.round_trips`, stringValue(roundTrips));
     }
-    add("number", numberValue("u32", ++surveys));
+    surveys++;
+    add("number", numberValue("u32", surveys));
     cancelRemoval = loop.setTimer(RESULTS_KEPT_MS, removeResults);
   };
   const untrack = map.track(SURVEY_TRIGGER, { add: true, modify: true }, () => {

@@ -14,6 +14,9 @@ import {
   suiteFingerprint,
 } from "@corosync/crypto/internal";
 
+/** The fingerprint of a suite without a key. */
+export const KEYLESS_FINGERPRINT = 0;
+
 /** A cipher, a hash and their key. */
 export interface CryptoSuite {
   readonly cipher: CipherName;
@@ -128,6 +131,6 @@ function idOf({ cipher, hash, key }: CryptoSuite): SuiteId {
     name: `${cipher}/${hash}`,
     isAuthenticated: key !== null && hash !== "none",
     isEncrypted: key !== null && cipher !== "none",
-    fingerprint: key === null ? 0 : suiteFingerprint({ cipher, hash, key }),
+    fingerprint: key === null ? KEYLESS_FINGERPRINT : suiteFingerprint({ cipher, hash, key }),
   };
 }

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { Icmap } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { type TotemConfig, totemConfig } from "@corosync/totem";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { followTotemKeys, watchTriggers } from "./runtime-keys.ts";
 
 interface Recorded {
@@ -32,9 +32,12 @@ function start(memberCount = 1) {
 /** Does what `corosync-cmapctl` did: `set KEY TYPE VALUE` or `delete KEY`. */
 function act(map: Icmap, situation: string): void {
   const [verb, key, type, value] = situation.split(" ");
-  if (verb === "delete") map.delete(key!);
-  else if (type === "str") map.set(key!, stringValue(value!));
-  else map.set(key!, numberValue("u32", Number(value)));
+  assert(key);
+  if (verb === "delete") map.delete(key);
+  else if (type === "str") {
+    assert(value !== undefined);
+    map.set(key, stringValue(value));
+  } else map.set(key, numberValue("u32", Number(value)));
 }
 
 describe("keys of totem that are written while the ring runs (spec config 7.2)", () => {
@@ -68,9 +71,9 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
     );
     expect(map.number("runtime.config.totem.token", "u32")).toBe(4650);
     map.setNumber("totem.token_coefficient", "u32", 0);
-    expect(applied.at(-1)!.tokenTimeoutMs).toBe(4000);
+    expect(applied.at(-1)?.tokenTimeoutMs).toBe(4000);
     map.delete("totem.token_coefficient");
-    expect(applied.at(-1)!.tokenTimeoutMs).toBe(4650);
+    expect(applied.at(-1)?.tokenTimeoutMs).toBe(4650);
   });
 
   it("wait for the end of a reload", () => {

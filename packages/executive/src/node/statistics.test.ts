@@ -1,11 +1,13 @@
 import { readFileSync } from "node:fs";
 import { ClientStatistics, protocol, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
 import { ByteSpan } from "@corosync/codec";
-import { numberOf, numberValue, textOf } from "@corosync/icmap/internal";
+import { protocol as cpg } from "@corosync/cpg/internal";
+import { numberValue, plainValue } from "@corosync/icmap/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import { newConnectionCounters } from "@corosync/ipc/internal";
+import { FLOW_CONTROL } from "@corosync/service/internal";
 import type { RingCounters } from "@corosync/totem/internal";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { addRingStatistics } from "./ring-statistics.ts";
 
 const vector = readFileSync(new URL("../../test/vectors/cmap-stats-udpu.txt", import.meta.url), "utf8");
@@ -15,6 +17,13 @@ function keys(statistics: StatisticsMap): string[] {
   for (let key = statistics.nextKey("", null); key !== undefined; key = statistics.nextKey("", key))
     found.push(key);
   return found;
+}
+
+function read(statistics: StatisticsMap, key: string): string | number {
+  const found = statistics.get(key);
+  assert(found, `${key} is missing`);
+  const value = plainValue(found);
+  return typeof value === "string" ? value : Number(value);
 }
 
 function connection(
@@ -43,8 +52,11 @@ describe("the map of statistics", () => {
       groupCounters: () => ({ msg_queue_avail: 3, msg_reserved: 4 }),
       clear: () => {},
     });
-    new ClientStatistics(statistics, (pid) => `p${pid}`).opened(0, connection(0x5555, 22876));
-    const ours = keys(statistics).map((key) => `${key} (${statistics.get(key)!.type})`);
+    new ClientStatistics(statistics, (pid) => `p${pid}`).opened(
+      protocol.CMAP_SERVICE_ID,
+      connection(0x5555, 22876),
+    );
+    const ours = keys(statistics).map((key) => `${key} (${statistics.get(key)?.type})`);
     const lines = vector.split("\n").filter((line) => line.startsWith("stats."));
     const theirs = lines.map((line) => line.slice(0, line.indexOf(" =")).replace("0x555dcf76f8c0", "0x5555"));
     expect(ours).toEqual([...theirs, "stats.srp.token_retx (u64)"]);
@@ -61,7 +73,7 @@ describe("the map of statistics", () => {
       type: "u64",
       bytes: Uint8Array.of(8, 0, 0, 0, 0, 0, 0, 0),
     });
-    expect(numberOf(statistics.get("stats.pg.msg_reserved")!)).toBe(4);
+    expect(read(statistics, "stats.pg.msg_reserved")).toBe(4);
   });
 
   it("clears the ring's counters for stats.clear.knet, but not for stats.clear.ipc", () => {
@@ -81,15 +93,17 @@ describe("the map of statistics", () => {
     const statistics = new StatisticsMap();
     const clients = new ClientStatistics(statistics, () => "name");
     const one = connection(1, 7);
-    clients.opened(2, one);
-    clients.opened(2, connection(2, null));
-    const counted = { requests: 5, eventsWaiting: 3, flowControl: 2, flowControlCount: 4 };
+    clients.opened(cpg.CPG_SERVICE_ID, one);
+    clients.opened(cpg.CPG_SERVICE_ID, connection(2, null));
+    const counted = {
+      requests: 5,
+      eventsWaiting: 3,
+      flowControl: FLOW_CONTROL.offForBulk,
+      flowControlCount: 4,
+    };
     const others = { invalidRequests: 6, deferred: 7, eventsDelivered: 8, responses: 9, events: 10 };
     Object.assign(one.counters, counted, others);
-    const value = (name: string) => {
-      const found = statistics.get(`stats.ipcs.service2.7.0x1.${name}`)!;
-      return found.type === "str" ? textOf(found) : Number(found.bytes[0]);
-    };
+    const value = (name: string) => read(statistics, `stats.ipcs.service2.7.0x1.${name}`);
     const current = { procname: "name", queueing: 1, queued: 3, flow_control: 1 };
     const totals = {
       requests: 5,
@@ -111,13 +125,13 @@ describe("the map of statistics", () => {
     const statistics = new StatisticsMap();
     const clients = new ClientStatistics(statistics, () => "name");
     const one = connection(1, 7);
-    clients.opened(2, one);
-    clients.opened(2, connection(2, null));
+    clients.opened(cpg.CPG_SERVICE_ID, one);
+    clients.opened(cpg.CPG_SERVICE_ID, connection(2, null));
     clients.closed(one);
     clients.closed(one);
     expect(keys(statistics).filter((key) => key.includes("service2.7."))).toEqual([]);
-    expect(statistics.get("stats.ipcs.global.active")!.bytes[0]).toBe(1);
-    expect(statistics.get("stats.ipcs.global.closed")!.bytes[0]).toBe(1);
+    expect(read(statistics, "stats.ipcs.global.active")).toBe(1);
+    expect(read(statistics, "stats.ipcs.global.closed")).toBe(1);
   });
 
   it("keeps the ten latest scheduling misses", () => {
@@ -125,8 +139,8 @@ describe("the map of statistics", () => {
     const misses = new ScheduleMisses(statistics);
     for (let i = 1; i <= 12; i++) misses.add(1000 + i, i);
     const delays = keys(statistics).filter((key) => key.endsWith(".delay"));
-    expect(delays.map((key) => numberOf(statistics.get(key)!))).toEqual([12, 11, 10, 9, 8, 7, 6, 5, 4, 3]);
-    expect(statistics.get("stats.schedmiss.0.timestamp")!.bytes[0]).toBe(1012 & 0xff);
+    expect(delays.map((key) => read(statistics, key))).toEqual([12, 11, 10, 9, 8, 7, 6, 5, 4, 3]);
+    expect(read(statistics, "stats.schedmiss.0.timestamp")).toBe(1012);
   });
 
   it("forgets the scheduling misses when they are cleared", () => {

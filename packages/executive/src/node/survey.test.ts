@@ -1,73 +1,105 @@
 import type { EventLoop } from "@corosync/totem";
 import { SYSTEM_LOOP } from "@corosync/totem/internal";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
-import { afterEach, beforeEach, expect, it, vi } from "vitest";
+import { afterEach, assert, beforeEach, expect, it, vi } from "vitest";
 import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";
 
 const loop: EventLoop = { ...SYSTEM_LOOP, now: () => Date.now() };
 const LATENCY_MS = 5;
+const ASKING_NODE = 1;
+const ANSWERING_NODE = 2;
+const SILENT_NODE = 3;
+const NODE_IDS = [ASKING_NODE, ANSWERING_NODE, SILENT_NODE];
+/** The header of a request for a blob, or of a chunk of one (spec totem 2.11). */
+const BLOB_HEADER = { bytes: 9, kindAt: 0, idAt: 1, countAt: 7 } as const;
+const REPORT_KIND = 6;
+const REPORTS_PER_SECOND_MAX = 4;
+
+const addressOf = (nodeId: number) => `10.0.0.${nodeId}`;
 
 beforeEach(() => void vi.useFakeTimers());
 afterEach(() => void vi.useRealTimers());
 
-/** Nodes 1 and 2, which answer, and node 3, which ignores everything as C does. Each report differs from the last. */
+/** Two nodes that answer, and one that ignores everything as C does. Each report differs from the last. */
 function network(reportBytes: number, isLost: (datagramNumber: number) => boolean = () => false) {
   const sent: { readonly to: number; readonly datagram: Uint8Array }[] = [];
   let reports = 0;
-  const channels = [1, 2].map((nodeId): OutOfBandChannel => {
-    return new OutOfBandChannel({
+  const channels = new Map<number, OutOfBandChannel>();
+  const startNode = (nodeId: number) => {
+    const peers = NODE_IDS.filter((id) => id !== nodeId);
+    const channel = new OutOfBandChannel({
       ...loop,
       datagramBytes: 1200,
-      isPeer: (id) => id !== nodeId && id <= 3,
+      isPeer: (id) => peers.includes(id),
       send: (to, datagram) => {
         if (typeof to !== "number") throw new Error("a survey sends only to single nodes");
         sent.push({ to, datagram });
         if (isLost(sent.length)) return;
-        setTimeout(() => channels[to - 1]?.receive(nodeId, datagram, ""), LATENCY_MS);
+        setTimeout(() => channels.get(to)?.receive(nodeId, datagram, addressOf(nodeId)), LATENCY_MS);
       },
     });
-  });
-  const nodes = [1, 2].map((nodeId) => {
-    return new Surveyor({
+    channels.set(nodeId, channel);
+    const surveyor = new Surveyor({
       nodeId,
       loop,
-      channel: channels[nodeId - 1]!,
+      channel,
       pingLinks: () => undefined,
-      peers: () => [1, 2, 3].filter((id) => id !== nodeId),
-      report: (done) => done(new Uint8Array(reportBytes).fill(++reports)),
+      peers: () => peers,
+      report: (done) => {
+        reports++;
+        done(new Uint8Array(reportBytes).fill(reports));
+      },
     });
-  });
-  const survey = () => {
-    const done = vi.fn<(nodes: ReadonlyMap<number, SurveyedNode>) => void>();
-    nodes[0]!.start(done);
-    vi.runAllTimers();
-    expect(done).toHaveBeenCalledOnce();
-    return done.mock.calls[0]![0];
+    return { channel, surveyor };
   };
-  return { nodes, channels, sent, survey, reports: () => reports };
+  const asking = startNode(ASKING_NODE);
+  const answering = startNode(ANSWERING_NODE);
+  /** Runs a survey, and returns its result for one node. */
+  const survey = (nodeId: number): SurveyedNode => {
+    const results: ReadonlyMap<number, SurveyedNode>[] = [];
+    asking.surveyor.start((nodes) => results.push(nodes));
+    vi.runAllTimers();
+    expect(results).toHaveLength(1);
+    const node = results[0]?.get(nodeId);
+    assert(node);
+    return node;
+  };
+  return { asking, answering, sent, survey, reports: () => reports };
+}
+
+/** Cycles through the kinds up to a report, through requests and chunks, and through lengths up to a whole header. */
+function arbitraryDatagram(number: number): Uint8Array {
+  const bytes = Buffer.alloc(BLOB_HEADER.bytes);
+  const kind = number % (REPORT_KIND + 1);
+  const chunkCount = number % 2;
+  // A period that is coprime to the other two yields every combination.
+  const lengthPeriod = 11;
+  bytes.writeUInt8(kind, BLOB_HEADER.kindAt);
+  bytes.writeUInt32LE(number, BLOB_HEADER.idAt);
+  bytes.writeUInt16LE(chunkCount, BLOB_HEADER.countAt);
+  return bytes.subarray(0, number % lengthPeriod);
 }
 
 it("collects two whole reports and the round trips of a node", () => {
-  const nodes = network(REPORT_BYTES_MAX).survey();
-  const { first, last, echoes, roundTripsMs } = nodes.get(2)!;
-  for (const report of [first!, last!]) {
+  const { first, last, echoes, roundTripsMs } = network(REPORT_BYTES_MAX).survey(ANSWERING_NODE);
+  assert(first !== null && last !== null);
+  for (const report of [first, last]) {
     expect(report.length).toEqual(REPORT_BYTES_MAX);
     expect(new Set(report).size).toBe(1);
   }
-  expect(last![0]).toBeGreaterThan(first![0]!);
+  expect(last[0]).toBeGreaterThan(first[0]!);
   expect(echoes).toBeGreaterThan(140);
   expect(roundTripsMs).toEqual(Array(echoes).fill(2 * LATENCY_MS));
 });
 
 it("sends no echo to a node that is silent", () => {
-  const nodes = network(REPORT_BYTES_MAX).survey();
-  expect(nodes.get(3)).toEqual({ first: null, last: null, echoes: 0, roundTripsMs: [] });
+  const silent = network(REPORT_BYTES_MAX).survey(SILENT_NODE);
+  expect(silent).toEqual({ first: null, last: null, echoes: 0, roundTripsMs: [] });
 });
 
 it("gets its reports over a lossy link, and measures the loss", () => {
-  const { first, last, echoes, roundTripsMs } = network(9000, (number) => number % 7 === 0)
-    .survey()
-    .get(2)!;
+  const lossy = network(9000, (number) => number % 7 === 0);
+  const { first, last, echoes, roundTripsMs } = lossy.survey(ANSWERING_NODE);
   expect(first?.length).toBe(9000);
   expect(last?.length).toBe(9000);
   expect(roundTripsMs.length / echoes).toBeGreaterThan(0.6);
@@ -75,20 +107,17 @@ it("gets its reports over a lossy link, and measures the loss", () => {
 });
 
 it("limits what a flood of arbitrary datagrams makes a node do", () => {
-  const { channels, sent, reports } = network(REPORT_BYTES_MAX);
-  for (let i = 0; i < 3000; i++) {
-    const bytes = Uint8Array.of(i % 7, i, i >> 8, 0, 0, 0, 0, i % 2, 0);
-    const truncated = bytes.subarray(0, i % 11);
-    channels[1]!.receive(1, truncated, "");
-  }
-  expect(reports()).toBe(4);
+  const { answering, sent, reports } = network(REPORT_BYTES_MAX);
+  for (let i = 0; i < 3000; i++)
+    answering.channel.receive(ASKING_NODE, arbitraryDatagram(i), addressOf(ASKING_NODE));
+  expect(reports()).toBe(REPORTS_PER_SECOND_MAX);
   expect(sent.length).toBeLessThan(250);
 });
 
 it("leaves no timer behind when it is closed during a survey", () => {
-  const { nodes } = network(100, () => true);
-  nodes[0]!.start(() => expect.unreachable());
+  const { asking } = network(100, () => true);
+  asking.surveyor.start(() => expect.unreachable());
   vi.advanceTimersByTime(500);
-  nodes[0]!.close();
+  asking.surveyor.close();
   expect(vi.getTimerCount()).toBe(0);
 });

@@ -42,13 +42,19 @@ function read({ nodes = 4, votes = 1, totem = "", quorum = "", more = "" }: File
   return parseConfiguration({ main, uidgid: [] }, { userId: () => null, groupId: () => null });
 }
 
+function ipAddress(text: string) {
+  const address = parseIpAddress(text);
+  assert(address);
+  return address;
+}
+
 const ENVIRONMENT: ConfigEnvironment = {
   hostName: "one",
   interfaces: [
     {
       interfaceName: "eth0",
-      address: parseIpAddress("10.0.0.1")!,
-      netmask: parseIpAddress("255.255.255.0")!,
+      address: ipAddress("10.0.0.1"),
+      netmask: ipAddress("255.255.255.0"),
       loopback: false,
       hostName: null,
     },

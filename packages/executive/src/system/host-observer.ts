@@ -6,6 +6,9 @@ const TICK_MS = 200;
 /** A timer that is later than this shows a pause. */
 const PAUSE_MIN_MS = 300;
 const PAUSES_MAX = 32;
+/** The fields of `schedstat` are the time on a processor, the time in a run queue, and the number of time slices. */
+const SCHEDSTAT_WAIT_FIELD = 1;
+const NS_PER_MS = 1e6;
 
 /** Watches this thread for pauses, and measures the machine for the node's report. */
 export function observeHost(): HostObserver {
@@ -46,8 +49,8 @@ export function observeHost(): HostObserver {
 
 /** How long this thread has waited for a processor since it started; 0 if the system does not say. */
 function cpuWaitMs(): number {
-  const waitNs = kernelFile("/proc/thread-self/schedstat")?.split(" ")[1] ?? 0;
-  return Math.round(Number(waitNs) / 1e6);
+  const waitNs = kernelFile("/proc/thread-self/schedstat")?.split(" ")[SCHEDSTAT_WAIT_FIELD] ?? 0;
+  return Math.round(Number(waitNs) / NS_PER_MS);
 }
 
 type Interfaces = ReturnType<typeof networkInterfaces>;

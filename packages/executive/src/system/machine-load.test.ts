@@ -1,4 +1,4 @@
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import { machineLoad, parseMemory } from "./machine-load.ts";
 
 describe("the load of this machine", () => {
@@ -26,7 +26,9 @@ describe("the load of this machine", () => {
   });
 
   it.runIf(process.platform === "linux")("is that of this machine", () => {
-    const { total, free } = machineLoad.memory()!;
+    const memory = machineLoad.memory();
+    assert(memory);
+    const { total, free } = memory;
     expect(free).toBeGreaterThan(0);
     expect(total).toBeGreaterThan(free);
     expect(machineLoad.load15()).toBeGreaterThanOrEqual(0);

@@ -2,6 +2,9 @@ import { readFileSync } from "node:fs";
 import { loadavg } from "node:os";
 import type { MemoryUse, MonEnvironment } from "@corosync/resources";
 
+/** `loadavg` returns the averages over 1, 5 and 15 minutes. */
+const FIFTEEN_MINUTES_INDEX = 2;
+
 /** Memory and load of this machine, for the service that watches them. */
 export const machineLoad: MonEnvironment = {
   memory: () => {
@@ -11,7 +14,7 @@ export const machineLoad: MonEnvironment = {
       return null;
     }
   },
-  load15: () => loadavg()[2] ?? null,
+  load15: () => loadavg()[FIFTEEN_MINUTES_INDEX] ?? null,
   monotonicNs: () => process.hrtime.bigint(),
 };
 

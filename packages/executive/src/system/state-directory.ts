@@ -10,6 +10,7 @@ const STALLED_AFTER_MS = 1_000;
 /** The interval at which the warning about a stalled write is repeated, in milliseconds. */
 const WARNING_INTERVAL_MS = 60_000;
 const IDLE_POLL_MS = 5;
+const PERMISSION_BITS = 0o7777;
 const PATH_KEY = "runtime.state_dir.stalled_path";
 const SINCE_KEY = "runtime.state_dir.stalled_since";
 
@@ -42,7 +43,7 @@ export class StateDirectory {
   ) {
     this.#log = log;
     this.#realPath = orNull(() => realpathSync(path));
-    this.#mode = ifRemoved === "create" ? orNull(() => statSync(path).mode & 0o7777) : null;
+    this.#mode = ifRemoved === "create" ? orNull(() => statSync(path).mode & PERMISSION_BITS) : null;
   }
 
   /** Whether a write has been outstanding for more than a second. */

@@ -1,7 +1,14 @@
 import type { ByteChannel, ByteSink, IdentityProof } from "../protocol/byte-channel.ts";
 import { CsError } from "../protocol/cs-error.ts";
 import { csErrorOfErrno, describeErrno } from "../protocol/errno.ts";
-import { encodeFrame, FrameType, frameTypeName, ProtocolError } from "../protocol/frame.ts";
+import {
+  ADMISSION_BYTES,
+  CHALLENGE_BYTES,
+  encodeFrame,
+  FrameType,
+  frameTypeName,
+  ProtocolError,
+} from "../protocol/frame.ts";
 import { FrameReader } from "../protocol/frame-reader.ts";
 import {
   ANSWER_HEAD_BYTES,
@@ -10,12 +17,11 @@ import {
   encodeHello,
   FEATURE_PROVE_IDENTITY,
   LIBQB_REPLY_BYTES,
+  NO_FEATURES,
   type RingBufferPaths,
   SHARED_MEMORY_CONNECTION_TYPE,
   type StreamAnswer,
 } from "../protocol/handshake.ts";
-
-const CHALLENGE_BYTES = 16;
 
 /** A connection that the server has accepted, before its first message. */
 export interface HandshakeResult {
@@ -56,7 +62,7 @@ export class ClientHandshake implements ByteSink {
 
   /** Sends the hello. */
   start(): void {
-    const features = this.#options.proof === null ? 0 : FEATURE_PROVE_IDENTITY;
+    const features = this.#options.proof === null ? NO_FEATURES : FEATURE_PROVE_IDENTITY;
     this.#channel.write(encodeHello(this.#options.maxMessageBytes, features));
   }
 
@@ -115,8 +121,9 @@ export class ClientHandshake implements ByteSink {
     this.#maxMessageBytes = answer.maxMessageBytes;
     this.#reader = new FrameReader(answer.maxMessageBytes);
     this.#reader.push(rest);
-    if ((answer.features & FEATURE_PROVE_IDENTITY) === 0) this.#finish(this.#reader);
-    else this.#receiveFrame(this.#reader);
+    const needsProof = (answer.features & FEATURE_PROVE_IDENTITY) !== 0;
+    if (needsProof) this.#receiveFrame(this.#reader);
+    else this.#finish(this.#reader);
   }
 
   #receiveFrame(reader: FrameReader): void {
@@ -126,7 +133,7 @@ export class ClientHandshake implements ByteSink {
       this.#challenge = body.copy();
       reader.advance();
       this.#prove(this.#challenge);
-    } else if (type === FrameType.admission && this.#challenge !== null && body.length === 4) {
+    } else if (type === FrameType.admission && this.#challenge !== null && body.length === ADMISSION_BYTES) {
       const error = body.i32(0);
       reader.advance();
       if (error < 0) this.#refused(error);

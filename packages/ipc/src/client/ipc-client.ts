@@ -1,10 +1,11 @@
 import type { ByteSpan } from "@corosync/codec";
 import { deferred } from "@corosync/codec/internal";
 import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
-import type { ClientConnection } from "../protocol/connection.ts";
+import { type ClientConnection, FlowControl } from "../protocol/connection.ts";
 import { CsError } from "../protocol/cs-error.ts";
 import {
   checkMessage,
+  FLOW_CONTROL_BYTES,
   FrameType,
   frameTypeName,
   ProtocolError,
@@ -58,7 +59,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   readonly maxMessageBytes: number;
   readonly closed: Promise<Error | null>;
   onEvent: ((event: ByteSpan) => void) | null = null;
-  #flowControl = 0;
+  #flowControl: number = FlowControl.open;
   readonly #channel: ByteChannel;
   readonly #loop: TaskScheduler;
   readonly #limits: ClientLimits;
@@ -308,7 +309,7 @@ export class IpcClient implements ClientConnection, ByteSink {
       checkMessage("response", body, RESPONSE_HEADER_BYTES);
       if (!this.#responses.resolveNext(body.copy())) throw new ProtocolError("response without a request");
       this.#reader.advance();
-    } else if (type === FrameType.flowControl && body.length === 4) {
+    } else if (type === FrameType.flowControl && body.length === FLOW_CONTROL_BYTES) {
       this.#flowControl = body.u32(0);
       this.#reader.advance();
     } else

@@ -1,5 +1,12 @@
 import type { ByteSpan } from "@corosync/codec";
 
+/** The result of `ConnectionHandler.accept` that admits a client. Any other result is a negative errno. */
+export const ACCEPTED = 0;
+
+/** The values of the flow-control word (spec ipc 5.6). */
+export const FlowControl = { open: 0, off: 1, offForBulk: 2 } as const;
+export type FlowControlWord = (typeof FlowControl)[keyof typeof FlowControl];
+
 /** The process at the other end, as far as the transport can know. */
 export interface PeerCredentials {
   readonly pid: number;
@@ -133,7 +140,7 @@ export function newConnectionCounters(): ConnectionCounters {
     deferred: 0,
     eventsWaiting: 0,
     eventsDelivered: 0,
-    flowControl: 0,
+    flowControl: FlowControl.open,
     flowControlCount: 0,
   };
 }

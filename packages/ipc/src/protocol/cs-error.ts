@@ -50,6 +50,7 @@ function csErrorName(code: number): CsErrorName {
 
 /** The number of an error name, for responses. */
 export function csErrorCode(name: CsErrorName): CsErrorCode {
+  // The map has every name, because both it and the type are derived from `CS_ERROR_NAMES`.
   return CODES.get(name)!;
 }
 

@@ -2,6 +2,8 @@ import { constants } from "node:os";
 import { describe, expect, it } from "vitest";
 import { csErrorOfErrno, describeErrno, Errno } from "./errno.ts";
 
+const UNKNOWN_ERRNO = 4095;
+
 describe("error numbers", () => {
   it("match those of Linux", () => {
     const known: Record<string, number> = constants.errno;
@@ -9,13 +11,13 @@ describe("error numbers", () => {
       if (known[name] !== undefined) expect(number, name).toBe(known[name]);
   });
 
-  it.each([
-    [11, "CS_ERR_TRY_AGAIN"],
-    [13, "CS_ERR_ACCESS"],
-    [24, "CS_ERR_LIBRARY"],
-    [38, "CS_ERR_NOT_SUPPORTED"],
-    [95, "CS_ERR_NOT_SUPPORTED"],
-    [4095, "CS_ERR_LIBRARY"],
+  it.each<[errno: number | string, name: string]>([
+    [Errno.EAGAIN, "CS_ERR_TRY_AGAIN"],
+    [Errno.EACCES, "CS_ERR_ACCESS"],
+    [Errno.EMFILE, "CS_ERR_LIBRARY"],
+    [Errno.ENOSYS, "CS_ERR_NOT_SUPPORTED"],
+    [Errno.ENOTSUP, "CS_ERR_NOT_SUPPORTED"],
+    [UNKNOWN_ERRNO, "CS_ERR_LIBRARY"],
     ["ECONNREFUSED", "CS_ERR_LIBRARY"],
     ["ENOENT", "CS_ERR_NOT_EXIST"],
     ["EUNKNOWN", "CS_ERR_LIBRARY"],
@@ -24,7 +26,7 @@ describe("error numbers", () => {
   });
 
   it("are formatted with their names", () => {
-    expect(describeErrno(-95)).toBe("-95 (ENOTSUP)");
-    expect(describeErrno(-4095)).toBe("-4095 (unknown)");
+    expect(describeErrno(-Errno.ENOTSUP)).toBe("-95 (ENOTSUP)");
+    expect(describeErrno(-UNKNOWN_ERRNO)).toBe("-4095 (unknown)");
   });
 });

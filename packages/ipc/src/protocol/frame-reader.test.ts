@@ -1,3 +1,4 @@
+import { struct, u8, u16, u32 } from "@corosync/codec";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { encodeFrame, FRAME_HEADER_BYTES, FrameType, ProtocolError } from "./frame.ts";
@@ -16,6 +17,20 @@ function join(parts: readonly Uint8Array[]): Uint8Array {
     at += part.length;
   }
   return all;
+}
+
+const UNKNOWN_TYPE = 5;
+const headerLayout = struct("frame header", FRAME_HEADER_BYTES, {
+  length: [0, u32],
+  type: [4, u8],
+  flags: [5, u8],
+  reserved: [6, u16],
+});
+type Header = ReturnType<typeof headerLayout.decode>;
+
+/** Encodes a header that is valid except for the given fields. */
+function encodeHeader(fields: Partial<Header>): Uint8Array {
+  return headerLayout.encode({ length: 1, type: FrameType.response, flags: 0, reserved: 0, ...fields });
 }
 
 function readAll(reader: FrameReader): Frame[] {
@@ -49,7 +64,8 @@ describe("frame reader", () => {
         for (const cut of [...cuts, stream.length]) {
           reader.push(stream.slice(at, at + cut));
           at = Math.min(stream.length, at + cut);
-          if (turn++ % (lag + 1) === 0) got.push(...readAll(reader));
+          if (turn % (lag + 1) === 0) got.push(...readAll(reader));
+          turn++;
         }
         got.push(...readAll(reader));
         expect(got.length).toBe(sent.length);
@@ -106,19 +122,24 @@ describe("frame reader", () => {
     expect(refused).toBeGreaterThan(0);
   });
 
-  it.each([
-    ["a length above the limit", [0x65, 0, 0, 0, 0, 0, 0, 0], /101 bytes exceeds the limit of 100/],
-    ["an unknown type", [1, 0, 0, 0, 5, 0, 0, 0], /0x5/],
-    ["a flag", [1, 0, 0, 0, 1, 1, 0, 0], /0x101/],
-    ["reserved bits", [1, 0, 0, 0, 1, 0, 0, 1], /0x1000001/],
-  ])("refuses %s", (_, bytes, message) => {
+  it.each<{ what: string; header: Partial<Header>; message: RegExp }>([
+    {
+      what: "a length above the limit",
+      header: { length: 101, type: FrameType.request },
+      message: /101 bytes exceeds the limit of 100/,
+    },
+    { what: "an unknown type", header: { type: UNKNOWN_TYPE }, message: /0x5/ },
+    { what: "a flag", header: { flags: 1 }, message: /0x101/ },
+    { what: "reserved bits", header: { reserved: 0x100 }, message: /0x1000001/ },
+  ])("refuses $what", ({ header, message }) => {
+    const bytes = encodeHeader(header);
     const whole = new FrameReader(100);
-    whole.push(Uint8Array.from(bytes));
+    whole.push(bytes);
     expect(() => whole.peek()).toThrow(message);
     const split = new FrameReader(100);
-    split.push(Uint8Array.from(bytes.slice(0, 3)));
+    split.push(bytes.slice(0, 3));
     expect(split.peek()).toBe(false);
-    split.push(Uint8Array.from(bytes.slice(3)));
+    split.push(bytes.slice(3));
     expect(() => split.peek()).toThrow(message);
   });
 });

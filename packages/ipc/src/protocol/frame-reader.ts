@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { FRAME_HEADER_BYTES, type FrameType, isFrameType, ProtocolError } from "./frame.ts";
+import { FRAME_HEADER_BYTES, FRAME_TYPE_AT, FrameType, isFrameType, ProtocolError } from "./frame.ts";
 
 const NOTHING: Uint8Array = new Uint8Array(0);
 const NOTHING_VIEW: DataView = new DataView(NOTHING.buffer);
@@ -13,7 +13,7 @@ const CARRY_KEEP_BYTES = 128 * 1024;
 export class FrameReader {
   /** Body of the frame that `peek` found; valid until the next `peek`. */
   readonly body = new ByteSpan(NOTHING);
-  #type: FrameType = 0;
+  #type: FrameType = FrameType.request;
   #chunk = NOTHING;
   #view = NOTHING_VIEW;
   #at = 0;
@@ -118,7 +118,7 @@ export class FrameReader {
     const length = view.getUint32(at, true);
     if (length > this.#maxBodyBytes)
       throw new ProtocolError(`frame of ${length} bytes exceeds the limit of ${this.#maxBodyBytes}`);
-    const word = view.getUint32(at + 4, true);
+    const word = view.getUint32(at + FRAME_TYPE_AT, true);
     if (!isFrameType(word))
       throw new ProtocolError(`frame header has unknown type or flags 0x${word.toString(16)}`);
     this.#type = word;

@@ -5,6 +5,8 @@ import type { ByteSpan } from "@corosync/codec";
  * (0), then the body; little-endian.
  */
 export const FRAME_HEADER_BYTES = 8;
+/** The offset of the type in a frame header. */
+export const FRAME_TYPE_AT = 4;
 
 export const FrameType = {
   request: 0,
@@ -22,6 +24,11 @@ export const FrameType = {
 
 export type FrameType = (typeof FrameType)[keyof typeof FrameType];
 
+// The lengths of the frame bodies that have a fixed size.
+export const FLOW_CONTROL_BYTES = 4;
+export const CHALLENGE_BYTES = 16;
+export const ADMISSION_BYTES = 4;
+
 /** The names of the frame types, by number. */
 const NAMES: (string | undefined)[] = [];
 for (const [name, type] of Object.entries(FrameType)) NAMES[type] = name;
@@ -38,7 +45,7 @@ export function frameTypeName(type: number): string {
 /** Writes a frame's header at `at`. */
 export function writeFrameHeader(view: DataView, at: number, type: FrameType, lengthBytes: number): void {
   view.setUint32(at, lengthBytes, true);
-  view.setUint32(at + 4, type, true);
+  view.setUint32(at + FRAME_TYPE_AT, type, true);
 }
 
 /** Encodes a frame into a new array. Used for the few frames that are not messages. */

@@ -1,6 +1,9 @@
 import { readFileSync } from "node:fs";
+import { u32 } from "@corosync/codec";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { ACCEPTED } from "./connection.ts";
+import { Errno } from "./errno.ts";
 import {
   ANSWER_HEAD_BYTES,
   answerLength,
@@ -10,10 +13,16 @@ import {
   encodeLibqbRefusal,
   encodeLibqbReply,
   encodeStreamAnswer,
+  FEATURE_PROVE_IDENTITY,
+  HeadAt,
+  HelloAt,
   LIBQB_REPLY_BYTES,
   type LibqbReply,
+  MIN_MESSAGE_LIMIT_BYTES,
+  NO_FEATURES,
   SHARED_MEMORY_CONNECTION_TYPE,
   STREAM_ANSWER_BYTES,
+  STREAM_VERSION,
 } from "./handshake.ts";
 
 interface Recorded {
@@ -54,7 +63,7 @@ describe("recorded handshakes of libqb", () => {
     const { fields } = recorded;
     const reply = fromHex(recorded.responseHeadHex, recorded.responseLength);
     recorded.pathFieldsHex?.forEach((path, i) => {
-      reply.set(fromHex(path), recorded.pathFieldOffsets![i]);
+      reply.set(fromHex(path), recorded.pathFieldOffsets?.[i]);
     });
     expect(answerLength(reply.subarray(0, ANSWER_HEAD_BYTES))).toBe(LIBQB_REPLY_BYTES);
     expect(decodeAnswer(reply)).toEqual({
@@ -78,19 +87,21 @@ describe("recorded handshakes of libqb", () => {
   });
 
   it("include a refusal that is encoded byte for byte", () => {
-    const refusal = vectors.handshakes.find(({ fields }) => fields.error === -13);
+    const refusal = vectors.handshakes.find(({ fields }) => fields.error === -Errno.EACCES);
     if (refusal === undefined) throw new Error("no refusal was recorded");
-    expect(encodeLibqbRefusal(-13)).toEqual(fromHex(refusal.responseHeadHex, refusal.responseLength));
+    expect(encodeLibqbRefusal(-Errno.EACCES)).toEqual(
+      fromHex(refusal.responseHeadHex, refusal.responseLength),
+    );
   });
 });
 
 describe("handshake of the stream transport", () => {
   it("uses a hello that libqb accepts", () => {
-    const hello = encodeHello(1_048_576, 1);
+    const hello = encodeHello(1_048_576, FEATURE_PROVE_IDENTITY);
     const plain = hello.slice();
-    for (const at of [4, 12, 20]) plain.fill(0, at, at + 4);
-    expect(plain).toEqual(fromHex(vectors.handshakes[0]!.requestHex!));
-    expect(Buffer.from(hello.subarray(4, 8)).toString()).toBe("TSIP");
+    for (const at of [HeadAt.magic, HeadAt.version, HelloAt.features]) plain.fill(0, at, at + u32.size);
+    expect(Buffer.from(plain).toString("hex")).toBe(vectors.handshakes[0]?.requestHex);
+    expect(Buffer.from(hello.subarray(HeadAt.magic, HeadAt.magic + u32.size)).toString()).toBe("TSIP");
   });
 
   it("decodes what it encodes", () => {
@@ -98,9 +109,9 @@ describe("handshake of the stream transport", () => {
       fc.property(fc.nat(), fc.nat(), fc.integer({ max: 0 }), fc.maxSafeNat(), (max, features, error, id) => {
         expect(decodeHello(encodeHello(max, features))).toEqual({
           kind: "stream",
-          version: 1,
+          version: STREAM_VERSION,
           features,
-          maxMessageBytes: Math.max(max, 12328),
+          maxMessageBytes: Math.max(max, MIN_MESSAGE_LIMIT_BYTES),
         });
         const answer = { error: error | 0, features, maxMessageBytes: max, connectionNumber: id };
         const bytes = encodeStreamAnswer(answer);
@@ -116,8 +127,13 @@ describe("handshake of the stream transport", () => {
   });
 
   it("rejects an answer that declares a wrong size", () => {
-    const wrongSize = encodeStreamAnswer({ error: 0, features: 0, maxMessageBytes: 1, connectionNumber: 1 });
-    wrongSize[8] = 41;
+    const wrongSize = encodeStreamAnswer({
+      error: ACCEPTED,
+      features: NO_FEATURES,
+      maxMessageBytes: 1,
+      connectionNumber: 1,
+    });
+    wrongSize[HeadAt.size] = STREAM_ANSWER_BYTES + 1;
     expect(answerLength(wrongSize)).toBeNull();
   });
 });

@@ -2,36 +2,40 @@
  * The exchange between the two ends before the first message (spec ipc 3.1, 3.2, 10.5). All integers are
  * little-endian; libqb's structures are those of its 64-bit ABI.
  */
+import { ACCEPTED } from "./connection.ts";
+
 export const HELLO_BYTES = 24;
 export const STREAM_ANSWER_BYTES = 40;
 export const LIBQB_REPLY_BYTES = 12328;
 /** The part of an answer that gives its kind and length. */
 export const ANSWER_HEAD_BYTES = 16;
 
-const STREAM_VERSION = 1;
+export const STREAM_VERSION = 1;
 /** In a hello, the client offers to prove its identity with a directory. In an answer, the server demands that. */
 export const FEATURE_PROVE_IDENTITY = 1;
+export const NO_FEATURES = 0;
 
 /** libqb raises the message limit that a client requests to at least this value. */
-const MIN_MESSAGE_LIMIT_BYTES = 12328;
+export const MIN_MESSAGE_LIMIT_BYTES = 12328;
 
-const AUTHENTICATE = -1;
+export const AUTHENTICATE = -1;
 const MAGIC = 0x50495354; // "TSIP"
 const STREAM_CONNECTION_TYPE = 0x5453;
 /** The type of a connection whose messages go through shared memory. */
 export const SHARED_MEMORY_CONNECTION_TYPE = 1;
 
 /** The offsets of the fields with which every hello and answer begins. libqb has padding for magic and version. */
-const HeadAt = { id: 0, magic: 4, size: 8, version: 12 } as const;
-const HelloAt = { maxMessageBytes: 16, features: 20 } as const;
-const AnswerAt = {
+export const HeadAt = { id: 0, magic: 4, size: 8, version: 12 } as const;
+export const HelloAt = { maxMessageBytes: 16, features: 20 } as const;
+export const AnswerAt = {
   error: 16,
   features: 20,
   connectionType: 24,
   maxMessageBytes: 28,
   connectionNumber: 32,
 } as const;
-const LIBQB_PATHS_AT = 40;
+/** The offsets of the NUL-terminated paths in libqb's answer. */
+export const PathAt = { request: 40, response: 4136, event: 8232 } as const;
 const LIBQB_PATH_BYTES = 4096;
 
 /** The first bytes from a peer, which is one of our clients, a libqb client, or neither. */
@@ -117,19 +121,18 @@ export interface LibqbReply {
 
 /** libqb's answer that accepts a client. */
 export function encodeLibqbReply({ maxMessageBytes, connectionNumber, paths }: LibqbReply): Uint8Array {
-  const { bytes, view } = libqbAnswer(0);
+  const { bytes, view } = libqbAnswer(ACCEPTED);
   view.setUint32(AnswerAt.connectionType, SHARED_MEMORY_CONNECTION_TYPE, true);
   view.setUint32(AnswerAt.maxMessageBytes, maxMessageBytes, true);
   view.setBigUint64(AnswerAt.connectionNumber, BigInt(connectionNumber), true);
   const text = new TextEncoder();
-  [paths.request, paths.response, paths.event].forEach((path, index) => {
-    text.encodeInto(path, bytes.subarray(LIBQB_PATHS_AT + index * LIBQB_PATH_BYTES));
-  });
+  text.encodeInto(paths.request, bytes.subarray(PathAt.request));
+  text.encodeInto(paths.response, bytes.subarray(PathAt.response));
+  text.encodeInto(paths.event, bytes.subarray(PathAt.event));
   return bytes;
 }
 
-function pathAt(bytes: Uint8Array, index: number): string {
-  const start = LIBQB_PATHS_AT + index * LIBQB_PATH_BYTES;
+function pathAt(bytes: Uint8Array, start: number): string {
   const path = bytes.subarray(start, start + LIBQB_PATH_BYTES);
   return new TextDecoder().decode(path.subarray(0, path.indexOf(0)));
 }
@@ -169,7 +172,11 @@ export function decodeAnswer(bytes: Uint8Array): Answer {
       connectionType: view.getInt32(AnswerAt.connectionType, true),
       maxMessageBytes: view.getUint32(AnswerAt.maxMessageBytes, true),
       connectionNumber,
-      paths: { request: pathAt(bytes, 0), response: pathAt(bytes, 1), event: pathAt(bytes, 2) },
+      paths: {
+        request: pathAt(bytes, PathAt.request),
+        response: pathAt(bytes, PathAt.response),
+        event: pathAt(bytes, PathAt.event),
+      },
     };
   return {
     kind: "stream",

@@ -1,11 +1,17 @@
 import { ByteSpan } from "@corosync/codec";
 import { InvariantError } from "@corosync/codec/internal";
 import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
-import type { ConnectionHandler, PeerCredentials, ServerConnection } from "../protocol/connection.ts";
-import { newConnectionCounters } from "../protocol/connection.ts";
+import {
+  type ConnectionHandler,
+  FlowControl,
+  newConnectionCounters,
+  type PeerCredentials,
+  type ServerConnection,
+} from "../protocol/connection.ts";
 import {
   checkMessage,
   DISCONNECT_ID,
+  FLOW_CONTROL_BYTES,
   FRAME_HEADER_BYTES,
   FrameType,
   frameTypeName,
@@ -76,7 +82,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   readonly #throttle: RequestThrottle;
   #turnScheduled = false;
   /** The flow-control word that was last sent to the client. */
-  #sentFlowControl = 0;
+  #sentFlowControl: number = FlowControl.open;
   #requestsLeft: number;
   #bytesLeft: number;
   #cancelLinger: (() => void) | null = null;
@@ -140,7 +146,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   /** Sends the client the flow-control word (spec ipc 5.6) in its next turn, if it differs from the last one sent. */
   setFlowControl(word: number): void {
     this.counters.flowControl = word;
-    if (word !== 0) this.counters.flowControlCount++;
+    if (word !== FlowControl.open) this.counters.flowControlCount++;
     this.wake();
   }
 
@@ -205,7 +211,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     const { flowControl } = this.counters;
     if (flowControl !== this.#sentFlowControl) {
       this.#sentFlowControl = flowControl;
-      this.#output.reserve(FrameType.flowControl, 4).setU32(0, flowControl);
+      this.#output.reserve(FrameType.flowControl, FLOW_CONTROL_BYTES).setU32(0, flowControl);
     }
     this.#output.flush();
   }

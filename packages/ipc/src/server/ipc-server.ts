@@ -6,7 +6,13 @@ import type {
   LibqbAcceptor,
   TaskScheduler,
 } from "../protocol/byte-channel.ts";
-import type { ConnectionHandler, PeerCredentials, TransportServer } from "../protocol/connection.ts";
+import {
+  type ConnectionHandler,
+  FlowControl,
+  type FlowControlWord,
+  type PeerCredentials,
+  type TransportServer,
+} from "../protocol/connection.ts";
 import { Errno } from "../protocol/errno.ts";
 import { ChunkPool } from "../protocol/output-buffer.ts";
 import { type AcceptedClient, AcceptedConnection } from "./accepted-connection.ts";
@@ -51,7 +57,7 @@ export class IpcServer implements TransportServer {
   readonly pool = new ChunkPool();
   readonly backlogLimit: BacklogLimit;
   /** The flow-control word (spec ipc 5.6). */
-  flowControl: 0 | 1 | 2 = 0;
+  flowControl: FlowControlWord = FlowControl.open;
   /** The share of its limits that a client may use in a turn. */
   turnShare = 1;
   closing = false;
@@ -126,7 +132,7 @@ export class IpcServer implements TransportServer {
       if (error instanceof InvariantError) throw error;
       connection.close(`its service failed: ${String(error)}`);
     }
-    if (this.flowControl !== 0) connection.setFlowControl(this.flowControl);
+    if (this.flowControl !== FlowControl.open) connection.setFlowControl(this.flowControl);
   }
 
   /** Gives the connection a share of the next turn. */
@@ -135,7 +141,7 @@ export class IpcServer implements TransportServer {
     if (this.#nextTurn.length === 1) this.loop.schedule(this.#runTurns);
   }
 
-  /** Asks the handler whether to let a client in: 0 or a negative errno. */
+  /** Asks the handler whether to let a client in: `ACCEPTED` or a negative errno. */
   authorize(credentials: PeerCredentials | null): number {
     if (this.closing) return -Errno.ENOSYS;
     try {
@@ -166,7 +172,7 @@ export class IpcServer implements TransportServer {
     if (this.#connections.size + this.#handshakes.size === 0) this.#onAllClosed?.();
   }
 
-  setFlowControl(word: 0 | 1 | 2): void {
+  setFlowControl(word: FlowControlWord): void {
     if (this.flowControl === word) return;
     this.flowControl = word;
     for (const connection of this.#connections) connection.setFlowControl(word);

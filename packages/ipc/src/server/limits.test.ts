@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { ConnectionLimit } from "./limits.ts";
+import { ConnectionLimit, ROOT_RESERVE } from "./limits.ts";
 
 const USER = { pid: 1, uid: 1000, gid: 1000 };
 const ROOT = { pid: 2, uid: 0, gid: 0 };
@@ -51,7 +51,7 @@ it("at the limit only root can connect, with up to 64 further connections", () =
   });
   expect(connect("c").accepted).toBe(false);
   expect(connect("c", null).accepted).toBe(false);
-  for (let i = 0; i < 64; i++) {
+  for (let i = 0; i < ROOT_RESERVE; i++) {
     const { pending, accepted } = connect("tool", ROOT);
     expect(accepted).toBe(true);
     connections.establish(pending, {});

@@ -36,7 +36,7 @@ export const DEFAULT_SERVER_LIMITS: ServerLimits = {
 
 /** Extra open files reserved for root, so that an administrator's tools still work at the limit. */
 export const ROOT_RESERVE = 64;
-const ROOT_UID = 0;
+export const ROOT_UID = 0;
 
 /** A peer that has not finished its handshake. */
 export interface PendingConnection {

@@ -6,9 +6,9 @@ import type {
   LibqbConnection,
   TaskScheduler,
 } from "../protocol/byte-channel.ts";
-import type { PeerCredentials } from "../protocol/connection.ts";
+import { ACCEPTED, type PeerCredentials } from "../protocol/connection.ts";
 import { describeErrno, Errno, errnoOf } from "../protocol/errno.ts";
-import { encodeFrame, FrameType, frameTypeName } from "../protocol/frame.ts";
+import { ADMISSION_BYTES, encodeFrame, FrameType, frameTypeName } from "../protocol/frame.ts";
 import { FrameReader } from "../protocol/frame-reader.ts";
 import {
   decodeHello,
@@ -17,6 +17,8 @@ import {
   FEATURE_PROVE_IDENTITY,
   HELLO_BYTES,
   type Hello,
+  NO_FEATURES,
+  STREAM_VERSION,
 } from "../protocol/handshake.ts";
 import type { AcceptedClient } from "./accepted-connection.ts";
 import type { PendingConnection } from "./limits.ts";
@@ -131,7 +133,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
       return;
     }
     const error = this.#server.authorize(credentials);
-    if (error !== 0) {
+    if (error !== ACCEPTED) {
       this.#refuse(encodeLibqbRefusal(error));
       return;
     }
@@ -163,16 +165,17 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     this.#maxMessageBytes = Math.min(hello.maxMessageBytes, this.#server.limits.maxMessageBytes);
     const credentials = this.#credentials;
     const identity = credentials === null ? this.#server.identity : null;
-    if (hello.version === 0) this.#refuse(this.#answer(-Errno.EINVAL, 0));
-    else if (identity !== null && (hello.features & FEATURE_PROVE_IDENTITY) !== 0) {
+    const offersProof = (hello.features & FEATURE_PROVE_IDENTITY) !== 0;
+    if (hello.version < STREAM_VERSION) this.#refuse(encodeStreamRefusal(-Errno.EINVAL));
+    else if (identity !== null && offersProof) {
       const challenge = identity.challenge();
       this.#state = { name: "proof", identity, challenge };
-      this.#channel.write(this.#answer(0, FEATURE_PROVE_IDENTITY));
+      this.#channel.write(this.#acceptance(FEATURE_PROVE_IDENTITY));
       this.#channel.write(encodeFrame(FrameType.identityChallenge, challenge));
     } else {
       const error = this.#server.authorize(credentials);
-      if (error !== 0) this.#refuse(this.#answer(error, 0));
-      else this.#admit(this.#answer(0, 0), credentials);
+      if (error !== ACCEPTED) this.#refuse(encodeStreamRefusal(error));
+      else this.#admit(this.#acceptance(NO_FEATURES), credentials);
     }
   }
 
@@ -203,19 +206,19 @@ export class ServerHandshake implements ByteSink, PendingConnection {
   #identified(credentials: PeerCredentials | null): void {
     if (this.#state.name !== "checking") return;
     const error = this.#server.authorize(credentials);
-    const verdict = new Uint8Array(4);
+    const verdict = new Uint8Array(ADMISSION_BYTES);
     new DataView(verdict.buffer).setInt32(0, error, true);
     const frame = encodeFrame(FrameType.admission, verdict);
-    if (error !== 0) this.#refuse(frame);
+    if (error !== ACCEPTED) this.#refuse(frame);
     else this.#admit(frame, credentials);
   }
 
-  #answer(error: number, features: number): Uint8Array {
+  #acceptance(features: number): Uint8Array {
     return encodeStreamAnswer({
-      error,
+      error: ACCEPTED,
       features,
-      maxMessageBytes: error === 0 ? this.#maxMessageBytes : 0,
-      connectionNumber: error === 0 ? this.#id : 0,
+      maxMessageBytes: this.#maxMessageBytes,
+      connectionNumber: this.#id,
     });
   }
 
@@ -251,6 +254,10 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     this.#server.logClientError(`client ${this.#id} disconnected: ${reason}`);
     this.break();
   }
+}
+
+function encodeStreamRefusal(error: number): Uint8Array {
+  return encodeStreamAnswer({ error, features: NO_FEATURES, maxMessageBytes: 0, connectionNumber: 0 });
 }
 
 function reasonOf(error: unknown): string {

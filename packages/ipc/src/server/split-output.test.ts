@@ -4,10 +4,13 @@ import { FRAME_HEADER_BYTES, FrameType } from "../protocol/frame.ts";
 import { ChunkPool } from "../protocol/output-buffer.ts";
 import { outputTo } from "./split-output.ts";
 
+/** The body of each frame is one 32-bit number. */
+const BODY_BYTES = 4;
+
 /** A channel that records each write, and never reports an event as written. */
 function channelOf(seen: string[]): ByteChannel {
   const take = (transport: string) => (bytes: Uint8Array) => {
-    for (let at = 0; at < bytes.length; at += FRAME_HEADER_BYTES + 4)
+    for (let at = 0; at < bytes.length; at += FRAME_HEADER_BYTES + BODY_BYTES)
       seen.push(`${transport} ${bytes[at + FRAME_HEADER_BYTES]}`);
   };
   const nothing = () => undefined;
@@ -26,7 +29,7 @@ function channelOf(seen: string[]): ByteChannel {
 it("writes events before responses, and responses even while events are queued", () => {
   const seen: string[] = [];
   const output = outputTo(channelOf(seen), new ChunkPool(), { bytes: 0 });
-  const put = (type: FrameType, number: number) => output.reserve(type, 4).setU32(0, number);
+  const put = (type: FrameType, number: number) => output.reserve(type, BODY_BYTES).setU32(0, number);
   put(FrameType.event, 1);
   put(FrameType.response, 2);
   put(FrameType.event, 3);

@@ -26,6 +26,7 @@ it.for([
     vi.useFakeTimers();
     const send = vi.fn();
     const heartbeat = new Heartbeat(400, send);
+    // biome-ignore lint/plugin: the timer is a fake one
     heartbeat.set(() => new Promise((resolve) => setTimeout(() => resolve(true), takesMs)));
     heartbeat.start();
     await vi.advanceTimersByTimeAsync(10 * 400);

@@ -55,7 +55,8 @@ export class Heartbeat {
   #beat(): void {
     if (this.#failed) return;
     this.#send();
-    if (++this.#beats >= BEATS_PER_CALLBACK) {
+    this.#beats++;
+    if (this.#beats >= BEATS_PER_CALLBACK) {
       this.#beats = 0;
       if (this.#pending) this.#failed = true;
       else void this.#ask();
@@ -66,7 +67,8 @@ export class Heartbeat {
   async #ask(): Promise<void> {
     this.#pending = true;
     try {
-      if (this.#callback !== null && !(await this.#callback())) this.#failed = true;
+      const isHealthy = this.#callback === null || (await this.#callback());
+      if (!isHealthy) this.#failed = true;
     } catch {
       this.#failed = true;
     }

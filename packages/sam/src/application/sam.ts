@@ -8,6 +8,7 @@ import {
   readInstanceVariables,
   removeInstanceVariables,
 } from "../protocol/instance-variables.ts";
+import { NO_TIME_LIMIT } from "../supervision/supervision-environment.ts";
 import { startSupervisor } from "../supervisor/supervise.ts";
 import {
   type CompleteOptions,
@@ -131,7 +132,7 @@ export class Sam {
    */
   async hcCallbackRegister(callback: HealthCallback | null): Promise<void> {
     const { intervalMs, heartbeat } = this.#registrationFor("sam hc callback register", "registered");
-    if (intervalMs === 0 || (callback === null && !heartbeat.hasCallback))
+    if (intervalMs === NO_TIME_LIMIT || (callback === null && !heartbeat.hasCallback))
       throw new CsError("CS_ERR_INVALID_PARAM", "sam hc callback register");
     heartbeat.set(callback);
   }

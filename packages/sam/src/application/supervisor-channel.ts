@@ -2,7 +2,7 @@ import { fstatSync } from "node:fs";
 import { Socket } from "node:net";
 import { CsError } from "@corosync/client";
 import type { FrameReader } from "../protocol/frame-reader.ts";
-import { replyReader } from "../protocol/replies.ts";
+import { NO_ERROR, replyReader } from "../protocol/replies.ts";
 
 /** The values that a supervisor passes to a new instance in its first frame. */
 export interface InitialState {
@@ -95,7 +95,7 @@ export class SupervisorChannel {
     const waiter = this.#waiters.shift();
     this.#unrefIfIdle();
     if (waiter === undefined) this.#lose();
-    else if (error === 0) waiter.resolve();
+    else if (error === NO_ERROR) waiter.resolve();
     else waiter.reject(new CsError(error, waiter.operation));
   }
 

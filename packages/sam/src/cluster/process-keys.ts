@@ -1,11 +1,10 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { CsError } from "@corosync/client";
+import { NO_ERROR } from "../protocol/replies.ts";
 import type { RecoveryPolicy } from "../recovery-policy.ts";
 import type { ProcessState } from "../supervision/supervision-environment.ts";
 import type { ProcessKeyValue, ProcessMap, SamCluster } from "./sam-cluster.ts";
 
-/** The result of a write that succeeded, or that is repeated when the daemon is back. */
-const NO_ERROR = 0;
 const CS_ERR_LIBRARY = 2;
 /** The maximum number of writes that wait for a slow daemon. Beyond it the oldest is dropped. */
 const MAX_WAITING = 64;
@@ -66,7 +65,7 @@ export class ProcessKeys {
     throw new CsError(error, "sam register");
   }
 
-  /** @returns the `cs_error_t` if the daemon refuses the write; 0 on success or while the daemon is unavailable */
+  /** @returns the `cs_error_t` if the daemon refuses the write; `NO_ERROR` on success or while it is unavailable */
   publish(state: ProcessState): Promise<number> {
     return this.#set("state", { type: "str", value: state });
   }

@@ -1,4 +1,4 @@
-import { type FrameLayout, FrameReader } from "./frame-reader.ts";
+import { FIELDS_AT, type FrameLayout, FrameReader, I32_BYTES, U64_BYTES } from "./frame-reader.ts";
 
 /**
  * The maximum number of bytes that an instance can store with its supervisor: 64 MiB. libsam has no limit, so there one
@@ -17,8 +17,8 @@ const LAYOUTS: ReadonlyMap<number, FrameLayout> = new Map([
   [START, { fieldBytes: 0 }],
   [STOP, { fieldBytes: 0 }],
   [HEARTBEAT, { fieldBytes: 0 }],
-  [DATA_STORE, { fieldBytes: 8, bodySizeAt: 0 }],
-  [WARN_SIGNAL_SET, { fieldBytes: 4 }],
+  [DATA_STORE, { fieldBytes: U64_BYTES, bodySizeAt: 0 }],
+  [WARN_SIGNAL_SET, { fieldBytes: I32_BYTES }],
   [MARK_FAILED, { fieldBytes: 0 }],
 ]);
 
@@ -40,15 +40,15 @@ export const encodeCommand = {
   heartbeat: (): Uint8Array => Uint8Array.of(HEARTBEAT),
   /** Encodes the header that precedes the data. */
   storeData(size: number): Uint8Array {
-    const bytes = new Uint8Array(9);
+    const bytes = new Uint8Array(FIELDS_AT + U64_BYTES);
     bytes[0] = DATA_STORE;
-    new DataView(bytes.buffer).setBigUint64(1, BigInt(size), true);
+    new DataView(bytes.buffer).setBigUint64(FIELDS_AT, BigInt(size), true);
     return bytes;
   },
   setWarnSignal(signal: number): Uint8Array {
-    const bytes = new Uint8Array(5);
+    const bytes = new Uint8Array(FIELDS_AT + I32_BYTES);
     bytes[0] = WARN_SIGNAL_SET;
-    new DataView(bytes.buffer).setInt32(1, signal, true);
+    new DataView(bytes.buffer).setInt32(FIELDS_AT, signal, true);
     return bytes;
   },
   markFailed: (): Uint8Array => Uint8Array.of(MARK_FAILED),

@@ -15,6 +15,11 @@ export interface FrameReceiver {
   unknown(code: number): void;
 }
 
+/** The offset of the fields in a frame. They follow the byte that gives its type. */
+export const FIELDS_AT = 1;
+export const I32_BYTES = 4;
+export const U64_BYTES = 8;
+
 const NO_BYTES = new Uint8Array(0);
 /** The initial limit on a body's buffer. It grows as data arrives, so announcing a large size costs little. */
 const FIRST_BODY_BYTES = 64 * 1024;
@@ -97,7 +102,9 @@ export class FrameReader {
 
   /** Reads a u64. A size above 2^53 loses precision but still exceeds every limit. */
   #size(at: number): number {
-    return this.#view.getUint32(at, true) + this.#view.getUint32(at + 4, true) * 2 ** 32;
+    const low = this.#view.getUint32(at, true);
+    const high = this.#view.getUint32(at + I32_BYTES, true);
+    return high * 2 ** 32 + low;
   }
 
   #readBody(bytes: Uint8Array, at: number): number {

@@ -1,5 +1,8 @@
 import type { RecoveryPolicy } from "../recovery-policy.ts";
 
+/** The interval or start timeout with which a health check is never overdue. */
+export const NO_TIME_LIMIT = 0;
+
 /** The state of a program as cmap shows it (spec services 10.6). */
 export type ProcessState = "stopped" | "running" | "waiting for quorum" | "failed";
 
@@ -36,7 +39,7 @@ export type SupervisionTimer = "check" | "request" | "kill" | "restart";
 /** The settings of a supervision. */
 export interface SupervisionSettings {
   readonly policy: RecoveryPolicy;
-  /** The longest time in ms that a running instance may go without a health check, or 0 for no limit. */
+  /** The longest time in ms that a running instance may go without a health check, or `NO_TIME_LIMIT`. */
   readonly intervalMs: number;
   /** Time in ms for the first health check of a plain program. */
   readonly startTimeoutMs: number;
@@ -57,7 +60,7 @@ export interface SupervisionEnvironment {
   spawn(instanceId: number): void;
   /** Signals the process of the present instance. */
   signal(signal: number, reason: FailureReason): void;
-  /** Answers a command of the present instance. @param error a `cs_error_t`, or 0 */
+  /** Answers a command of the present instance. @param error a `cs_error_t`, or `NO_ERROR` */
   reply(error: number): void;
   requestCheck(): void;
   /** Restarts a timer, or clears it if `ms` is null. */

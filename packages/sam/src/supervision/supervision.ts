@@ -1,18 +1,19 @@
 import type { CommandReceiver } from "../protocol/commands.ts";
-import type {
-  FailureReason,
-  InstanceExit,
-  SupervisionEnd,
-  SupervisionEnvironment,
-  SupervisionSettings,
-  SupervisionTimer,
+import { NO_ERROR } from "../protocol/replies.ts";
+import {
+  type FailureReason,
+  type InstanceExit,
+  NO_TIME_LIMIT,
+  type SupervisionEnd,
+  type SupervisionEnvironment,
+  type SupervisionSettings,
+  type SupervisionTimer,
 } from "./supervision-environment.ts";
 
 const SIGKILL = 9;
 const SIGTERM = 15;
 /** Highest number of a signal on Linux. */
 const MAX_SIGNAL = 64;
-const NO_ERROR = 0;
 const CS_ERR_INVALID_PARAM = 7;
 const CS_ERR_TOO_BIG = 26;
 /** The minimum pause in ms after a spawn failed for lack of resources. It prevents a busy loop of retries. */
@@ -60,7 +61,7 @@ export class Supervision implements CommandReceiver {
   constructor(
     settings: SupervisionSettings,
     environment: SupervisionEnvironment,
-    before: { quorate: boolean; data?: Uint8Array; warnSignal?: number },
+    before: { quorate: boolean; data?: Uint8Array | undefined; warnSignal?: number | undefined },
   ) {
     this.#settings = settings;
     this.#environment = environment;
@@ -136,7 +137,7 @@ export class Supervision implements CommandReceiver {
   /**
    * The outcome of a `publish` that was to be confirmed.
    * @param publication the number that `publish` was given
-   * @param error a `cs_error_t`, or 0
+   * @param error a `cs_error_t`, or `NO_ERROR`
    */
   statePublished(publication: number, error: number): void {
     if (publication !== this.#publication) return;
@@ -274,7 +275,7 @@ export class Supervision implements CommandReceiver {
   }
 
   #awaitCheck(ms: number): void {
-    if (this.#phase !== "running" || this.#killPending || this.#terminating || ms === 0) return;
+    if (this.#phase !== "running" || this.#killPending || this.#terminating || ms === NO_TIME_LIMIT) return;
     this.#environment.setTimer("check", ms);
     if (this.#settings.onDemand) this.#environment.setTimer("request", Math.floor(ms / 2));
   }

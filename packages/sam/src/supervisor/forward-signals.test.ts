@@ -1,3 +1,4 @@
+import { constants } from "node:os";
 import { expect, it } from "vitest";
 import { SignalForwarder } from "./forward-signals.ts";
 
@@ -6,7 +7,8 @@ it("forwards termination signals by their numbers", () => {
   const forwarder = new SignalForwarder((signal) => forwarded.push(signal));
   for (const signal of ["SIGHUP", "SIGINT", "SIGTERM"] as const) process.emit(signal, signal);
   forwarder.stop();
-  expect(forwarded).toEqual([1, 2, 15]);
+  const { SIGHUP, SIGINT, SIGTERM } = constants.signals;
+  expect(forwarded).toEqual([SIGHUP, SIGINT, SIGTERM]);
 });
 
 it("removes its handlers when it is stopped", () => {

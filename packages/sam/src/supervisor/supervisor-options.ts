@@ -1,6 +1,11 @@
 import { CsError } from "@corosync/client";
 import type { SamCluster } from "../cluster/sam-cluster.ts";
-import type { FailureReason, InstanceExit, ProcessState } from "../supervision/supervision-environment.ts";
+import {
+  type FailureReason,
+  type InstanceExit,
+  NO_TIME_LIMIT,
+  type ProcessState,
+} from "../supervision/supervision-environment.ts";
 
 /** How a program is supervised. Times are whole numbers of milliseconds below 2^31. */
 export interface SupervisionOptions {
@@ -50,13 +55,14 @@ export type CompleteOptions = Required<Omit<SupervisionOptions, "cluster">>;
 /** @throws CsError CS_ERR_INVALID_PARAM if a value is invalid */
 export function completeOptions(options: SupervisionOptions): CompleteOptions {
   const { intervalMs, recovery } = options;
+  const defaultKillAfterMs = intervalMs === NO_TIME_LIMIT ? DEFAULT_KILL_AFTER_MS : intervalMs;
   const complete = {
     intervalMs,
     recovery,
     quorum: options.quorum ?? false,
     cmap: options.cmap ?? false,
     onDemand: options.onDemand ?? false,
-    killAfterMs: options.killAfterMs ?? (intervalMs === 0 ? DEFAULT_KILL_AFTER_MS : intervalMs),
+    killAfterMs: options.killAfterMs ?? defaultKillAfterMs,
     restartDelayMs: options.restartDelayMs ?? 0,
     maxRestarts: options.maxRestarts ?? Number.POSITIVE_INFINITY,
     signalExitCode: options.signalExitCode ?? false,

@@ -4,9 +4,13 @@ import type { SamCluster } from "../cluster/sam-cluster.ts";
 import { commandReader } from "../protocol/commands.ts";
 import type { FrameReader } from "../protocol/frame-reader.ts";
 import { instanceVariables, removeInstanceVariables } from "../protocol/instance-variables.ts";
-import { encodeReply } from "../protocol/replies.ts";
+import { encodeReply, NO_ERROR } from "../protocol/replies.ts";
 import { Supervision } from "../supervision/supervision.ts";
-import type { SupervisionEnd, SupervisionEnvironment } from "../supervision/supervision-environment.ts";
+import {
+  NO_TIME_LIMIT,
+  type SupervisionEnd,
+  type SupervisionEnvironment,
+} from "../supervision/supervision-environment.ts";
 import { type HealthProbe, HealthProbes } from "./health-probes.ts";
 import { CHANNEL_FD, InstanceProcess } from "./instance-process.ts";
 import { SupervisionTimers } from "./supervision-timers.ts";
@@ -71,8 +75,8 @@ export class Supervisor {
       this.#environment((end) => void this.#finish(end).then(resolve)),
       {
         quorate: start.quorum?.quorate ?? true,
-        ...(start.data && { data: start.data }),
-        ...(start.warnSignal !== undefined && { warnSignal: start.warnSignal }),
+        data: start.data,
+        warnSignal: start.warnSignal,
       },
     );
     this.#timers = new SupervisionTimers((timer) => this.#supervision.timerExpired(timer));
@@ -123,7 +127,7 @@ export class Supervisor {
       setTimer: (timer, ms) => this.#timers.set(timer, ms),
       publish: (state, publication) => {
         onEvent({ type: "state", state });
-        const published = keys?.publish(state) ?? Promise.resolve(0);
+        const published = keys?.publish(state) ?? Promise.resolve(NO_ERROR);
         if (publication !== null)
           void published.then((error) => this.#supervision.statePublished(publication, error));
       },
@@ -201,7 +205,7 @@ export class Supervisor {
 
   #createProbes(): HealthProbes | null {
     const { plain, probe, intervalMs } = this.#start;
-    if (!plain || probe === "lines" || intervalMs === 0) return null;
+    if (!plain || probe === "lines" || intervalMs === NO_TIME_LIMIT) return null;
     const alive = () => Promise.resolve(true);
     return new HealthProbes(probe ?? alive, intervalMs, () => this.#supervision.heartbeat());
   }

@@ -36,10 +36,12 @@ export class Listeners<E extends TypedEvent> {
     // A listener that is added twice is called twice, and each registration is removed separately.
     const own = (event: EventOf<E, T>) => listener(event);
     const listeners = this.#byType.get(type) ?? new Set();
-    this.#byType.set(type, listeners.add(own));
+    listeners.add(own);
+    this.#byType.set(type, listeners);
     const off = () => {
       forget();
-      if (listeners.delete(own) && listeners.size === 0) this.#byType.delete(type);
+      const wasListening = listeners.delete(own);
+      if (wasListening && listeners.size === 0) this.#byType.delete(type);
     };
     const forget = whenAborted(signal, off);
     return off;

@@ -1,6 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { CsError } from "@corosync/ipc";
-import { describe, expect, it } from "vitest";
+import { assert, describe, expect, it } from "vitest";
 import type { Session, SessionHandler } from "./service-connector.ts";
 import { SharedConnection } from "./shared-connection.ts";
 
@@ -42,13 +42,14 @@ describe("a shared connection", () => {
     const connector = new Sessions();
     void connector.shared.get();
     const [handler] = connector.handlers;
-    await handler!.resume(connection("first"), signal);
-    handler!.disconnected!(lost);
+    assert(handler?.disconnected);
+    await handler.resume(connection("first"), signal);
+    handler.disconnected(lost);
     const aborted = connector.shared.get(AbortSignal.abort(new Error("enough")));
     await expect(aborted).rejects.toThrow("enough");
     const waiting = connector.shared.get();
     const second = connection("second");
-    await handler!.resume(second, signal);
+    await handler.resume(second, signal);
     expect(await waiting).toBe(second);
     expect(connector.seen).toEqual(["resumed first", "lost CS_ERR_LIBRARY", "resumed second"]);
   });

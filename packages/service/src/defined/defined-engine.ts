@@ -10,6 +10,9 @@ import { REQUEST } from "./protocol.ts";
 import { ServiceMember } from "./service-member.ts";
 import type { Runner } from "./tasks.ts";
 
+/** The width of a subsystem's name in the log. */
+const SUBSYSTEM_CHARACTERS = 6;
+
 /** Connects a service of `defineService` to the executive. The author's code and state are behind the runner. */
 export class DefinedEngine implements ServiceEngine {
   readonly id: number;
@@ -44,7 +47,7 @@ export class DefinedEngine implements ServiceEngine {
     this.name = outline.name;
     this.ipcName = outline.name;
     this.description = `${outline.name}, version ${outline.version}`;
-    this.subsystem = outline.name.slice(0, 6).toUpperCase();
+    this.subsystem = outline.name.slice(0, SUBSYSTEM_CHARACTERS).toUpperCase();
     this.needsGrowingRingSequence = outline.requireQuorum;
   }
 

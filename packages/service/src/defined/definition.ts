@@ -2,6 +2,9 @@ import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { TypedEvent } from "../client/listeners.ts";
 import type { ServiceSettings } from "../service-package.ts";
 
+/** The version of the state that `initial` returns. */
+export const FIRST_VERSION = 1;
+
 /**
  * Identifies one connection of a program to its node, and is never used again. All clients of one cluster object are one
  * caller; after a reconnect they are a new one. Keep it in the state, and compare it with `===`.
@@ -151,6 +154,6 @@ export interface ServiceOutline {
 }
 
 export function outlineOf(definition: ServiceDefinition): ServiceOutline {
-  const { name, id, version = 1, requireQuorum = false, commands, queries } = definition;
+  const { name, id, version = FIRST_VERSION, requireQuorum = false, commands, queries } = definition;
   return { name, id, version, requireQuorum, operations: Object.keys({ ...commands, ...queries }) };
 }

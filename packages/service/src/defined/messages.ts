@@ -5,6 +5,9 @@ import { decodeText } from "./protocol.ts";
 
 export const MESSAGE = { command: 0, control: 1, slice: 2, slicePiece: 3 } as const;
 
+/** The `quorateSequence` of a state that no quorate ring has had. It sorts below every ring. */
+export const NEVER_QUORATE = 0;
+
 const RING_AT = 16;
 const ROUND_AT = 20;
 const TEXT_AT = 24;
@@ -15,7 +18,7 @@ const u32 = v.pipe(count, v.maxValue(0xffff_ffff));
 
 const epoch = v.object({ sequence: count, round: count, id: v.string() });
 const release = v.object({ version: u32, operations: v.array(v.string()) });
-/** The nodes of the cluster. The id of one whose id is not known is 0. */
+/** The nodes of the cluster. One whose id is not known is listed as `UNKNOWN_NODE` of voters.ts. */
 const voters = v.array(v.object({ nodeId: u32, votes: u32 }));
 
 export const recordSchema = v.object({
@@ -38,7 +41,7 @@ const copy = v.object({
   members: v.array(u32),
   /** The last command of each node that the state contains. It is empty if no command has run on it. */
   lastCommands: v.array(v.object({ nodeId: u32, incarnation: u32, number: count })),
-  /** The sequence of the last quorate ring that had this state, or 0. */
+  /** The sequence of the last quorate ring that had this state, or `NEVER_QUORATE`. */
   quorateSequence: count,
 });
 

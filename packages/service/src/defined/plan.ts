@@ -16,8 +16,15 @@
  * outrank a later one.
  */
 import { invariantViolated } from "@corosync/codec";
-import type { ServiceOutline } from "./definition.ts";
-import type { Announcement, Copy, Epoch, Release, Voters } from "./messages.ts";
+import { FIRST_VERSION, type ServiceOutline } from "./definition.ts";
+import {
+  type Announcement,
+  type Copy,
+  type Epoch,
+  NEVER_QUORATE,
+  type Release,
+  type Voters,
+} from "./messages.ts";
 import { describeNodes, isMajority } from "./voters.ts";
 
 /** An administrator writes to this key, followed by a service's name, to make it go on without the absent nodes. */
@@ -208,7 +215,7 @@ function versionConflict(
   others: readonly Part[],
 ): Decision | null {
   for (const part of [first, ...others]) {
-    const version = part.copy?.release.version ?? 1;
+    const version = part.copy?.release.version ?? FIRST_VERSION;
     const outdated = idsOf(members.filter(({ release }) => release.version < version));
     if (outdated.length === 0) continue;
     return {
@@ -230,7 +237,7 @@ function releaseOf(members: readonly Announced[], chosen: readonly Holder[], isC
   const [current] = earlier.map(({ release }) => release).sort((a, b) => b.version - a.version);
   const declared = members.map(({ release }) => release).reduce(commonRelease);
   if (isComplete) return declared;
-  return current === undefined ? { ...declared, version: 1 } : commonRelease(declared, current);
+  return current === undefined ? { ...declared, version: FIRST_VERSION } : commonRelease(declared, current);
 }
 
 export function commonRelease(a: Release, b: Release): Release {
@@ -247,6 +254,8 @@ function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holde
     if (compareEpochs(known, epoch) >= 0)
       epoch = { ...epoch, sequence: known.sequence, round: known.round + 1 };
   const first = chosen[0]?.copy;
+  const isRingQuorate = members.some(({ isQuorate }) => isQuorate);
+  const earlierQuorateSequence = first?.quorateSequence ?? NEVER_QUORATE;
   return {
     epoch,
     applied: 0,
@@ -254,9 +263,7 @@ function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holde
     release,
     members: idsOf(members),
     lastCommands: first?.lastCommands ?? [],
-    quorateSequence: members.some(({ isQuorate }) => isQuorate)
-      ? ofRing.sequence
-      : (first?.quorateSequence ?? 0),
+    quorateSequence: isRingQuorate ? ofRing.sequence : earlierQuorateSequence,
   };
 }
 

@@ -31,6 +31,8 @@ export function operationOf(text: string): string {
   return text.slice(0, Math.max(0, text.indexOf(" ")));
 }
 
+const ERROR_CHARACTERS_MAX = 10_000;
+
 /** What a command or query threw. */
 export interface ThrownError {
   readonly message: string;
@@ -46,7 +48,8 @@ export function describeThrown(error: unknown): ThrownError {
       stack: undefined,
     };
   const { message, code, stack } = error as NodeJS.ErrnoException;
-  const text = (value: unknown) => (typeof value === "string" ? value.slice(0, 10_000) : undefined);
+  const text = (value: unknown) =>
+    typeof value === "string" ? value.slice(0, ERROR_CHARACTERS_MAX) : undefined;
   return { message: text(message) ?? "", code: text(code), stack: text(stack) };
 }
 

@@ -24,6 +24,11 @@ import { StateExchange } from "./state-exchange.ts";
 import type { Runner, RunnerListener } from "./tasks.ts";
 import { votersOf } from "./voters.ts";
 
+/** A sequence below that of every ring. */
+const BEFORE_FIRST_RING = 0;
+/** The request of a call that is answered at once is not kept. */
+const NO_BYTES_HELD = 0;
+
 /** What this node knows of the present ring. */
 interface RingView {
   readonly sequence: number;
@@ -56,16 +61,16 @@ type Phase =
 export class ServiceMember {
   readonly #parts: ServiceParts;
   readonly #outbox: Outbox;
-  #ring = ringView(0, []);
+  #ring = ringView(BEFORE_FIRST_RING, []);
   #phase: Phase = { name: "betweenRings" };
   /** The result of `#conditions` in this node's last announcement, as JSON. */
-  #announcedConditions = "";
+  #announcedConditions: string | null = null;
 
   constructor(outline: ServiceOutline, runner: Runner, host: ServiceHost) {
     const replica = new LocalReplica(host, runner, () => this.#reportBacklog());
     // Requests that had to wait are offered again after a token, which an idle ring has to be asked for.
     const calls = new Calls(() => host.afterToken(() => true));
-    const self = { nodeId: host.nodeId, incarnation: host.random() >>> 0 };
+    const self = { nodeId: host.nodeId, incarnation: low32Bits(host.random()) };
     this.#parts = { outline, host, self, replica, calls, status: new ServiceStatus(outline, host) };
     this.#outbox = new Outbox(host);
     this.#publish();
@@ -109,7 +114,8 @@ export class ServiceMember {
 
   /** A node has a service with this id, but cannot take part. It counts as absent. */
   noteConflict(nodeId: number, reason: string): void {
-    if (this.#noteHasService(nodeId)) this.#ring.conflicts.add(reason);
+    const isFirstSign = this.#noteHasService(nodeId);
+    if (isFirstSign) this.#ring.conflicts.add(reason);
   }
 
   /** Returns false if that was known already, or comes too late because the ring's rounds have begun. */
@@ -121,7 +127,8 @@ export class ServiceMember {
   synchronized(): void {
     this.#outbox.flush();
     if (this.#phase.name === "stopped") return;
-    this.#parts.status.setProblem("conflict", [...this.#ring.conflicts].join(" ") || null);
+    const conflicts = [...this.#ring.conflicts];
+    this.#parts.status.setProblem("conflict", conflicts.length > 0 ? conflicts.join(" ") : null);
     if (this.#parts.replica.isBacklogFull) this.#reportBacklog();
     this.#beginRound();
   }
@@ -149,8 +156,11 @@ export class ServiceMember {
       );
     else if (hello.requireQuorum !== requireQuorum)
       this.noteConflict(nodeId, `Node ${nodeId} has a state of its own, because its requireQuorum differs.`);
-    else if (this.#noteHasService(nodeId) && !hello.hasStopped)
-      this.#ring.members.set(nodeId, { nodeId, incarnation: hello.incarnation });
+    else {
+      const isFirstSign = this.#noteHasService(nodeId);
+      if (isFirstSign && !hello.hasStopped)
+        this.#ring.members.set(nodeId, { nodeId, incarnation: hello.incarnation });
+    }
   }
 
   #deliver(nodeId: number, round: number, message: Message, isSafe: boolean): void {
@@ -335,13 +345,15 @@ export class ServiceMember {
       calls.answerWait(client, availability);
     } else if (id === REQUEST.subscribe && phase.name !== "stopped") {
       calls.subscribers.add(connection);
-      calls.answer(calls.add(client, id, 0), SUCCESS);
+      calls.answer(calls.add(client, id, NO_BYTES_HELD), SUCCESS);
     } else if (phase.name !== "serving" || availability.state !== "serving" || client.isDeferred) {
-      calls.answer(calls.add(client, id, 0), refusalOf(availability));
+      calls.answer(calls.add(client, id, NO_BYTES_HELD), refusalOf(availability));
     } else if (id === REQUEST.query) {
       phase.serving.query(client, request);
-    } else if (this.#ring.congested.size > 0 || !phase.serving.sendCommand(client, request)) {
-      return "later";
+    } else {
+      if (this.#ring.congested.size > 0) return "later";
+      const isSent = phase.serving.sendCommand(client, request);
+      if (!isSent) return "later";
     }
     return "done";
   }
@@ -392,7 +404,11 @@ function ringView(sequence: number, nodeIds: readonly number[]): RingView {
     withoutService: new Set(nodeIds),
     congested: new Set(),
     conflicts: new Set(),
-    tag: { ring: sequence >>> 0, round: 0 },
+    tag: { ring: low32Bits(sequence), round: 0 },
     isForced: false,
   };
+}
+
+function low32Bits(value: number): number {
+  return value >>> 0;
 }

@@ -2,6 +2,10 @@ import type { LogLevel } from "@corosync/codec/internal";
 import type { ServiceHost } from "../engine.ts";
 import type { ServiceOutline } from "./definition.ts";
 
+/** The published version until the first round has agreed on one. */
+const NO_VERSION_YET = 0;
+const TEXT_CHARACTERS_MAX = 800;
+
 /** Whether the service takes calls on this node. `reason` is one or more sentences. */
 export type Availability =
   | { readonly state: "serving" }
@@ -20,7 +24,7 @@ export class ServiceStatus {
   ) {
     this.#prefix = `runtime.defined_services.${outline.name}.`;
     this.setNumber("declared_version", outline.version);
-    this.setNumber("version", 0);
+    this.setNumber("version", NO_VERSION_YET);
     this.setNumber("bytes", 0);
   }
 
@@ -38,7 +42,7 @@ export class ServiceStatus {
   }
 
   setAvailability(availability: Availability): void {
-    this.#setText("reason", availability.state === "serving" ? "" : availability.reason);
+    this.#setText("reason", availability.state === "serving" ? null : availability.reason);
     this.#setText("state", availability.state);
   }
 
@@ -49,12 +53,17 @@ export class ServiceStatus {
       this.#problems.set(kind, text);
       this.log("error", text);
     }
-    this.#setText("problem", [...this.#problems.values()].join(" "));
+    const problems = [...this.#problems.values()];
+    this.#setText("problem", problems.length > 0 ? problems.join(" ") : null);
   }
 
   /** The text may quote an error of the author's code, and the map refuses some characters and lengths. */
-  #setText(key: string, text: string): void {
-    if (text === "") this.host.map.delete(this.#prefix + key);
-    else this.host.map.setString(this.#prefix + key, text.slice(0, 800).replace(/\p{Cc}/gu, " "));
+  #setText(key: string, text: string | null): void {
+    if (!text) this.host.map.delete(this.#prefix + key);
+    else
+      this.host.map.setString(
+        this.#prefix + key,
+        text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " "),
+      );
   }
 }

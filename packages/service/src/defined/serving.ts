@@ -114,9 +114,9 @@ export class Serving {
     const { replica, calls, self, outline } = this.round;
     replica.releaseWithheld();
     const last = this.copy.lastCommands.find(({ nodeId }) => nodeId === self.nodeId);
-    const lastAppliedNumber = last?.incarnation === self.incarnation ? last.number : 0;
+    const lastAppliedNumber = last?.incarnation === self.incarnation ? last.number : null;
     const mayBeApplied = ({ number, isOrdered }: SentCommand): boolean => {
-      if (outline.requireQuorum) return number <= lastAppliedNumber;
+      if (outline.requireQuorum) return lastAppliedNumber !== null && number <= lastAppliedNumber;
       // A command that is not in this state may be in that of another partition.
       return isOrdered;
     };

@@ -17,6 +17,7 @@ export interface Snapshot {
 /** A little more than a usual slice. The messages of other programs wait behind the pieces that are queued. */
 const PIECE_CHARACTERS = 80 * 1024;
 const MAX_CHARACTERS = 256 * 1024 * 1024;
+const CODE_UNIT_MAX = 0xffff;
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
@@ -32,7 +33,8 @@ export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, un
     for (let start = 0; start < slice.length; ) {
       let end = Math.min(start + PIECE_CHARACTERS, slice.length);
       // The halves of a surrogate pair have no encoding in UTF-8.
-      if (slice.codePointAt(end - 1)! > 0xffff) end--;
+      const splitsPair = slice.codePointAt(end - 1)! > CODE_UNIT_MAX;
+      if (splitsPair) end--;
       yield { type: "piece", text: slice.slice(start, end), endsSlice: end === slice.length };
       start = end;
     }

@@ -1,6 +1,8 @@
+import { FIRST_VERSION } from "./definition.ts";
 import type { Copy, Message, Piece } from "./messages.ts";
 import { commonRelease, type Part, type Plan } from "./plan.ts";
 import type { Round } from "./round.ts";
+import { LAST_PIECE } from "./snapshot.ts";
 import { namesAllNodes } from "./voters.ts";
 
 /** The most pieces of this node that are queued or under way. Other programs' messages wait behind them. */
@@ -64,13 +66,16 @@ export class StateExchange {
         // The nodes that have the first part go on in the next round, without the others.
         if (!this.holdsFirstPart) this.listener.failed(message.reason);
         break;
-      case "accepted":
-        if (this.#completesSet(this.#accepted, nodeId) && this.#copy !== null) this.#record(this.#copy);
+      case "accepted": {
+        const isLast = this.#completesSet(this.#accepted, nodeId);
+        if (isLast && this.#copy !== null) this.#record(this.#copy);
         break;
-      case "recorded":
-        if (this.#completesSet(this.#recorded, nodeId) && this.#copy !== null)
-          this.#complete(this.#copy, isSafe);
+      }
+      case "recorded": {
+        const isLast = this.#completesSet(this.#recorded, nodeId);
+        if (isLast && this.#copy !== null) this.#complete(this.#copy, isSafe);
         break;
+      }
     }
   }
 
@@ -132,7 +137,7 @@ export class StateExchange {
     const { replica, status, send } = this.round;
     const { parts, loss } = this.plan;
     const copy = { ...this.plan.copy };
-    const before = parts[0].copy?.release ?? { ...copy.release, version: 1 };
+    const before = parts[0].copy?.release ?? { ...copy.release, version: FIRST_VERSION };
     if (upgradeFailure === null) status.setProblem("upgrade", null);
     else {
       const failed = `The upgrade to version ${copy.release.version} failed: ${upgradeFailure}.`;
@@ -177,5 +182,5 @@ export class StateExchange {
 }
 
 function endsState(piece: Piece): boolean {
-  return piece.text === "";
+  return piece.text === LAST_PIECE.text;
 }

@@ -3,7 +3,14 @@ import type { TypedEvent } from "../client/listeners.ts";
 import { VALUES } from "../serializer.ts";
 import type { ServiceSettings } from "../service-package.ts";
 import { isCallerOn, nodeOfCaller } from "./caller.ts";
-import type { Caller, CommandContext, ServiceDefinition, Synchronized, Timers } from "./definition.ts";
+import {
+  type Caller,
+  type CommandContext,
+  FIRST_VERSION,
+  type ServiceDefinition,
+  type Synchronized,
+  type Timers,
+} from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import { describeThrown, MAX_BYTES, operationOf, type Reply } from "./protocol.ts";
 import { cloneSnapshot, digestOf, LAST_PIECE, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
@@ -12,6 +19,7 @@ import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
 
 /** So that one entry takes a bounded time when many timers are due at once. The next entry runs more of them. */
 const TIMERS_PER_ENTRY = 1000;
+const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: [] };
 
 type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Reply;
 
@@ -19,7 +27,7 @@ type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Rep
 export class StateMachine {
   /** Until the first `accept` this is an initial state, which nobody sees. */
   snapshot: Snapshot;
-  #view: RoundView = { epochId: "", members: [], operations: [] };
+  #view = BEFORE_FIRST_ROUND;
   #memberIds: readonly number[] = [];
   #writer: Iterator<Piece, undefined> | null = null;
   readonly #readers = new Map<number, PieceReader>();
@@ -34,7 +42,7 @@ export class StateMachine {
     readonly settings: ServiceSettings,
     readonly timerRan: () => void = () => undefined,
   ) {
-    this.snapshot = this.#upgraded(cloneSnapshot(this.#initial()), definition.version ?? 1);
+    this.snapshot = this.#upgraded(cloneSnapshot(this.#initial()), definition.version ?? FIRST_VERSION);
   }
 
   run(task: Task): TaskResult {
@@ -187,7 +195,13 @@ export class StateMachine {
 
   #initial(): Snapshot {
     const state = requireObject(this.definition.initial(this.settings), "initial");
-    return { state, version: 1, nowMs: 0, callers: new Set(), timers: { byKey: new Map(), inOrder: [] } };
+    return {
+      state,
+      version: FIRST_VERSION,
+      nowMs: 0,
+      callers: new Set(),
+      timers: { byKey: new Map(), inOrder: [] },
+    };
   }
 
   #readerOf(sender: number): PieceReader {

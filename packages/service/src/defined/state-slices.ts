@@ -8,7 +8,7 @@
 import { VALUES } from "../serializer.ts";
 
 /** A JSON value as it is; `[kind]`, a new container; `[number]`, an object met before; or any other value, serialized. */
-type Item = string | number | boolean | null | [string | number] | { readonly value: string };
+type Item = string | number | boolean | null | [kindOrNumber: string | number] | { readonly value: string };
 
 /** A container whose items are to be written. */
 interface FoundContainer {
@@ -20,6 +20,7 @@ interface FoundContainer {
 /** The approximate length of a slice. A single string is never split. */
 const SLICE_CHARACTERS = 64 * 1024;
 const ITEM_CHARACTERS = 8;
+const ROOT_NUMBER = 0;
 
 const KINDS = new Map<unknown, string>([
   [Array.prototype, "array"],
@@ -44,8 +45,8 @@ const CREATE = new Map<unknown, () => object>([
  */
 export function* writeSlices(state: object): Generator<string, void, undefined> {
   const root = [state];
-  const numbers = new Map<object, number>([[root, 0]]);
-  const containers: FoundContainer[] = [{ container: root, kind: "array", number: 0 }];
+  const numbers = new Map<object, number>([[root, ROOT_NUMBER]]);
+  const containers: FoundContainer[] = [{ container: root, kind: "array", number: ROOT_NUMBER }];
   let runs: Item[][] = [];
   let characters = 0;
 

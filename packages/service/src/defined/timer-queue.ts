@@ -41,7 +41,7 @@ function positionOf(timers: readonly Timer[], { atMs, key }: Timer): number {
   let low = 0;
   let high = timers.length;
   while (low < high) {
-    const middle = (low + high) >>> 1;
+    const middle = Math.floor((low + high) / 2);
     const other = timers[middle]!;
     if (other.atMs < atMs || (other.atMs === atMs && other.key < key)) low = middle + 1;
     else high = middle;

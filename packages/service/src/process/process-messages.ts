@@ -3,7 +3,11 @@ import type { ServiceOutline } from "../defined/definition.ts";
 import type { Task, TaskResult } from "../defined/tasks.ts";
 
 export type ToProcess =
-  | { readonly type: "load"; readonly url: string; readonly settings: readonly [string, string][] }
+  | {
+      readonly type: "load";
+      readonly url: string;
+      readonly settings: readonly [key: string, value: string][];
+    }
   | { readonly type: "tasks"; readonly tasks: readonly Task[] };
 
 export type FromProcess =

@@ -120,7 +120,9 @@ export class ProcessRunner implements Runner {
       this.#isWatching = false;
       const oldest = this.#pending[0];
       if (oldest === undefined) return;
-      const limitMs = Math.max(this.#commandTimeoutMs, isLongTask(oldest) ? LONG_TASK_TIMEOUT_MS : 0);
+      const limitMs = isLongTask(oldest)
+        ? Math.max(this.#commandTimeoutMs, LONG_TASK_TIMEOUT_MS)
+        : this.#commandTimeoutMs;
       this.#silentMs += STEP_MS;
       if (this.#silentMs <= limitMs) this.#watch();
       else this.#fail(`Its code did not return within ${limitMs} ms (command_timeout).`);

@@ -5,6 +5,9 @@ import { requestHeader, responseHeader } from "../message-header.ts";
 
 /** Messages start at an odd offset of their buffer, to catch an engine that assumes 0 or an alignment. */
 const ODD_OFFSET = 3;
+/** Overwrites a request after its call, to catch an engine that keeps the bytes. */
+const RELEASED_BYTE = 0xdd;
+const STALE_BYTE = 0xee;
 
 let connections = 0;
 
@@ -42,12 +45,12 @@ export class TestClient implements ServerConnection {
     const handler = this.engine.requests[id];
     if (handler === undefined) throw new Error(`${this.engine.name} has no request ${id}`);
     const outcome = handler.handle(this, borrowed);
-    borrowed.bytes.fill(0xdd); // the bytes were valid only during the call
+    borrowed.bytes.fill(RELEASED_BYTE);
     if (outcome === "later") return "later";
     return this.responses.length === before ? null : this.#latestResponse();
   }
 
-  /** Sends a request. @returns the error of the response (1 is success), "later", or null when there is none yet */
+  /** Sends a request. @returns the `cs_error_t` of the response, "later", or null when there is none yet */
   request(bytes: Uint8Array): number | "later" | null {
     const response = this.ask(bytes);
     return response instanceof Uint8Array ? this.error() : response;
@@ -83,7 +86,7 @@ function checkedHeader(bytes: Uint8Array) {
 
 /** Reserves memory that looks recycled: only the header is zeroed, which is all that a transport promises. */
 function reserve(written: ByteSpan[], length: number): ByteSpan {
-  const span = new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(0xee), ODD_OFFSET, length);
+  const span = new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE), ODD_OFFSET, length);
   span.bytes.fill(0, ODD_OFFSET, ODD_OFFSET + responseHeader.size);
   written.push(span);
   return span;

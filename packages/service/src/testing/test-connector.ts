@@ -1,7 +1,9 @@
 import { type ClientConnection, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import type { ServiceConnector, Session, SessionHandler } from "../client/service-connector.ts";
 import { soleConnection } from "../client/service-connector.ts";
+import { ACCEPTED } from "../connection-codes.ts";
 import type { ServiceEngine } from "../engine.ts";
+import { requestHeader } from "../message-header.ts";
 
 /** A connector to an engine in the same process. The test can break its connections. */
 export class TestConnector implements ServiceConnector {
@@ -30,16 +32,17 @@ export class TestConnector implements ServiceConnector {
   }
 
   async session(handler: SessionHandler, signal?: AbortSignal): Promise<Session> {
-    const open = async () =>
-      soleConnection(await this.#connect()).session(
-        {
-          resume: (connection, closing) => handler.resume(connection, closing),
-          ended: (error) => {
-            if (!this.#breaking) handler.ended(error);
-          },
-        },
-        signal,
-      );
+    const untilClosed: SessionHandler = {
+      resume: (connection, closing) => handler.resume(connection, closing),
+      ended: (error) => {
+        // The session outlives a connection that `break` ends.
+        if (!this.#breaking) handler.ended(error);
+      },
+    };
+    const open = async () => {
+      const connection = await this.#connect();
+      return soleConnection(connection).session(untilClosed, signal);
+    };
     let session = await open();
     const reopen = async () => {
       handler.disconnected?.(new CsError("CS_ERR_LIBRARY", "connection lost"));
@@ -84,10 +87,10 @@ export class TestConnector implements ServiceConnector {
   #serve(): MemoryTransport {
     const engine = this.#engine;
     return memoryTransport({
-      accept: () => 0,
+      accept: () => ACCEPTED,
       connectionOpened: (connection) => engine.connectionOpened?.(connection),
       request: (connection, request) => {
-        const id = request.i32(0);
+        const id = request.i32(requestHeader.at.id);
         const handler = engine.requests[id];
         if (handler === undefined) throw new Error(`${engine.name} has no request ${id}`);
         const outcome = handler.handle(connection, request);

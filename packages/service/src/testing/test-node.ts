@@ -7,6 +7,9 @@ import { QuorumState } from "../quorum-state.ts";
 import { memoryStorage } from "../service-storage.ts";
 import type { OrderedNode, OrderedRing } from "./total-order.ts";
 
+/** Messages start at an odd offset of their buffer, to catch code that assumes 0 or an alignment. */
+const ODD_OFFSET = 3;
+
 /** A message that an engine has multicast, with its header. */
 export interface RingMessage {
   /** Id of the engine. */
@@ -86,7 +89,7 @@ export class TestNode implements OrderedNode<RingMessage> {
   /** Delivers a message in unaligned memory to the engine that it names, or else to the first engine. */
   deliver(sender: number, { service, fn, bytes }: RingMessage): void {
     const engine = service === undefined ? this.engines[0] : this.engines.find(({ id }) => id === service);
-    const span = new ByteSpan(new Uint8Array(bytes.length + 3), 3);
+    const span = new ByteSpan(new Uint8Array(bytes.length + ODD_OFFSET), ODD_OFFSET);
     span.write(0, bytes);
     const handler = engine?.messages[fn];
     if (handler === undefined) throw new Error(`node ${this.nodeId} has no handler for message ${fn}`);

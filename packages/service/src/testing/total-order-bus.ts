@@ -36,7 +36,7 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
 
   override acknowledgeTransition(): void {
     this.#waitingForAcknowledge = false;
-    this.#account(0);
+    this.#reportLevel();
   }
 
   /** Whether anything is queued, undelivered or waiting for a token. */
@@ -54,7 +54,7 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
   configurationChanged(change: ConfigurationChange): void {
     if (change.kind === "transitional") {
       this.#waitingForAcknowledge = true;
-      this.#account(0);
+      this.#reportLevel();
     }
     this.notify(change);
   }
@@ -92,6 +92,10 @@ export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
 
   #account(bytes: number, queue = this.#queueInUse): void {
     queue.bytes += bytes;
+    this.#reportLevel();
+  }
+
+  #reportLevel(): void {
     this.filled((100 * this.#queueInUse.bytes) / this.queueBytes);
   }
 }

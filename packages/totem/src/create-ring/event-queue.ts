@@ -1,4 +1,4 @@
-import { abortable } from "@corosync/codec/internal";
+import { abortable, type Deferred, deferred } from "@corosync/codec/internal";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { RingError } from "./ring-error.ts";
 
@@ -55,7 +55,7 @@ export class EventQueue {
   #end: { readonly error: RingError | null } | null = null;
   /** The call of `next` that waits for an event. */
   #waiting: { readonly signal: AbortSignal | undefined } | null = null;
-  #arrival: { readonly promise: Promise<void>; readonly resolve: () => void } | null = null;
+  #arrival: Deferred<void> | null = null;
 
   constructor(readonly maxBytes: number) {}
 
@@ -108,7 +108,8 @@ export class EventQueue {
   }
 
   #take(): RingEvent {
-    const event = this.#events[this.#taken++]!;
+    const event = this.#events[this.#taken]!;
+    this.#taken++;
     this.#bytes -= sizeOf(event);
     if (this.#taken === this.#events.length || this.#taken >= COMPACT_AT) {
       this.#events.splice(0, this.#taken);
@@ -119,13 +120,7 @@ export class EventQueue {
 
   /** Resolves at the next event or the end of the queue. All callers share one promise. */
   #nextArrival(): Promise<void> {
-    if (this.#arrival === null) {
-      let resolve: () => void = () => undefined;
-      const promise = new Promise<void>((settle) => {
-        resolve = settle;
-      });
-      this.#arrival = { promise, resolve };
-    }
+    this.#arrival ??= deferred();
     return this.#arrival.promise;
   }
 

@@ -245,7 +245,9 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   #push(event: RingEvent): void {
-    if (this.#ended !== null || this.#dispatcher.push(event)) return;
+    if (this.#ended !== null) return;
+    const isWithinLimit = this.#dispatcher.push(event);
+    if (isWithinLimit) return;
     this.fail(
       new RingError(
         "CS_ERR_NO_MEMORY",

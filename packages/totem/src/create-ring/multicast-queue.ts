@@ -35,12 +35,14 @@ export class MulticastQueue {
       const text = `multicast: message of ${bytes.length} bytes exceeds the limit of ${this.groups.maxMessageBytes}`;
       throw new RingError("CS_ERR_TOO_BIG", text);
     }
-    return this.#waiting.size === 0 && this.#push(bytes);
+    if (this.#waiting.size > 0) return false;
+    return this.#push(bytes);
   }
 
   async send(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted();
-    if (this.trySend(bytes)) return;
+    const isQueued = this.trySend(bytes);
+    if (isQueued) return;
     if (this.#waiting.size >= WAITING_MAX) {
       throw new RingError("CS_ERR_TRY_AGAIN", `multicast: ${WAITING_MAX} calls are already waiting`);
     }
@@ -62,7 +64,8 @@ export class MulticastQueue {
         this.#waiting.add(waiting);
         forget = whenAborted(signal, () => {
           // Remove it at once, so that an aborted message is never sent.
-          if (this.#waiting.delete(waiting)) reject(signal?.reason);
+          const wasWaiting = this.#waiting.delete(waiting);
+          if (wasWaiting) reject(signal?.reason);
         });
       });
     } finally {
@@ -71,7 +74,8 @@ export class MulticastQueue {
   }
 
   #push(bytes: Uint8Array): boolean {
-    return this.groups.queueLevel !== "critical" && this.group.multicast(new ByteSpan(bytes));
+    if (this.groups.queueLevel === "critical") return false;
+    return this.group.multicast(new ByteSpan(bytes));
   }
 
   /** Drains in a microtask: the level changes during a token visit, while the queue is being packed. */
@@ -81,7 +85,8 @@ export class MulticastQueue {
     queueMicrotask(() => {
       this.#drainScheduled = false;
       for (const waiting of this.#waiting) {
-        if (!this.#push(waiting.bytes)) return;
+        const isQueued = this.#push(waiting.bytes);
+        if (!isQueued) return;
         this.#waiting.delete(waiting);
         waiting.resolve();
       }

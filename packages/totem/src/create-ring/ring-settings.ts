@@ -1,4 +1,10 @@
-import { type TotemConfig, type TotemSettings, totemConfig } from "../ring/totem-config.ts";
+import { SORT_QUEUE_SLOTS } from "../ring/packet-store.ts";
+import {
+  NO_FAILURE_TIMEOUT,
+  type TotemConfig,
+  type TotemSettings,
+  totemConfig,
+} from "../ring/totem-config.ts";
 
 const U32_MAX = 0xffffffff;
 /** Corosync's minimum timeout (spec totem section 5). */
@@ -31,8 +37,8 @@ const LIMITS: Readonly<Record<SettingOfType<number>, Limits>> = {
   failRecvConst: { min: 1, max: U32_MAX },
   seqnoUnchangedConst: { min: 1, max: U32_MAX },
   missCountConst: { min: 1, max: U32_MAX },
-  windowSizePackets: { min: 1, max: 16_384 },
-  maxMessagesPackets: { min: 1, max: 16_384 },
+  windowSizePackets: { min: 1, max: SORT_QUEUE_SLOTS },
+  maxMessagesPackets: { min: 1, max: SORT_QUEUE_SLOTS },
   heartbeatFailuresAllowed: { min: 0, max: U32_MAX },
   maxNetworkDelayMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
   netMtuBytes: { min: 576, max: 65_500 },
@@ -81,7 +87,7 @@ function checkWholeNumber(name: string, value: number, { min, max }: Limits): vo
 
 function checkRelations(config: TotemConfig): void {
   const { consensusMs, joinMs, tokenRetransmitMs, tokenTimeoutMs, failureTimeoutMs } = config;
-  if (failureTimeoutMs > 0 && failureTimeoutMs < FAILURE_TIMEOUT_MIN_MS) {
+  if (failureTimeoutMs !== NO_FAILURE_TIMEOUT && failureTimeoutMs < FAILURE_TIMEOUT_MIN_MS) {
     throw new RangeError(
       `settings: failureTimeoutMs must be 0 or at least ${FAILURE_TIMEOUT_MIN_MS}, but is ${failureTimeoutMs}`,
     );

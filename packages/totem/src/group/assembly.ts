@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { TotempgHeader } from "./packer.ts";
+import { FIRST_FRAGMENT, LENGTH_BYTES, NO_FRAGMENT, TotempgHeader } from "./packer.ts";
 
 /** Longest message that is assembled: the largest application message, its headers and group names. */
 const ASSEMBLY_BYTES_MAX = 1_048_576 + 65_536;
@@ -10,11 +10,12 @@ export function totempgFault(view: DataView, offset: number, length: number): st
   if (length < TotempgHeader.lengthsAt)
     return `totempg: ${length} bytes is too short; expected at least ${TotempgHeader.lengthsAt}`;
   const count = view.getUint16(offset + TotempgHeader.countAt, true);
-  if (count === 0 || TotempgHeader.lengthsAt + 2 * count > length) {
+  if (count === 0 || TotempgHeader.lengthsAt + LENGTH_BYTES * count > length) {
     return `totempg.msg_count: ${count} lengths do not fit in ${length} bytes`;
   }
-  let total = TotempgHeader.lengthsAt + 2 * count;
-  for (let i = 0; i < count; i++) total += view.getUint16(offset + TotempgHeader.lengthsAt + 2 * i, true);
+  let total = TotempgHeader.lengthsAt + LENGTH_BYTES * count;
+  for (let i = 0; i < count; i++)
+    total += view.getUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * i, true);
   return total === length
     ? null
     : `totempg.msg_len: lengths add up to ${total}, but the packet has ${length} bytes`;
@@ -29,7 +30,7 @@ export class Assembly {
   #bytes = new Uint8Array(0);
   #view = new DataView(this.#bytes.buffer);
   #keptBytes = 0;
-  #lastFragment = 0;
+  #lastFragment = NO_FRAGMENT;
   #throwAway = false;
   readonly #skipToWholePacket: boolean;
 
@@ -51,7 +52,7 @@ export class Assembly {
     if (!this.#throwAway && continuation === this.#lastFragment) {
       this.#lastFragment = fragmented;
       this.#deliverWhole(packet, fragmented, message, deliver);
-    } else if (fragmented === 0) {
+    } else if (fragmented === NO_FRAGMENT) {
       this.#release();
     } else if (this.#skipToWholePacket) {
       this.#throwAway = true;
@@ -62,10 +63,10 @@ export class Assembly {
 
   /** Keeps the last piece although its beginning is unknown, and assumes that fragment 1 begins a message. */
   #skipAsC({ bytes, view, offset, length }: ByteSpan, fragmented: number): void {
-    const resumes = this.#throwAway && fragmented === 1;
+    const resumes = this.#throwAway && fragmented === FIRST_FRAGMENT;
     this.#throwAway = !resumes;
     const count = view.getUint16(offset + TotempgHeader.countAt, true);
-    const lastBytes = view.getUint16(offset + TotempgHeader.lengthsAt + 2 * (count - 1), true);
+    const lastBytes = view.getUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * (count - 1), true);
     if (count > 1) this.#keptBytes = 0;
     this.#keep(bytes, offset + length - lastBytes, lastBytes);
   }
@@ -73,15 +74,16 @@ export class Assembly {
   #deliverWhole(packet: ByteSpan, fragmented: number, message: ByteSpan, deliver: () => void): void {
     const { bytes, view, offset } = packet;
     const count = view.getUint16(offset + TotempgHeader.countAt, true);
-    let at = offset + TotempgHeader.lengthsAt + 2 * count;
+    let at = offset + TotempgHeader.lengthsAt + LENGTH_BYTES * count;
     for (let i = 0; i < count; i++) {
-      const length = view.getUint16(offset + TotempgHeader.lengthsAt + 2 * i, true);
-      const whole = i < count - 1 || fragmented === 0;
+      const length = view.getUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * i, true);
+      const whole = i < count - 1 || fragmented === NO_FRAGMENT;
       if (whole && this.#keptBytes === 0) {
         message.pointAt(bytes, view, at, length);
         deliver();
       } else {
-        if (!this.#keep(bytes, at, length)) return;
+        const isKept = this.#keep(bytes, at, length);
+        if (!isKept) return;
         if (whole) {
           message.pointAt(this.#bytes, this.#view, 0, this.#keptBytes);
           this.#keptBytes = 0;
@@ -115,7 +117,7 @@ export class Assembly {
 
   #release(): void {
     this.#keptBytes = 0;
-    this.#lastFragment = 0;
+    this.#lastFragment = NO_FRAGMENT;
     this.#throwAway = false;
   }
 }

@@ -2,6 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 
 /** The most groups that one message may name (spec totem 14.2). */
 const GROUPS_MAX = 32;
+const NAME_BYTES_MAX = 0xffff;
 /** A group list is a count, the length of each name, and then the names. */
 const COUNT_BYTES = 2;
 const LENGTH_BYTES = 2;
@@ -11,8 +12,10 @@ const SOLE_NAME_AT = COUNT_BYTES + LENGTH_BYTES;
 /** The group list that starts a message to one group: count u16, length u16, name. */
 export function groupPrefix(name: string): Uint8Array {
   const bytes = new TextEncoder().encode(name);
-  if (bytes.length === 0 || bytes.length > 0xffff)
-    throw new RangeError(`a group name must be between 1 and 65535 bytes long, but is ${bytes.length}`);
+  if (bytes.length === 0 || bytes.length > NAME_BYTES_MAX)
+    throw new RangeError(
+      `a group name must be between 1 and ${NAME_BYTES_MAX} bytes long, but is ${bytes.length}`,
+    );
   const prefix = new Uint8Array(SOLE_NAME_AT + bytes.length);
   new DataView(prefix.buffer).setUint16(0, 1, true);
   new DataView(prefix.buffer).setUint16(COUNT_BYTES, bytes.length, true);

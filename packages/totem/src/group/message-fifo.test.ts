@@ -5,10 +5,17 @@ import { MessageFifo } from "./packer.ts";
 
 const NOTHING = new Uint8Array(0);
 
+const KNUTH_MULTIPLIER = 2_654_435_761;
+
+/** The top byte of Knuth's 32-bit multiplicative hash. */
+function hashByte(value: number): number {
+  return (value * KNUTH_MULTIPLIER) >>> 24;
+}
+
 /** Returns a slice of an endless byte stream whose content differs from offset to offset. */
 function stream(from: number, length: number): Uint8Array {
   const bytes = new Uint8Array(length);
-  for (let i = 0; i < length; i++) bytes[i] = ((from + i) * 2_654_435_761) >>> 24;
+  for (let i = 0; i < length; i++) bytes[i] = hashByte(from + i);
   return bytes;
 }
 

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
-import { Packer, TotempgHeader } from "./packer.ts";
+import { LENGTH_BYTES, Packer, TotempgHeader } from "./packer.ts";
 
 const LIMIT = 1410;
 
@@ -15,7 +15,9 @@ function packets(messages: readonly { length: number; whole: boolean }[]): numbe
   while (packer.nextPacket(target, view, 0, LIMIT) > 0) {
     const count = view.getUint16(TotempgHeader.countAt, true);
     found.push(
-      Array.from({ length: count }, (_, i) => view.getUint16(TotempgHeader.lengthsAt + 2 * i, true)),
+      Array.from({ length: count }, (_, i) =>
+        view.getUint16(TotempgHeader.lengthsAt + LENGTH_BYTES * i, true),
+      ),
     );
   }
   return found;

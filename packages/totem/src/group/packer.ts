@@ -11,9 +11,14 @@ export const TotempgHeader = {
 } as const;
 
 /** The size of each entry in a packet's list of lengths. */
-const LENGTH_BYTES = 2;
+export const LENGTH_BYTES = 2;
 
-/** Fragment numbers run from 1 to 255; 0 means that no message continues. */
+const TOTEMPG_VERSION = 0;
+const TOTEMPG_TYPE = 0;
+
+/** The fragment number that says that no message continues. */
+export const NO_FRAGMENT = 0;
+export const FIRST_FRAGMENT = 1;
 const FRAGMENT_MAX = 255;
 
 /** The part of a message that is still to be sent, and the number of the fragment that it continues. */
@@ -33,14 +38,14 @@ const always: MayBegin = () => true;
  */
 export class Packer {
   readonly fifo = new MessageFifo();
-  /** Number of the fragment that the next packet continues, 0 if none. */
-  #continuation = 0;
+  /** Number of the fragment that the next packet continues. */
+  #continuation = NO_FRAGMENT;
   /** The message being continued was begun before the last configuration change. */
   #continuesOldMessage = false;
 
   /** Whether the first message of the FIFO is partly sent. */
   get midMessage(): boolean {
-    return this.#continuation !== 0;
+    return this.#continuation !== NO_FRAGMENT;
   }
 
   /**
@@ -58,7 +63,7 @@ export class Packer {
     const bytes = new Uint8Array(this.fifo.lengthOf(0));
     this.fifo.take(bytes, 0, bytes.length);
     const remainder = { bytes, continuation: this.#continuation };
-    this.#continuation = 0;
+    this.#continuation = NO_FRAGMENT;
     this.#continuesOldMessage = false;
     return remainder;
   }
@@ -72,7 +77,7 @@ export class Packer {
   /** Sends the partly sent message again from its beginning. */
   beginAgain(): void {
     this.fifo.restoreFirst();
-    this.#continuation = 0;
+    this.#continuation = NO_FRAGMENT;
     this.#continuesOldMessage = false;
   }
 
@@ -95,8 +100,8 @@ export class Packer {
     let count = 0;
     let used = 0;
     let dataBytes = 0;
-    let fragmented = 0;
-    while (count < fifo.count && fragmented === 0) {
+    let fragmented = NO_FRAGMENT;
+    while (count < fifo.count && fragmented === NO_FRAGMENT) {
       const length = fifo.lengthOf(count);
       const room = budget - used - LENGTH_BYTES;
       if (room <= 0) break;
@@ -109,31 +114,32 @@ export class Packer {
       }
       const piece = Math.min(length, room);
       view.setUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * count, piece, true);
-      if (piece < length) fragmented = (this.#continuation % FRAGMENT_MAX) + 1;
+      if (piece < length) fragmented = (this.#continuation % FRAGMENT_MAX) + FIRST_FRAGMENT;
       count++;
       used += LENGTH_BYTES + piece;
       dataBytes += piece;
       if (this.#continuesOldMessage && count === 1) break;
     }
     if (count === 0) return 0;
-    view.setInt16(offset + TotempgHeader.versionAt, 0, true);
-    view.setInt16(offset + TotempgHeader.typeAt, 0, true);
+    view.setInt16(offset + TotempgHeader.versionAt, TOTEMPG_VERSION, true);
+    view.setInt16(offset + TotempgHeader.typeAt, TOTEMPG_TYPE, true);
     view.setUint8(offset + TotempgHeader.fragmentedAt, fragmented);
     view.setUint8(offset + TotempgHeader.continuationAt, this.#continuation);
     view.setUint16(offset + TotempgHeader.countAt, count, true);
     const headerBytes = TotempgHeader.lengthsAt + LENGTH_BYTES * count;
     fifo.take(target, offset + headerBytes, dataBytes);
     this.#continuation = fragmented;
-    if (fragmented === 0) this.#continuesOldMessage = false;
+    if (fragmented === NO_FRAGMENT) this.#continuesOldMessage = false;
     return headerBytes + dataBytes;
   }
 }
 
 const FIRST_BYTES = 64 * 1024;
 const FIRST_MESSAGES = 1024;
+const SHORT_COPY_BYTES = 16;
 /** The bit in a length entry that marks a message that should not be split. */
 const WHOLE = 0x8000_0000;
-const LENGTH = 0x7fff_ffff;
+const LENGTH_MASK = 0x7fff_ffff;
 
 /** A message taken out of its FIFO. */
 export interface WaitingMessage {
@@ -168,7 +174,7 @@ export class MessageFifo {
 
   /** The remaining length of the `index`-th message. */
   lengthOf(index: number): number {
-    return this.#entry(index) & LENGTH;
+    return this.#entry(index) & LENGTH_MASK;
   }
 
   /** Whether the `index`-th message is not to be split. */
@@ -176,8 +182,17 @@ export class MessageFifo {
     return this.#entry(index) >= WHOLE;
   }
 
+  /** The sizes of both ring buffers are powers of two, so a mask wraps an index in either direction. */
+  #wrapByte(index: number): number {
+    return index & (this.#bytes.length - 1);
+  }
+
+  #wrapEntry(index: number): number {
+    return index & (this.#lengths.length - 1);
+  }
+
   #entry(index: number): number {
-    return this.#lengths[(this.#messageHead + index) & (this.#lengths.length - 1)]!;
+    return this.#lengths[this.#wrapEntry(this.#messageHead + index)]!;
   }
 
   /** Appends one message that consists of up to three pieces. */
@@ -195,7 +210,7 @@ export class MessageFifo {
     const first = Math.min(length, this.#bytes.length - this.#byteHead);
     target.set(this.#bytes.subarray(this.#byteHead, this.#byteHead + first), offset);
     if (first < length) target.set(this.#bytes.subarray(0, length - first), offset + first);
-    this.#byteHead = (this.#byteHead + length) & (this.#bytes.length - 1);
+    this.#byteHead = this.#wrapByte(this.#byteHead + length);
     this.#usedBytes -= length;
     this.#forget(length);
   }
@@ -204,7 +219,7 @@ export class MessageFifo {
   restoreFirst(): void {
     const takenBytes = this.#takenBytes;
     if (takenBytes === 0) return;
-    this.#byteHead = (this.#byteHead - takenBytes) & (this.#bytes.length - 1);
+    this.#byteHead = this.#wrapByte(this.#byteHead - takenBytes);
     this.#usedBytes += takenBytes;
     this.#lengths[this.#messageHead] = this.#lengths[this.#messageHead]! + takenBytes;
     this.#takenBytes = 0;
@@ -242,18 +257,17 @@ export class MessageFifo {
   }
 
   #addEntry(length: number, whole: boolean): void {
-    const tail = (this.#messageHead + this.#messageCount) & (this.#lengths.length - 1);
+    const tail = this.#wrapEntry(this.#messageHead + this.#messageCount);
     this.#lengths[tail] = length + (whole ? WHOLE : 0);
     this.#messageCount++;
   }
 
   #append(source: Uint8Array, offset: number, length: number): void {
-    const mask = this.#bytes.length - 1;
-    let at = (this.#byteHead + this.#usedBytes) & mask;
+    const at = this.#wrapByte(this.#byteHead + this.#usedBytes);
     this.#usedBytes += length;
-    if (length <= 16 && at + length <= this.#bytes.length) {
+    if (length <= SHORT_COPY_BYTES && at + length <= this.#bytes.length) {
       // Prefixes are a few bytes: a loop beats the call and the view that set() needs.
-      for (let i = 0; i < length; i++) this.#bytes[at++] = source[offset + i]!;
+      for (let i = 0; i < length; i++) this.#bytes[at + i] = source[offset + i]!;
       return;
     }
     const first = Math.min(length, this.#bytes.length - at);
@@ -262,7 +276,6 @@ export class MessageFifo {
   }
 
   #forget(length: number): void {
-    const mask = this.#lengths.length - 1;
     let remainder = length;
     while (remainder > 0) {
       const head = this.lengthOf(0);
@@ -273,7 +286,7 @@ export class MessageFifo {
       }
       remainder -= head;
       this.#takenBytes = 0;
-      this.#messageHead = (this.#messageHead + 1) & mask;
+      this.#messageHead = this.#wrapEntry(this.#messageHead + 1);
       this.#messageCount--;
     }
   }
@@ -284,7 +297,7 @@ export class MessageFifo {
       let size = this.#bytes.length;
       while (size < keptBytes + length) size *= 2;
       const bytes = new Uint8Array(size);
-      const from = (this.#byteHead - this.#takenBytes) & (this.#bytes.length - 1);
+      const from = this.#wrapByte(this.#byteHead - this.#takenBytes);
       const first = Math.min(keptBytes, this.#bytes.length - from);
       bytes.set(this.#bytes.subarray(from, from + first));
       bytes.set(this.#bytes.subarray(0, keptBytes - first), first);

@@ -1,4 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, invariantViolated } from "@corosync/codec";
 import type {
   ConfigurationChange,
   GroupReceiver,
@@ -10,9 +10,10 @@ import { nextQueueLevel } from "@corosync/virtual-synchrony/internal";
 import type { UpperLayer } from "../ring/environment.ts";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { GroupSizes } from "../totem-observation.ts";
+import { NO_NODE } from "../wire/header.ts";
 import { Assembly, totempgFault } from "./assembly.ts";
 import { groupListLength, groupPrefix, namesGroup, startsWithPrefix } from "./group-header.ts";
-import { Packer } from "./packer.ts";
+import { LENGTH_BYTES, Packer, TotempgHeader } from "./packer.ts";
 import { type RingProgress, SafeWaiters } from "./safe-waiters.ts";
 
 /** The size of each of the two queues: the 4 MiB of C (spec totem 3.3), plus room for the end of a large message. */
@@ -57,7 +58,7 @@ export interface GroupCounters {
 }
 
 /** Header and one length of a totempg packet. */
-const PACKET_OVERHEAD_BYTES = 10;
+const PACKET_OVERHEAD_BYTES = TotempgHeader.lengthsAt + LENGTH_BYTES;
 
 interface JoinedGroup {
   readonly prefix: Uint8Array;
@@ -71,8 +72,7 @@ interface JoinedGroup {
  * packets.
  */
 export class TotemGroups implements ProcessGroups, UpperLayer {
-  /** Must be set before the groups are used. */
-  ring!: RingPort;
+  #ring: RingPort | null = null;
   readonly maxMessageBytes = MESSAGE_BYTES_MAX;
   #level: QueueLevel = "good";
   readonly #levelListeners: ((level: QueueLevel) => void)[] = [];
@@ -88,7 +88,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   #firstOfVisit = false;
   #packetBytes = 0;
   readonly #message = new ByteSpan(new Uint8Array(0));
-  #sender = 0;
+  #sender = NO_NODE;
   readonly #deliverToSender = (): void => this.#deliverMessage(this.#sender);
   readonly #transitions: TransitionPolicy;
   readonly #behaviour: TotemBehaviour;
@@ -102,6 +102,15 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     this.#behaviour = behaviour;
   }
 
+  /** Must be set before the groups are used. */
+  get ring(): RingPort {
+    return this.#ring ?? invariantViolated("the groups are used before their ring is set");
+  }
+
+  set ring(ring: RingPort) {
+    this.#ring = ring;
+  }
+
   get queueLevel(): QueueLevel {
     return this.#level;
   }
@@ -111,7 +120,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     const { fifo } = this.#queueInUse;
     const perPacket = this.ring.netMtuBytes - PACKET_OVERHEAD_BYTES;
     return {
-      msg_reserved: Math.ceil((fifo.byteLength + 2 * fifo.count) / perPacket),
+      msg_reserved: Math.ceil((fifo.byteLength + LENGTH_BYTES * fifo.count) / perPacket),
       msg_queue_avail: Math.floor((QUEUE_BYTES - fifo.byteLength) / perPacket),
     };
   }
@@ -156,7 +165,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
 
   afterToken(work: () => boolean): () => void {
     const cancel = this.ring.onTokenSent(() => {
-      if (work()) cancel();
+      const isDone = work();
+      if (isDone) cancel();
     });
     this.ring.wakeHeldToken();
     return cancel;
@@ -217,7 +227,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     const { fifo } = this.#queueInUse;
     if (fifo.count === 0) return 0;
     const perPacket = Math.max(1, this.#packetBytes - PACKET_OVERHEAD_BYTES);
-    return Math.ceil((fifo.byteLength + 2 * fifo.count) / perPacket);
+    return Math.ceil((fifo.byteLength + LENGTH_BYTES * fifo.count) / perPacket);
   }
 
   beginVisit(packets: number): void {

@@ -11,7 +11,7 @@ import { watchNodes } from "./liveness.ts";
 import { sameNodes, without } from "./node-set.ts";
 import { sendInitialToken } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
-import { sequenceLessThan } from "./sequence.ts";
+import { sequenceAfter, sequenceLessThan } from "./sequence.ts";
 import { awaitToken, tokenReturned } from "./token-timing.ts";
 
 /** COMMIT: the commit token collects the old ring of every member (spec totem section 7). */
@@ -75,10 +75,11 @@ export function enterCommit(core: RingCore, token: CommitToken): void {
 
 /** Sends a commit token to the successor and keeps it for retransmission. */
 export function forwardCommitToken(core: RingCore, token: CommitToken): void {
-  token.tokenSeq = (token.tokenSeq + 1) >>> 0;
+  token.tokenSeq = sequenceAfter(token.tokenSeq);
   core.savedToken.set(encodeCommitToken(token, core.nodeId));
   core.counters.memb_commit_token_tx++;
-  if (!core.sendSavedToken()) {
+  const isSent = core.sendSavedToken();
+  if (!isSent) {
     core.log("warning", `Commit token not sent: node ${core.savedToken.target} is not a configured member`);
   }
   awaitToken(core);

@@ -2,18 +2,24 @@ import { describe, expect, it } from "vitest";
 import { CongestionWindow } from "./congestion-window.ts";
 
 const TIMEOUT_MS = 800;
+const PACKET_BYTES = 65_536;
+const VISIT_PACKETS_MAX = 17;
+
+interface Visits {
+  readonly packetMs: number;
+  readonly count: number;
+  readonly nowMs?: number;
+  readonly startsSlowly?: boolean;
+}
 
 /** Returns the packets of each visit on a path with a rotation of 100 ms, plus `packetMs` for each packet. */
 function visits(
   window: CongestionWindow,
-  packetMs: number,
-  count: number,
-  nowMs = 0,
-  startsSlowly = true,
+  { packetMs, count, nowMs = 0, startsSlowly = true }: Visits,
 ): number[] {
   return Array.from({ length: count }, () => {
-    const packets = Math.min(17, window.open(startsSlowly, TIMEOUT_MS, nowMs) / 65_536);
-    window.sent(packets * 65_536, nowMs);
+    const packets = Math.min(VISIT_PACKETS_MAX, window.open(startsSlowly, TIMEOUT_MS, nowMs) / PACKET_BYTES);
+    window.sent(packets * PACKET_BYTES, nowMs);
     window.returned(100 + packets * packetMs, true, TIMEOUT_MS, nowMs);
     return packets;
   });
@@ -27,20 +33,24 @@ function idleWindow(): CongestionWindow {
 
 describe("the congestion window (spec totem 10.8)", () => {
   it("limits nothing without a failure timeout, until a rotation takes long", () => {
-    expect(visits(idleWindow(), 0.5, 2, 0, false)).toEqual([17, 17]);
-    expect(visits(idleWindow(), 40, 4, 0, false)).toEqual([17, 8.5, 4.25, 4.25]);
+    expect(visits(idleWindow(), { packetMs: 0.5, count: 2, startsSlowly: false })).toEqual([17, 17]);
+    expect(visits(idleWindow(), { packetMs: 40, count: 4, startsSlowly: false })).toEqual([
+      17, 8.5, 4.25, 4.25,
+    ]);
   });
 
   it("shrinks to parts of a packet, but not below 4 KiB", () => {
-    expect(visits(idleWindow(), 1e6, 6).map((packets) => packets * 64)).toEqual([64, 32, 16, 8, 4, 4]);
+    expect(visits(idleWindow(), { packetMs: 1e6, count: 6 }).map((packets) => packets * 64)).toEqual([
+      64, 32, 16, 8, 4, 4,
+    ]);
   });
 
   it("opens fully on a fast line, however long it is", () => {
-    expect(visits(idleWindow(), 0.5, 7)).toEqual([1, 2, 4, 8, 16, 17, 17]);
+    expect(visits(idleWindow(), { packetMs: 0.5, count: 7 })).toEqual([1, 2, 4, 8, 16, 17, 17]);
   });
 
   it("keeps the queue of a slow line below a quarter of the failure timeout", () => {
-    expect(visits(idleWindow(), 40, 5)).toEqual([1, 2, 4, 4, 4]);
+    expect(visits(idleWindow(), { packetMs: 40, count: 5 })).toEqual([1, 2, 4, 4, 4]);
   });
 
   it("opens again when the path has become much longer", () => {
@@ -57,24 +67,24 @@ describe("the congestion window (spec totem 10.8)", () => {
   it("does not take the wait for a held token for the time of a rotation", () => {
     const window = idleWindow();
     window.returned(1, false, TIMEOUT_MS, 0);
-    expect(visits(window, 0.5, 4)).toEqual([1, 2, 4, 8]);
+    expect(visits(window, { packetMs: 0.5, count: 4 })).toEqual([1, 2, 4, 8]);
   });
 
   it("takes a long wait for a held token for a delay that others cause", () => {
     const window = idleWindow();
     window.returned(350, false, TIMEOUT_MS, 0);
-    expect(visits(window, 250, 2)).toEqual([1, 2]);
+    expect(visits(window, { packetMs: 250, count: 2 })).toEqual([1, 2]);
   });
 
   it("shrinks when the line becomes slower", () => {
     const window = idleWindow();
-    visits(window, 0.5, 3);
-    expect(visits(window, 80, 4)).toEqual([8, 4, 2, 2]);
+    visits(window, { packetMs: 0.5, count: 3 });
+    expect(visits(window, { packetMs: 80, count: 4 })).toEqual([8, 4, 2, 2]);
   });
 
   it("starts again after a pause", () => {
     const window = idleWindow();
-    visits(window, 0.5, 3);
-    expect(visits(window, 0.5, 1, TIMEOUT_MS)).toEqual([1]);
+    visits(window, { packetMs: 0.5, count: 3 });
+    expect(visits(window, { packetMs: 0.5, count: 1, nowMs: TIMEOUT_MS })).toEqual([1]);
   });
 });

@@ -16,15 +16,17 @@ export const Timer = {
 
 export type TimerId = (typeof Timer)[keyof typeof Timer];
 const TIMER_COUNT = 12;
+/** The deadline of a timer that is not armed. */
+const NEVER = Number.POSITIVE_INFINITY;
 
 /**
  * The deadlines of a ring's timers. Arming one only writes a number, because the token timers are re-armed at every
  * token visit. The environment provides a single wake-up, at or before the earliest deadline.
  */
 export class Deadlines {
-  readonly #at = new Float64Array(TIMER_COUNT).fill(Number.POSITIVE_INFINITY);
+  readonly #at = new Float64Array(TIMER_COUNT).fill(NEVER);
   /** The time of the wake-up that was requested from the environment. */
-  #wakeAtMs = Number.POSITIVE_INFINITY;
+  #wakeAtMs = NEVER;
   readonly #requestWake: (deadlineMs: number) => void;
 
   constructor(requestWake: (deadlineMs: number) => void) {
@@ -40,20 +42,20 @@ export class Deadlines {
   }
 
   isArmed(timer: TimerId): boolean {
-    return this.#at[timer]! !== Number.POSITIVE_INFINITY;
+    return this.#at[timer]! !== NEVER;
   }
 
   cancel(timer: TimerId): void {
-    this.#at[timer] = Number.POSITIVE_INFINITY;
+    this.#at[timer] = NEVER;
   }
 
   cancelAll(): void {
-    this.#at.fill(Number.POSITIVE_INFINITY);
+    this.#at.fill(NEVER);
   }
 
   /** Runs `expired` for every timer that is due, earliest first, and asks for the next wake-up. */
   wake(nowMs: number, expired: (timer: TimerId) => void): void {
-    this.#wakeAtMs = Number.POSITIVE_INFINITY;
+    this.#wakeAtMs = NEVER;
     for (let timer = this.#earliest(); this.#at[timer]! <= nowMs; timer = this.#earliest()) {
       this.cancel(timer);
       expired(timer);

@@ -6,7 +6,7 @@ import { foreignTraffic } from "./gather.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { noteRecovered } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
-import { sequenceLessThan } from "./sequence.ts";
+import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 
 /** Reception, delivery and freeing of mcasts (spec totem section 11). */
 
@@ -30,7 +30,8 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
   }
   // Drop a mcast of a ring that is still forming. It is retransmitted once the ring is installed (spec totem Q9).
   if (core.behaviour.fileByRing && !sameRing(messages.regularRingId, core.ringId)) return null;
-  if (messages.regular.add(seq, bytes, offset, length) && sequenceLessThan(messages.highSeqReceived, seq)) {
+  const isNew = messages.regular.add(seq, bytes, offset, length);
+  if (isNew && sequenceLessThan(messages.highSeqReceived, seq)) {
     messages.highSeqReceived = seq;
   }
   messages.advanceAru(core.state === "recovery" ? messages.recovery : messages.regular);
@@ -68,7 +69,7 @@ export function deliverReceived(core: RingCore): void {
   const { messages } = core;
   const { regular } = messages;
   while (messages.highDelivered !== messages.highSeqReceived) {
-    const seq = (messages.highDelivered + 1) >>> 0;
+    const seq = sequenceAfter(messages.highDelivered);
     if (!regular.locate(seq)) return;
     messages.highDelivered = seq;
     deliver(core, regular.packet);
@@ -96,10 +97,10 @@ function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): voi
 export function deliverBehindHoles(core: RingCore): void {
   const { messages } = core;
   const { regular } = messages;
-  const range = (core.oldRing.highSeqReceived - messages.highDelivered) >>> 0;
+  const range = sequenceDistance(messages.highDelivered, core.oldRing.highSeqReceived);
   if (range >= SORT_QUEUE_SLOTS) return;
   for (let i = 0; i < range; i++) {
-    const seq = (messages.highDelivered + 1) >>> 0;
+    const seq = sequenceAfter(messages.highDelivered);
     messages.highDelivered = seq;
     if (!regular.locate(seq)) continue;
     const systemFrom = regular.packet.u32(Mcast.systemFromAt);

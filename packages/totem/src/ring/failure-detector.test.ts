@@ -6,6 +6,7 @@ const NOBODY = new Map<number, number>();
 /** The failure timeout of most tests. */
 const TIMEOUT_MS = 1200;
 const NO_TIMEOUT = 0;
+const UNWATCHED_NODE = 9;
 
 const member = (nodeId: number): WatchedNode => ({
   nodeId,
@@ -65,9 +66,9 @@ function expectFailuresAt(detector: FailureDetector, nowMs: number, failures: un
 
 describe("the time of the next poll (spec totem 13.6)", () => {
   it.each([
-    [10, 140],
-    [100, 250],
-  ])("is when the token is overdue: with a PTO of %i ms, at %i", (ptoMs, overdueMs) => {
+    { ptoMs: 10, overdueMs: 140 },
+    { ptoMs: 100, overdueMs: 250 },
+  ])("is when the token is overdue: with a PTO of $ptoMs ms, at $overdueMs", ({ ptoMs, overdueMs }) => {
     const detector = detectorOf(NO_TIMEOUT);
     expect(detector.nextPollMs(0)).toBe(NEVER);
     detector.tokenReturned(0, 0);
@@ -117,8 +118,8 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     };
     expect(timeoutAfterReport(2, 500)).toEqual(TIMEOUT_MS);
     expect(timeoutAfterReport(3, 2000)).toBe(2000);
-    expect(timeoutAfterReport(4, 0)).toBe(2000);
-    expect(timeoutAfterReport(2, 0)).toBe(0);
+    expect(timeoutAfterReport(4, NO_TIMEOUT)).toBe(2000);
+    expect(timeoutAfterReport(2, NO_TIMEOUT)).toBe(NO_TIMEOUT);
     expect(timeoutAfterReport(2, 500)).toBe(2000);
     expect(timeoutAfterReport(3, 500)).toEqual(TIMEOUT_MS);
     expect(detector.reported(5, NO_TIMEOUT, NOBODY, 0)).toBe(false);
@@ -127,7 +128,7 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
   });
 
   it("is none with a C node", () => {
-    expect(detectorOf(TIMEOUT_MS, [member(2), cNode(3)]).timeoutMs).toBe(0);
+    expect(detectorOf(TIMEOUT_MS, [member(2), cNode(3)]).timeoutMs).toBe(NO_TIMEOUT);
   });
 
   it("excludes no member before all have declared theirs, but a candidate", () => {
@@ -142,7 +143,7 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
     expect(detector.isSilent(2, 5000)).toBe(false);
     expect(detector.isSilent(4, 5000)).toBe(true);
     for (const nodeId of [3, 4]) detector.reported(nodeId, 600, NOBODY, 0);
-    expect(Object.fromEntries(detector.declaredTimeouts!)).toEqual({ 2: 500, 3: 600, 4: 600 });
+    expect(Object.fromEntries(detector.declaredTimeouts ?? [])).toEqual({ 2: 500, 3: 600, 4: 600 });
     expect(detector.unanswering(5000)).toEqual([2, 3, 4]);
   });
 
@@ -207,8 +208,8 @@ describe("probes (spec totem 13.6)", () => {
   });
 
   it.each([
-    { what: "5 ms for each node", timeoutMs: 0, nodes: 10, rttMs: 0, first: 40, last: 1000 },
-    { what: "the last round trip", timeoutMs: 0, nodes: 2, rttMs: 90, first: 80, last: 1000 },
+    { what: "5 ms for each node", timeoutMs: NO_TIMEOUT, nodes: 10, rttMs: 0, first: 40, last: 1000 },
+    { what: "the last round trip", timeoutMs: NO_TIMEOUT, nodes: 2, rttMs: 90, first: 80, last: 1000 },
     { what: "at most T/20", timeoutMs: 2200, nodes: 2, rttMs: 0, first: 20, last: 100 },
     { what: "T/20, or 5 ms for each node", timeoutMs: 600, nodes: 14, rttMs: 0, first: 60, last: 60 },
     {
@@ -256,7 +257,7 @@ describe("probes (spec totem 13.6)", () => {
   it("count as answered only with a time at which one may have been sent", () => {
     const detector = probing(NO_TIMEOUT, members(1));
     for (const sentMs of [101, Number.NaN]) detector.answered(2, sentMs, 110);
-    detector.answered(9, 100, 110);
+    detector.answered(UNWATCHED_NODE, 100, 110);
     expect(detector.poll(120)).toEqual([{ nodeId: 2, isRepeat: true }]);
   });
 
@@ -281,7 +282,7 @@ describe("an unresponsive node (spec totem 13.6)", () => {
   it("is reported with the time since it was heard, by a packet or by the token", () => {
     const detector = detectorOf(NO_TIMEOUT);
     detector.heard(2, 30);
-    detector.heard(9, 30);
+    detector.heard(UNWATCHED_NODE, 30);
     detector.tokenReturned(10, 20);
     detector.tokenPassed(60, 60, 0);
     detector.poll(100);
@@ -373,11 +374,11 @@ describe("a process that was not running (spec totem 13.6)", () => {
 describe("evidence that a daemon has ended (spec totem 13.6)", () => {
   it("is void once the node is heard, or the token has visited it", () => {
     const detector = detectorOf(NO_TIMEOUT);
-    for (const nodeId of [2, 3, 9]) detector.suspect(nodeId, "refused", 10);
+    for (const nodeId of [2, 3, UNWATCHED_NODE]) detector.suspect(nodeId, "refused", 10);
     detector.heard(2, 11);
     expect(detector.evidenceAgainst(2)).toBe(null);
     expect(detector.evidenceAgainst(3)).toEqual("refused");
-    expect(detector.evidenceAgainst(9)).toBe(null);
+    expect(detector.evidenceAgainst(UNWATCHED_NODE)).toBe(null);
     detector.tokenReturned(5, 12);
     expect(detector.evidenceAgainst(3)).toBeNull();
   });
@@ -417,7 +418,7 @@ describe("a silent node (spec totem 13.6)", () => {
     detector.heard(2, 200);
     expect(detector.isSilent(2, 599)).toBe(false);
     expect(detector.isSilent(2, 600)).toBe(true);
-    expect(detector.isSilent(9, 600)).toBe(false);
+    expect(detector.isSilent(UNWATCHED_NODE, 600)).toBe(false);
   });
 
   it("never counts as silent without a failure timeout", () => {
@@ -470,7 +471,7 @@ describe("the other nodes (spec totem 13.6)", () => {
     const answer = (sentMs: number) => detector.answered(2, sentMs, sentMs);
     answer(100);
     expect(probeTimes(detector, 120, 800, answer)).toEqual([200, 240, 300, 400, 500, 660]);
-    detector.reported(2, 0, naming(100, 3, 4), 800);
+    detector.reported(2, NO_TIMEOUT, naming(100, 3, 4), 800);
     expect(probeTimes(detector, 820, 1300, answer)).toEqual([1220]);
   });
 });
@@ -524,7 +525,7 @@ describe("a member whose kind is unknown (spec totem 13.6)", () => {
     const detector = probing(NO_TIMEOUT, nodes);
     detector.suspect(2, "refused", 100);
     expect(detector.failures(200)).toEqual([{ nodeId: 2, kind: "refused" }]);
-    detector.reported(3, 0, NOBODY, 200);
+    detector.reported(3, NO_TIMEOUT, NOBODY, 200);
     expect(detector.failures(200)).toEqual([]);
   });
 

@@ -18,6 +18,8 @@
  * answered, as the holder of a lease does, while the others count from when they last *received* one.
  */
 
+import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
+
 /** The interval at which an active detector is polled, and the shortest interval between probes to one node. */
 const POLL_MS = 20;
 /** What each node adds to the shortest interval. All probe the same node, which then gets at most 200 a second. */
@@ -30,7 +32,7 @@ const OVERDUE_MIN_MS = 40;
 const VERIFY_MIN_MS = 100;
 /** How long a restarted daemon is waited for. It usually joins by then, which takes one new ring instead of two. */
 const REJOIN_MS = 1000;
-/** The part of the failure timeout after which an unconfirmed node is probed. An idle ring confirms all before. */
+/** The part of the failure timeout after which an unconfirmed node is probed. An idle token returns sooner. */
 const RENEW_PART = 0.45;
 /** The part of the failure timeout after which a node that has lost the majority gives up. */
 const LEASE_PART = 0.9;
@@ -38,6 +40,7 @@ const LEASE_PART = 0.9;
 const ALONE_PART = 0.95;
 /** The part of the failure timeout for which a silent node must have been probed while this process was running. */
 const PROBED_PART = 1 / 3;
+const WHOLE_TIMEOUT = 1;
 
 /** The time of something that is not due, and of something that has not happened yet. Both compare as times do. */
 const NEVER = Number.POSITIVE_INFINITY;
@@ -84,7 +87,7 @@ class NodeRecord {
   unansweredSinceMs = NEVER;
   evidence: Evidence | null = null;
   evidenceMs = LONG_AGO;
-  /** The failure timeout that the node has declared: 0 for none, null if it has not said. */
+  /** The failure timeout that the node has declared, or null if it has not declared it yet. */
   timeoutMs: number | null = null;
   /** Whether the node has yet to confirm this node's failure timeout. */
   needsTimeout = false;
@@ -102,8 +105,8 @@ class NodeRecord {
 }
 
 export class FailureDetector {
-  /** The failure timeout in effect: the longest among the members, or 0 if one of them has none. */
-  timeoutMs = 0;
+  /** The failure timeout in effect: the longest among the members, or none if one of them has none. */
+  timeoutMs = NO_FAILURE_TIMEOUT;
   /** Whether all members have declared theirs. Until then the timeout applies to this node, but not to the others. */
   #isTimeoutAgreed = false;
   #ownTimeoutMs: number;
@@ -126,7 +129,7 @@ export class FailureDetector {
   /** Whether an overdue token makes this node probe all others. It lasts until the token returns. */
   #probesAll = false;
 
-  /** @param timeoutMs this node's failure timeout, or 0 for none */
+  /** @param timeoutMs this node's failure timeout, or `NO_FAILURE_TIMEOUT` */
   constructor(timeoutMs: number) {
     this.#ownTimeoutMs = timeoutMs;
   }
@@ -135,7 +138,8 @@ export class FailureDetector {
   nextPollMs(nowMs: number): number {
     if (this.#watched.length === 0) return NEVER;
     let dueMs = Math.min(this.#overdueMs, this.#announcesSinceMs);
-    if (this.timeoutMs > 0) dueMs = Math.min(dueMs, this.#rotationStartMs + RENEW_PART * this.timeoutMs);
+    if (this.timeoutMs !== NO_FAILURE_TIMEOUT)
+      dueMs = Math.min(dueMs, this.#rotationStartMs + RENEW_PART * this.timeoutMs);
     this.#pollMs = dueMs > nowMs ? dueMs : Math.min(this.#pollMs, nowMs + POLL_MS);
     return this.#pollMs;
   }
@@ -155,7 +159,7 @@ export class FailureDetector {
       record.answersProbes = answersProbes;
       record.isMember = isMember;
       record.isProbedFirst = isProbedFirst;
-      if (answersProbes === false) record.timeoutMs = 0;
+      if (answersProbes === false) record.timeoutMs = NO_FAILURE_TIMEOUT;
       return record;
     });
     if (nodes.length === 0) this.#pollMs = NEVER;
@@ -166,7 +170,7 @@ export class FailureDetector {
   installed(nowMs: number): void {
     this.#records.clear();
     for (const record of this.#watched) this.#records.set(record.nodeId, record);
-    if (this.#ownTimeoutMs > 0) this.#announce(nowMs);
+    if (this.#ownTimeoutMs !== NO_FAILURE_TIMEOUT) this.#announce(nowMs);
   }
 
   /** Changes this node's failure timeout. */
@@ -187,7 +191,7 @@ export class FailureDetector {
     const declared = this.#watched.filter(({ isMember }) => isMember).map(({ timeoutMs }) => timeoutMs);
     const all = [this.#ownTimeoutMs, ...declared.filter((ms) => ms !== null)];
     this.#isTimeoutAgreed = !declared.includes(null);
-    this.timeoutMs = all.includes(0) ? 0 : Math.max(...all);
+    this.timeoutMs = all.includes(NO_FAILURE_TIMEOUT) ? NO_FAILURE_TIMEOUT : Math.max(...all);
   }
 
   /** The failure timeouts of the watched nodes by id, or null while some have yet to declare theirs. */
@@ -332,7 +336,7 @@ export class FailureDetector {
       .filter((record) => record.isMember || record.answersProbes)
       .filter((record) => {
         const timeoutMs = this.#timeoutOf(record);
-        return timeoutMs > 0 && nowMs - record.unansweredSinceMs >= timeoutMs;
+        return timeoutMs !== NO_FAILURE_TIMEOUT && nowMs - record.unansweredSinceMs >= timeoutMs;
       })
       .map(({ nodeId }) => nodeId);
   }
@@ -340,13 +344,13 @@ export class FailureDetector {
   /** The nodes that have failed according to this node, and the other nodes that have not yet confirmed all of them. */
   #verdict(nowMs: number) {
     const suspects = this.#watched.filter((record) => this.#failureOf(record, nowMs) !== null);
-    const dissenters = this.#watched.filter(
-      (witness) =>
-        // A node of unknown kind is one of ours if it has sent a probe or an answer.
-        (witness.answersProbes ?? witness.reportMs > LONG_AGO) &&
-        !suspects.includes(witness) &&
-        !suspects.every((suspect) => this.#agrees(witness, suspect, nowMs)),
-    );
+    const dissenters = this.#watched.filter((witness) => {
+      // A node of unknown kind is one of ours if it has sent a probe or an answer.
+      const hasReported = witness.reportMs > LONG_AGO;
+      const isOurs = witness.answersProbes ?? hasReported;
+      if (!isOurs || suspects.includes(witness)) return false;
+      return !suspects.every((suspect) => this.#agrees(witness, suspect, nowMs));
+    });
     return { suspects, dissenters };
   }
 
@@ -365,7 +369,7 @@ export class FailureDetector {
   #isProbeDue(record: NodeRecord, nowMs: number): boolean {
     if (record.unansweredSinceMs < NEVER) return this.#mayRepeat(record, record.unansweredSinceMs, nowMs);
     if (record.needsTimeout) return true;
-    if (this.timeoutMs > 0 && nowMs - record.confirmedMs >= RENEW_PART * this.timeoutMs)
+    if (this.timeoutMs !== NO_FAILURE_TIMEOUT && nowMs - record.confirmedMs >= RENEW_PART * this.timeoutMs)
       return this.#mayRepeat(record, nowMs, nowMs);
     if (!record.isProbedFirst && !this.#probesAll) return false;
     // A node that has answered is asked again at growing intervals, in case it fails while the ring is stalled.
@@ -385,7 +389,7 @@ export class FailureDetector {
     const leastMs = this.#leastIntervalMs;
     const backOffMs = Math.max(leastMs, rttMs, (probedMs - sinceMs) / 2);
     let mostMs = PROBE_INTERVAL_MAX_MS;
-    if (timeoutMs > 0) {
+    if (timeoutMs !== NO_FAILURE_TIMEOUT) {
       // Twenty probes per timeout are wanted. A large ring or a long line may reduce them to eight.
       const wantedMs = Math.max(leastMs, timeoutMs / 20, rttMs / 2);
       mostMs = Math.min(wantedMs, timeoutMs / 8);
@@ -398,10 +402,11 @@ export class FailureDetector {
     return INTERVAL_PER_NODE_MS * this.#watched.length;
   }
 
-  /** How long a node may be silent, or 0. A candidate from another ring may have a longer timeout than the members. */
+  /** How long a node may be silent. A candidate from another ring may have a longer timeout than the members. */
   #timeoutOf({ timeoutMs, isMember }: NodeRecord): number {
-    if (this.timeoutMs === 0 || (isMember && !this.#isTimeoutAgreed)) return 0;
-    return Math.max(this.timeoutMs, timeoutMs ?? 0);
+    if (this.timeoutMs === NO_FAILURE_TIMEOUT || (isMember && !this.#isTimeoutAgreed))
+      return NO_FAILURE_TIMEOUT;
+    return Math.max(this.timeoutMs, timeoutMs ?? NO_FAILURE_TIMEOUT);
   }
 
   /** Since when a node would have been heard if it were alive, even if it hears nobody: it would be probing too. */
@@ -421,7 +426,7 @@ export class FailureDetector {
   #isSilent(record: NodeRecord, part: number, nowMs: number): boolean {
     const timeoutMs = this.#timeoutOf(record);
     return (
-      timeoutMs > 0 &&
+      timeoutMs !== NO_FAILURE_TIMEOUT &&
       nowMs - record.heardMs >= part * timeoutMs &&
       nowMs - record.unansweredSinceMs >= PROBED_PART * timeoutMs
     );
@@ -434,7 +439,7 @@ export class FailureDetector {
     const mayRejoin = evidence === "restarted" && nowMs - record.evidenceMs < REJOIN_MS;
     if (evidence !== null && !mayRejoin && this.#isUnresponsive(record, nowMs))
       return { nodeId, kind: evidence };
-    return this.#isSilent(record, 1, nowMs) ? { nodeId, kind: "silent" } : null;
+    return this.#isSilent(record, WHOLE_TIMEOUT, nowMs) ? { nodeId, kind: "silent" } : null;
   }
 
   #agrees({ report, reportMs }: NodeRecord, suspect: NodeRecord, nowMs: number): boolean {
@@ -449,19 +454,20 @@ export class FailureDetector {
    */
   #lostMajority(nowMs: number): readonly Failure[] {
     const { timeoutMs } = this;
-    if (timeoutMs === 0) return [];
+    if (timeoutMs === NO_FAILURE_TIMEOUT) return [];
     const members = [...this.#records.values()].filter(({ isMember }) => isMember);
     const lostFor = (part: number) => {
-      const lost = members.filter(
-        (record) =>
-          nowMs - record.confirmedMs >= part * timeoutMs &&
-          (nowMs - record.unansweredSinceMs >= PROBED_PART * timeoutMs || !this.#watched.includes(record)),
-      );
+      const lost = members.filter((record) => {
+        const isUnconfirmed = nowMs - record.confirmedMs >= part * timeoutMs;
+        const wasProbed = nowMs - record.unansweredSinceMs >= PROBED_PART * timeoutMs;
+        return isUnconfirmed && (wasProbed || !this.#watched.includes(record));
+      });
       const ringSize = members.length + 1;
       return lost.length > ringSize / 2 ? lost : [];
     };
     const lost = lostFor(LEASE_PART).filter((record) => this.#watched.includes(record));
-    const failed = lost.length === 0 && lostFor(ALONE_PART).length > 0 ? this.#watched : lost;
+    const continuesAlone = lost.length === 0 && lostFor(ALONE_PART).length > 0;
+    const failed = continuesAlone ? this.#watched : lost;
     return failed.map(({ nodeId }) => ({ nodeId, kind: "silent" }));
   }
 
@@ -473,7 +479,7 @@ export class FailureDetector {
     for (const record of this.#records.values()) {
       const hasFailed = !this.#watched.includes(record);
       if (hasFailed) report.set(record.nodeId, NEVER);
-      else if (this.#isUnresponsive(record, nowMs) || this.#isSilent(record, 1, nowMs))
+      else if (this.#isUnresponsive(record, nowMs) || this.#isSilent(record, WHOLE_TIMEOUT, nowMs))
         report.set(record.nodeId, nowMs - record.heardMs);
     }
     return report;

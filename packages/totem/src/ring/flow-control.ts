@@ -1,7 +1,7 @@
 import { OrfToken } from "../wire/orf-token.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
-import { sequenceLessThan } from "./sequence.ts";
+import { sequenceBefore, sequenceLessThan } from "./sequence.ts";
 
 /** Flow control uses the ring-wide sums in the token (spec totem 10.1). It counts packets, not bytes. */
 
@@ -29,7 +29,7 @@ export function allowedPackets(core: RingCore, token: DataView, backlog: number)
   const fcc = token.getUint32(OrfToken.fccAt, true);
   let allowed = Math.min(maxMessagesPackets, windowRoom(core, windowSizePackets - fcc));
   flow.currentBacklog = backlog;
-  const ringBacklog = (token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog) >>> 0;
+  const ringBacklog = toUint32(token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog);
   if (ringBacklog > 0) {
     const share = Math.floor((windowSizePackets * flow.previousBacklog) / ringBacklog);
     if (share > 0 && allowed > share) allowed = share;
@@ -40,13 +40,13 @@ export function allowedPackets(core: RingCore, token: DataView, backlog: number)
 /** C computes the difference unsigned, so that it wraps when fcc exceeds the window (spec totem Q12). */
 function windowRoom(core: RingCore, difference: number): number {
   if (difference >= 0) return difference;
-  return core.behaviour.clampWindow ? 0 : difference >>> 0;
+  return core.behaviour.clampWindow ? 0 : toUint32(difference);
 }
 
 /** Returns `allowed`, or 0 when too many packets are not yet freed for new ones to be stored (step 11). */
 export function guardWindow(core: RingCore, tokenSeq: number, allowed: number): number {
   const lastStorableSeq = core.messages.lastReleased + SORT_QUEUE_SLOTS;
-  const limit = (lastStorableSeq - allowed - core.config.windowSizePackets) >>> 0;
+  const limit = sequenceBefore(lastStorableSeq, allowed + core.config.windowSizePackets);
   return sequenceLessThan(limit, tokenSeq) ? 0 : allowed;
 }
 
@@ -54,9 +54,14 @@ export function guardWindow(core: RingCore, tokenSeq: number, allowed: number): 
 export function updateFlowControl(core: RingCore, token: DataView, sent: number): void {
   const { flow } = core;
   const fcc = token.getUint32(OrfToken.fccAt, true);
-  token.setUint32(OrfToken.fccAt, (fcc + sent - flow.transmitCount) >>> 0, true);
+  token.setUint32(OrfToken.fccAt, toUint32(fcc + sent - flow.transmitCount), true);
   flow.transmitCount = sent;
   const backlog = token.getUint32(OrfToken.backlogAt, true);
-  token.setUint32(OrfToken.backlogAt, (backlog + flow.currentBacklog - flow.previousBacklog) >>> 0, true);
+  token.setUint32(OrfToken.backlogAt, toUint32(backlog + flow.currentBacklog - flow.previousBacklog), true);
   flow.previousBacklog = flow.currentBacklog;
+}
+
+/** Wraps a result as the unsigned arithmetic of C does. */
+function toUint32(value: number): number {
+  return value >>> 0;
 }

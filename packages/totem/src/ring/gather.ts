@@ -22,14 +22,14 @@ import {
 } from "./partial-partition.ts";
 import { causeOf, notePause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { UNHEARD_SEQUENCE } from "./ring-state.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
+import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
 /** GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6). */
 
 /** By how much a new ring's sequence exceeds the highest that its representative has heard of. */
 const RING_SEQUENCE_STEP = 4;
-/** Stands for the ring sequence of a node that has not been heard. No sequence is lower. */
-const UNHEARD_SEQUENCE = 0;
 
 /** Enters GATHER (spec totem 6.1). */
 export function enterGather(core: RingCore, reason: GatherReason, by: number): void {
@@ -201,7 +201,8 @@ function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean)
 function ignoresCommitToken(core: RingCore, join: Join): boolean {
   if (sameNodes(without(join.processors, join.failed), core.newMembers)) return false;
   const waitedMs = core.nowMs - core.savedToken.passedMs;
-  if (core.detector.timeoutMs > 0) return waitedMs >= GATHER_PART * core.detector.timeoutMs;
+  if (core.detector.timeoutMs !== NO_FAILURE_TIMEOUT)
+    return waitedMs >= GATHER_PART * core.detector.timeoutMs;
   return (
     core.behaviour.measureRotation && waitedMs >= core.config.tokenRetransmitMs && !isOutdated(core, join)
   );
@@ -321,7 +322,8 @@ function processJoin(core: RingCore, join: Join): void {
     if (before === "operational") endRing(core, GatherReason.joinInOperational, systemFrom);
     if (before === "gather" || before === "operational") formRingIfAgreed(core);
   } else if (!isOutdated(core, join) && !gather.failed.includes(systemFrom)) {
-    news = learn(core, join) || !core.behaviour.answerOnlyNews;
+    const listsChanged = learn(core, join);
+    news = listsChanged || !core.behaviour.answerOnlyNews;
     if (news) core.transitions.gather(GatherReason.mergeDuringJoin, systemFrom);
   }
   if (!news && core.state === "operational")
@@ -349,10 +351,12 @@ function learn(core: RingCore, { processors, failed, systemFrom, ringSequence }:
       for (const id of unheard)
         gather.excluders.set(id, { ringSequence: UNHEARD_SEQUENCE, atMs: core.nowMs });
     }
-    return addAll(gather.failed, [systemFrom, ...unheard]) || newProcessors;
+    const newExcluders = addAll(gather.failed, [systemFrom, ...unheard]);
+    return newExcluders || newProcessors;
   }
   if (!core.members.includes(systemFrom) || !fits(gather.failed, failed)) return newProcessors;
-  return addAll(gather.failed, failed) || newProcessors;
+  const newFailed = addAll(gather.failed, failed);
+  return newFailed || newProcessors;
 }
 
 /** Whether a list with these nodes added still fits a join. */
@@ -442,7 +446,8 @@ export function foreignTraffic(
   } else if (core.state === "gather") {
     // A renewal of the ring must not become a wait for the nodes that ignore this one.
     if (gather.processors.length === 1 && isExcludedBy(core, systemFrom)) return;
-    if (!addAll(gather.processors, [systemFrom])) return;
+    const isNew = addAll(gather.processors, [systemFrom]);
+    if (!isNew) return;
     core.transitions.gather(isMerge ? GatherReason.mergeInGather : GatherReason.foreignMessageInGather);
   }
 }

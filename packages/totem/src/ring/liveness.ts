@@ -8,6 +8,7 @@ import { isOurNode, noteSilent } from "./partial-partition.ts";
 import { failureCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { expectReleasedToken, sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
+import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
 /** Connects the failure detector to the ring: sends and answers probes, and excludes failed nodes (spec totem 13.6). */
 
@@ -92,8 +93,9 @@ function probeOf(core: RingCore, isAnswer: boolean, sentMs: number): LivenessPro
 export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   const probe = decodeLivenessProbe(packet);
   const { sender, sentMs } = probe;
+  const isWatched = core.detector.reported(sender, probe.failureTimeoutMs, probe.unresponsive, core.nowMs);
   // A node that is not watched gets no answer. It has been excluded, or it is probing this daemon's predecessor.
-  if (!core.detector.reported(sender, probe.failureTimeoutMs, probe.unresponsive, core.nowMs)) return;
+  if (!isWatched) return;
   if (probe.needsWitnesses) core.detector.witnessNeeded();
   if (probe.isAnswer) core.detector.answered(sender, sentMs, core.nowMs);
   else {
@@ -160,17 +162,17 @@ function logTokenMismatch(core: RingCore, { sender, tokenTimeoutMs }: LivenessPr
 export function logFailureTimeout(core: RingCore): void {
   const { detector, config } = core;
   const declared = detector.declaredTimeouts;
-  if (declared === null || config.failureTimeoutMs === 0) return;
+  if (declared === null || config.failureTimeoutMs === NO_FAILURE_TIMEOUT) return;
   const deciding = [...declared.keys()]
     .filter((id) => declared.get(id) === detector.timeoutMs)
     .map((id) => `node ${id}`);
-  let text = "";
-  if (detector.timeoutMs === 0)
+  let text: string | null = null;
+  if (detector.timeoutMs === NO_FAILURE_TIMEOUT)
     text = `failure_timeout has no effect, because it is not set on ${deciding.join(", ")}. A silent node is excluded after token and consensus, in ${config.tokenTimeoutMs + config.consensusMs} ms.`;
   else if (detector.timeoutMs !== config.failureTimeoutMs)
     text = `failure_timeout is ${config.failureTimeoutMs} ms on this node and ${detector.timeoutMs} ms on ${deciding.join(", ")}. The longer one applies.`;
   if (text === core.logged.failureTimeout) return;
   core.logged.failureTimeout = text;
-  if (text !== "") core.log("warning", text);
+  if (text !== null) core.log("warning", text);
   else core.log("notice", `failure_timeout of ${detector.timeoutMs} ms is in effect.`);
 }

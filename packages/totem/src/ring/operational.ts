@@ -9,7 +9,7 @@ import { without } from "./node-set.ts";
 import { forgetAbsent, hasNoCMember, isMissed, logOneWayLinks, noteSilent } from "./partial-partition.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
-import { sequenceLessThan } from "./sequence.ts";
+import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { DEFAULT_SEQNO_UNCHANGED_CONST } from "./totem-config.ts";
 
 /**
@@ -80,9 +80,9 @@ export function enterOperational(core: RingCore): void {
 function takeRecoveredMessages(core: RingCore): void {
   const { oldRing } = core;
   const { recovery, regular, aru, origin } = core.messages;
-  const count = (aru - origin) >>> 0;
+  const count = sequenceDistance(origin, aru);
   for (let i = 1; i <= count; i++) {
-    const seq = (origin + i) >>> 0;
+    const seq = sequenceAfter(origin, i);
     if (!recovery.locate(seq)) continue;
     const { bytes, view, offset, length } = recovery.packet;
     if (view.getInt8(offset + ENCAPSULATED_AT) !== Encapsulated.recovery) continue;
@@ -92,7 +92,8 @@ function takeRecoveredMessages(core: RingCore): void {
     if (innerLength < Mcast.payloadAt) continue;
     if (!isRingIdAt(view, inner + Mcast.ringIdAt, oldRing.id)) continue;
     const oldSeq = view.getUint32(inner + Mcast.seqAt, true);
-    if (regular.add(oldSeq, bytes, inner, innerLength) && sequenceLessThan(oldRing.highSeqReceived, oldSeq)) {
+    const isNew = regular.add(oldSeq, bytes, inner, innerLength);
+    if (isNew && sequenceLessThan(oldRing.highSeqReceived, oldSeq)) {
       oldRing.highSeqReceived = oldSeq;
     }
   }

@@ -1,9 +1,12 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import { PacketStore, SORT_QUEUE_SLOTS } from "./packet-store.ts";
+import { sequenceAfter, sequenceBefore } from "./sequence.ts";
+
+const SHORTLY_BEFORE_WRAP = 0xfffffd00;
 
 function packet(seq: number, length: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, i) => (seq * 7 + i) & 0xff);
+  return Uint8Array.from({ length }, (_, i) => (seq * 7 + i) % 256);
 }
 
 describe("PacketStore", () => {
@@ -13,28 +16,34 @@ describe("PacketStore", () => {
       fc.record({ release: fc.integer({ min: 0, max: 60 }) }),
     );
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 300 }), fc.constantFrom(0, 0xfffffd00), (steps, start) => {
-        const store = new PacketStore(64, start);
-        const model = new Map<number, Uint8Array>();
-        let head = start;
-        for (const action of steps) {
-          if ("add" in action) {
-            const seq = (head + action.add) >>> 0;
-            const bytes = packet(seq, action.length);
-            expect(store.add(seq, bytes, 0, bytes.length)).toBe(!model.has(seq));
-            if (!model.has(seq)) model.set(seq, bytes);
-          } else {
-            for (let i = 0; i <= action.release; i++) model.delete((head + i) >>> 0);
-            head = (head + action.release + 1) >>> 0;
-            store.release((head - 1) >>> 0);
+      fc.property(
+        fc.array(step, { maxLength: 300 }),
+        fc.constantFrom(0, SHORTLY_BEFORE_WRAP),
+        (steps, start) => {
+          const store = new PacketStore(64, start);
+          const model = new Map<number, Uint8Array>();
+          let head: number = start;
+          for (const action of steps) {
+            if ("add" in action) {
+              const seq = sequenceAfter(head, action.add);
+              const bytes = packet(seq, action.length);
+              expect(store.add(seq, bytes, 0, bytes.length)).toBe(!model.has(seq));
+              if (!model.has(seq)) model.set(seq, bytes);
+            } else {
+              for (let i = 0; i <= action.release; i++) model.delete(sequenceAfter(head, i));
+              head = sequenceAfter(head, action.release + 1);
+              store.release(sequenceBefore(head));
+            }
           }
-        }
-        for (let i = 0; i < 1100; i++) {
-          const seq = (head + i) >>> 0;
-          if (store.locate(seq) !== model.has(seq)) throw new Error(`presence of ${seq} differs`);
-          if (model.has(seq)) expect(Buffer.compare(store.packet.copy(), model.get(seq)!)).toBe(0);
-        }
-      }),
+          for (let i = 0; i < 1100; i++) {
+            const seq = sequenceAfter(head, i);
+            const isFound = store.locate(seq);
+            const expected = model.get(seq);
+            if (isFound !== model.has(seq)) throw new Error(`presence of ${seq} differs`);
+            if (expected !== undefined) expect(Buffer.compare(store.packet.copy(), expected)).toBe(0);
+          }
+        },
+      ),
     );
   });
 
@@ -54,7 +63,8 @@ describe("PacketStore", () => {
     expect(firstBytes).toBeLessThan(2 ** 21);
     for (let seq = 1; seq <= 100; seq++) store.add(seq, packet(seq, 2000), 0, 2000);
     expect(store.slotCount).toBe(128);
-    expect(store.locate(77) && store.packet.copy()).toEqual(packet(77, 2000));
+    expect(store.locate(77)).toBe(true);
+    expect(store.packet.copy()).toEqual(packet(77, 2000));
     store.reset();
     expect(store.slab.length).toBe(firstBytes);
   });
@@ -79,7 +89,8 @@ describe("PacketStore", () => {
     expect(store.locate(3)).toBe(true);
     expect(store.packet.copy()).toEqual(large);
     store.ensure(700);
-    expect(store.locate(3) && store.packet.length).toBe(5000);
+    expect(store.locate(3)).toBe(true);
+    expect(store.packet.length).toBe(5000);
     store.reset();
     expect(store.has(3)).toBe(false);
   });

@@ -1,10 +1,15 @@
 import { ByteSpan, invariantViolated } from "@corosync/codec";
+import { sequenceAfter, sequenceDistance } from "./sequence.ts";
 
 /** The slots of a sort queue in C (spec totem 3.2), which limit how many packets can be unfreed. */
 export const SORT_QUEUE_SLOTS = 16_384;
 /** The limits on the initial memory and number of slots. A ring with long packets seldom needs more than 128. */
 const FIRST_BYTES = 2 ** 21;
 const FIRST_SLOTS_MAX = 256;
+/** The length of a slot that holds no packet. */
+const EMPTY = 0;
+/** The highest count that fits into the 16 bits of the miss column. */
+const MISSES_MAX = 0xffff;
 
 /**
  * The sort queue, which holds the packets of one ring by sequence number. Packets lie in fixed-size slots of one slab,
@@ -21,7 +26,7 @@ export class PacketStore {
   #slabBytes: Uint8Array = new Uint8Array(0);
   #slabView: DataView = new DataView(this.#slabBytes.buffer);
   #seqColumn: Uint32Array = new Uint32Array(0);
-  /** Packet length, 0 for an empty slot. */
+  /** Packet length, or `EMPTY`. */
   #lengthColumn: Uint32Array = new Uint32Array(0);
   #missSeqColumn: Uint32Array = new Uint32Array(0);
   #missColumn: Uint16Array = new Uint16Array(0);
@@ -67,7 +72,7 @@ export class PacketStore {
   reset(): void {
     if (this.#slots !== this.#firstSlots) this.#allocate(this.#firstSlots);
     this.#seqColumn.fill(0);
-    this.#lengthColumn.fill(0);
+    this.#lengthColumn.fill(EMPTY);
     this.#missSeqColumn.fill(0);
     this.#missColumn.fill(0);
     this.#oversize.clear();
@@ -75,16 +80,16 @@ export class PacketStore {
   }
 
   has(seq: number): boolean {
-    const slot = seq & (this.#slots - 1);
+    const slot = this.#slotOf(seq);
     return (
-      this.#seqColumn[slot] === seq && this.#lengthColumn[slot] !== 0 && this.#distance(seq) < this.#slots
+      this.#seqColumn[slot] === seq && this.#lengthColumn[slot] !== EMPTY && this.#distance(seq) < this.#slots
     );
   }
 
   /** Points `packet` at the packet of `seq`; false when it is not there. */
   locate(seq: number): boolean {
     if (!this.has(seq)) return false;
-    const slot = seq & (this.#slots - 1);
+    const slot = this.#slotOf(seq);
     const length = this.#lengthColumn[slot]!;
     if (length > this.strideBytes) {
       const large =
@@ -112,7 +117,7 @@ export class PacketStore {
 
   /** Offset in the slab of the slot of `seq`, for writing at most `strideBytes`; call `ensure` before. */
   slotOffset(seq: number): number {
-    return (seq & (this.#slots - 1)) * this.strideBytes;
+    return this.#slotOf(seq) * this.strideBytes;
   }
 
   /** Declares the slot of `seq` filled with a packet of `length` bytes written at `slotOffset`. */
@@ -123,7 +128,7 @@ export class PacketStore {
   }
 
   #record(seq: number, length: number): void {
-    const slot = seq & (this.#slots - 1);
+    const slot = this.#slotOf(seq);
     this.#seqColumn[slot] = seq;
     this.#lengthColumn[slot] = length;
     this.#missColumn[slot] = 0;
@@ -145,7 +150,7 @@ export class PacketStore {
 
   /** Frees all packets up to and including `seq`, which must be the last freed sequence or have a slot. */
   release(seq: number): void {
-    const count = (seq + 1 - this.#head) >>> 0;
+    const count = this.#distance(sequenceAfter(seq));
     if (count > this.#slots)
       invariantViolated(
         `freeing packets up to ${seq}, outside the ${this.#slots} slots from ${this.#head} on`,
@@ -154,7 +159,7 @@ export class PacketStore {
       for (const large of this.#oversize.keys())
         if (this.#distance(large) < count) this.#oversize.delete(large);
     }
-    this.#head = (seq + 1) >>> 0;
+    this.#head = sequenceAfter(seq);
   }
 
   /** Removes every packet after `seq`. */
@@ -168,25 +173,30 @@ export class PacketStore {
       return keepsNothing || distance > kept;
     };
     for (let slot = 0; slot < this.#slots; slot++)
-      if (isBehind(this.#seqColumn[slot]!)) this.#lengthColumn[slot] = 0;
+      if (isBehind(this.#seqColumn[slot]!)) this.#lengthColumn[slot] = EMPTY;
     for (const large of this.#oversize.keys()) if (isBehind(large)) this.#oversize.delete(large);
   }
 
   /** Counts one more token visit that missed `seq`, and returns the count. */
   missed(seq: number): number {
-    const slot = seq & (this.#slots - 1);
+    const slot = this.#slotOf(seq);
     if (this.#missSeqColumn[slot] !== seq) {
       this.#missSeqColumn[slot] = seq;
       this.#missColumn[slot] = 0;
     }
     const count = this.#missColumn[slot]!;
-    if (count < 0xffff) this.#missColumn[slot] = count + 1;
+    if (count < MISSES_MAX) this.#missColumn[slot] = count + 1;
     return this.#missColumn[slot]!;
+  }
+
+  /** The number of slots is a power of two, so a mask gives the remainder. */
+  #slotOf(seq: number): number {
+    return seq & (this.#slots - 1);
   }
 
   /** How far `seq` lies beyond the lowest sequence that can be held; huge when it lies before it. */
   #distance(seq: number): number {
-    return (seq - this.#head) >>> 0;
+    return sequenceDistance(this.#head, seq);
   }
 
   #allocate(slots: number): void {
@@ -211,16 +221,16 @@ export class PacketStore {
     for (let old = 0; old < oldSlots; old++) {
       const seq = seqColumn[old]!;
       const length = lengthColumn[old]!;
-      if (length !== 0 && this.#distance(seq) < oldSlots) {
-        this.#seqColumn[seq & (slots - 1)] = seq;
-        this.#lengthColumn[seq & (slots - 1)] = length;
+      if (length !== EMPTY && this.#distance(seq) < oldSlots) {
+        this.#seqColumn[this.#slotOf(seq)] = seq;
+        this.#lengthColumn[this.#slotOf(seq)] = length;
         const at = old * strideBytes;
         if (length <= strideBytes)
           this.#slabBytes.set(slabBytes.subarray(at, at + length), this.slotOffset(seq));
       }
       const missSeq = missSeqColumn[old]!;
-      this.#missSeqColumn[missSeq & (slots - 1)] = missSeq;
-      this.#missColumn[missSeq & (slots - 1)] = missColumn[old]!;
+      this.#missSeqColumn[this.#slotOf(missSeq)] = missSeq;
+      this.#missColumn[this.#slotOf(missSeq)] = missColumn[old]!;
     }
   }
 }

@@ -2,7 +2,7 @@ import { type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import { joinSpacingMs } from "./join-pacing.ts";
 import { addAll, without } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
-import type { Peer, Unreachable } from "./ring-state.ts";
+import { NOT_YET, type Peer, UNHEARD_SEQUENCE, type Unreachable } from "./ring-state.ts";
 
 /**
  * In a partial partition, one node does not list or does not hear another, although other nodes may reach both. No ring
@@ -15,8 +15,6 @@ import type { Peer, Unreachable } from "./ring-state.ts";
 
 /** The number of a candidate's joins that may be lost before it counts as gone. */
 const JOINS_LOST_MAX = 4;
-/** The time in a peer's record of something that has not happened. */
-export const NOT_YET = 0;
 /** `leftToOthersMs` once the warning has been logged, which then is never due again. */
 const WARNED = Number.POSITIVE_INFINITY;
 
@@ -58,7 +56,7 @@ export function peerOf(core: RingCore, nodeId: number): Peer {
     for (const id of reachability.peers.keys()) if (!core.members.includes(id)) reachability.peers.delete(id);
   const peer = {
     heardMs: NOT_YET,
-    ringSequence: 0,
+    ringSequence: UNHEARD_SEQUENCE,
     hasSentJoin: false,
     answeredMs: NOT_YET,
     gaveUp: false,
@@ -95,8 +93,9 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
   const notHeard = unlisted === null ? failed : unheard;
   const answers = !leave && processors.includes(core.nodeId) && !notHeard.includes(core.nodeId);
   peer.answeredMs = answers ? core.nowMs : NOT_YET;
-  if (answers && core.reachability.loggedOneWay.delete(systemFrom))
-    core.log("notice", `Node ${systemFrom} receives our packets again.`);
+  if (!answers) return;
+  const wasOneWay = core.reachability.loggedOneWay.delete(systemFrom);
+  if (wasOneWay) core.log("notice", `Node ${systemFrom} receives our packets again.`);
 }
 
 /** Records which nodes go on without this one, and when one of them wants it again. */
@@ -203,7 +202,7 @@ export function excludeUnreachable(core: RingCore): void {
   if (!core.behaviour.handlePartialPartitions) return;
   for (const id of core.gather.processors) {
     if (!isRemoved(core, id) || reachability.unreachable.get(id)?.cause === "unlisted") continue;
-    reachability.unreachable.set(id, { cause: "unlisted", ringSequence: 0 });
+    reachability.unreachable.set(id, { cause: "unlisted", ringSequence: UNHEARD_SEQUENCE });
     if (core.members.includes(id)) continue;
     core.log(
       "warning",
@@ -242,7 +241,7 @@ export function candidatesToExclude(core: RingCore): readonly number[] {
     };
     // A member that has restarted is in a later ring.
     const ringOf = (id: number) => {
-      const heardSequence = peers.get(id)?.ringSequence ?? 0;
+      const heardSequence = peers.get(id)?.ringSequence ?? UNHEARD_SEQUENCE;
       return members.includes(id) ? Math.max(core.ringId.sequence, heardSequence) : heardSequence;
     };
     const ringSize = (id: number) => candidates.filter((other) => ringOf(other) === ringOf(id)).length;

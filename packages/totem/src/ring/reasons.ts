@@ -11,8 +11,9 @@ import { describeCause, describeLeft } from "@corosync/virtual-synchrony/interna
 import { formatRingId } from "../wire/ring-id-field.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
-import { isListed, NOT_YET } from "./partial-partition.ts";
+import { isListed } from "./partial-partition.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { NOT_YET } from "./ring-state.ts";
 
 /**
  * Explains a membership change from this node's own observations: why it started to form a new ring, and why each
@@ -23,7 +24,7 @@ import { GatherReason, type RingCore } from "./ring-core.ts";
 export function causeOf(core: RingCore, reason: GatherReason, by: number): Reason<CauseKind> {
   if (core.members.length === 0) return cause("started");
   const pausedMs = pauseSinceToken(core);
-  if (pausedMs > 0) return cause("paused", [], pausedMs);
+  if (pausedMs !== null) return cause("paused", [], pausedMs);
   const silentMs = core.nowMs - core.rotation.lastReceivedMs;
   switch (reason) {
     case GatherReason.tokenLostInOperational:
@@ -74,11 +75,11 @@ export function notePause(core: RingCore): void {
   core.pause.checkedMs = core.nowMs;
 }
 
-/** How long this process was paused since it last had the token; 0 if it was not. */
-function pauseSinceToken({ nowMs, pause, rotation, config }: RingCore): number {
+/** How long this process was paused since it last had the token; null if it was not. */
+function pauseSinceToken({ nowMs, pause, rotation, config }: RingCore): number | null {
   const unnoticedMs = nowMs - pause.checkedMs;
   if (unnoticedMs > config.tokenTimeoutMs / 2) return unnoticedMs;
-  return pause.endMs > rotation.lastReceivedMs ? pause.ms : 0;
+  return pause.endMs > rotation.lastReceivedMs ? pause.ms : null;
 }
 
 /** Returns why the members of the ring being installed differ from those of the last one. */

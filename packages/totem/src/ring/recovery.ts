@@ -1,12 +1,18 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { CommitToken } from "../wire/commit-token.ts";
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
-import { OrfToken, writeInitialOrfToken } from "../wire/orf-token.ts";
+import { OrfToken, RetransFlg, writeInitialOrfToken } from "../wire/orf-token.ts";
 import { isRingIdAt, sameRing } from "../wire/ring-id-field.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { RecoveryState } from "./ring-state.ts";
-import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
+import {
+  sequenceAfter,
+  sequenceAtMost,
+  sequenceBefore,
+  sequenceDistance,
+  sequenceLessThan,
+} from "./sequence.ts";
 import { awaitToken, tokenReturned } from "./token-timing.ts";
 
 /** Rotations without a message after which no member of a ring in RECOVERY has one left to send. */
@@ -36,7 +42,7 @@ export function enterRecovery(
   messages.aru = origin;
   messages.highSeqReceived = origin;
   messages.lastReleased = origin;
-  rotation.tokenSeq = (origin - 1) >>> 0;
+  rotation.tokenSeq = sequenceBefore(origin);
   rotation.lastSentSeq = origin;
   rotation.aruCount = 0;
   rotation.seqUnchanged = 0;
@@ -70,14 +76,14 @@ function queueOldMessages(core: RingCore, token: CommitToken): void {
   }
   let low = oldRing.highSeqReceived;
   for (const { aru } of entries) if (sequenceLessThan(aru, low)) low = aru;
-  const range = (oldRing.highSeqReceived - low) >>> 0;
+  const range = sequenceDistance(low, oldRing.highSeqReceived);
   if (range >= SORT_QUEUE_SLOTS) {
     // A correct member is never that far behind, because its aru limits how far the ring can advance.
     core.log("error", `Cannot recover ${range} messages: the sort queue is too small`);
     return;
   }
   for (let i = 1; i <= range; i++) {
-    const seq = (low + i) >>> 0;
+    const seq = sequenceAfter(low, i);
     if (core.messages.regular.has(seq)) recovery.queue.push(seq);
   }
   core.log(
@@ -166,18 +172,18 @@ function isOrphanedFlag(core: RingCore, token: DataView): boolean {
 export function recoveryTokenVisit(core: RingCore, token: DataView): boolean {
   const { recovery } = core;
   const flgAt = OrfToken.retransFlgAt;
-  if (isOrphanedFlag(core, token)) token.setInt32(flgAt, 0, true);
+  if (isOrphanedFlag(core, token)) token.setInt32(flgAt, RetransFlg.clear, true);
   if (recovery.queueLength > 0) {
-    if (token.getInt32(flgAt, true) === 0) {
-      token.setInt32(flgAt, 1, true);
+    if (token.getInt32(flgAt, true) === RetransFlg.clear) {
+      token.setInt32(flgAt, RetransFlg.set, true);
       recovery.setRetransFlg = true;
     }
-  } else if (token.getInt32(flgAt, true) !== 0 && recovery.setRetransFlg) {
+  } else if (token.getInt32(flgAt, true) !== RetransFlg.clear && recovery.setRetransFlg) {
     // This node set the flag, so it clears it, even if the value has changed on the way.
-    token.setInt32(flgAt, 0, true);
+    token.setInt32(flgAt, RetransFlg.clear, true);
     recovery.setRetransFlg = false;
   }
-  const isFlagClear = token.getInt32(flgAt, true) === 0;
+  const isFlagClear = token.getInt32(flgAt, true) === RetransFlg.clear;
   recovery.retransFlgCount = isFlagClear ? recovery.retransFlgCount + 1 : 0;
   // A flag that is clear at two visits in a row shows that no member has old messages left to send.
   if (recovery.retransFlgCount === 2) recovery.installSeq = token.getUint32(OrfToken.seqAt, true);

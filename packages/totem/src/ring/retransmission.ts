@@ -3,7 +3,7 @@ import { isRingIdAt, RING_ID_BYTES, writeRingId } from "../wire/ring-id-field.ts
 import { multicastBatch } from "./multicast.ts";
 import type { PacketStore } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
-import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
+import { sequenceAfter, sequenceAtMost, sequenceLessThan } from "./sequence.ts";
 
 /** Retransmission requests in the token (spec totem 10.3, 10.8). */
 
@@ -70,7 +70,7 @@ const UNANSWERED_MIN_MS = 15_000;
 export function unansweredRequest(core: RingCore, token: DataView): string | null {
   const { messages, rotation, config } = core;
   const entries = token.getInt32(OrfToken.rtrEntriesAt, true);
-  const missing = (messages.aru + 1) >>> 0;
+  const missing = sequenceAfter(messages.aru);
   const asked =
     messages.aru !== token.getUint32(OrfToken.seqAt, true) && isRequested(token, entries, missing);
   if (!asked || missing !== rotation.unansweredSeq) rotation.unansweredSinceMs = core.nowMs;
@@ -111,7 +111,8 @@ function sendStored(core: RingCore, store: PacketStore, copies: number): void {
 
 function moveEntry(token: DataView, from: number, to: number): void {
   if (from === to) return;
-  for (let i = 0; i < RTR_ENTRY_BYTES; i += 4) token.setUint32(to + i, token.getUint32(from + i, true), true);
+  for (let i = 0; i < RTR_ENTRY_BYTES; i += Uint32Array.BYTES_PER_ELEMENT)
+    token.setUint32(to + i, token.getUint32(from + i, true), true);
 }
 
 /**
@@ -127,12 +128,13 @@ export function requestMissing(core: RingCore, token: DataView, store: PacketSto
     repair.notedMs = nowMs;
   }
   // Stop at the store's capacity. Nothing beyond it has arrived, and two messages would share one miss counter.
-  const countable = (core.messages.aru + store.slotCount) >>> 0;
+  const countable = sequenceAfter(core.messages.aru, store.slotCount);
   const last = sequenceLessThan(countable, upTo) ? countable : upTo;
-  for (let seq = (core.messages.aru + 1) >>> 0; sequenceAtMost(seq, last); seq = (seq + 1) >>> 0) {
+  for (let seq = sequenceAfter(core.messages.aru); sequenceAtMost(seq, last); seq = sequenceAfter(seq)) {
     if (entries === RTR_ENTRIES_MAX || !store.inRange(seq)) break;
     if (store.has(seq)) continue;
-    const isLost = store.missed(seq) >= config.missCountConst || isOverdue(core, seq);
+    const misses = store.missed(seq);
+    const isLost = misses >= config.missCountConst || isOverdue(core, seq);
     if (!isLost || isRequested(token, entries, seq)) continue;
     const at = OrfToken.rtrListAt + entries * RTR_ENTRY_BYTES;
     writeRingId(token, at, core.ringId);

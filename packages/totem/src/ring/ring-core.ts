@@ -1,4 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
 import type { RingId } from "@corosync/virtual-synchrony";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";
@@ -23,7 +24,7 @@ import {
 } from "./ring-state.ts";
 import { RttEstimator } from "./rtt-estimator.ts";
 import { TokenHold } from "./token-hold.ts";
-import type { TotemConfig } from "./totem-config.ts";
+import { NO_FAILURE_TIMEOUT, type TotemConfig } from "./totem-config.ts";
 
 /** The state of a node in the membership protocol (spec totem section 4). */
 export type MembershipState = "operational" | "gather" | "commit" | "recovery";
@@ -106,7 +107,10 @@ export class RingCore {
   /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
   readonly pause = { checkedMs: 0, ms: 0, endMs: 0 };
   /** What the log has said about timeouts that differ among the members. */
-  readonly logged = { tokenMismatches: new Set<number>(), failureTimeout: "" };
+  readonly logged: { tokenMismatches: Set<number>; failureTimeout: string | null } = {
+    tokenMismatches: new Set(),
+    failureTimeout: null,
+  };
 
   readonly counters = newRingCounters();
   readonly tokenTimes = new TokenTimes();
@@ -227,8 +231,14 @@ export class RingCore {
     this.batch = packetBatch(config);
   }
 
+  /** The failure timeout in effect, which is infinite if there is none. */
+  get #failureLimitMs(): number {
+    const { timeoutMs } = this.detector;
+    return timeoutMs === NO_FAILURE_TIMEOUT ? Number.POSITIVE_INFINITY : timeoutMs;
+  }
+
   get silenceLimitMs(): number {
-    return Math.min(this.config.tokenTimeoutMs, this.detector.timeoutMs || Number.POSITIVE_INFINITY);
+    return Math.min(this.config.tokenTimeoutMs, this.#failureLimitMs);
   }
 
   /**
@@ -236,14 +246,14 @@ export class RingCore {
    * are nodes that cannot agree.
    */
   get consensusMs(): number {
-    return Math.min(this.config.consensusMs, 2 * this.detector.timeoutMs || Number.POSITIVE_INFINITY);
+    return Math.min(this.config.consensusMs, 2 * this.#failureLimitMs);
   }
 
   get isRepresentative(): boolean {
     return this.ringId.representative === this.nodeId;
   }
 
-  log(level: Parameters<RingEnvironment["log"]>[0], text: string): void {
+  log(level: LogLevel, text: string): void {
     this.environment.log(level, text);
   }
 
@@ -258,15 +268,15 @@ export class RingCore {
   }
 
   /**
-   * The heartbeat timeout, or 0 when it is disabled or not shorter than the token timeout (spec totem section 5). It
+   * The heartbeat timeout, or null when it is disabled or not shorter than the token timeout (spec totem section 5). It
    * follows the current configuration: after the token timeout is raised, the value from startup would mistake every
    * pause of the token for a loss.
    */
-  get heartbeatMs(): number {
+  get heartbeatMs(): number | null {
     const { heartbeatFailuresAllowed, tokenRetransmitMs, maxNetworkDelayMs, tokenTimeoutMs } = this.config;
-    if (heartbeatFailuresAllowed === 0) return 0;
+    if (heartbeatFailuresAllowed === 0) return null;
     const total = heartbeatFailuresAllowed * tokenRetransmitMs + maxNetworkDelayMs;
-    return total >= tokenTimeoutMs ? 0 : total;
+    return total >= tokenTimeoutMs ? null : total;
   }
 
   armProbe(): void {

@@ -1,5 +1,6 @@
 import type { RingId } from "@corosync/virtual-synchrony";
 import type { RingCore } from "./ring-core.ts";
+import { sequenceAfter, sequenceDistance } from "./sequence.ts";
 
 /**
  * A read-only view of a ring member's internal state, meant only for the checks of simulations (spec totem 19, "white
@@ -64,9 +65,9 @@ export class RingView implements RingObservation {
 
 function undeliveredOldPackets(core: RingCore): number[] {
   const found: number[] = [];
-  const range = (core.oldRing.highSeqReceived - core.messages.highDelivered) >>> 0;
+  const range = sequenceDistance(core.messages.highDelivered, core.oldRing.highSeqReceived);
   for (let i = 1; i <= range; i++) {
-    const seq = (core.messages.highDelivered + i) >>> 0;
+    const seq = sequenceAfter(core.messages.highDelivered, i);
     if (core.messages.regular.has(seq)) found.push(seq);
   }
   return found;

@@ -1,8 +1,10 @@
 import { invariantViolated } from "@corosync/codec";
 import type { CauseKind, Reason, RingId } from "@corosync/virtual-synchrony";
+import { NO_NODE } from "../wire/header.ts";
 import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
 import { NO_RING } from "../wire/ring-id-field.ts";
 import { PacketStore } from "./packet-store.ts";
+import { sequenceAfter, sequenceBefore } from "./sequence.ts";
 
 /**
  * The variables of a ring member (spec totem section 4, without their `my_`), grouped by their owner. The first three
@@ -92,7 +94,7 @@ export class MessageState {
   highDelivered: number;
   lastReleased: number;
   /** The sender of the packet `highDelivered`. */
-  lastSender = 0;
+  lastSender = NO_NODE;
   /** The last packet that this node has multicast, until every member has it. */
   unsafeSeq: number | null = null;
   thisSeqno: number;
@@ -108,13 +110,18 @@ export class MessageState {
     this.highSeqReceived = origin;
     this.highDelivered = origin;
     this.lastReleased = origin;
-    this.thisSeqno = origin | 0;
+    this.thisSeqno = toInt32(origin);
+  }
+
+  /** Advances this node's own count of its mcasts, which is signed on the wire. */
+  countMcast(): void {
+    this.thisSeqno = toInt32(this.thisSeqno + 1);
   }
 
   /** Advances aru up to the next hole. */
   advanceAru(store: PacketStore): void {
     while (this.aru !== this.highSeqReceived) {
-      const next = (this.aru + 1) >>> 0;
+      const next = sequenceAfter(this.aru);
       if (!store.has(next)) return;
       this.aru = next;
     }
@@ -122,7 +129,7 @@ export class MessageState {
 
   /** Frees the packets of the regular queue up to and including `seq`. */
   release(seq: number): void {
-    const signedDistance = (this.highDelivered - seq) | 0;
+    const signedDistance = toInt32(this.highDelivered - seq);
     if (signedDistance < 0)
       invariantViolated(
         `freeing packets up to ${seq}, but only those up to ${this.highDelivered} are delivered`,
@@ -130,6 +137,10 @@ export class MessageState {
     this.regular.release(seq);
     this.lastReleased = seq;
   }
+}
+
+function toInt32(value: number): number {
+  return value | 0;
 }
 
 /** What earlier visits of the ORF token have shown (spec totem section 10). */
@@ -154,7 +165,7 @@ export class RotationState {
   silentRotations = 0;
 
   constructor(origin: number) {
-    this.tokenSeq = (origin - 1) >>> 0;
+    this.tokenSeq = sequenceBefore(origin);
     this.lastAru = origin;
     this.lastSentSeq = origin;
   }
@@ -166,7 +177,7 @@ export class SavedToken {
   view = new DataView(this.bytes.buffer);
   length = 0;
   /** The successor in the ring that is being formed or is installed. */
-  target = 0;
+  target = NO_NODE;
   /** When it was first sent, and when it was last sent. */
   passedMs = 0;
   sentMs = 0;
@@ -221,13 +232,18 @@ export class Reachability {
   readonly loggedOneWay = new Set<number>();
 }
 
+/** The time in a peer's record of something that has not happened. */
+export const NOT_YET = 0;
+/** Stands for the ring sequence of a node that has not been heard. No sequence is lower. */
+export const UNHEARD_SEQUENCE = 0;
+
 /** The state of another node, as learnt from its joins and from its packets in other rings. */
 export interface Peer {
   heardMs: number;
   ringSequence: number;
   /** Whether a join of the peer has arrived. A ring can form without that, since only its representative needs all. */
   hasSentJoin: boolean;
-  /** When a join last showed that the peer hears this node; 0 if its latest join does not show that. */
+  /** When a join last showed that the peer hears this node; `NOT_YET` if its latest join does not show that. */
   answeredMs: number;
   /** Whether the peer's latest join lists itself as failed, because it could not get a message. */
   gaveUp: boolean;
@@ -242,7 +258,7 @@ export interface Peer {
   proposedMs: number;
   /** The sequence of the peer's ring for which this node has last renewed its ring of one. */
   renewedForSequence: number | null;
-  /** When this node began to wait for a C member to propose the peer; 0 if it has not, infinite once logged. */
+  /** When this node began to wait for a C member to propose the peer, or `NOT_YET`. Infinite once logged. */
   leftToOthersMs: number;
 }
 

@@ -1,7 +1,7 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../totem-behaviour.ts";
-import { checkHeader, describeHeaderFault, HeaderFault, PacketType } from "../wire/header.ts";
+import { checkHeader, describeHeaderFault, HeaderFault, isHeaderFault, PacketType } from "../wire/header.ts";
 import { decodeHoldCancel } from "../wire/hold-cancel.ts";
 import { isLivenessProbe } from "../wire/liveness-probe.ts";
 import { decodeMergeDetect } from "../wire/merge-detect.ts";
@@ -239,7 +239,7 @@ export class Ring {
     if (!core.started) return;
     core.nowMs = core.environment.now();
     const type = checkHeader(packet.view, packet.offset, packet.length);
-    if (type < 0) {
+    if (isHeaderFault(type)) {
       this.#refuse(type, packet, from);
       return;
     }

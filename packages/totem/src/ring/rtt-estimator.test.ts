@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { RttEstimator } from "./rtt-estimator.ts";
 
-function settled(rotationMs: number, hops: number): RttEstimator {
+function settled({ rotationMs, hops }: { rotationMs: number; hops: number }): RttEstimator {
   const estimator = new RttEstimator();
   for (let i = 0; i < 100; i++) estimator.returned(rotationMs, hops);
   return estimator;
@@ -16,16 +16,16 @@ describe("the estimate of a rotation (spec totem 10.7)", () => {
   });
 
   it("keeps a margin when all rotations take the same time", () => {
-    expect(settled(0.6, 3).ptoMs(3)).toBeCloseTo(3.6);
-    expect(settled(160, 4).ptoMs(4)).toBeCloseTo(180);
+    expect(settled({ rotationMs: 0.6, hops: 3 }).ptoMs(3)).toBeCloseTo(3.6);
+    expect(settled({ rotationMs: 160, hops: 4 }).ptoMs(4)).toBeCloseTo(180);
   });
 
   it("scales with the ring", () => {
-    expect(settled(160, 4).ptoMs(8)).toBeCloseTo(360);
+    expect(settled({ rotationMs: 160, hops: 4 }).ptoMs(8)).toBeCloseTo(360);
   });
 
   it("doubles with each timeout, and takes no sample from that rotation", () => {
-    const estimator = settled(160, 4);
+    const estimator = settled({ rotationMs: 160, hops: 4 });
     for (let i = 0; i < 3; i++) estimator.timedOut();
     expect(estimator.timeoutMs(4)).toBeCloseTo(8 * 180);
     estimator.returned(5000, 4);
@@ -33,7 +33,7 @@ describe("the estimate of a rotation (spec totem 10.7)", () => {
   });
 
   it("follows the shortest of eight late rotations in a row", () => {
-    const estimator = settled(160, 4);
+    const estimator = settled({ rotationMs: 160, hops: 4 });
     for (const rotationMs of [900, 900, 320, 900, 900, 900, 900, 900]) {
       expect(estimator.smoothedMs(4)).toBeCloseTo(160);
       estimator.timedOut();

@@ -1,9 +1,24 @@
 const HALF_RANGE = 0x8000_0000;
 const WRAP_WINDOW = 0x1_0000;
 
+/** The sequence number `count` after `seq`. Sequence numbers wrap at 2^32. */
+export function sequenceAfter(seq: number, count = 1): number {
+  return (seq + count) >>> 0;
+}
+
+/** The sequence number `count` before `seq`. */
+export function sequenceBefore(seq: number, count = 1): number {
+  return (seq - count) >>> 0;
+}
+
+/** How far `to` lies after `from`. The result is close to 2^32 if it lies shortly before. */
+export function sequenceDistance(from: number, to: number): number {
+  return (to - from) >>> 0;
+}
+
 /** Shifts a number so that those just after the wrap compare as greater than those just before it. */
 function unwrap(seq: number): number {
-  return (seq - WRAP_WINDOW) >>> 0;
+  return sequenceBefore(seq, WRAP_WINDOW);
 }
 
 /**

@@ -1,7 +1,7 @@
 import { OrfToken } from "../wire/orf-token.ts";
 import type { FlowState, MessageState, RotationState } from "./ring-state.ts";
 import type { RttEstimator } from "./rtt-estimator.ts";
-import type { TotemConfig } from "./totem-config.ts";
+import { NO_FAILURE_TIMEOUT, type TotemConfig } from "./totem-config.ts";
 
 /** The shortest early hold, which is also the delay that a lost hold cancel causes in C. */
 const HOLD_MIN_MS = 10;
@@ -80,7 +80,8 @@ export class TokenHold {
 
   /** Records that the token counts this many new packets. */
   noteActivity(packets: number): void {
-    this.#activeMs += (this.core.nowMs - this.#activeMs) * (1 - EARLIER_WEIGHT ** packets);
+    const newWeight = 1 - EARLIER_WEIGHT ** packets;
+    this.#activeMs += (this.core.nowMs - this.#activeMs) * newWeight;
   }
 
   /**
@@ -148,7 +149,10 @@ export class TokenHold {
   /** How long the representative holds the token. @param isLacking whether a member lacks a message */
   durationMs(isLacking: boolean): number {
     const { config, rotation, detector } = this.core;
-    const aliveMs = detector.timeoutMs > 0 ? detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT : Infinity;
+    const aliveMs =
+      detector.timeoutMs !== NO_FAILURE_TIMEOUT
+        ? detector.timeoutMs / ROTATIONS_PER_FAILURE_TIMEOUT
+        : Infinity;
     const longestMs = Math.min(config.holdMs, aliveMs, this.limitMs, this.#earlyMs);
     if (!isLacking) return longestMs;
     // A missing message is requested once in each rotation, so the hold grows by only 1 ms per rotation meanwhile.
@@ -158,7 +162,7 @@ export class TokenHold {
   /** How long a member waits for the token of a ring that has long been idle. */
   get longestWaitMs(): number {
     const { config, detector } = this.core;
-    if (detector.timeoutMs === 0) return config.tokenRetransmitMs;
+    if (detector.timeoutMs === NO_FAILURE_TIMEOUT) return config.tokenRetransmitMs;
     const aliveMs = (WAIT_FACTOR * detector.timeoutMs) / ROTATIONS_PER_FAILURE_TIMEOUT;
     return Math.min(config.tokenRetransmitMs, aliveMs);
   }

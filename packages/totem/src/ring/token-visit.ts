@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import { invariantViolated } from "@corosync/codec";
-import { PacketType, writeHeader } from "../wire/header.ts";
+import { NO_NODE, NOT_MCAST, PacketType, writeHeader } from "../wire/header.ts";
 import { OrfToken, orfTokenFault, orfTokenLength } from "../wire/orf-token.ts";
 import { isRingIdAt } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
@@ -12,13 +12,11 @@ import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, requestMissing, unansweredRequest } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { sequenceAtMost, sequenceLessThan } from "./sequence.ts";
+import { sequenceAfter, sequenceAtMost, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { armRetransmit, awaitToken, requestToken, sendTokenAgain, tokenReturned } from "./token-timing.ts";
 
 /** The rotations for which the token's aru must not advance to indicate a loss. A packet that is merely late takes one. */
 const LOSS_ROTATIONS = 2;
-/** The token's aru_addr while no member has lowered its aru. */
-const NO_NODE = 0;
 
 /**
  * Handles a visit of the ORF token; step numbers refer to spec totem section 10. Idle bookkeeping and freeing come
@@ -45,7 +43,7 @@ export function receiveOrfToken(core: RingCore, packet: ByteSpan): string | null
     // New packets would reuse sequence numbers and never be delivered.
     return `orf_token.seq: ${seq} is below ${rotation.lastSentSeq}, which this node has already forwarded`;
   }
-  if (sequenceLessThan((messages.aru + SORT_QUEUE_SLOTS) >>> 0, seq)) {
+  if (sequenceLessThan(sequenceAfter(messages.aru, SORT_QUEUE_SLOTS), seq)) {
     // Members never send more than all can store. Accepting this token would stop all sending and delivery.
     return `orf_token.seq: ${seq} is more than ${SORT_QUEUE_SLOTS} ahead of this node's aru ${messages.aru}`;
   }
@@ -98,7 +96,7 @@ function visit(core: RingCore, token: DataView): void {
     core.environment.checkLinks?.(lacking);
 
   rotation.tokenSeq = token.getUint32(OrfToken.tokenSeqAt, true);
-  token.setUint32(OrfToken.tokenSeqAt, (rotation.tokenSeq + 1) >>> 0, true);
+  token.setUint32(OrfToken.tokenSeqAt, sequenceAfter(rotation.tokenSeq), true);
   const installs = core.state === "recovery" && recoveryTokenVisit(core, token);
   hold.visited(token, isRepairing && core.config.cancelTokenHoldOnRetransmit);
   const forward = !hold.isHolding;
@@ -130,7 +128,7 @@ function judgeToken(core: RingCore, packet: ByteSpan): void {
     deadlines.cancel(Timer.merge);
     deadlines.cancel(Timer.hold);
     rotation.seqUnchanged = 0;
-    core.hold.noteActivity((seq - rotation.lastSeq) >>> 0);
+    core.hold.noteActivity(sequenceDistance(rotation.lastSeq, seq));
   }
   rotation.lastSeq = seq;
   if (core.state === "operational") freeMessages(core, packet.u32(OrfToken.aruAt));
@@ -157,9 +155,9 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
     : multicastNew(core, store, tokenSeq, allowed);
   if (sent.retransmitted + sent.fresh > limit)
     invariantViolated(`${sent.retransmitted} old and ${sent.fresh} new packets sent, but ${limit} allowed`);
-  token.setUint32(OrfToken.seqAt, (tokenSeq + sent.fresh) >>> 0, true);
+  token.setUint32(OrfToken.seqAt, sequenceAfter(tokenSeq, sent.fresh), true);
   if (sent.fresh > 0) {
-    messages.highSeqReceived = (tokenSeq + sent.fresh) >>> 0;
+    messages.highSeqReceived = sequenceAfter(tokenSeq, sent.fresh);
     messages.advanceAru(store);
   }
   return sent;
@@ -212,7 +210,7 @@ function passToken(core: RingCore, token: DataView, forward: boolean): void {
   if (sequenceLessThan(core.messages.aru, aru))
     invariantViolated(`the token is passed on with aru ${aru}, but this node's is ${core.messages.aru}`);
   // Rewrite the whole header, so that other nodes' uninitialized bytes are not forwarded (spec totem Q2).
-  writeHeader(token, 0, PacketType.orfToken, 0, core.nodeId);
+  writeHeader(token, 0, PacketType.orfToken, NOT_MCAST, core.nodeId);
   core.savedToken.length = orfTokenLength(token, 0);
   core.rotation.lastSentSeq = token.getUint32(OrfToken.seqAt, true);
   if (!forward) return;
@@ -232,6 +230,6 @@ function armAfterVisit(core: RingCore, token: DataView, forward: boolean): void 
 }
 
 function armHeartbeat({ deadlines, nowMs, heartbeatMs }: RingCore, forward: boolean): void {
-  if (forward && heartbeatMs > 0) deadlines.arm(Timer.heartbeat, nowMs + heartbeatMs);
+  if (forward && heartbeatMs !== null) deadlines.arm(Timer.heartbeat, nowMs + heartbeatMs);
   else deadlines.cancel(Timer.heartbeat);
 }

@@ -5,6 +5,9 @@ const TOKEN_COEFFICIENT_MS = 650;
 /** The default of `seqnoUnchangedConst`. */
 export const DEFAULT_SEQNO_UNCHANGED_CONST = 30;
 
+/** The value of `failureTimeoutMs` that turns it off. */
+export const NO_FAILURE_TIMEOUT = 0;
+
 /** The recommended failure timeout, and the default of nodes that are embedded in a program. */
 export const USUAL_FAILURE_TIMEOUT_MS = 800;
 
@@ -66,10 +69,13 @@ export type TotemSettings = Partial<TotemConfig>;
 export function totemConfig(nodeCount: number, settings: TotemSettings = {}): TotemConfig {
   const retransmits = settings.tokenRetransmitsBeforeLossConst ?? 4;
   const defaultToken = DEFAULT_TOKEN_MS + Math.max(0, nodeCount - 2) * TOKEN_COEFFICIENT_MS;
-  const token = Math.max(settings.tokenTimeoutMs ?? defaultToken, settings.failureTimeoutMs ?? 0);
+  const token = Math.max(
+    settings.tokenTimeoutMs ?? defaultToken,
+    settings.failureTimeoutMs ?? NO_FAILURE_TIMEOUT,
+  );
   const tokenRetransmitMs = settings.tokenRetransmitMs ?? Math.trunc(token / (retransmits + 0.2));
   return {
-    failureTimeoutMs: 0,
+    failureTimeoutMs: NO_FAILURE_TIMEOUT,
     trustPortUnreachable: false,
     tokenWarningPercent: 75,
     tokenRetransmitMs,

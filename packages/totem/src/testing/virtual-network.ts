@@ -92,7 +92,7 @@ export class VirtualNetwork {
     let low = 0;
     let high = this.#queue.length;
     while (low < high) {
-      const middle = (low + high) >> 1;
+      const middle = Math.floor((low + high) / 2);
       if (this.#queue[middle]!.atMs <= atMs) low = middle + 1;
       else high = middle;
     }
@@ -128,7 +128,8 @@ export class VirtualNetwork {
   /** Runs for a span of virtual time. */
   run(ms: number): void {
     const end = this.nowMs + ms;
-    while (this.step(end));
+    let hasRun = true;
+    while (hasRun) hasRun = this.step(end);
     this.nowMs = end;
   }
 
@@ -140,15 +141,18 @@ export class VirtualNetwork {
       this.#second = second;
       this.#eventsInSecond = 0;
     }
-    if (++this.#eventsInSecond > EVENTS_A_SECOND_MAX)
+    this.#eventsInSecond++;
+    if (this.#eventsInSecond > EVENTS_A_SECOND_MAX)
       throw new Error(`packet storm at ${atMs} ms: more than ${EVENTS_A_SECOND_MAX} events in one second`);
   }
 
   /** Runs until `condition` holds. @throws after `limitMs` of virtual time */
   runUntil(condition: () => boolean, limitMs = 60_000, what = "the condition"): void {
     const end = this.nowMs + limitMs;
-    while (!condition())
-      if (!this.step(end)) throw new Error(`timed out after ${limitMs} ms waiting for ${what}`);
+    while (!condition()) {
+      const hasRun = this.step(end);
+      if (!hasRun) throw new Error(`timed out after ${limitMs} ms waiting for ${what}`);
+    }
   }
 
   /** Whether all these nodes are in one stable ring of exactly themselves. */

@@ -1,6 +1,9 @@
 import { expect, it } from "vitest";
 import { InterfaceWatch } from "./interface-watch.ts";
 
+/** The outcome of a send that has no error code. */
+const SENT = null;
+
 function fault(code: string): NodeJS.ErrnoException {
   return Object.assign(new Error(`send ${code}`), { code });
 }
@@ -17,16 +20,16 @@ function watched() {
   );
   const round = (...codes: (string | null)[]) => {
     const outcome = watch.round(codes.length);
-    for (const code of codes) outcome(code === null ? null : fault(code));
+    for (const code of codes) outcome(code === SENT ? null : fault(code));
   };
   return { lines, sent, round, refreshed: () => refreshed };
 }
 
 it("says once that the interface is down, and once that it is up (spec totem 15.5)", () => {
   const { lines, round } = watched();
-  round(null, null);
+  round(SENT, SENT);
   for (let i = 0; i < 3; i++) round("ENETUNREACH", "ENETUNREACH");
-  for (let i = 0; i < 3; i++) round(null, null);
+  for (let i = 0; i < 3; i++) round(SENT, SENT);
   expect(lines).toEqual([
     "notice The network interface is down. (send ENETUNREACH)",
     "notice The network interface [192.0.2.1] is now up.",
@@ -35,26 +38,26 @@ it("says once that the interface is down, and once that it is up (spec totem 15.
 
 it("does not blame the interface for unreachable or dead peers", () => {
   const { lines, round } = watched();
-  round("ENETUNREACH", null);
+  round("ENETUNREACH", SENT);
   round("ECONNREFUSED", "EHOSTUNREACH");
   expect(lines).toEqual([]);
 });
 
 it("checks the sockets while the interface is down and when it comes back", () => {
   const { round, refreshed } = watched();
-  round(null);
+  round(SENT);
   expect(refreshed()).toBe(0);
   round("ENODEV");
   round("ENODEV");
-  round(null);
-  round(null);
+  round(SENT);
+  round(SENT);
   expect(refreshed()).toBe(3);
 });
 
 it("reports send errors, but not while the interface is down (spec totem 15.2)", () => {
   const { lines, sent, round } = watched();
   round("EPERM", "EPERM");
-  round("EPERM", null);
+  round("EPERM", SENT);
   round("EPERM", "ECONNREFUSED");
   round("ENETUNREACH", "ENETUNREACH");
   round("ENOBUFS", "ENETUNREACH");

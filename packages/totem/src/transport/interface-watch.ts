@@ -50,9 +50,8 @@ export class InterfaceWatch {
     let sent = false;
     return (error) => {
       waiting--;
-      const code = error?.code ?? "";
-      sent ||= error === null || ANSWER_CODES.has(code);
-      up ||= error === null || !DOWN_CODES.has(code);
+      if (error === null || hasCodeIn(ANSWER_CODES, error)) sent = true;
+      if (!hasCodeIn(DOWN_CODES, error)) up = true;
       if (waiting > 0) return;
       this.#judge(up, error);
       if (up) this.#multicastSent(sent);
@@ -67,4 +66,8 @@ export class InterfaceWatch {
       this.#refresh();
     } else if (!up) this.#refresh();
   }
+}
+
+function hasCodeIn(codes: ReadonlySet<string>, error: NodeJS.ErrnoException | null): boolean {
+  return error?.code !== undefined && codes.has(error.code);
 }

@@ -11,6 +11,7 @@ import { refuseMemberPorts } from "./udp-options.ts";
 
 /** The target node id in the header of a multicast. */
 const ALL_NODES = 0;
+const BITS_PER_BYTE = 8;
 
 /** The links of a ring, by number. The members' addresses on them come from the member list. */
 export type KnetLinks = Omit<KnetNetwork, "hosts">;
@@ -117,9 +118,9 @@ export class KnetTransport implements Transport {
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    // C receivers expect their own id in the header of a unicast packet. It is little-endian, and set without a DataView.
+    // C receivers expect their own id in the header of a unicast packet.
     const packet = token.slice(0, length);
-    for (let i = 0; i < 4; i++) packet[TARGET_NODE_ID_AT + i] = nodeId >>> (8 * i);
+    writeUint32LE(packet, TARGET_NODE_ID_AT, nodeId);
     this.knet.send(nodeId, packet);
     return this.#members.some((member) => member.nodeId === nodeId);
   }
@@ -199,6 +200,11 @@ export class KnetTransport implements Transport {
   close(): Promise<void> {
     return this.knet.close();
   }
+}
+
+/** Writes byte by byte, because a DataView would have to be allocated for each token. */
+function writeUint32LE(bytes: Uint8Array, at: number, value: number): void {
+  for (let i = 0; i < Uint32Array.BYTES_PER_ELEMENT; i++) bytes[at + i] = value >>> (BITS_PER_BYTE * i);
 }
 
 function hostsOf(members: readonly Member[]): KnetNetwork["hosts"] {

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import type { PacketEnvelope } from "@corosync/crypto";
-import { openFailureReason } from "@corosync/crypto/internal";
+import { isOpenFailure, openFailureReason } from "@corosync/crypto/internal";
 import { HEADER_BYTES, NODE_ID_AT } from "../wire/header.ts";
 import { FRAME_BYTES_MAX } from "../wire/mcast.ts";
 import { decodeOutOfBand } from "../wire/out-of-band.ts";
@@ -115,7 +115,7 @@ export class PacketReceiver {
       return;
     }
     const openedLength = this.#envelope.open(bytes, offset, length, this.#opened.bytes, 0);
-    if (openedLength < 0) {
+    if (isOpenFailure(openedLength)) {
       const reason = openFailureReason(openedLength, bytes, offset, length);
       this.#onRefused?.(from, reason);
       if (reachesRing) receiver.refused(from, reason);

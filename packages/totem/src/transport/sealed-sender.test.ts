@@ -1,5 +1,5 @@
 import { Authkey, createEnvelope, type HashName } from "@corosync/crypto";
-import { ChangingEnvelope } from "@corosync/crypto/internal";
+import { ChangingEnvelope, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { describe, expect, it } from "vitest";
 import { PacketBatch } from "../ring/environment.ts";
 import { packetSeal } from "./sealed-sender.ts";
@@ -7,8 +7,11 @@ import { packetSeal } from "./sealed-sender.ts";
 const PACKET_BYTES = 300;
 
 function envelope(hash: HashName) {
-  const key = new Authkey(new Uint8Array(128).fill(hash.length));
-  return createEnvelope({ cipher: "none", hash, key, fillRandom: (bytes) => bytes.fill(7) })!;
+  const key = new Authkey(new Uint8Array(MIN_AUTHKEY_BYTES).fill(hash.length));
+  return (
+    createEnvelope({ cipher: "none", hash, key, fillRandom: (bytes) => bytes.fill(7) }) ??
+    expect.unreachable("no envelope")
+  );
 }
 
 function batchOf(...packets: Uint8Array[]): PacketBatch {

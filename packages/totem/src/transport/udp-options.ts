@@ -4,7 +4,14 @@ import type { PacketEnvelope } from "@corosync/crypto";
 import type { Member, TransportInput } from "./transport.ts";
 
 /** IP and UDP headers, which C counts against netmtu only with encryption (spec totem 16). */
-const IP_UDP_BYTES = { 4: 28, 6: 48 } as const;
+const IP_UDP_BYTES = { ipv4: 28, ipv6: 48 } as const;
+
+export const PORT_MIN = 1;
+const PORT_MAX = 65_535;
+/** The code point of traffic without priority. */
+export const DEFAULT_DSCP = 0;
+/** What `isIP` returns for any other text. */
+const NOT_AN_IP_ADDRESS = 0;
 
 /** The size to request for each buffer of a socket. */
 export const SOCKET_BUFFER_BYTES = 4 * 1024 * 1024;
@@ -53,9 +60,10 @@ export interface UdpOptions {
  */
 function peersOf(own: string, defaultPort: number, members: readonly Member[]): readonly Peer[] {
   const family = isIP(own);
-  if (family === 0) throw new RangeError(`address "${own}" of this node is not a numeric IP address`);
+  if (family === NOT_AN_IP_ADDRESS)
+    throw new RangeError(`address "${own}" of this node is not a numeric IP address`);
   return members.flatMap(({ nodeId, addresses, port = defaultPort }) => {
-    checkPort(port, 1, `port of node ${nodeId}`);
+    checkPort(port, PORT_MIN, `port of node ${nodeId}`);
     if (addresses[0] === null) return [];
     const address = addresses[0] ?? "";
     if (isIP(address) !== family) {
@@ -114,9 +122,9 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
   const self = members.find((member) => member.nodeId === nodeId);
   const own = bindAddress ?? self?.addresses[0] ?? "";
   const peers = peersOf(own, port, members);
-  const outerBytes = IP_UDP_BYTES[isIPv6(own) ? 6 : 4];
+  const outerBytes = isIPv6(own) ? IP_UDP_BYTES.ipv6 : IP_UDP_BYTES.ipv4;
   // Without encryption, C leaves room only for IPv4 headers, so full IPv6 packets would be fragmented.
-  const lostBytes = envelope ? envelope.overheadBytes + outerBytes : outerBytes - IP_UDP_BYTES[4];
+  const lostBytes = envelope ? envelope.overheadBytes + outerBytes : outerBytes - IP_UDP_BYTES.ipv4;
   return {
     nodeId,
     peers,
@@ -132,8 +140,8 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
 
 /** @throws RangeError */
 export function checkPort(port: number, least: number, what = "port"): void {
-  if (!Number.isInteger(port) || port < least || port > 65_535) {
-    throw new RangeError(`${what} must be an integer between ${least} and 65535, but is ${port}`);
+  if (!Number.isInteger(port) || port < least || port > PORT_MAX) {
+    throw new RangeError(`${what} must be an integer between ${least} and ${PORT_MAX}, but is ${port}`);
   }
 }
 

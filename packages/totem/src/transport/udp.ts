@@ -1,5 +1,5 @@
 import type { RemoteInfo, Socket } from "node:dgram";
-import { isIP, isIPv6 } from "node:net";
+import { isIP, isIPv4, isIPv6 } from "node:net";
 import {
   boundSocket,
   closeSocket,
@@ -17,8 +17,10 @@ import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
   checkPort,
+  DEFAULT_DSCP,
   nextPeers,
   type Peer,
+  PORT_MIN,
   refuseMemberPorts,
   SOCKET_BUFFER_BYTES,
   type SocketSettings,
@@ -27,6 +29,8 @@ import {
 } from "./udp-options.ts";
 
 const BROADCAST_ADDRESS = "255.255.255.255";
+/** How far the port of the sending socket lies below the ring's. */
+const SENDER_PORT_BELOW = 1;
 
 /** The settings of the udp transport. All members must use the same group and port. */
 export interface UdpSettings extends SocketSettings {
@@ -48,9 +52,9 @@ export interface UdpSettings extends SocketSettings {
  * @throws RangeError for an invalid port, group, ttl or `dscp`
  */
 export function udp(settings: UdpSettings): OpenTransport {
-  const { group, ttl = 1, port, dscp = 0, prioritizeSocket } = settings;
+  const { group, ttl = 1, port, dscp = DEFAULT_DSCP, prioritizeSocket } = settings;
   const trafficClass = trafficClassOf(dscp, Boolean(prioritizeSocket));
-  checkPort(port, 2);
+  checkPort(port, PORT_MIN + SENDER_PORT_BELOW);
   if (!Number.isInteger(ttl) || ttl < 0 || ttl > 255) {
     throw new RangeError(`udp: ttl must be an integer between 0 and 255, but is ${ttl}`);
   }
@@ -82,7 +86,7 @@ export function udp(settings: UdpSettings): OpenTransport {
 function isMulticastAddress(address: string): boolean {
   if (isIPv6(address)) return /^ff/i.test(address);
   const first = Number(address.split(".")[0]);
-  return isIP(address) === 4 && first >= 224 && first < 240;
+  return isIPv4(address) && first >= 224 && first < 240;
 }
 
 interface GroupOptions extends UdpOptions {
@@ -250,7 +254,7 @@ class UdpLayout {
     };
     try {
       const token = await bind(this.local.address, port);
-      const sender = await bind(this.local.address, port - 1);
+      const sender = await bind(this.local.address, port - SENDER_PORT_BELOW);
       this.#prepareSender(sender);
       this.#prioritize(sender);
       const group = await bind(this.groupAddress, port);

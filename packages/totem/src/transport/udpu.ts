@@ -11,8 +11,10 @@ import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
   checkPort,
+  DEFAULT_DSCP,
   nextPeers,
   type Peer,
+  PORT_MIN,
   peerText,
   SOCKET_BUFFER_BYTES,
   type SocketSettings,
@@ -46,8 +48,8 @@ export interface UdpuSettings extends SocketSettings {
  * @throws RangeError for an invalid port or `dscp`
  */
 export function udpu(settings: UdpuSettings): OpenTransport {
-  checkPort(settings.port, 1);
-  const trafficClass = trafficClassOf(settings.dscp ?? 0, Boolean(settings.openDatagramSocket));
+  checkPort(settings.port, PORT_MIN);
+  const trafficClass = trafficClassOf(settings.dscp ?? DEFAULT_DSCP, Boolean(settings.openDatagramSocket));
   return (input) =>
     UdpuTransport.open({
       ...udpOptions(settings, input),

@@ -1,6 +1,6 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { PacketType, writeHeader } from "./header.ts";
+import { NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { PROCESSOR_COUNT_MAX } from "./join.ts";
 import { NO_RING, readRingId, writeRingId } from "./ring-id-field.ts";
 
@@ -89,7 +89,7 @@ export function encodeCommitToken(token: CommitToken, nodeId: number): Uint8Arra
   const count = token.members.length;
   const bytes = new Uint8Array(ADDRESSES_AT + count * (ADDRESS_BYTES + ENTRY_BYTES));
   const view = new DataView(bytes.buffer);
-  writeHeader(view, 0, PacketType.commitToken, 0, nodeId);
+  writeHeader(view, 0, PacketType.commitToken, NOT_MCAST, nodeId);
   view.setUint32(TOKEN_SEQ_AT, token.tokenSeq, true);
   writeRingId(view, RING_ID_AT, token.ringId);
   view.setInt32(MEMBER_INDEX_AT, token.memberIndex, true);

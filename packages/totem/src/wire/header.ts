@@ -5,10 +5,10 @@ import type { ByteSpan } from "@corosync/codec";
  * magic u16, version i8, type i8, encapsulated i8, nodeid u32, target_nodeid u32.
  */
 export const HEADER_BYTES = 13;
-const MAGIC = 0xc070;
+export const MAGIC = 0xc070;
 /** The magic as a sender of the other byte order writes it. */
 const MAGIC_SWAPPED = 0x70c0;
-const VERSION = 3;
+export const VERSION = 3;
 
 const VERSION_AT = 2;
 export const TYPE_AT = 3;
@@ -16,6 +16,16 @@ export const ENCAPSULATED_AT = 4;
 export const NODE_ID_AT = 5;
 /** The offset of the receiver's node id, which only knet sets; 0 means all nodes. */
 export const TARGET_NODE_ID_AT = 9;
+
+/** The content of a node id field that names no node. */
+export const NO_NODE = 0;
+/** The `encapsulated` field of every packet that is not a mcast. */
+export const NOT_MCAST = 0;
+
+/** The first bytes of packets in other formats. Corosync 2 writes its mark twice. */
+const COROSYNC_2_2_MARK = 0xff;
+const COROSYNC_2_3_MARK = 0xfe;
+const KNET_VERSION = 1;
 
 export const PacketType = {
   orfToken: 0,
@@ -45,6 +55,11 @@ export function checkHeader(view: DataView, offset: number, length: number): num
   return type >= PacketType.orfToken && type <= PacketType.holdCancel ? type : HeaderFault.badType;
 }
 
+/** Whether a result of `checkHeader` is a `HeaderFault`. */
+export function isHeaderFault(result: number): boolean {
+  return result < 0;
+}
+
 /** Whether the packet is a join or merge detect from `nodeId`. No other node ever relays these. */
 export function introduces({ view, offset, length }: ByteSpan, nodeId: number): boolean {
   if (length < HEADER_BYTES) return false;
@@ -55,7 +70,7 @@ export function introduces({ view, offset, length }: ByteSpan, nodeId: number): 
 
 /**
  * Writes a header. `target_nodeid` has no meaning on udp and udpu and is written as 0 (spec totem 2.1).
- * @param encapsulated 1 or 2 in mcasts, 0 in all other types
+ * @param encapsulated an `Encapsulated` in mcasts, `NOT_MCAST` in all other types
  */
 export function writeHeader(
   view: DataView,
@@ -69,7 +84,7 @@ export function writeHeader(
   view.setInt8(offset + TYPE_AT, type);
   view.setInt8(offset + ENCAPSULATED_AT, encapsulated);
   view.setUint32(offset + NODE_ID_AT, nodeId, true);
-  view.setUint32(offset + TARGET_NODE_ID_AT, 0, true);
+  view.setUint32(offset + TARGET_NODE_ID_AT, NO_NODE, true);
 }
 
 /** Describes a header fault, with C's wording for the faults that C also detects (spec totem 2.1). */
@@ -92,9 +107,10 @@ export function describeHeaderFault(fault: number, packet: ByteSpan): string {
 function guessSender(packet: ByteSpan): string {
   const first = packet.view.getUint8(packet.offset);
   const second = packet.view.getUint8(packet.offset + 1);
-  if (first === 0xff && second === 0xff) return "Corosync 2.2";
-  if (first === 0xfe && second === 0xfe) return "Corosync 2.3+";
-  if (first === 1) return "unencrypted Kronosnet";
-  if (first <= 5) return "unencrypted Corosync 2.0/2.1/1.x/OpenAIS";
+  if (first === COROSYNC_2_2_MARK && second === COROSYNC_2_2_MARK) return "Corosync 2.2";
+  if (first === COROSYNC_2_3_MARK && second === COROSYNC_2_3_MARK) return "Corosync 2.3+";
+  if (first === KNET_VERSION) return "unencrypted Kronosnet";
+  // The oldest formats begin with the packet type.
+  if (first <= PacketType.holdCancel) return "unencrypted Corosync 2.0/2.1/1.x/OpenAIS";
   return "Corosync with another encryption setting, or an unknown program";
 }

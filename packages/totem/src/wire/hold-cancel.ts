@@ -1,6 +1,6 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { HEADER_BYTES, PacketType, writeHeader } from "./header.ts";
+import { HEADER_BYTES, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { RING_ID_BYTES, readRingId, writeRingId } from "./ring-id-field.ts";
 
 const LENGTH = HEADER_BYTES + RING_ID_BYTES;
@@ -19,7 +19,7 @@ export function decodeHoldCancel({ view, offset, length }: ByteSpan): RingId {
 export function encodeHoldCancel(nodeId: number, ringId: RingId): Uint8Array {
   const bytes = new Uint8Array(LENGTH);
   const view = new DataView(bytes.buffer);
-  writeHeader(view, 0, PacketType.holdCancel, 0, nodeId);
+  writeHeader(view, 0, PacketType.holdCancel, NOT_MCAST, nodeId);
   writeRingId(view, HEADER_BYTES, ringId);
   return bytes;
 }

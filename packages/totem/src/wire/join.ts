@@ -1,5 +1,5 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import { HEADER_BYTES, NODE_ID_AT, PacketType, writeHeader } from "./header.ts";
+import { HEADER_BYTES, NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { readRingSequence, writeRingSequence } from "./ring-id-field.ts";
 
 /** The most members of a ring, and the most entries in each list of a join. */
@@ -12,7 +12,7 @@ const LISTS_AT = 33;
 /** The size of a node id, and of a count. */
 const WORD_BYTES = 4;
 /** The node id that marks a join as a leave message (spec totem 2.6). */
-const LEAVE_NODE_ID = 0;
+export const LEAVE_NODE_ID = 0;
 
 /** A memb_join message, or the leave message of the same layout. */
 export interface Join {
@@ -103,7 +103,7 @@ export function encodeJoin(join: Join): Uint8Array {
   const words = [...processors, ...failed, ...extension];
   const bytes = new Uint8Array(LISTS_AT + WORD_BYTES * words.length);
   const view = new DataView(bytes.buffer);
-  writeHeader(view, 0, PacketType.join, 0, join.leave ? LEAVE_NODE_ID : join.systemFrom);
+  writeHeader(view, 0, PacketType.join, NOT_MCAST, join.leave ? LEAVE_NODE_ID : join.systemFrom);
   view.setUint32(HEADER_BYTES, join.systemFrom, true);
   view.setUint32(PROCESSOR_COUNT_AT, processors.length, true);
   view.setUint32(FAILED_COUNT_AT, failed.length, true);

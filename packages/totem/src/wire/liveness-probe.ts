@@ -1,6 +1,6 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { HEADER_BYTES, NODE_ID_AT, PacketType, writeHeader } from "./header.ts";
+import { HEADER_BYTES, NODE_ID_AT, NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { PROCESSOR_COUNT_MAX } from "./join.ts";
 import { isRingIdAt, NO_RING, readRingId, writeRingId } from "./ring-id-field.ts";
 
@@ -14,6 +14,7 @@ const ENTRIES_AT = 56;
 /** The offset within an entry, which begins with a node id. */
 const ENTRY_SILENT_MS_AT = 4;
 const ENTRY_BYTES = 8;
+const SILENT_MS_MAX = 0xffff_ffff;
 const IS_ANSWER = 1;
 const TOKEN_OVERDUE = 2;
 const NEEDS_WITNESSES = 4;
@@ -81,14 +82,13 @@ export function decodeLivenessProbe({ view, offset, length }: ByteSpan): Livenes
 export function encodeLivenessProbe(probe: LivenessProbe): Uint8Array {
   const bytes = new Uint8Array(ENTRIES_AT + probe.unresponsive.size * ENTRY_BYTES);
   const view = new DataView(bytes.buffer);
-  writeHeader(view, 0, PacketType.holdCancel, 0, probe.sender);
+  writeHeader(view, 0, PacketType.holdCancel, NOT_MCAST, probe.sender);
   writeRingId(view, HEADER_BYTES, NO_RING);
-  view.setUint8(
-    FLAGS_AT,
-    (probe.isAnswer ? IS_ANSWER : 0) |
-      (probe.tokenOverdue ? TOKEN_OVERDUE : 0) |
-      (probe.needsWitnesses ? NEEDS_WITNESSES : 0),
-  );
+  let flags = 0;
+  if (probe.isAnswer) flags |= IS_ANSWER;
+  if (probe.tokenOverdue) flags |= TOKEN_OVERDUE;
+  if (probe.needsWitnesses) flags |= NEEDS_WITNESSES;
+  view.setUint8(FLAGS_AT, flags);
   writeRingId(view, RING_ID_AT, probe.ringId);
   view.setFloat64(SENT_AT, probe.sentMs, true);
   view.setUint32(FAILURE_TIMEOUT_AT, probe.failureTimeoutMs, true);
@@ -97,7 +97,7 @@ export function encodeLivenessProbe(probe: LivenessProbe): Uint8Array {
   let at = ENTRIES_AT;
   for (const [nodeId, silentMs] of probe.unresponsive) {
     view.setUint32(at, nodeId, true);
-    view.setUint32(at + ENTRY_SILENT_MS_AT, Math.min(silentMs, 0xffff_ffff), true);
+    view.setUint32(at + ENTRY_SILENT_MS_AT, Math.min(silentMs, SILENT_MS_MAX), true);
     at += ENTRY_BYTES;
   }
   return bytes;

@@ -1,5 +1,5 @@
 import type { RingId } from "@corosync/virtual-synchrony";
-import { ENCAPSULATED_AT, PacketType, writeHeader } from "./header.ts";
+import { ENCAPSULATED_AT, NO_NODE, PacketType, writeHeader } from "./header.ts";
 import { writeRingId } from "./ring-id-field.ts";
 
 /** A mcast: 45 bytes, then the payload (spec totem 2.4). Stored and retransmitted as it was sent. */
@@ -15,6 +15,9 @@ export const Mcast = {
 
 /** `encapsulated` of a mcast: 1 carries a packet of the old ring during recovery, 2 is normal. */
 export const Encapsulated = { recovery: 1, normal: 2 } as const;
+
+/** Delivery in total order, which is the only guarantee in use. */
+const GUARANTEE_AGREED = 0;
 
 /** Largest packet of any kind (FRAME_SIZE_MAX). */
 export const FRAME_BYTES_MAX = 65_536;
@@ -45,6 +48,6 @@ export function writeMcastHeader(
   view.setUint32(offset + Mcast.seqAt, seq, true);
   view.setInt32(offset + Mcast.thisSeqnoAt, thisSeqno, true);
   writeRingId(view, offset + Mcast.ringIdAt, ringId);
-  view.setUint32(offset + Mcast.unusedNodeIdAt, 0, true);
-  view.setInt32(offset + Mcast.guaranteeAt, 0, true);
+  view.setUint32(offset + Mcast.unusedNodeIdAt, NO_NODE, true);
+  view.setInt32(offset + Mcast.guaranteeAt, GUARANTEE_AGREED, true);
 }

@@ -1,6 +1,6 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { PacketType, writeHeader } from "./header.ts";
+import { NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { readRingId, writeRingId } from "./ring-id-field.ts";
 
 const SYSTEM_FROM_AT = 13;
@@ -30,7 +30,7 @@ export function decodeMergeDetect({ view, offset, length }: ByteSpan): MergeDete
 export function encodeMergeDetect({ systemFrom, ringId }: MergeDetect): Uint8Array {
   const bytes = new Uint8Array(LENGTH);
   const view = new DataView(bytes.buffer);
-  writeHeader(view, 0, PacketType.mergeDetect, 0, systemFrom);
+  writeHeader(view, 0, PacketType.mergeDetect, NOT_MCAST, systemFrom);
   view.setUint32(SYSTEM_FROM_AT, systemFrom, true);
   writeRingId(view, RING_ID_AT, ringId);
   return bytes;

@@ -1,5 +1,5 @@
 import type { RingId } from "@corosync/virtual-synchrony";
-import { PacketType, writeHeader } from "./header.ts";
+import { NOT_MCAST, PacketType, writeHeader } from "./header.ts";
 import { RING_ID_BYTES, writeRingId } from "./ring-id-field.ts";
 
 /**
@@ -19,8 +19,12 @@ export const OrfToken = {
   rtrListAt: 57,
 } as const;
 
+/** The flag that a member sets in RECOVERY while it has old messages to send. */
+export const RetransFlg = { clear: 0, set: 1 } as const;
+
+const SEQ_BYTES = 4;
 /** One retransmission request: ring id, then seq u32. */
-export const RTR_ENTRY_BYTES = RING_ID_BYTES + 4;
+export const RTR_ENTRY_BYTES = RING_ID_BYTES + SEQ_BYTES;
 export const RTR_ENTRIES_MAX = 30;
 export const ORF_TOKEN_BYTES_MAX = OrfToken.rtrListAt + RTR_ENTRIES_MAX * RTR_ENTRY_BYTES;
 
@@ -54,14 +58,14 @@ export function writeInitialOrfToken(
   retransFlg: boolean,
   sequenceOrigin = 0,
 ): void {
-  writeHeader(view, offset, PacketType.orfToken, 0, nodeId);
+  writeHeader(view, offset, PacketType.orfToken, NOT_MCAST, nodeId);
   view.setUint32(offset + OrfToken.seqAt, sequenceOrigin, true);
   view.setUint32(offset + OrfToken.tokenSeqAt, sequenceOrigin, true);
-  view.setUint32(offset + OrfToken.aruAt, (sequenceOrigin - 1) >>> 0, true);
+  view.setUint32(offset + OrfToken.aruAt, sequenceOrigin - 1, true);
   view.setUint32(offset + OrfToken.aruAddrAt, nodeId, true);
   writeRingId(view, offset + OrfToken.ringIdAt, ringId);
   view.setUint32(offset + OrfToken.backlogAt, 0, true);
   view.setUint32(offset + OrfToken.fccAt, 0, true);
-  view.setInt32(offset + OrfToken.retransFlgAt, retransFlg ? 1 : 0, true);
+  view.setInt32(offset + OrfToken.retransFlgAt, retransFlg ? RetransFlg.set : RetransFlg.clear, true);
   view.setInt32(offset + OrfToken.rtrEntriesAt, 0, true);
 }

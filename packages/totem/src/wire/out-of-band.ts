@@ -1,10 +1,20 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { checkHeader, HEADER_BYTES, NODE_ID_AT, PacketType, TYPE_AT, writeHeader } from "./header.ts";
+import {
+  checkHeader,
+  HEADER_BYTES,
+  isHeaderFault,
+  NO_NODE,
+  NODE_ID_AT,
+  NOT_MCAST,
+  PacketType,
+  TYPE_AT,
+  writeHeader,
+} from "./header.ts";
 import { isRingIdAt, RING_ID_BYTES, writeRingId } from "./ring-id-field.ts";
 
-/** No ring has this id, because no node has the id 0. */
-const MARK: RingId = { representative: 0, sequence: 1 };
+/** No ring has this id, because every ring has a representative. */
+const MARK: RingId = { representative: NO_NODE, sequence: 1 };
 /** The length of the packet around the datagram. */
 export const OUT_OF_BAND_BYTES = HEADER_BYTES + RING_ID_BYTES;
 
@@ -15,7 +25,7 @@ export const OUT_OF_BAND_BYTES = HEADER_BYTES + RING_ID_BYTES;
 export function encodeOutOfBand(sender: number, payload: Uint8Array): Uint8Array {
   const bytes = new Uint8Array(OUT_OF_BAND_BYTES + payload.length);
   const view = new DataView(bytes.buffer);
-  writeHeader(view, 0, PacketType.holdCancel, 0, sender);
+  writeHeader(view, 0, PacketType.holdCancel, NOT_MCAST, sender);
   writeRingId(view, HEADER_BYTES, MARK);
   bytes.set(payload, OUT_OF_BAND_BYTES);
   return bytes;
@@ -25,7 +35,8 @@ export function encodeOutOfBand(sender: number, payload: Uint8Array): Uint8Array
 export function decodeOutOfBand(packet: ByteSpan): { sender: number; payload: Uint8Array } | null {
   const { view, offset, length } = packet;
   if (length < OUT_OF_BAND_BYTES || view.getInt8(offset + TYPE_AT) !== PacketType.holdCancel) return null;
-  if (checkHeader(view, offset, length) < 0 || !isRingIdAt(view, offset + HEADER_BYTES, MARK)) return null;
+  if (isHeaderFault(checkHeader(view, offset, length)) || !isRingIdAt(view, offset + HEADER_BYTES, MARK))
+    return null;
   return {
     sender: view.getUint32(offset + NODE_ID_AT, true),
     payload: packet.subarray(OUT_OF_BAND_BYTES, length),

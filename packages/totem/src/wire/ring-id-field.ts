@@ -3,6 +3,10 @@ import type { RingId } from "@corosync/virtual-synchrony";
 
 /** A ring id inside a packet: representative u32, sequence u64 (spec totem 2.2). */
 export const RING_ID_BYTES = 12;
+const SEQUENCE_AT = 4;
+/** A sequence is accessed as two 32-bit words, because a BigInt would be allocated. */
+const HIGH_WORD_AT = 4;
+const WORD_RANGE = 0x1_0000_0000;
 
 /**
  * The largest accepted ring sequence: far above any that a cluster can reach, and below 2^53, so that it is exact.
@@ -14,7 +18,7 @@ export const RING_SEQUENCE_MAX = 5e15;
 export const NO_RING: RingId = { representative: 0, sequence: 0 };
 
 function sequenceAt(view: DataView, offset: number): number {
-  return view.getUint32(offset + 4, true) * 0x1_0000_0000 + view.getUint32(offset, true);
+  return view.getUint32(offset + HIGH_WORD_AT, true) * WORD_RANGE + view.getUint32(offset, true);
 }
 
 /** Reads a ring sequence. @throws CodecError above `RING_SEQUENCE_MAX` */
@@ -29,24 +33,25 @@ export function readRingSequence(view: DataView, offset: number, struct: string)
 export function readRingId(view: DataView, offset: number, struct: string): RingId {
   return {
     representative: view.getUint32(offset, true),
-    sequence: readRingSequence(view, offset + 4, struct),
+    sequence: readRingSequence(view, offset + SEQUENCE_AT, struct),
   };
 }
 
 export function writeRingSequence(view: DataView, offset: number, sequence: number): void {
-  view.setUint32(offset, sequence >>> 0, true);
-  view.setUint32(offset + 4, Math.floor(sequence / 0x1_0000_0000), true);
+  view.setUint32(offset, sequence % WORD_RANGE, true);
+  view.setUint32(offset + HIGH_WORD_AT, Math.floor(sequence / WORD_RANGE), true);
 }
 
 export function writeRingId(view: DataView, offset: number, ringId: RingId): void {
   view.setUint32(offset, ringId.representative, true);
-  writeRingSequence(view, offset + 4, ringId.sequence);
+  writeRingSequence(view, offset + SEQUENCE_AT, ringId.sequence);
 }
 
 /** Whether the ring id at `offset` is `ringId`; nothing is allocated. */
 export function isRingIdAt(view: DataView, offset: number, ringId: RingId): boolean {
   return (
-    view.getUint32(offset, true) === ringId.representative && sequenceAt(view, offset + 4) === ringId.sequence
+    view.getUint32(offset, true) === ringId.representative &&
+    sequenceAt(view, offset + SEQUENCE_AT) === ringId.sequence
   );
 }
 

@@ -1,9 +1,10 @@
 import { C_TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
-import { HEADER_BYTES, NODE_ID_AT, PacketType, TYPE_AT } from "../../src/wire/header.ts";
+import { NODE_ID_AT, PacketType, TYPE_AT } from "../../src/wire/header.ts";
 import { mcast, orfToken, readToken } from "../protocol/scripted-packets.ts";
-import { ScriptedRing, type Sent } from "../protocol/scripted-ring.ts";
+import { BEFORE_FIRST_TOKEN_SEQ, ScriptedRing, type Sent } from "../protocol/scripted-ring.ts";
+import { JoinLayout, LEAVE_NODE_ID, RING_SEQUENCE_STEP } from "../wire-layout.ts";
 import { CapturedSends, messagesOf, ringName } from "./captured-sends.ts";
-import { type Capture, type CapturedPacket, packetBytes, readCapture } from "./captures.ts";
+import { addressOf, type Capture, type CapturedPacket, packetBytes, readCapture } from "./captures.ts";
 import { comparable, shownBy } from "./comparison.ts";
 import { lossesOf } from "./losses.ts";
 import type { ReplayOptions } from "./replay-options.ts";
@@ -29,7 +30,7 @@ export class CapturedNode {
   readonly #toSelf: { readonly atMs: number; readonly bytes: Uint8Array }[] = [];
   readonly #ours: Sent[] = [];
   readonly #fromMs: number;
-  #lastTokenSeq = -1;
+  #lastTokenSeq = BEFORE_FIRST_TOKEN_SEQ;
   #highest = 0;
   #seqSent = 0;
   /** Every mcast of the capture, encapsulated ones included, by ring and sequence. */
@@ -40,7 +41,7 @@ export class CapturedNode {
     this.#options = options;
     const { node } = options;
     this.#capture = readCapture(name);
-    this.#address = this.#capture.nodes[String(node)]!;
+    this.#address = addressOf(this.#capture, node);
     this.#known = messagesOf(this.#capture);
     const from = options.fromMs ?? Number.NEGATIVE_INFINITY;
     const to = options.toMs ?? Number.POSITIVE_INFINITY;
@@ -97,7 +98,8 @@ export class CapturedNode {
     const options = this.#options;
     const packets = this.#packets;
     if (!options.ring) {
-      const first = packets.find((packet) => this.#isMine(packet))!;
+      const first = packets.find((packet) => this.#isMine(packet));
+      if (first === undefined) throw new Error(`node ${options.node} sent no packet`);
       ring.nowMs = first.t_ms;
       ring.start((first.decoded["ring_seq"] as number) - 1);
       this.#collect();
@@ -107,7 +109,8 @@ export class CapturedNode {
     const { node } = options;
     const lastVisitMs = options.lastVisitMs ?? this.#fromMs - 1;
     ring.nowMs = lastVisitMs - IDLE_MS;
-    ring.start(sequence - 5);
+    // A node starts with the stored sequence plus one.
+    ring.start(sequence - RING_SEQUENCE_STEP - 1);
     if (members.length > 1) ring.agree(members).commit().recover();
     else ring.agree(members).loopBack().recover();
     ring.install();
@@ -118,7 +121,8 @@ export class CapturedNode {
     const visits = options.recent ?? [messages];
     visits.forEach((seq, i) => {
       this.#hearMessages(this.#highest + 1, seq);
-      const tokenSeq = this.#lastTokenSeq - (visits.length - 1 - i) * members.length;
+      const laterVisits = visits.length - 1 - i;
+      const tokenSeq = this.#lastTokenSeq - laterVisits * members.length;
       ring.receive(orfToken({ ringId: ring.ring.ringId, seq, tokenSeq, aru: messages, aruAddr: node }));
     });
     if (options.gatherSinceMs !== undefined) {
@@ -166,9 +170,10 @@ export class CapturedNode {
     const { ring } = this.#ring;
     if (decoded.msg === "token_hold_cancel") {
       this.#settle(t_ms);
-      this.#fillIdleRotations(this.#nextVisit(index) - 1);
+      const nextVisit = this.#nextVisit(index);
+      if (nextVisit !== undefined) this.#fillIdleRotations(nextVisit - 1);
       ring.wakeHeldToken();
-    } else if (decoded.msg === "memb_join" && decoded.header.nodeid === 0) {
+    } else if (decoded.msg === "memb_join" && decoded.header.nodeid === LEAVE_NODE_ID) {
       this.#settle(t_ms);
       ring.leave();
     } else if (decoded.msg === "orf_token") {
@@ -177,15 +182,15 @@ export class CapturedNode {
     this.#collect();
   }
 
-  /** The token_seq of the first visit after a packet. */
-  #nextVisit(index: number): number {
+  /** The token_seq of the first visit after a packet, if the capture has one. */
+  #nextVisit(index: number): number | undefined {
     for (const packet of this.#packets.slice(index + 1)) {
       if (packet.decoded.msg !== "orf_token") continue;
       const tokenSeq = packet.decoded["token_seq"] as number;
       if (this.#isMine(packet)) return tokenSeq - 1;
       if (this.#hears(packet)) return tokenSeq;
     }
-    return 0;
+    return undefined;
   }
 
   #receive(bytes: Uint8Array): void {
@@ -296,6 +301,6 @@ function inOrder(packets: readonly CapturedPacket[]): CapturedPacket[] {
 function withSender(join: Uint8Array, nodeId: number): Uint8Array {
   const bytes = join.slice();
   new DataView(bytes.buffer).setUint32(NODE_ID_AT, nodeId, true);
-  new DataView(bytes.buffer).setUint32(HEADER_BYTES, nodeId, true);
+  new DataView(bytes.buffer).setUint32(JoinLayout.systemFromAt, nodeId, true);
   return bytes;
 }

@@ -1,7 +1,10 @@
 import type { PacketSource } from "../../src/ring/environment.ts";
 import { Encapsulated, Mcast } from "../../src/wire/mcast.ts";
 import { readRingId } from "../../src/wire/ring-id-field.ts";
-import { type Capture, type CapturedPacket, packetBytes } from "./captures.ts";
+import { addressOf, type Capture, type CapturedPacket, packetBytes } from "./captures.ts";
+
+/** Stands for the ring of a packet without a ring id, and for the ring before the first token arrives. */
+const NO_RING_NAME = "none";
 
 const fields = (packet: CapturedPacket) =>
   packet.decoded as unknown as {
@@ -15,7 +18,7 @@ const fields = (packet: CapturedPacket) =>
 
 export function ringName(packet: CapturedPacket): string {
   const id = fields(packet).ring_id;
-  return id ? `${id.rep}.${id.seq}` : "";
+  return id ? `${id.rep}.${id.seq}` : NO_RING_NAME;
 }
 
 /** Every mcast of a capture by ring and sequence, including encapsulated ones. */
@@ -54,15 +57,15 @@ export class CapturedSends implements PacketSource {
   /** Single-node rings, of which no token was captured. */
   readonly #tokenless = new Set<string>();
   #previousBacklog = 0;
-  #ringNow = "";
+  #ringNow = NO_RING_NAME;
   #seqNow = 0;
   #available = 0;
   #taken = 0;
   /** The token of the visit: ring, seq, token_seq and backlog as received. */
-  #arrived = { ring: "", seq: 0, tokenSeq: 0, backlog: 0 };
+  #arrived = { ring: NO_RING_NAME, seq: 0, tokenSeq: 0, backlog: 0 };
 
   constructor(capture: Capture, node: number) {
-    const address = capture.nodes[String(node)]!;
+    const address = addressOf(capture, node);
     const sent = capture.packets.filter((packet) => packet.src === address);
     for (const packet of sent) {
       const { msg, seq, token_seq, backlog, system_from } = fields(packet);

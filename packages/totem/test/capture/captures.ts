@@ -37,6 +37,12 @@ export function captureNames(): string[] {
     .map((name) => name.replace(/\.json$/, ""));
 }
 
+export function addressOf(capture: Capture, node: number): string {
+  const address = capture.nodes[String(node)];
+  if (address === undefined) throw new Error(`the capture has no node ${node}`);
+  return address;
+}
+
 export function packetBytes(packet: CapturedPacket): Uint8Array {
   return Uint8Array.from(Buffer.from(packet.hex, "hex"));
 }

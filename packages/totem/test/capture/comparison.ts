@@ -7,6 +7,7 @@ import {
 } from "../../src/wire/header.ts";
 import { Mcast } from "../../src/wire/mcast.ts";
 import { readToken } from "../protocol/scripted-packets.ts";
+import { PACKET_NAMES } from "../wire-layout.ts";
 
 /** The packets that a capture omits: idle tokens, or mcasts, which then count as received. */
 export type LeftOut = "idle tokens" | "mcasts" | undefined;
@@ -23,8 +24,6 @@ export function shownBy(captured: readonly Uint8Array[], leftOut: LeftOut): (sen
     return tokenSeqs.delete(readToken(bytes).tokenSeq);
   };
 }
-
-const NAMES = ["orf_token", "mcast", "merge_detect", "join", "commit_token", "hold_cancel"];
 
 /**
  * Converts packets to text, omitting details that the protocol leaves open: bytes that C does not initialise
@@ -43,7 +42,7 @@ export function comparable(packets: readonly Uint8Array[], node: number): string
       firstSeqno ??= seqno;
       view.setInt32(Mcast.thisSeqnoAt, seqno - firstSeqno, true);
     }
-    const text = `${NAMES[bytes[TYPE_AT]!]} ${Buffer.from(bytes).toString("hex")}`;
+    const text = `${PACKET_NAMES[bytes[TYPE_AT]!]} ${Buffer.from(bytes).toString("hex")}`;
     const isRepeatedJoin = bytes[TYPE_AT] === PacketType.join && text === texts.at(-1);
     if (!isRepeatedJoin) texts.push(text);
   }

@@ -1,5 +1,5 @@
 import { ringName } from "./captured-sends.ts";
-import type { Capture, CapturedPacket } from "./captures.ts";
+import { addressOf, type Capture, type CapturedPacket } from "./captures.ts";
 
 /**
  * Finds the captured packets that never reached a node. Packets are captured at the sender, so a loss shows only in the
@@ -7,7 +7,7 @@ import type { Capture, CapturedPacket } from "./captures.ts";
  * never forwards it.
  */
 export function lossesOf(capture: Capture, node: number): Set<CapturedPacket> {
-  const address = capture.nodes[String(node)]!;
+  const address = addressOf(capture, node);
   const lost = new Set<CapturedPacket>();
   capture.packets.forEach((packet, index) => {
     if (packet.src === address) return;

@@ -2,28 +2,30 @@ import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { decodeCommitToken } from "../../src/wire/commit-token.ts";
-import { PacketType } from "../../src/wire/header.ts";
+import { NODE_ID_AT, PacketType } from "../../src/wire/header.ts";
+import { NO_RING } from "../../src/wire/ring-id-field.ts";
 import { commitToken, join, mcast } from "./scripted-packets.ts";
 import { ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
 const lastCommitToken = (ring: ScriptedRing) =>
   decodeCommitToken(new ByteSpan(ring.ofType(PacketType.commitToken).at(-1)!.bytes));
 
+const NO_FAILURE_TIMEOUT = 0;
 const OLD_RING = { representative: 1, sequence: 5 };
 
 describe("the creation of a commit token (spec totem 7.1)", () => {
   it("by the lowest id: members ascending, the highest known sequence plus four, entries empty", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
-      .receive(join(9, [9, 5], [], 77))
-      .receive(join(5, [2, 9, 5], [], 1))
-      .receive(join(9, [2, 9, 5], [], 1));
+      .receive(join({ from: 9, processors: [9, 5], ringSequence: 77 }))
+      .receive(join({ from: 5, processors: [2, 9, 5], ringSequence: 1 }))
+      .receive(join({ from: 9, processors: [2, 9, 5], ringSequence: 1 }));
     const token = lastCommitToken(ring);
     expect(token.ringId).toEqual({ representative: 2, sequence: 81 });
     expect(token.members).toEqual([2, 5, 9]);
     expect(token.memberIndex).toBe(1);
     expect(token.tokenSeq).toBe(1);
-    const none = { ringId: { representative: 0, sequence: 0 }, aru: 0, highDelivered: 0, received: false };
+    const none = { ringId: NO_RING, aru: 0, highDelivered: 0, received: false };
     expect(token.entries.slice(1)).toEqual([none, none]);
   });
 });
@@ -76,7 +78,7 @@ describe("entering COMMIT (spec totem 7.2)", () => {
     const ring = ringIn("gather", { nodeId: 2 }).agree([1, 2, 3]).commit();
     const { bytes } = ring.sent.at(-1)!;
     expect(lastCommitToken(ring).tokenSeq).toBe(2);
-    expect(new DataView(bytes.buffer).getUint32(5, true)).toBe(2);
+    expect(new DataView(bytes.buffer).getUint32(NODE_ID_AT, true)).toBe(2);
   });
 
   it("stores the sequence of the new ring", () => {
@@ -88,11 +90,11 @@ describe("a received commit token (spec totem 7.3)", () => {
   it("goes round twice, and its third arrival at the representative starts the ring", () => {
     const ring = ringIn("gather").agree([1, 2, 3]);
     expect(ring.ring.state).toBe("commit");
-    ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3));
+    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }));
     expect(ring.ring.state).toBe("recovery");
     expect(lastCommitToken(ring).tokenSeq).toBe(4);
     expect(ring.tokens).toEqual([]);
-    ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 6));
+    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }));
     expect(ring.tokens).toHaveLength(1);
   });
 });
@@ -101,7 +103,7 @@ describe("COMMIT while a member still gathers (spec totem 10.7, 13.6)", () => {
   const stateAfter = (ms: number, processors: number[], failureTimeoutMs = 800) => {
     const ring = ringIn("commit", { behaviour: TOTEM_BEHAVIOUR, settings: { failureTimeoutMs } });
     ring.nowMs += ms;
-    return ring.receive(join(2, processors, [], 1)).ring.state;
+    return ring.receive(join({ from: 2, processors, ringSequence: 1 })).ring.state;
   };
 
   it("ends after a quarter of the failure timeout if the member wants another ring", () => {
@@ -110,16 +112,16 @@ describe("COMMIT while a member still gathers (spec totem 10.7, 13.6)", () => {
   });
 
   it("ends after token_retransmit without a failure timeout", () => {
-    expect(stateAfter(868, [1, 2, 3, 4], 0)).toEqual("commit");
-    expect(stateAfter(870, [1, 2, 3, 4], 0)).toEqual("gather");
+    expect(stateAfter(868, [1, 2, 3, 4], NO_FAILURE_TIMEOUT)).toEqual("commit");
+    expect(stateAfter(870, [1, 2, 3, 4], NO_FAILURE_TIMEOUT)).toEqual("gather");
   });
 
   it("goes on without a failure timeout if the join is outdated, however long it has been queued", () => {
-    expect(stateAfter(1500, [1, 2], 0)).toBe("commit");
+    expect(stateAfter(1500, [1, 2], NO_FAILURE_TIMEOUT)).toBe("commit");
   });
 
   it("goes on while the member waits for the commit token", () => {
     expect(stateAfter(700, [1, 2, 3])).toBe("commit");
-    expect(stateAfter(1500, [1, 2, 3], 0)).toBe("commit");
+    expect(stateAfter(1500, [1, 2, 3], NO_FAILURE_TIMEOUT)).toBe("commit");
   });
 });

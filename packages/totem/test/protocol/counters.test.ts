@@ -1,9 +1,11 @@
 import { describe, expect, it } from "vitest";
 import type { TotemSettings } from "../../src/index.ts";
 import type { RingCounters } from "../../src/ring/counters.ts";
+import { STATISTICS_INTERVAL_MS } from "../../src/ring/statistics.ts";
 import { HEADER_BYTES, PacketType, TYPE_AT } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
+import { FIRST_UNKNOWN_TYPE } from "../wire-layout.ts";
 import { GroupEnd } from "./group-end.ts";
 import { commitToken, join, mcast } from "./scripted-packets.ts";
 import { CONSENSUS_MS, RETRANSMIT_MS, ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
@@ -131,7 +133,10 @@ const ROWS: readonly CounterRow[] = [
     counter: "memb_commit_token_tx",
     when: "sent, repetitions left out",
     in: "commit",
-    count: (ring) => ring.receive(commitToken(RING, [1, 2, 3], 3, 3)).pass(RETRANSMIT_MS),
+    count: (ring) =>
+      ring
+        .receive(commitToken({ ringId: RING, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }))
+        .pass(RETRANSMIT_MS),
   },
   {
     counter: "token_hold_cancel_tx",
@@ -154,7 +159,8 @@ const ROWS: readonly CounterRow[] = [
     counter: "recovery_entered",
     when: "state entered",
     in: "commit",
-    count: (ring) => ring.receive(commitToken(RING, [1, 2, 3], 3, 3)),
+    count: (ring) =>
+      ring.receive(commitToken({ ringId: RING, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 })),
   },
   {
     counter: "operational_token_lost",
@@ -184,19 +190,19 @@ const ROWS: readonly CounterRow[] = [
     counter: "recovery_token_lost",
     when: "also an accepted join",
     in: "recovery",
-    count: (ring) => ring.receive(join(2, [1, 2, 3], [], 5)),
+    count: (ring) => ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 })),
   },
   {
     counter: "consensus_timeouts",
     when: "the consensus timer expires",
     in: "gather",
-    count: (ring) => ring.receive(join(2, [2], [], 1)).pass(CONSENSUS_MS),
+    count: (ring) => ring.receive(join({ from: 2, processors: [2], ringSequence: 1 })).pass(CONSENSUS_MS),
   },
   {
     counter: "rx_msg_dropped",
     when: "bad type",
     in: "operational",
-    count: (ring) => ring.receive(headerOnly(6)),
+    count: (ring) => ring.receive(headerOnly(FIRST_UNKNOWN_TYPE)),
   },
   {
     counter: "rx_msg_dropped",
@@ -218,7 +224,7 @@ const ROWS: readonly CounterRow[] = [
   },
   {
     counter: "continuous_gather",
-    when: "consecutive GATHERs of reason 3",
+    when: "consecutive GATHERs because the consensus timeout expired",
     in: "gather",
     by: 2,
     count: (ring) => {
@@ -238,7 +244,7 @@ const ROWS: readonly CounterRow[] = [
     in: "gather",
     count: (ring) => {
       for (let i = 0; i < 4; i++) ring.ring.forceGather();
-      ring.pass(1500);
+      ring.pass(STATISTICS_INTERVAL_MS);
     },
   },
 ];
@@ -301,7 +307,10 @@ describe("every counter of stats.srp (spec totem 18)", () => {
       time_since_token_last_received: 939,
     });
     ring.ring.clearCounters();
-    expect(ring.pass(1500).ring.counters).toMatchObject({ mtt_rx_token: 0, avg_backlog_calc: 0 });
+    expect(ring.pass(STATISTICS_INTERVAL_MS).ring.counters).toMatchObject({
+      mtt_rx_token: 0,
+      avg_backlog_calc: 0,
+    });
   });
 
   it("a merge detect from this node's ring also counts as received", () => {

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { FRAME_BYTES_MAX } from "../../src/wire/mcast.ts";
 import { mcast, mcastSeq } from "./scripted-packets.ts";
 import { ringIn } from "./scripted-ring.ts";
 
@@ -21,7 +22,7 @@ describe("reception of mcasts (spec totem 11.1)", () => {
   });
 
   it("rejects a packet that exceeds a frame", () => {
-    const ring = ringIn("operational").receive(mcast(2, RING, 1, "x".repeat(65_536)));
+    const ring = ringIn("operational").receive(mcast(2, RING, 1, "x".repeat(FRAME_BYTES_MAX)));
     expect(ring.malformed).toEqual(["mcast: 65581 bytes exceeds the limit of 65536"]);
   });
 

@@ -1,23 +1,36 @@
 import { describe, expect, it } from "vitest";
 import { PacketType } from "../../src/wire/header.ts";
-import { join } from "./scripted-packets.ts";
-import { ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
+import { type JoinFields, join } from "./scripted-packets.ts";
+import {
+  HEARTBEAT_MS,
+  PAUSE_TIMER_MS,
+  ringIn,
+  type ScriptedRing,
+  TOKEN_MS,
+  TOLERATED_PAUSE_MS,
+} from "./scripted-ring.ts";
 
 const joinsOf = (ring: ScriptedRing) => ring.ofType(PacketType.join).map(({ bytes }) => Buffer.from(bytes));
-const encoded = (...args: Parameters<typeof join>) => Buffer.from(join(...args));
+const encoded = (fields: JoinFields) => Buffer.from(join(fields));
 
 describe("leave (spec totem 13.1)", () => {
   it("is one message: node id 0, the others as members, itself as the last that failed", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     ring.ring.leave();
-    expect(joinsOf(ring)).toEqual([encoded(2, [1, 3], [2], 5, true)]);
+    expect(joinsOf(ring)).toEqual([
+      encoded({ from: 2, processors: [1, 3], failed: [2], ringSequence: 5, leave: true }),
+    ]);
     expect(ring.pass(10_000).token().sent).toHaveLength(1);
   });
 
   it("makes the others agree without a timeout, excluding the leaving node", () => {
-    const ring = ringIn("operational").receive(join(3, [1, 2], [3], 5, true));
-    expect(joinsOf(ring)).toEqual([encoded(1, [1, 2, 3], [3], 5)]);
-    ring.receive(join(2, [1, 2, 3], [3], 5));
+    const ring = ringIn("operational").receive(
+      join({ from: 3, processors: [1, 2], failed: [3], ringSequence: 5, leave: true }),
+    );
+    expect(joinsOf(ring)).toEqual([
+      encoded({ from: 1, processors: [1, 2, 3], failed: [3], ringSequence: 5 }),
+    ]);
+    ring.receive(join({ from: 2, processors: [1, 2, 3], failed: [3], ringSequence: 5 }));
     expect(ring.ring.state).toBe("commit");
   });
 });
@@ -35,7 +48,9 @@ describe("failed to receive (spec totem 13.2)", () => {
     const ring = stuck(11);
     expect(ring.gatherReasons).toEqual(["failedToReceive"]);
     expect(ring.logs).toContain("error FAILED TO RECEIVE");
-    expect(joinsOf(ring)).toEqual([encoded(3, [1, 2, 3], [3], 5)]);
+    expect(joinsOf(ring)).toEqual([
+      encoded({ from: 3, processors: [1, 2, 3], failed: [3], ringSequence: 5 }),
+    ]);
     expect(ring.tokens).toHaveLength(10);
   });
 
@@ -45,16 +60,21 @@ describe("failed to receive (spec totem 13.2)", () => {
 
   it("forms a ring of one after all members are informed", () => {
     const ring = stuck(11).forget();
-    for (const id of [1, 2]) ring.receive(join(id, [1, 2, 3], [3], 5));
+    for (const id of [1, 2])
+      ring.receive(join({ from: id, processors: [1, 2, 3], failed: [3], ringSequence: 5 }));
     expect(ring.ring.state).toBe("commit");
     expect(ring.ring.ringId).toEqual({ representative: 3, sequence: 9 });
     expect(ring.sent.at(-1)!.to).toBe(3);
   });
 
   it("makes the others form their ring without the node", () => {
-    const ring = ringIn("operational").receive(join(3, [1, 2, 3], [3], 5));
-    expect(joinsOf(ring)).toEqual([encoded(1, [1, 2, 3], [3], 5)]);
-    ring.receive(join(2, [1, 2, 3], [3], 5));
+    const ring = ringIn("operational").receive(
+      join({ from: 3, processors: [1, 2, 3], failed: [3], ringSequence: 5 }),
+    );
+    expect(joinsOf(ring)).toEqual([
+      encoded({ from: 1, processors: [1, 2, 3], failed: [3], ringSequence: 5 }),
+    ]);
+    ring.receive(join({ from: 2, processors: [1, 2, 3], failed: [3], ringSequence: 5 }));
     expect(ring.sent.at(-1)!.to).toBe(2);
     expect(ring.ring.state).toBe("commit");
   });
@@ -63,20 +83,22 @@ describe("failed to receive (spec totem 13.2)", () => {
 describe("a pause of the process (spec totem 13.3)", () => {
   /** Delivers a join after no timer has run for `pausedMs`. */
   const joinAfterPause = (pausedMs: number): ScriptedRing => {
-    const ring = ringIn("operational").token().pass(730).forget();
+    const ring = ringIn("operational").token().pass(PAUSE_TIMER_MS).forget();
     ring.nowMs += pausedMs;
-    return ring.receive(join(5, [5], [], 1)).receive(join(4, [4], [], 1));
+    return ring
+      .receive(join({ from: 5, processors: [5], ringSequence: 1 }))
+      .receive(join({ from: 4, processors: [4], ringSequence: 1 }));
   };
 
   it("of more than half a token timeout discards pending packets and the join that revealed it", () => {
-    const ring = joinAfterPause(1826);
+    const ring = joinAfterPause(TOLERATED_PAUSE_MS + 1);
     expect(ring.discarded).toBe(1);
     expect(ring.logs[0]).toBe("notice Process pause detected for 1826 ms, flushing membership messages.");
     expect(ring.ring.processors).toEqual([1, 2, 3, 4]);
   });
 
   it("that is shorter has no effect", () => {
-    const ring = joinAfterPause(1825);
+    const ring = joinAfterPause(TOLERATED_PAUSE_MS);
     expect(ring.discarded).toBe(0);
     expect(ring.ring.processors).toEqual([1, 2, 3, 5, 4]);
   });
@@ -86,11 +108,11 @@ describe("the heartbeat (spec totem 13.4)", () => {
   it("acts as the token timeout of the state it expires in", () => {
     const ring = ringIn("operational", { settings: { heartbeatFailuresAllowed: 2 } }).token();
     ring
-      .receive(join(2, [1, 2, 3], [], 5))
-      .receive(join(2, [1, 2, 3], [], 5))
-      .receive(join(3, [1, 2, 3], [], 5));
+      .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 }))
+      .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 }))
+      .receive(join({ from: 3, processors: [1, 2, 3], ringSequence: 5 }));
     expect(ring.ring.state).toBe("commit");
-    ring.pass(1788);
+    ring.pass(HEARTBEAT_MS);
     expect(ring.gatherReasons.at(-1)).toBe("tokenLostInCommit");
     expect(ring.ring.counters.commit_token_lost).toBe(1);
   });

@@ -1,12 +1,12 @@
 import { describe, expect, it } from "vitest";
-import { ringIn, type ScriptedRing, type ScriptedRingOptions } from "./scripted-ring.ts";
+import { gatherReasonName, ringIn, type ScriptedRing, type ScriptedRingOptions } from "./scripted-ring.ts";
 
 /** One row of the event tables of spec totem section 12. */
 export interface EventRow {
   /** The event, in the words of the table. */
   readonly event: string;
   readonly action: string;
-  /** "same", or the states entered in order, a GATHER with its reason: "GATHER(5) GATHER(14)". */
+  /** "same", or the states entered in order, a GATHER with its reason: "GATHER(tokenLostInRecovery)". */
   readonly next: string;
   readonly options?: ScriptedRingOptions;
   when(ring: ScriptedRing): void;
@@ -47,7 +47,7 @@ function enteredStates(ring: ScriptedRing): string {
       const match = /entering (\w+) state(?: from (\d+))?/.exec(line);
       if (!match) return [];
       const [, state, reason] = match;
-      return reason === undefined ? state : `${state}(${reason})`;
+      return reason === undefined ? state : `${state}(${gatherReasonName(Number(reason))})`;
     })
     .join(" ");
 }

@@ -47,14 +47,16 @@ eventTable("12.3", "commit", [
   {
     event: "join from a member of my_new_memb_list, ring_seq >= my_ring_id.seq, no news",
     action: "process",
-    next: "GATHER(13)",
-    when: (ring) => ring.receive(join(2, [1, 2, 3], [], ring.ring.ringId.sequence)),
+    next: "GATHER(joinInCommit)",
+    when: (ring) =>
+      ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: ring.ring.ringId.sequence })),
   },
   {
     event: "join from a member of my_new_memb_list, ring_seq >= my_ring_id.seq, news",
     action: "process",
-    next: "GATHER(11) GATHER(13)",
-    when: (ring) => ring.receive(join(2, [1, 2, 3, 4], [], ring.ring.ringId.sequence)),
+    next: "GATHER(mergeDuringJoin) GATHER(joinInCommit)",
+    when: (ring) =>
+      ring.receive(join({ from: 2, processors: [1, 2, 3, 4], ringSequence: ring.ring.ringId.sequence })),
     expected: (ring) => {
       // Each entry into GATHER sends a join.
       expect(ring.trace).toEqual(["join", "join"]);
@@ -65,32 +67,47 @@ eventTable("12.3", "commit", [
     event: "join from a member, older",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.receive(join(2, [1, 2, 3, 4], [], ring.ring.ringId.sequence - 1)),
+    when: (ring) =>
+      ring.receive(join({ from: 2, processors: [1, 2, 3, 4], ringSequence: ring.ring.ringId.sequence - 1 })),
   },
   {
     event: "join from a foreign node",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.receive(join(9, [9], [], 1000)),
+    when: (ring) => ring.receive(join({ from: 9, processors: [9], ringSequence: 1000 })),
   },
   {
     event: "commit token, same ring seq, fully filled",
     action: "8.1",
     next: "RECOVERY",
-    when: (ring) => ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3)),
+    when: (ring) =>
+      ring.receive(
+        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }),
+      ),
     expected: (ring) => expect(ring.trace).toEqual(["commit_token"]),
   },
   {
     event: "commit token, not fully filled",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 2, 2)),
+    when: (ring) =>
+      ring.receive(
+        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 2, tokenSeq: 2 }),
+      ),
   },
   {
     event: "commit token, other ring seq",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.receive(commitToken({ representative: 1, sequence: 99 }, [1, 2, 3], 3, 3)),
+    when: (ring) =>
+      ring.receive(
+        commitToken({
+          ringId: { representative: 1, sequence: 99 },
+          members: [1, 2, 3],
+          memberIndex: 3,
+          tokenSeq: 3,
+        }),
+      ),
   },
   {
     event: "hold cancel, own ring",
@@ -109,7 +126,7 @@ eventTable("12.3", "commit", [
   {
     event: "token timeout",
     action: "commit_token_lost + 1",
-    next: "GATHER(4)",
+    next: "GATHER(tokenLostInCommit)",
     when: (ring) => ring.pass(TOKEN_MS),
     expected: (ring) => expect(ring.ring.counters.commit_token_lost).toBe(1),
   },
@@ -129,7 +146,7 @@ eventTable("12.3", "commit", [
   {
     event: "interface up/down",
     action: "the transport has its members again",
-    next: "GATHER(15)",
+    next: "GATHER(interfaceChange)",
     when: (ring) => ring.ring.interfaceChanged(),
     expected: (ring) => expect(ring.trace).toEqual(["join"]),
   },

@@ -49,14 +49,14 @@ eventTable("12.2", "gather", [
   {
     event: "mcast, foreign, sender not in my_proc",
     action: "add sender",
-    next: "GATHER(8)",
+    next: "GATHER(foreignMessageInGather)",
     when: (ring) => ring.receive(mcast(9, FOREIGN, 1, "x")),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 9]),
   },
   {
     event: "merge_detect, foreign, sender not in my_proc",
     action: "add sender",
-    next: "GATHER(10)",
+    next: "GATHER(mergeInGather)",
     when: (ring) => ring.receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 9]),
   },
@@ -75,9 +75,9 @@ eventTable("12.2", "gather", [
     next: "same",
     when: (ring) => {
       ring
-        .receive(join(2, [1, 2, 3], [], 1))
+        .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }))
         .forget()
-        .receive(join(2, [1, 2, 3], [], 1));
+        .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }));
     },
     expected: (ring) => expect(ring.trace).toEqual([]),
   },
@@ -87,9 +87,9 @@ eventTable("12.2", "gather", [
     next: "same",
     when: (ring) => {
       ring
-        .receive(join(2, [1, 2, 3], [], 1))
+        .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }))
         .forget()
-        .receive(join(3, [3], [], 1));
+        .receive(join({ from: 3, processors: [3], ringSequence: 1 }));
     },
   },
   {
@@ -98,34 +98,38 @@ eventTable("12.2", "gather", [
     next: "same",
     when: (ring) => {
       ring
-        .receive(join(2, [1, 2], [1], 1))
+        .receive(join({ from: 2, processors: [1, 2], failed: [1], ringSequence: 1 }))
         .forget()
-        .receive(join(2, [1, 2, 4], [1], 1));
+        .receive(join({ from: 2, processors: [1, 2, 4], failed: [1], ringSequence: 1 }));
     },
   },
   {
     event: "join with news",
     action: "lists united, timers anew",
-    next: "GATHER(11)",
-    when: (ring) => ring.receive(join(2, [2, 3], [], 1)),
+    next: "GATHER(mergeDuringJoin)",
+    when: (ring) => ring.receive(join({ from: 2, processors: [2, 3], ringSequence: 1 })),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 2, 3]),
   },
   {
     event: "join that calls this node failed",
     action: "sender failed",
-    next: "GATHER(11)",
-    when: (ring) => ring.receive(join(2, [1, 2], [1], 1)),
+    next: "GATHER(mergeDuringJoin)",
+    when: (ring) => ring.receive(join({ from: 2, processors: [1, 2], failed: [1], ringSequence: 1 })),
     expected: (ring) => {
-      expect(Buffer.from(ring.sent.at(-1)!.bytes)).toEqual(Buffer.from(join(1, [1, 2], [2], 1)));
+      expect(Buffer.from(ring.sent.at(-1)!.bytes)).toEqual(
+        Buffer.from(join({ from: 1, processors: [1, 2], failed: [2], ringSequence: 1 })),
+      );
     },
   },
   {
     event: "join of a foreign node with failed nodes",
     action: "its failed list is not adopted",
-    next: "GATHER(11)",
-    when: (ring) => ring.receive(join(2, [1, 2, 9], [9], 1)),
+    next: "GATHER(mergeDuringJoin)",
+    when: (ring) => ring.receive(join({ from: 2, processors: [1, 2, 9], failed: [9], ringSequence: 1 })),
     expected: (ring) => {
-      expect(Buffer.from(ring.sent.at(-1)!.bytes)).toEqual(Buffer.from(join(1, [1, 2, 9], [], 1)));
+      expect(Buffer.from(ring.sent.at(-1)!.bytes)).toEqual(
+        Buffer.from(join({ from: 1, processors: [1, 2, 9], ringSequence: 1 })),
+      );
     },
   },
   {
@@ -134,9 +138,9 @@ eventTable("12.2", "gather", [
     next: "COMMIT",
     when: (ring) => {
       ring
-        .receive(join(2, [1, 2], [], 4))
+        .receive(join({ from: 2, processors: [1, 2], ringSequence: 4 }))
         .forget()
-        .receive(join(2, [1, 2], [], 4));
+        .receive(join({ from: 2, processors: [1, 2], ringSequence: 4 }));
     },
     expected: (ring) => expect(ring.ring.ringId).toEqual({ representative: 1, sequence: 8 }),
   },
@@ -147,9 +151,9 @@ eventTable("12.2", "gather", [
     options: { nodeId: 2 },
     when: (ring) => {
       ring
-        .receive(join(1, [1, 2], [], 1))
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
         .forget()
-        .receive(join(1, [1, 2], [], 1));
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
     },
     expected: (ring) => expect(ring.trace).toEqual([]),
   },
@@ -160,9 +164,9 @@ eventTable("12.2", "gather", [
     options: { nodeId: 2 },
     when: (ring) => {
       ring
-        .receive(join(1, [1, 2], [], 1))
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
         .forget()
-        .receive(commitToken(A_RING, [1, 2], 1, 1));
+        .receive(commitToken({ ringId: A_RING, members: [1, 2], memberIndex: 1, tokenSeq: 1 }));
     },
     expected: (ring) => expect(ring.trace).toEqual(["persist 9", "commit_token"]),
   },
@@ -173,9 +177,9 @@ eventTable("12.2", "gather", [
     options: { nodeId: 2 },
     when: (ring) => {
       ring
-        .receive(join(1, [1, 2], [], 1))
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
         .forget()
-        .receive(commitToken(A_RING, [1, 2, 3], 1, 1));
+        .receive(commitToken({ ringId: A_RING, members: [1, 2, 3], memberIndex: 1, tokenSeq: 1 }));
     },
   },
   {
@@ -185,9 +189,9 @@ eventTable("12.2", "gather", [
     options: { nodeId: 2 },
     when: (ring) => {
       ring
-        .receive(join(1, [1, 2], [], 1))
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
         .forget()
-        .receive(commitToken(A_RING, [1, 2], 0, 1));
+        .receive(commitToken({ ringId: A_RING, members: [1, 2], memberIndex: 0, tokenSeq: 1 }));
     },
   },
   {
@@ -198,9 +202,17 @@ eventTable("12.2", "gather", [
     when: (ring) => {
       const old = { representative: 1, sequence: 1 };
       ring
-        .receive(join(1, [1, 2], [], 1))
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
         .forget()
-        .receive(commitToken(old, [1, 2], 1, 1, () => ({ ringId: old })));
+        .receive(
+          commitToken({
+            ringId: old,
+            members: [1, 2],
+            memberIndex: 1,
+            tokenSeq: 1,
+            entry: () => ({ ringId: old }),
+          }),
+        );
     },
   },
   {
@@ -219,15 +231,17 @@ eventTable("12.2", "gather", [
   {
     event: "consensus timer, no agreement",
     action: "6.4: who is silent has failed",
-    next: "GATHER(0)",
+    next: "GATHER(consensusTimeout)",
     when: (ring) =>
       ring
-        .receive(join(2, [1, 2], [], 1))
+        .receive(join({ from: 2, processors: [1, 2], ringSequence: 1 }))
         .forget()
         .pass(CONSENSUS_MS),
     expected: (ring) => {
       const joins = ring.ofType(PacketType.join);
-      expect(Buffer.from(joins.at(-1)!.bytes)).toEqual(Buffer.from(join(1, [1, 2], [2], 1)));
+      expect(Buffer.from(joins.at(-1)!.bytes)).toEqual(
+        Buffer.from(join({ from: 1, processors: [1, 2], failed: [2], ringSequence: 1 })),
+      );
       expect(ring.ring.counters.consensus_timeouts).toBe(1);
     },
   },
@@ -237,7 +251,9 @@ eventTable("12.2", "gather", [
     next: "same",
     options: { nodeId: 2 },
     when: (ring) => {
-      ring.receive(join(1, [1, 2], [], 1)).receive(join(1, [1, 2], [], 1));
+      ring
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
       ring.forget().pass(CONSENSUS_MS);
     },
     expected: (ring) => expect(ring.ring.counters.consensus_timeouts).toBe(1),
@@ -245,10 +261,12 @@ eventTable("12.2", "gather", [
   {
     event: "token timeout",
     action: "6.5: 6.4 once more, gather_token_lost + 1",
-    next: "GATHER(0) GATHER(3)",
+    next: "GATHER(consensusTimeout) GATHER(consensusTimeoutExpired)",
     options: { nodeId: 2 },
     when: (ring) => {
-      ring.receive(join(1, [1, 2], [], 1)).receive(join(1, [1, 2], [], 1));
+      ring
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
+        .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
       ring.forget().pass(CONSENSUS_MS + TOKEN_MS);
     },
     expected: (ring) => {
@@ -266,7 +284,7 @@ eventTable("12.2", "gather", [
   {
     event: "interface up/down",
     action: "the transport has its members again",
-    next: "GATHER(15)",
+    next: "GATHER(interfaceChange)",
     when: (ring) => ring.ring.interfaceChanged(),
     expected: (ring) => expect(ring.trace).toEqual(["join"]),
   },

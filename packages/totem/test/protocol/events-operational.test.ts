@@ -5,7 +5,7 @@ import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { eventTable } from "./event-table.ts";
 import { commitToken, join, mcast, orfToken, readToken } from "./scripted-packets.ts";
 import type { ScriptedRing } from "./scripted-ring.ts";
-import { HOLD_MS, RETRANSMIT_MS, TOKEN_MS } from "./scripted-ring.ts";
+import { HEARTBEAT_MS, HOLD_MS, RETRANSMIT_MS, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 
@@ -29,7 +29,7 @@ eventTable("12.1", "operational", [
   {
     event: "ORF token, own ring, new, this node fails to receive",
     action: "the token is not passed",
-    next: "GATHER(6)",
+    next: "GATHER(failedToReceive)",
     options: { settings: { failRecvConst: 3 } },
     when: (ring) => {
       for (let i = 0; i < 3; i++) ring.token({ seq: 1, aru: 0, aruAddr: 1 });
@@ -66,7 +66,7 @@ eventTable("12.1", "operational", [
   {
     event: "mcast, foreign",
     action: "add sender",
-    next: "GATHER(7)",
+    next: "GATHER(foreignMessageInOperational)",
     when: (ring) => ring.receive(mcast(9, FOREIGN, 1, "x")),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 2, 3, 9]),
   },
@@ -79,7 +79,7 @@ eventTable("12.1", "operational", [
   {
     event: "merge_detect, foreign",
     action: "add sender",
-    next: "GATHER(9)",
+    next: "GATHER(mergeInOperational)",
     when: (ring) => ring.receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 2, 3, 9]),
   },
@@ -87,43 +87,66 @@ eventTable("12.1", "operational", [
     event: "join that calls this node failed (6.3)",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.receive(join(2, [1, 2, 3], [1], 100)),
+    when: (ring) => ring.receive(join({ from: 2, processors: [1, 2, 3], failed: [1], ringSequence: 100 })),
   },
   {
     event: "join of a member, older than the ring (6.3)",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.receive(join(2, [2], [], ring.ring.ringId.sequence - 1)),
+    when: (ring) =>
+      ring.receive(join({ from: 2, processors: [2], ringSequence: ring.ring.ringId.sequence - 1 })),
   },
   {
     event: "join, other, with news",
     action: "6.3: lists united",
-    next: "GATHER(11)",
-    when: (ring) => ring.receive(join(4, [4], [], 1)),
+    next: "GATHER(mergeDuringJoin)",
+    when: (ring) => ring.receive(join({ from: 4, processors: [4], ringSequence: 1 })),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 2, 3, 4]),
   },
   {
     event: "join, other, without news",
     action: "6.3",
-    next: "GATHER(12)",
-    when: (ring) => ring.receive(join(2, [1, 2, 3], [], ring.ring.ringId.sequence)),
+    next: "GATHER(joinInOperational)",
+    when: (ring) =>
+      ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: ring.ring.ringId.sequence })),
   },
   {
     event: "leave",
     action: "6.3: leaver failed and remembered",
-    next: "GATHER(11)",
-    when: (ring) => ring.receive(join(3, [1, 2], [3], ring.ring.ringId.sequence, true)),
+    next: "GATHER(mergeDuringJoin)",
+    when: (ring) =>
+      ring.receive(
+        join({
+          from: 3,
+          processors: [1, 2],
+          failed: [3],
+          ringSequence: ring.ring.ringId.sequence,
+          leave: true,
+        }),
+      ),
     expected: (ring) => {
       expect(ring.logs).toContain("debug Received LEAVE message from 3");
       const sent = ring.sent.at(-1)!.bytes;
-      expect(Buffer.from(sent)).toEqual(Buffer.from(join(1, [1, 2, 3], [3], ring.ring.ringId.sequence)));
+      expect(Buffer.from(sent)).toEqual(
+        Buffer.from(
+          join({ from: 1, processors: [1, 2, 3], failed: [3], ringSequence: ring.ring.ringId.sequence }),
+        ),
+      );
     },
   },
   {
     event: "commit token",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.receive(commitToken({ representative: 1, sequence: 99 }, [1, 2, 3], 0, 0)),
+    when: (ring) =>
+      ring.receive(
+        commitToken({
+          ringId: { representative: 1, sequence: 99 },
+          members: [1, 2, 3],
+          memberIndex: 0,
+          tokenSeq: 0,
+        }),
+      ),
   },
   {
     event: "hold cancel, own ring",
@@ -152,7 +175,7 @@ eventTable("12.1", "operational", [
   {
     event: "token timeout",
     action: "operational_token_lost + 1",
-    next: "GATHER(2)",
+    next: "GATHER(tokenLostInOperational)",
     when: (ring) => {
       ring.pass(TOKEN_MS - 1);
       expect(ring.ring.state).toBe("operational");
@@ -163,10 +186,10 @@ eventTable("12.1", "operational", [
   {
     event: "heartbeat",
     action: "as the token timeout",
-    next: "GATHER(2)",
+    next: "GATHER(tokenLostInOperational)",
     options: { settings: { heartbeatFailuresAllowed: 2 } },
     when: (ring) => {
-      ring.pass(2 * RETRANSMIT_MS + 50 - 1);
+      ring.pass(HEARTBEAT_MS - 1);
       expect(ring.ring.state).toBe("operational");
       ring.pass(1);
     },
@@ -225,7 +248,7 @@ eventTable("12.1", "operational", [
   {
     event: "interface up/down",
     action: "the transport has its members again",
-    next: "GATHER(15)",
+    next: "GATHER(interfaceChange)",
     when: (ring) => ring.ring.interfaceChanged(),
     expected: (ring) => expect(ring.trace).toEqual(["join"]),
   },

@@ -1,6 +1,7 @@
 import { expect } from "vitest";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
+import { INITIAL_ARU } from "../wire-layout.ts";
 import { eventTable } from "./event-table.ts";
 import { commitToken, join, mcast, orfToken, readToken } from "./scripted-packets.ts";
 import type { ScriptedRing } from "./scripted-ring.ts";
@@ -11,7 +12,9 @@ const FOREIGN = { representative: 7, sequence: 99 };
 /** Makes the node a representative whose commit token has gone round only once. */
 function notYetOriginated(ring: ScriptedRing): ScriptedRing {
   ring.ring.forceGather();
-  ring.agree([1, 2, 3]).receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3));
+  ring
+    .agree([1, 2, 3])
+    .receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }));
   expect(ring.ring.state).toBe("recovery");
   return ring.forget();
 }
@@ -21,7 +24,7 @@ eventTable("12.4", "recovery", [
     event: "ORF token, own ring, new",
     action: "section 10 with 8.3",
     next: "same",
-    when: (ring) => ring.token({ aru: 0xffffffff, aruAddr: 1 }),
+    when: (ring) => ring.token({ aru: INITIAL_ARU, aruAddr: 1 }),
     expected: (ring) => expect(ring.trace).toEqual(["orf_token"]),
   },
   {
@@ -79,8 +82,9 @@ eventTable("12.4", "recovery", [
   {
     event: "join from a member, ring_seq >= my_ring_id.seq, no news",
     action: "process, restore old state, recovery_token_lost + 1",
-    next: "GATHER(5) GATHER(14)",
-    when: (ring) => ring.receive(join(2, [1, 2, 3], [], ring.ring.ringId.sequence)),
+    next: "GATHER(tokenLostInRecovery) GATHER(joinInRecovery)",
+    when: (ring) =>
+      ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: ring.ring.ringId.sequence })),
     expected: (ring) => {
       expect(ring.trace).toEqual(["join", "join"]);
       expect(ring.ring.counters.recovery_token_lost).toBe(1);
@@ -89,16 +93,17 @@ eventTable("12.4", "recovery", [
   {
     event: "join from a member, ring_seq >= my_ring_id.seq, news",
     action: "process, restore old state",
-    next: "GATHER(11) GATHER(5) GATHER(14)",
-    when: (ring) => ring.receive(join(2, [1, 2, 3, 4], [], ring.ring.ringId.sequence)),
+    next: "GATHER(mergeDuringJoin) GATHER(tokenLostInRecovery) GATHER(joinInRecovery)",
+    when: (ring) =>
+      ring.receive(join({ from: 2, processors: [1, 2, 3, 4], ringSequence: ring.ring.ringId.sequence })),
   },
   {
     event: "other join",
     action: "ignored",
     next: "same",
     when: (ring) => {
-      ring.receive(join(2, [2], [], ring.ring.ringId.sequence - 1));
-      ring.receive(join(9, [9], [], 1000));
+      ring.receive(join({ from: 2, processors: [2], ringSequence: ring.ring.ringId.sequence - 1 }));
+      ring.receive(join({ from: 9, processors: [9], ringSequence: 1000 }));
     },
   },
   {
@@ -106,11 +111,13 @@ eventTable("12.4", "recovery", [
     action: "initial ORF token",
     next: "same",
     when: (ring) => {
-      notYetOriginated(ring).receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 6));
+      notYetOriginated(ring).receive(
+        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }),
+      );
     },
     expected: (ring) => {
       expect(ring.trace).toEqual(["orf_token"]);
-      const initial = { seq: 0, tokenSeq: 0, aru: 0xffffffff, aruAddr: 1, backlog: 0, fcc: 0 };
+      const initial = { seq: 0, tokenSeq: 0, aru: INITIAL_ARU, aruAddr: 1, backlog: 0, fcc: 0 };
       expect(readToken(ring.tokens[0]!)).toMatchObject({ ...initial, retransFlg: 0, requests: [] });
     },
   },
@@ -118,14 +125,20 @@ eventTable("12.4", "recovery", [
     event: "commit token, initial token already sent",
     action: "ignored",
     next: "same",
-    when: (ring) => ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 6)),
+    when: (ring) =>
+      ring.receive(
+        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }),
+      ),
   },
   {
     event: "commit token, not the representative",
     action: "ignored",
     next: "same",
     options: { nodeId: 2 },
-    when: (ring) => ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 4)),
+    when: (ring) =>
+      ring.receive(
+        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 4 }),
+      ),
   },
   {
     event: "hold cancel, own ring",
@@ -137,7 +150,7 @@ eventTable("12.4", "recovery", [
   {
     event: "token timeout",
     action: "8.5: recovery_token_lost + 1",
-    next: "GATHER(5)",
+    next: "GATHER(tokenLostInRecovery)",
     when: (ring) => ring.pass(TOKEN_MS),
     expected: (ring) => expect(ring.ring.counters.recovery_token_lost).toBe(1),
   },
@@ -173,7 +186,7 @@ eventTable("12.4", "recovery", [
   {
     event: "interface up/down",
     action: "restore old state",
-    next: "GATHER(15)",
+    next: "GATHER(interfaceChange)",
     when: (ring) => ring.ring.interfaceChanged(),
     expected: (ring) => expect(ring.trace).toEqual(["join"]),
   },

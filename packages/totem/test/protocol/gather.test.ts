@@ -1,18 +1,18 @@
 import { describe, expect, it } from "vitest";
 import { NODE_ID_AT, PacketType } from "../../src/wire/header.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
-import { commitToken, join, mcast } from "./scripted-packets.ts";
+import { commitToken, type JoinFields, join, mcast } from "./scripted-packets.ts";
 import { CONSENSUS_MS, ringIn, ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 const joinsOf = (ring: ScriptedRing) => ring.ofType(PacketType.join).map(({ bytes }) => Buffer.from(bytes));
-const encoded = (...args: Parameters<typeof join>) => Buffer.from(join(...args));
+const encoded = (fields: JoinFields) => Buffer.from(join(fields));
 
 describe("start (spec totem 4, 4.1, 4.2)", () => {
   it("takes the stored ring sequence plus one, in memory only", () => {
     const ring = new ScriptedRing({ nodeId: 3 }).start(0x0d);
     expect(ring.ring.ringId).toEqual({ representative: 3, sequence: 0x0e });
-    expect(joinsOf(ring)).toEqual([encoded(3, [3], [], 0x0e)]);
+    expect(joinsOf(ring)).toEqual([encoded({ from: 3, processors: [3], ringSequence: 0x0e })]);
     expect(ring.trace).toEqual(["join"]);
   });
 
@@ -25,7 +25,7 @@ describe("start (spec totem 4, 4.1, 4.2)", () => {
   });
 
   it("neither receives nor sends before it starts", () => {
-    const ring = new ScriptedRing().receive(join(2, [2], [], 1)).pass(10_000);
+    const ring = new ScriptedRing().receive(join({ from: 2, processors: [2], ringSequence: 1 })).pass(10_000);
     expect(ring.trace).toEqual([]);
     expect(ring.ring.state).toBe("operational");
   });
@@ -38,7 +38,7 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
       text: "consensus timeout",
       enter: () =>
         ringIn("gather")
-          .receive(join(2, [1, 2], [], 1))
+          .receive(join({ from: 2, processors: [1, 2], ringSequence: 1 }))
           .forget()
           .pass(CONSENSUS_MS),
     },
@@ -53,8 +53,8 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
       enter: () => {
         const ring = ringIn("gather", { nodeId: 2 });
         return ring
-          .receive(join(1, [1, 2], [], 1))
-          .receive(join(1, [1, 2], [], 1))
+          .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
+          .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
           .pass(CONSENSUS_MS + TOKEN_MS);
       },
     },
@@ -96,21 +96,25 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
       text: "merge during gather state",
       enter: () => ringIn("gather").receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
     },
-    { number: 11, text: "merge during join", enter: () => ringIn("gather").receive(join(2, [2], [], 1)) },
+    {
+      number: 11,
+      text: "merge during join",
+      enter: () => ringIn("gather").receive(join({ from: 2, processors: [2], ringSequence: 1 })),
+    },
     {
       number: 12,
       text: "join during operational state",
-      enter: () => ringIn("operational").receive(join(2, [1, 2, 3], [], 5)),
+      enter: () => ringIn("operational").receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 })),
     },
     {
       number: 13,
       text: "join during commit state",
-      enter: () => ringIn("commit").receive(join(2, [1, 2, 3], [], 5)),
+      enter: () => ringIn("commit").receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 })),
     },
     {
       number: 14,
       text: "join during recovery",
-      enter: () => ringIn("recovery").receive(join(2, [1, 2, 3], [], 5)),
+      enter: () => ringIn("recovery").receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 })),
     },
     { number: 15, text: "interface change", enter: () => new ScriptedRing().start() },
   ];
@@ -125,16 +129,18 @@ describe("entering GATHER (spec totem 6.1)", () => {
   it("resets the consensus, which must be reached again", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
-      .receive(join(1, [1, 2, 3], [], 1))
-      .receive(join(1, [1, 2, 3], [], 1))
-      .receive(join(3, [1, 2, 3, 4], [], 1));
+      .receive(join({ from: 1, processors: [1, 2, 3], ringSequence: 1 }))
+      .receive(join({ from: 1, processors: [1, 2, 3], ringSequence: 1 }))
+      .receive(join({ from: 3, processors: [1, 2, 3, 4], ringSequence: 1 }));
     ring
-      .receive(join(3, [1, 2, 3, 4], [], 1))
-      .receive(join(4, [1, 2, 3, 4], [], 1))
+      .receive(join({ from: 3, processors: [1, 2, 3, 4], ringSequence: 1 }))
+      .receive(join({ from: 4, processors: [1, 2, 3, 4], ringSequence: 1 }))
       .forget();
     // Node 1 had agreed to another set.
     ring.pass(CONSENSUS_MS);
-    expect(joinsOf(ring).at(-1)).toEqual(encoded(2, [2, 1, 3, 4], [1], 1));
+    expect(joinsOf(ring).at(-1)).toEqual(
+      encoded({ from: 2, processors: [2, 1, 3, 4], failed: [1], ringSequence: 1 }),
+    );
   });
 
   it("drops ORF tokens until the next RECOVERY", () => {
@@ -148,9 +154,9 @@ describe("joins (spec totem 6.2)", () => {
   it("carry the sender's ring sequence and both lists in its own order", () => {
     const ring = new ScriptedRing({ nodeId: 3 })
       .start(41)
-      .receive(join(9, [9, 1], [], 7))
+      .receive(join({ from: 9, processors: [9, 1], ringSequence: 7 }))
       .forget();
-    expect(joinsOf(ring.pass(50))).toEqual([encoded(3, [3, 9, 1], [], 42)]);
+    expect(joinsOf(ring.pass(50))).toEqual([encoded({ from: 3, processors: [3, 9, 1], ringSequence: 42 })]);
   });
 
   it("loop back asynchronously to their sender, which lets a lone node form a ring", () => {
@@ -165,30 +171,38 @@ describe("a received join (spec totem 6.3)", () => {
   it("raises the ring sequence that a new ring starts from, in every state, even where it is ignored", () => {
     for (const state of ["commit", "recovery", "operational"] as const) {
       // The join comes from a non-member that lists this node as failed.
-      const ring = ringIn(state).receive(join(9, [9, 1], [1], 1000));
+      const ring = ringIn(state).receive(
+        join({ from: 9, processors: [9, 1], failed: [1], ringSequence: 1000 }),
+      );
       ring.ring.forceGather();
       ring.agree([1, 2, 3]);
       expect(ring.ring.ringId.sequence, state).toBe(1004);
     }
     const gathering = ringIn("gather")
-      .receive(join(2, [2], [], 1000))
+      .receive(join({ from: 2, processors: [2], ringSequence: 1000 }))
       .agree([1, 2]);
     expect(gathering.ring.ringId.sequence).toBe(1004);
   });
 
   it("of an old member with failed nodes makes them failed here", () => {
-    const ring = ringIn("operational").receive(join(2, [1, 2, 3], [3], 5));
-    expect(joinsOf(ring)).toEqual([encoded(1, [1, 2, 3], [3], 5)]);
+    const ring = ringIn("operational").receive(
+      join({ from: 2, processors: [1, 2, 3], failed: [3], ringSequence: 5 }),
+    );
+    expect(joinsOf(ring)).toEqual([
+      encoded({ from: 1, processors: [1, 2, 3], failed: [3], ringSequence: 5 }),
+    ]);
   });
 
   it("with a leave does not count towards consensus", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
-      .receive(join(1, [1, 2], [], 1))
-      .receive(join(1, [1, 2], [], 1, true))
+      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
+      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1, leave: true }))
       .forget()
       .pass(CONSENSUS_MS);
-    expect(joinsOf(ring).at(-1)).toEqual(encoded(2, [2, 1], [1], 1));
+    expect(joinsOf(ring).at(-1)).toEqual(
+      encoded({ from: 2, processors: [2, 1], failed: [1], ringSequence: 1 }),
+    );
   });
 });
 
@@ -196,31 +210,42 @@ describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
   it("marks silent nodes as failed, but not those that agreed", () => {
     const ring = ringIn("gather");
     ring
-      .receive(join(2, [1, 2, 3], [], 1))
-      .receive(join(2, [1, 2, 3], [], 1))
+      .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }))
+      .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }))
       .forget()
       .pass(CONSENSUS_MS);
-    expect(joinsOf(ring).at(-1)).toEqual(encoded(1, [1, 2, 3], [3], 1, false, [3]));
+    expect(joinsOf(ring).at(-1)).toEqual(
+      encoded({ from: 1, processors: [1, 2, 3], failed: [3], ringSequence: 1, unheard: [3] }),
+    );
   });
 
   it("after agreement, waits a token timeout for the commit token, then fails nodes that did not agree again", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
-      .receive(join(1, [1, 2], [], 1))
-      .receive(join(1, [1, 2], [], 1))
+      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
+      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
       .forget();
     ring.pass(CONSENSUS_MS + TOKEN_MS - 1);
-    expect(joinsOf(ring).at(-1)).toEqual(encoded(2, [2, 1], [], 1));
-    expect(joinsOf(ring.pass(1)).at(-1)).toEqual(encoded(2, [2, 1], [1], 1));
+    expect(joinsOf(ring).at(-1)).toEqual(encoded({ from: 2, processors: [2, 1], ringSequence: 1 }));
+    expect(joinsOf(ring.pass(1)).at(-1)).toEqual(
+      encoded({ from: 2, processors: [2, 1], failed: [1], ringSequence: 1 }),
+    );
   });
 
   it("ends when the commit token comes in time", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring
-      .receive(join(1, [1, 2], [], 1))
-      .receive(join(1, [1, 2], [], 1))
+      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
+      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
       .pass(4400);
-    ring.receive(commitToken({ representative: 1, sequence: 5 }, [1, 2], 1, 1));
+    ring.receive(
+      commitToken({
+        ringId: { representative: 1, sequence: 5 },
+        members: [1, 2],
+        memberIndex: 1,
+        tokenSeq: 1,
+      }),
+    );
     expect(ring.ring.state).toBe("commit");
   });
 });

@@ -2,23 +2,30 @@ import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { TotempgHeader } from "../../src/group/packer.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
+import { LENGTH_BYTES, NO_FRAGMENT } from "../wire-layout.ts";
 import { GroupEnd } from "./group-end.ts";
 
 function bothSettings(name: keyof TotemBehaviour): { ours: TotemBehaviour; c: TotemBehaviour } {
   return { ours: TOTEM_BEHAVIOUR, c: { ...TOTEM_BEHAVIOUR, [name]: false } };
 }
 
+interface PacketFields {
+  readonly fragmented?: number;
+  readonly continuation?: number;
+  readonly pieces: readonly string[];
+}
+
 /** A totempg packet of these pieces (spec totem 14.1). */
-function packet(fragmented: number, continuation: number, pieces: readonly string[]): ByteSpan {
+function packet({ fragmented = NO_FRAGMENT, continuation = NO_FRAGMENT, pieces }: PacketFields): ByteSpan {
   const data = Buffer.from(pieces.join(""), "latin1");
-  const dataAt = TotempgHeader.lengthsAt + 2 * pieces.length;
+  const dataAt = TotempgHeader.lengthsAt + LENGTH_BYTES * pieces.length;
   const bytes = new Uint8Array(dataAt + data.length);
   const view = new DataView(bytes.buffer);
   view.setUint8(TotempgHeader.fragmentedAt, fragmented);
   view.setUint8(TotempgHeader.continuationAt, continuation);
   view.setUint16(TotempgHeader.countAt, pieces.length, true);
   pieces.forEach((piece, i) => {
-    view.setUint16(TotempgHeader.lengthsAt + 2 * i, piece.length, true);
+    view.setUint16(TotempgHeader.lengthsAt + LENGTH_BYTES * i, piece.length, true);
   });
   bytes.set(data, dataAt);
   return new ByteSpan(bytes);
@@ -51,11 +58,13 @@ describe("the switches of the process-group layer", () => {
     const delivered = (behaviour: TotemBehaviour) => {
       const end = new GroupEnd(1, behaviour);
       const packets = [
-        packet(1, 0, [`${TO_GROUP}begin `]), // begins a message: `last` is 1
-        packet(2, 9, ["unrelated "]), // does not continue it: the sender is skipped
-        packet(1, 2, ["more "]), // in C this ends the skipping, with `last` still 1
-        packet(0, 1, ["end"]),
-        packet(0, 0, [`${TO_GROUP}whole`]),
+        packet({ fragmented: 1, pieces: [`${TO_GROUP}begin `] }),
+        // This does not continue fragment 1, so the sender is skipped.
+        packet({ fragmented: 2, continuation: 9, pieces: ["unrelated "] }),
+        // In C this ends the skipping, and the receiver still expects fragment 1 to be continued.
+        packet({ fragmented: 1, continuation: 2, pieces: ["more "] }),
+        packet({ continuation: 1, pieces: ["end"] }),
+        packet({ pieces: [`${TO_GROUP}whole`] }),
       ];
       for (const each of packets) end.groups.receive(2, each);
       return end.delivered;
@@ -68,10 +77,10 @@ describe("the switches of the process-group layer", () => {
     const delivered = (behaviour: TotemBehaviour) => {
       const end = new GroupEnd(1, behaviour);
       const packets = [
-        packet(3, 2, ["middle"]),
-        packet(1, 3, ["end", `${TO_GROUP}lost too, begun`]),
-        packet(0, 1, ["and ended", `${TO_GROUP}lost with it`]),
-        packet(0, 0, [`${TO_GROUP}first heard`]),
+        packet({ fragmented: 3, continuation: 2, pieces: ["middle"] }),
+        packet({ fragmented: 1, continuation: 3, pieces: ["end", `${TO_GROUP}lost too, begun`] }),
+        packet({ continuation: 1, pieces: ["and ended", `${TO_GROUP}lost with it`] }),
+        packet({ pieces: [`${TO_GROUP}first heard`] }),
       ];
       for (const each of packets) end.groups.receive(2, each);
       return end.delivered;

@@ -78,14 +78,18 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
     const ring = installedAfter(() => {}).forget();
     expect(ring.ring.processors).toEqual([2, 3]);
     ring.ring.forceGather();
-    expect(Buffer.from(ring.sent[0]!.bytes)).toEqual(Buffer.from(join(2, [2, 3], [], 9)));
+    expect(Buffer.from(ring.sent[0]!.bytes)).toEqual(
+      Buffer.from(join({ from: 2, processors: [2, 3], ringSequence: 9 })),
+    );
   });
 
   it("logs which nodes left, and which of them sent no leave message", () => {
     const crashed = installedAfter(() => {});
     expect(crashed.logs).toContain("notice A new membership (2.9) was formed. Members left: 1");
     expect(crashed.logs).toContain("notice Failed to receive the leave message. failed: 1");
-    const left = installedAfter((r) => r.receive(join(1, [2, 3], [1], 5, true)));
+    const left = installedAfter((r) =>
+      r.receive(join({ from: 1, processors: [2, 3], failed: [1], ringSequence: 5, leave: true })),
+    );
     expect(left.logs.some((line) => line.includes("Failed to receive the leave message"))).toBe(false);
   });
 });
@@ -94,7 +98,7 @@ it("a node that is alone ignores other rings until it has synchronized, for at m
   const stateAfter = (prepare: (ring: ScriptedRing) => unknown) => {
     const ring = new ScriptedRing({ behaviour: TOTEM_BEHAVIOUR }).start(0).agree([1]).recover().install();
     prepare(ring);
-    return ring.receive(join(2, [2], [], 1)).ring.state;
+    return ring.receive(join({ from: 2, processors: [2], ringSequence: 1 })).ring.state;
   };
   expect(stateAfter((ring) => ring.pass(199))).toBe("operational");
   expect(stateAfter((ring) => ring.pass(200))).toBe("gather");

@@ -1,7 +1,13 @@
 import { ByteSpan } from "@corosync/codec";
 import { nextQueueLevel } from "@corosync/virtual-synchrony/internal";
 import { describe, expect, it } from "vitest";
+import { TotempgHeader } from "../../src/group/packer.ts";
+import { GroupHeaderLayout, LENGTH_BYTES, NO_FRAGMENT, SOLE_MESSAGE_AT } from "../wire-layout.ts";
 import { GroupEnd } from "./group-end.ts";
+
+const MIB = 1_048_576;
+/** The offset of the first message in a packet that carries two. */
+const FIRST_OF_TWO_AT = TotempgHeader.lengthsAt + 2 * LENGTH_BYTES;
 
 function receiveAll(packets: readonly ByteSpan[], from: number, to: GroupEnd): void {
   for (const packet of packets) expect(to.groups.receive(from, packet)).toBeNull();
@@ -10,18 +16,19 @@ function receiveAll(packets: readonly ByteSpan[], from: number, to: GroupEnd): v
 /** A message to several groups, in one packet (spec totem 14.1, 14.2). */
 function packetTo(groups: readonly string[], payload: string): ByteSpan {
   const names = groups.join("");
-  const message = new Uint8Array(2 + 2 * groups.length + names.length + payload.length);
+  const namesAt = GroupHeaderLayout.lengthsAt + LENGTH_BYTES * groups.length;
+  const message = new Uint8Array(namesAt + names.length + payload.length);
   const view = new DataView(message.buffer);
-  view.setUint16(0, groups.length, true);
+  view.setUint16(GroupHeaderLayout.countAt, groups.length, true);
   groups.forEach((name, i) => {
-    view.setUint16(2 + 2 * i, name.length, true);
+    view.setUint16(GroupHeaderLayout.lengthsAt + LENGTH_BYTES * i, name.length, true);
   });
-  message.set(Buffer.from(names + payload, "latin1"), 2 + 2 * groups.length);
-  const packet = new Uint8Array(10 + message.length);
+  message.set(Buffer.from(names + payload, "latin1"), namesAt);
+  const packet = new Uint8Array(SOLE_MESSAGE_AT + message.length);
   const packetView = new DataView(packet.buffer);
-  packetView.setUint16(6, 1, true);
-  packetView.setUint16(8, message.length, true);
-  packet.set(message, 10);
+  packetView.setUint16(TotempgHeader.countAt, 1, true);
+  packetView.setUint16(TotempgHeader.lengthsAt, message.length, true);
+  packet.set(message, SOLE_MESSAGE_AT);
   return new ByteSpan(packet);
 }
 
@@ -31,29 +38,40 @@ describe("totempg packets (spec totem 14.1)", () => {
     end.send("one");
     end.send("three");
     const bytes = end.visit()[0]!.copy();
-    expect([...bytes.subarray(0, 12)]).toEqual([0, 0, 0, 0, 0, 0, 2, 0, 8, 0, 10, 0]);
-    expect(bytes).toHaveLength(12 + 8 + 10);
+    const header = {
+      version: [0, 0],
+      type: [0, 0],
+      fragmented: [NO_FRAGMENT],
+      continuation: [NO_FRAGMENT],
+      count: [2, 0],
+      firstLength: [8, 0],
+      secondLength: [10, 0],
+    };
+    expect([...bytes.subarray(0, FIRST_OF_TWO_AT)]).toEqual(Object.values(header).flat());
+    expect(bytes).toHaveLength(FIRST_OF_TWO_AT + 8 + 10);
   });
 
   it("with an inconsistent length are ignored and reported", () => {
     const end = new GroupEnd(1);
     const packet = packetTo(["a"], "x").copy();
     expect(end.groups.receive(2, new ByteSpan(packet.subarray(0, packet.length - 1)))).toMatch(/msg_len/);
-    expect(end.groups.receive(2, new ByteSpan(packet.subarray(0, 7)))).toMatch(/at least 8/);
+    expect(end.groups.receive(2, new ByteSpan(packet.subarray(0, TotempgHeader.lengthsAt - 1)))).toMatch(
+      /at least 8/,
+    );
     expect(end.delivered).toEqual([]);
   });
 });
 
 describe("groups (spec totem 14.2)", () => {
   it("are named before the payload: 01 00 01 00 61 for a, 8 bytes for sync", () => {
-    for (const [name, prefix] of [
-      ["a", [1, 0, 1, 0, 0x61]],
-      ["sync", [1, 0, 4, 0, 0x73, 0x79, 0x6e, 0x63]],
+    for (const { name, prefix } of [
+      { name: "a", prefix: [1, 0, 1, 0, 0x61] },
+      { name: "sync", prefix: [1, 0, 4, 0, 0x73, 0x79, 0x6e, 0x63] },
     ] as const) {
       const end = new GroupEnd(1, undefined, name);
       end.send("payload");
       const bytes = end.visit()[0]!.copy();
-      expect([...bytes.subarray(10, 10 + prefix.length)]).toEqual(prefix);
+      expect([...bytes.subarray(SOLE_MESSAGE_AT, SOLE_MESSAGE_AT + prefix.length)]).toEqual(prefix);
     }
   });
 
@@ -83,7 +101,13 @@ describe("packing (spec totem 14.3)", () => {
     sender.send("L".repeat(3000));
     sender.send("short");
     const packets = sender.visit();
-    expect(packets.map(({ length }) => length)).toEqual([1410, 1410, 10 + 2 + 205 + 10]);
+    const lastFragmentBytes = 205;
+    const shortMessageBytes = 10;
+    expect(packets.map(({ length }) => length)).toEqual([
+      1410,
+      1410,
+      FIRST_OF_TWO_AT + lastFragmentBytes + shortMessageBytes,
+    ]);
     receiveAll(packets, 1, receiver);
     expect(receiver.delivered).toEqual(["L".repeat(3000), "short"]);
   });
@@ -144,22 +168,22 @@ describe("assembly (spec totem 14.5)", () => {
 describe("limits (spec totem 3.3 and 14.6)", () => {
   it("reject messages that do not fit in the 4 MiB queue, and always those over 1 MiB", () => {
     const end = new GroupEnd(1);
-    expect(end.send("x".repeat(1_048_577))).toBe(false);
+    expect(end.send("x".repeat(MIB + 1))).toBe(false);
     let accepted = 0;
-    while (end.send("x".repeat(1_048_576))) accepted++;
+    while (end.send("x".repeat(MIB))) accepted++;
     expect(accepted).toBe(3);
     expect(end.groups.queueLevel).toBe("critical");
     end.visit(800);
-    expect(end.send("x".repeat(1_048_576))).toBe(true);
+    expect(end.send("x".repeat(MIB))).toBe(true);
   });
 
   it("of the two queues are separate", () => {
     const end = new GroupEnd(1);
-    for (let i = 0; i < 3; i++) end.send("x".repeat(1_048_576));
-    expect(end.send("x".repeat(1_048_576))).toBe(false);
+    for (let i = 0; i < 3; i++) end.send("x".repeat(MIB));
+    expect(end.send("x".repeat(MIB))).toBe(false);
     end.groups.acknowledgeTransition();
     end.change("transitional");
-    expect(end.send("x".repeat(1_048_576))).toBe(true);
+    expect(end.send("x".repeat(MIB))).toBe(true);
   });
 
   it("give the queue level in bands, with the previous level between them", () => {

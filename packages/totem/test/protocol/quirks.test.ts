@@ -1,9 +1,19 @@
 import { describe, expect, it } from "vitest";
+import { SORT_QUEUE_SLOTS } from "../../src/ring/packet-store.ts";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
-import { PacketType } from "../../src/wire/header.ts";
+import { ENCAPSULATED_AT, HEADER_BYTES, PacketType, TARGET_NODE_ID_AT } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
+import { Mcast } from "../../src/wire/mcast.ts";
+import { INITIAL_ARU, JoinLayout, RING_SEQUENCE_STEP } from "../wire-layout.ts";
 import { commitToken, join, mcast, mcastSeq, orfToken, readToken } from "./scripted-packets.ts";
-import { ringIn, ScriptedRing, type ScriptedRingOptions, TOKEN_MS, WITH_C_NODES } from "./scripted-ring.ts";
+import {
+  HOLD_MS,
+  ringIn,
+  ScriptedRing,
+  type ScriptedRingOptions,
+  TOKEN_MS,
+  WITH_C_NODES,
+} from "./scripted-ring.ts";
 
 /** Returns our behaviour, and a copy with one switch set as in C. */
 function bothSettings(name: keyof TotemBehaviour): { ours: TotemBehaviour; c: TotemBehaviour } {
@@ -41,14 +51,14 @@ describe("the switches", () => {
     const recovered = (behaviour: TotemBehaviour) => {
       const ring = recoveringWith([1, 2, 3], { behaviour });
       const { ringId } = ring.ring;
-      const oldRing = { representative: 1, sequence: ringId.sequence - 4 };
+      const oldRing = { representative: 1, sequence: ringId.sequence - RING_SEQUENCE_STEP };
       ring.receive(mcast(3, ringId, 1, mcast(3, oldRing, 2, "m2")));
       // Same sequence, but of a ring this node has not been in.
       ring.receive(mcast(3, ringId, 2, mcast(3, { ...oldRing, representative: 9 }, 3, "x")));
       ring.token({ seq: 2, retransFlg: 1 });
       return ring;
     };
-    const inner = (bytes: Uint8Array) => mcastSeq(bytes.subarray(45));
+    const inner = (bytes: Uint8Array) => mcastSeq(bytes.subarray(Mcast.payloadAt));
     expect(recovered(ours).mcasts.map(inner)).toEqual([1, 3]);
     expect(recovered(c).mcasts.map(inner)).toEqual([1, 2, 3]);
   });
@@ -57,7 +67,12 @@ describe("the switches", () => {
     const ring = recoveringWith([1]);
     const { ringId } = ring.ring;
     ring.receive(
-      mcast(3, ringId, 1, mcast(3, { representative: 1, sequence: ringId.sequence - 4 }, 1, "m1")),
+      mcast(
+        3,
+        ringId,
+        1,
+        mcast(3, { representative: 1, sequence: ringId.sequence - RING_SEQUENCE_STEP }, 1, "m1"),
+      ),
     );
     ring.token({ seq: 1, retransFlg: 1 });
     expect(ring.mcasts).toEqual([]);
@@ -67,7 +82,7 @@ describe("the switches", () => {
   it("resetRecoveryCounts (spec totem Q8): an abandoned recovery does not shorten the next one", () => {
     const { ours, c } = bothSettings("resetRecoveryCounts");
     const visitsNeeded = (behaviour: TotemBehaviour) => {
-      const ring = ringIn("recovery", { behaviour }).token({ aru: 0xffffffff, aruAddr: 1 }).token();
+      const ring = ringIn("recovery", { behaviour }).token({ aru: INITIAL_ARU, aruAddr: 1 }).token();
       ring.ring.forceGather();
       ring.agree([1, 2, 3]).commit().recover();
       let visits = 0;
@@ -129,7 +144,7 @@ describe("the switches", () => {
     expect(later.trace).toEqual(["orf_token"]);
     expect(first.token).toEqual({ ...later.token, seq: 1, aru: 1, fcc: 1, backlog: 1 });
     // The hold timer has sent a copy: the next must be the same.
-    expect(woken(ours, 685).trace).toEqual(["orf_token"]);
+    expect(woken(ours, HOLD_MS).trace).toEqual(["orf_token"]);
   });
 
   it("clampWindow (spec totem Q12): an overdrawn window lets nothing through, in C everything", () => {
@@ -148,7 +163,8 @@ describe("the switches", () => {
     const answers = (behaviour: TotemBehaviour) => {
       const ring = ringIn("gather", { behaviour });
       // A non-member's failed list is not adopted, so its second join adds nothing.
-      for (let i = 0; i < 3; i++) ring.receive(join(2, [1, 2, 9], [9], 1));
+      for (let i = 0; i < 3; i++)
+        ring.receive(join({ from: 2, processors: [1, 2, 9], failed: [9], ringSequence: 1 }));
       return ring.gatherReasons;
     };
     expect(answers(ours)).toEqual(["mergeDuringJoin"]);
@@ -161,13 +177,13 @@ describe("the switches", () => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
       // Node 9 counted this node as failed and formed ring 108 alone. Its join arrives after a message of that ring.
       ring.receive(mcast(9, { representative: 9, sequence: 108 }, 1, "alone"));
-      ring.receive(join(9, [2, 9], [2], 104));
+      ring.receive(join({ from: 9, processors: [2, 9], failed: [2], ringSequence: 104 }));
       return ring;
     };
     expect(heard(ours).gatherReasons).toEqual(["foreignMessageInOperational"]);
     expect(heard(c).gatherReasons).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
     const later = heard(ours);
-    later.receive(join(9, [2, 9], [2], 108));
+    later.receive(join({ from: 9, processors: [2, 9], failed: [2], ringSequence: 108 }));
     expect(later.gatherReasons).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
   });
 
@@ -177,9 +193,9 @@ describe("the switches", () => {
       const ring = ringIn("operational", { nodeId: 2, behaviour });
       ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
       // First comes a late join from before node 9's current ring, then its current join, twice.
-      ring.receive(join(9, [2, 9], [2], 104));
-      ring.receive(join(9, [2, 9], [], 108));
-      ring.receive(join(9, [2, 9], [], 108));
+      ring.receive(join({ from: 9, processors: [2, 9], failed: [2], ringSequence: 104 }));
+      ring.receive(join({ from: 9, processors: [2, 9], ringSequence: 108 }));
+      ring.receive(join({ from: 9, processors: [2, 9], ringSequence: 108 }));
       return ring.gatherReasons;
     };
     expect(joins(ours)).toEqual(["foreignMessageInOperational", "mergeDuringJoin", "mergeDuringJoin"]);
@@ -189,8 +205,8 @@ describe("the switches", () => {
   it("takeBackFailed: not for a join that the excluding one may have overtaken", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
-    ring.receive(join(9, [2, 9], [2], 104));
-    ring.receive(join(9, [2, 9], [], 104));
+    ring.receive(join({ from: 9, processors: [2, 9], failed: [2], ringSequence: 104 }));
+    ring.receive(join({ from: 9, processors: [2, 9], ringSequence: 104 }));
     expect(ring.gatherReasons).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
   });
 
@@ -200,7 +216,7 @@ describe("the switches", () => {
       const behaviour = { ...WITH_C_NODES, awaitInstallation };
       const ring = ringIn("operational", { behaviour });
       ring.receive(foreign);
-      ring.receive(join(9, [9], [], 104));
+      ring.receive(join({ from: 9, processors: [9], ringSequence: 104 }));
       return ring;
     };
     const ours = afterForeignPackets(true);
@@ -216,8 +232,8 @@ describe("the switches", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
     const changeOfMind = () => {
-      ring.receive(join(9, [2, 9], [2], 108));
-      ring.receive(join(9, [2, 9], [], 112));
+      ring.receive(join({ from: 9, processors: [2, 9], failed: [2], ringSequence: 108 }));
+      ring.receive(join({ from: 9, processors: [2, 9], ringSequence: 112 }));
     };
     for (let i = 0; i < 20; i++) changeOfMind();
     // Node 9 is marked as failed, taken back, and marked as failed again.
@@ -234,18 +250,23 @@ describe("quirks without a switch", () => {
   it("encapsulated and target_nodeid may be garbage on receipt, and are written as 0 (spec totem Q2)", () => {
     const ring = ringIn("operational");
     const token = orfToken({ ringId: ring.ring.ringId, tokenSeq: 100 });
-    token[4] = 0xfc;
-    token.set([1, 2, 3, 4], 9);
+    token[ENCAPSULATED_AT] = 0xfc;
+    token.set([1, 2, 3, 4], TARGET_NODE_ID_AT);
     ring.receive(token);
-    const join1 = join(2, [1, 2, 3], [3], ring.ring.ringId.sequence);
-    join1[4] = 0xfc;
-    join1.set([1, 2, 3, 4], 9);
-    ring.receive(join1);
+    const joinOf2 = join({
+      from: 2,
+      processors: [1, 2, 3],
+      failed: [3],
+      ringSequence: ring.ring.ringId.sequence,
+    });
+    joinOf2[ENCAPSULATED_AT] = 0xfc;
+    joinOf2.set([1, 2, 3, 4], TARGET_NODE_ID_AT);
+    ring.receive(joinOf2);
     expect(ring.malformed).toEqual([]);
     expect(ring.trace).toEqual(["orf_token", "join"]);
     for (const { bytes } of ring.sent) {
-      expect(bytes[4]).toBe(0);
-      expect([...bytes.subarray(9, 13)]).toEqual([0, 0, 0, 0]);
+      expect(bytes[ENCAPSULATED_AT]).toBe(0);
+      expect([...bytes.subarray(TARGET_NODE_ID_AT, HEADER_BYTES)]).toEqual([0, 0, 0, 0]);
     }
   });
 
@@ -264,7 +285,7 @@ describe("quirks without a switch", () => {
   it("out-of-range sequences are dropped and change no state (spec totem Q4)", () => {
     const ring = ringIn("operational");
     const { ringId } = ring.ring;
-    ring.receive(mcast(2, ringId, 16_384, "far")).receive(mcast(2, ringId, 0xffffffff, "before"));
+    ring.receive(mcast(2, ringId, SORT_QUEUE_SLOTS, "far")).receive(mcast(2, ringId, 0xffffffff, "before"));
     expect(ring.trace).toEqual([]);
     ring.receive(mcast(2, ringId, 1, "next"));
     expect(ring.trace).toEqual(["deliver next from 2"]);
@@ -315,7 +336,9 @@ describe("quirks without a switch", () => {
 
   it("a join that calls this node failed is ignored in OPERATIONAL even if it is new (spec totem Q16)", () => {
     const ring = ringIn("operational");
-    ring.receive(join(2, [1, 2, 3], [1], ring.ring.ringId.sequence + 40));
+    ring.receive(
+      join({ from: 2, processors: [1, 2, 3], failed: [1], ringSequence: ring.ring.ringId.sequence + 40 }),
+    );
     expect(ring.trace).toEqual([]);
     expect(ring.ring.state).toBe("operational");
   });
@@ -323,17 +346,28 @@ describe("quirks without a switch", () => {
   it("send_join delays a join, which is built when it leaves (spec totem Q18)", () => {
     const ring = new ScriptedRing({ settings: { sendJoinMs: 30 } }).start();
     expect(ring.trace).toEqual([]);
-    ring.receive(join(2, [1, 2], [], 1));
+    ring.receive(join({ from: 2, processors: [1, 2], ringSequence: 1 }));
     ring.pass(29);
     const joins = ring.ofType(PacketType.join);
     expect(joins.length).toBe(1);
-    expect(joins[0]!.bytes.length).toBe(33 + 4 * 2 + 4);
+    const twoProcessorsBytes = 8;
+    const emptyExtensionBytes = 4;
+    expect(joins[0]!.bytes.length).toBe(JoinLayout.listsAt + twoProcessorsBytes + emptyExtensionBytes);
   });
 
   it("a delayed join is forgotten in COMMIT (spec totem Q18)", () => {
     const committing = new ScriptedRing({ nodeId: 2, settings: { sendJoinMs: 30 } }).start();
-    committing.receive(join(1, [1, 2], [], 1)).receive(join(1, [1, 2], [], 1));
-    committing.receive(commitToken({ representative: 1, sequence: 5 }, [1, 2], 1, 1));
+    committing
+      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
+      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
+    committing.receive(
+      commitToken({
+        ringId: { representative: 1, sequence: 5 },
+        members: [1, 2],
+        memberIndex: 1,
+        tokenSeq: 1,
+      }),
+    );
     expect(committing.ring.state).toBe("commit");
     committing.pass(100);
     expect(committing.ofType(PacketType.join)).toEqual([]);
@@ -345,7 +379,9 @@ describe("quirks without a switch", () => {
     ring.agree([1, 2, 3], [3]).recover().install();
     expect(ring.mcasts).toEqual([]);
     ring.token();
-    expect(ring.mcasts.map((bytes) => Buffer.from(bytes.subarray(45)).toString())).toEqual(["queued"]);
+    expect(ring.mcasts.map((bytes) => Buffer.from(bytes.subarray(Mcast.payloadAt)).toString())).toEqual([
+      "queued",
+    ]);
   });
 
   it("a node that fails to receive marks itself failed (spec totem Q20)", () => {
@@ -353,6 +389,8 @@ describe("quirks without a switch", () => {
     for (let i = 0; i < 8 && ring.ring.state === "operational"; i++)
       ring.token({ seq: 1, aru: 0, aruAddr: 1 });
     expect(ring.gatherReasons).toEqual(["failedToReceive"]);
-    expect(Buffer.from(ring.sent.at(-1)!.bytes)).toEqual(Buffer.from(join(1, [1, 2, 3], [1], 5)));
+    expect(Buffer.from(ring.sent.at(-1)!.bytes)).toEqual(
+      Buffer.from(join({ from: 1, processors: [1, 2, 3], failed: [1], ringSequence: 5 })),
+    );
   });
 });

@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { ENCAPSULATED_AT } from "../../src/wire/header.ts";
 import { Encapsulated, Mcast } from "../../src/wire/mcast.ts";
+import { INITIAL_ARU } from "../wire-layout.ts";
 import { commitToken, join, mcast, mcastSeq, readToken } from "./scripted-packets.ts";
 import { ringIn, ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./scripted-ring.ts";
 
@@ -28,7 +29,7 @@ const inner = (bytes: Uint8Array): number => mcastSeq(bytes.subarray(Mcast.paylo
 describe("entering RECOVERY (spec totem 8.1)", () => {
   it("forwards the commit token before anything else", () => {
     const ring = ringIn("commit", { nodeId: 2 });
-    ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 4));
+    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 4 }));
     expect(ring.trace).toEqual(["commit_token"]);
   });
 
@@ -92,8 +93,8 @@ describe("the size of packets (spec totem 2.9)", () => {
 
 describe("the initial ORF token (spec totem 8.2)", () => {
   it("sets retrans_flg if the representative has messages to send", () => {
-    expect(readToken(recovering([1], 0).tokens.at(-1)!)).toMatchObject({ retransFlg: 1, aru: 0xffffffff });
-    expect(readToken(recovering([], 0).tokens.at(-1)!)).toMatchObject({ retransFlg: 0, aru: 0xffffffff });
+    expect(readToken(recovering([1], 0).tokens.at(-1)!)).toMatchObject({ retransFlg: 1, aru: INITIAL_ARU });
+    expect(readToken(recovering([], 0).tokens.at(-1)!)).toMatchObject({ retransFlg: 0, aru: INITIAL_ARU });
   });
 
   it("goes to the successor even in a ring of one", () => {
@@ -116,8 +117,10 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
     const here = Array.from({ length: 40 }, (_, i) => i + 1);
     const ring = recovering(here, 0).forget();
     const flags: number[] = [];
-    for (let i = 0; i < 3; i++)
-      flags.push(readToken(ring.token({ retransFlg: 1 }).tokens.at(-1)!).retransFlg);
+    for (let i = 0; i < 3; i++) {
+      ring.token({ retransFlg: 1 });
+      flags.push(readToken(ring.tokens.at(-1)!).retransFlg);
+    }
     // At 17 packets per visit, all 40 are sent after the third.
     expect(flags).toEqual([1, 1, 0]);
   });
@@ -194,7 +197,9 @@ describe("token loss in RECOVERY (spec totem 8.5)", () => {
     ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, 2, "m2"))).pass(TOKEN_MS);
     expect(ring.gatherReasons.at(-1)).toBe("tokenLostInRecovery");
     expect(ring.ring.counters.recovery_token_lost).toBe(1);
-    ring.receive(join(3, [1, 2, 3], [1], 9)).receive(join(3, [1, 2, 3], [1], 9));
+    ring
+      .receive(join({ from: 3, processors: [1, 2, 3], failed: [1], ringSequence: 9 }))
+      .receive(join({ from: 3, processors: [1, 2, 3], failed: [1], ringSequence: 9 }));
     expect(
       ring.logs.filter((line) => line.includes("Restoring instance->my_aru 1 my high seq received 3")),
     ).toHaveLength(1);

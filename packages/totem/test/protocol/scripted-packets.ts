@@ -4,9 +4,13 @@ import { NODE_ID_AT } from "../../src/wire/header.ts";
 import { encodeJoin } from "../../src/wire/join.ts";
 import { Encapsulated, Mcast, writeMcastHeader } from "../../src/wire/mcast.ts";
 import { OrfToken, RTR_ENTRY_BYTES, writeInitialOrfToken } from "../../src/wire/orf-token.ts";
-import { RING_ID_BYTES, writeRingId } from "../../src/wire/ring-id-field.ts";
+import { NO_RING, RING_ID_BYTES, writeRingId } from "../../src/wire/ring-id-field.ts";
+import { NO_ARU_ADDR, RING_SEQUENCE_STEP } from "../wire-layout.ts";
 
 /** Packets as peers send them, for tests that play the peers of one ring. */
+
+/** An arbitrary node id for the headers of tokens. */
+const TOKEN_SENDER = 99;
 
 export interface TokenFields {
   readonly seq?: number;
@@ -25,11 +29,11 @@ export function orfToken(fields: TokenFields): Uint8Array {
   const { ringId, requests = [] } = fields;
   const bytes = new Uint8Array(OrfToken.rtrListAt + requests.length * RTR_ENTRY_BYTES);
   const view = new DataView(bytes.buffer);
-  writeInitialOrfToken(view, 0, 99, ringId, false);
+  writeInitialOrfToken(view, 0, TOKEN_SENDER, ringId, false);
   view.setUint32(OrfToken.seqAt, fields.seq ?? 0, true);
   view.setUint32(OrfToken.tokenSeqAt, fields.tokenSeq, true);
   view.setUint32(OrfToken.aruAt, fields.aru ?? fields.seq ?? 0, true);
-  view.setUint32(OrfToken.aruAddrAt, fields.aruAddr ?? 0, true);
+  view.setUint32(OrfToken.aruAddrAt, fields.aruAddr ?? NO_ARU_ADDR, true);
   view.setUint32(OrfToken.backlogAt, fields.backlog ?? 0, true);
   view.setUint32(OrfToken.fccAt, fields.fcc ?? 0, true);
   view.setInt32(OrfToken.retransFlgAt, fields.retransFlg ?? 0, true);
@@ -78,14 +82,17 @@ export function mcastSeq(bytes: Uint8Array): number {
   return new DataView(bytes.buffer, bytes.byteOffset).getUint32(Mcast.seqAt, true);
 }
 
-export function join(
-  from: number,
-  processors: readonly number[],
-  failed: readonly number[],
-  ringSequence: number,
-  leave = false,
-  unheard: readonly number[] = [],
-): Uint8Array {
+export interface JoinFields {
+  readonly from: number;
+  readonly processors: readonly number[];
+  readonly failed?: readonly number[];
+  readonly ringSequence: number;
+  readonly leave?: boolean;
+  readonly unheard?: readonly number[];
+}
+
+export function join(fields: JoinFields): Uint8Array {
+  const { from, processors, failed = [], ringSequence, leave = false, unheard = [] } = fields;
   return encodeJoin({
     systemFrom: from,
     leave,
@@ -97,18 +104,28 @@ export function join(
   });
 }
 
-export function commitToken(
-  ringId: RingId,
-  members: readonly number[],
-  memberIndex: number,
-  tokenSeq: number,
-  entry: (nodeId: number) => Partial<CommitEntry> = () => ({}),
-): Uint8Array {
+interface CommitTokenFields {
+  readonly ringId: RingId;
+  readonly members: readonly number[];
+  /** The number of members that have filled in their entries. */
+  readonly memberIndex: number;
+  readonly tokenSeq: number;
+  /** Overrides fields of the entries that are filled in. */
+  readonly entry?: ((nodeId: number) => Partial<CommitEntry>) | undefined;
+}
+
+export function commitToken({
+  ringId,
+  members,
+  memberIndex,
+  tokenSeq,
+  entry,
+}: CommitTokenFields): Uint8Array {
   const entries = members.map((nodeId, i): CommitEntry => {
-    const empty = { ringId: { representative: 0, sequence: 0 }, aru: 0, highDelivered: 0, received: false };
+    const empty = { ringId: NO_RING, aru: 0, highDelivered: 0, received: false };
     if (i >= memberIndex) return empty;
-    const own = { representative: nodeId, sequence: ringId.sequence - 4 };
-    return { ...empty, ringId: own, received: true, ...entry(nodeId) };
+    const own = { representative: nodeId, sequence: ringId.sequence - RING_SEQUENCE_STEP };
+    return { ...empty, ringId: own, received: true, ...entry?.(nodeId) };
   });
   return encodeCommitToken({ tokenSeq, ringId, memberIndex, members, entries }, members[0]!);
 }

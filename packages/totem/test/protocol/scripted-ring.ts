@@ -7,6 +7,7 @@ import { GatherReason } from "../../src/ring/ring-core.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 import type { CommitEntry } from "../../src/wire/commit-token.ts";
 import { PacketType, TYPE_AT } from "../../src/wire/header.ts";
+import { INITIAL_ARU, PACKET_NAMES, RING_SEQUENCE_STEP } from "../wire-layout.ts";
 import { commitToken, join, orfToken, readToken, type TokenFields } from "./scripted-packets.ts";
 
 // The default timeouts of a ring of three.
@@ -14,6 +15,14 @@ export const TOKEN_MS = 3650;
 export const CONSENSUS_MS = 4380;
 export const RETRANSMIT_MS = 869;
 export const HOLD_MS = 685;
+export const PAUSE_TIMER_MS = TOKEN_MS / 5;
+export const TOLERATED_PAUSE_MS = TOKEN_MS / 2;
+const MAX_NETWORK_DELAY_MS = 50;
+/** The heartbeat timeout when two failures are allowed. */
+export const HEARTBEAT_MS = 2 * RETRANSMIT_MS + MAX_NETWORK_DELAY_MS;
+
+/** The token_seq that precedes that of a ring's initial token. */
+export const BEFORE_FIRST_TOKEN_SEQ = -1;
 
 export interface Sent {
   /** Node id of a token's receiver. */
@@ -65,7 +74,7 @@ export class ScriptedRing implements PacketSource {
   /** Payloads to be multicast, one per packet. */
   readonly waiting: string[] = [];
   #wakeAtMs = Number.POSITIVE_INFINITY;
-  #lastTokenSeq = -1;
+  #lastTokenSeq = BEFORE_FIRST_TOKEN_SEQ;
   #lastSeq = 0;
   #members: readonly number[] = [];
 
@@ -129,8 +138,7 @@ export class ScriptedRing implements PacketSource {
   #record(to: number | "all", bytes: Uint8Array): void {
     this.sent.push({ to, bytes });
     if (bytes[TYPE_AT] === PacketType.orfToken) this.#lastSeq = readToken(bytes).seq;
-    const names = ["orf_token", "mcast", "merge_detect", "join", "commit_token", "hold_cancel"];
-    this.trace.push(names[bytes[TYPE_AT]!]!);
+    this.trace.push(PACKET_NAMES[bytes[TYPE_AT]!]!);
   }
 
   // PacketSource
@@ -206,7 +214,9 @@ export class ScriptedRing implements PacketSource {
     for (let round = 0; round < 2; round++) {
       for (const id of peers) {
         if (this.ring.state === "operational" || this.ring.state === "gather")
-          this.receive(join(id, members, failed, this.ring.ringId.sequence));
+          this.receive(
+            join({ from: id, processors: members, failed, ringSequence: this.ring.ringId.sequence }),
+          );
       }
     }
     this.loopBack();
@@ -219,9 +229,9 @@ export class ScriptedRing implements PacketSource {
     const members = this.#members;
     const index = members.indexOf(this.nodeId);
     if (index > 0) {
-      const sequence = this.ring.ringId.sequence + 4;
+      const sequence = this.ring.ringId.sequence + RING_SEQUENCE_STEP;
       const ringId: RingId = { representative: members[0]!, sequence };
-      this.receive(commitToken(ringId, members, index, index, entry));
+      this.receive(commitToken({ ringId, members, memberIndex: index, tokenSeq: index, entry }));
     }
     return this;
   }
@@ -232,18 +242,20 @@ export class ScriptedRing implements PacketSource {
     const index = members.indexOf(this.nodeId);
     const { ringId } = this.ring;
     const count = members.length;
-    this.receive(commitToken(ringId, members, count, count + index, entry));
-    if (index === 0) this.receive(commitToken(ringId, members, count, 2 * count, entry));
+    this.receive(commitToken({ ringId, members, memberIndex: count, tokenSeq: count + index, entry }));
+    const isRepresentative = index === 0;
+    if (isRepresentative)
+      this.receive(commitToken({ ringId, members, memberIndex: count, tokenSeq: 2 * count, entry }));
     this.#lastSeq = 0;
     // The representative sends token_seq 0, and each hop adds 1. `token` adds a whole rotation before it delivers.
-    const firstTokenSeq = index === 0 ? count - 1 : index - 1;
+    const firstTokenSeq = isRepresentative ? count - 1 : index - 1;
     this.#lastTokenSeq = firstTokenSeq - count;
     return this;
   }
 
   /** The four visits after which there is nothing left to recover. */
   install(): this {
-    this.token({ aru: 0xffffffff, aruAddr: this.#members[0]! });
+    this.token({ aru: INITIAL_ARU, aruAddr: this.#members[0]! });
     for (let i = 0; i < 3; i++) this.token();
     return this;
   }
@@ -276,14 +288,16 @@ export class ScriptedRing implements PacketSource {
   get gatherReasons(): string[] {
     return this.logs.flatMap((line) => {
       const match = /entering GATHER state from (\d+)\(/.exec(line);
-      if (match === null) return [];
-      const logged = Number(match[1]);
-      for (const [name, { number }] of Object.entries(GatherReason)) {
-        if (number === logged) return [name];
-      }
-      throw new Error(`unknown reason for GATHER: ${line}`);
+      return match === null ? [] : [gatherReasonName(Number(match[1]))];
     });
   }
+}
+
+export function gatherReasonName(logged: number): string {
+  for (const [name, { number }] of Object.entries(GatherReason)) {
+    if (number === logged) return name;
+  }
+  throw new Error(`unknown reason for GATHER: ${logged}`);
 }
 
 /** A ring of 1, 2 and 3 in the given state, as node `nodeId`, with its recorded output cleared. */

@@ -1,7 +1,18 @@
 import { describe, expect, it } from "vitest";
 import { PacketType } from "../../src/wire/header.ts";
+import { INITIAL_ARU } from "../wire-layout.ts";
 import { commitToken, join, mcast, orfToken } from "./scripted-packets.ts";
-import { CONSENSUS_MS, HOLD_MS, RETRANSMIT_MS, ringIn, ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
+import {
+  CONSENSUS_MS,
+  HEARTBEAT_MS,
+  HOLD_MS,
+  PAUSE_TIMER_MS,
+  RETRANSMIT_MS,
+  ringIn,
+  ScriptedRing,
+  TOKEN_MS,
+  TOLERATED_PAUSE_MS,
+} from "./scripted-ring.ts";
 
 /** Lets the token come round until it is held. */
 function idle(ring: ScriptedRing): ScriptedRing {
@@ -14,8 +25,8 @@ function agreeing(nodeId: number): ScriptedRing {
   const ring = ringIn("gather", { nodeId });
   const peer = nodeId === 1 ? 2 : 1;
   return ring
-    .receive(join(peer, [1, 2], [], 1))
-    .receive(join(peer, [1, 2], [], 1))
+    .receive(join({ from: peer, processors: [1, 2], ringSequence: 1 }))
+    .receive(join({ from: peer, processors: [1, 2], ringSequence: 1 }))
     .forget();
 }
 
@@ -37,16 +48,25 @@ describe("the token loss timer (spec totem 5)", () => {
 
   it("is armed by entering COMMIT, and again by entering RECOVERY", () => {
     const ring = ringIn("commit").pass(3000);
-    ring.receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3)).pass(TOKEN_MS - 1);
+    ring
+      .receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }))
+      .pass(TOKEN_MS - 1);
     expect(ring.ring.state).toBe("recovery");
     expect(ring.pass(1).gatherReasons).toEqual(["tokenLostInRecovery"]);
   });
 
   it("is armed by the representative's initial token", () => {
-    const ring = ringIn("commit").receive(commitToken({ representative: 1, sequence: 5 }, [1, 2, 3], 3, 3));
+    const ring = ringIn("commit").receive(
+      commitToken({
+        ringId: { representative: 1, sequence: 5 },
+        members: [1, 2, 3],
+        memberIndex: 3,
+        tokenSeq: 3,
+      }),
+    );
     ring
       .pass(3000)
-      .receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 6))
+      .receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }))
       .pass(TOKEN_MS - 1);
     expect(ring.ring.state).toBe("recovery");
     expect(ring.pass(1).gatherReasons).toEqual(["tokenLostInRecovery"]);
@@ -106,7 +126,7 @@ describe("the token retransmit timer (spec totem 5)", () => {
   it("is armed by sending a commit token, in COMMIT and in RECOVERY", () => {
     const ring = ringIn("commit").pass(800);
     ring
-      .receive(commitToken(ring.ring.ringId, [1, 2, 3], 3, 3))
+      .receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }))
       .forget()
       .pass(RETRANSMIT_MS - 1);
     expect(ring.trace).toEqual([]);
@@ -121,7 +141,7 @@ describe("the token retransmit timer (spec totem 5)", () => {
   it("is armed by a visit in RECOVERY", () => {
     const ring = ringIn("recovery")
       .pass(800)
-      .token({ aru: 0xffffffff, aruAddr: 1 })
+      .token({ aru: INITIAL_ARU, aruAddr: 1 })
       .forget()
       .pass(RETRANSMIT_MS - 1);
     expect(ring.trace).toEqual([]);
@@ -203,7 +223,7 @@ describe("the consensus timer (spec totem 5)", () => {
   it("is re-armed each time GATHER is entered", () => {
     const ring = ringIn("gather")
       .pass(4000)
-      .receive(join(2, [1, 2], [], 1))
+      .receive(join({ from: 2, processors: [1, 2], ringSequence: 1 }))
       .forget()
       .pass(CONSENSUS_MS - 1);
     expect(ring.gatherReasons).toEqual([]);
@@ -222,19 +242,25 @@ describe("the pause timer (spec totem 5)", () => {
   /** A join that arrives `lateMs` after the last timer ran. */
   const joinAfter = (ring: ScriptedRing, lateMs: number): ScriptedRing => {
     ring.nowMs += lateMs;
-    return ring.receive(join(2, [1, 2, 3], [], ring.ring.ringId.sequence));
+    return ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: ring.ring.ringId.sequence }));
   };
 
   it("remembers the time every fifth of the token timeout", () => {
-    expect(joinAfter(ringIn("operational").token().pass(730), 1825).discarded).toBe(0);
-    expect(joinAfter(ringIn("operational").token().pass(730), 1826).discarded).toBe(1);
-    expect(joinAfter(ringIn("operational").token().pass(729), 1826 - 729).discarded).toBe(1);
+    expect(joinAfter(ringIn("operational").token().pass(PAUSE_TIMER_MS), TOLERATED_PAUSE_MS).discarded).toBe(
+      0,
+    );
+    expect(
+      joinAfter(ringIn("operational").token().pass(PAUSE_TIMER_MS), TOLERATED_PAUSE_MS + 1).discarded,
+    ).toBe(1);
+    const beforeTimerMs = PAUSE_TIMER_MS - 1;
+    const ring = ringIn("operational").token().pass(beforeTimerMs);
+    expect(joinAfter(ring, TOLERATED_PAUSE_MS + 1 - beforeTimerMs).discarded).toBe(1);
   });
 
   it("is re-armed by entering OPERATIONAL", () => {
     const ring = ringIn("recovery").pass(700).install();
-    expect(joinAfter(ring, 1825).discarded).toBe(0);
-    expect(joinAfter(ringIn("recovery").pass(700).install(), 1826).discarded).toBe(1);
+    expect(joinAfter(ring, TOLERATED_PAUSE_MS).discarded).toBe(0);
+    expect(joinAfter(ringIn("recovery").pass(700).install(), TOLERATED_PAUSE_MS + 1).discarded).toBe(1);
   });
 });
 
@@ -242,7 +268,10 @@ describe("the heartbeat timer (spec totem 5)", () => {
   const HEARTBEAT = { heartbeatFailuresAllowed: 2 };
 
   it("is armed at the end of each visit that forwards the token", () => {
-    const ring = ringIn("operational", { settings: HEARTBEAT }).pass(1000).token().pass(1787);
+    const ring = ringIn("operational", { settings: HEARTBEAT })
+      .pass(1000)
+      .token()
+      .pass(HEARTBEAT_MS - 1);
     expect(ring.gatherReasons).toEqual([]);
     expect(ring.pass(1).gatherReasons).toEqual(["tokenLostInOperational"]);
     expect(ring.logs.some((line) => line.includes("HeartBeat Timer expired"))).toBe(true);

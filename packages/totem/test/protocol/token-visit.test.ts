@@ -1,7 +1,11 @@
 import { describe, expect, it } from "vitest";
+import { SORT_QUEUE_SLOTS } from "../../src/ring/packet-store.ts";
 import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { PacketType } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
+import { Mcast } from "../../src/wire/mcast.ts";
+import { readRingId } from "../../src/wire/ring-id-field.ts";
+import { INITIAL_ARU, NO_ARU_ADDR } from "../wire-layout.ts";
 import { mcast, mcastSeq, readToken } from "./scripted-packets.ts";
 import { HOLD_MS, RETRANSMIT_MS, ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
@@ -73,7 +77,7 @@ describe("flow control (spec totem 10.1)", () => {
   });
 
   it("sends nothing new when the ring is too far ahead of what is freed (step 11)", () => {
-    const ring = withWaiting(1).token({ seq: 16_384 - 50, aru: 0, aruAddr: 3 });
+    const ring = withWaiting(1).token({ seq: SORT_QUEUE_SLOTS - 50, aru: 0, aruAddr: 3 });
     expect(ring.mcasts).toEqual([]);
   });
 });
@@ -219,7 +223,8 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
     const representative = afterMessage(1, 3).token().forget();
     representative.waiting.push("news");
     representative.ring.wakeHeldToken();
-    representative.receive(representative.sent.splice(0)[0]!.bytes);
+    const [holdCancel] = representative.sent.splice(0);
+    representative.receive(holdCancel!.bytes);
     expect(representative.trace.slice(1)).toEqual(["mcast", "orf_token", "deliver news from 1"]);
   });
 
@@ -287,7 +292,10 @@ describe("requests for retransmission (spec totem 10.3)", () => {
 });
 
 describe("a message that no node retransmits", () => {
-  const visits = (fcc: number, seconds: number, ring = ringIn("operational")): ScriptedRing => {
+  const visits = (
+    { fcc, seconds }: { fcc: number; seconds: number },
+    ring = ringIn("operational"),
+  ): ScriptedRing => {
     for (let i = 0; i < 10 * seconds && ring.ring.state === "operational"; i++) {
       ring.token({ seq: 1, aru: 0, aruAddr: 1, fcc, requests: [1] }).pass(100);
     }
@@ -295,20 +303,20 @@ describe("a message that no node retransmits", () => {
   };
 
   it("ends the ring after a few rotations without traffic", () => {
-    const ring = visits(0, 1);
+    const ring = visits({ fcc: 0, seconds: 1 });
     expect(ring.ring.state).toBe("gather");
     expect(ring.logs).toContain("error No member has message 1, forming new configuration.");
   });
 
   it("is awaited while others send, because a lossy path rarely passes long packets", () => {
-    expect(visits(1, 14).ring.state).toBe("operational");
-    expect(visits(1, 16).ring.state).toBe("gather");
+    expect(visits({ fcc: 1, seconds: 14 }).ring.state).toBe("operational");
+    expect(visits({ fcc: 1, seconds: 16 }).ring.state).toBe("gather");
   });
 
   it("is awaited for token plus consensus if that is longer (spec totem 13.2)", () => {
     const ring = ringIn("operational", { settings: { tokenTimeoutMs: 30_000, consensusMs: 36_000 } });
-    expect(visits(1, 65, ring).ring.state).toBe("operational");
-    expect(visits(1, 2, ring).logs).toContain(
+    expect(visits({ fcc: 1, seconds: 65 }, ring).ring.state).toBe("operational");
+    expect(visits({ fcc: 1, seconds: 2 }, ring).logs).toContain(
       "error Message 1 was requested for 66000 ms and has not arrived, forming new configuration.",
     );
   });
@@ -318,12 +326,10 @@ describe("multicasting (spec totem 10.4)", () => {
   it("stamps seq, this_seqno and the ring, keeps the packet, and advances aru", () => {
     const ring = withWaiting(2).token();
     const views = ring.mcasts.map((bytes) => new DataView(bytes.buffer));
-    expect(views.map((view) => view.getUint32(17, true))).toEqual([1, 2]);
-    expect(views.map((view) => view.getInt32(21, true))).toEqual([0, 1]);
-    expect(views.every((view) => view.getUint32(25, true) === 1 && view.getUint32(29, true) === 5)).toBe(
-      true,
-    );
-    expect(lastToken(ring)).toMatchObject({ seq: 2, aru: 2, aruAddr: 0 });
+    expect(views.map((view) => view.getUint32(Mcast.seqAt, true))).toEqual([1, 2]);
+    expect(views.map((view) => view.getInt32(Mcast.thisSeqnoAt, true))).toEqual([0, 1]);
+    expect(views.map((view) => readRingId(view, Mcast.ringIdAt, "mcast"))).toEqual([RING, RING]);
+    expect(lastToken(ring)).toMatchObject({ seq: 2, aru: 2, aruAddr: NO_ARU_ADDR });
     ring.forget().token({ requests: [2], aru: 1, aruAddr: 3 });
     expect(ring.mcasts.map(mcastSeq)).toEqual([2]);
   });
@@ -332,7 +338,7 @@ describe("multicasting (spec totem 10.4)", () => {
     const ring = withWaiting(2).token();
     ring.waiting.push("in the next ring");
     ring.agree([1, 2, 3]).recover().install().forget().token();
-    expect(new DataView(ring.mcasts[0]!.buffer).getInt32(21, true)).toBe(2);
+    expect(new DataView(ring.mcasts[0]!.buffer).getInt32(Mcast.thisSeqnoAt, true)).toBe(2);
   });
 });
 
@@ -357,14 +363,17 @@ describe("the token's aru (spec totem 10.6)", () => {
     expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: 3 }))).toMatchObject({ aru: 1, aruAddr: 3 });
     expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: 1 }))).toMatchObject({ aru: 3, aruAddr: 1 });
     ring.receive(mcast(2, RING, 4, "x"));
-    expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: 0 }))).toMatchObject({ aru: 4, aruAddr: 0 });
+    expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: NO_ARU_ADDR }))).toMatchObject({
+      aru: 4,
+      aruAddr: NO_ARU_ADDR,
+    });
   });
 
   it("of the initial token is first set by the representative when the token returns", () => {
-    const second = ringIn("recovery", { nodeId: 2 }).token({ aru: 0xffffffff, aruAddr: 1 });
-    expect(lastToken(second)).toMatchObject({ aru: 0xffffffff, aruAddr: 1 });
-    const representative = ringIn("recovery").token({ aru: 0xffffffff, aruAddr: 1 });
-    expect(lastToken(representative)).toMatchObject({ aru: 0, aruAddr: 0 });
+    const second = ringIn("recovery", { nodeId: 2 }).token({ aru: INITIAL_ARU, aruAddr: 1 });
+    expect(lastToken(second)).toMatchObject({ aru: INITIAL_ARU, aruAddr: 1 });
+    const representative = ringIn("recovery").token({ aru: INITIAL_ARU, aruAddr: 1 });
+    expect(lastToken(representative)).toMatchObject({ aru: 0, aruAddr: NO_ARU_ADDR });
   });
 });
 

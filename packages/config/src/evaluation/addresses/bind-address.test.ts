@@ -1,9 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { address } from "../../../test/ip-literal.ts";
 import type { InterfaceAddress } from "../environment.ts";
 import { findBindAddress } from "./bind-address.ts";
-import { parseIpAddress } from "./ip-address.ts";
-
-const address = (text: string) => parseIpAddress(text)!;
 
 function own(interfaceName: string, text: string, netmask: string): InterfaceAddress {
   return {
@@ -24,17 +22,17 @@ const interfaces = [
 
 describe("findBindAddress", () => {
   it.each([
-    ["the host's own address", "10.66.0.1", "10.66.0.1"],
-    ["an exact match before an earlier network", "10.66.0.7", "10.66.0.7"],
-    ["a network", "10.66.0.0", "10.66.0.1"],
-    ["another address of a network", "10.66.0.99", "10.66.0.1"],
-    ["the second network only", "10.66.9.9", "10.66.0.7"],
-    ["an IPv6 network", "fd66::", "fd66::1"],
-    ["the loopback address", "127.0.0.1", "127.0.0.1"],
-    ["another loopback address, as it is", "127.0.0.3", "127.0.0.3"],
-    ["the loopback interface for its network", "127.0.0.0", "127.0.0.1"],
-    ["no interface", "192.0.2.1", undefined],
-  ])("binds %s", (_what, wanted, bound) => {
+    { what: "the host's own address", wanted: "10.66.0.1", bound: "10.66.0.1" },
+    { what: "an exact match before an earlier network", wanted: "10.66.0.7", bound: "10.66.0.7" },
+    { what: "a network", wanted: "10.66.0.0", bound: "10.66.0.1" },
+    { what: "another address of a network", wanted: "10.66.0.99", bound: "10.66.0.1" },
+    { what: "the second network only", wanted: "10.66.9.9", bound: "10.66.0.7" },
+    { what: "an IPv6 network", wanted: "fd66::", bound: "fd66::1" },
+    { what: "the loopback address", wanted: "127.0.0.1", bound: "127.0.0.1" },
+    { what: "another loopback address, as it is", wanted: "127.0.0.3", bound: "127.0.0.3" },
+    { what: "the loopback interface for its network", wanted: "127.0.0.0", bound: "127.0.0.1" },
+    { what: "no interface", wanted: "192.0.2.1", bound: undefined },
+  ])("binds $what", ({ wanted, bound }) => {
     expect(findBindAddress(address(wanted), interfaces)?.text).toBe(bound);
   });
 

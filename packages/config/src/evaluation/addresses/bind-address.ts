@@ -22,5 +22,6 @@ export function findBindAddress(
 
 /** Whether this is a network address rather than a host address: no bit outside the netmask is set. */
 function isNetwork({ bytes }: IpAddress, netmask: IpAddress): boolean {
-  return bytes.every((byte, index) => (byte & ~netmask.bytes[index]!) === 0);
+  const hostPart = bytes.map((byte, index) => byte & ~netmask.bytes[index]!);
+  return hostPart.every((byte) => byte === 0);
 }

@@ -1,20 +1,21 @@
 import { isIP } from "node:net";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
+import { address } from "../../../test/ip-literal.ts";
 import { ipAddress, parseIpAddress, sameAddress, sameNetwork } from "./ip-address.ts";
 
 describe("parseIpAddress", () => {
   it.each([
-    ["10.66.0.1", "10.66.0.1"],
-    ["::", "::"],
-    ["::1", "::1"],
-    ["FD66:0:0::1", "fd66::1"],
-    ["1:0:0:2:0:0:0:3", "1:0:0:2::3"],
-    ["1:2:3:4:5:6:7:8", "1:2:3:4:5:6:7:8"],
-    ["1:2:3:4:5:6:7::", "1:2:3:4:5:6:7:0"],
-    ["::ffff:10.0.0.1", "::ffff:10.0.0.1"],
-    ["64:ff9b::1.2.3.4", "64:ff9b::102:304"],
-  ])("writes %s as %s", (text, written) => {
+    { text: "10.66.0.1", written: "10.66.0.1" },
+    { text: "::", written: "::" },
+    { text: "::1", written: "::1" },
+    { text: "FD66:0:0::1", written: "fd66::1" },
+    { text: "1:0:0:2:0:0:0:3", written: "1:0:0:2::3" },
+    { text: "1:2:3:4:5:6:7:8", written: "1:2:3:4:5:6:7:8" },
+    { text: "1:2:3:4:5:6:7::", written: "1:2:3:4:5:6:7:0" },
+    { text: "::ffff:10.0.0.1", written: "::ffff:10.0.0.1" },
+    { text: "64:ff9b::1.2.3.4", written: "64:ff9b::102:304" },
+  ])("writes $text as $written", ({ text, written }) => {
     expect(parseIpAddress(text)?.text).toBe(written);
   });
 
@@ -56,16 +57,14 @@ describe("parseIpAddress", () => {
     );
     fc.assert(
       fc.property(bytes, (list) => {
-        const address = ipAddress(list);
-        expect(sameAddress(parseIpAddress(address.text)!, address)).toBe(true);
+        const written = ipAddress(list);
+        expect(sameAddress(address(written.text), written)).toBe(true);
       }),
     );
   });
 });
 
 describe("sameNetwork", () => {
-  const address = (text: string) => parseIpAddress(text)!;
-
   it("compares the bits of the mask", () => {
     const mask = address("255.255.254.0");
     expect(sameNetwork(address("10.0.2.1"), address("10.0.3.9"), mask)).toBe(true);

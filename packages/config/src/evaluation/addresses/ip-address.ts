@@ -1,6 +1,9 @@
 import { isIPv4, isIPv6 } from "node:net";
 
+const IPV4_BYTES = 4;
+const IPV4_LOOPBACK_NETWORK = 127;
 const IPV6_GROUPS = 8;
+const GROUP_BYTES = 2;
 /** The first bytes of an IPv4-mapped IPv6 address. */
 const MAPPED_PREFIX = [0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff];
 
@@ -26,7 +29,7 @@ export function parseIpAddress(text: string): IpAddress | null {
 
 /** An address from its bytes. @param bytes 4 or 16 of them */
 export function ipAddress(bytes: Uint8Array): IpAddress {
-  if (bytes.length === 4) return { family: "ipv4", text: bytes.join("."), bytes };
+  if (bytes.length === IPV4_BYTES) return { family: "ipv4", text: bytes.join("."), bytes };
   return { family: "ipv6", text: ipv6Text(bytes), bytes };
 }
 
@@ -48,7 +51,7 @@ export function sameNetwork(a: IpAddress, b: IpAddress, mask: IpAddress): boolea
 
 /** Whether the address is in 127.0.0.0/8. */
 export function isIpv4Loopback(address: IpAddress): boolean {
-  return address.family === "ipv4" && address.bytes[0] === 127;
+  return address.family === "ipv4" && address.bytes[0] === IPV4_LOOPBACK_NETWORK;
 }
 
 /** Whether an address, written as the system writes it, is a loopback address of either family. */
@@ -65,17 +68,26 @@ function ipv6Bytes(text: string): Uint8Array {
   const [head = [], tail = []] = shortened(text).split("::").map(groupsIn);
   const zeros = new Array<string>(IPV6_GROUPS - head.length - tail.length).fill("0");
   const groups = [...head, ...zeros, ...tail].map((group) => Number.parseInt(group, 16));
-  return Uint8Array.from(groups.flatMap((group) => [group >> 8, group & 0xff]));
+  return ipv6BytesOfGroups(groups);
+}
+
+/** Returns the bytes of an IPv6 address, given its eight 16-bit groups. */
+export function ipv6BytesOfGroups(groups: readonly number[]): Uint8Array {
+  const bytes = new Uint8Array(IPV6_GROUPS * GROUP_BYTES);
+  const view = new DataView(bytes.buffer);
+  for (const [index, group] of groups.entries()) view.setUint16(GROUP_BYTES * index, group);
+  return bytes;
 }
 
 function ipv6Text(bytes: Uint8Array): string {
   if (hasMappedPrefix(bytes)) return `::ffff:${bytes.subarray(MAPPED_PREFIX.length).join(".")}`;
   const view = new DataView(bytes.buffer, bytes.byteOffset);
-  const groups = Array.from({ length: IPV6_GROUPS }, (_, index) => view.getUint16(2 * index));
+  const groups = Array.from({ length: IPV6_GROUPS }, (_, index) => view.getUint16(GROUP_BYTES * index));
   return shortened(groups.map((group) => group.toString(16)).join(":"));
 }
 
 /** Uses the URL parser to get the canonical form: hexadecimal groups without the longest run of zeros (RFC 5952). */
 function shortened(ipv6: string): string {
-  return new URL(`http://[${ipv6}]`).hostname.slice(1, -1);
+  const bracketed = new URL(`http://[${ipv6}]`).hostname;
+  return bracketed.slice(1, -1);
 }

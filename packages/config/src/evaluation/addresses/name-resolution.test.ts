@@ -1,12 +1,11 @@
 import { describe, expect, it } from "vitest";
+import { address } from "../../../test/ip-literal.ts";
 import { parseConfiguration } from "../../parser/parse-configuration.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { evaluate } from "../evaluate.ts";
-import { parseIpAddress } from "./ip-address.ts";
 import { type IpVersion, namesToResolve, resolveAddress } from "./name-resolution.ts";
 
-const address = (text: string) => parseIpAddress(text)!;
-
+const ID_OF_192_0_2_1 = 0xc0_00_02_01;
 /** The names that the test resolver knows, with their addresses in order. */
 const NAMES: Readonly<Record<string, readonly string[]>> = {
   four: ["192.0.2.4"],
@@ -74,12 +73,12 @@ describe("names in a configuration", () => {
     );
 
   it.each([
-    ["transport: udpu", "2001:db8::1"],
-    ["transport: udp\ncluster_name: x", "192.0.2.1"],
-    ["transport: udp\ncluster_name: x\nip_version: ipv6", "2001:db8::1"],
-    ["transport: udpu\nip_version: ipv4-6", "192.0.2.1"],
-    ["transport: knet", "2001:db8::1"],
-  ])("%j resolves a dual-stack name to %s", (totem, wanted) => {
+    { totem: "transport: udpu", wanted: "2001:db8::1" },
+    { totem: "transport: udp\ncluster_name: x", wanted: "192.0.2.1" },
+    { totem: "transport: udp\ncluster_name: x\nip_version: ipv6", wanted: "2001:db8::1" },
+    { totem: "transport: udpu\nip_version: ipv4-6", wanted: "192.0.2.1" },
+    { totem: "transport: knet", wanted: "2001:db8::1" },
+  ])("resolves a dual-stack name to $wanted (%#)", ({ totem, wanted }) => {
     const { configuration } = evaluate(parsed(conf(totem, "both")), environment);
     expect(configuration?.members).toMatchObject([{ nodeId: 1, address: wanted }]);
   });
@@ -91,7 +90,7 @@ describe("names in a configuration", () => {
 
   it("takes node ids from the IPv4 address of a name, whatever ip_version prefers", () => {
     const text = conf("transport: udpu", "both").replace("nodeid: 1\n", "");
-    expect(evaluate(parsed(text), environment).configuration?.nodeId).toBe(0xc0000201);
+    expect(evaluate(parsed(text), environment).configuration?.nodeId).toBe(ID_OF_192_0_2_1);
     const six = evaluate(parsed(text.replace("ring0_addr: both", "ring0_addr: six")), environment);
     expect(six.error?.message).toBe("An IPV6 network requires that a node ID be specified");
   });

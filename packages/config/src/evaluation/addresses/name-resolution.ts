@@ -3,6 +3,9 @@ import type { ConfigEnvironment } from "../environment.ts";
 import { nodeKeys } from "../node-keys.ts";
 import { type IpAddress, mappedIpv4, parseIpAddress } from "./ip-address.ts";
 
+const ALL_BUT_HIGH_BIT = 0x7fff_ffff;
+const INVALID_NODE_ID = 0xffff_ffff;
+
 /** Which families a name is resolved to, and which comes first (`totem.ip_version`). */
 export type IpVersion = "ipv4" | "ipv6" | "ipv4-6" | "ipv6-4";
 
@@ -74,6 +77,6 @@ export function nodeIdOfAddress({ family, bytes }: IpAddress, map: ReadonlyConfi
   if (family !== "ipv4") return null;
   const number = new DataView(bytes.buffer, bytes.byteOffset).getUint32(0);
   const clearHighBit = map.string("totem.clear_node_high_bit") === "yes";
-  const nodeId = clearHighBit ? number & 0x7fff_ffff : number;
-  return nodeId === 0xffff_ffff ? null : nodeId;
+  const nodeId = clearHighBit ? number & ALL_BUT_HIGH_BIT : number;
+  return nodeId === INVALID_NODE_ID ? null : nodeId;
 }

@@ -1,6 +1,6 @@
 import { stringBytes } from "@corosync/icmap/internal";
 import type { ConfigMap } from "../../config-map.ts";
-import { type IpAddress, type IpFamily, ipAddress } from "../addresses/ip-address.ts";
+import { type IpAddress, type IpFamily, ipAddress, ipv6BytesOfGroups } from "../addresses/ip-address.ts";
 import { ringAddresses } from "../node-keys.ts";
 import {
   DEFAULT_PING_PRECISION,
@@ -8,10 +8,17 @@ import {
   DEFAULT_PORT,
   type Link,
   MAX_MEMBERS,
+  NO_NODE_ID,
   type TotemDraft,
   totemError,
+  UNSET,
 } from "./totem-draft.ts";
 
+/** An automatic multicast address is in 239.192.0.0/16 or ff15::/112. */
+const IPV4_GROUP_PREFIX = [239, 192];
+const IPV6_GROUP_PREFIX = [0xff15, 0, 0, 0, 0, 0, 0];
+const MULTICAST_FIRST_OCTET = { min: 224, max: 239 };
+const U16_MASK = 0xffff;
 const LINK_KEY = /^totem\.interface\.(?<number>[^.]+)\.(?<name>.+)$/;
 
 /**
@@ -45,7 +52,9 @@ export function readInterfaceLinks(draft: TotemDraft): void {
 
 /** Parses like C's atoi: text that is not a number gives link 0, and a negative number becomes far too large. */
 function linkNumber(text: string): number {
-  return (Number.parseInt(text, 10) || 0) >>> 0;
+  const signed = Number.parseInt(text, 10) || 0;
+  const unsigned = signed >>> 0;
+  return unsigned;
 }
 
 function readLink(draft: TotemDraft, link: Link): void {
@@ -70,8 +79,8 @@ function readLink(draft: TotemDraft, link: Link): void {
   link.knetTransport = knetTransport;
   link.configured = true;
   link.priority = map.number(`${prefix}knet_link_priority`, "u8") ?? 1;
-  link.pingIntervalMs = map.number(`${prefix}knet_ping_interval`, "u32") ?? 0;
-  link.pingTimeoutMs = map.number(`${prefix}knet_ping_timeout`, "u32") ?? 0;
+  link.pingIntervalMs = map.number(`${prefix}knet_ping_interval`, "u32") ?? UNSET;
+  link.pingTimeoutMs = map.number(`${prefix}knet_ping_timeout`, "u32") ?? UNSET;
   link.pingPrecision = map.number(`${prefix}knet_ping_precision`, "u32") ?? DEFAULT_PING_PRECISION;
   link.pongCount = map.number(`${prefix}knet_pong_count`, "u32") ?? DEFAULT_PONG_COUNT;
   readMembers(draft, link, prefix);
@@ -104,7 +113,7 @@ function readMembers(draft: TotemDraft, link: Link, prefix: string): void {
       max: MAX_MEMBERS,
     });
   link.members = keys.map((key, position) => {
-    return { nodeId: 0, position, address: draft.resolve(key, "node") };
+    return { nodeId: NO_NODE_ID, position, address: draft.resolve(key, "node") };
   });
 }
 
@@ -127,17 +136,18 @@ function publishMulticast({ map, configuredLinks }: TotemDraft): void {
  */
 function automaticMulticastAddress(clusterName: Uint8Array, linkNumber: number, family: IpFamily): IpAddress {
   let sum = 0;
-  for (const signedByte of Int8Array.from(clusterName)) sum = (2 * sum + signedByte) & 0xffff;
-  const id = (sum + linkNumber) & 0xffff;
+  for (const signedByte of Int8Array.from(clusterName)) sum = (2 * sum + signedByte) & U16_MASK;
+  const id = (sum + linkNumber) & U16_MASK;
+  if (family === "ipv6") return ipAddress(ipv6BytesOfGroups([...IPV6_GROUP_PREFIX, id]));
+  const highByte = id >> 8;
   // C uses "% 0xFF", so the last byte is never 255.
-  if (family === "ipv4") return ipAddress(Uint8Array.of(239, 192, id >> 8, id % 0xff));
-  const bytes = new Uint8Array(16);
-  bytes.set([0xff, 0x15]);
-  bytes.set([id >> 8, id & 0xff], 14);
-  return ipAddress(bytes);
+  const lowByte = id % 0xff;
+  return ipAddress(Uint8Array.of(...IPV4_GROUP_PREFIX, highByte, lowByte));
 }
 
 /** Whether this is a multicast address. As in C, any IPv6 address is accepted. */
 export function isMulticastAddress(address: IpAddress): boolean {
-  return address.family === "ipv6" || (address.bytes[0]! & 0xf0) === 0xe0;
+  if (address.family === "ipv6") return true;
+  const firstOctet = address.bytes[0]!;
+  return firstOctet >= MULTICAST_FIRST_OCTET.min && firstOctet <= MULTICAST_FIRST_OCTET.max;
 }

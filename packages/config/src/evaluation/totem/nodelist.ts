@@ -1,7 +1,8 @@
 import type { ConfigError } from "../../config-error.ts";
+import type { ReadonlyConfigMap } from "../../config-map.ts";
 import { automaticNodeId, isHostName, resolveAddress } from "../addresses/name-resolution.ts";
 import { nodePositions, ringAddresses } from "../node-keys.ts";
-import { type Link, MAX_MEMBERS, type TotemDraft, totemError } from "./totem-draft.ts";
+import { type Link, MAX_MEMBERS, NO_NODE_ID, type TotemDraft, totemError } from "./totem-draft.ts";
 
 /** Node ids that knet can carry are below this (KNET_MAX_HOST). */
 const KNET_NODE_ID_END = 65536;
@@ -19,10 +20,14 @@ export function readNodelist(draft: TotemDraft, localPosition: number | null): v
   if (localPosition !== null) readLocalAddresses(draft, localPosition);
 }
 
+function configuredNodeId(map: ReadonlyConfigMap, position: number): number {
+  return map.number(`nodelist.node.${position}.nodeid`, "u32") ?? NO_NODE_ID;
+}
+
 function readLocalNodeId(draft: TotemDraft, position: number): void {
   const { map, environment, transport } = draft;
-  draft.nodeId = map.number(`nodelist.node.${position}.nodeid`, "u32") ?? 0;
-  if (draft.nodeId !== 0) return;
+  draft.nodeId = configuredNodeId(map, position);
+  if (draft.nodeId !== NO_NODE_ID) return;
   if (transport === "knet")
     throw missingNodeId(position, "Knet requires an explicit nodeid for the local node");
   // If bindnetaddr is set and the node has no address, C uses the node's name as its address.
@@ -37,7 +42,7 @@ function readLocalNodeId(draft: TotemDraft, position: number): void {
 function readNode(draft: TotemDraft, position: number, isLocal: boolean): void {
   const { map, transport, ipVersion, environment } = draft;
   // Only a node with a configured id may change its address: an id derived from the address would change with it.
-  const hasOwnId = (map.number(`nodelist.node.${position}.nodeid`, "u32") ?? 0) !== 0;
+  const hasOwnId = configuredNodeId(map, position) !== NO_NODE_ID;
   const mayMove = hasOwnId && !isLocal && transport !== "udp";
   for (const { key, linkNumber, address } of ringAddresses(map, position)) {
     const link = draft.link(linkNumber);
@@ -57,9 +62,9 @@ function memberNodeId(
   address: string,
 ): number {
   const key = `nodelist.node.${position}.nodeid`;
-  const configured = map.number(key, "u32") ?? 0;
+  const configured = configuredNodeId(map, position);
   if (transport === "knet") {
-    if (configured === 0) {
+    if (configured === NO_NODE_ID) {
       throw missingNodeId(
         position,
         `Knet requires an explicit nodeid to be specified for address '${address}'.`,
@@ -75,7 +80,7 @@ function memberNodeId(
     return configured;
   }
   const first = map.string(`nodelist.node.${position}.ring0_addr`);
-  if (configured !== 0 || first === undefined) return configured;
+  if (configured !== NO_NODE_ID || first === undefined) return configured;
   const nodeId = automaticNodeId(first, map, environment);
   if (nodeId === null) {
     throw missingNodeId(

@@ -63,7 +63,8 @@ export function rereadTotem(
   pingTokenTimeoutMs?: number,
 ): TotemReading {
   begin("interfaces");
-  const draft = newDraft(map, environment, true);
+  const allowUnresolved = true;
+  const draft = newDraft(map, environment, allowUnresolved);
   readNodes(draft);
   begin("timers");
   const totem = readTotemTimers(map, draft.link(0).members.length, draft.transport === "knet");

@@ -1,3 +1,4 @@
+import { MAX_LINKS } from "../../catalogue/catalogue-key.ts";
 import {
   ConfigError,
   type ConfigErrorCode,
@@ -14,7 +15,7 @@ import { ringKeys } from "../node-keys.ts";
 export class TotemDraft {
   readonly links: readonly Link[] = newLinks();
   readonly ipVersion: IpVersion;
-  nodeId = 0;
+  nodeId = NO_NODE_ID;
   broadcast = false;
   /** The kinds of warnings found. Each is reported once when reading is done. */
   readonly warnings = new Set<WarningKind>();
@@ -44,7 +45,8 @@ export class TotemDraft {
       ...ringKeys(this.map, linkNumber),
       ...this.map.keysUnder(`totem.interface.${linkNumber}.`),
     ];
-    const message = `interface ring number ${linkNumber >>> 0} is bigger than allowed maximum ${max}`;
+    const asUnsigned = linkNumber >>> 0;
+    const message = `interface ring number ${asUnsigned} is bigger than allowed maximum ${max}`;
     const details = { value: String(linkNumber), relatedKeys, min: 0, max };
     throw totemError("link-number-too-large", message, details, PARSE_ERROR_PREFIX);
   }
@@ -142,8 +144,10 @@ export type TransportName = "udpu" | "udp" | "knet";
 /** The values of `totem.link_mode`. */
 export const LINK_MODES: readonly string[] = ["passive", "active", "rr"];
 
-/** The maximum number of links in a cluster (INTERFACE_MAX). */
-const MAX_LINKS = 8;
+/** The id of a node that has none yet. A `nodeid: 0` in the file means the same. */
+export const NO_NODE_ID = 0;
+/** A numeric setting of a link that is not configured. As in C, a 0 in the file cannot be told from it. */
+export const UNSET = 0;
 /** The maximum number of nodes in a cluster (PROCESSOR_COUNT_MAX). */
 export const MAX_MEMBERS = 384;
 export const DEFAULT_PORT = 5405;
@@ -167,14 +171,14 @@ export class Link {
   bindAddress: IpAddress | null = null;
   localAddress: IpAddress | null = null;
   multicastAddress: IpAddress | null = null;
-  port = 0;
-  ttl = 0;
+  port = UNSET;
+  ttl = UNSET;
   knetTransport: "udp" | "sctp" = "udp";
-  priority = 0;
-  pingIntervalMs = 0;
-  pingTimeoutMs = 0;
-  pingPrecision = 0;
-  pongCount = 0;
+  priority = UNSET;
+  pingIntervalMs = UNSET;
+  pingTimeoutMs = UNSET;
+  pingPrecision = UNSET;
+  pongCount = UNSET;
   members: LinkMember[] = [];
 
   constructor(readonly linkNumber: number) {}

@@ -1,5 +1,5 @@
 import type { ConfigMap } from "../../config-map.ts";
-import type { Link } from "./totem-draft.ts";
+import { DEFAULT_PONG_COUNT, type Link } from "./totem-draft.ts";
 
 /**
  * The values that govern a ring (spec totem 5), as `TotemConfig` of `@corosync/totem` describes them; each is
@@ -7,6 +7,14 @@ import type { Link } from "./totem-draft.ts";
  */
 export type TotemTimers = Readonly<ReturnType<typeof readTotemTimers>>;
 
+/** The `failure_timeout` that leaves failure detection to the token and consensus timeouts. */
+export const NO_FAILURE_TIMEOUT = 0;
+/** The `knet_mtu` that turns on path MTU discovery. */
+export const DISCOVER_MTU = 0;
+export const DEFAULT_MTU_SEARCH_INTERVAL_S = 30;
+
+const MIN_I32 = -0x8000_0000;
+const MAX_I32 = 0x7fff_ffff;
 const DEFAULT_TOKEN_COEFFICIENT_MS = 650;
 /** 1000 / HZ of the C daemon. */
 const HOLD_MARGIN_MS = 10;
@@ -28,7 +36,7 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     return value;
   };
   const tokenRetransmitsBeforeLossConst = u32("token_retransmits_before_loss_const", 4);
-  const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? 0;
+  const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? NO_FAILURE_TIMEOUT;
   const scaledTokenMs = scaledToken(map, u32("token", 3000), memberCount);
   // The token timeout must not expire before the failure timeout.
   const tokenTimeoutMs = Math.max(scaledTokenMs, failureTimeoutMs);
@@ -70,7 +78,7 @@ type PingTimers = Pick<Link, "pongCount" | "pingTimeoutMs" | "pingIntervalMs">;
 
 /** Ping times that are not configured, and therefore 0, follow from the token (spec config 4.1). */
 export function pingTimers(configured: PingTimers, tokenTimeoutMs: number): PingTimers {
-  const pongCount = configured.pongCount || 2;
+  const pongCount = configured.pongCount || DEFAULT_PONG_COUNT;
   return {
     pongCount,
     pingTimeoutMs: configured.pingTimeoutMs || Math.trunc(tokenTimeoutMs / pongCount),
@@ -92,12 +100,13 @@ export function readPingTimers(map: ConfigMap, links: readonly Link[], tokenTime
 function scaledToken(map: ConfigMap, tokenMs: number, memberCount: number): number {
   if (memberCount <= 2) return tokenMs;
   const coefficientMs = map.number("totem.token_coefficient", "u32") ?? DEFAULT_TOKEN_COEFFICIENT_MS;
-  return (tokenMs + Math.imul(memberCount - 2, coefficientMs)) >>> 0;
+  const addedMs = Math.imul(memberCount - 2, coefficientMs);
+  return toU32(tokenMs + addedMs);
 }
 
 function publishKnetGlobals(map: ConfigMap, u32: (name: string, fallback: number) => number): void {
-  u32("knet_pmtud_interval", 30);
-  u32("knet_mtu", 0);
+  u32("knet_pmtud_interval", DEFAULT_MTU_SEARCH_INTERVAL_S);
+  u32("knet_mtu", DISCOVER_MTU);
   u32("knet_compression_threshold", 0);
   const level = map.number("totem.knet_compression_level", "i32") ?? 0;
   map.setNumber("runtime.config.totem.knet_compression_level", "i32", level);
@@ -115,5 +124,10 @@ function yesNo(map: ConfigMap, name: string, fallback: boolean): boolean {
 /** Converts a double to int and then to unsigned, as C does. A value outside the range of int becomes 2^31. */
 function unsignedOfDouble(value: number): number {
   const whole = Math.trunc(value);
-  return whole > 0x7fff_ffff || whole < -0x8000_0000 ? 0x8000_0000 : whole >>> 0;
+  const overflows = whole > MAX_I32 || whole < MIN_I32;
+  return toU32(overflows ? MIN_I32 : whole);
+}
+
+function toU32(value: number): number {
+  return value >>> 0;
 }

@@ -8,9 +8,10 @@ import {
 import { ConfigMap, type ReadonlyConfigMap } from "../../config-map.ts";
 import { nodeKeys, nodePositions, ringKeys } from "../node-keys.ts";
 import { isMulticastAddress } from "./interface-links.ts";
-import { LINK_MODES, type Link, type TotemDraft } from "./totem-draft.ts";
-import { readTotemTimers, type TotemTimers } from "./totem-timers.ts";
+import { LINK_MODES, type Link, NO_NODE_ID, type TotemDraft, UNSET } from "./totem-draft.ts";
+import { NO_FAILURE_TIMEOUT, readTotemTimers, type TotemTimers } from "./totem-timers.ts";
 
+const MAX_PORT = 0xffff;
 const MIN_TIMEOUT_MS = 30;
 const MIN_HOLD_MS = 14;
 const MIN_FAILURE_TIMEOUT_MS = 200;
@@ -71,11 +72,11 @@ function validateLink({ map, transport, nodeId, broadcast }: TotemDraft, link: L
   if (transport === "udp" && multicastAddress === null) {
     throw error("missing-multicast-address", "No multicast address specified", "mcastaddr");
   }
-  if (link.port === 0) {
+  if (link.port === UNSET) {
     throw error("invalid-port", "No multicast port specified", "mcastport", {
       value: "0",
       min: 1,
-      max: 0xffff,
+      max: MAX_PORT,
     });
   }
   if (transport !== "udp" && link.ttl !== 1) {
@@ -87,7 +88,7 @@ function validateLink({ map, transport, nodeId, broadcast }: TotemDraft, link: L
     const text = "Can only set link priority on knet transport type";
     throw error("unsupported-by-transport", text, "knet_link_priority", { allowed: ["knet"] });
   }
-  if (multicastAddress?.family === "ipv6" && nodeId === 0) {
+  if (multicastAddress?.family === "ipv6" && nodeId === NO_NODE_ID) {
     throw invalid(
       "missing-node-id",
       `An IPV6 network requires that a node ID be specified for interface ${linkNumber}`,
@@ -124,6 +125,10 @@ function timerError(map: ConfigMap, totem: TotemTimers): ConfigError | null {
       min,
     });
   };
+  const failureTimeoutError = (valueMs: number): ConfigError | null => {
+    if (valueMs === NO_FAILURE_TIMEOUT) return null;
+    return tooShort("failure_timeout", "failure_timeout", valueMs, MIN_FAILURE_TIMEOUT_MS);
+  };
   return (
     tooShort("max_network_delay", "max_network_delay", totem.maxNetworkDelayMs) ??
     tooShort("token", "token timeout", totem.tokenTimeoutMs) ??
@@ -136,16 +141,18 @@ function timerError(map: ConfigMap, totem: TotemTimers): ConfigError | null {
     consensusError(totem) ??
     tooShort("merge", "merge timeout", totem.mergeMs) ??
     tooShort("downcheck", "downcheck timeout", totem.downcheckMs) ??
-    (totem.failureTimeoutMs === 0
-      ? null
-      : tooShort("failure_timeout", "failure_timeout", totem.failureTimeoutMs, MIN_FAILURE_TIMEOUT_MS))
+    failureTimeoutError(totem.failureTimeoutMs)
   );
+}
+
+/** C prints some unsigned values as signed ones. */
+function asSigned(u32: number): number {
+  return u32 | 0;
 }
 
 function tokenWarningError(percent: number): ConfigError | null {
   if (percent <= 100) return null;
-  // C prints the unsigned value as a signed one.
-  const message = `The token warning parameter (${percent | 0}%) must be between 0 (disabled) and 100.`;
+  const message = `The token warning parameter (${asSigned(percent)}%) must be between 0 (disabled) and 100.`;
   return invalid("invalid-percentage", message, {
     key: "totem.token_warning",
     value: String(percent),
@@ -169,7 +176,7 @@ function derivedRetransmitError(map: ConfigMap, valueMs: number): ConfigError | 
 
 function consensusError({ consensusMs, joinMs }: TotemTimers): ConfigError | null {
   if (consensusMs >= joinMs) return null;
-  const message = `The consensus timeout parameter (${consensusMs} ms) may not be less than join timeout (${joinMs | 0} ms).`;
+  const message = `The consensus timeout parameter (${consensusMs} ms) may not be less than join timeout (${asSigned(joinMs)} ms).`;
   return invalid("consensus-below-join", message, {
     key: "totem.consensus",
     value: String(consensusMs),

@@ -1,9 +1,8 @@
 import { describe, expect, it } from "vitest";
+import { address } from "../../../test/ip-literal.ts";
 import { parseConfiguration } from "../../parser/parse-configuration.ts";
-import { parseIpAddress } from "../addresses/ip-address.ts";
 import { evaluate } from "../evaluate.ts";
 
-const address = (text: string) => parseIpAddress(text)!;
 const NETWORKS = [
   { own: "10.66.0.1", netmask: "255.255.255.0" },
   { own: "198.51.100.1", netmask: "255.255.255.0" },
@@ -32,6 +31,10 @@ function read(totem: string, more = "") {
   });
 }
 
+/** The automatic id of a node, which is its IPv4 address as a number. */
+const idOf = (text: string) => Buffer.from(address(text).bytes).readUInt32BE();
+const HIGH_BIT = 2 ** 31;
+
 const ring = (bind: string, more = "") => `interface {\nringnumber: 0\nbindnetaddr: ${bind}\n${more}}`;
 const MULTICAST = "mcastaddr: 239.255.1.1\nmcastport: 5405\n";
 
@@ -40,10 +43,10 @@ describe("a file of 2.x without nodelist", () => {
     const { configuration } = read(ring("10.66.0.0", MULTICAST));
     expect(configuration).toMatchObject({
       transport: "udp",
-      nodeId: 172097537,
+      nodeId: idOf("10.66.0.1"),
       localNode: null,
       membersListed: false,
-      members: [{ nodeId: 172097537, address: "10.66.0.1" }],
+      members: [{ nodeId: idOf("10.66.0.1"), address: "10.66.0.1" }],
       bindAddress: "10.66.0.1",
       wantedBindAddress: "10.66.0.0",
       port: 5405,
@@ -58,11 +61,11 @@ describe("a file of 2.x without nodelist", () => {
   });
 
   it.each([
-    ["secauth: off", "none", "none"],
-    ["secauth: yes", "aes256", "sha1"],
-    ["secauth: off\ncrypto_hash: sha512", "none", "sha512"],
-    ["crypto_cipher: 3des", "3des", "sha1"],
-  ])("with %j uses %s and %s", (keys, cipher, hash) => {
+    { keys: "secauth: off", cipher: "none", hash: "none" },
+    { keys: "secauth: yes", cipher: "aes256", hash: "sha1" },
+    { keys: "secauth: off\ncrypto_hash: sha512", cipher: "none", hash: "sha512" },
+    { keys: "crypto_cipher: 3des", cipher: "3des", hash: "sha1" },
+  ])("with $keys uses $cipher and $hash", ({ keys, cipher, hash }) => {
     expect(read(`${keys}\n${ring("10.66.0.0", MULTICAST)}`).configuration?.crypto).toMatchObject({
       cipher,
       hash,
@@ -70,11 +73,11 @@ describe("a file of 2.x without nodelist", () => {
   });
 
   it.each([
-    ["198.51.100.0", "", 3325256705],
-    ["198.51.100.0", "clear_node_high_bit: yes\n", 1177773057],
-    ["10.66.0.0", "nodeid: 7\n", 7],
-    ["fd66::", "nodeid: 8\nip_version: ipv6\ncluster_name: x\n", 8],
-  ])("bindnetaddr %s, %j: node id %i", (bind, keys, nodeId) => {
+    { bind: "198.51.100.0", keys: "", nodeId: idOf("198.51.100.1") },
+    { bind: "198.51.100.0", keys: "clear_node_high_bit: yes\n", nodeId: idOf("198.51.100.1") - HIGH_BIT },
+    { bind: "10.66.0.0", keys: "nodeid: 7\n", nodeId: 7 },
+    { bind: "fd66::", keys: "nodeid: 8\nip_version: ipv6\ncluster_name: x\n", nodeId: 8 },
+  ])("bindnetaddr $bind, $keys: node id $nodeId", ({ bind, keys, nodeId }) => {
     const multicast = bind.includes(":") ? "" : MULTICAST;
     expect(read(`secauth: off\n${keys}${ring(bind, multicast)}`).configuration?.nodeId).toBe(nodeId);
   });
@@ -85,40 +88,44 @@ describe("a file of 2.x without nodelist", () => {
     expect(read(text).configuration).toMatchObject({
       transport: "udpu",
       members: [
-        { nodeId: 172097537, address: "10.66.0.1" },
-        { nodeId: 172097538, address: "10.66.0.2" },
+        { nodeId: idOf("10.66.0.1"), address: "10.66.0.1" },
+        { nodeId: idOf("10.66.0.2"), address: "10.66.0.2" },
       ],
     });
   });
 
   it.each([
-    [
-      "an interface that is away",
-      ring("192.0.2.0", MULTICAST),
-      "no address of this host is in the network of bindnetaddr '192.0.2.0'",
-    ],
-    [
-      "IPv6 without id",
-      `ip_version: ipv6\ncluster_name: x\n${ring("fd66::")}`,
-      "An IPV6 network requires that a node ID be specified",
-    ],
-    ["no group", ring("10.66.0.0"), "parse error in config: No multicast address specified for interface 0"],
-    [
-      "two rings",
-      `${ring("10.66.0.0", MULTICAST)}\n${ring("198.51.100.0", MULTICAST).replace("ringnumber: 0", "ringnumber: 1")}`,
-      "parse error in config: 2 is too many configured interfaces for the rrp_mode setting none.",
-    ],
-    [
-      "knet",
-      `transport: knet\n${ring("10.66.0.0")}`,
-      "parse error in config: No valid name found for local host",
-    ],
-    [
-      "udpu without members",
-      `transport: udpu\n${ring("10.66.0.0")}`,
-      "parse error in config: No valid name found for local host",
-    ],
-  ])("is refused with %s", (_what, totem, message) => {
+    {
+      what: "an interface that is away",
+      totem: ring("192.0.2.0", MULTICAST),
+      message: "no address of this host is in the network of bindnetaddr '192.0.2.0'",
+    },
+    {
+      what: "IPv6 without id",
+      totem: `ip_version: ipv6\ncluster_name: x\n${ring("fd66::")}`,
+      message: "An IPV6 network requires that a node ID be specified",
+    },
+    {
+      what: "no group",
+      totem: ring("10.66.0.0"),
+      message: "parse error in config: No multicast address specified for interface 0",
+    },
+    {
+      what: "two rings",
+      totem: `${ring("10.66.0.0", MULTICAST)}\n${ring("198.51.100.0", MULTICAST).replace("ringnumber: 0", "ringnumber: 1")}`,
+      message: "parse error in config: 2 is too many configured interfaces for the rrp_mode setting none.",
+    },
+    {
+      what: "knet",
+      totem: `transport: knet\n${ring("10.66.0.0")}`,
+      message: "parse error in config: No valid name found for local host",
+    },
+    {
+      what: "udpu without members",
+      totem: `transport: udpu\n${ring("10.66.0.0")}`,
+      message: "parse error in config: No valid name found for local host",
+    },
+  ])("is refused with $what", ({ totem, message }) => {
     expect(read(`secauth: off\n${totem}`).error?.message).toBe(message);
   });
 

@@ -1,4 +1,5 @@
 import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
+import { FlowControl } from "../../protocol/connection.ts";
 import { FrameType } from "../../protocol/frame.ts";
 import type { ReadableRingBuffer, WritableRingBuffer } from "./ring-buffer.ts";
 import { RingBufferReader, RingBufferWriter } from "./ring-buffer.ts";
@@ -73,7 +74,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   }
 
   get flowControl(): number {
-    return this.#gone ? 0 : this.#buffers.request.flowControl;
+    return this.#gone ? FlowControl.open : this.#buffers.request.flowControl;
   }
 
   write(bytes: Uint8Array): void {
@@ -143,13 +144,16 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
   #poll(): void {
     if (this.#gone) return;
     try {
-      const moved = this.#takeResponses() + this.#takeEvents() + this.#send();
-      if (moved > 0) this.#polls = 0;
+      const responses = this.#takeResponses();
+      const events = this.#takeEvents();
+      const requests = this.#send();
+      if (responses + events + requests > 0) this.#polls = 0;
     } catch (error) {
       this.sink.ended(error instanceof Error ? error : new Error(String(error)));
       return;
     }
-    if (this.#chunks.length > 0 || (this.#pendingResponses > 0 && !this.#ending)) this.#schedulePoll();
+    const awaitsResponse = this.#pendingResponses > 0 && !this.#ending;
+    if (this.#chunks.length > 0 || awaitsResponse) this.#schedulePoll();
     else if (this.#ending) this.#socket.destroy();
   }
 
@@ -187,7 +191,7 @@ export class LibqbClientChannel implements ByteChannel, ByteSink {
       this.sink.written();
     }
     const chunk = this.#chunks[0];
-    if (chunk === undefined || request.flowControl !== 0) return 0;
+    if (chunk === undefined || request.flowControl !== FlowControl.open) return 0;
     const { count, next } = this.#requests.write(chunk, this.#chunkAt, MAX_REQUESTS);
     this.#chunkAt = next;
     if (count > 0) this.#socket.write(NOTIFICATIONS.subarray(0, count));

@@ -2,10 +2,21 @@ import { closeSync, constants, openSync, readSync, writeSync } from "node:fs";
 import { ProtocolError } from "../../protocol/frame.ts";
 import type { RingBufferPaths } from "../../protocol/handshake.ts";
 import type { ClientRingBuffers, OutgoingRingBuffer, ResponseRingBuffer } from "./client-channel.ts";
-import { COMMITTED, MESSAGE_HEADER_BYTES, type ReadableRingBuffer, RingBufferHeader } from "./ring-buffer.ts";
+import {
+  COMMITTED,
+  MESSAGE_HEADER_BYTES,
+  MESSAGE_MARK_AT,
+  type ReadableRingBuffer,
+  RingBufferHeader,
+  WORD_BYTES,
+} from "./ring-buffer.ts";
 import { checkedPaths, checkRingBufferFile, removeLeftovers } from "./ring-buffer-paths.ts";
 
 const READ_AND_WRITE = constants.O_RDWR | constants.O_NOFOLLOW;
+const BITS_PER_BYTE = 8;
+const BYTE_MASK = 0xff;
+/** Indexes of bytes in the read position. The more significant byte frees more room, so it comes first. */
+const REPLACEABLE_BYTES = [2, 1];
 
 /**
  * Opens the ring buffers that a daemon has created for this client, using only Node's own API (spec ipc 10.4).
@@ -48,7 +59,7 @@ class OpenedRingBuffer {
   readonly wordCount: number;
   readonly #header: number;
   readonly #data: number;
-  readonly #number = new DataView(new ArrayBuffer(4));
+  readonly #number = new DataView(new ArrayBuffer(WORD_BYTES));
   constructor(header: number, data: number) {
     this.#header = header;
     this.#data = data;
@@ -56,15 +67,15 @@ class OpenedRingBuffer {
   }
 
   read(into: Uint8Array, fromWord: number): void {
-    const at = fromWord * 4;
-    const tillEnd = Math.min(into.length, this.wordCount * 4 - at);
+    const at = fromWord * WORD_BYTES;
+    const tillEnd = Math.min(into.length, this.wordCount * WORD_BYTES - at);
     this.#readAt(into.subarray(0, tillEnd), at);
     if (tillEnd < into.length) this.#readAt(into.subarray(tillEnd), 0);
   }
 
   write(bytes: Uint8Array, fromWord: number): void {
-    const at = fromWord * 4;
-    const tillEnd = Math.min(bytes.length, this.wordCount * 4 - at);
+    const at = fromWord * WORD_BYTES;
+    const tillEnd = Math.min(bytes.length, this.wordCount * WORD_BYTES - at);
     writeSync(this.#data, bytes, 0, tillEnd, at);
     if (tillEnd < bytes.length) writeSync(this.#data, bytes, tillEnd, bytes.length - tillEnd, 0);
   }
@@ -78,14 +89,14 @@ class OpenedRingBuffer {
   }
 
   protected headerWord(at: number): number {
-    readSync(this.#header, this.#number, 0, 4, at);
+    readSync(this.#header, this.#number, 0, WORD_BYTES, at);
     return this.#number.getUint32(0, true);
   }
 
   /** Writes a header word. The write is not atomic, so the daemon may see it half done. */
   protected setHeaderWord(at: number, value: number): void {
     this.#number.setUint32(0, value, true);
-    writeSync(this.#header, this.#number, 0, 4, at);
+    writeSync(this.#header, this.#number, 0, WORD_BYTES, at);
   }
 
   protected setHeaderByte(at: number, value: number): void {
@@ -135,11 +146,10 @@ class IncomingRingBuffer extends OpenedRingBuffer {
    */
   protected releaseSome(nextWord: number): void {
     const maxSteps = (nextWord - this.#released + this.wordCount) % this.wordCount;
-    // The more significant byte frees more room, so it is tried first.
-    for (const byte of [2, 1]) {
-      const shift = 8 * byte;
-      const value = (nextWord >>> shift) & 0xff;
-      const otherBytes = this.#released & ~(0xff << shift);
+    for (const byte of REPLACEABLE_BYTES) {
+      const shift = BITS_PER_BYTE * byte;
+      const value = (nextWord >>> shift) & BYTE_MASK;
+      const otherBytes = this.#released & ~(BYTE_MASK << shift);
       const word = otherBytes | (value << shift);
       const steps = (word - this.#released + this.wordCount) % this.wordCount;
       if (steps === 0 || steps > maxSteps || word >= this.wordCount) continue;
@@ -178,7 +188,7 @@ class ResponseFiles extends IncomingRingBuffer implements ResponseRingBuffer {
   holdsMessage(atWord: number): boolean {
     if (this.headerWord(RingBufferHeader.writeWord) === atWord) return false;
     this.read(new Uint8Array(this.#nextHeader.buffer), atWord);
-    return this.#nextHeader.getUint32(4, true) === COMMITTED;
+    return this.#nextHeader.getUint32(MESSAGE_MARK_AT, true) === COMMITTED;
   }
 
   release(nextWord: number, count: number): void {

@@ -1,6 +1,6 @@
 import { readSync, writeSync } from "node:fs";
 import { ProtocolError } from "../../protocol/frame.ts";
-import { RingBufferHeader, type WritableRingBuffer } from "./ring-buffer.ts";
+import { RingBufferHeader, WORD_BYTES, type WritableRingBuffer } from "./ring-buffer.ts";
 import type { IncomingRingBuffer } from "./server-channel.ts";
 import type { SharedWords } from "./shared-memory.ts";
 
@@ -13,7 +13,7 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   readonly #header: number;
   readonly #data: number;
   readonly #words: SharedWords;
-  readonly #number = new DataView(new ArrayBuffer(4));
+  readonly #number = new DataView(new ArrayBuffer(WORD_BYTES));
   #lastReadWord = 0;
   /** The read position that was last published to the client. */
   #released = 0;
@@ -68,19 +68,19 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   /** Writes a header word that the client never changes. */
   #setWord(at: number, value: number): void {
     this.#number.setUint32(0, value, true);
-    writeSync(this.#header, this.#number, 0, 4, at);
+    writeSync(this.#header, this.#number, 0, WORD_BYTES, at);
   }
 
   read(into: Uint8Array, fromWord: number): void {
-    const at = fromWord * 4;
-    const tillEnd = Math.min(into.length, this.wordCount * 4 - at);
+    const at = fromWord * WORD_BYTES;
+    const tillEnd = Math.min(into.length, this.wordCount * WORD_BYTES - at);
     readWhole(this.#data, into.subarray(0, tillEnd), at);
     if (tillEnd < into.length) readWhole(this.#data, into.subarray(tillEnd), 0);
   }
 
   write(bytes: Uint8Array, fromWord: number): void {
-    const at = fromWord * 4;
-    const tillEnd = Math.min(bytes.length, this.wordCount * 4 - at);
+    const at = fromWord * WORD_BYTES;
+    const tillEnd = Math.min(bytes.length, this.wordCount * WORD_BYTES - at);
     writeWhole(this.#data, bytes, 0, tillEnd, at);
     if (tillEnd < bytes.length) writeWhole(this.#data, bytes, tillEnd, bytes.length - tillEnd, 0);
   }

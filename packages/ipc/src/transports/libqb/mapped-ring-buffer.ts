@@ -1,17 +1,16 @@
 import { fstatSync } from "node:fs";
 import { FileRingBuffer } from "./file-ring-buffer.ts";
-import { RingBufferHeader } from "./ring-buffer.ts";
+import { RingBufferHeader, WORD_BYTES } from "./ring-buffer.ts";
 import type { SharedWords } from "./shared-memory.ts";
 
-const WRITE_WORD = RingBufferHeader.writeWord / 4;
-const READ_WORD = RingBufferHeader.readWord / 4;
-const MESSAGE_COUNT = RingBufferHeader.messageCount / 4;
-/** A semaphore stores the number of waiting processes in the word after its value. */
-const WAITERS = MESSAGE_COUNT + 1;
-const FLOW_CONTROL = RingBufferHeader.flowControl / 4;
+// The indexes of the header's fields, in words.
+const WRITE_WORD = RingBufferHeader.writeWord / WORD_BYTES;
+const READ_WORD = RingBufferHeader.readWord / WORD_BYTES;
+const MESSAGE_COUNT = RingBufferHeader.messageCount / WORD_BYTES;
+const WAITERS = RingBufferHeader.waiterCount / WORD_BYTES;
+const FLOW_CONTROL = RingBufferHeader.flowControl / WORD_BYTES;
 /** The unit of `blocks` in the result of stat(2). */
 const BLOCK_BYTES = 512;
-const NOTHING = new Uint8Array(0);
 
 /**
  * A ring buffer mapped into this process, which needs a system call only to wake the client. A client that truncates
@@ -21,10 +20,11 @@ export class MappedRingBuffer extends FileRingBuffer {
   readonly #words: SharedWords;
   readonly #dataFile: number;
   readonly #mapData: () => SharedWords;
-  #numbers: Int32Array;
+  #headerWords: Uint32Array;
   /** The data file, which is mapped when the first message passes. */
   #data: SharedWords | null = null;
-  #bytes = NOTHING;
+  /** The contents of the data file; null unless they are mapped and safe to access. */
+  #bytes: Uint8Array | null = null;
 
   /** @param mapData maps the data file */
   constructor(
@@ -38,71 +38,75 @@ export class MappedRingBuffer extends FileRingBuffer {
     this.#words = words;
     this.#dataFile = data;
     this.#mapData = mapData;
-    this.#numbers = new Int32Array(words.memory());
+    this.#headerWords = new Uint32Array(words.memory());
   }
 
   override readWord(): number {
-    return Atomics.load(this.#numbers, READ_WORD) >>> 0;
+    return Atomics.load(this.#headerWords, READ_WORD);
   }
 
   override messageCount(): number {
-    return Atomics.load(this.#numbers, MESSAGE_COUNT) >>> 0;
+    return Atomics.load(this.#headerWords, MESSAGE_COUNT);
   }
 
   override post(nextWord: number, count: number): void {
-    Atomics.store(this.#numbers, WRITE_WORD, nextWord);
-    Atomics.add(this.#numbers, MESSAGE_COUNT, count);
-    if (Atomics.load(this.#numbers, WAITERS) !== 0) this.#words.wake(RingBufferHeader.messageCount, count);
+    Atomics.store(this.#headerWords, WRITE_WORD, nextWord);
+    Atomics.add(this.#headerWords, MESSAGE_COUNT, count);
+    if (Atomics.load(this.#headerWords, WAITERS) !== 0)
+      this.#words.wake(RingBufferHeader.messageCount, count);
   }
 
   override release(nextWord: number, count: number): void {
-    Atomics.sub(this.#numbers, MESSAGE_COUNT, count);
-    Atomics.store(this.#numbers, READ_WORD, nextWord);
+    Atomics.sub(this.#headerWords, MESSAGE_COUNT, count);
+    Atomics.store(this.#headerWords, READ_WORD, nextWord);
   }
 
   override setFlowControl(word: number): void {
-    Atomics.store(this.#numbers, FLOW_CONTROL, word);
+    Atomics.store(this.#headerWords, FLOW_CONTROL, word);
   }
 
   override read(into: Uint8Array, fromWord: number): void {
-    if (!this.#hasData()) {
+    const mapped = this.#mappedBytes();
+    if (mapped === null) {
       super.read(into, fromWord);
       return;
     }
-    const at = fromWord * 4;
-    const tillEnd = Math.min(into.length, this.#bytes.length - at);
-    into.set(this.#bytes.subarray(at, at + tillEnd));
-    if (tillEnd < into.length) into.set(this.#bytes.subarray(0, into.length - tillEnd), tillEnd);
+    const at = fromWord * WORD_BYTES;
+    const tillEnd = Math.min(into.length, mapped.length - at);
+    into.set(mapped.subarray(at, at + tillEnd));
+    if (tillEnd < into.length) into.set(mapped.subarray(0, into.length - tillEnd), tillEnd);
   }
 
   override write(bytes: Uint8Array, fromWord: number): void {
-    if (!this.#hasData()) {
+    const mapped = this.#mappedBytes();
+    if (mapped === null) {
       super.write(bytes, fromWord);
       return;
     }
-    const at = fromWord * 4;
-    const tillEnd = Math.min(bytes.length, this.#bytes.length - at);
-    this.#bytes.set(bytes.subarray(0, tillEnd), at);
-    if (tillEnd < bytes.length) this.#bytes.set(bytes.subarray(tillEnd), 0);
+    const at = fromWord * WORD_BYTES;
+    const tillEnd = Math.min(bytes.length, mapped.length - at);
+    mapped.set(bytes.subarray(0, tillEnd), at);
+    if (tillEnd < bytes.length) mapped.set(bytes.subarray(tillEnd), 0);
   }
 
   override detach(): void {
     super.detach();
     // The memory is no longer mapped, and touching it would crash the process.
-    this.#numbers = new Int32Array(0);
-    this.#bytes = NOTHING;
+    this.#headerWords = new Uint32Array(0);
+    this.#bytes = null;
     this.#data?.unmap();
   }
 
   /**
-   * Whether the mapped data is safe to use. libqb allocates the file when it opens it. If the client has not done so,
-   * read and write calls are used, because touching an unallocated page on a full file system kills the process.
+   * Maps the data file on first use and returns its contents. Returns null if the client has not allocated the file, as
+   * libqb does when it opens it, because touching an unallocated page on a full file system kills the process.
    */
-  #hasData(): boolean {
-    if (this.#data !== null) return this.#bytes !== NOTHING;
+  #mappedBytes(): Uint8Array | null {
+    if (this.#data !== null) return this.#bytes;
     this.#data = this.#mapData();
     const { blocks, size } = fstatSync(this.#dataFile);
-    if (blocks * BLOCK_BYTES >= size) this.#bytes = new Uint8Array(this.#data.memory());
-    return this.#bytes !== NOTHING;
+    const isAllocated = blocks * BLOCK_BYTES >= size;
+    if (isAllocated) this.#bytes = new Uint8Array(this.#data.memory());
+    return this.#bytes;
   }
 }

@@ -23,8 +23,9 @@ function ringsIn(folder: string): RingBufferPaths {
 
 /** Pretends that this process's files belong to another user. */
 function beSomebodyElse(): void {
-  const uid = process.geteuid!();
-  vi.spyOn(process as Required<typeof process>, "geteuid").mockReturnValue(uid + 1);
+  const posixProcess = process as Required<typeof process>;
+  const uid = posixProcess.geteuid();
+  vi.spyOn(posixProcess, "geteuid").mockReturnValue(uid + 1);
 }
 
 it("accepts paths in a folder that this client owns", () => {
@@ -36,7 +37,7 @@ it("accepts the bare names of older daemons", () => {
   expect(checkedPaths(names).event).toBe("/dev/shm/qb-a-event");
 });
 
-it.each<[string, (buffers: RingBufferPaths) => RingBufferPaths]>([
+it.each<[title: string, change: (buffers: RingBufferPaths) => RingBufferPaths]>([
   ["one of them elsewhere", (buffers) => ({ ...buffers, response: "/dev/shm/PostgreSQL.1" })],
   ["one of them in another folder", (buffers) => ({ ...buffers, event: `${FOLDER}2/qb-event-cmap` })],
   ["one twice", (buffers) => ({ ...buffers, event: buffers.request })],

@@ -66,10 +66,13 @@ function isRunning(pid: number): boolean {
   try {
     const stat = readFileSync(`/proc/${pid}/stat`, "latin1");
     // The command name may contain any character, and ends at the last parenthesis.
-    const afterName = stat.slice(stat.lastIndexOf(") ") + 2).split(" ");
+    const fieldsAt = stat.lastIndexOf(") ") + ") ".length;
+    const afterName = stat.slice(fieldsAt).split(" ");
     const state = afterName[STAT_FIELD.state];
     const flags = Number(afterName[STAT_FIELD.flags]);
-    return state !== "Z" && (flags & EXITING) === 0;
+    const isZombie = state === "Z";
+    const isExiting = (flags & EXITING) !== 0;
+    return !isZombie && !isExiting;
   } catch {
     return processExists(pid);
   }

@@ -1,5 +1,7 @@
 import { FRAME_HEADER_BYTES, type FrameType, ProtocolError, writeFrameHeader } from "../../protocol/frame.ts";
 
+export const WORD_BYTES = 4;
+
 /** A circular buffer of 32-bit words that holds messages (spec ipc 5.3). */
 interface RingBuffer {
   readonly wordCount: number;
@@ -36,6 +38,8 @@ export const RingBufferHeader = {
   referenceCount: 8204,
   /** The number of messages in the ring buffer, as the value of a POSIX semaphore. */
   messageCount: 8208,
+  /** The number of processes that wait on the semaphore, if `SharedMemory.directAccess` is true. */
+  waiterCount: 8212,
   /** Marks the semaphore as shared between processes. */
   semaphoreShared: 8216,
   /** The flow-control word, in the ring buffer of requests. */
@@ -45,19 +49,27 @@ export const RingBufferHeader = {
 export const RING_BUFFER_HEADER_BYTES = 8252;
 /** The size of a message's header, which holds its length and a mark. */
 export const MESSAGE_HEADER_BYTES = 8;
+export const MESSAGE_LENGTH_AT = 0;
+export const MESSAGE_MARK_AT = 4;
 /** The mark of a completely written message. */
 export const COMMITTED = 0xa1a1a1a1;
+/** What libqb writes to the first word of a new ring buffer (spec ipc 5.3). */
+export const FRESH_BUFFER_WORD = 5;
 /** libqb adds this to the longest message, for its header and a free word. */
 const MARGIN_BYTES = 12;
 
+function wordsFor(lengthBytes: number): number {
+  return Math.ceil(lengthBytes / WORD_BYTES);
+}
+
 /** Words that a message takes with its header. */
 function messageWords(lengthBytes: number): number {
-  return (MESSAGE_HEADER_BYTES + lengthBytes + 3) >>> 2;
+  return wordsFor(MESSAGE_HEADER_BYTES + lengthBytes);
 }
 
 /** An upper bound on the number of messages in a ring buffer of this size, since each needs at least a header. */
 export function maxMessageCount(wordCount: number): number {
-  return Math.ceil((wordCount * 4) / MESSAGE_HEADER_BYTES);
+  return Math.ceil((wordCount * WORD_BYTES) / MESSAGE_HEADER_BYTES);
 }
 
 /** The length of the data file. The client computes it too, and must get the same result (spec ipc 5.1). */
@@ -112,11 +124,11 @@ export class RingBufferReader {
       if (end !== at) bytes.copyWithin(end, at, at + MESSAGE_HEADER_BYTES + lengthBytes);
       writeFrameHeader(view, end, this.#type, lengthBytes);
       end += FRAME_HEADER_BYTES + lengthBytes;
-      at += messageWords(lengthBytes) * 4;
+      at += messageWords(lengthBytes) * WORD_BYTES;
       taken++;
     }
     if (taken === 0) throw new ProtocolError("a message in the ring buffer changed while it was being read");
-    this.#readWord = (this.#readWord + at / 4) % this.#buffer.wordCount;
+    this.#readWord = (this.#readWord + at / WORD_BYTES) % this.#buffer.wordCount;
     this.#unreleased += taken;
     return { count: taken, frames: bytes.subarray(0, end) };
   }
@@ -129,16 +141,16 @@ export class RingBufferReader {
   }
 
   #read(lengthBytes: number): Uint8Array {
-    const bytes = new Uint8Array(Math.min(lengthBytes, this.#buffer.wordCount * 4));
+    const bytes = new Uint8Array(Math.min(lengthBytes, this.#buffer.wordCount * WORD_BYTES));
     this.#buffer.read(bytes, this.#readWord);
     return bytes;
   }
 
   #lengthAt(bytes: Uint8Array, at: number): number {
     const view = new DataView(bytes.buffer, at, MESSAGE_HEADER_BYTES);
-    if (view.getUint32(4, true) !== COMMITTED)
+    if (view.getUint32(MESSAGE_MARK_AT, true) !== COMMITTED)
       throw new ProtocolError("an announced message is not in the ring buffer");
-    const lengthBytes = view.getUint32(0, true);
+    const lengthBytes = view.getUint32(MESSAGE_LENGTH_AT, true);
     if (lengthBytes > this.#maxMessageBytes)
       throw new ProtocolError(
         `message of ${lengthBytes} bytes exceeds the limit of ${this.#maxMessageBytes}`,
@@ -178,13 +190,13 @@ export class RingBufferWriter {
     let start = at;
     while (next < frames.length && count < maxCount) {
       const lengthBytes = view.getUint32(next, true);
-      const startWord = this.#writeWord + ((next - start) >>> 2);
+      const startWord = this.#writeWord + wordsFor(next - start);
       if (!this.#hasRoom(startWord, lengthBytes)) break;
-      view.setUint32(next + 4, COMMITTED, true);
+      view.setUint32(next + MESSAGE_MARK_AT, COMMITTED, true);
       next += FRAME_HEADER_BYTES + lengthBytes;
       count++;
       // Messages in a ring buffer are word-aligned; frames are not.
-      if (lengthBytes % 4 !== 0) {
+      if (lengthBytes % WORD_BYTES !== 0) {
         this.#put(frames.subarray(start, next));
         start = next;
       }
@@ -196,7 +208,7 @@ export class RingBufferWriter {
 
   #put(messages: Uint8Array): void {
     this.#buffer.write(messages, this.#writeWord);
-    this.#writeWord = (this.#writeWord + ((messages.length + 3) >>> 2)) % this.#buffer.wordCount;
+    this.#writeWord = (this.#writeWord + wordsFor(messages.length)) % this.#buffer.wordCount;
   }
 
   /** Whether a message fits at position `word`, which may lie beyond the end of the data. */

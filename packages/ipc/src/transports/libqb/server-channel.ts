@@ -1,6 +1,7 @@
 import { InvariantError } from "@corosync/codec/internal";
 import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
-import { FRAME_HEADER_BYTES, FrameType, ProtocolError } from "../../protocol/frame.ts";
+import { FlowControl } from "../../protocol/connection.ts";
+import { FRAME_HEADER_BYTES, FRAME_TYPE_AT, FrameType, ProtocolError } from "../../protocol/frame.ts";
 import {
   maxMessageCount,
   type ReadableRingBuffer,
@@ -31,6 +32,8 @@ const NOTIFICATIONS = new Uint8Array(64 * 1024);
 /** The shortest and longest delay before checking a full ring buffer for room again, in ms. */
 const MIN_POLL_MS = 1;
 const MAX_POLL_MS = 64;
+/** Restarts the back-off, so that the next delay is the shortest. */
+const NO_BACKOFF_MS = 0;
 
 /**
  * Presents shared-memory ring buffers, and the socket that announces their messages, as a channel of frames (spec ipc
@@ -51,7 +54,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   /** The number of announced requests not read yet. */
   #unreadRequests = 0;
   /** The flow-control word that was last published to the client. */
-  #flowControl = 0;
+  #flowControl: number = FlowControl.open;
   #pollMs = MIN_POLL_MS;
   #cancelPoll: (() => void) | null = null;
   /** The number of events not announced yet, because the previous write to the socket is still pending. */
@@ -183,7 +186,8 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     const view = new DataView(frames.buffer, frames.byteOffset, frames.byteLength);
     for (let at = 0; at < frames.length; ) {
       const end = at + FRAME_HEADER_BYTES + view.getUint32(at, true);
-      if (view.getUint32(at + 4, true) === FrameType.response) this.#responses.push(frames.subarray(at, end));
+      const type = view.getUint32(at + FRAME_TYPE_AT, true);
+      if (type === FrameType.response) this.#responses.push(frames.subarray(at, end));
       else this.#publishFlowControl(view.getUint32(at + FRAME_HEADER_BYTES, true));
       at = end;
     }
@@ -212,14 +216,14 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   #pollNow(): void {
     this.#cancelPoll?.();
     this.#cancelPoll = null;
-    this.#pollMs = 0;
+    this.#pollMs = NO_BACKOFF_MS;
     this.#flushQueues();
   }
 
   /** Schedules a check for room, which clients do not signal. @param moved the number of messages just written */
   #schedulePoll(moved: number): void {
     // Progress restarts the back-off even if the queues are empty now, because the connection may hand over more.
-    if (moved > 0) this.#pollMs = 0;
+    if (moved > 0) this.#pollMs = NO_BACKOFF_MS;
     if (this.#cancelPoll !== null || (this.#responses.isEmpty && this.#events.isEmpty)) return;
     const doubledMs = Math.max(2 * this.#pollMs, MIN_POLL_MS);
     this.#pollMs = Math.min(doubledMs, MAX_POLL_MS);
@@ -227,7 +231,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
       this.#cancelPoll = null;
       this.#guard(() => {
         // Time under flow control does not count: the client is stuck sending, so it never gets to read.
-        if (this.#flowControl === 0) this.#pacing.waited(this.#pollMs);
+        if (this.#flowControl === FlowControl.open) this.#pacing.waited(this.#pollMs);
         this.#flushQueues();
         this.#takeRequests();
       });

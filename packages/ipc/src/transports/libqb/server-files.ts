@@ -13,10 +13,17 @@ import type { LibqbClient, LibqbConnection } from "../../protocol/byte-channel.t
 import type { PeerCredentials } from "../../protocol/connection.ts";
 import { Errno } from "../../protocol/errno.ts";
 import { encodeLibqbReply, type RingBufferPaths } from "../../protocol/handshake.ts";
+import { ROOT_UID } from "../../server/limits.ts";
 import { nodeLoop } from "../node-loop.ts";
 import { FileRingBuffer } from "./file-ring-buffer.ts";
 import { MappedRingBuffer } from "./mapped-ring-buffer.ts";
-import { dataFileBytes, RING_BUFFER_HEADER_BYTES, RingBufferHeader } from "./ring-buffer.ts";
+import {
+  dataFileBytes,
+  FRESH_BUFFER_WORD,
+  RING_BUFFER_HEADER_BYTES,
+  RingBufferHeader,
+  WORD_BYTES,
+} from "./ring-buffer.ts";
 import { removeRingBuffers } from "./ring-buffer-paths.ts";
 import { LibqbServerChannel, type RingBuffers } from "./server-channel.ts";
 import type { SharedMemory } from "./shared-memory.ts";
@@ -35,8 +42,6 @@ export function createLibqbConnection(
   };
 }
 
-/** What libqb writes to the first word of a new ring buffer (spec ipc 5.3). */
-const FRESH_BUFFER_WORD = 5;
 /** Where C programs and their daemon share memory. */
 const SHM_DIRECTORY = "/dev/shm";
 
@@ -83,13 +88,14 @@ function createRingBufferFiles(
   };
   const create = (path: string) => {
     const dataBytes = dataFileBytes(maxMessageBytes, memory.pageBytes);
+    const wordCount = dataBytes / WORD_BYTES;
     const header = createFile(`${path}-header`, RING_BUFFER_HEADER_BYTES);
     const data = createFile(`${path}-data`, dataBytes);
-    initRingBuffer(header, data, path, dataBytes / 4, memory.semaphoreShared);
+    initRingBuffer(header, data, path, wordCount, memory.semaphoreShared);
     const words = memory.shareWords(header, RING_BUFFER_HEADER_BYTES);
     const buffer = trusted
-      ? new MappedRingBuffer(header, data, words, dataBytes / 4, () => memory.shareWords(data, dataBytes))
-      : new FileRingBuffer(header, data, words, dataBytes / 4);
+      ? new MappedRingBuffer(header, data, words, wordCount, () => memory.shareWords(data, dataBytes))
+      : new FileRingBuffer(header, data, words, wordCount);
     buffers.push(buffer);
     return buffer;
   };
@@ -116,7 +122,7 @@ function createRingBufferFiles(
 
 /** Whether the client could kill this process anyway, because it runs as root or as the same user. */
 function mayKillThisProcess({ uid }: PeerCredentials): boolean {
-  return uid === 0 || uid === process.geteuid?.();
+  return uid === ROOT_UID || uid === process.geteuid?.();
 }
 
 function freeBytesOf(directory: string): number {
@@ -148,9 +154,9 @@ function initRingBuffer(
 
 /** Makes the client the owner. A non-root executive serves only its own user, who already owns the files. */
 function chownTo(client: PeerCredentials, change: (uid: number, gid: number) => void): void {
-  if (process.geteuid?.() === 0) change(client.uid, client.gid);
+  if (process.geteuid?.() === ROOT_UID) change(client.uid, client.gid);
 }
 
 function writeWord(descriptor: number, at: number, value: number): void {
-  writeSync(descriptor, new Uint32Array([value]), 0, 4, at);
+  writeSync(descriptor, new Uint32Array([value]), 0, WORD_BYTES, at);
 }

@@ -56,7 +56,7 @@ export function memoryTransport(
   const operation = `connect to ${options.service ?? "memory"}`;
   const connect = (): Promise<ClientConnection> => {
     if (server.closing) return Promise.reject(new CsError("CS_ERR_LIBRARY", operation));
-    const [near, far] = MemoryChannel.pair(loop);
+    const { near, far } = MemoryChannel.pair(loop);
     server.accept(far);
     return connectChannel(near, {
       operation,
@@ -92,12 +92,12 @@ export class MemoryChannel implements ByteChannel {
     this.#loop = loop;
   }
 
-  static pair(loop: TaskScheduler): [MemoryChannel, MemoryChannel] {
-    const one = new MemoryChannel(loop);
-    const two = new MemoryChannel(loop);
-    one.#other = two;
-    two.#other = one;
-    return [one, two];
+  static pair(loop: TaskScheduler): { near: MemoryChannel; far: MemoryChannel } {
+    const near = new MemoryChannel(loop);
+    const far = new MemoryChannel(loop);
+    near.#other = far;
+    far.#other = near;
+    return { near, far };
   }
 
   write(bytes: Uint8Array): void {

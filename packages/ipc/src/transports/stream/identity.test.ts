@@ -2,13 +2,14 @@ import { randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { shmIdentityCheck, shmIdentityProof } from "./identity.ts";
+import { CHALLENGE_BYTES } from "../../protocol/frame.ts";
+import { shmIdentityCheck, shmIdentityProof, UNKNOWN_PID } from "./identity.ts";
 
 describe("identity proof by a directory", () => {
-  let challenge = new Uint8Array(16);
-  let path = "";
+  let challenge = new Uint8Array(CHALLENGE_BYTES);
+  let path: string;
   beforeEach(() => {
-    challenge = new Uint8Array(randomBytes(16));
+    challenge = new Uint8Array(randomBytes(CHALLENGE_BYTES));
     path = `/dev/shm/.cs-id-${Buffer.from(challenge).toString("hex")}`;
   });
   afterEach(() => rmSync(path, { recursive: true, force: true }));
@@ -17,7 +18,7 @@ describe("identity proof by a directory", () => {
     await shmIdentityProof.create(challenge);
     expect(statSync(path).mode & 0o777).toBe(0o700);
     const { uid, gid } = statSync(path);
-    expect(await shmIdentityCheck.owner(challenge)).toEqual({ pid: 0, uid, gid });
+    expect(await shmIdentityCheck.owner(challenge)).toEqual({ pid: UNKNOWN_PID, uid, gid });
     expect(existsSync(path)).toBe(false);
     await shmIdentityProof.remove(challenge);
   });
@@ -28,7 +29,7 @@ describe("identity proof by a directory", () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it.each<[string, () => void]>([
+  it.each<[what: string, make: () => void]>([
     ["nothing", () => undefined],
     ["a file", () => writeFileSync(path, "")],
     ["a link to a directory", () => symlinkSync(tmpdir(), path)],
@@ -42,7 +43,7 @@ describe("identity proof by a directory", () => {
       Array.from({ length: 50 }, () => Buffer.from(shmIdentityCheck.challenge()).toString("hex")),
     );
     expect(names.size).toBe(50);
-    expect([...names].every((name) => name.length === 32)).toBe(true);
+    expect([...names].every((name) => name.length === 2 * CHALLENGE_BYTES)).toBe(true);
   });
 
   it("tolerates an existing directory", async () => {

@@ -1,7 +1,7 @@
 import { chmodSync, lstatSync, rmSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { NO_SINK } from "../../protocol/byte-channel.ts";
-import type { ConnectionHandler, TransportServer } from "../../protocol/connection.ts";
+import type { ConnectionHandler, FlowControlWord, TransportServer } from "../../protocol/connection.ts";
 import type { BacklogLimit } from "../../server/backlog-limit.ts";
 import { IpcServer } from "../../server/ipc-server.ts";
 import type { ConnectionLimit, ServerLimits } from "../../server/limits.ts";
@@ -92,7 +92,7 @@ class StreamServer implements TransportServer {
     this.#listener = listener;
   }
 
-  setFlowControl(word: 0 | 1 | 2): void {
+  setFlowControl(word: FlowControlWord): void {
     this.#server.setFlowControl(word);
   }
 
