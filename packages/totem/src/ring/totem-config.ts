@@ -74,6 +74,7 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
     settings.failureTimeoutMs ?? NO_FAILURE_TIMEOUT,
   );
   const tokenRetransmitMs = settings.tokenRetransmitMs ?? Math.trunc(token / (retransmits + 0.2));
+  const given = Object.entries(settings).filter(([, value]) => value !== undefined);
   return {
     failureTimeoutMs: NO_FAILURE_TIMEOUT,
     trustPortUnreachable: false,
@@ -97,7 +98,7 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
     netMtuBytes: 1500,
     cancelTokenHoldOnRetransmit: false,
     blockUnlistedIps: true,
-    ...settings,
+    ...Object.fromEntries(given),
     tokenTimeoutMs: token,
   };
 }
