@@ -43,7 +43,8 @@ export function ringStatus(
   const { transport } = ring;
   if (transport.links === undefined) return [{ name: `0 ${bindAddress}`, status: "OK" }];
   const nodeIds = ring.members.map(({ nodeId }) => nodeId).sort((a, b) => a - b);
-  return addressesOf(self, ring).map((address, number) => {
+  return addressesOf(self, ring).flatMap((address, number) => {
+    if (address === NO_ADDRESS) return [];
     const status = nodeIds.map((nodeId) =>
       nodeId === self ? "n" : digit(linksTo(nodeId, ring, self)[number]),
     );
@@ -88,10 +89,8 @@ function digit(link: NodeLinkStatus | undefined): string {
 }
 
 function addressesOf(nodeId: number, { members }: TotemDriver): readonly string[] {
-  return (
-    members.find((member) => member.nodeId === nodeId)?.addresses.map((address) => address ?? NO_ADDRESS) ??
-    []
-  );
+  const addresses = members.find((member) => member.nodeId === nodeId)?.addresses ?? [];
+  return addresses.map((address) => address ?? NO_ADDRESS);
 }
 
 /**
