@@ -1,3 +1,3 @@
-export { encodeFlightData, type FlightDataSummary, readFlightData } from "./flight-data.ts";
+export { encodeFlightData, FlightDataError, type FlightDataSummary, readFlightData } from "./flight-data.ts";
 export { flightDataText } from "./flight-data-text.ts";
 export { type FlightEntry, FlightRecorder } from "./flight-recorder.ts";

@@ -1,4 +1,4 @@
 export { Icmap, IcmapCounter } from "./icmap.ts";
-export type { IcmapType, IcmapValue } from "./icmap-value.ts";
+export { IcmapError, type IcmapType, type IcmapValue } from "./icmap-value.ts";
 export { nodeKey } from "./node-list.ts";
 export type { ChangeListener, IcmapChange, TrackedEvents } from "./trackers.ts";

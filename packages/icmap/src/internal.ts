@@ -5,7 +5,6 @@ export {
   bigOf,
   bigValue,
   equalValues,
-  IcmapError,
   isValidKey,
   MAX_VALUE_BYTES,
   numberOf,

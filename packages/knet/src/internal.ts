@@ -2,7 +2,7 @@
 export type { Datagrams, HostEvents } from "./knet-core.ts";
 export type { KnetCounters, WorkTimes } from "./knet-counters.ts";
 export { type Link, type LinkCounters, TICK_MS, type Traffic } from "./link.ts";
-export { COMPRESSION_NAMES, CompressionError, createCompression } from "./message-compression.ts";
+export { COMPRESSION_NAMES, createCompression } from "./message-compression.ts";
 export { type LocalEnd, localEnd, withoutZone } from "./sockets/local-end.ts";
 export type { OpenDatagramSocket } from "./sockets/native-peer-socket.ts";
 export { boundSocket, closeSocket, isCongested } from "./sockets/node-socket.ts";

@@ -12,7 +12,7 @@ import {
   type StopReason,
   systemPlatform,
 } from "@corosync/executive/internal";
-import { CompressionError } from "@corosync/knet/internal";
+import { CompressionError } from "@corosync/knet";
 import type { Native } from "@corosync/native";
 import type { ServiceEngine } from "@corosync/service";
 import {

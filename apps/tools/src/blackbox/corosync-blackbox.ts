@@ -1,8 +1,8 @@
 import { lstatSync, readFileSync, type Stats, statSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
-import { flightDataText, readFlightData } from "@corosync/blackbox";
-import { FlightDataError, levelName } from "@corosync/blackbox/internal";
+import { FlightDataError, flightDataText, readFlightData } from "@corosync/blackbox";
+import { levelName } from "@corosync/blackbox/internal";
 import { strerrorWithNumber } from "@corosync/codec/internal";
 import { processName } from "@corosync/ipc/internal";
 import { isCProgram } from "../c-program.ts";

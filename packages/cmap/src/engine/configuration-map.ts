@@ -1,5 +1,4 @@
-import type { Icmap, IcmapChange, IcmapValue } from "@corosync/icmap";
-import { IcmapError } from "@corosync/icmap/internal";
+import { type Icmap, type IcmapChange, IcmapError, type IcmapValue } from "@corosync/icmap";
 import type { CsErrorName } from "@corosync/service";
 import { TRACK, TRACK_BITS } from "../protocol/message-ids.ts";
 import type { ClientMap, KeyShape } from "./client-map.ts";

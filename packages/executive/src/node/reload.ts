@@ -15,7 +15,7 @@ import {
 } from "@corosync/config/internal";
 import { AuthkeyError, CipherSuiteError } from "@corosync/crypto";
 import type { Icmap } from "@corosync/icmap";
-import { CompressionError } from "@corosync/knet/internal";
+import { CompressionError } from "@corosync/knet";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
 import type { ExecutiveLog } from "../rare-log.ts";
 import { isKnet } from "./link-status.ts";
