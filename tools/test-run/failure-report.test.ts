@@ -15,6 +15,13 @@ const FAILING_TESTS = `
   it("times out", () => waitFor(() => expect("gather").toBe("operational")), 10);
 `;
 
+const FAILING_HOOK = `
+  import { LabProcess } from "@corosync/lab-process";
+  import { beforeAll, it } from "vitest";
+  beforeAll(() => new LabProcess(["echo", "no room"]).waitForLog(/ready/));
+  it("is not reached", () => {});
+`;
+
 const folder = mkdtempSync(join(tmpdir(), "failure-report-"));
 const logsFolder = join(folder, "logs");
 let output: string;
@@ -25,20 +32,30 @@ beforeAll(() => {
   };
   writeFileSync(join(folder, "vitest.config.mjs"), `export default ${JSON.stringify(config)}`);
   writeFileSync(join(folder, "failing.test.mjs"), FAILING_TESTS);
+  writeFileSync(join(folder, "hook.test.mjs"), FAILING_HOOK);
   symlinkSync(join(import.meta.dirname, "../../node_modules"), join(folder, "node_modules"));
   const env = { ...process.env, TEST_LOGS: logsFolder, TEST_SEED: "7", NO_COLOR: "1" };
   output = spawnSync("node_modules/.bin/vitest", ["run"], { cwd: folder, env, encoding: "utf8" }).stderr;
 });
 afterAll(() => rmSync(folder, { recursive: true }));
 
+function savedFor(file: string): string {
+  const names = readdirSync(logsFolder).filter((name) => name.startsWith(file));
+  expect(names).toHaveLength(1);
+  return join(logsFolder, names[0]!);
+}
+
 it("a test that times out shows the last failed assertion of its wait", () => {
   expect(output).toMatch(/still waiting here.*expected 'gather' to be 'operational'/s);
 });
 
 it("a test that fails leaves its error, its seed and the whole output of its own processes", () => {
-  expect(readdirSync(logsFolder)).toHaveLength(1);
-  const saved = join(logsFolder, readdirSync(logsFolder)[0]!);
+  const saved = savedFor("failing.test.mjs");
   expect(readdirSync(saved)).toEqual(["1-seq.log", "failure.txt"]);
   expect(readFileSync(join(saved, "1-seq.log"), "utf8")).toMatch(/^1\n.*\n100\n$/s);
   expect(readFileSync(join(saved, "failure.txt"), "utf8")).toMatch(/TEST_SEED=7.*'found' to be 'wanted'/s);
+});
+
+it("a beforeAll that fails leaves the output of its processes", () => {
+  expect(readFileSync(join(savedFor("hook.test.mjs"), "1-echo.log"), "utf8")).toBe("no room\n");
 });

@@ -33,11 +33,19 @@ beforeEach(({ task, signal, onTestFinished }) => {
 });
 
 // What is left now belongs to a `beforeAll` or `afterAll` that has timed out.
-afterAll(() => {
+// biome-ignore lint/correctness/noEmptyPattern: vitest requires a pattern for the fixtures
+afterAll(({}, file) => {
   const unfinished = explainWaits();
+  for (const suite of suitesWithFailedHook(file)) saveLogs(suite, unfinished);
   cancelWaits();
   if (unfinished.length > 0) throw new AggregateError(unfinished);
 });
+
+function suitesWithFailedHook(task: RunnerTask): RunnerTask[] {
+  if (task.type !== "suite") return [];
+  if (task.result?.errors !== undefined) return [task];
+  return task.tasks.flatMap(suitesWithFailedHook);
+}
 
 function explainWaits(): Error[] {
   return [...testRun.pendingWaits].map((wait) => wait.explain());
