@@ -2,7 +2,7 @@ import { protocol } from "@corosync/cpg/internal";
 import { responseHeader } from "@corosync/service";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { CpgNode, type CpgTestClient, nameBytes } from "./cpg-node.ts";
+import { CpgNode, nameBytes } from "./cpg-node.ts";
 import { INTERRUPT, INVALID_PARAM, OK } from "./result-codes.ts";
 
 const { PARTIAL_TYPE, REASON, RING_FN } = protocol;
@@ -103,21 +103,14 @@ describe("messages", () => {
 
   it("reach the right groups when the hashes of names collide", () => {
     const node = new CpgNode();
-    const clients = new Map<string, CpgTestClient>();
-    const eventsOfAll = () => [...clients.values()].reduce((sum, { events }) => sum + events.length, 0);
-    fc.assert(
-      fc.property(fc.string({ maxLength: 6 }), fc.nat(255), (group, byte) => {
-        const pid = clients.size + 1;
-        const client = clients.get(group) ?? node.member(pid, group);
-        clients.set(group, client);
-        const before = eventsOfAll();
-        const own = client.events.length;
-        client.mcast(Uint8Array.of(byte));
-        node.flush();
-        expect(client.events.length).toBe(own + 1);
-        expect(eventsOfAll()).toBe(before + 1);
-      }),
-    );
+    // These names have the same FNV-1a hash.
+    const clients = [node.member(1, "costarring"), node.member(2, "liquid")];
+    for (const sender of clients) {
+      for (const { events } of clients) events.length = 0;
+      sender.mcast(Uint8Array.of(1));
+      node.flush();
+      expect(clients.filter(({ events }) => events.length > 0)).toEqual([sender]);
+    }
   });
 });
 

@@ -1,9 +1,10 @@
 import { describe, expect, it } from "vitest";
-import type { Fault } from "../src/index.ts";
+import { type Fault, runSimulation } from "../src/index.ts";
 import type { Profile } from "../src/profile.ts";
 import type { Counts } from "../src/runtime/counts.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";
-import { expectPasses } from "./run-cluster.ts";
+import type { Workload } from "../src/workloads/workload.ts";
+import { BUSY, expectPasses } from "./run-cluster.ts";
 
 /** The name of a counter that shows that a fault has happened. */
 type Counted = Exclude<keyof Counts, "faults">;
@@ -195,4 +196,21 @@ describe("processes", () => {
     expect(counts.longestMessageBytes).toBeGreaterThan(500_000);
     expect(counts.messageBytes).toBeGreaterThan(5_000_000);
   });
+});
+
+it("a ring that ends without a scheduled fault violates L4", async () => {
+  const workload: Workload = {
+    engines: () => [],
+    start: (cluster) => cluster.context.scheduler.queue.after(2000, () => cluster.node(2).leave()),
+    end: () => {},
+    settled: async () => {},
+  };
+  const { violation } = await runSimulation({
+    seed: 1,
+    nodeCount: 3,
+    durationMs: 4000,
+    profile: BUSY,
+    workload,
+  });
+  expect(violation).toMatchObject({ property: "L4" });
 });

@@ -99,8 +99,10 @@ beforeAll(async () => {
   project = join(folder, "project");
   write("package.json", '{ "type": "module" }');
   await installLibraries();
+  const command = join(root, "apps/corosync", readManifest(join(root, "apps/corosync")).bin!["corosync"]!);
+  daemon = await startDaemon(command, folder, process.env);
   // Another program on this machine may be using Corosync's ports.
-  const [daemonPort, ...ports] = await freePorts(6);
+  const ports = await freePorts(5);
   const onFreePorts = (code: string) => code.replace(/\b540[5-9]\b/g, (port) => ports[Number(port) - 5405]!);
   for (const { path, examples } of documents) {
     for (const { file, source, program } of examples) {
@@ -110,8 +112,6 @@ beforeAll(async () => {
   }
   for (const path of [RING, WORKER]) write(join("src", path), readFileSync(join(root, path), "utf8"));
   diagnostics = compile();
-  const command = join(root, "apps/corosync", readManifest(join(root, "apps/corosync")).bin!["corosync"]!);
-  daemon = await startDaemon(command, folder, Number(daemonPort), process.env);
 }, 120_000);
 
 afterAll(async () => {

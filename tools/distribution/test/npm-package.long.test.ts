@@ -100,7 +100,7 @@ describe("a daemon of the npm tarball", () => {
   let daemon: LabProcess;
 
   beforeAll(async () => {
-    daemon = await startDaemon(join(prefix, "bin/corosync"), folder, 45405, environment());
+    daemon = await startDaemon(join(prefix, "bin/corosync"), folder, environment());
   });
 
   afterAll(() => daemon?.kill("SIGKILL"));

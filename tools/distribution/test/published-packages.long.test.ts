@@ -82,7 +82,7 @@ beforeAll(async () => {
   await release;
   const host = emptyProject("host");
   await run(host, "npm", "install", "@corosync/daemon", "@corosync/lock");
-  daemon = await startDaemon(join(host, "node_modules/.bin/corosync"), folder, 45415, registry.env);
+  daemon = await startDaemon(join(host, "node_modules/.bin/corosync"), folder, registry.env);
 }, 240_000);
 
 afterAll(() => {

@@ -1,14 +1,16 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { LabProcess } from "@corosync/lab-process";
+import { freePeers } from "./deployment/free-ports.ts";
 
 /** Starts a daemon that loads a service named only in its configuration, and waits for its ring to form. */
 export async function startDaemon(
   program: string,
   folder: string,
-  port: number,
   env: NodeJS.ProcessEnv,
 ): Promise<LabProcess> {
+  const [peer] = await freePeers(1);
+  const { port } = new URL(`udp://${peer}`);
   const configuration = join(folder, "corosync.conf");
   writeFileSync(
     configuration,
