@@ -134,6 +134,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   };
   const cpg = new Cpg(connections.of("cpg"));
   const monitor = new HealthMonitor({ cpg, cmap, quorum: services.quorum }, reconnect !== false);
+  const socketOptions = socketDirectory === undefined ? { reconnect } : { reconnect, socketDirectory };
   return {
     cpg,
     cmap,
@@ -148,9 +149,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
       return connections.connected;
     },
     maxReconnectDelayMs: connections.maxReconnectDelayMs,
-    connectOptions: options.open
-      ? null
-      : { reconnect, ...(socketDirectory !== undefined && { socketDirectory }) },
+    connectOptions: options.open ? null : socketOptions,
     service: ({ ipcName, createClient }) => createClient(connections.of(ipcName)),
     on: (type, listener, listen) => connections.listeners.on(type, listener, listen),
     beforeClose: (hook) => {
@@ -187,7 +186,7 @@ async function findExecutive(
   throw first;
 }
 
-/** A program that survives a restart of the executive must also survive being started during one. */
+/** Retries `find` while no executive runs, because a program may be started during a restart of the executive. */
 async function waitForExecutive(
   find: () => Promise<void>,
   backOff: BackOff,

@@ -164,11 +164,13 @@ describe("membership events", () => {
   it("are yielded before the error when the daemon dies during a change", async () => {
     const ring = new DaemonRing([1, 2]);
     const { open } = ring.start(1);
-    const other = await connected({ open: ring.start(2).open });
+    const there = ring.start(2);
+    const other = await connected({ open: there.open });
     ring.form(1, 2);
     await other.cpg.join("g", { pid: 2 });
     const cluster = await connected({ open });
-    await using membership = await cluster.membership({ groups: [await cluster.cpg.join("g", { pid: 1 })] });
+    const groups = [await cluster.cpg.join("g", { pid: 1 })];
+    await using membership = await cluster.membership({ groups });
     await take(membership, 6);
     await ring.kill(2);
     // The services after cpg never finish synchronizing.
@@ -187,7 +189,7 @@ describe("membership events", () => {
     const change = ring.change(1, 2);
     const cluster = await connected({
       open: (service, signal) => {
-        // Quorum is tracked by now. Votequorum answers while services synchronize.
+        // Begin the change after quorum is tracked and before votequorum is, which answers even during a change.
         if (service === "votequorum") change.next();
         return open(service, signal);
       },

@@ -31,7 +31,7 @@ afterEach(async () => {
   for (const cluster of clusters.splice(0)) await cluster.close();
 });
 
-async function connected(executive: FakeExecutive, reconnect: boolean): Promise<Cluster> {
+async function connected(executive: FakeExecutive, { reconnect }: { reconnect: boolean }): Promise<Cluster> {
   const cluster = await connect({ open: executive.open, reconnect: reconnect ? FAST : false });
   clusters.push(cluster);
   return cluster;
@@ -62,7 +62,7 @@ async function take(
 describe("a cluster that reconnects", () => {
   it("emits disconnected and reconnected, and serves requests again", async () => {
     const executive = new FakeExecutive();
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     expect(await cluster.cpg.localNodeId()).toBe(1);
     expect(cluster.connected).toBe(true);
     const lost = nextEvent(cluster, "disconnected");
@@ -79,7 +79,7 @@ describe("a cluster that reconnects", () => {
 
   it("holds a request until the executive is back or the signal aborts", async () => {
     const executive = new FakeExecutive();
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
     await lost;
@@ -94,7 +94,7 @@ describe("a cluster that reconnects", () => {
 
   it("resumes a subscription and marks the gap with events", async () => {
     const executive = new FakeExecutive();
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     await using subscription = await cluster.service(numbers);
     executive.sendEvent(1);
     expect(await take(subscription, 1)).toEqual([1]);
@@ -116,7 +116,7 @@ describe("a cluster that reconnects", () => {
       executive.sendEvent(7);
       return answer(connection);
     };
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     await using subscription = await cluster.service(numbers);
     executive.drop();
     expect(await take(subscription, 4)).toEqual([7, "disconnected", "reconnected", 7]);
@@ -124,7 +124,7 @@ describe("a cluster that reconnects", () => {
 
   it("restores a single broken connection", async () => {
     const executive = new FakeExecutive();
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     const back = nextEvent(cluster, "reconnected");
     executive.drop();
     await back;
@@ -134,7 +134,7 @@ describe("a cluster that reconnects", () => {
 
   it("waits for a restarted executive that does not accept clients yet", async () => {
     const executive = new FakeExecutive();
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     const back = nextEvent(cluster, "reconnected");
     executive.refusals.push(-Errno.EAGAIN, -Errno.EAGAIN);
     executive.drop();
@@ -144,7 +144,7 @@ describe("a cluster that reconnects", () => {
 
   it("ends sessions that the restarted executive refuses permanently", async () => {
     const executive = new FakeExecutive();
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     const subscription = await cluster.service(numbers);
     executive.refusals.push(-Errno.EACCES, -Errno.EACCES);
     executive.drop();
@@ -154,7 +154,7 @@ describe("a cluster that reconnects", () => {
 
   it("restores other services while one stays unavailable", async () => {
     const executive = new FakeExecutive(["cpg", "numbers", "quorum"]);
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     await cluster.cpg.localNodeId();
     const subscription = await cluster.service(numbers);
     const lost = nextEvent(cluster, "disconnected");
@@ -164,8 +164,10 @@ describe("a cluster that reconnects", () => {
     await executive.attempts(2);
     executive.names = ["cpg", "quorum"];
     executive.start();
-    await (await early).close();
-    await (await cluster.service({ ...numbers, ipcName: "quorum" })).close();
+    const openedWhileDown = await early;
+    await openedWhileDown.close();
+    const openedAfterRestart = await cluster.service({ ...numbers, ipcName: "quorum" });
+    await openedAfterRestart.close();
     expect(await cluster.cpg.localNodeId()).toBe(2);
     await expect(cluster.service(numbers)).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
     await subscription.close();
@@ -218,7 +220,7 @@ describe("a cluster that reconnects", () => {
 
   it("stops retrying when it is closed", async () => {
     const executive = new FakeExecutive();
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     const subscription = await cluster.service(numbers);
     const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
@@ -233,7 +235,7 @@ describe("a cluster that reconnects", () => {
 
   it("does not restore a subscription that was closed in the meantime", async () => {
     const executive = new FakeExecutive(["cpg", "numbers"]);
-    const cluster = await connected(executive, true);
+    const cluster = await connected(executive, { reconnect: true });
     const subscription: Subscription<{ readonly type: string }> = await cluster.service(numbers);
     const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
@@ -249,7 +251,7 @@ describe("a cluster that reconnects", () => {
 describe("a cluster that does not reconnect", () => {
   it("emits disconnected, ends its streams with the error, and reconnects for the next request", async () => {
     const executive = new FakeExecutive();
-    const cluster = await connected(executive, false);
+    const cluster = await connected(executive, { reconnect: false });
     const subscription = await cluster.service(numbers);
     const lost = nextEvent(cluster, "disconnected");
     await executive.stop();
@@ -266,7 +268,7 @@ describe("a cluster that does not reconnect", () => {
 describe("the executive", () => {
   it("is found through any of its services", async () => {
     const executive = new FakeExecutive(["quorum"]);
-    const cluster = await connected(executive, false);
+    const cluster = await connected(executive, { reconnect: false });
     await expect(cluster.cpg.localNodeId()).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
   });
 

@@ -72,7 +72,8 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
 
   /** Removes a key if it exists. */
   delete(key: string): void {
-    if (this.#values.delete(key)) this.#sorted = null;
+    const existed = this.#values.delete(key);
+    if (existed) this.#sorted = null;
     this.#positions.delete(key);
   }
 

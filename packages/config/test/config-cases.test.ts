@@ -50,9 +50,12 @@ describe("the recorded configurations", () => {
     }
   });
 
-  it("are all there, with every known difference among them", () => {
+  it("are all there", () => {
     expect(configCases).toHaveLength(235);
     expect(started).toHaveLength(89);
+  });
+
+  it("include every known difference", () => {
     const ids = new Set(configCases.map(({ id }) => id));
     expect(Object.keys(knownDifferences).filter((id) => !ids.has(id))).toEqual([]);
   });
@@ -65,20 +68,19 @@ describe("the recorded configurations", () => {
     expect({ exit, stderr }).toEqual(ours ?? recorded);
   });
 
-  it.each(started.filter(({ id }) => knownDifferences[id]?.outcome === undefined))(
-    "$id: cmap keys",
-    (configCase) => {
-      const { id, start } = configCase;
-      assert(start?.cmap);
-      const { exit, map } = outcomeOf(configCase, { testOnly: false });
-      expect(exit).toBe(0);
-      const recorded = start.cmap.filter((line) => !SERVICE_KEYS.test(line));
-      const { added, missing } = knownDifferences[id]?.cmap ?? { added: [], missing: [] };
-      const ours = keysOf(map);
-      expect(ours.filter((line) => !recorded.includes(line))).toEqual(added);
-      expect(recorded.filter((line) => !ours.includes(line))).toEqual(missing);
-    },
-  );
+  const startedAsInC = started.filter(({ id }) => knownDifferences[id]?.outcome === undefined);
+
+  it.each(startedAsInC)("$id: cmap keys", (configCase) => {
+    const { id, start } = configCase;
+    assert(start?.cmap);
+    const { exit, map } = outcomeOf(configCase, { testOnly: false });
+    expect(exit).toBe(0);
+    const recorded = start.cmap.filter((line) => !SERVICE_KEYS.test(line));
+    const { added, missing } = knownDifferences[id]?.cmap ?? { added: [], missing: [] };
+    const ours = keysOf(map);
+    expect(ours.filter((line) => !recorded.includes(line))).toEqual(added);
+    expect(recorded.filter((line) => !ours.includes(line))).toEqual(missing);
+  });
 
   it("fail at startup on what -t does not check", () => {
     const priority = configCases.find(({ id }) => id === "sem-priority");

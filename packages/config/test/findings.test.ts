@@ -29,7 +29,8 @@ function findingsIn(text: string): readonly Finding[] {
 function short(findings: readonly Finding[]): string[] {
   return findings.map(({ severity, line, column, length, text, suggestion }) => {
     const location = line === null ? "" : ` ${line}:${column}+${length}`;
-    return `${severity}${location}: ${text}${suggestion === null ? "" : ` -> ${suggestion}`}`;
+    const correction = suggestion === null ? "" : ` -> ${suggestion}`;
+    return `${severity}${location}: ${text}${correction}`;
   });
 }
 
@@ -40,8 +41,9 @@ describe("the findings of the recorded configurations", () => {
     const { exit, stderr } = outcomeOf(configCase);
     const errors = findingsOf(configCase).filter(({ severity }) => severity === "error");
     if (exit === 0) {
-      // Errors that only a real start detects are found too.
-      expect(errors.map(({ text }) => text).filter((text) => !text.startsWith("Priority value"))).toEqual([]);
+      // An invalid priority is reported although `-t` accepts it, because a real start fails on it.
+      const unexpected = errors.filter(({ text }) => !text.startsWith("Priority value"));
+      expect(unexpected).toEqual([]);
       return;
     }
     expect(stderr).toContain(errors[0]?.text);
@@ -283,8 +285,10 @@ sytem {
     const found = findingsIn(`${text}${NODELIST}`).find((one) => one.line === 3);
     expect(found).toMatchObject({ severity: "error", suggestion: wanted });
     if (wanted === null) return;
-    const better = text.replace(line, `${line.split(":")[0]}: ${wanted}`);
-    expect(findingsIn(`${better}${NODELIST}`).filter((one) => one.line === 3)).toEqual([]);
+    const [key] = line.split(":");
+    const corrected = text.replace(line, `${key}: ${wanted}`);
+    const remaining = findingsIn(`${corrected}${NODELIST}`);
+    expect(remaining.filter((one) => one.line === 3)).toEqual([]);
   });
 
   const withSecondNode = (lines: string) => NODELIST.replace(/}\n$/, `node {\nnodeid: 2\n${lines}\n}\n}\n`);
@@ -393,9 +397,8 @@ sytem {
         const content = new TextEncoder().encode(chosen.join("\n"));
         const recorded = caseFiles(BASE_CASE);
         const errors = findingsOf(BASE_CASE, content).filter(({ severity }) => severity === "error");
-        expect(errors[0]?.text ?? null).toBe(
-          firstError({ ...recorded, main: { ...recorded.main, content } })?.summary ?? null,
-        );
+        const daemonError = firstError({ ...recorded, main: { ...recorded.main, content } });
+        expect(errors[0]?.text).toBe(daemonError?.summary);
       }),
       { numRuns: 300 },
     );

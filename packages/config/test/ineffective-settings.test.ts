@@ -16,7 +16,12 @@ function read(text: string) {
   const { configuration, error } = evaluate(map, environment);
   expect(error).toBeNull();
   const summaries = findings.map(({ severity, line, text }) => `${severity} ${line}: ${text}`);
-  return { warnings: configuration?.unusedKeyWarnings, risks: configuration?.riskWarnings, summaries };
+  return {
+    warnings: configuration?.unusedKeyWarnings,
+    risks: configuration?.riskWarnings,
+    findings,
+    summaries,
+  };
 }
 
 const totem = (lines: string) => `totem {\nversion: 2\n${lines}\n}\n`;
@@ -28,11 +33,13 @@ describe("keys and values without effect", () => {
       what: "an unknown key",
       text: totem("transport: udpu\ntoekn: 1000"),
       wanted: ["Unknown keys, which have no effect: totem.toekn (corosync.conf:4)"],
+      lines: [4],
     },
     {
       what: "a section of 1.x",
       text: `${totem("transport: udpu")}aisexec {\nuser: root\n}\n`,
       wanted: ["aisexec.user (corosync.conf:6) has no effect: user and group of the daemon of 1.x"],
+      lines: [6],
     },
     {
       what: "section pload",
@@ -40,6 +47,7 @@ describe("keys and values without effect", () => {
       wanted: [
         "pload.count (corosync.conf:6) has no effect: the load test takes these keys from the map while it runs, not from this file",
       ],
+      lines: [6],
     },
     {
       what: "tags and an unknown subsystem",
@@ -48,6 +56,7 @@ describe("keys and values without effect", () => {
         "logging.logger_subsys.NOSUCH.tags (corosync.conf:8) has no effect: kinds of messages of 1.x",
         "logging.logger_subsys.NOSUCH.subsys (corosync.conf:7) is not a known subsystem, so the section has no effect",
       ],
+      lines: [8, 7],
     },
     {
       what: "multicast with udpu",
@@ -56,26 +65,32 @@ describe("keys and values without effect", () => {
         "totem.interface.0.broadcast (corosync.conf:7) has no effect with transport udpu",
         "totem.interface.0.mcastaddr (corosync.conf:6) has no effect with transport udpu",
       ],
+      lines: [7, 6],
     },
     {
       what: "multicast with broadcast",
       text: totem(`transport: udp\n${ring("mcastaddr: 239.1.1.1\nbroadcast: yes")}`),
       wanted: ["totem.interface.0.mcastaddr (corosync.conf:6) has no effect with broadcast: yes"],
+      lines: [6],
     },
     {
       what: "another IPC transport",
       text: `${totem("transport: udpu")}system {\nqb_ipc_type: socket\n}\n`,
       wanted: ["system.qb_ipc_type (corosync.conf:6) socket has no effect: shared memory is used"],
+      lines: [6],
     },
     {
       what: "an address of two nodes",
-      text: `${totem("transport: udpu")}${NODES.replace(/}\n$/, "node {\nnodeid: 2\nring0_addr: 10.66.0.1\n}\n}\n")}`,
+      text: totem("transport: udpu"),
+      nodelist: NODES.replace(/}\n$/, "node {\nnodeid: 2\nring0_addr: 10.66.0.1\n}\n}\n"),
       wanted: ["nodelist.node.1.ring0_addr (corosync.conf:13) is the same as nodelist.node.0.ring0_addr"],
+      lines: [13],
     },
     {
       what: "votes without a provider",
       text: `${totem("transport: udpu")}quorum {\ntwo_node: 1\n}\n`,
       wanted: ["quorum.two_node (corosync.conf:6) has no effect without quorum.provider"],
+      lines: [6],
     },
     {
       what: "keys that depend on another key or on the nodelist",
@@ -85,15 +100,19 @@ describe("keys and values without effect", () => {
         "quorum.last_man_standing_window (corosync.conf:7) has no effect without quorum.last_man_standing",
         "quorum.votes (corosync.conf:8) has no effect with a nodelist",
       ],
+      lines: [10, 7, 8],
     },
-  ])("$what is named with its line at the start and by --explain", ({ text, wanted }) => {
-    const { warnings, summaries } = read(text.includes("nodelist {") ? text : `${text}${NODES}`);
-    expect(warnings).toEqual(wanted);
-    for (const one of wanted) {
-      const { line } = /:(?<line>[0-9]+)\)/.exec(one)?.groups ?? {};
-      expect(summaries.filter((remark) => remark.startsWith(`warning ${line}: `))).toHaveLength(1);
-    }
-  });
+  ])(
+    "$what is named with its line at the start and by --explain",
+    ({ text, nodelist = NODES, wanted, lines }) => {
+      const { warnings, findings } = read(text + nodelist);
+      expect(warnings).toEqual(wanted);
+      for (const line of lines) {
+        const onLine = findings.filter((one) => one.severity === "warning" && one.line === line);
+        expect(onLine).toHaveLength(1);
+      }
+    },
+  );
 
   it("does not warn about effective settings", () => {
     const multicast = totem(`transport: udp\n${ring("mcastaddr: 239.1.1.1\nbroadcast: no")}`);
@@ -112,7 +131,8 @@ describe("keys and values without effect", () => {
 describe("risky settings", () => {
   const nodes = (count: number) => {
     const node = (id: number) => `node {\nnodeid: ${id}\nring0_addr: 10.66.0.${id}\n}\n`;
-    return `nodelist {\n${Array.from({ length: count }, (_, i) => node(i + 1)).join("")}}\n`;
+    const sections = Array.from({ length: count }, (_, i) => node(i + 1));
+    return `nodelist {\n${sections.join("")}}\n`;
   };
   const twoNode = `${totem("transport: udpu")}quorum {\nprovider: corosync_votequorum\ntwo_node: 1\n}\n`;
 
@@ -137,7 +157,8 @@ describe("risky settings", () => {
     { what: "28 nodes with the defaults", lines: "", count: 28 },
     { what: "40 nodes with a failure timeout", lines: "failure_timeout: 800", count: 40 },
   ])("accepts $what", ({ lines, count }) => {
-    expect(read(`${totem(`transport: udpu\n${lines}`)}${nodes(count)}`).summaries).toEqual([]);
+    const text = totem(`transport: udpu\n${lines}`) + nodes(count);
+    expect(read(text).summaries).toEqual([]);
   });
 
   it("warns that a nodelist without ring0_addr loses the coefficient", () => {
@@ -167,11 +188,14 @@ describe("risky settings", () => {
   });
 
   it("compares a timer with the timeout that follows from the number of nodes", () => {
-    expect(read(totem(ring("knet_ping_interval: 2000")) + nodes(8)).risks).toEqual([]);
+    const text = totem(ring("knet_ping_interval: 2000")) + nodes(8);
+    expect(read(text).risks).toEqual([]);
   });
 
   it("ignores the ping times of udpu", () => {
-    expect(read(totem(`transport: udpu\n${ring("knet_ping_interval: 2000")}`) + nodes(2)).risks).toEqual([]);
+    const link = ring("knet_ping_interval: 2000");
+    const text = totem(`transport: udpu\n${link}`) + nodes(2);
+    expect(read(text).risks).toEqual([]);
   });
 
   it("accepts two_node with two nodes", () => {

@@ -14,7 +14,7 @@ const ACCEPTED = { exit: 0, stderr: "notice  [MAIN  ] Corosync Cluster Engine ex
 
 const WITHOUT_NODELIST = "The file has no nodelist and is read as Corosync 2 reads it.";
 
-/** The outcome for such a file without `secauth`, which then defaults to encryption. */
+/** The outcome for a file with neither a nodelist nor `secauth`, which then defaults to encryption. */
 const NO_KEY = {
   exit: EXIT_CODES.totem,
   stderr: `error   [MAIN  ] Could not open /etc/corosync/authkey: No such file or directory

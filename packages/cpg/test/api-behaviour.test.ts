@@ -104,9 +104,8 @@ describe("responses match those of C", () => {
     });
     new DataView(request.buffer).setUint32(protocol.joinRequest.at.name, CPG_NAME_MAX_BYTES + 1, true);
     expect(node.client(1).request(request)).toBe(recorded("join limits", "cpg_join(length 129)"));
-    expect(node.client(2).join("x".repeat(CPG_NAME_MAX_BYTES))).toBe(
-      recorded("join limits", "cpg_join(length 128)"),
-    );
+    const longestName = "x".repeat(CPG_NAME_MAX_BYTES);
+    expect(node.client(2).join(longestName)).toBe(recorded("join limits", "cpg_join(length 128)"));
     expect(node.client(3).join("")).toBe(recorded("join limits", "cpg_join(length 0)"));
   });
 
@@ -153,8 +152,10 @@ describe("responses match those of C", () => {
 
   it("for a leave of another group: identical with C's behaviour, refused with ours (D2)", () => {
     const answer = recorded("cpg_leave with another", "cpg_leave(h) while joined to g");
-    expect(joined(C_CPG_BEHAVIOUR).client.leave("h")).toBe(answer);
-    expect(joined().client.leave("h")).toBe(NOT_EXIST);
+    const likeC = joined(C_CPG_BEHAVIOUR).client;
+    expect(likeC.leave("h")).toBe(answer);
+    const ours = joined().client;
+    expect(ours.leave("h")).toBe(NOT_EXIST);
   });
 
   it("for an iteration of an unknown type", () => {

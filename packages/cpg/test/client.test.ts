@@ -8,6 +8,7 @@ import { FakeConnection } from "./fake-connection.ts";
 import { BUSY, EXIST, INTERRUPT, OK, TOO_BIG, TRY_AGAIN } from "./result-codes.ts";
 
 const { PARTIAL_TYPE, REQUEST_ID } = protocol;
+const TWO_FRAGMENTS_BYTES = protocol.MAX_ATOMIC_MESSAGE_BYTES + 1;
 const UNKNOWN_EVENT_ID = 999;
 const bytes = (text: string) => Uint8Array.from(Buffer.from(text));
 
@@ -15,7 +16,8 @@ async function joined(
   options: Partial<JoinOptions> = {},
 ): Promise<{ connection: FakeConnection; group: CpgGroup }> {
   const connection = new FakeConnection();
-  return { connection, group: await CpgGroup.join(soleConnection(connection), "g", { pid: 5, ...options }) };
+  const group = await CpgGroup.join(soleConnection(connection), "g", { pid: 5, ...options });
+  return { connection, group };
 }
 
 /** The next events of the group, as many as asked for. */
@@ -26,6 +28,17 @@ async function take(group: CpgGroup, count: number): Promise<CpgEvent[]> {
     if (events.length === count) break;
   }
   return events;
+}
+
+async function nextEvent(group: CpgGroup): Promise<CpgEvent | undefined> {
+  const [event] = await take(group, 1);
+  return event;
+}
+
+/** The headers of the fragments that the client has sent. */
+function sentFragments(connection: FakeConnection) {
+  const requests = connection.requests.filter(({ id }) => id === REQUEST_ID.partialMcast);
+  return requests.map((request) => protocol.partialMcastRequest.decode(request.bytes));
 }
 
 describe("a join", () => {
@@ -163,11 +176,8 @@ describe("multicast", () => {
     const after = group.multicast(bytes("after"));
     expect(connection.read()).toEqual([]);
     await Promise.all([sending, after]);
-    const fragments = connection.requests
-      .filter(({ id }) => id === REQUEST_ID.partialMcast)
-      .map(({ bytes }) => protocol.partialMcastRequest.decode(bytes));
     const max = protocol.MAX_ATOMIC_MESSAGE_BYTES;
-    expect(fragments).toMatchObject([
+    expect(sentFragments(connection)).toMatchObject([
       { type: PARTIAL_TYPE.first, fragmentLength: max, messageLength: long.length },
       { type: PARTIAL_TYPE.continued, fragmentLength: max, messageLength: long.length },
       { type: PARTIAL_TYPE.last, fragmentLength: 7, messageLength: long.length },
@@ -178,50 +188,57 @@ describe("multicast", () => {
   it("retries a fragment when the queue is full, and a message that a group change interrupted", async () => {
     const { connection, group } = await joined();
     connection.errors.set(REQUEST_ID.partialMcast, [OK, TRY_AGAIN, INTERRUPT, OK, OK]);
-    await group.multicast(new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1));
-    const types = connection.requests
-      .filter(({ id }) => id === REQUEST_ID.partialMcast)
-      .map(({ bytes }) => protocol.partialMcastRequest.decode(bytes).type);
+    await group.multicast(new Uint8Array(TWO_FRAGMENTS_BYTES));
+    const types = sentFragments(connection).map(({ type }) => type);
     const { first, last } = PARTIAL_TYPE;
     expect(types).toEqual([first, last, last, first, last]);
   });
 
-  it("can abort a long message before its last fragment, but not after", async () => {
-    const { first, last } = PARTIAL_TYPE;
-    const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
-    for (const { abortedAt, isSent, sent } of [
+  /** Multicasts a message of two fragments, and aborts while the fragment of the given type is sent. */
+  async function multicastAbortedAt(fragmentType: number) {
+    const { connection, group } = await joined();
+    const abort = new AbortController();
+    const request = connection.request.bind(connection);
+    connection.request = (bytes) => {
+      const { type } = protocol.partialMcastRequest.decode(bytes);
+      if (type === fragmentType) abort.abort(new Error("too late"));
+      return request(bytes);
+    };
+    const sending = group.multicast(new Uint8Array(TWO_FRAGMENTS_BYTES), { signal: abort.signal });
+    return { connection, sending };
+  }
+
+  it("can abort a long message before its last fragment", async () => {
+    const { connection, sending } = await multicastAbortedAt(PARTIAL_TYPE.first);
+    await expect(sending).rejects.toThrow("too late");
+    await nextTurn();
+    expect(sentFragments(connection)).toMatchObject([
+      { type: PARTIAL_TYPE.first, messageLength: TWO_FRAGMENTS_BYTES },
       // Receivers drop an incomplete message when the next one begins, here an empty one.
-      { abortedAt: 1, isSent: false, sent: [`${first} of ${long.length}`, `${first} of 0`] },
-      { abortedAt: 2, isSent: true, sent: [`${first} of ${long.length}`, `${last} of ${long.length}`] },
-    ] as const) {
-      const { connection, group } = await joined();
-      const abort = new AbortController();
-      const request = connection.request.bind(connection);
-      const fragments: string[] = [];
-      connection.request = (bytes) => {
-        const { type, messageLength } = protocol.partialMcastRequest.decode(bytes);
-        fragments.push(`${type} of ${messageLength}`);
-        if (fragments.length === abortedAt) abort.abort(new Error("too late"));
-        return request(bytes);
-      };
-      const sending = group.multicast(long, { signal: abort.signal });
-      if (isSent) await sending;
-      else await expect(sending).rejects.toThrow("too late");
-      await nextTurn();
-      expect(fragments).toEqual(sent);
-    }
+      { type: PARTIAL_TYPE.first, messageLength: 0 },
+    ]);
+  });
+
+  it("cannot abort a long message at its last fragment", async () => {
+    const { connection, sending } = await multicastAbortedAt(PARTIAL_TYPE.last);
+    await sending;
+    await nextTurn();
+    expect(sentFragments(connection)).toMatchObject([
+      { type: PARTIAL_TYPE.first, messageLength: TWO_FRAGMENTS_BYTES },
+      { type: PARTIAL_TYPE.last, messageLength: TWO_FRAGMENTS_BYTES },
+    ]);
   });
 
   it("fails with the executive's error for a fragment", async () => {
     const { connection, group } = await joined();
-    const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
+    const long = new Uint8Array(TWO_FRAGMENTS_BYTES);
     connection.errors.set(REQUEST_ID.partialMcast, [TOO_BIG]);
     await expect(group.multicast(long)).rejects.toThrow("CS_ERR_TOO_BIG");
   });
 
   it("fails after too many group changes", async () => {
     const { connection, group } = await joined();
-    const long = new Uint8Array(protocol.MAX_ATOMIC_MESSAGE_BYTES + 1);
+    const long = new Uint8Array(TWO_FRAGMENTS_BYTES);
     connection.errors.set(
       REQUEST_ID.partialMcast,
       Array.from({ length: 16 }, () => INTERRUPT),
@@ -239,7 +256,7 @@ describe("events", () => {
     expect(connection.paused).toBe(false);
     expect(events[2]).toMatchObject({ type: "message", nodeId: 2, pid: 100 });
     expect(events[2]).toHaveProperty("data", new Uint8Array(500).fill(1));
-    expect((await take(group, 1))[0]).toHaveProperty("data", new Uint8Array(500).fill(2));
+    expect(await nextEvent(group)).toHaveProperty("data", new Uint8Array(500).fill(2));
   });
 
   it("come in batches", async () => {
@@ -256,7 +273,7 @@ describe("events", () => {
 
   it("reach a receiver without allocating event objects", async () => {
     const seen: string[] = [];
-    const { connection, group } = await joined({
+    const { connection } = await joined({
       receiver: {
         message: (nodeId, pid, data) => seen.push(`${nodeId}:${pid} ${Buffer.from(data.copy())}`),
         membership: (event) => seen.push(`members ${event.members.length}`),
@@ -273,6 +290,10 @@ describe("events", () => {
     });
     connection.event(protocol.EVENT_ID.totemConfchg, ring);
     expect(seen).toEqual(["members 1", "2:100 x", "2:100 yz", "nodes 1,2"]);
+  });
+
+  it("cannot be iterated when they go to a receiver", async () => {
+    const { group } = await joined({ receiver: { message: () => undefined } });
     await expect(take(group, 1)).rejects.toThrow("CS_ERR_INVALID_PARAM");
   });
 
@@ -311,9 +332,9 @@ describe("events", () => {
     connection.fragment(100, first, 2, bytes("a"));
     connection.change({ members: [5], left: [100], joined: [] });
     connection.fragment(100, last, 2, bytes("b")); // of a process that left
-    expect((await take(group, 1))[0]).toMatchObject({ type: "membership" });
+    expect(await nextEvent(group)).toMatchObject({ type: "membership" });
     connection.message(2, 100, bytes("next"));
-    expect((await take(group, 1))[0]).toHaveProperty("data", bytes("next"));
+    expect(await nextEvent(group)).toHaveProperty("data", bytes("next"));
   });
 
   it("in fragments may reach a program that listens for other event types", async () => {
@@ -366,7 +387,7 @@ describe("events", () => {
     });
     connection.event(protocol.EVENT_ID.totemConfchg, ring);
     const group = await joining;
-    expect((await take(group, 1))[0]).toMatchObject({ type: "membership" });
+    expect(await nextEvent(group)).toMatchObject({ type: "membership" });
   });
 });
 

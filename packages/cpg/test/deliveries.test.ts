@@ -12,7 +12,7 @@ describe("messages", () => {
     const node = new CpgNode();
     const client = node.member(5, "group");
     for (const size of [0, 1, 47, 48, 49, 500, protocol.MAX_ATOMIC_MESSAGE_BYTES]) {
-      const data = Uint8Array.from({ length: size }, (_, i) => i & 0xff);
+      const data = Uint8Array.from({ length: size }, (_, i) => i % 256);
       expect(client.mcast(data)).toBeNull();
       const sent = node.sent[0]!.bytes;
       const common = { name: nameBytes("group"), messageLength: size, pid: 5 };
@@ -22,9 +22,9 @@ describe("messages", () => {
       expect(protocol.deliverHeader.decode(event)).toEqual({ ...common, nodeId: 1 });
       const expected = protocol.deliverHeader.encode({ ...common, nodeId: 1 }, size);
       expected.set(data, protocol.deliverHeader.size);
-      expect(
-        Buffer.compare(event.subarray(responseHeader.size), expected.subarray(responseHeader.size)),
-      ).toBe(0);
+      const body = event.subarray(responseHeader.size);
+      const expectedBody = expected.subarray(responseHeader.size);
+      expect(Buffer.compare(body, expectedBody)).toBe(0);
     }
   });
 

@@ -24,7 +24,7 @@ class EngineConnection extends FakeConnection {
   }
 }
 
-/** Processes 20 and 21 of node 2 in group a, 30 of node 3 in b. */
+/** A connection to a node that knows two remote processes in group a, and one in group b. */
 function connection(): EngineConnection {
   const node = new CpgNode();
   const { RING_FN, REASON } = protocol;

@@ -28,7 +28,7 @@ const AT = {
   fragmentType: 48,
 };
 
-/** A request of `size` bytes, filled with 0xff after its header. */
+/** A request of `size` bytes, filled with 0xff after its header. `fields` maps offsets to u32 values. */
 function raw(id: number, size: number, fields: Record<number, number> = {}): Uint8Array {
   const bytes = new Uint8Array(size).fill(0xff);
   requestHeader.encodeInto({ id, size }, bytes);
@@ -130,27 +130,13 @@ describe("the length of a name", () => {
     it(`of ${length}: is refused in join, leave, membership_get and iteration_initialize`, () => {
       const node = new CpgNode();
       const client = member(node);
-      expect(
-        answer(client, raw(REQUEST_ID.join, protocol.joinRequest.size, { [AT.nameLength]: length })),
-      ).toEqual({
-        id: RESPONSE_ID.join,
-        error: NAME_TOO_LONG,
-      });
-      expect(
-        answer(client, raw(REQUEST_ID.leave, protocol.leaveRequest.size, { [AT.nameLength]: length })),
-      ).toEqual({
-        id: RESPONSE_ID.leave,
-        error: NAME_TOO_LONG,
-      });
-      expect(
-        answer(
-          client,
-          raw(REQUEST_ID.membershipGet, protocol.membershipGetRequest.size, { [AT.nameLength]: length }),
-        ),
-      ).toEqual({
-        id: RESPONSE_ID.membershipGet,
-        error: NAME_TOO_LONG,
-      });
+      const fields = { [AT.nameLength]: length };
+      const join = raw(REQUEST_ID.join, protocol.joinRequest.size, fields);
+      expect(answer(client, join)).toEqual({ id: RESPONSE_ID.join, error: NAME_TOO_LONG });
+      const leave = raw(REQUEST_ID.leave, protocol.leaveRequest.size, fields);
+      expect(answer(client, leave)).toEqual({ id: RESPONSE_ID.leave, error: NAME_TOO_LONG });
+      const membershipGet = raw(REQUEST_ID.membershipGet, protocol.membershipGetRequest.size, fields);
+      expect(answer(client, membershipGet)).toEqual({ id: RESPONSE_ID.membershipGet, error: NAME_TOO_LONG });
       const iteration = raw(REQUEST_ID.iterationInitialize, protocol.iterationInitializeRequest.size, {
         [AT.nameLength]: length,
         [AT.iterationType]: ITERATION_TYPE.oneGroup,
@@ -196,7 +182,8 @@ describe("leave", () => {
     member(node, 5);
     const client = member(node, 6);
     const fields = { name: nameBytes("g"), pid: 5 };
-    expect(client.request(encodeRequest(REQUEST_ID.leave, protocol.leaveRequest, fields))).toBe(OK);
+    const request = encodeRequest(REQUEST_ID.leave, protocol.leaveRequest, fields);
+    expect(client.request(request)).toBe(OK);
     expect(protocol.procChange.decode(node.sent[0]!.bytes).pid).toBe(6);
   });
 });
@@ -273,13 +260,15 @@ describe("partial_mcast", () => {
   for (const [what, request, error] of cases)
     it(`that ${what} is refused`, () => {
       const node = new CpgNode();
-      expect(answer(member(node), request)).toEqual({ id: RESPONSE_ID.partialSend, error });
+      const client = member(node);
+      expect(answer(client, request)).toEqual({ id: RESPONSE_ID.partialSend, error });
       expect(node.sent).toEqual([]);
     });
 
   it("from a connection without a group is refused", () => {
     const node = new CpgNode();
-    expect(answer(node.client(1), partial({}))).toEqual({ id: RESPONSE_ID.partialSend, error: NOT_EXIST });
+    const client = node.client(1);
+    expect(answer(client, partial({}))).toEqual({ id: RESPONSE_ID.partialSend, error: NOT_EXIST });
   });
 });
 
@@ -291,7 +280,8 @@ describe("iterations", () => {
 
   for (const type of [0, 4, 7, 0xffff_ffff])
     it(`of type ${type} are refused`, () => {
-      expect(open(member(new CpgNode()), type)).toBe(INVALID_PARAM);
+      const client = member(new CpgNode());
+      expect(open(client, type)).toBe(INVALID_PARAM);
     });
 
   it("are limited to 64 per connection", () => {
@@ -334,7 +324,8 @@ describe("zero copy", () => {
     const node = new CpgNode();
     const request = raw(REQUEST_ID.zcAlloc, protocol.zeroCopyAllocRequest.size);
     request.set(nameBytes("/dev/shm/a buffer\0"), protocol.zeroCopyAllocRequest.at.path);
-    expect(answer(member(node), request)).toEqual({ id: RESPONSE_ID.zeroCopy, error: NOT_SUPPORTED });
+    const client = member(node);
+    expect(answer(client, request)).toEqual({ id: RESPONSE_ID.zeroCopy, error: NOT_SUPPORTED });
     expect(node.removed).toEqual(["/dev/shm/a buffer of 1000"]);
   });
 });

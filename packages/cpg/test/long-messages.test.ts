@@ -9,13 +9,17 @@ import { OK, TOO_BIG } from "./result-codes.ts";
 const { MAX_MESSAGE_BYTES, PARTIAL_TYPE, REQUEST_ID } = protocol;
 
 /** A group whose join has been delivered. */
-async function joined(maxAssemblyBytes?: number) {
+async function joined(limits: { maxAssemblyBytes?: number } = {}) {
   const connection = new FakeConnection();
-  const options = { pid: 5, ...(maxAssemblyBytes === undefined ? {} : { maxAssemblyBytes }) };
+  const options = { pid: 5, ...limits };
   const group = await CpgGroup.join(soleConnection(connection), "g", options);
   const events = group.events();
   await events.next();
-  return { connection, group, next: async () => (await events.next()).value as CpgEvent };
+  const next = async () => {
+    const { value } = await events.next();
+    return value as CpgEvent;
+  };
+  return { connection, group, next };
 }
 
 describe("the announced length of a message", () => {
@@ -56,7 +60,7 @@ describe("the announced length of a message", () => {
 
 describe("a receiver's reassembly buffers", () => {
   it("close the group when their total exceeds the limit", async () => {
-    const { connection, group } = await joined(1000);
+    const { connection, group } = await joined({ maxAssemblyBytes: 1000 });
     connection.fragment(100, PARTIAL_TYPE.first, 5000, new Uint8Array(600));
     connection.fragment(101, PARTIAL_TYPE.first, 5000, new Uint8Array(400));
     expect(group.tryMulticast(nameBytes("still in"))).toBe(true);
@@ -65,19 +69,21 @@ describe("a receiver's reassembly buffers", () => {
   });
 
   it("are freed when a message completes, its sender leaves, or a new message starts", async () => {
-    const { connection, next } = await joined(1000);
+    const { connection, next } = await joined({ maxAssemblyBytes: 1000 });
     const part = new Uint8Array(500);
-    for (let i = 0; i < 3; i++) {
+    const startEmptyMessage = async () => connection.fragment(101, PARTIAL_TYPE.first, 0, new Uint8Array(0));
+    const leave = async () => {
+      connection.change({ members: [5], left: [101], joined: [] });
+      expect(await next()).toHaveProperty("left.length", 1);
+    };
+    // Each round needs the whole limit, so it fails if the previous round has left a buffer behind.
+    for (const abandonMessage of [startEmptyMessage, leave, leave]) {
       connection.fragment(100, PARTIAL_TYPE.first, 1000, part);
       connection.fragment(100, PARTIAL_TYPE.first, 1000, part);
       connection.fragment(100, PARTIAL_TYPE.last, 1000, part);
       expect(await next()).toHaveProperty("data", new Uint8Array(1000));
       connection.fragment(101, PARTIAL_TYPE.first, 1000, new Uint8Array(999));
-      if (i === 0) connection.fragment(101, PARTIAL_TYPE.first, 0, new Uint8Array(0));
-      else {
-        connection.change({ members: [5], left: [101], joined: [] });
-        expect(await next()).toHaveProperty("left.length", 1);
-      }
+      await abandonMessage();
     }
   });
 

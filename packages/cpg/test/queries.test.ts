@@ -23,11 +23,14 @@ describe("queries", () => {
   function iterate(client: CpgTestClient, type: number, group = ""): string[] {
     const fields = { name: nameBytes(group), type };
     const layout = protocol.iterationInitializeName;
-    expect(client.request(encodeRequest(REQUEST_ID.iterationInitialize, layout, fields))).toBe(OK);
+    const opening = encodeRequest(REQUEST_ID.iterationInitialize, layout, fields);
+    expect(client.request(opening)).toBe(OK);
     const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponseBytes());
     const step = (id: number) => encodeRequest(id, protocol.iterationRequest, { handle });
     const entries: string[] = [];
-    while (client.request(step(REQUEST_ID.iterationNext)) === OK) {
+    for (;;) {
+      const result = client.request(step(REQUEST_ID.iterationNext));
+      if (result !== OK) break;
       const next = protocol.iterationNextResponse.decode(client.lastResponseBytes());
       entries.push(`${Buffer.from(next.name)} ${next.nodeId} ${next.pid}`);
     }
@@ -64,9 +67,8 @@ describe("queries", () => {
       const layout = protocol.membershipGetRequest;
       const request = encodeRequest(REQUEST_ID.membershipGet, layout, { name: nameBytes(group) });
       expect(client.request(request)).toBe(OK);
-      return protocol
-        .decodeMembership(client.lastResponseBytes())
-        .map(({ nodeId, pid }) => ({ nodeId, pid }));
+      const members = protocol.decodeMembership(client.lastResponseBytes());
+      return members.map(({ nodeId, pid }) => ({ nodeId, pid }));
     };
     expect(ask("g1")).toEqual([
       { nodeId: 1, pid: 11 },

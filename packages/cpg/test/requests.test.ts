@@ -143,7 +143,8 @@ describe("leaving", () => {
 
   it("in C any group can be left, except the one with the empty name (D2)", () => {
     const node = new CpgNode(C_CPG_BEHAVIOUR);
-    expect(node.member(5, "g").leave("h")).toBe(OK);
+    const client = node.member(5, "g");
+    expect(client.leave("h")).toBe(OK);
     expect(protocol.procChange.decode(node.sent[0]!.bytes).name).toEqual(nameBytes("h"));
     node.flush();
     node.member(6, "").close();

@@ -31,6 +31,10 @@ function recorded(file: string): Recorded[] {
   return JSON.parse(readFileSync(url, "utf8")).messages;
 }
 
+function isCpgState({ expect: { msg } }: Recorded): boolean {
+  return msg === "downlist" || msg === "joinlist";
+}
+
 /** The recorded bytes. In a downlist, the uninitialized memory after the node ids is zeroed. */
 function hexOf({ hex, expect: { msg, nodeids } }: Recorded): string {
   const bytes = Buffer.from(hex, "hex").subarray(GROUP_A_BYTES);
@@ -46,7 +50,8 @@ function sent({ ring, from_node: nodeId, expect: downlist }: Recorded, members: 
   node.flush();
   const sync = node.syncCallbacks();
   const others = members.filter((member) => member !== nodeId);
-  const stayed = [nodeId, ...others].slice(0, downlist.old_members - downlist.nodeids.length);
+  const stayedCount = downlist.old_members - downlist.nodeids.length;
+  const stayed = [nodeId, ...others].slice(0, stayedCount);
   const before = [...stayed, ...downlist.nodeids].sort();
   if (before.length > 0) {
     sync.init({ transitional: before, members: before, ringId: { representative: 1, sequence: 1 } });
@@ -65,10 +70,9 @@ describe("a node's synchronization messages match those of C", () => {
       const ofRing = messages.filter(
         (message) => message.ring.rep === ring.rep && message.ring.seq === ring.seq,
       );
-      const members = [...new Set(ofRing.map((message) => message.from_node))].sort();
-      const own = ofRing.filter(
-        (message) => message.from_node === from_node && /^(down|join)list$/.test(message.expect.msg ?? ""),
-      );
+      const senders = new Set(ofRing.map((message) => message.from_node));
+      const members = [...senders].sort();
+      const own = ofRing.filter((message) => message.from_node === from_node && isCpgState(message));
       const lists = own.length === 1 ? "a downlist alone, having no process" : "downlist and joinlist";
       it(`${file}, ring ${ring.rep}.${ring.seq}, node ${from_node}: ${lists}`, () => {
         expect(sent(downlist, members, own)).toEqual(own.map(hexOf));

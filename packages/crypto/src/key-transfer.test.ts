@@ -9,8 +9,10 @@ const bytes = key.withBytes((content) => Buffer.from(content));
 it("encrypts a key so that only its recipient can read it", () => {
   const recipient = new KeyRecipient();
   const encrypted = encryptAuthkey(key, recipient.publicKey);
-  expect(Buffer.from(encrypted, "base64url").includes(bytes.subarray(0, 8))).toBe(false);
-  expect(recipient.decrypt(encrypted).withBytes((content) => bytes.equals(content))).toBe(true);
+  const revealsKey = Buffer.from(encrypted, "base64url").includes(bytes.subarray(0, 8));
+  expect(revealsKey).toBe(false);
+  const decrypted = recipient.decrypt(encrypted);
+  expect(decrypted.withBytes((content) => bytes.equals(content))).toBe(true);
   expect(() => new KeyRecipient().decrypt(encrypted)).toThrow("the new key cannot be decrypted");
 });
 

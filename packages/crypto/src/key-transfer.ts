@@ -55,7 +55,9 @@ export function encryptAuthkey(key: Authkey, recipient: string): string {
     NONCE,
   );
   const sender = publicKey.export(SPKI);
-  const parts = [sender, key.withBytes((bytes) => cipher.update(bytes)), cipher.final(), cipher.getAuthTag()];
+  const ciphertext = key.withBytes((bytes) => cipher.update(bytes));
+  const remainder = cipher.final();
+  const parts = [sender, ciphertext, remainder, cipher.getAuthTag()];
   return Buffer.concat(parts).toString("base64url");
 }
 

@@ -28,7 +28,7 @@ describe("a list of secrets", () => {
     for (const secrets of rounds) {
       for (const restarted of instances.keys()) {
         instances[restarted] = secretEnvelope(secrets);
-        // The ring repeats its first packets.
+        // Packets may be refused until all have switched secrets. A ring retransmits, so only the second exchange counts.
         exchange();
         expect(new Set(exchange())).toEqual(new Set([PLAIN_BYTES]));
       }
@@ -43,7 +43,9 @@ describe("a list of secrets", () => {
   });
 
   it("refuses a packet sealed with a secret that it lacks", () => {
-    expect(send(secretEnvelope([OTHER]), secretEnvelope([NEW, OLD]))).toBe(OpenFailure.InvalidDigest);
+    const sender = secretEnvelope([OTHER]);
+    const receiver = secretEnvelope([NEW, OLD]);
+    expect(send(sender, receiver)).toBe(OpenFailure.InvalidDigest);
   });
 
   it("is checked entry by entry", () => {

@@ -51,9 +51,11 @@ function checkSecret(secret: unknown, option: string): string {
 }
 
 /**
- * Returns an envelope that opens the packets of all the secrets. It seals with the last, which instances that have not
- * been restarted still need, until a packet arrives under an earlier one: its sender may have dropped the later ones.
- * So `[new, old]` can be rolled out beside `old`, and then `new` beside that.
+ * Returns an envelope that opens the packets of all the secrets. At first it seals with the oldest, because instances
+ * that have not been restarted know no other. When a packet arrives under a newer secret, it switches to that one,
+ * because the sender may no longer have the older ones. A secret can therefore be changed in two rolling restarts:
+ * from `old` to `[new, old]`, and then to `new`.
+ * @param secrets the newest first
  */
 export function secretEnvelope(
   secrets: readonly string[],

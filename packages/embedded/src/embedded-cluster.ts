@@ -95,7 +95,8 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
       const advice = "Open the cluster with the options self and peers.";
       if (node.openPeers === undefined) throw new CsError("CS_ERR_NOT_SUPPORTED", "setPeers", { advice });
       const connection = await node.openPeers();
-      await new PeersClient(connection, limit.signal).setVoters(names).finally(() => connection.close());
+      const peers = new PeersClient(connection, limit.signal);
+      await peers.setVoters(names).finally(() => connection.close());
     },
     health: (health) => withProblems(client, client.health(health)),
     registerMetrics: (registry) => registerMetrics(client, registry, gauges),
@@ -117,7 +118,7 @@ async function withProblems({ cmap }: Cluster, checking: Promise<Health>): Promi
     for await (const [_key, { value }] of cmap.entries(PROBLEM_PREFIX, { signal: checked.signal }))
       problems.push(`${value}`);
   };
-  // If the node cannot answer, the check says so.
+  // Errors are ignored, because the health check itself reports a node that cannot answer.
   const reading = read().catch(() => undefined);
   const health = await checking;
   if (!health.ready) await Promise.race([reading, delay(GRACE_MS, undefined, { ref: false })]);

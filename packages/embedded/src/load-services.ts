@@ -72,7 +72,8 @@ export async function loadServices(
       const isModule = typeof source === "string";
       const keys = new Map(Object.entries(settings));
       const service = isModule ? await loadServiceModule(source, keys, abandoned) : source;
-      engines.push(createEngineOf(service, isModule ? source : "it", keys, [...builtIn, ...engines]));
+      const nameInErrors = isModule ? source : "it";
+      engines.push(createEngineOf(service, nameInErrors, keys, [...builtIn, ...engines]));
     } catch (cause) {
       throw new Error(`services[${index}]: ${cause instanceof Error ? cause.message : cause}`, { cause });
     }

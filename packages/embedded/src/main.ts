@@ -34,7 +34,8 @@ async function main(): Promise<void> {
   const before = await look();
   const { self, voters, members, isOpen } = before;
   if (verb === "set") {
-    const names = parsePeers(args.join().split(",")).map(({ name }) => name);
+    const entries = args.flatMap((argument) => argument.split(","));
+    const names = parsePeers(entries).map(({ name }) => name);
     const absent = awaitedPeers(names, before);
     if (absent.length > 0) console.error(`corosync-peers: waiting for ${absent.join(", ")} to run`);
     await client.setVoters(names);
@@ -46,7 +47,8 @@ async function main(): Promise<void> {
     await client.ask({ isForced: true }, (state) => state.isOpen);
     await client.setVoters(members.filter((name) => name === self || voters.includes(name)));
   }
-  console.log(listLines(await look()).join("\n"));
+  const after = await look();
+  console.log(listLines(after).join("\n"));
   await connection.close();
 }
 

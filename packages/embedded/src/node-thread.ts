@@ -80,7 +80,7 @@ export async function connectThread(
       }
     });
     worker.on("error", (error) => {
-      // To the program, a later error looks like a daemon that has died.
+      // After the start there is no call to reject. The program gets a warning, and loses its connections to the node.
       if (services !== null)
         process.emitWarning(`The thread of this node has failed: ${error.message}`, "ClusterWarning");
       else reject(withOwnClass(error));

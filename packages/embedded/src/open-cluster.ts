@@ -193,14 +193,14 @@ async function openInThisThread(
   options: OpenClusterOptions,
   overrides?: NodeOverrides,
 ): Promise<EmbeddedCluster> {
-  // A program whose node has a thread of its own does not load the engine a second time.
+  // Imported on demand, so that a program whose node has its own thread does not load the engine in both threads.
   const { startNode } = await import("./start-node.ts");
   const { node, leave, open } = await startNode(options, overrides);
   const { signal } = options;
   const { failureTimeoutMs, tokenTimeoutMs } = node.ringConfig;
   const silenceLimitMs = failureTimeoutMs > 0 ? failureTimeoutMs : tokenTimeoutMs;
   const recordBlock = (blockedMs: number) => node.scheduleMisses.add(Date.now(), blockedMs);
-  // A node that is alone cannot be excluded.
+  // The event loop is not watched in a cluster of one, where no other node could exclude this one.
   const unwatch = options.members.length === 1 ? undefined : watchLoop(silenceLimitMs, recordBlock);
   const end = async () => {
     unwatch?.();

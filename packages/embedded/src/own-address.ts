@@ -10,7 +10,7 @@ import { bindError } from "./wait-for-port.ts";
 const IPV4 = 4;
 const ANY_PORT = 0;
 const LOOKUP_INTERVAL_MS = 250;
-/** A name that resolves this late is usual when a container starts, and is not worth a warning. */
+/** How long the name may fail to resolve before a warning. Shorter delays are usual when a container starts. */
 const LOOKUP_WARNING_MS = 2000;
 /** How long a lookup may take when the host's own address can be used instead. */
 const LOOKUP_TIMEOUT_MS = 1000;
@@ -81,7 +81,7 @@ function soleBestAddress(
   const addresses = new Set<string>();
   for (const entries of Object.values(interfaces)) {
     for (const { address, internal, scopeid } of entries ?? []) {
-      // Only link-local addresses have a scope.
+      // An address with a scope id is link-local, and so may not be reachable from other hosts.
       if (!internal && !scopeid) addresses.add(address);
     }
   }
@@ -132,7 +132,7 @@ export async function systemLookup(name: string): Promise<readonly string[]> {
   return (await lookup(name, { all: true })).map(({ address }) => address);
 }
 
-/** The list of interfaces would not do: it lacks 127.0.0.2, and has IPv6 addresses that are not usable yet. */
+/** Tests an address by binding it. The list of interfaces lacks 127.0.0.2, and has IPv6 addresses that are not usable yet. */
 async function canBind(address: string): Promise<boolean> {
   return (await bindError(address, ANY_PORT)) === null;
 }

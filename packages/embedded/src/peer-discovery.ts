@@ -124,7 +124,7 @@ export class PeerDiscovery {
     if (announcement === null || announcement.from === this.self.name) return;
     const { from, address, isInCluster, peers } = announcement;
     const atMs = this.platform.loop.now();
-    // A packet from another address than it names is a replay, or has been translated on its way.
+    // The address is ignored if the packet comes from another one, because it is then replayed or has passed through NAT.
     const sender = { name: from, text: address === source ? address : null };
     const others = peers.map(([name, text]) => ({ name, text }));
     for (const { name, text } of [sender, ...others]) {
@@ -134,15 +134,16 @@ export class PeerDiscovery {
       if (name === from) known.heard = { atMs, isInCluster };
       // The address that an instance announces for itself takes precedence over one that others report for it.
       const isBest = name === from || !this.#isRecent(known.heard, ADDRESS_MS);
-      if (text !== null && isBest && !this.#isInRing(parsePeer(name, "peers").nodeId))
-        known.address = { atMs, text };
+      if (text === null || !isBest) continue;
+      const { nodeId } = parsePeer(name, "peers");
+      if (!this.#isInRing(nodeId)) known.address = { atMs, text };
     }
     this.#updateMembers();
   }
 
   #wantedPeers(): readonly Peer[] {
     const names = new Set([this.self.name, ...this.#own, ...this.#announced.keys()]);
-    // A member is kept even before its status has said who it is.
+    // Members of the ring stay listed, because `#own` includes a new member only once its status has arrived.
     for (const { name, nodeId } of this.#peers) if (this.#isInRing(nodeId)) names.add(name);
     const peers = new Map<number, Peer>();
     for (const name of names) {
@@ -161,7 +162,10 @@ export class PeerDiscovery {
     return this.#node?.ring.totem.members.includes(nodeId) ?? false;
   }
 
-  /** A member without a name is not looked up, and one without an address keeps what it has. */
+  /**
+   * Returns a peer's entry in the ring's member list. The ring looks up only entries with `names`, and keeps the address
+   * that it has if the entry's is null.
+   */
   #member({ name, nodeId, host, port }: Peer): Member {
     const usable = (address: string) => [isIP(address) === isIP(this.address) ? address : null];
     const address = this.#announced.get(name)?.address;
@@ -232,7 +236,7 @@ export class PeerDiscovery {
     const isContinued = known !== undefined && nowMs - known.lastMs < FORGET_MS;
     const firstMs = isContinued ? known.firstMs : nowMs;
     this.#refusals.set(id, { firstMs, lastMs: nowMs });
-    // While the secret is changed, an instance uses the old one until the first packet of this one has reached it.
+    // Brief refusals are not reported: during a change of the secret, a peer uses the old one until it hears this instance.
     if (nowMs - firstMs < ANNOUNCE_MS) return;
     const absent = listed.filter(({ nodeId }) => nodeId !== this.self.nodeId && !this.#isInRing(nodeId));
     const names = absent.map(({ name }) => name);

@@ -43,7 +43,7 @@ export function listProblems(
   const lacksCopies = !isOpen && copyCount > 0 && copyCount <= voters.length / 2;
   if ((!isQuorate || lacksCopies) && absent.length > 0)
     add("absent", `waiting for ${list(absent)}.`, { isQuiet: true });
-  // A voter that is merely absent may have acknowledged writes, which a recovery would give up.
+  // Only empty voters justify a recovery. One that is merely absent may have acknowledged writes, which would be lost.
   if (isQuorate && lacksCopies && emptyCount >= voters.length / 2)
     add(
       "lost",

@@ -268,7 +268,7 @@ export class PeerService implements ServiceEngine, SyncCallbacks {
     const { option, discovery } = this.environment;
     if (this.#phase === "founding") return true;
     if (this.#knowsOfCluster || absent.length > 0) return false;
-    // A list of one is always complete. If its cluster has grown since, the others get time to find this instance.
+    // An instance that lists only itself waits first, because its cluster may have grown and needs time to find it.
     return option.length > 1 || isLoopback(discovery.address) || discovery.hasWaited;
   }
 

@@ -35,7 +35,8 @@ export class PeersClient {
       this.signal?.throwIfAborted();
       try {
         const response = await ask(this.connection, bytes, "setPeers", this.signal);
-        const state = JSON.parse(new TextDecoder().decode(response.subarray(responseHeader.size)));
+        const text = new TextDecoder().decode(response.subarray(responseHeader.size));
+        const state = JSON.parse(text);
         if (isDone(state)) return state;
       } catch (error) {
         if ((error as CsError).code !== "CS_ERR_TRY_AGAIN") throw error;

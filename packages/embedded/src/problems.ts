@@ -29,7 +29,8 @@ export class Problems {
     if (timer !== undefined) {
       timer.refresh();
     } else {
-      this.#timers.set(id, setTimeout(() => this.#end(id), forMs).unref());
+      const expiry = setTimeout(() => this.#end(id), forMs).unref();
+      this.#timers.set(id, expiry);
       this.warn(text);
     }
     this.#list(id, text);
@@ -54,6 +55,7 @@ export class Problems {
   #end(id: string): void {
     clearTimeout(this.#timers.get(id));
     this.#timers.delete(id);
-    if (this.#texts.delete(id)) this.#map?.delete(PROBLEM_PREFIX + id);
+    const wasListed = this.#texts.delete(id);
+    if (wasListed) this.#map?.delete(PROBLEM_PREFIX + id);
   }
 }

@@ -132,7 +132,7 @@ export async function startNode(
 ): Promise<StartedNode> {
   const { nodeId, members, transport, settings = {} } = options;
   const services = checkServices(options.services, "this");
-  // A program that sets a token timeout has chosen how long a node may be silent.
+  // The default failure timeout is off if the program sets a token timeout, so that it cannot cut that timeout short.
   const failureTimeoutMs =
     settings.tokenTimeoutMs === undefined ? USUAL_FAILURE_TIMEOUT_MS : NO_FAILURE_TIMEOUT;
   const totem = ringConfig(members.length, { failureTimeoutMs, trustPortUnreachable: true, ...settings });

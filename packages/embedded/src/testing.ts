@@ -147,7 +147,7 @@ class MemoryCluster implements TestCluster {
 
   async close(): Promise<void> {
     this.#isClosed = true;
-    // The nodes do not wait for their replicas, each of which would hand its vote to another that is closing too.
+    // The nodes are killed at once. Otherwise each replica would wait to hand its vote to another that is closing too.
     await Promise.all([...this.nodes.map((node) => node.close()), ...this.#hosts.map(kill)]);
   }
 
@@ -201,7 +201,8 @@ class MemoryCluster implements TestCluster {
       state.hasStopped = true;
       await leave();
     };
-    const client = Object.assign(await connectNode({ open }, { end, stateDirectory }), { nodeId });
+    const cluster = await connectNode({ open }, { end, stateDirectory });
+    const client = Object.assign(cluster, { nodeId });
     host.incarnation = Object.assign(state, { node, client });
     this.nodes[nodeId - 1] = client;
     this.#applyPartitions();

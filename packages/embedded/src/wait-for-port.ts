@@ -4,10 +4,13 @@ import { once } from "node:events";
 import { isIPv6 } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
 
-/** Long enough for a process manager to stop the old worker, and for that one to close its replicated states. */
+/**
+ * The default wait for the port in a worker. It gives a process manager time to stop the old worker, and that worker
+ * time to close its replicated states.
+ */
 const WORKER_WAIT_MS = 30_000;
 const RETRY_MS = 20;
-/** pm2 stops the old worker 3 s after it has started the new one, so a shorter wait is not worth a warning. */
+/** The wait after which a warning is emitted. Shorter ones are usual: pm2 stops the old worker only after 3 s. */
 const WARNING_MS = 5000;
 
 /**

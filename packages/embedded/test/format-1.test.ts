@@ -6,7 +6,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { ANNOUNCEMENT, PEER_STATUS, readJson } from "../src/peer-messages.ts";
 
-/** Opens a map in a copy of a directory. `recover` accepts that it is a copy. */
+/** Opens a map in a copy of a recorded directory. The store accepts a copied directory only with `recover`. */
 async function openCopy(name: string) {
   const storage = mkdtempSync(join(tmpdir(), "format-"));
   const warnings = vi.spyOn(process, "emitWarning").mockReturnValue();

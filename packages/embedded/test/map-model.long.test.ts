@@ -10,11 +10,11 @@ import type { EmbeddedCluster } from "../src/index.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { Instances } from "./instances.ts";
 
-/** One name begins with the other, as some keys do. */
+/** The names of the maps. One is a prefix of the other, to catch entries that leak between maps. */
 const NAMES = ["a", "ab"] as const;
 const KEYS = ["", "a", "ab", "a\0", "a%", "b", "é", "\ud800", "😀", "\uffff"];
 const PREFIXES = ["", "a", "a%", "b", "\ud83d", "\uffff"];
-/** More than an iteration reads at once, and more than `clear` deletes at once. */
+/** Enough keys that an iteration and `clear` each need more than one batch. */
 const MANY_KEYS = Array.from({ length: 1100 }, (_, i) => `b${i}`);
 const HOUR_MS = 3_600_000;
 /** An entry with this time to live is gone by the next step. */
@@ -65,7 +65,8 @@ class Model {
 const WRITES = {
   set: async (map, model, { key, value, ttlMs }) => {
     const before = map.getEntry(key)?.revision ?? NO_ENTRY_REVISION;
-    expect(await map.set(key, value, ttlMs === undefined ? {} : { ttlMs })).toBeGreaterThan(before);
+    const options = ttlMs === undefined ? {} : { ttlMs };
+    expect(await map.set(key, value, options)).toBeGreaterThan(before);
     model.set(key, value, ttlMs ?? null);
   },
   delete: async (map, model, { key }) => expect(await map.delete(key)).toBe(model.delete(key)),
@@ -73,13 +74,17 @@ const WRITES = {
     expect(await map.touch(key, ttlMs)).toBe(model.touch(key, ttlMs)),
   increment: async (map, model, { key, value, ttlMs = null }) => {
     const was = model.get(key);
-    expect(await map.increment(key, value, { ttlMs })).toBe((was ?? 0) + value);
-    model.set(key, (was ?? 0) + value, was === undefined ? ttlMs : undefined);
+    const sum = (was ?? 0) + value;
+    expect(await map.increment(key, value, { ttlMs })).toBe(sum);
+    // An existing entry keeps its time to live.
+    if (was === undefined) model.set(key, sum, ttlMs);
+    else model.set(key, sum);
   },
   compareAndSet: async (map, model, { key, value, isMet }) => {
     const wronglyExpectsNoEntry = value === 0 && model.entries.has(key);
     const wrong = wronglyExpectsNoEntry ? undefined : NEVER_WRITTEN;
-    expect(await map.compareAndSet(key, isMet ? model.get(key) : wrong, value)).toBe(isMet);
+    const expected = isMet ? model.get(key) : wrong;
+    expect(await map.compareAndSet(key, expected, value)).toBe(isMet);
     if (isMet) model.set(key, value);
   },
   update: async (map, model, { key, other, value, ttlMs, isMet }) => {
@@ -212,15 +217,14 @@ class Comparison {
     return this.#maps[node] ?? expect.unreachable(`the maps of node ${node} are not open`);
   }
 
+  async #openMaps(node: number): Promise<void> {
+    const opening = NAMES.map((name) => replicatedMap<number>(this.nodes[node]!, name, STORE));
+    this.#maps[node] = await Promise.all(opening);
+  }
+
   /** Opens the maps of nodes that have started, or watches them anew. */
   async open(numbers: readonly number[]): Promise<void> {
-    await Promise.all(
-      numbers.map(async (node) => {
-        this.#maps[node] = await Promise.all(
-          NAMES.map((name) => replicatedMap<number>(this.nodes[node]!, name, STORE)),
-        );
-      }),
-    );
+    await Promise.all(numbers.map((node) => this.#openMaps(node)));
     // Expired entries are removed now, or the new watchers would be told of expiries from before their start.
     for (const [at, map] of this.#mapsOf(numbers[0]!).entries()) {
       const { entries } = this.#models[at]!;
@@ -265,7 +269,8 @@ class Comparison {
       for (const [at, map] of this.#mapsOf(node).entries()) {
         await map.sync();
         for (const prefix of PREFIXES) expectEqual(map, this.#models[at]!, prefix);
-        await this.#watchers[node]![at]!.check();
+        const watcher = this.#watchers[node]?.[at] ?? expect.unreachable(`node ${node} is not watched`);
+        await watcher.check();
       }
     return this.#watchers.map((watchers) => watchers.flatMap(({ error }) => error ?? []));
   }

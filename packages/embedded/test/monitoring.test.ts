@@ -146,7 +146,8 @@ describe("registerMetrics", () => {
     expect(await lines()).toContain("# TYPE corosync_rings_formed_total counter");
     registry.resetMetrics();
     await one.close();
-    expect((await lines()).filter((line) => /^\w/.test(line))).toEqual(['corosync_up{app="web"} 0']);
+    const samples = (await lines()).filter((line) => /^\w/.test(line));
+    expect(samples).toEqual(['corosync_up{app="web"} 0']);
   });
 
   it("refuses a registry that has the metrics already", async () => {
@@ -158,7 +159,8 @@ describe("registerMetrics", () => {
 
   it("returns a function that removes the metrics", async () => {
     const registry = new Registry();
-    const remove = (await open(1)).registerMetrics(registry);
+    const one = await open(1);
+    const remove = one.registerMetrics(registry);
     remove();
     expect(registry.getMetricsAsArray()).toEqual([]);
   });
@@ -179,7 +181,8 @@ describe("registerMetrics", () => {
   it("names counters as OpenMetrics wants", async () => {
     const registry = new Registry<OpenMetricsContentType>();
     registry.setContentType(openMetricsContentType);
-    (await open(1)).registerMetrics(registry);
+    const one = await open(1);
+    one.registerMetrics(registry);
     expect(await registry.metrics()).toMatch(
       /^# TYPE corosync_rings_formed counter\ncorosync_rings_formed_total 1$/m,
     );

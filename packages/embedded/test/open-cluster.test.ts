@@ -40,7 +40,8 @@ it("delivers a group's messages from one program to another", async () => {
   await sender.multicast(new TextEncoder().encode("hello"));
   for await (const event of group)
     if (event.type === "message") {
-      expect(`${event.nodeId} ${new TextDecoder().decode(event.data)}`).toBe("2 hello");
+      expect(event.nodeId).toBe(2);
+      expect(new TextDecoder().decode(event.data)).toBe("hello");
       break;
     }
 });
@@ -129,7 +130,8 @@ it("stops the node, but not the program, when another node kills it", async () =
 });
 
 it("refuses a reload, because there is no file", async () => {
-  await expect((await open(1)).cfg.reload()).rejects.toMatchObject({ code: "CS_ERR_NOT_SUPPORTED" });
+  const { cfg } = await open(1);
+  await expect(cfg.reload()).rejects.toMatchObject({ code: "CS_ERR_NOT_SUPPORTED" });
 });
 
 it("keeps the other settings when a key of totem is written", async () => {

@@ -18,14 +18,8 @@ afterEach(() => void vi.useRealTimers());
 
 it("prefers IPv4 when a name has both families, and skips addresses of other machines", async () => {
   const warn = vi.fn();
-  expect(
-    await ownAddress(
-      SELF,
-      [SELF],
-      warn,
-      host(async () => ["::1", ELSEWHERE, "127.0.0.1"]),
-    ),
-  ).toBe("127.0.0.1");
+  const machine = host(async () => ["::1", ELSEWHERE, "127.0.0.1"]);
+  expect(await ownAddress(SELF, [SELF], warn, machine)).toBe("127.0.0.1");
 });
 
 describe.concurrent("a pod whose name may still have its old address", () => {

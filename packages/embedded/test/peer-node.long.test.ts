@@ -23,6 +23,7 @@ function network({ onTestFinished }: TestContext) {
   const port = randomInt(10_000, 30_000);
   const name = (at: number) => `${prefix}.${at}:${port}`;
   const list = (...numbers: number[]) => parsePeers(numbers.map(name));
+  const idOf = (at: number) => parsePeer(name(at), "peers").nodeId;
   const closers: (() => Promise<void>)[] = [];
   onTestFinished(async () => {
     for (const close of closers) await close();
@@ -68,7 +69,8 @@ function network({ onTestFinished }: TestContext) {
       warnings,
       stateDirectory,
       problems: () => [...started.map.keys("runtime.problems.")].map((key) => started.map.string(key)),
-      block: (...numbers: number[]) => ring.transport.block(numbers.map((other) => list(other)[0]!.nodeId)),
+      block: (...numbers: number[]) => ring.transport.block(numbers.map(idOf)),
+      peersClient: async () => new PeersClient(await started.open("peers")),
       reaches: ({ members, quorate }: { members: number; quorate: boolean }) =>
         waitFor(() => {
           const { synchronizing, quorum } = executive;
@@ -78,7 +80,7 @@ function network({ onTestFinished }: TestContext) {
         }),
     };
   };
-  return { name, list, port, start };
+  return { name, idOf, list, port, start };
 }
 
 describe.concurrent("nodes that are given by self and peers", { timeout: 120_000 }, () => {
@@ -110,11 +112,12 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
   });
 
   it("join a cluster that does not list them, although they are a majority of their own list", async (context) => {
-    const { list, start } = network(context);
+    const { idOf, list, start } = network(context);
     const a = await start(1);
     const [b] = await Promise.all([start(2, list(1, 2, 3)), start(3, list(1, 2, 3))]);
     await b.reaches({ members: 3, quorate: true });
-    expect((await replicatedMap(b.cluster, "any")).replicated.voters).toEqual([list(1)[0]!.nodeId]);
+    const { replicated } = await replicatedMap(b.cluster, "any");
+    expect(replicated.voters).toEqual([idOf(1)]);
     await a.setPeers(list(1, 2, 3));
     await waitFor(() => expect(b.problems()).toEqual([]));
     await a.cluster.close();
@@ -149,9 +152,9 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const restarted = await start(1);
     restarted.block(2);
     await leader(restarted.cluster, "job");
-    // This holder has noticed that it is alone. One whose node had paused would rely on its lease of 2.2 s.
+    // This holder gives up early, but the successor must wait for the whole lease in case the holder's node has paused.
     context.expect(lock.held).toBe(false);
-    context.expect(performance.now() - restartedMs >= DEFAULT_LEASE_MS).toBe(true);
+    context.expect(performance.now() - restartedMs).toBeGreaterThanOrEqual(DEFAULT_LEASE_MS);
   });
 
   it("wait in setPeers for a new voter to run, and change nothing if the wait is given up", async (context) => {
@@ -184,13 +187,13 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     const signal = AbortSignal.timeout(500);
     await context.expect(a.cluster.setPeers([name(1), name(3)], { signal })).rejects.toThrow("timeout");
     await map.set("key", "after the request");
-    const client = new PeersClient(await a.open("peers"));
+    const client = await a.peersClient();
     context.expect((await client.ask({})).requested).toBeNull();
     await a.setPeers(list(1, 2, 3));
   });
 
   it("replace an instance, tell it so, and let it return without a vote", async (context) => {
-    const { list, start } = network(context);
+    const { idOf, list, start } = network(context);
     const three = list(1, 2, 3);
     const [a, _b, c] = await Promise.all([start(1, three), start(2, three), start(3, three)]);
     await a.reaches({ members: 3, quorate: true });
@@ -202,11 +205,8 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     await d.reaches({ members: 3, quorate: true });
     const again = await start(3, list(1, 2, 3));
     const { replicated } = await replicatedMap(again.cluster, "m");
-    expect(replicated.voters.toSorted()).toEqual(
-      list(1, 2, 4)
-        .map(({ nodeId }) => nodeId)
-        .sort(),
-    );
+    const expectedVoters = [1, 2, 4].map(idOf);
+    expect(replicated.voters.toSorted()).toEqual(expectedVoters.toSorted());
   });
 
   it("do not let a minority recover by an option that is out of date, but by force", async (context) => {
@@ -221,8 +221,9 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
     // The store's thread hears of the change after the node, and until then there is nothing to recover.
     await waitFor(() => expect(map.replicated.writable).toBe(false));
     await context.expect(map.replicated.recover({ waitMs: 1000 })).rejects.toThrow();
-    const client = new PeersClient(await a.open("peers"));
-    expect(await client.ask({ isForced: true }, ({ isOpen }) => isOpen)).toMatchObject({ voters: [name(1)] });
+    const client = await a.peersClient();
+    const recovered = await client.ask({ isForced: true }, ({ isOpen }) => isOpen);
+    expect(recovered).toMatchObject({ voters: [name(1)] });
     await a.reaches({ members: 1, quorate: true });
     expect(await map.read("key")).toBe("kept");
   });
@@ -240,10 +241,11 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       await context
         .expect(replicatedMap(b.cluster, "m", { waitMs: 3000 }))
         .rejects.toThrow(`waiting for node ${name(1)}, which may have it`);
-      await new PeersClient(await b.open("peers")).found([name(2), name(3)]);
-      await context
-        .expect(new PeersClient(await c.open("peers")).found([name(2), name(3)]))
-        .rejects.toThrow("exists already");
+      const founders = [name(2), name(3)];
+      const clientOfB = await b.peersClient();
+      await clientOfB.found(founders);
+      const clientOfC = await c.peersClient();
+      await context.expect(clientOfC.found(founders)).rejects.toThrow("exists already");
       const map = await replicatedMap(b.cluster, "m");
       if (hasWrites) await map.set("key", "second");
       const nodes = [await start(1, list(1, 2, 3)), b, c];

@@ -112,7 +112,7 @@ describe("the state directory", () => {
   });
 
   it("is refused when it cannot be written", async () => {
-    // Permissions would not stop root.
+    // A file takes the place of the store's directory, because permissions would not stop a test that runs as root.
     writeFileSync(join(path, "store-default"), "");
     await expect(open()).rejects.toThrow(/^stateDirectory: .* cannot be written .* write access/);
   });

@@ -13,6 +13,9 @@ type Term = MemberState["lastTerm"];
 
 const ERRORS = ["CS_ERR_EXIST", "CS_ERR_TRY_AGAIN", "CS_ERR_INVALID_PARAM"] as const;
 
+/** In place of a term, marks a member whose status has not arrived. */
+const NO_STATUS = "no status";
+
 /** Instances are letters, and "a" is the one under test. */
 const namesOf = (letters: string) => [...letters].map((letter) => `${letter}:5405`);
 const idsOf = (letters: string) => namesOf(letters).map((name) => parsePeer(name, "peers").nodeId);
@@ -81,13 +84,13 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
       return list;
     },
     problems: () => [...node.map.keys(PROBLEM_PREFIX)].map((key) => key.split(".").at(-1)),
-    /** Forms a ring with other instances, which report these terms. One whose term is undefined sends no status. */
-    ring(others: Record<string, Term | undefined>) {
+    /** Forms a ring with other instances, which report these terms. That of an instance without data is null. */
+    ring(others: Record<string, Term | typeof NO_STATUS>) {
       const members = idsOf(`a${Object.keys(others).join("")}`);
       sequence++;
       service.init({ members, transitional: members, ringId: { representative: 1, sequence } });
       node.flush();
-      for (const [from, term] of Object.entries(others)) if (term !== undefined) report(from, { term });
+      for (const [from, term] of Object.entries(others)) if (term !== NO_STATUS) report(from, { term });
       service.synchronized();
     },
     change(changes: Partial<MemberState> = {}) {
@@ -120,7 +123,7 @@ describe("a cluster is founded", () => {
     a.ring({ b: null, d: null });
     expect(a.nodeList()).toMatchObject({ mayCreate: false, absent: idsOf("c") });
     expect(a.problems()).toMatchObject(["absent"]);
-    a.ring({ b: null, c: undefined });
+    a.ring({ b: null, c: NO_STATUS });
     expect(a.nodeList().mayCreate).toBe(false);
     a.discovery.hasWaited = false;
     a.ring({ b: null, c: null });
@@ -129,16 +132,16 @@ describe("a cluster is founded", () => {
     expect(a.nodeList().mayCreate).toBe(false);
   });
 
-  it.each(["in the ring", "heard"])(
-    "neither automatically nor by command while an instance with data is %s",
-    (where) => {
-      const a = instance("ab");
-      a.discovery.hearsCluster = where === "heard";
-      a.ring({ b: null, d: where === "heard" ? null : termOf("abd") });
-      expect(a.ask({ founds: true })).toEqual("CS_ERR_EXIST");
-      expect(a.nodeList().mayCreate).toEqual(false);
-    },
-  );
+  it.each<[where: string, other: { isHeard: boolean; term: Term }]>([
+    ["in the ring", { isHeard: false, term: termOf("abd") }],
+    ["heard", { isHeard: true, term: null }],
+  ])("neither automatically nor by command while an instance with data is %s", (_, { isHeard, term }) => {
+    const a = instance("ab");
+    a.discovery.hearsCluster = isHeard;
+    a.ring({ b: null, d: term });
+    expect(a.ask({ founds: true })).toEqual("CS_ERR_EXIST");
+    expect(a.nodeList().mayCreate).toEqual(false);
+  });
 
   it("by a list of one at once on loopback, and otherwise when others could have found it", () => {
     const a = instance("a");
@@ -191,9 +194,9 @@ describe("a forced recovery", () => {
 });
 
 describe("the quorum of a ring", () => {
-  it.each([
+  it.each<{ other: Term | typeof NO_STATUS; isQuorate: boolean }>([
     { other: null, isQuorate: true },
-    { other: undefined, isQuorate: false },
+    { other: NO_STATUS, isQuorate: false },
     { other: termOf("bde", { term: 1 }), isQuorate: true },
     { other: termOf("bde", { term: 3 }), isQuorate: false },
     { other: termOf("bde", { term: 1, epoch: 2 }), isQuorate: false },
@@ -211,14 +214,14 @@ describe("the quorum of a ring", () => {
     { what: "that is malformed", from: "b", fields: { option: 1 } },
   ])("counts no status $what", ({ from, fields }) => {
     const a = instance("abc", { lastTerm: termOf("abc") });
-    a.ring({ b: undefined });
+    a.ring({ b: NO_STATUS });
     a.report(from, fields);
     expect(a.service.isQuorate).toBe(false);
   });
 
   it("waits for the last status, which may have a later term, although a majority has reported", () => {
     const a = instance("abc", { lastTerm: termOf("abc") });
-    a.ring({ b: termOf("abc"), c: undefined });
+    a.ring({ b: termOf("abc"), c: NO_STATUS });
     expect(a.service.isQuorate).toBe(false);
   });
 
@@ -301,7 +304,11 @@ it("looks for voters that its option lacks, but not for former ones", () => {
   expect(a.discovery.setOwn).toHaveBeenLastCalledWith(namesOf("abc"), true);
   expect([...a.nodeList().names.values()]).toEqual(namesOf("abc"));
   expect([...a.nodeList().addresses.values()]).toEqual([..."abc"]);
-  expect(instance("a").discovery.setOwn).toHaveBeenLastCalledWith(namesOf("a"), false);
+});
+
+it("tells the discovery that it belongs to no cluster while it has no store", () => {
+  const a = instance("a");
+  expect(a.discovery.setOwn).toHaveBeenLastCalledWith(namesOf("a"), false);
 });
 
 it("publishes the voters and members when they change, but not during a synchronization", () => {
@@ -389,7 +396,8 @@ it("knows a member of the ring that no list names", () => {
 });
 
 it("reports neither voters nor members before it has a store and a ring", () => {
-  expect(instance().ask({})).toMatchObject({ voters: [], members: [] });
+  const a = instance();
+  expect(a.ask({})).toMatchObject({ voters: [], members: [] });
 });
 
 it("publishes the node list before the first ring, although the node is synchronizing", () => {
@@ -402,6 +410,6 @@ it("publishes the node list before the first ring, although the node is synchron
 
 it("does not hold up a synchronization while statuses are missing", () => {
   const a = instance();
-  a.ring({ b: undefined });
+  a.ring({ b: NO_STATUS });
   expect(a.service.process()).toBe(true);
 });

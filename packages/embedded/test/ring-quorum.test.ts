@@ -49,8 +49,8 @@ describe("a ring is quorate", () => {
   });
 
   it("only with a majority of each cluster when two have met", () => {
-    expect(
-      isQuorateWith({ 1: term({ number: 9, current: [1] }), 2: term({ epoch: 2, current: [2, 3, 4] }) }),
-    ).toBe(false);
+    const ofOneCluster = term({ number: 9, current: [1] });
+    const ofOtherCluster = term({ epoch: 2, current: [2, 3, 4] });
+    expect(isQuorateWith({ 1: ofOneCluster, 2: ofOtherCluster })).toBe(false);
   });
 });

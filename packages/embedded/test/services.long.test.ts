@@ -41,7 +41,7 @@ describe("the option services", () => {
     const peers = await freePeers(2);
     const services = [{ service: MODULE, settings: { title: "first" } }];
     await using first = await openPeer(peers[0]!, peers.slice(0, 1), services);
-    // A cluster forms a ring of its own to become quorate when it is founded, so that must be over.
+    // A new cluster forms one more ring to become quorate. Wait for it, so that it is not attributed to the join.
     await waitFor(async () => expect((await first.health()).ready).toBe(true));
     const ledger = first.service(service);
     for (let step = 0; step < 10; step++) await ledger.open(10_000);

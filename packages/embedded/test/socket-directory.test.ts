@@ -36,7 +36,8 @@ it("creates a directory that only this user can enter", async () => {
 
 it("removes its sockets when it is closed", async () => {
   const socketDirectory = join(folder, "sockets");
-  await (await open(socketDirectory)).close();
+  const cluster = await open(socketDirectory);
+  await cluster.close();
   expect(readdirSync(socketDirectory)).toEqual([]);
 });
 

@@ -87,11 +87,15 @@ it("answers health checks and renews leases during a burst, and completes all of
   const nodes = await instances.startAll();
   const [one] = await openAll(nodes);
   let written = 0;
-  const burst = Promise.all(range(500).map((i) => one.set(`${i}`, LARGE).then(() => written++)));
+  const write = async (i: number) => {
+    await one.set(`${i}`, LARGE);
+    written++;
+  };
+  const burst = Promise.all(range(500).map(write));
   await waitFor(() => written > 0);
   expect((await nodes[0]!.health(PATIENTLY)).ready).toBe(true);
   expect(written).toBeLessThan(250);
-  // All holders share this thread, which was busy while it issued the burst.
+  // The locks are taken only now, because issuing the burst blocks this thread, in which their holders run.
   const locks = await Promise.all(nodes.map((node, at) => node.service(lockService).acquire(`${at}`)));
   await burst;
   expect(locks.map(({ held }) => held)).toEqual([true, true, true]);
@@ -102,14 +106,9 @@ it("never applies the part of an aborted burst that it has not sent", async () =
   const [one] = await openAll(await instances.startAll());
   const aborter = new AbortController();
   const { signal } = aborter;
-  const errors = await Promise.all(
-    range(500).map((i) =>
-      one.set(`${i}`, LARGE, { signal }).then(
-        () => aborter.abort(),
-        (error) => error,
-      ),
-    ),
-  );
+  const writeThenAbort = (i: number) => one.set(`${i}`, LARGE, { signal }).then(() => aborter.abort());
+  const writes = range(500).map(writeThenAbort);
+  const errors = await Promise.all(writes.map((write) => write.catch((error) => error)));
   const unsent = range(500).filter((i) => errors[i] === signal.reason);
   const unknown = errors.filter((error) => error?.code === "CS_ERR_LIBRARY");
   expect(unknown.length).toBeLessThan(100);

@@ -139,7 +139,7 @@ class RunningExecutive implements Executive {
     try {
       for (const engine of options.services) this.#start(engine);
     } catch (error) {
-      // The caller gets no executive that it could close.
+      // The services that have started are stopped here, because the caller gets no executive to close.
       for (const engine of this.#engines) engine.stop?.();
       for (const timers of this.#timers.values()) timers.cancelAll();
       throw error;
@@ -254,7 +254,8 @@ class RunningExecutive implements Executive {
   /** Returns `ACCEPTED` if a client may connect, or a negative errno (spec ipc 3.4). */
   #accept(credentials: PeerCredentials | null): number {
     if (!this.#admitting) return -Errno.EAGAIN;
-    if (this.#options.access?.(credentials) ?? true) return ACCEPTED;
+    const isAllowed = this.#options.access?.(credentials) ?? true;
+    if (isAllowed) return ACCEPTED;
     const who = credentials === null ? "an unidentified peer" : `${credentials.uid}:${credentials.gid}`;
     this.#rareLog.write("MAIN", "error", "denied", `Denied connection attempt from ${who}`);
     return -Errno.EACCES;

@@ -35,7 +35,10 @@ describe("a ring of one node", () => {
   it("repeats work after each token until it is done", () => {
     const { ring, turn } = ringOf();
     let calls = 0;
-    ring.afterToken(() => ++calls === 2);
+    ring.afterToken(() => {
+      calls++;
+      return calls === 2;
+    });
     for (let turns = 0; turns < 3; turns++) turn();
     expect(calls).toBe(2);
   });

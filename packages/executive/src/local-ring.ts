@@ -1,6 +1,6 @@
 import { MemoryGroups } from "@corosync/virtual-synchrony";
 
-/** Totem numbers its rings in steps of four. */
+/** The sequence number of the only ring. It is that of a first Totem ring, since Totem counts in steps of four. */
 const FIRST_RING_SEQUENCE = 4;
 
 /** Options of `LocalRing`. */

@@ -50,7 +50,7 @@ describe("the keys of a service (spec quorum 5.1)", () => {
 });
 
 describe("the keys of the members (spec quorum 5.1)", () => {
-  const change = (left: number[], joined: number[]): ConfigurationChange => ({
+  const change = ({ left = [], joined = [] }: Partial<ConfigurationChange>): ConfigurationChange => ({
     kind: "regular",
     members: [],
     left,
@@ -65,12 +65,17 @@ describe("the keys of the members (spec quorum 5.1)", () => {
     map.track("", { add: true, modify: true, delete: true, prefix: true }, ({ event, key }) =>
       reported.push(`${event} ${key.slice("runtime.members.".length)}`),
     );
-    members.configurationChanged(change([], [1, 2]));
-    expect(reported).toEqual(
-      [1, 2].flatMap((id) => ["ip", "join_count", "status"].map((name) => `add ${id}.${name}`)),
-    );
-    members.configurationChanged(change([2, 3], []));
-    members.configurationChanged(change([], [2]));
+    members.configurationChanged(change({ joined: [1, 2] }));
+    expect(reported).toEqual([
+      "add 1.ip",
+      "add 1.join_count",
+      "add 1.status",
+      "add 2.ip",
+      "add 2.join_count",
+      "add 2.status",
+    ]);
+    members.configurationChanged(change({ left: [2, 3] }));
+    members.configurationChanged(change({ joined: [2] }));
     expect(reported.slice(6)).toEqual(["modify 2.status", "modify 2.join_count", "modify 2.status"]);
     expect(shown(map, "runtime.members.2.")).toEqual([
       "runtime.members.2.ip (str) = r(0) ip(192.0.2.2) ",
@@ -82,9 +87,9 @@ describe("the keys of the members (spec quorum 5.1)", () => {
   it("are restored after a client has overwritten them", () => {
     const map = new Icmap();
     const members = new MemberKeys(map, () => "");
-    members.configurationChanged(change([], [1]));
+    members.configurationChanged(change({ joined: [1] }));
     map.setString("runtime.members.1.join_count", "many");
-    members.configurationChanged(change([1], [1]));
+    members.configurationChanged(change({ left: [1], joined: [1] }));
     expect(map.number("runtime.members.1.join_count", "u32")).toBe(1);
   });
 });

@@ -9,7 +9,7 @@ import type { RareLog } from "./rare-log.ts";
 
 /** Services have ids 0..63 (spec services-cpg-sam 1.1). */
 const MAX_SERVICES = 64;
-/** C Corosync has the services 0..7; which of them a node runs is a matter of its configuration. */
+/** Ids below this belong to C Corosync's services. Their absence is not logged, as it depends on the configuration. */
 const SERVICES_OF_C = 8;
 /** The most ids of absent services to remember. Only a peer that invents ids can exceed it. */
 const MAX_ABSENT = 64;
@@ -62,7 +62,8 @@ export class MessageRouter {
     header.setI32(requestHeader.at.size, size);
     const formats = this.#engines[service]?.formats;
     if (formats !== undefined) writeStamp(header.bytes, header.offset + STAMP_AT, formats);
-    if (!this.#group.multicast(header, payload)) return false;
+    const isQueued = this.#group.multicast(header, payload);
+    if (!isQueued) return false;
     this.#sent++;
     this.#keys[service]?.sent[fn]?.increment();
     return true;

@@ -94,7 +94,8 @@ export class ServiceEndpoint implements ConnectionHandler {
   }
 
   connectionClosed(connection: ServerConnection): void {
-    if (!this.#connections.delete(connection)) return;
+    const wasOpen = this.#connections.delete(connection);
+    if (!wasOpen) return;
     this.engine.connectionClosed?.(connection);
     this.environment.clients?.closed(this.engine, connection);
   }

@@ -1,4 +1,4 @@
-// An entry of its own, so that a program can have this class without loading what only its node's thread needs.
+// This module is a separate entry point, so that a program can import the class without loading the executive.
 
 /** A service refused to start; the message is its reason. */
 export class ServiceLoadError extends Error {

@@ -1,6 +1,9 @@
 import { describe, expect, it } from "vitest";
 import { ServiceTimers } from "./service-timers.ts";
 
+const U32_MAX = 0xffff_ffff;
+const NODE_TIMER_MAX_MS = 0x7fff_ffff;
+
 /** Timers that the test lets expire. */
 function handTimers() {
   const waiting: { ms: number; expired: () => void; cancelled: boolean }[] = [];
@@ -30,8 +33,8 @@ describe("the timers of a service", () => {
 
   it("do not expire at once when the delay exceeds Node's timer limit", () => {
     const { timers, waiting } = handTimers();
-    timers.set(0xffff_ffff, () => undefined);
-    expect(waiting.map(({ ms }) => ms)).toEqual([0x7fff_ffff]);
+    timers.set(U32_MAX, () => undefined);
+    expect(waiting.map(({ ms }) => ms)).toEqual([NODE_TIMER_MAX_MS]);
   });
 
   it("end with the service, and none can be set after", () => {

@@ -24,7 +24,8 @@ export class ServiceTimers {
       expired();
     });
     const cancel = () => {
-      if (this.#running.delete(cancel)) stop();
+      const wasRunning = this.#running.delete(cancel);
+      if (wasRunning) stop();
     };
     this.#running.add(cancel);
     return cancel;

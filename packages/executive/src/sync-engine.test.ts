@@ -37,17 +37,20 @@ const FILES = [
 
 function recorded(file: string): Recorded[] {
   const url = new URL(`../test/vectors/${file}`, import.meta.url);
-  return JSON.parse(readFileSync(url, "utf8")).messages.filter((m: Recorded) => m.expect.group[0] === "sync");
+  const messages: Recorded[] = JSON.parse(readFileSync(url, "utf8")).messages;
+  return messages.filter((message) => message.expect.group[0] === "sync");
 }
 
 /** The messages of a file, ring by ring. */
 function synchronizations(file: string) {
-  const byRing = new Map<string, Recorded[]>();
+  const byRing = new Map<string, { name: string; ringId: RingId; messages: Recorded[] }>();
   for (const message of recorded(file)) {
     const name = `${file}, ring ${message.ring.rep}.${message.ring.seq}`;
-    byRing.set(name, [...(byRing.get(name) ?? []), message]);
+    const synchronization = byRing.get(name) ?? { name, ringId: ringOf(message.ring), messages: [] };
+    synchronization.messages.push(message);
+    byRing.set(name, synchronization);
   }
-  return [...byRing].map(([name, messages]) => ({ name, ringId: ringOf(messages[0]!.ring), messages }));
+  return [...byRing.values()];
 }
 
 const bytesOf = (m: Recorded) => Uint8Array.from(Buffer.from(m.hex, "hex").subarray(SYNC_GROUP_BYTES));
@@ -58,6 +61,8 @@ const ring = (sequence: number): RingId => ({ representative: 1, sequence });
 class Harness {
   readonly sent: Uint8Array[] = [];
   readonly calls: string[] = [];
+  /** Those of `calls` that went to `init`. */
+  readonly initCalls: string[] = [];
   readonly warnings: string[] = [];
   works: (() => boolean)[] = [];
   room = true;
@@ -65,7 +70,11 @@ class Harness {
 
   constructor(services: readonly number[], process: (id: number) => boolean = () => true) {
     const callbacks = (id: number): SyncCallbacks => ({
-      init: ({ transitional, members }) => this.calls.push(`init ${id} trans ${transitional} of ${members}`),
+      init: ({ transitional, members }) => {
+        const call = `init ${id} trans ${transitional} of ${members}`;
+        this.calls.push(call);
+        this.initCalls.push(call);
+      },
       process: () => {
         this.calls.push(`process ${id}`);
         return process(id);
@@ -96,7 +105,12 @@ class Harness {
   token(): void {
     const works = this.works;
     this.works = [];
-    this.works.push(...works.filter((work) => !work()));
+    const unfinished: typeof works = [];
+    for (const work of works) {
+      const isDone = work();
+      if (!isDone) unfinished.push(work);
+    }
+    this.works.push(...unfinished);
   }
 
   deliver(nodeId: number, message: Uint8Array): void {
@@ -150,7 +164,7 @@ describe("messages recorded from C nodes", () => {
     it(`lead a node that only has CPG, with barriers for the others' services, ${name}`, () => {
       const harness = replay([CPG]);
       expect(harness.sent.slice(1)).toEqual(own.slice(1));
-      expect(harness.calls.slice(1)).toEqual(["process 2", "activate 2", "completed"]);
+      expect(harness.calls.slice(1)).toEqual([`process ${CPG}`, `activate ${CPG}`, "completed"]);
     });
   }
 });
@@ -173,7 +187,7 @@ describe("the synchronization", () => {
     harness.token();
     harness.room = false;
     harness.token();
-    expect(harness.calls.filter((call) => call === "process 2")).toHaveLength(3);
+    expect(harness.calls.filter((call) => call === `process ${CPG}`)).toHaveLength(3);
     expect(harness.sent).toHaveLength(1);
     harness.room = true;
     harness.token();
@@ -189,7 +203,7 @@ describe("the synchronization", () => {
     harness.install([1, 2], ring(4));
     harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [CPG, QUORUM]));
     harness.deliverAll([1, 2], encodeBarrier(ring(4)));
-    expect(harness.calls.slice(2)).toEqual(["process 2", "activate 2", "process 3"]);
+    expect(harness.calls.slice(2)).toEqual([`process ${CPG}`, `activate ${CPG}`, `process ${QUORUM}`]);
     expect(harness.sent).toHaveLength(3);
     expect(harness.works).toEqual([]);
   });
@@ -200,7 +214,7 @@ describe("the synchronization", () => {
     harness.deliverAll([1, 2], encodeServiceBuild(ring(8), [CPG]));
     harness.deliverAll([1, 2], encodeServiceBuild({ representative: 2, sequence: 4 }, [CPG]));
     harness.token();
-    expect(harness.calls).not.toContain("process 2");
+    expect(harness.calls).not.toContain(`process ${CPG}`);
   });
 
   it("is aborted by a change, in the process phase and in the barrier phase", () => {
@@ -209,16 +223,16 @@ describe("the synchronization", () => {
     harness.install([1, 2], ring(4));
     harness.deliverAll([1, 2], encodeServiceBuild(ring(4), [CPG]));
     harness.install([1, 2], ring(8));
-    expect(harness.calls).toContain("abort 2");
+    expect(harness.calls).toContain(`abort ${CPG}`);
     harness.token();
-    expect(harness.calls.filter((call) => call === "process 2")).toHaveLength(1);
+    expect(harness.calls.filter((call) => call === `process ${CPG}`)).toHaveLength(1);
     done = true;
     harness.deliverAll([1, 2], encodeServiceBuild(ring(8), [CPG]));
     harness.deliver(1, encodeBarrier(ring(8)));
     harness.install([1], ring(12));
-    expect(harness.calls.filter((call) => call === "abort 2")).toHaveLength(2);
+    expect(harness.calls.filter((call) => call === `abort ${CPG}`)).toHaveLength(2);
     harness.deliver(2, encodeBarrier(ring(8)));
-    expect(harness.calls).not.toContain("activate 2");
+    expect(harness.calls).not.toContain(`activate ${CPG}`);
   });
 
   it("reports as transitional only nodes that stayed through every change since the last activation", () => {
@@ -228,19 +242,19 @@ describe("the synchronization", () => {
     harness.install([1], ring(12), [1]);
     harness.install([1, 2], ring(16), [1]);
     harness.install([1, 2], ring(20), [1, 2]);
-    expect(harness.calls.filter((call) => call.startsWith("init"))).toEqual([
-      "init 2 trans 1,2 of 1,2",
-      "init 2 trans 1,2 of 1,2,3",
-      "init 2 trans 1 of 1",
-      "init 2 trans 1 of 1,2",
-      "init 2 trans 1 of 1,2", // C would say 1,2: node 2 was away
+    expect(harness.initCalls).toEqual([
+      `init ${CPG} trans 1,2 of 1,2`,
+      `init ${CPG} trans 1,2 of 1,2,3`,
+      `init ${CPG} trans 1 of 1`,
+      `init ${CPG} trans 1 of 1,2`,
+      `init ${CPG} trans 1 of 1,2`, // C reports 1,2, although node 2 was absent from ring 12
     ]);
     harness.deliverAll([1, 2], encodeServiceBuild(ring(20), []));
     harness.token();
     harness.deliverAll([1, 2], encodeBarrier(ring(20)));
     expect(harness.calls.at(-1)).toBe("completed");
     harness.install([1, 2], ring(24), [1, 2]);
-    expect(harness.calls.at(-1)).toBe("init 2 trans 1,2 of 1,2");
+    expect(harness.calls.at(-1)).toBe(`init ${CPG} trans 1,2 of 1,2`);
   });
 
   it("reports a starting node as transitional from its first ring, even if that synchronization was aborted", () => {
@@ -249,10 +263,10 @@ describe("the synchronization", () => {
     harness.install([2], ring(4), []);
     harness.install([1, 2], ring(8), [2]);
     harness.install([1, 2], ring(12), [1, 2]);
-    expect(harness.calls.filter((call) => call.startsWith("init"))).toEqual([
-      "init 2 trans  of 2",
-      "init 2 trans 2 of 1,2",
-      "init 2 trans 2 of 1,2",
+    expect(harness.initCalls).toEqual([
+      `init ${CPG} trans  of 2`,
+      `init ${CPG} trans 2 of 1,2`,
+      `init ${CPG} trans 2 of 1,2`,
     ]);
   });
 
@@ -263,9 +277,13 @@ describe("the synchronization", () => {
     harness.token();
     harness.deliverAll([1, 2], encodeBarrier(ring(4)));
     harness.token();
-    expect(harness.calls.slice(-2)).toEqual(["activate 2", "process 3"]);
+    expect(harness.calls.slice(-2)).toEqual([`activate ${CPG}`, `process ${QUORUM}`]);
     harness.install([1, 2], ring(8), [1, 2]);
-    expect(harness.calls.slice(-3)).toEqual(["abort 3", "init 2 trans 1,2 of 1,2", "init 3 trans 1 of 1,2"]);
+    expect(harness.calls.slice(-3)).toEqual([
+      `abort ${QUORUM}`,
+      `init ${CPG} trans 1,2 of 1,2`,
+      `init ${QUORUM} trans 1 of 1,2`,
+    ]);
   });
 
   it("completes at once when nobody has a service", () => {
@@ -285,13 +303,8 @@ describe("the synchronization", () => {
     harness.deliver(2, count);
     new DataView(count.buffer).setInt32(serviceBuildLayout.at.count, -1, true);
     harness.deliver(2, count);
-    harness.deliver(
-      2,
-      encodeServiceBuild(
-        ring(4),
-        Array.from({ length: 100 }, (_, i) => i),
-      ),
-    );
+    const tooManyServices = Array.from({ length: 100 }, (_, id) => id);
+    harness.deliver(2, encodeServiceBuild(ring(4), tooManyServices));
     const other = build.slice();
     other[requestHeader.at.id] = UNKNOWN_MESSAGE_ID;
     harness.deliver(2, other);
@@ -299,9 +312,9 @@ describe("the synchronization", () => {
     harness.deliver(7, build); // not a member
     harness.deliver(1, build);
     harness.token();
-    expect(harness.calls).not.toContain("process 2");
+    expect(harness.calls).not.toContain(`process ${CPG}`);
     harness.deliver(2, build);
     harness.token();
-    expect(harness.calls).toContain("process 2");
+    expect(harness.calls).toContain(`process ${CPG}`);
   });
 });

@@ -125,7 +125,8 @@ export class SyncEngine {
     if (!this.#hasHeardAll) return;
     this.#current?.activate();
     // This service has completed, even if the synchronization is aborted during a later service.
-    this.#transitional.delete(this.#services[this.#round]!);
+    const service = this.#services[this.#round]!;
+    this.#transitional.delete(service);
     this.#round++;
     this.#enterRound(ringId);
   }
@@ -144,7 +145,7 @@ export class SyncEngine {
       const skipped = this.#services.find((service) => this.#transitional.has(service));
       if (skipped !== undefined)
         invariantViolated(`the synchronization ends, but service ${skipped} was not activated`);
-      // Work is still pending if a peer has sent a barrier in this node's name.
+      // Cancel this node's work, which is still pending if a peer has sent a barrier in this node's name.
       this.#workGeneration++;
       this.#phase = "idle";
       this.environment.completed();

@@ -19,7 +19,7 @@ interface Served {
   readonly handler: ConnectionHandler;
 }
 
-/** Executives on the ordered bus: everything but the network. */
+/** Executives that exchange their messages over a totally ordered bus in memory instead of a network. */
 export class BusCluster {
   readonly bus = new TotalOrderBus();
   readonly executives = new Map<number, Executive>();

@@ -52,14 +52,26 @@ async function countersAfter(request: number) {
   cluster.form([1]);
   const client = await cluster.transport(1, "counted").connect();
   await client.request(encodeBareRequest(request));
-  return connections[0]!.counters;
+  return connections[0]?.counters;
 }
 
 it.each([
-  ["is answered", ANSWERED, { events: 0, deferred: 0, invalidRequests: 0 }],
-  ["causes two events", WITH_TWO_EVENTS, { events: 2, eventsDelivered: 2, deferred: 0, invalidRequests: 0 }],
-  ["finds no room on the ring at first", DEFERRED_ONCE, { events: 0, deferred: 1, invalidRequests: 0 }],
-  ["the service does not have", UNKNOWN, { events: 0, deferred: 0, invalidRequests: 1 }],
-])("a request that %s is counted as that", async (_what, request, counted) => {
+  { what: "is answered", request: ANSWERED, counted: { events: 0, deferred: 0, invalidRequests: 0 } },
+  {
+    what: "causes two events",
+    request: WITH_TWO_EVENTS,
+    counted: { events: 2, eventsDelivered: 2, deferred: 0, invalidRequests: 0 },
+  },
+  {
+    what: "finds no room on the ring at first",
+    request: DEFERRED_ONCE,
+    counted: { events: 0, deferred: 1, invalidRequests: 0 },
+  },
+  {
+    what: "the service does not have",
+    request: UNKNOWN,
+    counted: { events: 0, deferred: 0, invalidRequests: 1 },
+  },
+])("a request that $what is counted as that", async ({ request, counted }) => {
   expect(await countersAfter(request)).toMatchObject({ requests: 1, responses: 1, ...counted });
 });

@@ -62,14 +62,17 @@ class Run {
     const known = this.clients.get(index);
     if (known === undefined) {
       const nodeId = NODES[index % NODES.length]!;
-      const name = `c${index}.${this.#incarnation++}`;
+      const name = `c${index}.${this.#incarnation}`;
+      this.#incarnation++;
       this.clients.set(index, { name, nodeId, sent: 0 });
       this.cluster.connect(name, nodeId).join("g");
       return;
     }
     const client = this.cluster.client(known.name);
-    if (kind === "send") client.send(`${known.name} ${known.sent++}`);
-    else if (kind === "leave") client.leave("g");
+    if (kind === "send") {
+      client.send(`${known.name} ${known.sent}`);
+      known.sent++;
+    } else if (kind === "leave") client.leave("g");
     else if (kind === "close") {
       client.close();
       this.clients.delete(index);
@@ -80,6 +83,11 @@ class Run {
 /** The events since the last ring of all nodes formed, in the notation of the test clients. */
 function sinceLastMerge(events: readonly string[]): string[] {
   return events.slice(events.lastIndexOf(`totem ${NODES}`) + 1);
+}
+
+/** Whether a change such as `confchg[g] m[A,B] l[] j[B/JOIN]` has the client among its members. */
+function listsClient(change: string, name: string): boolean {
+  return change.includes(`${name},`) || change.includes(`${name}]`);
 }
 
 describe("whatever happens to the ring and its clients", () => {
@@ -103,16 +111,16 @@ describe("whatever happens to the ring and its clients", () => {
         expect(events["watch2"]).toEqual(events["watch1"]);
         expect(events["watch3"]).toEqual(events["watch1"]);
         for (const line of sinceLastMerge(events["watch1"] ?? [])) expect(line).not.toContain("NODEUP");
+        // These joins cause changes, which list the group's final members.
         for (const id of NODES) run.cluster.connect(`last${id}`, id).join("g");
         run.cluster.settle();
-        const members = run.cluster.take()["watch1"]?.at(-1);
-        assert(members);
+        const lastChange = run.cluster.take()["watch1"]?.at(-1);
+        assert(lastChange);
         for (const { name } of run.clients.values()) {
           const client = run.cluster.client(name);
           const [joinResult, ...leaveResults] = client.results;
           const isMember = joinResult === CS_OK && !leaveResults.includes(CS_OK);
-          const isListed = members.includes(`${name},`) || members.includes(`${name}]`);
-          expect(isListed, name).toBe(isMember);
+          expect(listsClient(lastChange, name), name).toBe(isMember);
         }
       }),
       { numRuns: 40 },

@@ -32,7 +32,7 @@ export const NO_JOIN_FLAGS = 0;
 
 let nextConnection = 1;
 
-/** A libcpg program as far as the daemon can tell: one connection, requests in, responses and events out. */
+/** Simulates the connection of a libcpg program. It makes requests, and records the responses and events. */
 export class TestClient implements ServerConnection {
   readonly id = nextConnection++;
   readonly credentials = null;
@@ -129,8 +129,9 @@ export class TestClient implements ServerConnection {
   }
 
   #reserve(kind: "response" | "event", length: number): ByteSpan {
-    // Recycled memory: only the header is zeroed, so stale bytes elsewhere would be noticed.
-    const span = new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE), ODD_OFFSET, length);
+    // Only the header is zeroed, as in a reused buffer, so that a field that the engine fails to write is noticed.
+    const buffer = new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE);
+    const span = new ByteSpan(buffer, ODD_OFFSET, length);
     span.bytes.fill(0, ODD_OFFSET, ODD_OFFSET + responseHeader.size);
     if (this.open) this.#reserved.push({ kind, span });
     return span;
@@ -234,9 +235,11 @@ export class CpgCluster extends BusCluster {
     for (const id of ids) {
       const { behaviour, services, queueBytes } = this.options;
       const log: string[] = [];
+      const cpg = createCpgEngine(behaviour === undefined ? {} : { behaviour });
+      const otherServices = services?.(id) ?? [];
       const executive = this.add(id, {
         queueBytes,
-        services: [createCpgEngine(behaviour === undefined ? {} : { behaviour }), ...(services?.(id) ?? [])],
+        services: [cpg, ...otherServices],
         log: (subsystem, level, text) => log.push(`${subsystem} ${level} ${text}`),
         random: () => 0x1234,
         nowMs: () => this.nowMs,

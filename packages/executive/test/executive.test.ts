@@ -126,7 +126,8 @@ describe("executive", () => {
     expect(a.waiting).toBeGreaterThan(50);
     cluster.settle();
     expect(a.waiting).toBe(0);
-    const numbers = cluster.take()["A"]?.map((line) => Number(line.split(": ")[1]));
+    const deliveries = cluster.take()["A"];
+    const numbers = deliveries?.map((line) => Number(line.replace("deliver[g] A: ", "")));
     expect(numbers).toEqual(Array.from({ length: 100 }, (_, i) => i));
   });
 
@@ -162,12 +163,10 @@ describe("executive", () => {
     }
     cluster.take();
     let closed = false;
-    const closing = cluster
-      .node(2)
-      .executive.close()
-      .then(() => {
-        closed = true;
-      });
+    const { executive } = cluster.node(2);
+    const closing = executive.close().then(() => {
+      closed = true;
+    });
     await Promise.resolve();
     expect(closed).toBe(false);
     cluster.settle();

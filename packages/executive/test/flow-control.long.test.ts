@@ -1,5 +1,5 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { CpgGroup } from "@corosync/cpg";
+import { type ChangeReason, CpgGroup } from "@corosync/cpg";
 import { waitFor } from "@corosync/lab-process";
 import { soleConnection } from "@corosync/service";
 import { assert, describe, expect, it } from "vitest";
@@ -10,19 +10,28 @@ const MESSAGE_BYTES = 10_000;
 /** More messages than may be queued for the clients. */
 const MESSAGES = 1000;
 
-/** Records a member's events in short form, with messages shown by their number. */
+type SeenEvent =
+  | { readonly kind: "message"; readonly pid: number; readonly number: number }
+  | { readonly kind: ChangeReason; readonly pid: number };
+
+/** Records a member's events. Of a message's data it keeps only the number. */
 class Member {
-  readonly seen: string[] = [];
+  readonly seen: SeenEvent[] = [];
   messages = 0;
   constructor(readonly group: CpgGroup) {
     group.on("message", ({ pid, data }) => {
       this.messages++;
-      this.seen.push(`${pid} ${new DataView(data.buffer, data.byteOffset).getUint32(0)}`);
+      const number = new DataView(data.buffer, data.byteOffset).getUint32(0);
+      this.seen.push({ kind: "message", pid, number });
     });
     group.on("membership", ({ left, joined }) => {
-      for (const one of left) this.seen.push(`${one.pid} ${one.reason}`);
-      for (const one of joined) this.seen.push(`${one.pid} ${one.reason}`);
+      for (const { pid, reason } of [...left, ...joined]) this.seen.push({ kind: reason, pid });
     });
+  }
+
+  /** The pid of each process that this member has seen die. */
+  get deadPids(): number[] {
+    return this.seen.filter(({ kind }) => kind === "procDown").map(({ pid }) => pid);
   }
 }
 
@@ -34,6 +43,15 @@ function numbered(number: number, bytes = MESSAGE_BYTES): Uint8Array {
   return message;
 }
 
+function numberedBatch(count: number): Uint8Array[] {
+  return Array.from({ length: count }, (_, number) => numbered(number));
+}
+
+/** The events that a `numberedBatch` from this process causes. */
+function batchEvents(pid: number, count: number): SeenEvent[] {
+  return Array.from({ length: count }, (_, number) => ({ kind: "message", pid, number }));
+}
+
 /** Two nodes in one ring, whose daemons queue up to 8 MiB for their clients. */
 async function pair(): Promise<StackCluster> {
   const cluster = new StackCluster({
@@ -42,7 +60,7 @@ async function pair(): Promise<StackCluster> {
   });
   await cluster.start(1, 2);
   cluster.bus.install([1, 2]);
-  await cluster.during(Promise.all([...cluster.executives.values()].map(({ ready }) => ready)));
+  await cluster.untilReady();
   return cluster;
 }
 
@@ -65,7 +83,7 @@ async function send(messages: number, others: (cluster: StackCluster) => Promise
   sender.on("message", () => undefined); // unread events would throttle its requests
   await others(cluster);
   const before = cluster.rounds;
-  const sending = sender.multicastBatch(Array.from({ length: messages }, (_, number) => numbered(number)));
+  const sending = sender.multicastBatch(numberedBatch(messages));
   await cluster.during(sending);
   await cluster.until(() => reader.messages === messages);
   return { cluster, reader, rounds: cluster.rounds - before };
@@ -80,9 +98,9 @@ describe("clients that never read", () => {
     // Ten clients that read nothing must not slow down the ring, measured in rotations.
     expect(crowded.rounds / alone.rounds).toBeLessThan(1.1);
     const { cluster, reader } = crowded;
-    const numbers = reader.seen.filter((line) => line.startsWith("2 ") && line !== "2 join");
-    expect(numbers).toEqual(Array.from({ length: MESSAGES }, (_, number) => `2 ${number}`));
-    for (let i = 0; i < 10; i++) await cluster.until(() => reader.seen.includes(`${100 + i} procDown`));
+    const fromSender = reader.seen.filter(({ kind, pid }) => pid === 2 && kind !== "join");
+    expect(fromSender).toEqual(batchEvents(2, MESSAGES));
+    for (let i = 0; i < 10; i++) await cluster.until(() => reader.deadPids.includes(100 + i));
     expect(cluster.log.filter((line) => /does not read/.test(line)).length).toBeGreaterThan(0);
     expect(cluster.engine(1).sizes).toMatchObject({
       connections: 1,
@@ -105,8 +123,12 @@ describe("a client that joins and dies in a loop", () => {
       await cluster.during(connection.close());
     }
     await cluster.until(() => witness.seen.length === 1 + 2 * times);
-    const expected = Array.from({ length: times }, () => ["7 join", "7 procDown"]).flat();
-    expect(witness.seen).toEqual(["2 join", ...expected]);
+    const joinAndDeath = [
+      { kind: "join", pid: 7 },
+      { kind: "procDown", pid: 7 },
+    ];
+    const expected = Array.from({ length: times }, () => joinAndDeath).flat();
+    expect(witness.seen).toEqual([{ kind: "join", pid: 2 }, ...expected]);
     expect(cluster.engine(1).sizes).toEqual({ ...sizes, processes: 1, groups: 1 });
   });
 
@@ -130,8 +152,7 @@ describe("a client that joins and dies in a loop", () => {
     await cluster.during(Promise.all(lives));
     expect(rounds / alone.rounds).toBeLessThan(1.05);
     expect(deaths).toBeGreaterThan(50);
-    const seen = () => reader.seen.filter((line) => line.endsWith(" procDown")).length;
-    await cluster.until(() => seen() === deaths);
+    await cluster.until(() => reader.deadPids.length === deaths);
   });
 });
 
@@ -139,9 +160,11 @@ describe("a thousand clients", () => {
   it("of one node in 50 groups all get all messages of their group, in one order", async () => {
     const cluster = await pair();
     const members: Member[] = [];
-    const joining = Array.from({ length: 1000 }, (_, i) =>
-      cluster.join(1, `group ${i % 50}`, { pid: 1000 + i }).then((group) => members.push(new Member(group))),
-    );
+    const addMember = async (index: number) => {
+      const group = await cluster.join(1, `group ${index % 50}`, { pid: 1000 + index });
+      members.push(new Member(group));
+    };
+    const joining = Array.from({ length: 1000 }, (_, index) => addMember(index));
     await cluster.during(Promise.all(joining));
     const sending = members.map(({ group }, i) => group.multicast(numbered(i, 100)));
     await cluster.during(Promise.all(sending));
@@ -154,7 +177,8 @@ describe("a thousand clients", () => {
     }
     expect(cluster.engine(1).sizes).toMatchObject({ connections: 1000, processes: 1000, groups: 50 });
     expect(cluster.engine(2).sizes).toMatchObject({ connections: 0, processes: 1000, groups: 50 });
-    await cluster.during(Promise.all(members.map(({ group }) => group.close())));
+    const closing = members.map(({ group }) => group.close());
+    await cluster.during(Promise.all(closing));
     await cluster.until(() => cluster.engine(2).sizes.processes === 0);
     for (const node of [1, 2])
       expect(cluster.engine(node).sizes).toEqual({
@@ -173,10 +197,11 @@ describe("a thousand clients", () => {
       const joining = Array.from({ length: 1000 }, (_, i) =>
         ring.join(1 + (i % 2), `group ${i % 50}`, { pid: 1000 + i }),
       );
-      for (const group of await ring.during(Promise.all(joining))) crowd.push(new Member(group));
+      const groups = await ring.during(Promise.all(joining));
+      for (const group of groups) crowd.push(new Member(group));
       for (const [i, { group }] of crowd.entries()) group.tryMulticast(numbered(i, 100));
     });
-    // Their own messages take three rounds, where the load alone takes 117.
+    // The margin allows for the clients' own messages, which add 3 rounds to the 117 of the transfer.
     expect(rounds / alone.rounds).toBeLessThan(1.05);
     await cluster.until(() => crowd.every(({ messages }) => messages === 20));
   }, 120_000);
@@ -189,7 +214,7 @@ describe("while a synchronization runs", () => {
     const other = new Member(await cluster.join(2, "g", { pid: 2 }));
     cluster.bus.install([1]);
     cluster.bus.install([2]);
-    // Without a round of the ring the synchronization does not end; clients are notified when it takes long.
+    // The token is not rotated here, so the synchronization lasts long enough for the clients to be notified.
     await waitFor(() => member.group.flowControlled);
     expect(cluster.executive(1).synchronizing).toBe(true);
     for (let number = 0; number < 50; number++) await member.group.multicast(numbered(number, 100));
@@ -215,14 +240,14 @@ describe("while the ring's queue is nearly full", () => {
     const member = new Member(await cluster.join(1, "g", { pid: 1 }));
     // This is more than the ring's queue and the connection can hold while the token is stopped.
     const total = 900;
-    const sending = member.group.multicastBatch(Array.from({ length: total }, (_, i) => numbered(i)));
+    const sending = member.group.multicastBatch(numberedBatch(total));
     await waitFor(() => member.group.flowControlled);
     expect(cluster.busNode(1).queueLevel).toBe("critical");
     expect(member.messages).toBe(0);
     expect(cluster.executive(1).synchronizing).toBe(false);
     await cluster.during(sending);
     await cluster.until(() => member.messages === total);
-    expect(member.seen.slice(1)).toEqual(Array.from({ length: total }, (_, i) => `1 ${i}`));
+    expect(member.seen.slice(1)).toEqual(batchEvents(1, total));
     await cluster.until(() => !member.group.flowControlled);
   });
 });

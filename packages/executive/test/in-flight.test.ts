@@ -4,34 +4,39 @@ import { CpgCluster } from "./cpg-cluster.ts";
 
 const NAMES = ["A", "B", "C", "D"];
 const MESSAGES = 1200;
+const DELIVERY = /^deliver\[g\] (?<sender>\w): (?<number>\d+)$/;
 
-/** For each sender, the first number, last number and count of its messages between two configuration events. */
-type Segment = Record<string, { first: number; last: number; count: number }>;
+interface Delivery {
+  readonly sender: string;
+  readonly number: number;
+}
 
 const recorded: { segments: Record<string, unknown[]> } = JSON.parse(
   readFileSync(new URL("./vectors/scenario-inflight.json", import.meta.url), "utf8"),
 );
 
-/** Keeps a member's configuration events, and summarizes the messages between them. */
-function segments(events: readonly string[]): (Segment | string)[] {
-  const found: (Segment | string)[] = [];
-  let segment: Segment = {};
-  for (const event of events) {
-    const message = /^deliver\[g\] (?<sender>\w): (?<number>\d+)$/.exec(event)?.groups;
-    const sender = message?.["sender"];
-    if (sender === undefined) {
-      if (Object.keys(segment).length > 0) found.push(segment);
-      found.push(event);
-      segment = {};
-      continue;
-    }
-    const number = Number(message?.["number"]);
-    const { first, count } = segment[sender] ?? { first: number, count: 0 };
-    segment[sender] = { first, last: number, count: count + 1 };
-  }
-  if (Object.keys(segment).length > 0) found.push(segment);
-  return found;
+/** Parses an event in the notation of the test clients. Returns null for a change of the group or the ring. */
+function parseDelivery(event: string): Delivery | null {
+  const { sender, number } = DELIVERY.exec(event)?.groups ?? {};
+  return sender === undefined ? null : { sender, number: Number(number) };
 }
+
+const isChange = (event: string) => parseDelivery(event) === null;
+
+/** Splits a member's messages into the runs that lie between its changes. */
+function deliveryRuns(events: readonly string[]): Delivery[][] {
+  let current: Delivery[] = [];
+  const runs = [current];
+  for (const delivery of events.map(parseDelivery)) {
+    if (delivery === null) {
+      current = [];
+      runs.push(current);
+    } else current.push(delivery);
+  }
+  return runs.filter((deliveries) => deliveries.length > 0);
+}
+
+const sendersOf = (deliveries: readonly Delivery[]) => new Set(deliveries.map(({ sender }) => sender));
 
 /** Converts `confchg[g] m[A,B] l[C/NODEDOWN] j[]` to the notation of the recording, without ring ids. */
 function inRecordedFormat(event: string): string {
@@ -81,7 +86,6 @@ describe("messages in flight while a ring of four is partitioned and heals (8.4)
     logs = await run();
   });
   const eventsOf = (name: string) => logs.get(name) ?? [];
-  const messagesOf = (name: string) => segments(eventsOf(name)).filter((item) => typeof item !== "string");
 
   it("are the same for members that stay together, with the changes at the same positions", () => {
     expect(eventsOf("B")).toEqual(eventsOf("A"));
@@ -89,7 +93,7 @@ describe("messages in flight while a ring of four is partitioned and heals (8.4)
   });
 
   it("are the same in both halves before the partition", () => {
-    const partitionAt = eventsOf("A").findIndex((event) => event.startsWith("confchg"));
+    const partitionAt = eventsOf("A").findIndex(isChange);
     expect(partitionAt).toBeGreaterThan(0);
     expect(eventsOf("C").slice(0, partitionAt)).toEqual(eventsOf("A").slice(0, partitionAt));
     expect(eventsOf("C")[partitionAt]).toMatch(/^confchg/);
@@ -101,28 +105,29 @@ describe("messages in flight while a ring of four is partitioned and heals (8.4)
   });
 
   it.each(NAMES)("lie between the changes that were recorded for %s", (name) => {
-    const changes = (list: unknown[]) => list.filter((item) => typeof item === "string");
     // The two processes of the other half may join in either order.
     const inAnyOrder = (line: string) => line.replace(/joined=\w\/NODEUP,\w\/NODEUP$/, "joined=two");
-    const ours = changes(segments(eventsOf(name))).map(inRecordedFormat);
+    const ours = eventsOf(name).filter(isChange).map(inRecordedFormat);
     const recordedEvents = recorded.segments[name];
     assert(recordedEvents);
-    const theirs = changes(recordedEvents).map(withoutRingIds);
+    // The recording has a text for each change, and an object for the messages between two changes.
+    const theirs = recordedEvents.filter((item) => typeof item === "string").map(withoutRingIds);
     expect(ours.map(inAnyOrder)).toEqual(theirs.map(inAnyOrder));
   });
 
   it.each(NAMES)("all come back to their sender %s, once and in order", (name) => {
-    const prefix = `deliver[g] ${name}: `;
-    const own = eventsOf(name).filter((event) => event.startsWith(prefix));
-    expect(own).toEqual(Array.from({ length: MESSAGES }, (_, number) => `${prefix}${number}`));
+    const deliveries = deliveryRuns(eventsOf(name)).flat();
+    const own = deliveries.filter(({ sender }) => sender === name);
+    expect(own).toEqual(Array.from({ length: MESSAGES }, (_, number) => ({ sender: name, number })));
   });
 
   it("never reach the other half if they were sent during the partition", () => {
-    const [before = {}, during = {}, after = {}] = messagesOf("A");
-    expect(Object.keys(during).sort()).toEqual(["A", "B"]);
-    expect(Object.keys(after).sort()).toEqual(NAMES);
-    const lastBefore = before["C"]?.last;
-    const firstAfter = after["C"]?.first;
+    const [before = [], during = [], after = []] = deliveryRuns(eventsOf("A"));
+    expect(sendersOf(during)).toEqual(new Set(["A", "B"]));
+    expect(sendersOf(after)).toEqual(new Set(NAMES));
+    const isFromC = ({ sender }: Delivery) => sender === "C";
+    const lastBefore = before.findLast(isFromC)?.number;
+    const firstAfter = after.find(isFromC)?.number;
     assert(lastBefore !== undefined);
     expect(firstAfter).toBeGreaterThan(lastBefore + 1);
   });

@@ -33,21 +33,45 @@ const runs: readonly { readonly run: string; readonly events: readonly RecordedC
 /** The connections that a callback can come from; C defines the order only within one. */
 const CONNECTIONS = ["quorum.v0", "quorum.v1", "votequorum"] as const;
 
-/** Formats a callback in the test's notation. The ring id is omitted, because it differs between runs. */
-function recordedText(event: RecordedCallback): string {
+/** An event that a client gets. The ring id is omitted, because it differs between runs. */
+interface Notification {
+  readonly connection: (typeof CONNECTIONS)[number] | "cpg";
+  readonly kind: "members" | "quorum" | "expectedVotes" | "configuration" | "membership" | "message";
+  readonly fields?: Readonly<Record<string, unknown>>;
+}
+
+type DecodeEvent = (event: Uint8Array) => Notification;
+
+/** Converts an entry of the recording. Returns null if it is not a callback. */
+function recordedNotification(event: RecordedCallback): Notification | null {
   const { cb, members, joined, left, quorate, view, nodes, node_states = [] } = event;
-  if (cb === "quorum.v1.nodelist") return `members [${members}] +[${joined}] -[${left}]`;
-  if (cb === "votequorum.nodelist") return `members [${nodes}]`;
-  if (cb === "votequorum.expectedvotes") return `expected ${event.expected_votes}`;
-  const states = node_states.map(([nodeId, state]) => `${nodeId}:${state}`);
-  if (cb === "votequorum.quorum") return `quorum ${quorate} [${states}]`;
-  return `quorum ${quorate} [${view}]`;
+  switch (cb) {
+    case "quorum.v0":
+      return { connection: "quorum.v0", kind: "quorum", fields: { quorate, view } };
+    case "quorum.v1.quorum":
+      return { connection: "quorum.v1", kind: "quorum", fields: { quorate, view } };
+    case "quorum.v1.nodelist":
+      return { connection: "quorum.v1", kind: "members", fields: { members, joined, left } };
+    case "votequorum.nodelist":
+      return { connection: "votequorum", kind: "members", fields: { nodeIds: nodes } };
+    case "votequorum.expectedvotes":
+      return {
+        connection: "votequorum",
+        kind: "expectedVotes",
+        fields: { expectedVotes: event.expected_votes },
+      };
+    case "votequorum.quorum": {
+      const states = node_states.map(([nodeId, state]) => ({ nodeId, state }));
+      return { connection: "votequorum", kind: "quorum", fields: { quorate, states } };
+    }
+    default:
+      return null;
+  }
 }
 
 const JOIN = { name: new TextEncoder().encode("g"), pid: 7, flags: cpg.DELIVER_INITIAL_TOTEM_CONF };
 
-/** The first two words of an event's text: its connection and its kind. */
-const stepOf = (text: string) => text.split(" ", 2).join(" ");
+const stepOf = ({ connection, kind }: Notification) => `${connection} ${kind}`;
 
 let nextId = 1;
 
@@ -59,8 +83,8 @@ class LoggingClient implements ServerConnection {
 
   constructor(
     readonly handler: ConnectionHandler,
-    readonly describe: (event: Uint8Array) => string,
-    readonly log: (() => string)[],
+    readonly decode: DecodeEvent,
+    readonly log: (() => Notification)[],
   ) {
     handler.connectionOpened(this);
   }
@@ -71,7 +95,8 @@ class LoggingClient implements ServerConnection {
 
   event(length: number): ByteSpan {
     const span = new ByteSpan(new Uint8Array(length));
-    this.log.push(() => this.describe(span.copy()));
+    // The engine fills the span after this call, so it is decoded only when the log is read.
+    this.log.push(() => this.decode(span.copy()));
     return span;
   }
 
@@ -80,42 +105,47 @@ class LoggingClient implements ServerConnection {
   }
 
   ask(bytes: Uint8Array): void {
-    if (this.handler.request(this, new ByteSpan(bytes)) !== "done") throw new Error("put off");
+    const outcome = this.handler.request(this, new ByteSpan(bytes));
+    if (outcome !== "done") throw new Error("the request was deferred");
   }
 }
 
-function quorumText(event: Uint8Array): string {
+function quorumNotification(event: Uint8Array): Notification {
   const { id } = responseHeader.decode(event);
   if (id === quorum.EVENT_ID.nodeList) {
     const { members, joined, left } = quorum.decodeNodeList(event);
-    return `quorum.v1 members [${members}] +[${joined}] -[${left}]`;
+    return { connection: "quorum.v1", kind: "members", fields: { members, joined, left } };
   }
   const isOld = id === quorum.EVENT_ID.notification;
   const { quorate, view } = isOld ? quorum.decodeModelZero(event) : quorum.decodeModelOne(event);
   const connection = isOld ? "quorum.v0" : "quorum.v1";
-  return `${connection} quorum ${Number(quorate)} [${view}]`;
+  return { connection, kind: "quorum", fields: { quorate: Number(quorate), view } };
 }
 
-function votesText(event: Uint8Array): string {
+function votesNotification(event: Uint8Array): Notification {
   const { id } = responseHeader.decode(event);
-  if (id === votes.EVENT_ID.nodeList)
-    return `votequorum members [${votes.decodeNodeListEvent(event).nodeIds}]`;
-  if (id === votes.EVENT_ID.expectedVotes)
-    return `votequorum expected ${votes.decodeExpectedVotesEvent(event).expectedVotes}`;
+  const connection = "votequorum";
+  if (id === votes.EVENT_ID.nodeList) {
+    const { nodeIds } = votes.decodeNodeListEvent(event);
+    return { connection, kind: "members", fields: { nodeIds } };
+  }
+  if (id === votes.EVENT_ID.expectedVotes) {
+    const { expectedVotes } = votes.decodeExpectedVotesEvent(event);
+    return { connection, kind: "expectedVotes", fields: { expectedVotes } };
+  }
   const { quorate, nodes } = votes.decodeQuorumEvent(event);
-  const states = nodes.map(({ nodeId, state }) => `${nodeId}:${state}`);
-  return `votequorum quorum ${Number(quorate)} [${states}]`;
+  return { connection, kind: "quorum", fields: { quorate: Number(quorate), states: nodes } };
 }
 
-function cpgText(event: Uint8Array): string {
+function cpgNotification(event: Uint8Array): Notification {
   const { id } = responseHeader.decode(event);
-  if (id === cpg.EVENT_ID.totemConfchg) return `cpg configuration ${cpg.decodeTotemConfchg(event).members}`;
-  return id === cpg.EVENT_ID.confchg ? "cpg membership" : "cpg message";
+  if (id === cpg.EVENT_ID.totemConfchg) return { connection: "cpg", kind: "configuration" };
+  return { connection: "cpg", kind: id === cpg.EVENT_ID.confchg ? "membership" : "message" };
 }
 
 /** Nodes of one vote each, and clients of node 1. */
 class QuorumCluster extends BusCluster {
-  #log: (() => string)[] = [];
+  #log: (() => Notification)[] = [];
 
   constructor(
     readonly nodeIds: readonly number[] = [1, 2, 3],
@@ -147,13 +177,13 @@ class QuorumCluster extends BusCluster {
     this.kill(nodeId);
   }
 
-  client(service: string, describe: (event: Uint8Array) => string): LoggingClient {
-    return new LoggingClient(this.handler(1, service), describe, this.#log);
+  client(service: string, decode: DecodeEvent): LoggingClient {
+    return new LoggingClient(this.handler(1, service), decode, this.#log);
   }
 
   /** Returns the events written to all clients since the last call, in order. */
-  take(): string[] {
-    return this.#log.splice(0).map((text) => text());
+  take(): Notification[] {
+    return this.#log.splice(0).map((decode) => decode());
   }
 }
 
@@ -169,9 +199,9 @@ const trackVotes = (client: LoggingClient) => {
 
 /** Adds trackers on node 1 for both quorum models and votequorum. Asking twice gives two notifications, as in C. */
 function trackAll(cluster: QuorumCluster): LoggingClient {
-  const old = cluster.client("quorum", quorumText);
-  const voter = cluster.client("votequorum", votesText);
-  trackQuorum(cluster.client("quorum", quorumText), quorum.MODEL.v1);
+  const old = cluster.client("quorum", quorumNotification);
+  const voter = cluster.client("votequorum", votesNotification);
+  trackQuorum(cluster.client("quorum", quorumNotification), quorum.MODEL.v1);
   for (let time = 0; time < 2; time++) {
     trackQuorum(old, quorum.MODEL.v0);
     trackVotes(voter);
@@ -179,7 +209,7 @@ function trackAll(cluster: QuorumCluster): LoggingClient {
   return voter;
 }
 
-/** The changes of the first recorded run, after which every client was notified. */
+/** Replays the membership changes of the first recorded run, and yields after each. */
 async function* firstRun(cluster: QuorumCluster): AsyncGenerator<void> {
   await cluster.start(2);
   yield cluster.form([1, 2]);
@@ -197,7 +227,7 @@ async function* firstRun(cluster: QuorumCluster): AsyncGenerator<void> {
   yield cluster.form([1, 2, 3]);
 }
 
-/** Replays of the recorded runs, in order. The last run, with a quorum device, involves timers. */
+/** Replays of the recorded runs, in order. The last run is left out, because its quorum device needs timers. */
 const RUNS: readonly (() => Promise<QuorumCluster>)[] = [
   async () => {
     const cluster = new QuorumCluster();
@@ -239,12 +269,12 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
   it.each(RUNS.map((play, index) => ({ ...runs[index]!, play })))(
     "are on each connection those that a client of C got: $run",
     async ({ play, events }) => {
-      const written = (await play()).take();
+      const cluster = await play();
+      const written = cluster.take();
+      const callbacks = events.map(recordedNotification);
       for (const connection of CONNECTIONS) {
-        const recorded = events.filter(({ cb }) => cb?.startsWith(connection)).map(recordedText);
-        const ours = written
-          .filter((line) => line.startsWith(`${connection} `))
-          .map((line) => line.slice(connection.length + 1));
+        const recorded = callbacks.filter((one) => one?.connection === connection);
+        const ours = written.filter((one) => one.connection === connection);
         expect(recorded.length).toBeGreaterThan(3);
         expect(ours).toEqual(recorded);
       }
@@ -252,16 +282,17 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
   );
 
   it("are written in one order, whichever client began to track first", async () => {
-    for (const first of [true, false]) {
+    for (const isQuorumFirst of [true, false]) {
       const cluster = new QuorumCluster();
       await cluster.start(1);
       const clients = [
-        () => trackQuorum(cluster.client("quorum", quorumText), quorum.MODEL.v1),
-        () => trackVotes(cluster.client("votequorum", votesText)),
+        () => trackQuorum(cluster.client("quorum", quorumNotification), quorum.MODEL.v1),
+        () => trackVotes(cluster.client("votequorum", votesNotification)),
       ];
-      const member = cluster.client("cpg", cpgText);
+      const member = cluster.client("cpg", cpgNotification);
       member.ask(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, JOIN));
-      for (const track of first ? clients : clients.reverse()) track();
+      if (!isQuorumFirst) clients.reverse();
+      for (const track of clients) track();
       cluster.bus.settle();
       cluster.take();
       for await (const _ of firstRun(cluster)) {
@@ -282,15 +313,18 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
     for (const nodeId of cluster.nodeIds) await cluster.start(nodeId);
     cluster.form([1, 2, 3]);
     const seen: string[] = [];
-    const connected = async (service: string, describe: (event: Uint8Array) => string) => {
+    const connected = async (service: string, decode: DecodeEvent) => {
       const client = await cluster.transport(1, service).connect();
-      client.onEvent = (event) => seen.push(stepOf(describe(event.copy())));
+      client.onEvent = (event) => {
+        const notification = decode(event.copy());
+        seen.push(stepOf(notification));
+      };
       return client;
     };
-    const members = await connected("votequorum", votesText);
+    const members = await connected("votequorum", votesNotification);
     const fields = { context: new Uint8Array(8), flags: votes.TRACK.changesOnly };
     await members.request(encodeRequest(votes.REQUEST_ID.trackStart, votes.trackStartRequest, fields));
-    const decisions = await connected("quorum", quorumText);
+    const decisions = await connected("quorum", quorumNotification);
     const { modelGetTypeRequest, REQUEST_ID, trackStartRequest } = quorum;
     await decisions.request(
       encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model: quorum.MODEL.v1 }),
@@ -298,7 +332,7 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
     await decisions.request(
       encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { trackFlags: quorum.TRACK.changesOnly }),
     );
-    const group = await connected("cpg", cpgText);
+    const group = await connected("cpg", cpgNotification);
     await group.request(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, JOIN));
     cluster.bus.settle();
     await turnsOfTheLoop();

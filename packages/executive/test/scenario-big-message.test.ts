@@ -30,9 +30,10 @@ interface RingMessage {
   readonly body_sha256: string;
 }
 
-const recorded: readonly RingMessage[] = JSON.parse(
+const vector: { messages: { body_sha256: string; expect: RingMessage }[] } = JSON.parse(
   readFileSync(new URL("./vectors/big-partials.json", import.meta.url), "utf8"),
-).messages.map(({ body_sha256, expect: fields }: { body_sha256: string; expect: RingMessage }) => {
+);
+const recorded = vector.messages.map(({ body_sha256, expect: fields }): RingMessage => {
   const { msg, size, msglen, fraglen, pid, type, source_nodeid } = fields;
   return { msg, size, msglen, fraglen, pid, type, source_nodeid, body_sha256 };
 });
@@ -45,28 +46,37 @@ function body(bytes: number): Uint8Array {
 }
 
 const sha256 = (bytes: Uint8Array) => createHash("sha256").update(bytes).digest("hex");
-const delivery = (bytes: Uint8Array) => `1:${PID} ${bytes.length} ${sha256(bytes)}`;
+
+type MemberEvent =
+  | { type: "message"; nodeId: number; pid: number; length: number; digest: string }
+  | { type: "joined"; nodeIds: number[] };
+
+function messageEvent(nodeId: number, pid: number, bytes: Uint8Array): MemberEvent {
+  return { type: "message", nodeId, pid, length: bytes.length, digest: sha256(bytes) };
+}
+
+/** The event of a message from the sender on node 1. */
+const delivery = (bytes: Uint8Array) => messageEvent(1, PID, bytes);
 
 /** A member that records its events. */
 class Member {
   constructor(
     readonly group: CpgGroup,
-    readonly lines: readonly string[],
+    readonly events: readonly MemberEvent[],
   ) {}
 
   static async join(cluster: StackCluster, nodeId: number, pid?: number): Promise<Member> {
-    const lines: string[] = [];
+    const events: MemberEvent[] = [];
     const receiver = {
       message: (sender: number, senderPid: number, data: { copy(): Uint8Array }) => {
-        const bytes = data.copy();
-        lines.push(`${sender}:${senderPid} ${bytes.length} ${sha256(bytes)}`);
+        events.push(messageEvent(sender, senderPid, data.copy()));
       },
       membership: ({ joined }: { joined: readonly { nodeId: number }[] }) => {
-        lines.push(`joined ${joined.map((process) => process.nodeId)}`);
+        events.push({ type: "joined", nodeIds: joined.map((process) => process.nodeId) });
       },
     };
     const options = pid === undefined ? { receiver } : { receiver, pid };
-    return new Member(await cluster.join(nodeId, "g", options), lines);
+    return new Member(await cluster.join(nodeId, "g", options), events);
   }
 }
 
@@ -94,7 +104,8 @@ class Program {
   }
 
   async #ask(request: Uint8Array): Promise<number> {
-    return responseHeader.decode(await this.cluster.during(this.connection.request(request))).error;
+    const response = await this.cluster.during(this.connection.request(request));
+    return responseHeader.decode(response).error;
   }
 }
 
@@ -126,11 +137,11 @@ async function three(): Promise<StackCluster> {
   const cluster = new StackCluster();
   await cluster.start(1, 2, 3);
   cluster.bus.install([1, 2, 3]);
-  await cluster.during(Promise.all([...cluster.executives.values()].map((executive) => executive.ready)));
+  await cluster.untilReady();
   return cluster;
 }
 
-const deliveries = ({ lines }: Member) => lines.filter((line) => !line.startsWith("joined"));
+const deliveries = ({ events }: Member) => events.filter(({ type }) => type === "message");
 
 describe("big messages (8.6)", () => {
   it("go in the recorded fragments, and each is one delivery everywhere", async () => {
@@ -185,7 +196,7 @@ describe("big messages (8.6)", () => {
       for (let i = 0; i < 3; i++) expect(await send(i)).toBe(CS_OK);
       await cluster.until(() => members.every((member) => deliveries(member).length > 0));
       await cluster.turns(5);
-      for (const member of members) expect(member.lines.at(-1)).toBe(delivery(bytes));
+      for (const member of members) expect(member.events.at(-1)).toEqual(delivery(bytes));
       expect(members.flatMap(deliveries)).toHaveLength(members.length);
       expect(members.map(({ group }) => group.malformedEvents)).toEqual([0, 0, 0]);
     });
@@ -206,7 +217,8 @@ describe("big messages (8.6)", () => {
     await cluster.turns(5);
     const firsts = onRing(cluster).filter(({ type }) => type === PARTIAL_TYPE.first);
     expect(firsts).toHaveLength(2);
-    for (const member of members) expect(member.lines.slice(-2)).toEqual(["joined 3", delivery(bytes)]);
+    for (const member of members)
+      expect(member.events.slice(-2)).toEqual([{ type: "joined", nodeIds: [3] }, delivery(bytes)]);
     for (const member of members) expect(deliveries(member)).toHaveLength(1);
   });
 });

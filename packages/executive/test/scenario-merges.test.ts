@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 import { RecordedScenario } from "./recorded-scenario.ts";
 
-/** Nodes 1 and 2 with A, B and X meet node 3 with C; stops at the first services of the synchronization. */
+/** Merges nodes 1 and 2 (clients A, B and X) with node 3 (client C), and returns before they have synchronized. */
 async function merge(behaviour?: CpgBehaviour): Promise<CpgCluster> {
   const cluster = new CpgCluster(behaviour === undefined ? {} : { behaviour });
   await cluster.start(1, 2, 3);
@@ -26,6 +26,15 @@ function recorded(): { early: Record<string, string[]>; late: Record<string, str
   return { early: scenario.step("merge"), late: scenario.step("merge") };
 }
 
+/**
+ * Sorts the characters of each event, so that a comparison ignores the order of the processes in it. That order follows
+ * from the order of the joinlists, of which the recording shows only one.
+ */
+function inAnyOrder(events: string[] | undefined): string[] | undefined {
+  const sortCharacters = (event: string) => [...event].sort().join("");
+  return events?.map(sortCharacters);
+}
+
 describe("a process dies while two partitions merge (8.5)", () => {
   it("in C, before its node's joinlist: the other side sees an unknown process leave", async () => {
     const cluster = await merge(C_CPG_BEHAVIOUR);
@@ -43,10 +52,8 @@ describe("a process dies while two partitions merge (8.5)", () => {
       cluster.settle(1);
       const { A, C } = cluster.take();
       const late = recorded().late;
-      // The recording shows only one possible order of the joinlists, so the comparison ignores order.
-      const sorted = (lines: string[] | undefined) => lines?.map((line) => [...line].sort().join(""));
-      expect(sorted(A), `after ${rotations} rotations`).toEqual(sorted(late["A"]));
-      expect(sorted(C), `after ${rotations} rotations`).toEqual(sorted(late["C"]));
+      expect(inAnyOrder(A), `after ${rotations} rotations`).toEqual(inAnyOrder(late["A"]));
+      expect(inAnyOrder(C), `after ${rotations} rotations`).toEqual(inAnyOrder(late["C"]));
     }
   });
 });

@@ -3,7 +3,8 @@ import { describe, expect, it } from "vitest";
 import { CpgCluster, NO_JOIN_FLAGS } from "./cpg-cluster.ts";
 import { RecordedScenario } from "./recorded-scenario.ts";
 
-// Each process's events of a C cluster, replayed step by step on ours (spec services-cpg-sam 8).
+// These tests repeat scenarios that were recorded on a C cluster. After each step, every process must have seen the
+// recorded events (spec services-cpg-sam 8).
 
 /** The flag of a join that asks for the ring's current configuration. */
 const WITH_TOTEM = protocol.DELIVER_INITIAL_TOTEM_CONF;
@@ -81,8 +82,8 @@ describe("recorded scenarios", () => {
     await cluster.start(1, 2, 3, 4);
     cluster.bus.install([1, 2, 3, 4]);
     cluster.settle();
-    const check = (step: string, first?: number) => {
-      cluster.settle(first);
+    const check = (step: string, firstSender?: number) => {
+      cluster.settle(firstSender);
       expect(cluster.take(), step).toEqual(recorded.step(step));
     };
     for (const [name, node] of Object.entries({ A1: 1, A2: 1, B1: 2, C1: 3, C2: 3, D1: 4 })) {
@@ -136,8 +137,8 @@ describe("recorded scenarios", () => {
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);
     cluster.settle();
-    const check = (step: string, first?: number) => {
-      cluster.settle(first);
+    const check = (step: string, firstSender?: number) => {
+      cluster.settle(firstSender);
       expect(cluster.take(), step).toEqual(recorded.step(step));
     };
     for (const [name, node] of Object.entries({ A: 1, B: 2, C: 3 })) {
@@ -163,7 +164,7 @@ describe("recorded scenarios", () => {
 
 describe("a process dies while a synchronization runs (8.5)", () => {
   /** Nodes 1 and 2 with A, B and X lose node 3 with C. Stops after the first rotation of the synchronization. */
-  async function lose3(cluster: CpgCluster, messages?: () => void) {
+  async function loseNode3(cluster: CpgCluster, beforeLoss?: () => void) {
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);
     cluster.settle();
@@ -172,10 +173,11 @@ describe("a process dies while a synchronization runs (8.5)", () => {
       cluster.settle();
     }
     cluster.take();
-    messages?.();
+    beforeLoss?.();
     cluster.kill(3);
     cluster.bus.install([1, 2]);
-    cluster.bus.rotate(); // service builds; node 2 has the last, and queues its downlist and joinlist
+    // Each node sends its service build message. Node 2 then has both, and queues its downlist and joinlist.
+    cluster.bus.rotate();
   }
 
   const withoutC = (events: Record<string, string[]>) => ({ A: events["A"], B: events["B"] });
@@ -183,7 +185,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
   it("in C the others resurrect it (D3)", async () => {
     const recorded = new RecordedScenario("scenario-during-sync.json");
     const cluster = new CpgCluster({ behaviour: C_CPG_BEHAVIOUR });
-    await lose3(cluster);
+    await loseNode3(cluster);
     cluster.client("X").close();
     cluster.settle(2);
     expect(withoutC(cluster.take())).toEqual(recorded.step("nodes {1,2,3}; X dies"));
@@ -204,7 +206,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
     recorded.step("nodes {1,2,3}; X dies");
     recorded.step("node 3 returns");
     const cluster = new CpgCluster();
-    await lose3(cluster);
+    await loseNode3(cluster);
     cluster.client("X").close();
     cluster.settle();
     expect(withoutC(cluster.take())).toEqual(recorded.step("same loss of node 3, X dies late"));
@@ -214,7 +216,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
     const cluster = new CpgCluster({
       behaviour: { ...C_CPG_BEHAVIOUR, leaveDropsJoinlistEntry: true },
     });
-    await lose3(cluster);
+    await loseNode3(cluster);
     cluster.client("X").close();
     cluster.settle(2);
     const events = withoutC(cluster.take());
@@ -224,7 +226,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
 
   it("messages of a dead process come before its leave (D4)", async () => {
     const cluster = new CpgCluster();
-    await lose3(cluster, () => {
+    await loseNode3(cluster, () => {
       cluster.client("X").send("m2");
       cluster.client("B").send("b1");
     });
@@ -245,7 +247,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
     const recorded = new RecordedScenario("scenario-during-sync.json");
     for (const skip of ["nodes", "node 3", "same", "merge", "merge"]) recorded.step(skip);
     const cluster = new CpgCluster({ behaviour: C_CPG_BEHAVIOUR });
-    await lose3(cluster, () => {
+    await loseNode3(cluster, () => {
       cluster.client("X").send("m1");
       cluster.bus.rotate(); // m1 got its position in the old ring
       cluster.client("X").send("m2");

@@ -41,7 +41,9 @@ export class StackCluster extends BusCluster {
 
   async join(nodeId: number, name: string, options: Partial<JoinOptions> = {}): Promise<CpgGroup> {
     const connection = await this.transport(nodeId).connect();
-    return this.during(CpgGroup.join(soleConnection(connection), name, { pid: this.#nextPid++, ...options }));
+    const pid = this.#nextPid++;
+    const joining = CpgGroup.join(soleConnection(connection), name, { pid, ...options });
+    return this.during(joining);
   }
 
   /** Rotates the tokens until `promise` settles. */
@@ -55,17 +57,29 @@ export class StackCluster extends BusCluster {
     return promise;
   }
 
+  /** Rotates the tokens until every executive has completed its first synchronization. */
+  async untilReady(): Promise<void> {
+    const executives = [...this.executives.values()];
+    const allReady = Promise.all(executives.map(({ ready }) => ready));
+    await this.during(allReady);
+  }
+
   async until(condition: () => boolean): Promise<void> {
     for (let turns = 0; !condition(); turns++) {
       if (turns > 50_000) throw new Error("what was waited for did not happen");
-      this.bus.rotate(1 + (turns % 3));
-      this.rounds++;
-      await nextTurn();
+      await this.#rotate(turns);
     }
   }
 
   async turns(count: number): Promise<void> {
-    let done = 0;
-    await this.until(() => done++ === count);
+    for (let turn = 0; turn < count; turn++) await this.#rotate(turn);
+  }
+
+  /** Runs one round, which nodes 1 to 3 begin in turn, and yields to the event loop so that the clients can run. */
+  #rotate(turn: number): Promise<void> {
+    const firstNode = 1 + (turn % 3);
+    this.bus.rotate(firstNode);
+    this.rounds++;
+    return nextTurn();
   }
 }

@@ -1,6 +1,7 @@
 import { createHash } from "node:crypto";
-import type { CpgGroup } from "@corosync/cpg";
-import { describe, expect, it } from "vitest";
+import { isDeepStrictEqual } from "node:util";
+import type { CpgGroup, CpgMember } from "@corosync/cpg";
+import { assert, describe, expect, it } from "vitest";
 import { StackCluster } from "./stack-cluster.ts";
 
 /** Message sizes from one byte up to three fragments. */
@@ -9,15 +10,46 @@ const SIZES = [1, 64, 1600, 8192, 70_000, 900_000, 2_500_000];
 const LABEL_BYTES = 16;
 
 function message(sender: string, number: number): Uint8Array {
-  const size = SIZES[(number * 5 + sender.charCodeAt(0)) % SIZES.length]!;
+  // Each sender cycles through all sizes from its own starting point.
+  const sizeIndex = (number * 5 + sender.charCodeAt(0)) % SIZES.length;
+  const size = SIZES[sizeIndex]!;
   const bytes = new Uint8Array(Math.max(size, LABEL_BYTES)).fill(number);
   bytes.set(Buffer.from(`${sender} ${number} `.padEnd(LABEL_BYTES)));
   return bytes;
 }
 
-/** Records a member's events, one line each. */
+interface RecordedMessage {
+  readonly type: "message";
+  readonly sender: string;
+  readonly number: number;
+  readonly digest: string;
+}
+
+type RecordedEvent =
+  | RecordedMessage
+  | {
+      readonly type: "membership";
+      readonly members: string[];
+      readonly left: string[];
+      readonly joined: string[];
+    }
+  | { readonly type: "configuration"; readonly nodeIds: readonly number[] };
+
+function decodeMessage(data: Uint8Array): RecordedMessage {
+  const label = Buffer.from(data.subarray(0, LABEL_BYTES)).toString();
+  const [sender, number] = label.split(" ");
+  assert(sender !== undefined);
+  const digest = createHash("sha1").update(data).digest("hex");
+  return { type: "message", sender, number: Number(number), digest };
+}
+
+const ringOf = (...nodeIds: number[]): RecordedEvent => ({ type: "configuration", nodeIds });
+const processNames = (list: readonly CpgMember[]) => list.map(({ nodeId, pid }) => `${nodeId}:${pid}`).sort();
+const isMessage = (event: RecordedEvent): event is RecordedMessage => event.type === "message";
+
+/** Records a member's events. */
 class Recorder {
-  readonly lines: string[] = [];
+  readonly events: RecordedEvent[] = [];
   readonly done: Promise<void>;
 
   constructor(
@@ -30,20 +62,29 @@ class Recorder {
 
   async #record(): Promise<void> {
     for await (const event of this.group) {
-      if (event.type === "message") {
-        const digest = createHash("sha1").update(event.data).digest("hex").slice(0, 8);
-        this.lines.push(`${Buffer.from(event.data.subarray(0, LABEL_BYTES)).toString().trim()} ${digest}`);
-      } else if (event.type === "membership") {
-        const who = (list: readonly { nodeId: number; pid: number }[]) =>
-          list.map((member) => `${member.nodeId}:${member.pid}`).sort();
-        this.lines.push(`members ${who(event.members)} left ${who(event.left)} joined ${who(event.joined)}`);
-      } else if (event.type === "configuration") this.lines.push(`ring of ${event.members}`);
+      if (event.type === "message") this.events.push(decodeMessage(event.data));
+      else if (event.type === "configuration") this.events.push(ringOf(...event.members));
+      else if (event.type === "membership") {
+        this.events.push({
+          type: "membership",
+          members: processNames(event.members),
+          left: processNames(event.left),
+          joined: processNames(event.joined),
+        });
+      }
     }
   }
 
-  /** The lines recorded after the last occurrence of `line`. */
-  after(line: string): string[] {
-    return this.lines.slice(this.lines.lastIndexOf(line) + 1);
+  /** The events recorded after the last occurrence of `start`. */
+  after(start: RecordedEvent): RecordedEvent[] {
+    const startIndex = this.events.findLastIndex((event) => isDeepStrictEqual(event, start));
+    return this.events.slice(startIndex + 1);
+  }
+
+  /** The numbers of the messages received from a member, in order. */
+  numbersFrom({ label }: Recorder): number[] {
+    const messages = this.events.filter(isMessage);
+    return messages.filter(({ sender }) => sender === label).map(({ number }) => number);
   }
 }
 
@@ -52,7 +93,7 @@ describe("three executives with CPG", () => {
     const cluster = new StackCluster();
     await cluster.start(1, 2, 3);
     cluster.bus.install([1, 2, 3]);
-    await cluster.during(Promise.all([...cluster.executives.values()].map((e) => e.ready)));
+    await cluster.untilReady();
     const options = { initialConfiguration: false, maxQueuedBytes: 100_000 };
     const join = async (label: string, nodeId: number) =>
       new Recorder(label, await cluster.join(nodeId, "orders", options));
@@ -69,13 +110,17 @@ describe("three executives with CPG", () => {
           for (let n = from; n < to; n++) await group.multicast(message(label, n));
         }),
       );
-    const seen = (recorder: Recorder, mark: string) => recorder.lines.some((line) => line.startsWith(mark));
-    const allSee = (recorders: Recorder[], marks: string[]) =>
-      cluster.until(() => recorders.every((r) => marks.every((mark) => seen(r, mark))));
+    /** Waits until each of these members has the message with this number from each of them. */
+    const allSee = (recorders: Recorder[], number: number) => {
+      const hasAll = (receiver: Recorder) =>
+        recorders.every((sender) => receiver.numbersFrom(sender).includes(number));
+      return cluster.until(() => recorders.every(hasAll));
+    };
 
     await cluster.during(sendAll(0, 8));
-    await allSee(members, ["a 7", "b 7", "c 7", "d 7"]);
-    const joined = d.lines[0]!;
+    await allSee(members, 7);
+    const [joined] = d.events;
+    assert(joined);
     for (const recorder of members) expect(recorder.after(joined)).toEqual(a.after(joined));
 
     // The ring splits in the midst of sending; both sides go on.
@@ -84,39 +129,54 @@ describe("three executives with CPG", () => {
     cluster.bus.install([1, 2]);
     cluster.bus.install([3]);
     await cluster.during(sending);
-    await allSee([a, b, d], ["a 17", "b 17", "d 17"]);
-    await allSee([c], ["c 17"]);
+    await allSee([a, b, d], 17);
+    await allSee([c], 17);
     expect(b.after(joined)).toEqual(a.after(joined));
     expect(d.after(joined)).toEqual(a.after(joined));
-    expect(c.after("ring of 3").some((line) => /^[abd] /.test(line))).toBe(false);
+    const whileAlone = c.after(ringOf(3)).filter(isMessage);
+    expect(whileAlone.filter(({ sender }) => sender !== c.label)).toEqual([]);
 
     cluster.bus.install([1, 2, 3]);
     await cluster.during(sendAll(18, 22));
-    await allSee(members, ["a 21", "b 21", "c 21", "d 21"]);
-    for (const recorder of members) expect(recorder.after("ring of 1,2,3")).toEqual(a.after("ring of 1,2,3"));
+    await allSee(members, 21);
+    const merged = ringOf(1, 2, 3);
+    for (const recorder of members) expect(recorder.after(merged)).toEqual(a.after(merged));
 
     // A process disconnects without leaving, and then a whole node dies.
     await cluster.during(d.group.close());
     await cluster.during(d.done);
-    await cluster.until(() => a.lines.at(-1)!.includes(`left 2:${d.group.pid}`));
+    await cluster.until(() => {
+      const last = a.events.at(-1);
+      return last?.type === "membership" && last.left.includes(`2:${d.group.pid}`);
+    });
     cluster.kill(3);
     cluster.bus.install([1, 2]);
     await expect(c.done).rejects.toThrow("CS_ERR_LIBRARY");
     await cluster.during(sendAll(22, 25, [a, b]));
-    await allSee([a, b], ["a 24", "b 24"]);
+    await allSee([a, b], 24);
     expect(b.after(joined)).toEqual(a.after(joined));
-    expect(a.lines).toContain(`members 1:${a.group.pid},2:${b.group.pid} left 3:${c.group.pid} joined `);
+    expect(a.events).toContainEqual({
+      type: "membership",
+      members: [`1:${a.group.pid}`, `2:${b.group.pid}`],
+      left: [`3:${c.group.pid}`],
+      joined: [],
+    });
     // Each member received each of its own messages exactly once.
-    for (const recorder of [a, b]) {
-      const own = recorder.lines.filter((line) => line.startsWith(`${recorder.label} `));
-      expect(own.map((line) => Number(line.split(" ")[1]))).toEqual(Array.from({ length: 25 }, (_, n) => n));
-    }
+    const allNumbers = Array.from({ length: 25 }, (_, n) => n);
+    for (const recorder of [a, b]) expect(recorder.numbersFrom(recorder)).toEqual(allNumbers);
     expect(a.group.malformedEvents).toBe(0);
 
     await cluster.during(b.group.leave());
     await cluster.during(b.done);
-    expect(b.lines.at(-1)).toBe(`members 1:${a.group.pid} left 2:${b.group.pid} joined `);
+    expect(b.events.at(-1)).toEqual({
+      type: "membership",
+      members: [`1:${a.group.pid}`],
+      left: [`2:${b.group.pid}`],
+      joined: [],
+    });
     await expect(b.group.multicast(new Uint8Array(1))).rejects.toThrow("CS_ERR_NOT_EXIST");
-    await Promise.all([...cluster.executives.values()].map((executive) => cluster.during(executive.close())));
+    const executives = [...cluster.executives.values()];
+    const closing = executives.map((executive) => cluster.during(executive.close()));
+    await Promise.all(closing);
   });
 });

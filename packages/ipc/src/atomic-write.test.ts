@@ -12,6 +12,8 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { replaceFile, replaceFileSync } from "./atomic-write.ts";
 
+const PERMISSION_BITS = 0o777;
+
 function oldFile(): { directory: string; path: string } {
   const directory = mkdtempSync(join(tmpdir(), "atomic-write-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
@@ -27,7 +29,7 @@ it.each([replaceFile, replaceFileSync])(
     await replace(path, "new", 0o600);
     expect(readdirSync(directory)).toEqual(["file"]);
     expect(readFileSync(path, "utf8")).toBe("new");
-    expect(statSync(path).mode & 0o777).toBe(0o600);
+    expect(statSync(path).mode & PERMISSION_BITS).toBe(0o600);
   },
 );
 

@@ -22,7 +22,8 @@ export async function writeNewFile(path: string, content: Content, mode: number)
   await rm(path, { force: true });
   const file = await open(path, "wx", mode);
   try {
-    await (typeof content === "function" ? content(file) : file.writeFile(content));
+    if (typeof content === "function") await content(file);
+    else await file.writeFile(content);
     await file.sync();
   } finally {
     await file.close();

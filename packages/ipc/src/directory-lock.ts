@@ -26,7 +26,8 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
   };
   try {
     // Without `exclusive`, a worker of node:cluster would have the primary process listen for it.
-    await once(server.listen({ path: join(base, own), exclusive: true }), "listening");
+    server.listen({ path: join(base, own), exclusive: true });
+    await once(server, "listening");
     for (const name of await readdir(directory)) {
       if (!name.startsWith(PREFIX) || name === own) continue;
       if (await isInUse(join(base, name))) {

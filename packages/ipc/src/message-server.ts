@@ -120,13 +120,15 @@ class RequestDispatcher implements ConnectionHandler {
     const session = this.sessions.get(connection);
     if (session === undefined) return "done";
     switch (session.request) {
-      case "new":
+      case "new": {
         session.request = "running";
-        void this.#answer(connection, session.client, readMessage(request, REQUEST_HEADER_BYTES)).then(() => {
+        const message = readMessage(request, REQUEST_HEADER_BYTES);
+        void this.#answer(connection, session.client, message).then(() => {
           session.request = "answered";
           this.#offerDeferred();
         });
         return "later";
+      }
       case "running":
         return "later";
       case "answered":

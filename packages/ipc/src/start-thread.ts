@@ -31,7 +31,8 @@ export function startThread(
 /** Finds the module, for a worker or a child process. @throws Error when the program was bundled without it */
 export function threadFile({ packageName, installed, bundledName }: ThreadModule): string | URL {
   const own = import.meta.url ? fileURLToPath(import.meta.url) : __filename;
-  const bundled = join(dirname(own), `${bundledName}${extname(own) || ".js"}`);
+  const extension = extname(own) || ".js";
+  const bundled = join(dirname(own), `${bundledName}${extension}`);
   const file = [bundled, installed].find((each) => each && existsSync(each));
   if (file) return file;
   throw new Error(

@@ -13,7 +13,7 @@ export const HANDSHAKE_TIMEOUT_MS = 10_000;
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
 /** How many connections may be in their handshake. */
 const MAX_PENDING = 64;
-/** How many authenticated connections may wait for their turn. */
+/** How many authenticated connections may wait for `accept`. */
 const MAX_WAITING = 8;
 
 /** Connects to a `PskListener`. The socket emits `secureConnect` once the listener has proved that it has the key. */
@@ -60,11 +60,12 @@ export class PskListener {
   /** @throws the system's error, such as EADDRINUSE */
   static async open(address: string, port: number, key: Buffer): Promise<PskListener> {
     const listener = new PskListener(key);
-    await once(listener.#server.listen({ host: address, port, exclusive: true }), "listening");
+    listener.#server.listen({ host: address, port, exclusive: true });
+    await once(listener.#server, "listening");
     return listener;
   }
 
-  /** The port, also if any free one was asked for. */
+  /** The bound port, which the system chooses if `open` was given port 0. */
   get port(): number {
     return (this.#server.address() as AddressInfo).port;
   }
@@ -119,8 +120,8 @@ export class PskListener {
   #authenticated(socket: TLSSocket): void {
     // An error shows as the end of the connection.
     socket.setNoDelay().on("error", () => undefined);
-    const isPending = this.#takePending(peerOf(socket)) !== undefined;
-    if (isPending && this.#waiting.length < MAX_WAITING) this.#waiting.push(socket);
+    const pending = this.#takePending(peerOf(socket));
+    if (pending !== undefined && this.#waiting.length < MAX_WAITING) this.#waiting.push(socket);
     else socket.destroy();
     this.#wake();
   }

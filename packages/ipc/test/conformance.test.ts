@@ -67,7 +67,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const { connect } = await start();
       const client = await connect();
       const lengths = [20, 25, 51, 1000, 32_760, 32_768, 65_528, 65_536, 200_000, 1_048_568, 24, 99];
-      const answers = await Promise.all(lengths.map((length, n) => client.request(request(ASK, length, n))));
+      const requests = lengths.map((length, n) => request(ASK, length, n));
+      const answers = await Promise.all(requests.map((bytes) => client.request(bytes)));
       answers.forEach((answer, n) => {
         expect(answer.length).toBe(lengths[n]! + EXTRA_RESPONSE_BYTES);
         expect(isReply(answer, n)).toBe(true);
@@ -95,7 +96,9 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(() => client.send(20_001)).toThrow(/CS_ERR_TOO_BIG/);
       expect(() => client.send(REQUEST_HEADER_BYTES - 1)).toThrow(/CS_ERR_INVALID_PARAM/);
       await expect(client.request(new Uint8Array(20_001))).rejects.toThrow(/CS_ERR_TOO_BIG/);
-      expect(isReply(await client.request(request(ASK, 20_000 - EXTRA_RESPONSE_BYTES, 5)), 5)).toBe(true);
+      const longest = request(ASK, 20_000 - EXTRA_RESPONSE_BYTES, 5);
+      const answer = await client.request(longest);
+      expect(isReply(answer, 5)).toBe(true);
     });
 
     it("that make a handler throw close only that client's connection", async () => {
@@ -108,7 +111,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const other = await connect();
       await expect(client.request(shortRequest(13))).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
       expect(await client.closed).toBeInstanceOf(CsError);
-      expect(isReply(await other.request(shortRequest(14)), 14)).toBe(true);
+      const answer = await other.request(shortRequest(14));
+      expect(isReply(answer, 14)).toBe(true);
       expect(echo.closed).toEqual([echo.opened[0]]);
       expect(lines).toEqual([expect.stringMatching(/^warning ipc .*client \d+ disconnected: unlucky$/)]);
     });
@@ -177,7 +181,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const modest = await connect();
       post(greedy, 0, 20_000);
       await echo.until(() => echo.taken.length > 0);
-      expect(isReply(await modest.request(shortRequest(1_000_000)), 1_000_000)).toBe(true);
+      const answer = await modest.request(shortRequest(1_000_000));
+      expect(isReply(answer, 1_000_000)).toBe(true);
       expect(echo.taken.length).toBeLessThan(20_000);
       await echo.until(() => echo.taken.length === 20_001);
     });
@@ -212,7 +217,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const { connect } = await start();
       echo.before = (connection, message) => {
         const number = message.u32(REQUEST_NUMBER_AT);
-        fillReply(connection.event(number % 100 === 0 ? 50_000 : 64), EVENT_ID, number);
+        const eventBytes = number % 100 === 0 ? 50_000 : 64;
+        fillReply(connection.event(eventBytes), EVENT_ID, number);
         return "done";
       };
       const client = await connect();
@@ -254,7 +260,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       const connection = echo.opened[0]!;
       let handedOut = 0;
       while (connection.open && handedOut < 100) {
-        fillReply(connection.event(1_000_000), EVENT_ID, handedOut++);
+        fillReply(connection.event(1_000_000), EVENT_ID, handedOut);
+        handedOut++;
         if (handedOut % 8 === 0) await someTurns();
       }
       expect(handedOut).toBeLessThan(16);
@@ -263,7 +270,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(lines).toEqual([
         expect.stringMatching(/does not read its events in time: \d+ bytes .* is 8388608$/),
       ]);
-      expect(isReply(await other.request(shortRequest(7)), 7)).toBe(true);
+      const answer = await other.request(shortRequest(7));
+      expect(isReply(answer, 7)).toBe(true);
       client.resume();
       expect(await client.closed).toBeInstanceOf(CsError);
     });
@@ -292,7 +300,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       await expect(connect()).rejects.toMatchObject({ name: "CsError", code });
       expect(echo.opened).toEqual([]);
       echo.verdict = ACCEPTED;
-      await (await connect()).close();
+      const client = await connect();
+      await client.close();
     });
 
     it("close after the response to a last request", async () => {
@@ -315,7 +324,8 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
     it("have unique ids", async () => {
       const { connect } = await start();
       await Promise.all(range(0, 20).map(() => connect()));
-      expect(new Set(echo.opened.map(({ id }) => id)).size).toBe(20);
+      const ids = new Set(echo.opened.map(({ id }) => id));
+      expect(ids.size).toBe(20);
     });
 
     if (kind.readsAfterTheEnd)

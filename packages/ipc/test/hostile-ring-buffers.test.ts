@@ -52,7 +52,7 @@ function listen(memory: SharedMemory): Promise<TransportServer> {
   });
 }
 
-/** How many clients of this process have ring buffers; others may come and go meanwhile. */
+/** Counts the ring buffer folders of this process. Those of other processes may change during a test. */
 function ringFolders(): number {
   return readdirSync("/dev/shm").filter((name) => name.startsWith(`qb-${process.pid}-`)).length;
 }
@@ -122,20 +122,23 @@ it.each(ATTEMPTS)("a client that %s is disconnected, and others are not", async 
   await once(socket, "close");
   expect(lines).toEqual([expect.stringMatching(reason)]);
   await waitFor(() => !existsSync(dirname(paths.request)));
-  expect(isReply(await other.request(shortRequest(1)), 1)).toBe(true);
+  const answer = await other.request(shortRequest(1));
+  expect(isReply(answer, 1)).toBe(true);
   await other.close();
 });
 
 it("queues responses until the client has made room for them", async () => {
   const client = await connectLibqb(serviceAddress("test", directory));
-  const answers = Array.from({ length: 40 }, (_, n) => client.request(request(ASK, 60_000, n)));
-  expect((await Promise.all(answers)).every((answer, n) => isReply(answer, n))).toBe(true);
+  const pending = Array.from({ length: 40 }, (_, n) => client.request(request(ASK, 60_000, n)));
+  const answers = await Promise.all(pending);
+  expect(answers.every((answer, n) => isReply(answer, n))).toBe(true);
   await client.close();
 });
 
 it("removes a client's shared memory when it disconnects", async () => {
   const before = ringFolders();
-  const clients = await Promise.all([1, 2, 3].map(() => connectLibqb(serviceAddress("test", directory))));
+  const address = serviceAddress("test", directory);
+  const clients = await Promise.all([1, 2, 3].map(() => connectLibqb(address)));
   expect(ringFolders()).toBe(before + 3);
   await clients[0]!.close();
   await server.close();

@@ -111,6 +111,7 @@ describe("a hostile peer", () => {
     send(bystander, HELLO);
   });
 
+  // Whatever the hostile peer did, another client must still be served.
   afterEach(() => {
     send(bystander, encodeFrame(FrameType.request, shortRequest(77)));
     expect(bystander.got.length).toBe(
@@ -200,7 +201,8 @@ describe("a hostile peer", () => {
 
   it("that uses an unsupported version is refused", () => {
     const peer = new RawPeer(loop, server);
-    send(peer, HELLO.slice().fill(0, HeadAt.version, HeadAt.version + u32.size));
+    const helloOfVersionZero = HELLO.slice().fill(0, HeadAt.version, HeadAt.version + u32.size);
+    send(peer, helloOfVersionZero);
     expect(peer.got.readInt32LE(AnswerAt.error)).toBe(-Errno.EINVAL);
     expect(peer.over).toBe(true);
   });

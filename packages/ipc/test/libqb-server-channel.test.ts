@@ -78,7 +78,8 @@ class Program {
 
   /** Sends one request if there is room. With `thenRead`, it then reads the available events. */
   send({ thenRead }: { thenRead: boolean }): void {
-    if (this.#requests.write(this.#frame.slice(), 0).count === 0) return;
+    const { count } = this.#requests.write(this.#frame.slice(), 0);
+    if (count === 0) return;
     this.sent++;
     const available = thenRead ? this.#announced : 0;
     // The service sees the request while the program is still reading, before the event ring buffer has room again.
@@ -103,17 +104,17 @@ describe("the ring buffers of a libqb client", () => {
     "pace a program that alternates between sending and reading %i bytes",
     (lengthBytes) => {
       const program = new Program(lengthBytes);
-      let most = 0;
+      let maxUnread = 0;
       for (let ms = 0; program.sent < 500 && ms < 5000; ms++) {
         for (let tries = 0; tries < 20; tries++) {
           program.send({ thenRead: true });
           program.loop.run();
         }
         program.loop.advance(1);
-        most = Math.max(most, program.taken - program.read);
+        maxUnread = Math.max(maxUnread, program.taken - program.read);
       }
       expect(program.sent).toBeGreaterThanOrEqual(500);
-      expect(most).toBeLessThanOrEqual(50);
+      expect(maxUnread).toBeLessThanOrEqual(50);
     },
   );
 
@@ -156,9 +157,12 @@ describe("the ring buffers of a libqb client", () => {
     expect(read).toBeGreaterThan(130);
   });
 
-  it.each(["the timer", "another response"])(
-    "resume reading requests without another notification when %s empties the response queue",
-    (trigger) => {
+  it.each([
+    { trigger: "the timer", respondsAgain: false },
+    { trigger: "another response", respondsAgain: true },
+  ])(
+    "resume reading requests without another notification when $trigger empties the response queue",
+    ({ respondsAgain }) => {
       const request = new MemoryRingBuffer(WORDS);
       const response = new MemoryRingBuffer(WORDS);
       const event = new MemoryRingBuffer(WORDS);
@@ -171,10 +175,8 @@ describe("the ring buffers of a libqb client", () => {
         channel.writeResponses(encodeFrame(FrameType.response, new Uint8Array(bytes)));
       respond(MAX_BYTES);
       respond(MAX_BYTES);
-      new RingBufferWriter(request).write(
-        encodeFrame(FrameType.request, new Uint8Array(REQUEST_HEADER_BYTES)),
-        0,
-      );
+      const frame = encodeFrame(FrameType.request, new Uint8Array(REQUEST_HEADER_BYTES));
+      new RingBufferWriter(request).write(frame, 0);
       channel.received(ONE_NOTIFICATION);
       loop.advance(1);
       expect(received).toBe(0);
@@ -182,7 +184,7 @@ describe("the ring buffers of a libqb client", () => {
       const responses = new RingBufferReader(response, FrameType.response, MAX_BYTES);
       responses.take(1);
       responses.release();
-      if (trigger === "another response") respond(RESPONSE_HEADER_BYTES);
+      if (respondsAgain) respond(RESPONSE_HEADER_BYTES);
       loop.advance(64);
       expect(received).toBe(1);
       expect(loop.timers).toBe(0);

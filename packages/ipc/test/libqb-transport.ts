@@ -9,7 +9,7 @@ import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
 import { performHandshake } from "../src/transports/stream/connect.ts";
 import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
 
-/** Within one process, updates of a word need not be atomic, and there is no sleeping process to wake. */
+/** Emulates shared memory with file I/O. Both ends run in one thread, so it needs neither atomics nor wake-ups. */
 export const memoryOfFiles: SharedMemory = {
   pageBytes: 4096,
   directAccess: false,
@@ -17,8 +17,8 @@ export const memoryOfFiles: SharedMemory = {
   shareWords(descriptor) {
     const word = new DataView(new ArrayBuffer(WORD_BYTES));
     const add = (at: number, amount: number) => {
-      if (readSync(descriptor, word, 0, WORD_BYTES, at) !== WORD_BYTES)
-        throw new Error("EFAULT: the file was cut off");
+      const bytesRead = readSync(descriptor, word, 0, WORD_BYTES, at);
+      if (bytesRead !== WORD_BYTES) throw new Error("EFAULT: the file was cut off");
       word.setInt32(0, word.getInt32(0, true) + amount, true);
       writeSync(descriptor, word, 0, WORD_BYTES, at);
     };
@@ -58,6 +58,7 @@ export async function connectLibqb(
   await once(socket, "connect").catch((cause: unknown) => {
     throw new CsError("CS_ERR_LIBRARY", "connect", { cause });
   });
+  // Only the first write is the hello, so the replacement of `write` removes itself.
   const write = socket.write.bind(socket) as (bytes: Uint8Array) => boolean;
   socket.write = (hello: Uint8Array) => {
     Reflect.deleteProperty(socket, "write");

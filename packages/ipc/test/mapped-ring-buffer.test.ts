@@ -36,7 +36,7 @@ function newRingBuffer() {
 it("a mapped ring buffer carries all messages in order, and publishes both positions", () => {
   const lengths = fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 1, maxLength: 100 });
   fc.assert(
-    fc.property(lengths, fc.integer({ min: 1, max: 9 }), (all, most) => {
+    fc.property(lengths, fc.integer({ min: 1, max: 9 }), (all, maxPerWrite) => {
       const { ring, header } = newRingBuffer();
       const writer = new RingBufferWriter(ring);
       const reader = new RingBufferReader(ring, FrameType.event, 1000);
@@ -45,8 +45,11 @@ it("a mapped ring buffer carries all messages in order, and publishes both posit
       const got = new FrameReader(1000);
       const seen: Uint8Array[] = [];
       for (let at = 0; at < frames.length || ring.messageCount() > 0; ) {
-        at = writer.write(frames, at, most).next;
-        if (ring.messageCount() > 0) got.push(reader.take(ring.messageCount()).frames);
+        at = writer.write(frames, at, maxPerWrite).next;
+        if (ring.messageCount() > 0) {
+          const taken = reader.take(ring.messageCount());
+          got.push(taken.frames);
+        }
         reader.release();
         for (; got.peek(); got.advance()) seen.push(got.body.copy());
       }
@@ -62,6 +65,7 @@ it("a mapped ring buffer makes a system call only when a process is waiting", ()
   const { ring, header, woken } = newRingBuffer();
   ring.post(3, 1);
   expect(woken).toEqual([]);
+  // The C library counts the waiters of a semaphore in the word after its value.
   const waiterCountAt = RingBufferHeader.messageCount + WORD_BYTES;
   header.setUint32(waiterCountAt, 1, true);
   ring.post(6, 2);

@@ -46,7 +46,7 @@ export class MemoryRingBuffer implements IncomingRingBuffer, WritableRingBuffer 
   }
 
   release(nextWord: number, count: number): void {
-    // Our reader does not need libqb's marks, because it only reads messages that were announced.
+    // The mark serves only the comparison with libqb's recorded bytes, in which messages are read one at a time.
     if (count === 1) this.write(RELEASED_HEADER, this.releasedWord);
     this.releasedWord = nextWord;
     this.messages -= count;

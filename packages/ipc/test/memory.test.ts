@@ -41,7 +41,9 @@ describe("memory transport on an injected loop", () => {
       expect(trace).toEqual([]);
       loop.run();
       await settle();
-      expect(trace.length).toBe(40 + 80);
+      const requestCount = 20 * clients.length;
+      const eventCount = requestCount * clients.length;
+      expect(trace.length).toBe(requestCount + eventCount);
       traces.push(trace);
     }
     expect(traces[0]).toEqual(traces[1]);
@@ -132,7 +134,7 @@ describe("memory transport on an injected loop", () => {
     const client = await connected(loop, transport.connect());
     let events = 0;
     client.onEvent = () => events++;
-    const ask = async (readsEvents: boolean) => {
+    const ask = async ({ readsEvents }: { readsEvents: boolean }) => {
       client.pause();
       for (const number of range(0, 10)) fillReply(echo.opened[0]!.event(100), EVENT_ID, number);
       const answer = client.request(shortRequest());
@@ -142,9 +144,9 @@ describe("memory transport on an injected loop", () => {
       loop.advance(30_000);
       return await answer;
     };
-    await ask(true);
+    await ask({ readsEvents: true });
     expect(events).toBe(10);
-    await expect(ask(false)).rejects.toMatchObject({
+    await expect(ask({ readsEvents: false })).rejects.toMatchObject({
       code: "CS_ERR_LIBRARY",
       cause: {
         message:

@@ -23,7 +23,8 @@ async function serve(options: Partial<MessageServerOptions> = {}) {
 }
 
 it("passes id and payload to the handler, and its result to the client", async () => {
-  const client = await connect((await serve()).name);
+  const { name } = await serve();
+  const client = await connect(name);
   expect(await client.request(7, Uint8Array.of(8, 9))).toEqual(Uint8Array.of(7, 8, 9));
 });
 
@@ -80,12 +81,14 @@ it("delivers events", async () => {
 
 it("forgets a client that has left", async () => {
   const { name, server } = await serve();
-  await (await connect(name)).close();
+  const client = await connect(name);
+  await client.close();
   await waitFor(() => expect(server.clients).toEqual([]));
 });
 
 it.each([DISCONNECT_ID, 1.5, 2 ** 31])("does not send a request with the id %d", async (id) => {
-  const client = await connect((await serve()).name);
+  const { name } = await serve();
+  const client = await connect(name);
   await expect(client.request(id)).rejects.toThrow(RangeError);
 });
 

@@ -13,6 +13,10 @@ const REPLY_PATTERN_AT = REPLY_NUMBER_AT + u32.size;
 /** The distance between the bytes of the pattern. Setting every byte would slow down tests with long messages. */
 const PATTERN_STEP = 997;
 
+function patternByte(number: number, index: number): number {
+  return (number + index) % 256;
+}
+
 /** A request of `length` bytes, with a number after the header and further bytes derived from that number. */
 export function request(id: number, length: number, number = 0): Uint8Array {
   const bytes = new Uint8Array(length);
@@ -25,7 +29,7 @@ export function fillRequest(view: DataView, at: number, id: number, length: numb
   view.setInt32(at + MessageHeader.sizeAt, length, true);
   if (length >= REQUEST_PATTERN_AT) view.setUint32(at + REQUEST_NUMBER_AT, number, true);
   for (let index = REQUEST_PATTERN_AT; index < length; index += PATTERN_STEP)
-    view.setUint8(at + index, number + index);
+    view.setUint8(at + index, patternByte(number, index));
 }
 
 /** Writes a response's or event's header, and its number. */
@@ -35,7 +39,7 @@ export function fillReply(span: ByteSpan, id: number, number: number): void {
   span.setI32(MessageHeader.errorAt, CS_OK);
   if (span.length >= REPLY_PATTERN_AT) span.setU32(REPLY_NUMBER_AT, number);
   for (let index = REPLY_PATTERN_AT; index < span.length; index += PATTERN_STEP)
-    span.view.setUint8(span.offset + index, number + index);
+    span.view.setUint8(span.offset + index, patternByte(number, index));
 }
 
 /** Whether `bytes` is what `fillReply` wrote. */
@@ -43,7 +47,7 @@ export function isReply(bytes: Uint8Array, number: number): boolean {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   if (view.getUint32(REPLY_NUMBER_AT, true) !== number) return false;
   for (let index = REPLY_PATTERN_AT; index < bytes.length; index += PATTERN_STEP)
-    if (bytes[index] !== ((number + index) & 0xff)) return false;
+    if (bytes[index] !== patternByte(number, index)) return false;
   return true;
 }
 

@@ -2,9 +2,8 @@ import { EventEmitter } from "node:events";
 import type { MessagePort } from "node:worker_threads";
 import { expect, it } from "vitest";
 import type { ConnectionHandler } from "../src/index.ts";
+import { Errno } from "../src/protocol/errno.ts";
 import { connectPort, servePorts } from "../src/transports/port/port-transport.ts";
-
-const EAGAIN = 11;
 
 /** A port that delivers its queued messages within `close`, as Bun's does. */
 class FlushingPort extends EventEmitter {
@@ -24,7 +23,10 @@ class FlushingPort extends EventEmitter {
 
   close(): void {
     this.#flush();
-    setImmediate(() => [this, this.other].map((port) => port.emit("close")));
+    setImmediate(() => {
+      this.emit("close");
+      this.other.emit("close");
+    });
   }
 
   #flush(): void {
@@ -36,7 +38,7 @@ it("reports a refusal when the port delivers the end of the stream within close"
   const client = new FlushingPort();
   const served = client.other;
   const handler: ConnectionHandler = {
-    accept: () => -EAGAIN,
+    accept: () => -Errno.EAGAIN,
     connectionOpened: () => undefined,
     request: () => "done",
     connectionClosed: () => undefined,

@@ -2,9 +2,9 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import { type ConnectionHandler, memoryTransport } from "@corosync/ipc";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { ACCEPTED } from "../src/protocol/connection.ts";
 import { MessageHeader, REQUEST_HEADER_BYTES } from "../src/protocol/frame.ts";
 
-const ACCEPTED = 0;
 const EVENT_ID = 4;
 const EVENT_BYTES = 50_000;
 const LIMIT_BYTES = 1_000_000;

@@ -43,14 +43,16 @@ function writeMessageHeader(ring: MemoryRingBuffer, lengthBytes: number): void {
 
 describe("a libqb ring buffer", () => {
   it(`has the same bytes as libqb's after each of ${recorded.length} steps`, () => {
-    const ring = new MemoryRingBuffer(dataFileBytes(recorded[0]!.len, PAGE_BYTES) / WORD_BYTES);
+    const wordCount = dataFileBytes(recorded[0]!.len, PAGE_BYTES) / WORD_BYTES;
+    const ring = new MemoryRingBuffer(wordCount);
     const writer = new RingBufferWriter(ring);
     const reader = new RingBufferReader(ring, FrameType.request, 4096);
     const waiting: Uint8Array[] = [];
     let writes = 0;
     for (const [index, step] of recorded.entries()) {
       if (step.op === "write") {
-        const message = payload(writes++, step.len);
+        const message = payload(writes, step.len);
+        writes++;
         const { count } = writer.write(encodeFrame(FrameType.event, message), 0);
         expect({ index, count }).toEqual({ index, count: step.rc > 0 ? 1 : 0 });
         if (count === 1) waiting.push(message);
@@ -90,7 +92,10 @@ describe("a libqb ring buffer", () => {
           const seen: Uint8Array[] = [];
           for (let at = 0; at < frames.length || ring.messages > 0; ) {
             at = writer.write(frames, at, maxPerWrite).next;
-            if (ring.messages > 0) got.push(reader.take(Math.min(maxPerRead, ring.messages)).frames);
+            if (ring.messages > 0) {
+              const taken = reader.take(Math.min(maxPerRead, ring.messages));
+              got.push(taken.frames);
+            }
             reader.release();
             for (; got.peek(); got.advance()) seen.push(got.body.copy());
           }

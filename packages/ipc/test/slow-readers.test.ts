@@ -37,9 +37,13 @@ async function slowReaders(count: number) {
     loop.run();
   };
   const round = () => {
-    for (const reader of readers.filter(({ served }) => served.open))
-      for (const _ of range(0, EVENTS_PER_ROUND))
-        fillReply(reader.served.event(EVENT_BYTES), EVENT_ID, reader.sent++);
+    const connected = readers.filter(({ served }) => served.open);
+    for (const reader of connected) {
+      for (let i = 0; i < EVENTS_PER_ROUND; i++) {
+        fillReply(reader.served.event(EVENT_BYTES), EVENT_ID, reader.sent);
+        reader.sent++;
+      }
+    }
     loop.advance(100);
     readOn();
   };
@@ -51,7 +55,8 @@ it("slow readers cannot queue more than the limit together", async () => {
   for (let rounds = 0; rounds < 5; rounds++) {
     round();
     const events = readers.map(({ served, sent, read }) => (served.open ? sent - read : 0));
-    expect(EVENT_BYTES * events.reduce((sum, one) => sum + one, 0)).toBeLessThanOrEqual(LIMIT_BYTES);
+    const queuedEvents = events.reduce((sum, one) => sum + one, 0);
+    expect(EVENT_BYTES * queuedEvents).toBeLessThanOrEqual(LIMIT_BYTES);
   }
   for (const reader of readers) reader.slow = false;
   readOn();
@@ -62,9 +67,8 @@ it("slow readers cannot queue more than the limit together", async () => {
   for (const { sent, read } of remaining) expect(read).toBe(sent);
   for (const { client } of disconnected)
     expect(await client.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
-  expect(lines).toEqual(
-    disconnected.map(() =>
-      expect.stringMatching(/disconnected: it does not read its events in time: \d+ bytes/),
-    ),
+  const disconnectLine = expect.stringMatching(
+    /disconnected: it does not read its events in time: \d+ bytes/,
   );
+  expect(lines).toEqual(disconnected.map(() => disconnectLine));
 });

@@ -38,6 +38,7 @@ import { Echo, POST, shortRequest } from "./echo.ts";
 import { EVENT_ID, fillReply, isReply, REPLY_NUMBER_AT, range, request } from "./messages.ts";
 
 const SOCKET_CONNECTION_TYPE = 0;
+const PERMISSION_BITS = 0o777;
 
 describe("service addresses", () => {
   it("are abstract names of the full 108 bytes", () => {
@@ -93,14 +94,22 @@ describe("stream transport", () => {
     rmSync(directory, { recursive: true, force: true });
   });
 
-  it.each(["abstract", "path"])("reports which address is in use: %s", async (kind) => {
-    const address = kind === "path" ? path : abstract;
+  async function expectAddressInUse(address: string, shownAs: string): Promise<void> {
     await listen(address);
     const second = listen(address);
     await expect(second).rejects.toBeInstanceOf(AddressInUseError);
-    await expect(second).rejects.toThrow(kind === "path" ? path : `@${directory.replaceAll("/", "_")}`);
+    await expect(second).rejects.toThrow(shownAs);
     const client = await connectStream({ address });
-    expect(isReply(await client.request(shortRequest(1)), 1)).toBe(true);
+    const answer = await client.request(shortRequest(1));
+    expect(isReply(answer, 1)).toBe(true);
+  }
+
+  it("reports which address is in use: abstract", async () => {
+    await expectAddressInUse(abstract, `@${directory.replaceAll("/", "_")}`);
+  });
+
+  it("reports which address is in use: path", async () => {
+    await expectAddressInUse(path, path);
   });
 
   it("counts the events of all services against a shared backlog limit", async () => {
@@ -148,19 +157,21 @@ describe("stream transport", () => {
 
   it("makes its socket file accessible to all users", async () => {
     await listen(path);
-    expect(statSync(path).mode & 0o777).toBe(0o777);
+    expect(statSync(path).mode & PERMISSION_BITS).toBe(0o777);
   });
 
   it("replaces a stale socket file", async () => {
     const dead = createServer().listen(path);
     await once(dead, "listening");
+    // Closing the server removes its file, so a hard link preserves the socket.
     const kept = join(directory, "kept");
     linkSync(path, kept);
     await new Promise((resolve) => dead.close(resolve));
     renameSync(kept, path);
     expect(existsSync(path)).toBe(true);
     await listen(path);
-    await (await connectStream({ address: path })).close();
+    const client = await connectStream({ address: path });
+    await client.close();
   });
 
   it("does not remove a file that is not a socket", async () => {
@@ -236,7 +247,8 @@ describe("stream transport", () => {
     socket.write(encodeHello(1_048_576, NO_FEATURES));
     await once(socket, "data");
     socket.destroy();
-    await (await connectStream({ address: abstract })).close();
+    const client = await connectStream({ address: abstract });
+    await client.close();
     expect(echo.opened.map(({ credentials }) => credentials)).toEqual([peer, peer]);
     expect(asked).toEqual([expect.stringMatching(/^socket:/), expect.stringMatching(/^socket:/)]);
   });
@@ -246,7 +258,8 @@ describe("stream transport", () => {
     await listen(abstract, echo, () => {
       throw new Error("ENOPROTOOPT");
     });
-    await (await connectStream({ address: abstract })).close();
+    const client = await connectStream({ address: abstract });
+    await client.close();
     const { uid, gid } = statSync(directory);
     expect(echo.opened[0]!.credentials).toEqual({ pid: UNKNOWN_PID, uid, gid });
   });

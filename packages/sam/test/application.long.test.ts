@@ -47,7 +47,8 @@ describe("a self-supervised application", () => {
 
   it("does not pass its instance variables to children", async () => {
     const run = new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
-      say(JSON.stringify(Object.keys(process.env).filter((name) => name.includes("SAM"))));`);
+      const variables = Object.keys(process.env).filter((name) => name.includes("SAM"));
+      say(JSON.stringify(variables));`);
     expect(await run.ended).toBe(0);
     expect(run.lines).toEqual(["[]"]);
   });
@@ -122,7 +123,11 @@ describe("a self-supervised application", () => {
     const run = new Program(`${initializeWithRestart(1_800)} ${REGISTER} ${SECOND_ENDS}
       await sam.hcCallbackRegister(() => true);
       await sam.start();
-      for (let i = 0; i < 3; i++) { const end = performance.now() + 900; while (performance.now() < end); await sleep(500); }
+      for (let i = 0; i < 3; i++) {
+        const end = performance.now() + 900;
+        while (performance.now() < end);
+        await sleep(500);
+      }
       await sam.stop();
       say("well");
       process.exit(0);`);

@@ -8,27 +8,25 @@ afterEach(removePrograms);
 
 describe("calls in the wrong state or with invalid arguments (spec services 10.2)", () => {
   it("fail with C's errors in each state", async () => {
-    const calls = [
-      "initialize({ intervalMs: 0, recovery: 'quit' })",
-      "register()",
-      "start()",
-      "stop()",
-      "hcSend()",
-      "hcCallbackRegister(() => true)",
-      "dataStore(bytes('x'))",
-      "dataGetSize()",
-      "dataRestore()",
-      `warnSignalSet(${constants.signals.SIGTERM})`,
-      "markFailed()",
-    ];
-    const callsByName = calls.map((call) => `"${call.split("(")[0]}": () => sam.${call}`).join(", ");
-    const probe = `const probe = async (status, ...left) => { const out = [];
-      for (const [name, call] of Object.entries({ ${callsByName} })) {
-        if (left.includes(name)) continue;
-        const result = await call().then(() => "ok", (error) => error.code);
-        out.push(name + ":" + result);
+    const callsByName = `
+      initialize: () => sam.initialize({ intervalMs: 0, recovery: "quit" }),
+      register: () => sam.register(),
+      start: () => sam.start(),
+      stop: () => sam.stop(),
+      hcSend: () => sam.hcSend(),
+      hcCallbackRegister: () => sam.hcCallbackRegister(() => true),
+      dataStore: () => sam.dataStore(bytes("x")),
+      dataGetSize: () => sam.dataGetSize(),
+      dataRestore: () => sam.dataRestore(),
+      warnSignalSet: () => sam.warnSignalSet(${constants.signals.SIGTERM}),
+      markFailed: () => sam.markFailed()`;
+    const probe = `const probe = async (status, skipped) => {
+        const results = {};
+        for (const [name, call] of Object.entries({ ${callsByName} })) {
+          if (name === skipped) continue;
+          results[name] = await call().then(() => "ok", (error) => error.code);
         }
-      say(status, out.join(" "));
+        say(JSON.stringify({ status, ...results }));
       };`;
     const run = new Program(`${probe}
       if (process.env.COROSYNC_SAM_INSTANCE === undefined) await probe("new", "initialize");
@@ -40,20 +38,38 @@ describe("calls in the wrong state or with invalid arguments (spec services 10.2
       await probe("started", "stop");
       await sam.finalize();
       await probe("finalized");
-      await sam.finalize().catch((error) => say(error.message));
+      await sam.finalize().catch((error) => say(JSON.stringify(error.message)));
       process.exit(0);`);
     expect(await run.ended).toBe(0);
-    const bad = (names: string) =>
-      names
-        .split(" ")
-        .map((name) => `${name}:CS_ERR_BAD_HANDLE`)
-        .join(" ");
-    expect(run.lines).toEqual([
-      `new ${bad("register start stop hcSend hcCallbackRegister dataStore dataGetSize dataRestore warnSignalSet markFailed")}`,
-      `initialized ${bad("initialize start stop hcSend hcCallbackRegister")} dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:CS_ERR_BAD_HANDLE`,
-      `registered ${bad("initialize register stop hcSend")} hcCallbackRegister:ok dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:CS_ERR_INVALID_PARAM`,
-      `started ${bad("initialize register start")} hcSend:ok hcCallbackRegister:CS_ERR_BAD_HANDLE dataStore:ok dataGetSize:ok dataRestore:ok warnSignalSet:ok markFailed:CS_ERR_INVALID_PARAM`,
-      `finalized ${bad("initialize register start stop hcSend hcCallbackRegister dataStore dataGetSize dataRestore warnSignalSet markFailed")}`,
+    const refused = (...names: string[]) =>
+      Object.fromEntries(names.map((name) => [name, "CS_ERR_BAD_HANDLE"]));
+    const accepted = (...names: string[]) => Object.fromEntries(names.map((name) => [name, "ok"]));
+    const healthCalls = ["start", "stop", "hcSend", "hcCallbackRegister"];
+    const settingCalls = ["dataStore", "dataGetSize", "dataRestore", "warnSignalSet"];
+    const reports = run.lines.map((line) => JSON.parse(line));
+    expect(reports).toEqual([
+      { status: "new", ...refused("register", ...healthCalls, ...settingCalls, "markFailed") },
+      {
+        status: "initialized",
+        ...refused("initialize", ...healthCalls, "markFailed"),
+        ...accepted(...settingCalls),
+      },
+      {
+        status: "registered",
+        ...refused("initialize", "register", "stop", "hcSend"),
+        ...accepted("hcCallbackRegister", ...settingCalls),
+        markFailed: "CS_ERR_INVALID_PARAM",
+      },
+      {
+        status: "started",
+        ...refused("initialize", "register", "start", "hcCallbackRegister"),
+        ...accepted("hcSend", ...settingCalls),
+        markFailed: "CS_ERR_INVALID_PARAM",
+      },
+      {
+        status: "finalized",
+        ...refused("initialize", "register", ...healthCalls, ...settingCalls, "markFailed"),
+      },
       "sam finalize: CS_ERR_BAD_HANDLE",
     ]);
   });

@@ -49,8 +49,9 @@ describe("the keys resources.process.PID.* (spec services 10.6)", () => {
     const keys = await register(cluster, () => ++now);
     for (let command = 0; command < 100_000; command++) keys.touch();
     await keys.publish("running");
-    await cluster.until(() => cluster.trace.some((text) => text.startsWith("last_updated")));
-    expect(cluster.trace.filter((text) => text.startsWith("last_updated")).length).toBeLessThan(3);
+    const updates = () => cluster.trace.filter((text) => text.startsWith("last_updated"));
+    await cluster.until(() => updates().length > 0);
+    expect(updates().length).toBeLessThan(3);
   });
 
   it("report the daemon's error when a state is refused", async () => {

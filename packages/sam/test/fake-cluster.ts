@@ -13,7 +13,7 @@ export class FakeCluster implements SamCluster {
   readonly #mapWatches = new Set<() => void>();
   readonly #waiters = new Set<() => void>();
   #quorate: boolean;
-  /** Null while the daemon is unavailable. */
+  /** Identifies the current run of the daemon, so that writes to an earlier one fail. Null while it is stopped. */
   #daemon: object | null = {};
 
   constructor(quorate = true) {
@@ -45,7 +45,10 @@ export class FakeCluster implements SamCluster {
   }
 
   async openMap(changed: (map: ProcessMap | null) => void): Promise<() => Promise<void>> {
-    return this.#watch(this.#mapWatches, () => changed(this.#daemon && this.#mapOf(this.#daemon)));
+    return this.#watch(this.#mapWatches, () => {
+      const map = this.#daemon === null ? null : this.#mapOf(this.#daemon);
+      changed(map);
+    });
   }
 
   /** Resolves once the condition on the map is true. */

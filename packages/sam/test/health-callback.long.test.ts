@@ -9,7 +9,11 @@ describe("event-driven health checks (spec services 10.7)", () => {
       let calls = 0;
       const since = performance.now();
       process.on("SIGTERM", () => say("warned", Math.round(performance.now() - since)));
-      await sam.hcCallbackRegister(() => { say("call", Math.round(performance.now() - since)); return ++calls < 4; });
+      await sam.hcCallbackRegister(() => {
+        say("call", Math.round(performance.now() - since));
+        calls++;
+        return calls < 4;
+      });
       await sam.start();
       await sleep(100_000);`);
     expect(await run.ended).toBe(0);
@@ -21,7 +25,7 @@ describe("event-driven health checks (spec services 10.7)", () => {
     for (const [index, ms] of recorded.entries()) expect(times[index]!.atMs).toBeGreaterThan(ms - 60);
   });
 
-  it.each([
+  it.each<[how: string, callback: string]>([
     ["throws", "() => { throw new Error('unwell'); }"],
     ["rejects", "async () => { throw new Error('unwell'); }"],
     ["never settles", "() => new Promise(() => {})"],
@@ -54,7 +58,11 @@ describe("event-driven health checks (spec services 10.7)", () => {
   it("are requested by the supervisor with onDemand, until the callback returns false", async () => {
     const run = new Program(`${ON_DEMAND} ${REGISTER} ${SECOND_ENDS}
       let calls = 0;
-      await sam.hcCallbackRegister(() => { say("asked"); return calls++ < 3; });
+      await sam.hcCallbackRegister(() => {
+        say("asked");
+        calls++;
+        return calls < 4;
+      });
       await sam.start();
       await sleep(100_000);`);
     expect(await run.ended).toBe(0);

@@ -56,7 +56,8 @@ describe("the supervisor survives an instance that", () => {
     const atRest = memoryOf(run.pid);
     let most = 0;
     const watch = setInterval(() => {
-      most = Math.max(most, childrenOf(run.pid).length > 0 ? memoryOf(run.pid) : 0);
+      const hasInstance = childrenOf(run.pid).length > 0;
+      if (hasInstance) most = Math.max(most, memoryOf(run.pid));
     }, 100);
     expect(await run.ended).toBe(SUPERVISOR_EXIT_CODE);
     clearInterval(watch);

@@ -66,16 +66,17 @@ describe("quorum (spec services 10.5)", () => {
     expect(run.answerHex).toBe("");
   });
 
-  it("reacts to quorum only with the quorum policy, and only while health checks run", async () => {
-    const without = new SupervisionHarness({ policy: policyOf("restart") });
-    await without.write(START);
-    without.supervision.quorumChanged(false);
-    const stopped = new SupervisionHarness({ policy: policyOf("restart", "quorum") });
-    stopped.supervision.quorumChanged(false);
-    expect([...without.taken(), ...stopped.taken()]).toEqual([
-      { atMs: 0, what: "instance 1" },
-      { atMs: 0, what: "instance 1" },
-    ]);
+  it("ignores a loss of quorum without the quorum policy", async () => {
+    const run = new SupervisionHarness({ policy: policyOf("restart") });
+    await run.write(START);
+    run.supervision.quorumChanged(false);
+    expect(run.taken()).toEqual([{ atMs: 0, what: "instance 1" }]);
+  });
+
+  it("ignores a loss of quorum before the health checks start", () => {
+    const run = new SupervisionHarness({ policy: policyOf("restart", "quorum") });
+    run.supervision.quorumChanged(false);
+    expect(run.taken()).toEqual([{ atMs: 0, what: "instance 1" }]);
   });
 
   it("detects a loss of quorum while the start is being published in cmap", async () => {

@@ -9,7 +9,7 @@ const CS_ERR_ACCESS = 11;
 const MAX_HELD_REPLIES = 64;
 const MAX_SIGNAL = 64;
 
-// Error replies in hexadecimal: 01 and the number of the error.
+// Error replies in hexadecimal: the frame type 01, then the `cs_error_t` as a little-endian i32.
 const INVALID_PARAM = "0107000000";
 const ACCESS = "010b000000";
 const TOO_BIG = "011a000000";

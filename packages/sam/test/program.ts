@@ -59,25 +59,27 @@ export class Program extends LabProcess {
 
 /** The processes, zombies included, whose parent has that pid. */
 export function childrenOf(pid: number): { pid: number; state: string }[] {
-  return readdirSync("/proc")
-    .filter((name) => /^\d+$/.test(name))
-    .flatMap((name) => {
-      const fields = processFields(name);
-      return fields !== null && fields.parent === pid ? [{ pid: Number(name), state: fields.state }] : [];
-    });
+  const children: { pid: number; state: string }[] = [];
+  for (const name of readdirSync("/proc")) {
+    if (!/^\d+$/.test(name)) continue;
+    const fields = processFields(name);
+    if (fields?.parent === pid) children.push({ pid: Number(name), state: fields.state });
+  }
+  return children;
 }
 
 /** Resident memory of a process in MiB. */
 export function memoryOf(pid: number): number {
-  const kib = /^VmRSS:\s+(\d+) kB$/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
+  const status = readFileSync(`/proc/${pid}/status`, "utf8");
+  const kib = /^VmRSS:\s+(\d+) kB$/m.exec(status)?.[1];
   return Number(kib) / 1024;
 }
 
 function processFields(pid: string): { state: string; parent: number } | null {
   try {
-    const [state, parent] = readFileSync(`/proc/${pid}/stat`, "utf8")
-      .replace(/^.*\) /s, "")
-      .split(" ");
+    const stat = readFileSync(`/proc/${pid}/stat`, "utf8");
+    const afterCommandName = stat.replace(/^.*\) /s, "");
+    const [state, parent] = afterCommandName.split(" ");
     return { state: state!, parent: Number(parent) };
   } catch {
     return null;

@@ -33,7 +33,7 @@ function readCommands(chunks: readonly Uint8Array[]): string[] {
     start: () => calls.push("start"),
     stop: () => calls.push("stop"),
     heartbeat: () => calls.push("heartbeat"),
-    storeData: (data) => calls.push(`store ${data === null ? null : Buffer.from(data).toString("hex")}`),
+    storeData: (data) => calls.push(`store ${data === null ? null : hex(data)}`),
     setWarnSignal: (signal) => calls.push(`warn ${signal}`),
     markFailed: () => calls.push("failed"),
   });
@@ -42,6 +42,7 @@ function readCommands(chunks: readonly Uint8Array[]): string[] {
 }
 
 describe("bytes recorded from libsam (spec services 10.3)", () => {
+  /** The policy with which each case was recorded, in the order of the cases. */
   const policies = [
     policyOf("restart"),
     policyOf("restart", "cmap"),
@@ -50,7 +51,8 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
     policyOf("restart"),
     policyOf("restart", "cmap"),
   ];
-  it.each(vectors.cases.map((one, index) => ({ ...one, policy: policies[index]! })))("$name", async (one) => {
+  const cases = vectors.cases.map((one, index) => ({ ...one, policy: policies[index]! }));
+  it.each(cases)("$name", async (one) => {
     const run = new SupervisionHarness({ policy: one.policy });
     for (const part of one.c2p) await run.write(...Buffer.from(part, "hex"));
     // We reply once to each command, whereas C replies twice to a start with both quorum and cmap.
@@ -74,18 +76,17 @@ describe("bytes recorded from libsam (spec services 10.3)", () => {
 
   it("match the timing of C's warning and kill", async () => {
     // The times were recorded with a real clock: 505, 1006, 1508, 2010.
-    const recorded = vectors.timelines[0]!.events.map(([ms]) => ms).filter((ms) => typeof ms === "number");
+    const [_start, ...events] = vectors.timelines[0]!.events;
+    const recorded = events.map(([ms]) => ms).filter((ms) => typeof ms === "number");
     const run = new SupervisionHarness({ policy: policyOf("restart"), intervalMs: 500, killAfterMs: 500 });
-    const times: number[] = [];
     for (let instance = 0; instance < 2; instance++) {
       await run.write(...encodeCommand.start(), ...encodeCommand.heartbeat());
       run.pass(1_000);
-      for (const { what, atMs } of run.taken()) if (what.startsWith("signal")) times.push(atMs);
       run.exitBySignal(SIGKILL);
     }
+    const times = run.signalTimesMs;
     expect(times).toEqual([500, 1_000, 1_500, 2_000]);
-    for (const [index, ms] of recorded.slice(1).entries())
-      expect(Math.abs(ms - times[index]!)).toBeLessThan(15);
+    for (const [index, ms] of recorded.entries()) expect(Math.abs(ms - times[index]!)).toBeLessThan(15);
   });
 });
 
@@ -94,9 +95,8 @@ describe("the policies (spec services 10.1)", () => {
     expect(policyNumber(policyOf("quit", "quorum"))).toBe(9);
     expect(policyNumber(policyOf("restart", "quorum"))).toBe(10);
     expect(policyNumber(policyOf("quit", "cmap"))).toBe(17);
-    const valid = Array.from({ length: 64 }, (_, number) => number).filter((number) =>
-      policyOfNumber(number),
-    );
+    const candidates = Array.from({ length: 64 }, (_, number) => number);
+    const valid = candidates.filter((number) => policyOfNumber(number) !== null);
     expect(valid).toEqual([1, 2, 9, 10, 17, 18, 25, 26]);
     for (const number of valid) {
       const policy = policyOfNumber(number);
@@ -107,10 +107,17 @@ describe("the policies (spec services 10.1)", () => {
 });
 
 describe("readers", () => {
-  const command = fc.oneof(
-    fc.constantFrom("start", "stop", "heartbeat", "failed").map((what) => ({ what, data: null })),
-    fc.uint8Array({ maxLength: 300 }).map((data) => ({ what: "store", data })),
+  const simpleCommand = fc.constantFrom<{ call: string; parts: Uint8Array[] }>(
+    { call: "start", parts: [encodeCommand.start()] },
+    { call: "stop", parts: [encodeCommand.stop()] },
+    { call: "heartbeat", parts: [encodeCommand.heartbeat()] },
+    { call: "failed", parts: [encodeCommand.markFailed()] },
   );
+  const storeCommand = fc.uint8Array({ maxLength: 300 }).map((data) => ({
+    call: `store ${hex(data)}`,
+    parts: [encodeCommand.storeData(data.length), data],
+  }));
+  const command = fc.oneof(simpleCommand, storeCommand);
 
   it("find the same commands however the stream is split", () => {
     fc.assert(
@@ -118,14 +125,7 @@ describe("readers", () => {
         fc.array(command, { maxLength: 20 }),
         fc.array(fc.integer({ min: 1, max: 50 })),
         (all, cuts) => {
-          const stream = Buffer.concat(
-            all.flatMap(({ what, data }) => {
-              if (data !== null) return [encodeCommand.storeData(data.length), data];
-              if (what === "start") return [encodeCommand.start()];
-              if (what === "stop") return [encodeCommand.stop()];
-              return [what === "heartbeat" ? encodeCommand.heartbeat() : encodeCommand.markFailed()];
-            }),
-          );
+          const stream = Buffer.concat(all.flatMap(({ parts }) => parts));
           const chunks: Uint8Array[] = [];
           let at = 0;
           for (const cut of cuts) {
@@ -133,9 +133,7 @@ describe("readers", () => {
             at += cut;
           }
           chunks.push(stream.subarray(at));
-          const expected = all.map(({ what, data }) =>
-            data === null ? what : `store ${Buffer.from(data).toString("hex")}`,
-          );
+          const expected = all.map(({ call }) => call);
           expect(readCommands(chunks)).toEqual(expected);
         },
       ),

@@ -42,6 +42,7 @@ interface Effect {
 export class SupervisionHarness {
   readonly supervision: Supervision;
   readonly log: Effect[] = [];
+  readonly signalTimesMs: number[] = [];
   /** Bytes written to the present instance. */
   answers: Uint8Array[] = [];
   end: SupervisionEnd | null = null;
@@ -72,7 +73,10 @@ export class SupervisionHarness {
           this.#commands = commandReader(this.supervision);
           this.#note(`instance ${instanceId}`);
         },
-        signal: (signal, reason) => this.#note(`signal ${signalName(signal)}: ${reason}`),
+        signal: (signal, reason) => {
+          this.signalTimesMs.push(this.nowMs);
+          this.#note(`signal ${signalName(signal)}: ${reason}`);
+        },
         reply: (error) => void this.answers.push(encodeReply.reply(error)),
         requestCheck: () => this.#note("check?"),
         setTimer: (timer, ms) => {

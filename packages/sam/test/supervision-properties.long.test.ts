@@ -9,13 +9,32 @@ import { NO_TIME_LIMIT, type SupervisionTimer } from "../src/supervision/supervi
 const { SIGKILL, SIGTERM } = constants.signals;
 const CS_ERR_NOT_EXIST = 12;
 
+const INSTANCE_EVENTS = [
+  "start",
+  "stop",
+  "heartbeat",
+  "store",
+  "too big",
+  "mark failed",
+  "channel closed",
+  "exit",
+] as const;
+const OUTSIDE_EVENTS = ["quorate", "not quorate", "published", "not published", "terminate"] as const;
+const SPAWN_FAILURES = ["spawn failed", "out of resources"] as const;
+const TIMERS: readonly SupervisionTimer[] = ["check", "request", "kill", "restart"];
+
 /** Anything that can happen to a supervision, at any moment. */
+type Input =
+  | { readonly kind: (typeof INSTANCE_EVENTS | typeof OUTSIDE_EVENTS | typeof SPAWN_FAILURES)[number] }
+  | { readonly kind: "timer"; readonly timer: SupervisionTimer }
+  | { readonly kind: "set warn signal"; readonly signal: number };
+
 const input = fc.oneof(
-  fc.constantFrom("start", "stop", "heartbeat", "store", "too big", "mark failed", "channel closed", "exit"),
-  fc.constantFrom("quorate", "not quorate", "published", "not published", "terminate"),
-  fc.constantFrom("spawn failed", "no room"),
-  fc.constantFrom<SupervisionTimer>("check", "request", "kill", "restart").map((timer) => `timer ${timer}`),
-  fc.integer({ min: -1, max: 66 }).map((signal) => `warn ${signal}`),
+  fc.constantFrom(...INSTANCE_EVENTS).map((kind): Input => ({ kind })),
+  fc.constantFrom(...OUTSIDE_EVENTS).map((kind): Input => ({ kind })),
+  fc.constantFrom(...SPAWN_FAILURES).map((kind): Input => ({ kind })),
+  fc.constantFrom(...TIMERS).map((timer): Input => ({ kind: "timer", timer })),
+  fc.integer({ min: -1, max: 66 }).map((signal): Input => ({ kind: "set warn signal", signal })),
 );
 
 const settings = fc.record({
@@ -33,7 +52,7 @@ const settings = fc.record({
   plain: fc.boolean(),
 });
 
-/** A supervision whose every effect is judged as it comes. */
+/** Runs a supervision and checks the invariants at each of its effects. */
 class Judge {
   readonly supervision: Supervision;
   readonly timers = new Set<SupervisionTimer>();
@@ -62,7 +81,6 @@ class Judge {
         },
         signal: (signal) => {
           expect(this.alive).toBe(true);
-          // Only a termination request may send a signal after SIGKILL.
           if (signal === SIGKILL) this.killed = true;
         },
         reply: () => {
@@ -96,35 +114,35 @@ class Judge {
   }
 
   /** Applies an input, if the real supervisor would pass it on in this state. */
-  put(what: string): void {
+  put(event: Input): void {
     const { supervision } = this;
-    if (what.startsWith("timer ")) this.#expire(what.slice("timer ".length) as SupervisionTimer);
-    else if (what === "quorate") supervision.quorumChanged(true);
-    else if (what === "not quorate") supervision.quorumChanged(false);
-    else if (what === "terminate") supervision.terminate(SIGTERM);
-    else if (what === "published") this.#confirm(NO_ERROR);
-    else if (what === "not published") this.#confirm(CS_ERR_NOT_EXIST);
-    else if (this.alive) this.#instance(what);
+    if (event.kind === "timer") this.#expire(event.timer);
+    else if (event.kind === "quorate") supervision.quorumChanged(true);
+    else if (event.kind === "not quorate") supervision.quorumChanged(false);
+    else if (event.kind === "terminate") supervision.terminate(SIGTERM);
+    else if (event.kind === "published") this.#confirm(NO_ERROR);
+    else if (event.kind === "not published") this.#confirm(CS_ERR_NOT_EXIST);
+    else if (this.alive) this.#instance(event);
     expect(this.ended && this.alive).toBe(false);
   }
 
-  #instance(what: string): void {
+  #instance(event: Input): void {
     const { supervision } = this;
-    if (what === "start" || what === "stop") {
+    if (event.kind === "start" || event.kind === "stop") {
       this.answersOwed++;
-      if (what === "start") supervision.start();
+      if (event.kind === "start") supervision.start();
       else supervision.stop();
-    } else if (what === "heartbeat") supervision.heartbeat();
-    else if (what === "mark failed") supervision.markFailed();
-    else if (what === "channel closed") supervision.channelClosed();
-    else if (["exit", "spawn failed", "no room"].includes(what)) {
+    } else if (event.kind === "heartbeat") supervision.heartbeat();
+    else if (event.kind === "mark failed") supervision.markFailed();
+    else if (event.kind === "channel closed") supervision.channelClosed();
+    else if (["exit", "spawn failed", "out of resources"].includes(event.kind)) {
       this.alive = false;
-      if (what === "exit") supervision.exited({ code: 1, signal: null });
-      else supervision.spawnFailed(what === "no room");
+      if (event.kind === "exit") supervision.exited({ code: 1, signal: null });
+      else supervision.spawnFailed(event.kind === "out of resources");
     } else {
       this.answersOwed++;
-      if (what.startsWith("warn ")) supervision.setWarnSignal(Number(what.slice("warn ".length)));
-      else supervision.storeData(what === "store" ? new Uint8Array(3) : null);
+      if (event.kind === "set warn signal") supervision.setWarnSignal(event.signal);
+      else supervision.storeData(event.kind === "store" ? new Uint8Array(3) : null);
     }
   }
 
@@ -158,8 +176,8 @@ describe("for any sequence of events", () => {
         const judge = new Judge({ ...setting, intervalMs: 400, startTimeoutMs: 400 }, true);
         for (const one of inputs) judge.put(one);
         if (!judge.alive || !judge.supervision.running || judge.killed) return;
-        judge.put("timer check");
-        judge.put("timer kill");
+        judge.put({ kind: "timer", timer: "check" });
+        judge.put({ kind: "timer", timer: "kill" });
         expect(judge.killed).toBe(true);
       }),
       { numRuns: 3_000 },
@@ -171,11 +189,11 @@ describe("for any sequence of events", () => {
       fc.property(settings, fc.boolean(), fc.array(input, { maxLength: 60 }), (setting, quorate, inputs) => {
         const judge = new Judge(setting, quorate);
         for (const one of inputs) judge.put(one);
-        judge.put("terminate");
+        judge.put({ kind: "terminate" });
         if (judge.alive) {
-          judge.put("timer kill");
+          judge.put({ kind: "timer", timer: "kill" });
           expect(judge.killed).toBe(true);
-          judge.put("exit");
+          judge.put({ kind: "exit" });
         }
         expect(judge.ended).toBe(true);
       }),

@@ -1,7 +1,7 @@
 import type { ServiceEngine } from "./engine.ts";
 import type { ServicePackage, ServiceSettings } from "./service-package.ts";
 
-/** Lower ids belong to Corosync's own services. */
+/** The range of ids that a user's engine may have. Lower ids belong to Corosync's own services. */
 const FIRST_ID = 8;
 const LAST_ID = 63;
 

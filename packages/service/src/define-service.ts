@@ -14,7 +14,7 @@ export interface DefinedService<State, Client> extends ServicePackage, ServiceCl
   readonly stateType?: State;
 }
 
-/** The other ids belong to Corosync, or to the services of this project. */
+/** The range of ids that a defined service may have. The others belong to Corosync, or to the services of this project. */
 const FIRST_ID = 18;
 const LAST_ID = 62;
 const LAST_VERSION = 0xffff_ffff;

@@ -24,8 +24,10 @@ const STALE_BYTE = 0xee;
 function connection() {
   const written: ByteSpan[] = [];
   const reserve = (length: number) => {
-    written.push(new ByteSpan(new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE), ODD_OFFSET, length));
-    return written.at(-1)!;
+    const memory = new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE);
+    const span = new ByteSpan(memory, ODD_OFFSET, length);
+    written.push(span);
+    return span;
   };
   const server: ServerConnection = {
     id: 1,
@@ -124,7 +126,9 @@ describe("sendEvent", () => {
   it("writes the header into the first 24 bytes", () => {
     const { server, written } = connection();
     sendEvent(server, EVENT_ID, new Uint8Array(32).fill(9));
-    expect(responseHeader.decode(written[0]!.copy())).toEqual({ id: EVENT_ID, size: 32, error: CS_OK });
-    expect([...written[0]!.copy(responseHeader.size)]).toEqual(new Array(8).fill(9));
+    const [event] = written;
+    assert(event);
+    expect(responseHeader.decode(event.copy())).toEqual({ id: EVENT_ID, size: 32, error: CS_OK });
+    expect([...event.copy(responseHeader.size)]).toEqual(new Array(8).fill(9));
   });
 });

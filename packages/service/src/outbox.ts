@@ -16,7 +16,8 @@ export interface OutgoingMessage {
  */
 export function multicastAll(host: ServiceHost, waiting: OutgoingMessage[]): boolean {
   for (let next = waiting[0]; next !== undefined; next = waiting[0]) {
-    if (!host.multicast(next.fn, new ByteSpan(next.message()))) return false;
+    const isSent = host.multicast(next.fn, new ByteSpan(next.message()));
+    if (!isSent) return false;
     waiting.shift();
   }
   return true;
@@ -48,7 +49,8 @@ export class Outbox {
 
   /** Sends the queued messages. The engine must call this from `synchronized`. */
   flush(): void {
-    if (this.#send() || this.#isRetryScheduled) return;
+    const needsRetry = !this.#send();
+    if (!needsRetry || this.#isRetryScheduled) return;
     this.#isRetryScheduled = true;
     this.#host.afterToken(() => {
       const isDone = this.#send();
@@ -59,6 +61,8 @@ export class Outbox {
 
   /** @returns false if sending must be retried after the next token */
   #send(): boolean {
-    return this.#host.synchronizing || multicastAll(this.#host, this.#waiting);
+    // No retry is needed during a synchronization, because the engine calls `flush` at its end.
+    if (this.#host.synchronizing) return true;
+    return multicastAll(this.#host, this.#waiting);
   }
 }

@@ -2,8 +2,12 @@ import fc from "fast-check";
 import { expect, it } from "vitest";
 import { VALUES } from "./serializer.ts";
 
-const roundTrip = (items: readonly unknown[]) =>
-  items.map((item) => VALUES.parse(`${Buffer.from(VALUES.stringify(item))}`));
+function roundTrip(items: readonly unknown[]): unknown[] {
+  return items.map((item) => {
+    const utf8 = Buffer.from(VALUES.stringify(item));
+    return VALUES.parse(utf8.toString());
+  });
+}
 
 it("round-trips any value through UTF-8", () => {
   const key = fc.oneof(fc.string(), fc.constant("__proto__"));
@@ -15,11 +19,13 @@ it("round-trips any value through UTF-8", () => {
     withSet: true,
     withTypedArray: true,
   });
-  const text = fc
-    .array(fc.constantFrom("\n", "'", '"', "\ud800", "\udc00", "\ufeff", "é", "<"))
-    .map((list) => list.join(""));
+  const specialCharacter = fc.constantFrom("\n", "'", '"', "\ud800", "\udc00", "\ufeff", "é", "<");
+  const text = fc.array(specialCharacter).map((list) => list.join(""));
+  const lists = fc.array(fc.oneof(value, text));
   fc.assert(
-    fc.property(fc.array(fc.oneof(value, text)), (items) => void expect(roundTrip(items)).toEqual(items)),
+    fc.property(lists, (items) => {
+      expect(roundTrip(items)).toEqual(items);
+    }),
   );
 });
 

@@ -35,7 +35,7 @@ function assertSupported(value: unknown): false {
   if (!PROTOTYPES.has(prototype))
     throw new TypeError(`an instance of ${value.constructor?.name ?? "a class"} would lose its class`);
   if (prototype === null || prototype === Object.prototype || ArrayBuffer.isView(value)) return false;
-  // Indexes are listed first, so an array has other properties only if its last key is one.
+  // Indexes are listed first, so an array has other properties only if its last key is not an index.
   const lastKey = Object.keys(value).at(-1);
   if (lastKey === undefined) return false;
   if (Array.isArray(value) && ARRAY_INDEX.test(lastKey)) return false;
@@ -49,7 +49,7 @@ type ReducedObject = [hasNullPrototype: boolean, ...entries: [key: string, value
 /** devalue offers every value to each reducer, which returns false to leave it alone. */
 const REDUCERS = {
   Unsupported: assertSupported,
-  // devalue would write the whole buffer behind a view. Equal contents must give equal text, for compareAndSet.
+  // Writes only the view's bytes, where devalue writes its whole buffer: compareAndSet needs equal text for equal values.
   View(value: unknown): ReducedView | false {
     if (!ArrayBuffer.isView(value)) return false;
     const bytes = Buffer.from(value.buffer, value.byteOffset, value.byteLength);
@@ -80,11 +80,12 @@ const REVIVERS = {
 export const VALUES: Serializer = {
   stringify: (value) => {
     try {
-      // A bare string is the most common value, and devalue's own output begins with neither kind of quote.
+      // Strings are the most common values, so they bypass devalue. A leading quote marks them;
+      // its output never begins with one.
       if (typeof value === "string")
         return value.isWellFormed() && !value.includes("\n") ? `'${value}` : JSON.stringify(value);
       const text = stringify(value, REDUCERS);
-      // An object that is rebuilt from its entries cannot be part of a cycle, which only parsing shows.
+      // This throws if an object that `Entries` has reduced is part of a cycle, which could not be read back.
       if (text.includes('["Entries",')) parse(text, REVIVERS);
       return text;
     } catch (cause) {

@@ -16,7 +16,7 @@ const sendToNode = process.send?.bind(process);
 // Libraries that find this function take the parent for a process manager, and send messages of their own.
 delete process.send;
 
-/** A message fails only when the node has gone, and this process then ends. */
+/** Errors are ignored, because sending fails only when the node has gone, and this process then ends. */
 function send(message: FromProcess): Promise<unknown> {
   return new Promise((resolve) => sendToNode?.(message, resolve));
 }
@@ -40,7 +40,8 @@ async function load(url: string, settings: ReadonlyMap<string, string>): Promise
 function serve(machine: StateMachine): void {
   let running = Promise.resolve();
   process.on("message", (message: ToProcess) => {
-    if (message.type === "tasks") running = running.then(() => runTasks(machine, message.tasks)).catch(fail);
+    if (message.type !== "tasks") return;
+    running = running.then(() => runTasks(machine, message.tasks)).catch(fail);
   });
 }
 
@@ -49,7 +50,7 @@ async function runTasks(machine: StateMachine, tasks: readonly Task[]): Promise<
   let turnStartMs = performance.now();
   let followsLongTask = false;
   for (const task of tasks) {
-    // The node takes its time limit from the first task that has no result.
+    // The node applies the time limit of the oldest task without a result, so results are sent before and after a long one.
     const endsTurn = isLongTask(task) || followsLongTask || performance.now() - turnStartMs > TURN_MS;
     if (endsTurn && results.length > 0) {
       await send({ type: "results", results: results.splice(0) });
@@ -75,7 +76,7 @@ async function fail(error: unknown): Promise<void> {
 // A command runs on all nodes, so exiting on its unhandled error would lose every copy of the state.
 process.on("uncaughtException", report);
 process.on("unhandledRejection", report);
-// A terminal or a service manager signals the whole group. The node decides when this process ends.
+// Signals are ignored: a terminal or service manager sends them to the whole group, but the node ends this process.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
 process.on("disconnect", () => process.exit());
 // The daemon's priority, and its protection from Linux's out-of-memory killer, are inherited but meant for the ring.

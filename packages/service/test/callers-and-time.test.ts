@@ -60,7 +60,9 @@ describe("a caller", () => {
     ring.form(3);
     await ring.on(3).addCaller();
     ring.form(1, 2, 3);
-    expect(await ring.on(1).all()).toEqual([(await ring.on(3).context()).caller]);
+    const lines = await ring.on(1).all();
+    const { caller } = await ring.on(3).context();
+    expect(lines).toEqual([caller]);
   });
 });
 
@@ -138,7 +140,8 @@ describe("a timer", () => {
   });
 
   it("cannot be set for an unknown command", async () => {
-    await expect(JournalRing.formed().on(1).later({ line: "a", ms: 1, command: "ad" })).rejects.toThrow(
+    const client = JournalRing.formed().on(1);
+    await expect(client.later({ line: "a", ms: 1, command: "ad" })).rejects.toThrow(
       'A timer cannot run "ad"',
     );
   });

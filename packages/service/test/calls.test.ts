@@ -38,17 +38,17 @@ describe("commands and queries", () => {
 
   it("wait in a burst that exceeds the limits of the connection", async () => {
     const client = JournalRing.formed(journal(), [1]).on(1);
-    await Promise.all(
-      Array.from({ length: 70_000 }, (_, index) => (index % 100 === 0 ? client.add(index) : client.count())),
-    );
+    const calls = Array.from({ length: 70_000 }, (_, index) => {
+      const isCommand = index % 100 === 0;
+      return isCommand ? client.add(index) : client.count();
+    });
+    await Promise.all(calls);
     expect(await client.count()).toBe(700);
   });
 
   it("reject their caller with what they throw", async () => {
-    const error = await JournalRing.formed()
-      .on(1)
-      .fail()
-      .catch((thrown) => thrown);
+    const client = JournalRing.formed().on(1);
+    const error = await client.fail().catch((thrown) => thrown);
     expect(error).toBeInstanceOf(ServiceError);
     expect(error).toMatchObject({
       message: "The journal is closed.",
@@ -58,7 +58,8 @@ describe("commands and queries", () => {
   });
 
   it("reject their caller if they return a promise", async () => {
-    await expect(JournalRing.formed().on(1).reject()).rejects.toThrow("must be synchronous");
+    const client = JournalRing.formed().on(1);
+    await expect(client.reject()).rejects.toThrow("must be synchronous");
   });
 
   it("are not sent with an invalid argument", async () => {
@@ -98,14 +99,16 @@ describe("commands and queries", () => {
         () => answered++,
         () => undefined,
       );
-    await ring.requests(65);
+    const acceptedQueries = 64;
+    await ring.requests(1 + acceptedQueries);
     ring.settle();
     await waitFor(() => answered > 0);
     expect(answered).toBeLessThan(100);
   });
 
   it("say so when their result is too large", async () => {
-    await expect(JournalRing.formed().on(1).huge()).rejects.toThrow(
+    const client = JournalRing.formed().on(1);
+    await expect(client.huge()).rejects.toThrow(
       "It has run, but its result cannot be sent. It is larger than 1 MiB.",
     );
   });

@@ -132,7 +132,8 @@ export class JournalRing extends TestRing<TestNode> {
     node.startedAtMs = timeOfDayMs;
     node.quorum.provide();
     this.setNodelist(nodeId, this.nodeIds);
-    const connector = new TestConnector(node.start(service.createEngine(settings)), () => {
+    const engine = node.start(service.createEngine(settings));
+    const connector = new TestConnector(engine, () => {
       this.#requests++;
       if (this.flows) this.settle();
     });
@@ -156,7 +157,7 @@ export class JournalRing extends TestRing<TestNode> {
     return ring;
   }
 
-  /** The client of a node. Its default limit runs on the node's clock. */
+  /** The client of a node. The default timeout of its calls runs on the node's clock. */
   on(nodeId: number): Client {
     const node = this.node(nodeId);
     const setTimer = (ms: number, expired: () => void) => node.setTimer(ms, expired);

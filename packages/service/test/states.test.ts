@@ -34,8 +34,8 @@ describe("when the members change", () => {
     expect(slicesSent(ring)).toBe(0);
   });
 
-  it.each([
-    ["the one that was quorate last", (members: readonly number[]) => members.includes(1), ["alone", "pair"]],
+  it.each<[which: string, isQuorate: JournalRing["isQuorate"], lines: string[]]>([
+    ["the one that was quorate last", (members) => members.includes(1), ["alone", "pair"]],
     ["the larger one, if none was quorate", () => false, ["pair", "alone"]],
   ])("the first part of merge is %s", async (_, isQuorate, lines) => {
     const ring = mergingRing();

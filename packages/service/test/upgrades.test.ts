@@ -31,7 +31,8 @@ it("the ring runs at its lowest version, and converts the state once when that r
   for (const nodeId of ring.nodeIds) {
     install(nodeId);
     await ring.on(1).add(nodeId);
-    versions.push((await ring.on(1).context()).version);
+    const { version } = await ring.on(1).context();
+    versions.push(version);
   }
   expect(versions).toEqual([1, 1, 2]);
   for (const nodeId of ring.nodeIds) expect(await ring.on(nodeId).all()).toEqual(["1!", "2!", 3]);
@@ -75,7 +76,8 @@ it("a node whose version is below that of the state stays out", async () => {
 
 it("an upgrade that throws leaves the state and its version as they were", async () => {
   const upgrade = (state: Journal) => {
-    if (state.lines.pop() !== undefined) throw new Error("unexpected line");
+    const removed = state.lines.pop();
+    if (removed !== undefined) throw new Error("unexpected line");
     return state;
   };
   const { ring, install } = ringBefore(journal({ version: 2, upgrades: { 2: upgrade } }));

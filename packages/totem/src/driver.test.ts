@@ -39,7 +39,8 @@ async function watched(sleep?: (ms: number) => void) {
   );
   const passed: string[] = [];
   vi.spyOn(driver.totem, "receive").mockImplementation(({ bytes }) => {
-    passed.push(`${bytes[TYPE_AT] === PacketType.orfToken ? "token" : "mcast"} ${bytes[MARK_AT]}`);
+    const kind = bytes[TYPE_AT] === PacketType.orfToken ? "token" : "mcast";
+    passed.push(`${kind} ${bytes[MARK_AT]}`);
   });
   return { driver, passed };
 }

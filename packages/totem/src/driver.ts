@@ -419,8 +419,12 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     // Timers come first, as after a pause of the process: they decide whether the packets are too old.
     this.#backlog = incoming;
     this.wake();
-    for (let next = incoming.shift(); next !== undefined; next = incoming.shift())
+    // `discardPending` may empty the list while a packet is handled.
+    for (;;) {
+      const next = incoming.shift();
+      if (next === undefined) return;
       this.#take(next.packet, next.from);
+    }
   }
 
   #storeFailed(error: unknown): void {

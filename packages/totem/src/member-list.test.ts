@@ -6,9 +6,12 @@ import { HEADER_BYTES, NOT_MCAST, PacketType, writeHeader } from "./wire/header.
 import { LEAVE_NODE_ID, PROCESSOR_COUNT_MAX } from "./wire/join.ts";
 
 const SELF = { nodeId: 1, addresses: ["192.0.2.1"] };
+/** Bytes around the header, so that a reader that ignores the offset of a span fails. */
+const PADDING_BYTES = 2;
 
 function packet(nodeId: number, type: number = PacketType.join): ByteSpan {
-  const span = new ByteSpan(new Uint8Array(HEADER_BYTES + 4), 2);
+  const bytes = new Uint8Array(PADDING_BYTES + HEADER_BYTES + PADDING_BYTES);
+  const span = new ByteSpan(bytes, PADDING_BYTES);
   writeHeader(span.view, span.offset, type, NOT_MCAST, nodeId);
   return span;
 }

@@ -76,7 +76,7 @@ export function withSender(
   return [...others, { nodeId, addresses: [from] }];
 }
 
-/** IPv6 addresses have many spellings. */
+/** Returns the standard spelling of an address, so that IPv6 addresses can be compared as strings. */
 function canonical(address: string): string {
   if (!isIPv6(address)) return address;
   const [bare = address, zone] = address.split("%");

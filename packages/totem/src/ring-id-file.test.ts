@@ -16,6 +16,11 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(directory, { recursive: true }));
 
+function loadWithClock(nodeId: number): number {
+  const mustGrow = true;
+  return new RingIdFile(directory, nodeId, mustGrow).load();
+}
+
 describe("RingIdFile", () => {
   it("starts from 0 and creates a file that only its owner can read", () => {
     expect(new RingIdFile(directory, 7).load()).toBe(0);
@@ -32,14 +37,21 @@ describe("RingIdFile", () => {
   });
 
   it("can follow the clock, so that a lost file does not lower the sequence", async () => {
-    const first = new RingIdFile(directory, 1, true).load();
+    const first = loadWithClock(1);
     vi.useFakeTimers({ now: Date.now() + 60_000 });
     try {
-      expect(new RingIdFile(directory, 2, true).load()).toBeGreaterThanOrEqual(first + SEQUENCES_PER_MINUTE);
+      expect(loadWithClock(2)).toBeGreaterThanOrEqual(first + SEQUENCES_PER_MINUTE);
       await new RingIdFile(directory, 2).store(2 * first);
-      expect(new RingIdFile(directory, 2, true).load()).toBe(2 * first);
-      vi.setSystemTime(Date.UTC(2200, 0));
-      expect(new RingIdFile(directory, 3, true).load()).toBe(0);
+      expect(loadWithClock(2)).toBe(2 * first);
+    } finally {
+      vi.useRealTimers();
+    }
+  });
+
+  it("does not follow a clock that is far in the future", () => {
+    vi.useFakeTimers({ now: Date.UTC(2200, 0) });
+    try {
+      expect(loadWithClock(3)).toBe(0);
     } finally {
       vi.useRealTimers();
     }

@@ -22,7 +22,7 @@ const SEQUENCE_STEP = 4;
 /** A sequence that follows the clock advances as if a ring had formed at this interval since `CLOCK_ORIGIN_MS`. */
 const CLOCK_STEP_MS = 250;
 const CLOCK_ORIGIN_MS = Date.UTC(2026, 0);
-/** A clock beyond this is wrong, and would use up the numbers that are derived from the sequence. */
+/** A later time is ignored as wrong, because it would use up the numbers that are derived from the sequence. */
 const CLOCK_MAX_MS = Date.UTC(2090, 0);
 
 /**

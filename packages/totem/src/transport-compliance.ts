@@ -21,11 +21,15 @@ export interface TransportCase {
   run(network: TransportNetwork): Promise<void>;
 }
 
+/** A packet that a transport has passed on or refused. */
+type Arrival =
+  | { readonly kind: "received"; readonly text: string; readonly length: number }
+  | { readonly kind: "refused"; readonly from: string; readonly reason: string };
+
 /** A node on the network, and the packets that it received. */
 interface End {
   readonly transport: Transport;
-  /** Each packet as `TEXT/LENGTH`. */
-  readonly heard: string[];
+  readonly heard: Arrival[];
 }
 
 const CONTROL = PacketType.join;
@@ -56,6 +60,14 @@ function batch(packets: readonly Uint8Array[]): PacketBatch {
   return made;
 }
 
+function received(text: string, length: number): Arrival {
+  return { kind: "received", text, length };
+}
+
+function hasReceived({ heard }: End, text: string): boolean {
+  return heard.some((arrival) => arrival.kind === "received" && arrival.text === text);
+}
+
 async function openEnd({ open }: TransportNetwork, nodeId: number, members: readonly Member[]): Promise<End> {
   const transport = await open({
     nodeId,
@@ -63,14 +75,14 @@ async function openEnd({ open }: TransportNetwork, nodeId: number, members: read
     config: totemConfig(members.length),
     log: () => undefined,
   });
-  const heard: string[] = [];
+  const heard: Arrival[] = [];
   transport.start({
     receive: (span) => {
       const body = new TextDecoder().decode(span.copy(HEADER_BYTES));
       const text = body.slice(0, body.indexOf(TEXT_END));
-      heard.push(`${text}/${span.length}`);
+      heard.push(received(text, span.length));
     },
-    refused: (from, reason) => heard.push(`${from}: ${reason}`),
+    refused: (from, reason) => heard.push({ kind: "refused", from, reason }),
     multicastSent: () => undefined,
     suspect: () => undefined,
     heard: () => undefined,
@@ -95,7 +107,7 @@ async function reach(network: TransportNetwork, from: readonly End[], to: readon
     const name = `hello ${from.indexOf(sender)}`;
     await network.until(() => {
       sender.transport.multicastControl(packet(CONTROL, name));
-      return others.every(({ heard }) => heard.some((text) => text.startsWith(name)));
+      return others.every((end) => hasReceived(end, name));
     });
   }
   await flush(network, to);
@@ -107,7 +119,7 @@ async function flush(network: TransportNetwork, ends: readonly End[]): Promise<v
   for (const end of ends) end.transport.multicastControl(packet(CONTROL, markerOf(end)));
   for (const receiver of ends) {
     const senders = ends.filter((end) => end !== receiver);
-    const isHeard = (sender: End) => receiver.heard.some((line) => line.startsWith(`${markerOf(sender)}/`));
+    const isHeard = (sender: End) => hasReceived(receiver, markerOf(sender));
     await network.until(() => senders.every(isHeard));
   }
   for (const { heard } of ends) heard.length = 0;
@@ -127,8 +139,9 @@ export const transportCases: readonly TransportCase[] = [
       ok(sender);
       const { packetBytes } = sender.transport;
       const lengths = [20, 21, 500, packetBytes, 20, packetBytes - 1, 1000];
-      sender.transport.multicast(batch(lengths.map((length, i) => packet(MCAST, `m${i}`, length))));
-      const expected = lengths.map((length, i) => `m${i}/${length}`);
+      const packets = lengths.map((length, i) => packet(MCAST, `m${i}`, length));
+      sender.transport.multicast(batch(packets));
+      const expected = lengths.map((length, i) => received(`m${i}`, length));
       for (const { heard } of others) deepEqual(heard, [], "packets must not be delivered synchronously");
       await network.until(() => others.every(({ heard }) => heard.length >= expected.length));
       for (const { heard } of others) deepEqual(heard, expected);
@@ -147,9 +160,9 @@ export const transportCases: readonly TransportCase[] = [
       ok(sender.transport.sendToken(2, token, 40));
       token.fill(0xff);
       await network.until(() => receiver.heard.length === 2);
-      deepEqual(receiver.heard, ["before/30", "token/40"]);
+      deepEqual(receiver.heard, [received("before", 30), received("token", 40)]);
       await network.until(() => other.heard.length > 0);
-      deepEqual(other.heard, ["before/30"]);
+      deepEqual(other.heard, [received("before", 30)]);
       await close(ends);
     },
   },
@@ -228,11 +241,8 @@ export const transportCases: readonly TransportCase[] = [
 /** Checks that a message from `sender` now reaches `witness`, but not `blocker`. */
 async function notHeard(network: TransportNetwork, sender: End, blocker: End, witness: End): Promise<void> {
   sender.transport.multicastControl(packet(CONTROL, "unheard"));
-  await network.until(() => witness.heard.some((text) => text.startsWith("unheard")));
+  await network.until(() => hasReceived(witness, "unheard"));
   witness.transport.multicastControl(packet(CONTROL, "then"));
-  await network.until(() => blocker.heard.some((text) => text.startsWith("then")));
-  ok(
-    !blocker.heard.some((text) => text.startsWith("unheard")),
-    "a packet was received that should have been dropped",
-  );
+  await network.until(() => hasReceived(blocker, "then"));
+  ok(!hasReceived(blocker, "unheard"), "a packet was received that should have been dropped");
 }

@@ -5,7 +5,7 @@ import { createMemoryNetwork, createRing, type JoinedRing, type OpenTransport } 
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
-/** A memory network finds its nodes by their ids. */
+/** A memory network finds its nodes by their ids, so it never reads their addresses. */
 const UNUSED_ADDRESS = "";
 
 const UNTIL_DELIVERED = { timeoutMs: 600_000 };
@@ -25,16 +25,28 @@ async function openTwo({
   return { one, two };
 }
 
-/** Texts of messages and lists of members, as a ring yields them. */
-function record(ring: JoinedRing): string[] {
-  const seen: string[] = [];
-  ring.on("message", ({ data }) => seen.push(Buffer.from(data).toString().trim()));
-  ring.on("membership", ({ members }) => seen.push(`[${members}]`));
+type Seen = { readonly text: string } | { readonly members: readonly number[] };
+
+/** Collects a ring's messages and memberships, in order. */
+function record(ring: JoinedRing): Seen[] {
+  const seen: Seen[] = [];
+  ring.on("message", ({ data }) => seen.push({ text: Buffer.from(data).toString().trim() }));
+  ring.on("membership", ({ members }) => seen.push({ members: [...members] }));
   return seen;
+}
+
+function afterRingOfTwo(seen: readonly Seen[]): Seen[] {
+  const formedAt = seen.findIndex((event) => "members" in event && event.members.length === 2);
+  return seen.slice(formedAt + 1);
 }
 
 const text = (value: string, length = 0): Uint8Array => Buffer.from(value.padEnd(length));
 const numbers = (count: number): string[] => Array.from({ length: count }, (_, i) => `${i}`);
+
+function fillSendQueue(ring: JoinedRing, messageBytes: number): void {
+  let isAccepted = true;
+  while (isAccepted) isAccepted = ring.tryMulticast(new Uint8Array(messageBytes));
+}
 
 /** Loses each packet with messages once on its way to node 2. */
 function lossyNetwork(): OpenTransport {
@@ -68,8 +80,9 @@ describe("a node that leaves a ring", () => {
     for (const number of numbers(count)) await one.multicast(text(number, 2000));
     await one.leave(UNTIL_DELIVERED);
     expect(await one.closed).toBe(null);
-    await waitFor(() => seen.at(-1) === "[2]");
-    expect(seen.slice(seen.indexOf("[1,2]") + 1)).toEqual([...numbers(count), "[2]"]);
+    await waitFor(() => expect(seen.at(-1)).toEqual({ members: [2] }));
+    const messages = numbers(count).map((number) => ({ text: number }));
+    expect(afterRingOfTwo(seen)).toEqual([...messages, { members: [2] }]);
   });
 
   it("waits until lost packets are retransmitted, also when disposed", async () => {
@@ -79,8 +92,9 @@ describe("a node that leaves a ring", () => {
       await using ring = one;
       for (const number of numbers(20)) await ring.multicast(text(number, 2000));
     }
-    await waitFor(() => seen.at(-1) === "[2]");
-    expect(seen.slice(seen.indexOf("[1,2]") + 1)).toEqual([...numbers(20), "[2]"]);
+    await waitFor(() => expect(seen.at(-1)).toEqual({ members: [2] }));
+    const messages = numbers(20).map((number) => ({ text: number }));
+    expect(afterRingOfTwo(seen)).toEqual([...messages, { members: [2] }]);
   });
 
   it("waits for the next ring when the token is lost", async () => {
@@ -89,24 +103,26 @@ describe("a node that leaves a ring", () => {
     two.block([1]);
     await one.multicast(text("to whoever is left"));
     await one.leave(UNTIL_DELIVERED);
-    // Sorted, because one more token visit can swap the two events.
-    expect(seen.slice(-2).sort()).toEqual(["[1]", "to whoever is left"]);
+    // The order is not checked, because one more token visit can swap the two events.
+    const lastTwo = seen.slice(-2);
+    expect(lastTwo).toContainEqual({ members: [1] });
+    expect(lastTwo).toContainEqual({ text: "to whoever is left" });
   });
 
   it("rejects new and waiting multicasts once leave is called", async () => {
     const { one, two } = await openTwo();
     const seen = record(two);
     await one.multicast(text("queued"));
-    while (one.tryMulticast(new Uint8Array(1_000_000)));
+    fillSendQueue(one, 1_000_000);
     const waiting = one.multicast(text("waiting"));
     const leaving = one.leave();
     await expect(waiting).rejects.toThrow("CS_ERR_BAD_HANDLE");
     await expect(one.multicast(text("late"))).rejects.toThrow("CS_ERR_BAD_HANDLE");
     expect(() => one.tryMulticast(text("late"))).toThrow("CS_ERR_BAD_HANDLE");
     await leaving;
-    await waitFor(() => seen.at(-1) === "[2]");
-    expect(seen).toContain("queued");
-    expect(seen).not.toContain("late");
+    await waitFor(() => expect(seen.at(-1)).toEqual({ members: [2] }));
+    expect(seen).toContainEqual({ text: "queued" });
+    expect(seen).not.toContainEqual({ text: "late" });
   });
 
   it("waits no longer than its timeout, or until it is closed", async () => {
@@ -121,7 +137,8 @@ describe("a node that leaves a ring", () => {
       await one.multicast(text("to nobody"));
       await end(one);
       expect(await one.closed).toBe(null);
-      expect(seen.findLast((line) => line.startsWith("["))).toBe("[1,2]");
+      const lastMembership = seen.findLast((event) => "members" in event);
+      expect(lastMembership).toEqual({ members: [1, 2] });
     }
   });
 
@@ -139,7 +156,7 @@ describe("a node that leaves a ring", () => {
 
 it("waiting multicasts share one listener on their signal", async () => {
   const { one } = await openTwo();
-  while (one.tryMulticast(new Uint8Array(100_000)));
+  fillSendQueue(one, 100_000);
   const abort = new AbortController();
   const waiting = numbers(20).map((number) => one.multicast(text(number), { signal: abort.signal }));
   expect(getEventListeners(abort.signal, "abort")).toHaveLength(1);

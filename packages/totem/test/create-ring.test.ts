@@ -5,7 +5,7 @@ import type { TotemSettings } from "../src/index.ts";
 import { createMemoryNetwork, createRing, type JoinedRing, type RingEvent } from "../src/index.ts";
 import { LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
-/** A memory network finds its nodes by their ids. */
+/** A memory network finds its nodes by their ids, so it never reads their addresses. */
 const UNUSED_ADDRESS = "";
 
 const rings: JoinedRing[] = [];
@@ -33,14 +33,44 @@ async function openAlone(): Promise<JoinedRing> {
   return (await openRings(1))[0]!;
 }
 
-/** Collects a ring's events, one line per event. */
-function record(ring: JoinedRing): string[] {
-  const seen: string[] = [];
-  ring.on("message", ({ nodeId, data }) =>
-    seen.push(`${nodeId}:${Buffer.from(data.subarray(0, 16))}:${data.length}`),
-  );
-  ring.on("membership", ({ members, ringId }) => seen.push(`[${members}] ${ringId.sequence}`));
+interface SeenMessage {
+  readonly type: "message";
+  readonly nodeId: number;
+  /** Only the beginning is kept, because some messages have a megabyte. */
+  readonly prefix: string;
+  readonly length: number;
+}
+
+interface SeenMembership {
+  readonly type: "membership";
+  readonly members: readonly number[];
+  readonly sequence: number;
+}
+
+type Seen = SeenMessage | SeenMembership;
+
+const PREFIX_BYTES = 16;
+
+/** Collects a ring's events, in order. */
+function record(ring: JoinedRing): Seen[] {
+  const seen: Seen[] = [];
+  ring.on("message", ({ nodeId, data }) => {
+    const prefix = Buffer.from(data.subarray(0, PREFIX_BYTES)).toString();
+    seen.push({ type: "message", nodeId, prefix, length: data.length });
+  });
+  ring.on("membership", ({ members, ringId }) => {
+    seen.push({ type: "membership", members: [...members], sequence: ringId.sequence });
+  });
   return seen;
+}
+
+function messagesIn(seen: readonly Seen[]): SeenMessage[] {
+  return seen.filter((event) => event.type === "message");
+}
+
+function fromLastMembership(seen: readonly Seen[]): Seen[] {
+  const changedAt = seen.findLastIndex((event) => event.type === "membership");
+  return seen.slice(changedAt);
 }
 
 const text = (value: string, length = value.length): Uint8Array => Buffer.from(value.padEnd(length, "."));
@@ -49,9 +79,11 @@ describe("createRing", () => {
   it("delivers messages of all lengths to all members in the same order", async () => {
     const opened = await openRings(3);
     const seen = opened.map(record);
-    const messages = (i: number): string[] => seen[i]!.filter((line) => !line.startsWith("["));
-    for (let i = 0; i < 100; i++)
-      await Promise.all(opened.map((ring) => ring.multicast(text(`m${i} `, 8 + i * 300))));
+    const messages = (i: number) => messagesIn(seen[i]!);
+    for (let i = 0; i < 100; i++) {
+      const message = text(`m${i} `, 8 + i * 300);
+      await Promise.all(opened.map((ring) => ring.multicast(message)));
+    }
     await waitFor(() => messages(0).length === 300 && messages(1).length === 300);
     await waitFor(() => messages(2).length === 300);
     expect(messages(1)).toEqual(messages(0));
@@ -71,11 +103,15 @@ describe("createRing", () => {
     for (const ring of opened) ring.block([]);
     await waitFor(() => opened.every((ring) => ring.members.length === 3));
     await opened[0]!.multicast(text("after"));
-    await waitFor(() => seen.every((lines) => lines.at(-1) === "1:after:5"));
-    const sinceMerge = seen.map((lines) => lines.slice(lines.findLastIndex((line) => line.startsWith("["))));
+    const after: SeenMessage = { type: "message", nodeId: 1, prefix: "after", length: 5 };
+    await waitFor(() => {
+      for (const events of seen) expect(events.at(-1)).toEqual(after);
+    });
+    const sinceMerge = seen.map(fromLastMembership);
     expect(sinceMerge[1]).toEqual(sinceMerge[0]);
     expect(sinceMerge[2]).toEqual(sinceMerge[0]);
-    expect(seen[0]!.filter((line) => line.includes("before")).length).toBe(3);
+    const longMessages = messagesIn(seen[0]!).filter(({ prefix }) => prefix.includes("before"));
+    expect(longMessages).toHaveLength(3);
   });
 
   it("continues a second iteration where the first stopped, until the ring is left", async () => {
@@ -126,7 +162,7 @@ describe("createRing", () => {
     for (let i = 0; i < 10; i++) await fast.multicast(new Uint8Array(10_000));
     expect((await slow.closed)?.code).toBe("CS_ERR_NO_MEMORY");
     await waitFor(() => fast.members.length === 1);
-    const messages = (): number => seen.filter((line) => /^[12]:/.test(line)).length;
+    const messages = (): number => messagesIn(seen).length;
     // The last messages may not be sent until the single-node ring has formed.
     await waitFor(() => messages() >= 10);
     expect(messages()).toBe(10);

@@ -98,7 +98,8 @@ describe("lost packets (spec totem 10.7)", () => {
     const { delayOf, loseOne } = ringOf();
     delayOf(1);
     loseOne((packet) => packet.from === from && typeOf(packet) === PacketType.orfToken);
-    expect(delayOf(2) + delayOf(1)).toBeLessThan(20);
+    const totalDelayMs = delayOf(2) + delayOf(1);
+    expect(totalDelayMs).toBeLessThan(20);
   });
 
   it.each([{ cNodes: [] }, { cNodes: [1] }])(
@@ -127,7 +128,8 @@ describe("lost packets (spec totem 10.7)", () => {
       return !isLost;
     };
     nodes[1]!.totem.forceGather();
-    expect(timeUntil(() => network.isRing(IDS))).toBeLessThan(200);
+    const formationMs = timeUntil(() => network.isRing(IDS));
+    expect(formationMs).toBeLessThan(200);
     expect(commits).toBeGreaterThan(4);
   });
 });
@@ -175,16 +177,17 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
     ring.nodes[2]!.crash();
     ring.network.run(20);
     ring.nodes[0]!.totem.suspect(3, evidence);
-    return { ...ring, stallMs: ring.timeUntil(() => ring.network.isRing([1, 2])) };
+    const stallMs = ring.timeUntil(() => ring.network.isRing([1, 2]));
+    return { ...ring, stallMs };
   }
 
   it.each([
-    { evidence: "refused", waitMs: 0, text: "its host reports that the port is closed" },
-    { evidence: "restarted", waitMs: 1000, text: "its daemon has restarted" },
+    { evidence: "refused", settings: TRUST, waitMs: 0, text: "its host reports that the port is closed" },
+    { evidence: "restarted", settings: {}, waitMs: 1000, text: "its daemon has restarted" },
   ] as const)(
     "excludes the node when it is $evidence, after $waitMs ms, and gives the reason",
-    ({ evidence, waitMs, text }) => {
-      const { nodes, stallMs } = killed(evidence, evidence === "refused" ? TRUST : {});
+    ({ evidence, settings, waitMs, text }) => {
+      const { nodes, stallMs } = killed(evidence, settings);
       expect(stallMs).toBeGreaterThan(waitMs);
       expect(stallMs).toBeLessThan(waitMs + 200);
       expect(nodes[0]!.reasons.at(-1)).toMatchObject({
@@ -260,23 +263,22 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
   const LONG = { tokenTimeoutMs: 30_000 };
   const warnings = (logs: readonly string[]) => logs.filter((line) => line.startsWith("warning"));
 
-  it.each([
-    {
-      representative: "ours",
-      cNodes: [],
-      text: "The token timeout is 30000 ms on node 1 and 1000 ms on this node",
-    },
-    { representative: "C", cNodes: [1, 2], text: undefined },
-  ] as const)(
-    "keep an idle ring whose representative is $representative and holds the token for too long",
-    ({ cNodes, text }) => {
-      const { network, nodes } = ringOf([LONG, LONG, SHORT], cNodes);
-      const { ringId } = nodes[2]!.totem;
-      network.run(60_000);
-      expect(nodes[2]!.totem.ringId).toEqual(ringId);
-      if (text !== undefined) expect(warnings(nodes[2]!.logs)).toContainEqual(expect.stringContaining(text));
-    },
-  );
+  it("keep an idle ring whose representative is ours and holds the token for too long", () => {
+    const { network, nodes } = ringOf([LONG, LONG, SHORT]);
+    const { ringId } = nodes[2]!.totem;
+    network.run(60_000);
+    expect(nodes[2]!.totem.ringId).toEqual(ringId);
+    expect(warnings(nodes[2]!.logs)).toContainEqual(
+      expect.stringContaining("The token timeout is 30000 ms on node 1 and 1000 ms on this node"),
+    );
+  });
+
+  it("keep an idle ring whose representative is C and holds the token for too long", () => {
+    const { network, nodes } = ringOf([LONG, LONG, SHORT], [1, 2]);
+    const { ringId } = nodes[2]!.totem;
+    network.run(60_000);
+    expect(nodes[2]!.totem.ringId).toEqual(ringId);
+  });
 
   it("shorten the hold for a C member that times out on the token, and log that member", () => {
     const { network, nodes } = ringOf([LONG, LONG, SHORT], [3]);
@@ -316,6 +318,7 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
   });
 
   it("let a node be silent for a failure timeout that is longer than token and consensus", () => {
-    expect(silenceMs(withTimeouts(20_000, 20_000, 20_000))).toBeGreaterThan(16_000);
+    const ring = withTimeouts(20_000, 20_000, 20_000);
+    expect(silenceMs(ring)).toBeGreaterThan(16_000);
   });
 });

@@ -50,8 +50,20 @@ const COUNTS = [
 
 const random = seededRandom(3);
 
-function below(limit: number): number {
-  return Math.floor(random() * limit);
+function below(limit: number, source = random): number {
+  return Math.floor(source() * limit);
+}
+
+/** Returns a copy with up to three bytes overwritten, which may also be truncated. */
+function mutated(packet: Uint8Array, source: () => number): ByteSpan {
+  const mutant = packet.slice();
+  for (let changes = below(4, source); changes > 0; changes--) {
+    const at = below(mutant.length, source);
+    mutant[at] = below(256, source);
+  }
+  const isTruncated = source() < 0.3;
+  const length = isTruncated ? below(mutant.length, source) : mutant.length;
+  return new ByteSpan(mutant, 0, length);
 }
 
 function header({ magic = MAGIC, version = VERSION, type = PacketType.orfToken as number }): Uint8Array {
@@ -83,14 +95,11 @@ describe("the receive path", () => {
       let { network, node } = make();
       let refused = 0;
       for (let i = 0; i < 4000; i++) {
-        const mutant = packets[Math.floor(random() * packets.length)]!.slice();
-        for (let n = Math.floor(random() * 4); n > 0; n--) {
-          mutant[Math.floor(random() * mutant.length)] = Math.floor(random() * 256);
-        }
-        const length = random() < 0.3 ? Math.floor(random() * mutant.length) : mutant.length;
-        node.totem.receive(new ByteSpan(mutant, 0, length), FOREIGN_ADDRESS);
+        const original = packets[below(packets.length, random)]!;
+        node.totem.receive(mutated(original, random), FOREIGN_ADDRESS);
         if (i % 50 === 0) network.run(random() * 20);
-        if (i % 400 !== 399) continue;
+        const isLastForNode = i % 400 === 399;
+        if (!isLastForNode) continue;
         expect(node.refused.length).toBe(node.totem.counters.malformed_rx);
         refused += node.refused.length;
         ({ network, node } = make());
@@ -125,11 +134,11 @@ describe("the receive path", () => {
 
   it("refuses each kind of packet at every length that its fields exceed", () => {
     const { network, node } = STATES.operational();
-    const byType = new Map(capturedPackets().map(({ bytes }) => [bytes[TYPE_AT], bytes]));
+    const byType = new Map(capturedPackets().map(({ bytes }) => [bytes[TYPE_AT]!, bytes]));
     expect(byType.size).toBe(PACKET_NAMES.length);
     let refused = 0;
     for (const [type, bytes] of byType) {
-      const fixed = FIXED_BYTES[type!]!;
+      const fixed = FIXED_BYTES[type]!;
       for (let length = 0; length < fixed; length++) {
         node.totem.receive(new ByteSpan(bytes, 0, length), FOREIGN_ADDRESS);
         refused++;
@@ -148,7 +157,8 @@ describe("the receive path", () => {
       const view = new DataView(packet.buffer);
       const least = packet.length - bytes + 1;
       const countBits = 10 + below(23);
-      view.setUint32(at, least + below(2 ** countBits - least), true);
+      const excessiveCount = least + below(2 ** countBits - least);
+      view.setUint32(at, excessiveCount, true);
       node.totem.receive(new ByteSpan(packet), FOREIGN_ADDRESS);
       expect(node.refused.at(-1)).toMatch(/_entries: | entries do not fit /);
       expect(node.totem.counters.malformed_rx).toBe(run);
@@ -218,7 +228,9 @@ describe("the receive path", () => {
       const isRecovered =
         bytes[TYPE_AT] === PacketType.mcast && bytes[ENCAPSULATED_AT] === Encapsulated.recovery;
       if (from !== 2 || to !== 1 || !isRecovered) return true;
-      const changed = Buffer.concat([bytes.slice(0, Mcast.payloadAt), change(bytes.slice(Mcast.payloadAt))]);
+      const outerHeader = bytes.slice(0, Mcast.payloadAt);
+      const inner = bytes.slice(Mcast.payloadAt);
+      const changed = Buffer.concat([outerHeader, change(inner)]);
       network.schedule(network.nowMs + 0.1, () => node.totem.receive(new ByteSpan(changed), "10.0.0.2"));
       return false;
     };
@@ -241,7 +253,8 @@ describe("the receive path", () => {
   it("refuses a recovered message that is shorter than its header", () => {
     for (let run = 0; run < 10; run++) {
       const length = below(Mcast.payloadAt);
-      expect(recoverWith((inner) => inner.subarray(0, length)).refused).toEqual([
+      const node = recoverWith((inner) => inner.subarray(0, length));
+      expect(node.refused).toEqual([
         `10.0.0.2: mcast.encapsulated: inner packet of ${length} bytes is too short; expected at least 45`,
       ]);
     }

@@ -46,7 +46,8 @@ describe("joins in a large ring (spec totem 6.2)", () => {
   it("are not sent for each node that starts", () => {
     const network = new VirtualNetwork(1);
     for (const node of ALL.map((id) => network.add(id, ALL))) node.start();
-    expect(joinsOfNode5(network, 60)(1)).toBe(6);
+    const sentTo = joinsOfNode5(network, 60);
+    expect(sentTo(1)).toBe(6);
   });
 
   it("go to the representative and to a node that is being excluded every 50 ms", () => {

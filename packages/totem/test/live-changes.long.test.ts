@@ -101,7 +101,7 @@ describe("other changes of a live ring on sockets", () => {
     const config = totemConfig(3, { tokenTimeoutMs: toMs });
     for (const { totem } of nodes) totem.reconfigure(config);
     const reconfiguredMs = performance.now();
-    // The next visits arm the timers anew.
+    // A running timer keeps its old timeout, so a message makes the token visit each node and re-arm it.
     nodes[0]!.send("new values");
     await waitFor(() => nodes.every(({ messages }) => messages.length === 1));
     const survivors = nodes.slice(0, 2);

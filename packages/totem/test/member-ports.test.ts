@@ -66,13 +66,21 @@ describe.each(SOCKET_KINDS)("udpu with %s sockets and three members on one addre
       one.multicast();
       return one.suspect.mock.calls.length > 0;
     });
-    expect(new Set(one.suspect.mock.calls.map(String))).toEqual(new Set(["3,refused"]));
+    for (const call of one.suspect.mock.calls) expect(call).toEqual([3, "refused"]);
   });
 
-  it.each(["blocked", "removed"])("does not hear a %s member, but hears the other", async (how) => {
+  it("does not hear a blocked member, but hears the other", async () => {
+    const { one, two, three } = await openEnds();
+    one.transport.block([2]);
+    two.send(1);
+    three.send(1);
+    await waitFor(() => one.senders.length > 0);
+    expect(one.senders).toEqual([3]);
+  });
+
+  it("does not hear a removed member, but hears the other", async () => {
     const { members, one, two, three } = await openEnds();
-    if (how === "blocked") one.transport.block([2]);
-    else await one.transport.setMemberList([members[0]!, members[2]!]);
+    await one.transport.setMemberList([members[0]!, members[2]!]);
     two.send(1);
     three.send(1);
     await waitFor(() => one.senders.length > 0);
@@ -93,28 +101,28 @@ describe.each(SOCKET_KINDS)("udpu with %s sockets and three members on one addre
   });
 });
 
-it.each(["udpu", "knet"])(
-  "%s opens with a member that has no address yet, and reports its packets",
-  async (name) => {
-    const port = await freePort(ADDRESS);
-    const open = name === "udpu" ? udpu({ port }) : knet({ links: [{ port, pingIntervalMs: 50 }] });
-    const members = [ADDRESS, OTHER_ADDRESS].map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
-    const one = await openEnd(open, 1, [members[0]!, { nodeId: 2, addresses: [null] }]);
-    const two = await openEnd(open, 2, members);
-    expect(one.send(2)).toBe(true);
-    await waitFor(() => {
-      const isSent = two.send(1);
-      return isSent && one.unlisted.mock.calls.length > 0;
-    });
-    expect(one.unlisted.mock.calls[0]).toEqual([OTHER_ADDRESS]);
-    expect(one.senders).toEqual([]);
-    await one.transport.setMemberList(members);
-    await waitFor(() => {
-      const isSent = one.send(2);
-      return isSent && two.senders.length > 0;
-    });
-  },
-);
+it.each([
+  { name: "udpu", transportOn: (port: number) => udpu({ port }) },
+  { name: "knet", transportOn: (port: number) => knet({ links: [{ port, pingIntervalMs: 50 }] }) },
+])("$name opens with a member that has no address yet, and reports its packets", async ({ transportOn }) => {
+  const port = await freePort(ADDRESS);
+  const open = transportOn(port);
+  const members = [ADDRESS, OTHER_ADDRESS].map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
+  const one = await openEnd(open, 1, [members[0]!, { nodeId: 2, addresses: [null] }]);
+  const two = await openEnd(open, 2, members);
+  expect(one.send(2)).toBe(true);
+  await waitFor(() => {
+    const isSent = two.send(1);
+    return isSent && one.unlisted.mock.calls.length > 0;
+  });
+  expect(one.unlisted.mock.calls[0]).toEqual([OTHER_ADDRESS]);
+  expect(one.senders).toEqual([]);
+  await one.transport.setMemberList(members);
+  await waitFor(() => {
+    const isSent = one.send(2);
+    return isSent && two.senders.length > 0;
+  });
+});
 
 it.each([
   { name: "knet", open: knet({ links: [{ port: 5405 }] }) },

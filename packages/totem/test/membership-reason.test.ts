@@ -54,7 +54,9 @@ describe("the reason for a membership change", () => {
 
   it("is present when a node's own late join makes a ring of one re-form immediately", () => {
     const alone = ringIn("gather").agree([1, 2, 3], [2, 3]);
-    alone.pass(60_000).loopBack().agree([1]).recover().install();
+    alone.pass(60_000);
+    alone.loopBack();
+    alone.agree([1]).recover().install();
     expect(alone.ring.members).toEqual([1]);
     alone.forget().receive(join({ from: 1, processors: [1], ringSequence: alone.ring.ringId.sequence }));
     expect(alone.ring.state).toBe("commit");
@@ -69,12 +71,13 @@ describe("the reason for a membership change", () => {
     for (const { cause, left, joined } of reasons(network, [1, 2])) {
       // The node whose timer expires first loses the token; the other learns of it from a join.
       expect(["tokenLost", "joinReceived"]).toContain(cause.kind);
-      // An idle token takes a retransmission timeout for a rotation.
+      // An idle rotation takes up to a retransmission timeout, so the nodes last saw the token up to that far apart.
       expect(cause.ms).toBeGreaterThan(TOKEN_MS - RETRANSMIT_MS);
       expect(cause.ms).toBeLessThanOrEqual(TOKEN_MS);
       expect(joined).toEqual([]);
       expect(left).toMatchObject([{ kind: "silent", nodeIds: [3] }]);
-      expect(Math.abs(network.nowMs - diedMs - left[0]!.ms)).toBeLessThan(RETRANSMIT_MS);
+      const deadForMs = network.nowMs - diedMs;
+      expect(Math.abs(deadForMs - left[0]!.ms)).toBeLessThan(RETRANSMIT_MS);
     }
     const timedOut = [1, 2].find((id) => reasonOf(network, id).cause.kind === "tokenLost");
     assert(timedOut !== undefined);
@@ -108,7 +111,8 @@ describe("the reason for a membership change", () => {
       network.nodes.get(3)!.totem.leave();
       network.runUntil(() => two.totem.state === state);
       for (const bytes of late) two.receive(bytes, "node 3");
-      expect(reasons(network, [1, 2])[1]!.left).toMatchObject([{ kind: "shutDown", nodeIds: [3] }]);
+      network.runUntil(() => network.isRing([1, 2]));
+      expect(reasonOf(network, 2).left).toMatchObject([{ kind: "shutDown", nodeIds: [3] }]);
     },
   );
 
@@ -194,14 +198,17 @@ describe("a paused process (spec totem 13.3)", () => {
       notice: (ring: ScriptedRing) => ring.receive(mcast(7, FOREIGN, 1, "x")),
     },
   ])("reports the pause when it first sees $event", ({ notice }) => {
-    const scripted = ringIn("operational").token().pass(700).forget();
+    const scripted = ringIn("operational");
+    scripted.token();
+    scripted.pass(700);
+    scripted.forget();
     scripted.nowMs += 10_000;
     notice(scripted);
     scripted.wakeNext();
     scripted.agree([1, 2, 3, 7], [3, 7]).commit().recover().install();
     assert(scripted.reason !== null);
     const { kind, ms } = scripted.reason.cause;
-    // The pause timer runs every fifth of the token timeout.
+    // The pause counts from the last run of the pause timer, which adds up to a fifth of the token timeout.
     expect(ms).toBeGreaterThanOrEqual(10_000);
     expect(ms).toBeLessThanOrEqual(10_730);
     expect(kind).toBe("paused");

@@ -8,7 +8,7 @@ import { LENGTH_BYTES, NO_FRAGMENT, SOLE_MESSAGE_AT } from "./wire-layout.ts";
 
 const NO_PREFIX = new Uint8Array(0);
 const LIMIT = 1410;
-/** Packets do not start their buffers, so that code that ignores the offset fails. */
+/** The offset of each packet in its buffer. It is not 0, so that code that ignores the offset fails. */
 const PACKET_AT = 3;
 
 function pattern(length: number, seed: number): Uint8Array {
@@ -75,10 +75,9 @@ describe("packing", () => {
   });
 
   it("round-trips packed messages of any length", () => {
-    const lengths = fc.array(fc.oneof(fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 6000 })), {
-      minLength: 1,
-      maxLength: 60,
-    });
+    const short = fc.integer({ min: 1, max: 40 });
+    const long = fc.integer({ min: 1, max: 6000 });
+    const lengths = fc.array(fc.oneof(short, long), { minLength: 1, maxLength: 60 });
     fc.assert(
       fc.property(lengths, fc.integer({ min: 200, max: 2000 }), fc.nat(5), (sizes, limit, burst) => {
         const packer = new Packer();
@@ -170,7 +169,8 @@ describe("assembly", () => {
       ...Array.from({ length: 30 }, () => piece({ fragmented: 1, continuation: 1, length: 60_000 })),
       piece({ continuation: 1, length: 5 }),
     ];
-    expect(assemble([...flood, piece({ length: 9 })], assembly).map((m) => m.length)).toEqual([9]);
+    const messages = assemble([...flood, piece({ length: 9 })], assembly);
+    expect(messages.map((m) => m.length)).toEqual([9]);
   });
 });
 

@@ -2,7 +2,7 @@ import { assert, describe, expect, it } from "vitest";
 import { VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 
-/** Nodes with lists of their own, started in this order. */
+/** Starts a node for each key of `lists`, with the value as its member list. */
 function cluster(lists: Readonly<Record<number, readonly number[]>>, seed = 1): VirtualNetwork {
   const network = new VirtualNetwork(seed);
   for (const [id, listed] of Object.entries(lists)) network.add(Number(id), listed).start();
@@ -70,7 +70,8 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
       steps.sort(() => network.random() - 0.5);
       for (const step of steps) {
         step();
-        network.run(network.random() * (seed % 2 === 0 ? 5 : 3000));
+        const maxPauseMs = seed % 2 === 0 ? 5 : 3000;
+        network.run(network.random() * maxPauseMs);
       }
       network.runUntil(() => network.isRing(all), 20_000, `seed ${seed}: a ring of four`);
     }
@@ -79,7 +80,8 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
   it("is proposed only by a C member, which names only the nodes that it hears", () => {
     const network = new VirtualNetwork(1);
     network.behaviourOf = (id) => (id === 2 ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
-    for (const id of [1, 2]) network.add(id, id === 1 ? [1, 2, 3] : [1, 2]).start();
+    network.add(1, [1, 2, 3]).start();
+    network.add(2, [1, 2]).start();
     network.runUntil(() => network.isRing([1, 2]));
     const first = network.nodes.get(1)!;
     const second = network.nodes.get(2)!;
@@ -97,7 +99,8 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
   it("disrupts a ring less when a member behaves like C and keeps retrying", () => {
     const network = new VirtualNetwork(1);
     network.behaviourOf = (id) => (id === 1 ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
-    for (const id of [1, 2]) network.add(id, id === 1 ? [1, 2, 3] : [1, 2]).start();
+    network.add(1, [1, 2, 3]).start();
+    network.add(2, [1, 2]).start();
     network.runUntil(() => network.isRing([1, 2]));
     network.add(3, [1, 2, 3]).start();
     // Each merge detect of node 3, every 200 ms, costs a join interval of 50 ms.

@@ -84,7 +84,7 @@ function checkIncarnation({ node, nodeId }: Incarnation): void {
   expect(new Set(node.messages).size).toBe(node.messages.length);
 }
 
-/** M5: nodes that move from one ring to the next together deliver the same messages, in the same two parts. */
+/** M5: nodes that move from one ring to the next together deliver the same messages in between. */
 function checkVirtualSynchrony(incarnations: readonly Incarnation[]): void {
   const bySteps = new Map<string, { nodeId: number; stretch: Stretch }>();
   for (const { nodeId, node } of incarnations) {
@@ -127,7 +127,8 @@ function runFaults(seed: number): void {
   const network = new VirtualNetwork(seed);
   const { random } = network;
   const pick = <T>(list: readonly T[]): T => list[Math.floor(random() * list.length)]!;
-  const ids = Array.from({ length: 2 + Math.floor(random() * 4) }, (_, i) => i + 1);
+  const nodeCount = 2 + Math.floor(random() * 4);
+  const ids = Array.from({ length: nodeCount }, (_, i) => i + 1);
   const settings = { tokenTimeoutMs: 300, tokenWarningPercent: 0 };
   network.jitterMs = random() < 0.5 ? 0 : 2;
   const incarnations: Incarnation[] = [];

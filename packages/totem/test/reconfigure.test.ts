@@ -66,13 +66,13 @@ describe("a live change of values (spec totem section 5)", () => {
   });
 
   it.each([
-    { to: "on", before: NO_HEARTBEAT, after: 1 },
-    { to: "off", before: 1, after: NO_HEARTBEAT },
-  ])("turns the heartbeat $to", ({ to, before, after }) => {
+    { to: "on", before: NO_HEARTBEAT, after: 1, detects: true },
+    { to: "off", before: 1, after: NO_HEARTBEAT, detects: false },
+  ])("turns the heartbeat $to", ({ before, after, detects }) => {
     const network = ring([1, 2, 3], { heartbeatFailuresAllowed: before });
     reconfigure(network, { heartbeatFailuresAllowed: after });
     network.run(5000);
-    expect(heartbeatDetects(network)).toBe(to === "on");
+    expect(heartbeatDetects(network)).toBe(detects);
   });
 
   it("sends the packets of a raised window and max_messages", () => {

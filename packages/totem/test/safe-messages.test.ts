@@ -10,7 +10,9 @@ async function ringOfTwo() {
   const options = { members, transport, settings: { tokenTimeoutMs: 60_000, holdMs: 100, mergeMs: 30 } };
   const one = await createRing({ nodeId: 1, ...options });
   const two = await createRing({ nodeId: 2, ...options });
-  onTestFinished(async () => void (await Promise.all([one.close(), two.close()])));
+  onTestFinished(async () => {
+    await Promise.all([one.close(), two.close()]);
+  });
   await waitFor(() => one.members.length === 2 && two.members.length === 2);
   return { one, two };
 }

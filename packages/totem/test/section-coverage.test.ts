@@ -19,14 +19,16 @@ const TEST_TITLE = /\b(?:it|describe)\(\s*(["`])((?:(?!\1).)*)\1/gs;
 /** A citation of the specification. Group 1 is its list of sections. */
 const CITATION = /spec totem ((?:(?:Q?\d+(?:\.\d+)?)(?:, | and )?)+)/g;
 
+function testFilesIn(folder: string): URL[] {
+  const directory = new URL(`${folder}/`, PACKAGE);
+  const names = readdirSync(directory, { recursive: true }) as string[];
+  return names.filter((name) => name.endsWith(".test.ts")).map((name) => new URL(name, directory));
+}
+
 /** Titles of all tests, and the sections that event tables are given. */
 function titles(): string[] {
   // The sockets of the UDP transports are shared with knet, and are tested there.
-  const files = ["src", "test", "../knet/src/sockets"].flatMap((folder) =>
-    (readdirSync(new URL(`${folder}/`, PACKAGE), { recursive: true }) as string[])
-      .filter((name) => name.endsWith(".test.ts"))
-      .map((name) => new URL(`${folder}/${name}`, PACKAGE)),
-  );
+  const files = ["src", "test", "../knet/src/sockets"].flatMap(testFilesIn);
   return files.flatMap((file) => {
     const text = readFileSync(file, "utf8");
     const plain = [...text.matchAll(TEST_TITLE)].map((match) => match[2]!);

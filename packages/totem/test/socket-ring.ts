@@ -23,7 +23,7 @@ import {
   udpu,
 } from "../src/index.ts";
 
-/** For tests that need a token to be lost. A busy machine may add rings. */
+/** For tests that need a token to be lost. On a busy machine they can also expire unintentionally. */
 export const SHORT_TIMEOUTS: TotemSettings = {
   tokenTimeoutMs: 300,
   consensusMs: 360,
@@ -117,7 +117,7 @@ export async function openNodes(
   }));
   const directory = mkdtempSync(join(tmpdir(), "totem-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
-  const batches = (i: number) => sockets === "native" || (sockets === "both" && i % 2 === 0);
+  const usesNativeSockets = (i: number) => sockets === "native" || (sockets === "both" && i % 2 === 0);
   /** Opens node `i + 1`, optionally with a member list of its own. */
   const openNode = async (
     i: number,
@@ -128,7 +128,7 @@ export async function openNodes(
     const socketSettings = {
       port,
       envelope: envelopes(i),
-      openDatagramSocket: batches(i) ? openDatagramSocket : null,
+      openDatagramSocket: usesNativeSockets(i) ? openDatagramSocket : null,
     };
     const driver = await openTotem({
       transport: openTransport(transport, socketSettings),

@@ -98,10 +98,9 @@ describe("a token visit", () => {
     expect(dropped).toBe(1);
     const asking = tokens.filter((token) => u32(token, OrfToken.rtrEntriesAt) > 0);
     expect(asking.length).toBeGreaterThan(0);
-    const visitsOf2 = tokens
-      .filter(({ from }) => from === 2)
-      .findIndex((t) => u32(t, OrfToken.rtrEntriesAt) > 0);
-    expect(visitsOf2).toBeGreaterThanOrEqual(4);
+    const tokensOf2 = tokens.filter(({ from }) => from === 2);
+    const visitsBeforeRequest = tokensOf2.findIndex((token) => asking.includes(token));
+    expect(visitsBeforeRequest).toBeGreaterThanOrEqual(4);
     const retransmitted = [...network.nodes.values()].map(({ totem }) => totem.counters.mcast_retx);
     expect(retransmitted.reduce((a, b) => a + b)).toBe(1);
     expect(retransmitted[2]).toBe(1);
@@ -141,9 +140,10 @@ describe("timers", () => {
     const network = ring([1, 2], { tokenTimeoutMs: 1000, tokenWarningPercent: 50 });
     network.filter = ({ bytes }) => bytes[TYPE_AT] !== PacketType.orfToken;
     network.run(990);
-    expect(
-      network.nodes.get(1)!.logs.filter((line) => /Token has not been received in 50\d ms/.test(line)),
-    ).toHaveLength(1);
+    const warnings = network.nodes
+      .get(1)!
+      .logs.filter((line) => /Token has not been received in 50\d ms/.test(line));
+    expect(warnings).toHaveLength(1);
     expect(network.nodes.get(1)!.totem.counters.operational_token_lost).toBe(0);
     network.run(50);
     expect(network.nodes.get(1)!.totem.counters.operational_token_lost).toBe(1);
@@ -199,9 +199,12 @@ describe("timers", () => {
 });
 
 /** The texts of the messages, and the kinds of the configuration changes, that a node saw last. */
-function lastThreeEvents(network: VirtualNetwork, nodeId: number): string[] {
+function lastThreeEvents(network: VirtualNetwork, nodeId: number) {
   const { seen } = network.nodes.get(nodeId)!;
-  return seen.slice(-3).map((event) => (event.kind === "change" ? event.change.kind : event.text));
+  return seen.slice(-3).map((event) => {
+    if (event.kind === "change") return { change: event.change.kind };
+    return { message: event.text };
+  });
 }
 
 describe("recovery", () => {
@@ -221,7 +224,11 @@ describe("recovery", () => {
     expect(network.nodes.get(1)!.messages).toEqual(["heard by 2 alone"]);
     expect(mcasts.some(({ bytes }) => bytes[ENCAPSULATED_AT] === Encapsulated.recovery)).toBe(true);
     const order = lastThreeEvents(network, 1);
-    expect(order).toEqual(["heard by 2 alone", "transitional", "regular"]);
+    expect(order).toEqual([
+      { message: "heard by 2 alone" },
+      { change: "transitional" },
+      { change: "regular" },
+    ]);
   });
 
   it("after an unrecoverable hole, delivers only messages from the remaining members", () => {
@@ -237,7 +244,11 @@ describe("recovery", () => {
     network.runUntil(() => network.isRing([1, 2]), 10_000);
     for (const id of [1, 2]) {
       const order = lastThreeEvents(network, id);
-      expect(order).toEqual(["transitional", "behind the hole", "regular"]);
+      expect(order).toEqual([
+        { change: "transitional" },
+        { message: "behind the hole" },
+        { change: "regular" },
+      ]);
     }
   });
 });
@@ -279,9 +290,8 @@ describe("the two queues", () => {
     expect(node.messages.length).toBe(0);
     node.totem.groups.acknowledgeTransition();
     network.run(1000);
-    expect(node.messages.map((text) => Number.parseInt(text, 10))).toEqual(
-      Array.from({ length: 100 }, (_, i) => i),
-    );
+    const numbers = node.messages.map((text) => Number.parseInt(text, 10));
+    expect(numbers).toEqual(Array.from({ length: 100 }, (_, i) => i));
   });
 
   it("report how full they are, and refuse what does not fit", () => {

@@ -73,9 +73,10 @@ describe("captures of the C daemon", () => {
       });
       expect(encodeJoin(join)).toEqual(withoutGarbage(bytes));
     }
-    expect(ofType("memb_join").some(({ packet }) => packet.decoded.header.nodeid === LEAVE_NODE_ID)).toBe(
-      true,
+    const includesLeave = ofType("memb_join").some(
+      ({ packet }) => packet.decoded.header.nodeid === LEAVE_NODE_ID,
     );
+    expect(includesLeave).toBe(true);
   });
 
   it("decode to the recorded commit tokens, and encode back to the same bytes (spec totem 2.7)", () => {
@@ -208,7 +209,8 @@ describe("malformed packets", () => {
   });
 
   it("name the faulty members of a commit token", () => {
-    expect(() => decodeCommitToken(new ByteSpan(new Uint8Array(CommitTokenLayout.membersAt)))).toThrow(
+    const withoutMembers = new ByteSpan(new Uint8Array(CommitTokenLayout.membersAt));
+    expect(() => decodeCommitToken(withoutMembers)).toThrow(
       /memb_commit_token.addr_entries: must be between 1 and 384, but is 0/,
     );
     for (const members of [
@@ -223,12 +225,10 @@ describe("malformed packets", () => {
   });
 
   it("name the length of a truncated hold cancel or merge detect", () => {
-    expect(() => decodeHoldCancel(new ByteSpan(new Uint8Array(HOLD_CANCEL_BYTES - 1)))).toThrow(
-      /token_hold_cancel.length/,
-    );
-    expect(() => decodeMergeDetect(new ByteSpan(new Uint8Array(MERGE_DETECT_BYTES - 1)))).toThrow(
-      /memb_merge_detect.length/,
-    );
+    const holdCancel = new ByteSpan(new Uint8Array(HOLD_CANCEL_BYTES - 1));
+    expect(() => decodeHoldCancel(holdCancel)).toThrow(/token_hold_cancel.length/);
+    const mergeDetect = new ByteSpan(new Uint8Array(MERGE_DETECT_BYTES - 1));
+    expect(() => decodeMergeDetect(mergeDetect)).toThrow(/memb_merge_detect.length/);
   });
 
   it("name the faulty retransmit list of a token", () => {

@@ -101,14 +101,14 @@ describe("the position of a group event", () => {
       ["4.configuration configuration", "4.after membership"],
     ],
   ])("%s", async (_rule, events, expected) => {
-    expect(await positions(positionGroupEvents({} as CpgGroup, arriving(events)))).toEqual(expected);
+    const positioned = positionGroupEvents({} as CpgGroup, arriving(events));
+    expect(await positions(positioned)).toEqual(expected);
   });
 
   it("cannot be determined without a configuration", async () => {
     const events = Array.from({ length: 1025 }, () => message);
-    await expect(positions(positionGroupEvents({} as CpgGroup, arriving(events)))).rejects.toThrow(
-      "without its configuration",
-    );
+    const positioned = positionGroupEvents({} as CpgGroup, arriving(events));
+    await expect(positions(positioned)).rejects.toThrow("without its configuration");
   });
 });
 
@@ -139,7 +139,8 @@ describe("the position of a quorum event", () => {
       ["8.members members", "disconnected", "reconnected", "4.members members", "4.decision quorum"],
     ],
   ])("%s", async (_rule, decides, events, expected) => {
-    expect(await positions(positionQuorumEvents(arriving(events), decides))).toEqual(expected);
+    const positioned = positionQuorumEvents(arriving(events), decides);
+    expect(await positions(positioned)).toEqual(expected);
   });
 });
 
@@ -161,6 +162,7 @@ describe("the position of a votequorum event", () => {
       ["8.voters members", "disconnected", "reconnected", "4.voters members", "4.votes quorum"],
     ],
   ])("%s", async (_rule, events, expected) => {
-    expect(await positions(positionVoteEvents(arriving(events)))).toEqual(expected);
+    const positioned = positionVoteEvents(arriving(events));
+    expect(await positions(positioned)).toEqual(expected);
   });
 });

@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { type MembershipEvent, type PositionedEvent, STEP } from "./event-order.ts";
+import { type MembershipEvent, type Position, type PositionedEvent, STEP } from "./event-order.ts";
 import { type MergeInput, mergeInOrder } from "./ordered-merge.ts";
 
 /** A fake event, identified by its service and a text. */
@@ -73,6 +73,52 @@ const event = (service: number, ring: number, step: number, text = `${ring}.${st
   event: fakeEvent(NAMES[service]!, text),
 });
 
+interface RingHistory {
+  /** The number of steps completed before the next change. */
+  readonly taken: number;
+  /** The service of each event that follows the change, if it completes. */
+  readonly after: readonly number[];
+}
+
+interface WrittenEvent extends Position {
+  readonly service: number;
+}
+
+/** The events that an engine writes for these rings, in order. The last change always completes. */
+function eventsOfHistory(rings: readonly RingHistory[]): WrittenEvent[] {
+  const written: WrittenEvent[] = [];
+  for (const [index, { taken, after }] of rings.entries()) {
+    const ring = 4 * (index + 1);
+    const isLast = index === rings.length - 1;
+    const steps = isLast ? SERVICE_OF_STEP.length : taken;
+    for (let step = 0; step < steps; step++) written.push({ service: SERVICE_OF_STEP[step]!, ring, step });
+    if (steps < SERVICE_OF_STEP.length) continue;
+    for (const service of after) written.push({ service, ring, step: STEP.after });
+  }
+  return written;
+}
+
+/** Merges events that arrive one at a time from the services in `reads`, and then all that remain. */
+async function mergeWithReads(
+  written: readonly WrittenEvent[],
+  reads: readonly number[],
+): Promise<WrittenEvent[]> {
+  const queues: PositionedEvent[][] = NAMES.map(() => []);
+  // Each event has its index as its text, by which it is found again after the merge.
+  for (const [index, { service, ring, step }] of written.entries())
+    queues[service]!.push(event(service, ring, step, String(index)));
+  const { connections, given, done } = merging();
+  for (const service of reads) {
+    const next = queues[service]!.shift();
+    if (next !== undefined) connections[service]!.arrive(next);
+    await Promise.resolve();
+  }
+  for (const [service, rest] of queues.entries()) connections[service]!.arrive(...rest);
+  for (const connection of connections) connection.end();
+  await done;
+  return given.map((index) => written[Number(index)]!);
+}
+
 describe("the order of a membership change", () => {
   it("matches the engine's, whichever connection is read first", async () => {
     const { connections, settled } = merging();
@@ -140,53 +186,23 @@ describe("the order of a membership change", () => {
   });
 
   it("holds for any history and any read interleaving", async () => {
-    const history = fc.array(
-      fc.record({
-        /** The number of steps completed before the next change. */
-        taken: fc.integer({ min: 1, max: SERVICE_OF_STEP.length }),
-        after: fc.array(fc.integer({ min: CPG, max: VOTEQUORUM }), { maxLength: 4 }),
-      }),
-      { minLength: 1, maxLength: 6 },
-    );
+    const anyService = fc.integer({ min: CPG, max: VOTEQUORUM });
+    const anyRing = fc.record({
+      taken: fc.integer({ min: 1, max: SERVICE_OF_STEP.length }),
+      after: fc.array(anyService, { maxLength: 4 }),
+    });
+    const anyHistory = fc.array(anyRing, { minLength: 1, maxLength: 6 });
+    const anyReads = fc.array(anyService, { maxLength: 80 });
     await fc.assert(
-      fc.asyncProperty(
-        history,
-        fc.array(fc.integer({ min: CPG, max: VOTEQUORUM }), { maxLength: 80 }),
-        async (rings, reads) => {
-          const queues: PositionedEvent[][] = [[], [], []];
-          const changes: string[] = [];
-          rings.forEach(({ taken, after }, i) => {
-            const ring = 4 * (i + 1);
-            const last = i === rings.length - 1;
-            const steps = last ? SERVICE_OF_STEP.length : taken;
-            for (let step = 0; step < steps; step++) {
-              const service = SERVICE_OF_STEP[step]!;
-              queues[service]!.push(event(service, ring, step));
-              changes.push(`${ring}.${step}`);
-            }
-            if (steps < SERVICE_OF_STEP.length) return;
-            after.forEach((service, n) => {
-              queues[service]!.push(
-                event(service, ring, STEP.after, `${ring}.${STEP.after} ${service} ${n}`),
-              );
-            });
-          });
-          const all = queues.flat().length;
-          const { connections, given, done } = merging();
-          for (const service of reads) {
-            const next = queues[service]!.shift();
-            if (next !== undefined) connections[service]!.arrive(next);
-            await Promise.resolve();
-          }
-          for (const [service, rest] of queues.entries()) connections[service]!.arrive(...rest);
-          for (const connection of connections) connection.end();
-          await done;
-          expect(given).toHaveLength(all);
-          expect(given.filter((text) => !text.includes(`.${STEP.after}`))).toEqual(changes);
-          const rank = given.map((text) => Number(text.split(".")[0]));
-          expect(rank).toEqual([...rank].sort((a, b) => a - b));
-        },
-      ),
+      fc.asyncProperty(anyHistory, anyReads, async (rings, reads) => {
+        const written = eventsOfHistory(rings);
+        const merged = await mergeWithReads(written, reads);
+        expect(merged).toHaveLength(written.length);
+        const isPartOfChange = ({ step }: WrittenEvent) => step !== STEP.after;
+        expect(merged.filter(isPartOfChange)).toEqual(written.filter(isPartOfChange));
+        const mergedRings = merged.map(({ ring }) => ring);
+        expect(mergedRings).toEqual([...mergedRings].sort((a, b) => a - b));
+      }),
       { numRuns: 300 },
     );
   });

@@ -52,6 +52,7 @@ class Input {
     if (this.#last === null) return false;
     if (this.#last.ring !== position.ring) return this.#last.ring > position.ring;
     const { steps } = this.#input;
+    // The input must have reported each of its steps that precede the position, and at least its first step.
     const needed = steps.findLast((step) => step < position.step) ?? steps[0]!;
     return this.#last.step >= needed;
   }
@@ -81,8 +82,12 @@ export async function* mergeInOrder(
   const merge = new Merge(inputs.map((input) => new Input(input)));
   for (;;) {
     const event = merge.next();
-    if (event !== null) yield event;
-    else if (!(await merge.arrival())) return;
+    if (event !== null) {
+      yield event;
+      continue;
+    }
+    const hasMore = await merge.arrival();
+    if (!hasMore) return;
   }
 }
 

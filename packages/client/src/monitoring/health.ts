@@ -45,7 +45,7 @@ export type ReadinessCheck = (signal: AbortSignal) => Unready | null | Promise<U
 type Services = Pick<StatusServices, "cmap" | "quorum"> & { readonly cpg: Cpg };
 
 const TIMEOUT_MS = 800;
-/** A node that is silent for less than this may merely be short of processor time. */
+/** How long a node may fail to answer and still count as live, since it may merely be short of processor time. */
 const SILENCE_MS = 10_000;
 /** Programs in containers can share a process id, so a check joins under a random one above all that Linux gives out. */
 const FIRST_PID = 2 ** 22;
@@ -104,13 +104,14 @@ export class HealthMonitor {
     const node: ReadinessCheck = () =>
       quorate ? ringReason(this.#services, signal, timeoutMs) : noQuorumReason(this.#services, signal);
     const checking = [node, ...this.#checks].map((check) => runCheck(check, signal));
-    const defined = await abortable(readDefinedServices(this.#services.cmap, signal), signal).then(
+    const reading = readDefinedServices(this.#services.cmap, signal);
+    const defined = await abortable(reading, signal).then(
       (services) => ({ services, error: null }),
       (error) => ({ services: [], error: messageOf(error) }),
     );
     const { live, reasons, warnings } = summarize(await Promise.all(checking));
     reasons.push(...serviceReasons(defined.services));
-    // A node that is too slow for the other checks also fails this one, which would add nothing.
+    // This error is reported only on its own, because a node that is too slow for the other checks also causes it.
     if (defined.error !== null && reasons.length === 0)
       reasons.push(`the status of the services could not be read: ${defined.error}`);
     return {
@@ -182,7 +183,8 @@ async function ringReason(
       void group.close();
     }
     // The messages may have been delivered by a new ring, without the majority.
-    return (await quorum.isQuorate(signal)) ? null : await noQuorumReason(services, signal);
+    const isStillQuorate = await quorum.isQuorate(signal);
+    return isStillQuorate ? null : await noQuorumReason(services, signal);
   };
   try {
     return await abortable(probe(), signal);
@@ -192,11 +194,14 @@ async function ringReason(
   }
 }
 
-/** Synchronizing is no reason, because all nodes do so at each change of members. */
+/** Describes the services that are not ready. One that synchronizes counts as ready, as all do so in each new ring. */
 function serviceReasons(services: readonly ServiceStatus[]): string[] {
   return services
     .filter(({ state }) => state !== "serving" && state !== "synchronizing")
-    .map(({ name, state, reason }) => `the service "${name}" is ${state}${reason ? `: ${reason}` : ""}`);
+    .map(({ name, state, reason }) => {
+      const text = `the service "${name}" is ${state}`;
+      return reason ? `${text}: ${reason}` : text;
+    });
 }
 
 async function noQuorumReason({ cmap }: Services, signal: AbortSignal): Promise<string> {

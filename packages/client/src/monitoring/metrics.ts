@@ -95,7 +95,10 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "ha_cluster_corosync_ring_errors",
     help: "Number of links on which a member is unreachable",
-    read: (state) => [sample(ownLinks(state).filter(({ isHealthy }) => !isHealthy).length)],
+    read: (state) => {
+      const faulty = ownLinks(state).filter(({ isHealthy }) => !isHealthy);
+      return [sample(faulty.length)];
+    },
   },
 
   {
@@ -284,12 +287,7 @@ const METRICS: readonly Metric[] = [
     type: "gauge",
     name: "corosync_service_state",
     help: "Whether a defined service is in each state on this node",
-    read: ({ services }) =>
-      services.flatMap((service) =>
-        SERVICE_STATES.map((state) =>
-          sample(flag(state === service.state), { service_name: service.name, state }),
-        ),
-      ),
+    read: ({ services }) => services.flatMap(stateSamples),
   },
   serviceGauge("version", "Version at which the ring runs a service", ({ version }) => version),
   serviceGauge(
@@ -339,17 +337,26 @@ function serviceGauge(name: string, help: string, read: (service: ServiceStatus)
   };
 }
 
+/** Returns one sample for each possible state, of which the service's current state has the value 1. */
+function stateSamples({ name, state: current }: ServiceStatus): MetricSample[] {
+  return SERVICE_STATES.map((state) => sample(flag(state === current), { service_name: name, state }));
+}
+
 /** Returns one sample of a statistic for each link to another node. */
 function linkSamples(
   { nodes, links }: NodeStatus,
   key: keyof NodeStatus["links"][number],
   divisor = 1,
 ): MetricSample[] {
-  return nodes.flatMap((node) =>
-    links
-      .filter((one) => one.nodeId === node.nodeId && one[key] !== null)
-      .map((one) => sample(Number(one[key]) / divisor, { ...nodeLabels(node), link: one.link })),
-  );
+  const samples: MetricSample[] = [];
+  for (const node of nodes) {
+    for (const link of links) {
+      if (link.nodeId !== node.nodeId || link[key] === null) continue;
+      const labels = { ...nodeLabels(node), link: link.link };
+      samples.push(sample(Number(link[key]) / divisor, labels));
+    }
+  }
+  return samples;
 }
 
 /** The links of this node. A link is healthy when all members answer there; other nodes need not. */

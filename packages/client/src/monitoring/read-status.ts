@@ -23,8 +23,8 @@ export interface StatusServices {
 }
 
 /**
- * Reads the status of the node, which may run this daemon or the C daemon. It has no clients, pauses or problems, and
- * hardly any settings.
+ * Reads the status of the node, which may run this daemon or the C daemon. The result omits clients, pauses, problems
+ * and most settings.
  * @param known the current quorum, if the caller tracks it; otherwise an extra connection is opened to read it
  * @throws CsError when the daemon does not answer; the signal's reason when it aborts
  */
@@ -77,15 +77,22 @@ export async function withServices(
     const askedVotes = hasVotes ? unlessRefused(votequorum.information(node.nodeId, signal)) : null;
     const askedAddresses = knowsAddresses ? null : unlessRefused(cfg.nodeAddresses(node.nodeId, signal));
     const [votes, used] = await Promise.all([askedVotes, askedAddresses]);
-    // The daemon leaves out the links on which the node has no address.
-    const addresses = (used ?? []).map((address, index) => {
-      return { link: index, configured: address, port: null, ...node.addresses[index], used: address };
-    });
-    return { ...node, votes, addresses: [...addresses, ...node.addresses.slice(addresses.length)] };
+    return { ...node, votes, addresses: withUsedAddresses(node.addresses, used ?? []) };
   });
   const askedQuorum = known ?? quorum.track({ signal }).then((tracking) => presentQuorum(tracking, signal));
   const [current, nodes] = await Promise.all([askedQuorum, Promise.all(asked)]);
   return { ...status, quorate: current.quorate, ringId: current.ringId, nodes };
+}
+
+type LinkAddresses = NodeStatus["nodes"][number]["addresses"];
+
+/** Matches addresses by position, not by link number, because the daemon omits the links on which a node has none. */
+function withUsedAddresses(configured: LinkAddresses, used: readonly string[]): LinkAddresses {
+  const matched = used.map((address, index) => {
+    const entry = configured[index] ?? { link: index, configured: address, port: null };
+    return { ...entry, used: address };
+  });
+  return [...matched, ...configured.slice(matched.length)];
 }
 
 /** Returns a node's name in the nodelist, or else its first address. */

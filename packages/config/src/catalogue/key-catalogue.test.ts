@@ -14,17 +14,21 @@ describe("the catalogue of keys", () => {
 
   it("has choices and defaults that fit the type of their key", () => {
     for (const { path, type, choices, fallback } of KEY_CATALOGUE) {
-      if (choices !== undefined) expect(type, path).toBe("str");
-      const first = fallback?.split(";")[0];
-      if (choices !== undefined && first !== undefined) expect(choices, path).toContain(first);
+      if (choices === undefined) continue;
+      expect(type, path).toBe("str");
+      if (fallback === null) continue;
+      // Exceptions follow a semicolon, as in "ipv6-4; ipv4 for udp".
+      const [usualDefault] = fallback.split(";");
+      expect(choices, path).toContain(usualDefault);
     }
   });
 
   it.each(KEY_CATALOGUE.map(({ path }) => path))("the manual page has %s", (path) => {
-    const names = path === "nodelist.node.ringX_addr" ? ["ring0_addr"] : path.split(".").slice(1);
-    // Keys of sections within resources are free; the page names the sections.
-    const wanted = /^(resources|quorum\.device)\./.test(path) ? names.slice(0, 1) : names.slice(-1);
-    for (const name of wanted) expect(manual).toMatch(new RegExp(`\\b${name}\\b`));
+    const names = path.replace("ringX_addr", "ring0_addr").split(".").slice(1);
+    // For keys in subsections of resources and quorum, the page need only name the subsection.
+    const isDocumentedBySection = /^(resources|quorum\.device)\./.test(path);
+    const name = isDocumentedBySection ? names[0] : names.at(-1);
+    expect(manual).toMatch(new RegExp(`\\b${name}\\b`));
   });
 
   it.each<[key: string, path: string]>([

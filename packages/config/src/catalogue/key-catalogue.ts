@@ -27,7 +27,7 @@ const LEGACY_NAMES: ReadonlyMap<string, string> = new Map([
   ["service", "loading of the services of 1.x, which are always loaded"],
 ]);
 
-/** The path in the file, section and name, of a key of cmap. */
+/** Returns the path that a cmap key has in the file: `totem.interface.ttl` for `totem.interface.0.ttl`. */
 export function filePath(key: string): string {
   const rule = FILE_NAMES.find(({ pattern }) => pattern.test(key));
   return rule === undefined ? key : key.replace(rule.pattern, rule.replacement);

@@ -220,10 +220,8 @@ describe("evaluate", () => {
   });
 
   it("refuses a duplicate node id that C overlooks", () => {
-    // The tenth node comes before the second in the order of cmap, where C stops comparing.
-    const twelve = many
-      .slice(0, 12)
-      .map((node, n) => (n === 10 ? node.replace("nodeid: 11", "nodeid: 5") : node));
+    // C misses this duplicate because cmap sorts position 10 before position 2.
+    const twelve = many.slice(0, 12).map((node) => node.replace("nodeid: 11", "nodeid: 5"));
     expect(evaluated(ring(twelve), local).error?.message).toBe("Nodeid 5 appears twice in corosync.conf");
   });
 });

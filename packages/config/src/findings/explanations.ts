@@ -20,7 +20,7 @@ export interface ErrorContext extends ConfigErrorDetails {
   readonly source: string;
 }
 
-/** How `--explain` presents one kind of error, and how it gets past it. */
+/** How `--explain` presents one kind of error, and how it continues to the next error. */
 export interface Explanation {
   /** The part of the line to underline. The default is the value. */
   readonly mark?: Mark;
@@ -309,7 +309,8 @@ function describe(key = ""): string {
 /** Suggests the valid number nearest to the value. Letters that look like digits are read as digits. */
 function nearestNumber({ key = "", value = "", min = 0, max = 0 }: ErrorContext): string | null {
   const corrected = value.replaceAll(/[oO]/g, "0").replaceAll(/[lI]/g, "1");
-  const digits = /^[0-9]+$/.test(corrected) ? corrected : /-?[0-9]+/.exec(value)?.[0];
+  const firstNumber = /-?[0-9]+/.exec(value)?.[0];
+  const digits = /^[0-9]+$/.test(corrected) ? corrected : firstNumber;
   if (digits === undefined) return null;
   const number = BigInt(digits);
   const accepted = ACCEPTED_RANGES[filePath(key)];
@@ -332,8 +333,9 @@ function relatedLines({ map, environment, relatedKeys = [] }: ErrorContext): str
   keys.sort((a, b) => a.line - b.line);
   const resolution = (key: string) => {
     const text = map.string(key) ?? "";
-    const found = key.endsWith("_addr") && isHostName(text) ? environment.resolve(text) : [];
-    return found.length === 0 ? "" : `, resolves to ${found.map((one) => one.text).join(" and ")}`;
+    if (!key.endsWith("_addr") || !isHostName(text)) return "";
+    const found = environment.resolve(text).map((one) => one.text);
+    return found.length === 0 ? "" : `, resolves to ${found.join(" and ")}`;
   };
   const listed = keys.slice(0, MAX_LISTED_KEYS).map(({ key, line }) => {
     const value = map.string(key) ?? map.number(key, "u32");

@@ -21,7 +21,7 @@ import {
   unparsedLines,
 } from "./source-lines.ts";
 
-/** The maximum number of findings for one file. More would not help. */
+/** The maximum number of findings for one file. */
 const MAX_FINDINGS = 100;
 const NO_LINE = { line: null, column: null, length: 0, source: null } as const;
 
@@ -112,7 +112,7 @@ class Checker {
       const { dependsOn = [], recover } = EXPLANATIONS[error.code];
       const followsFromIgnoredLine = ignored.some((line) => dependsOn.some((name) => line.includes(name)));
       if (followsFromIgnoredLine) break;
-      // The same error again means that it cannot be taken out.
+      // If an error repeats, `recover` has not removed its cause, and no later error can be reached.
       const identity = `${error.details.key} ${error.summary}`;
       if (seen.has(identity)) break;
       seen.add(identity);

@@ -2,6 +2,8 @@
 const ABBREVIATION_DISTANCE = 1.4;
 /** The distance assigned to any difference in letter case. */
 const CASE_DISTANCE = 0.25;
+/** Added to the limit on edits. It admits a difference in case or an abbreviation, but not another edit. */
+const LIMIT_MARGIN = 0.5;
 /** The minimum length of an abbreviation. Shorter words would match too many candidates. */
 const ABBREVIATION_CHARACTERS = 4;
 
@@ -13,8 +15,7 @@ const ABBREVIATION_CHARACTERS = 4;
 export function nearest(word: string, candidates: Iterable<string>): string | null {
   const limit = Math.max(1, Math.floor(word.length / 3));
   let best: string | null = null;
-  // Adding 0.5 admits a difference in case or an abbreviation on top of the limit, but not another edit.
-  let least = limit + 0.5;
+  let least = limit + LIMIT_MARGIN;
   for (const candidate of candidates) {
     if (abbreviates(word, candidate) && ABBREVIATION_DISTANCE < least) {
       least = ABBREVIATION_DISTANCE;

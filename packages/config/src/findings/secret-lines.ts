@@ -7,7 +7,7 @@ import { CATALOGUE_SECTIONS, keyName, sectionKeys } from "../catalogue/key-catal
 /** The text that is shown instead of a value. */
 export const HIDDEN = "(hidden)";
 
-/** Shorter pieces of a secret reveal nothing, and may occur in other words by chance. */
+/** The minimum length of a piece of a secret that is hidden in messages. A shorter one could match ordinary words. */
 const PIECE_CHARACTERS = 4;
 
 const KEY_NAMES = [...CATALOGUE_SECTIONS].flatMap(sectionKeys);
@@ -18,7 +18,7 @@ const PUBLIC_NAMES: ReadonlySet<string> = new Set(
 
 /** Splits a text into its first word and a value, however they are separated. Each part may be empty. */
 const SETTING = /^\s*(?<name>[^\s:={}]*)(?<separator>[\s:=]*)(?<value>.*)$/s;
-/** No name of the catalogue is longer, so a longer word counts as a value. */
+/** The length of the longest key name in the catalogue. A longer word counts as a value and is hidden. */
 const NAME_CHARACTERS_MAX = Math.max(...KEY_NAMES.map((name) => name.length));
 
 /** Returns the end of a line that must be hidden, which may be empty. */

@@ -9,7 +9,7 @@ const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 /** Longest part of a line that is shown. */
 const SHOWN_BYTES = 510;
 
-/** Shorter secrets may match words in other lines by chance. */
+/** The minimum length of a secret that is hidden in messages about other lines. A shorter one could match by chance. */
 const LONG_PIECE_CHARACTERS = 8;
 
 /** The original lines of the files for display, with encryption keys hidden. */

@@ -29,7 +29,7 @@ function readNames(file: string): ReadonlyMap<string, number> {
   try {
     text = readFileSync(file, "utf8");
   } catch {
-    // A host without the file has no names: the caller reports the one that it looked for.
+    // The error is ignored, because the caller reports the user or group as unknown.
     return names;
   }
   for (const line of text.split("\n")) {

@@ -5,7 +5,7 @@ import { ConfigError } from "../config-error.ts";
 import type { FileContent } from "../parser/file-outline.ts";
 import type { ConfigurationFiles, SkippedFile } from "../parser/parse-configuration.ts";
 
-/** This is far larger than any configuration. It keeps an endless device or pipe from filling the memory. */
+/** The size of the largest file that is read. The limit keeps an endless device or pipe from filling the memory. */
 const MAX_FILE_BYTES = 64 * 1024 * 1024;
 const CHUNK_BYTES = 64 * 1024;
 

@@ -61,6 +61,7 @@ describe("kernelInterfaces", () => {
     const texts = (list: readonly InterfaceAddress[]) => list.map(({ address }) => address.text);
     const shown = texts(localInterfaces());
     // If `ip` is missing, only the interfaces that Node shows are available.
-    expect(texts((await kernelInterfaces()) ?? localInterfaces())).toEqual(expect.arrayContaining(shown));
+    const listed = (await kernelInterfaces()) ?? localInterfaces();
+    expect(texts(listed)).toEqual(expect.arrayContaining(shown));
   });
 });

@@ -72,7 +72,10 @@ export async function resolveNames(
     );
   }
   const answers = new Map<string, readonly IpAddress[]>();
-  const lookups = [...names].map(async (name) => answers.set(name, await service.addresses(name)));
+  const lookups = [...names].map(async (name) => {
+    const addresses = await service.addresses(name);
+    answers.set(name, addresses);
+  });
   await Promise.all(lookups);
   return { ...environment, interfaces, resolve: (name) => answers.get(name) ?? [] };
 }

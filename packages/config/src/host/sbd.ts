@@ -4,7 +4,10 @@ import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { StartFault } from "../findings/finding.ts";
 
 const KEY = "totem.trust_port_unreachable";
-/** Where Debian and Red Hat keep the settings of sbd. It starts after the daemon, so its process may not exist yet. */
+/**
+ * Where Debian and Red Hat keep the settings of sbd. They are checked as well as the processes, because sbd starts
+ * after the daemon.
+ */
 const SBD_FILES: readonly string[] = ["/etc/default/sbd", "/etc/sysconfig/sbd"];
 
 /**

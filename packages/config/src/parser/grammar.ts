@@ -181,7 +181,7 @@ function parserError(file: string, line: number, { code, message, details }: Lin
     : new ConfigError("file", code, summary, decoded, prefix);
 }
 
-/** C reads lines into a buffer of 511 characters and needs room for the newline (spec config 1.1). */
+/** The longest valid line. C's buffer holds 511 characters, including the newline (spec config 1.1). */
 const MAX_LINE_BYTES = 510;
 const NEWLINE = 0x0a;
 const CARRIAGE_RETURN = 0x0d;

@@ -86,9 +86,11 @@ export class MainFileReader implements SectionReader<FileState> {
 
   item(path: string, value: string, state: FileState, position: FilePosition): void {
     switch (state) {
-      case "totem.interface":
-        if (!this.#link.take(path, value, position)) this.#store(path, value, "str", position);
+      case "totem.interface": {
+        const belongsToLink = this.#link.take(path, value, position);
+        if (!belongsToLink) this.#store(path, value, "str", position);
         break;
+      }
       case "totem.interface.member":
         this.#addMember(path, value, position);
         break;

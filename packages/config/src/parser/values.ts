@@ -166,7 +166,7 @@ export function checkChoice(key: string, value: string, legacyCiphers: boolean):
   if (choices === undefined || choices.allowed.includes(value)) return;
   // 3des is valid in the packet format of 2.x, which udp and udpu use when they encrypt (spec totem 16).
   if (legacyCiphers && key === "totem.crypto_cipher" && value === "3des") return;
-  // C refuses the word that its manual gives as the default (spec config 17).
+  // "none" is the documented default, so it is accepted here although C refuses it (spec config 17).
   if (key === "totem.knet_compression_model" && value === "none") return;
   const { allowed, error } = choices;
   const message = choices.listed ? `${error} Should be ${listed(allowed)}` : error;

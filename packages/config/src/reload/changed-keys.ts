@@ -1,7 +1,10 @@
 import { plainValue } from "@corosync/icmap/internal";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 
-/** The keys of `totem.interface` are left out because evaluation rewrites them, and `totem.key` because it is secret. */
+/**
+ * The keys that are compared. Those of `totem.interface` are left out because evaluation rewrites them, and `totem.key`
+ * because it is secret.
+ */
 const COMPARED = /^(nodelist|quorum|totem)\.(?!interface\.|key$)/;
 
 /**

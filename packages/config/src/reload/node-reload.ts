@@ -220,6 +220,7 @@ export class NodeReload {
     this.#reported.push(...texts);
     // The text is not appended to the key's current value, because any client may write that key.
     const text = this.#reported.join("; ").replace(/\p{Cc}/gu, "?");
-    this.#map.set(ERROR_KEY, stringValue(new TextEncoder().encode(text).subarray(0, MAX_VALUE_BYTES)));
+    const truncated = new TextEncoder().encode(text).subarray(0, MAX_VALUE_BYTES);
+    this.#map.set(ERROR_KEY, stringValue(truncated));
   }
 }

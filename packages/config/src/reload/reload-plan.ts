@@ -67,7 +67,7 @@ export interface ReloadInput {
 export function planReload(input: ReloadInput): ReloadPlan {
   const plan = planWith(input, { cryptoFixed: false });
   const { configuration } = plan.outcome;
-  // Turning encryption on or off requires a period in which the ring accepts both kinds of packets.
+  // udp and udpu cannot turn encryption on or off at run time: the ring would have to accept both kinds of packets.
   const switches = configuration !== null && encrypted(configuration) !== encrypted(input.running);
   return switches && configuration.transport !== "knet" ? planWith(input, { cryptoFixed: true }) : plan;
 }
@@ -187,6 +187,7 @@ function values(
   kept: (key: string) => boolean,
 ): ReloadPlan["values"] {
   const found: [key: string, value: IcmapValue][] = [];
+  // The reversed key order puts each link's timeout before its interval.
   const pings = evaluated.keysUnder(PING_PREFIX).toReversed();
   for (const key of [...byLink(pings), ...evaluated.keys()]) {
     const isDropped = key.startsWith("totem.interface.") && !kept(key);
@@ -226,9 +227,10 @@ function addressChanges(
       const listed = before.members.find((member) => member.nodeId === nodeId);
       if (listed === undefined || (hostName !== null && hostName === listed.hostName)) continue;
       const addresses = current.find((member) => member.nodeId === nodeId)?.addresses;
-      // A name may have moved since the file was read. With udp and udpu, the ring numbers its only link 0.
+      // With udp and udpu, the ring numbers its only link 0.
       const ringLink = running.transport === "knet" ? linkNumber : 0;
       const inUse = addresses?.[ringLink] ?? null;
+      // A name may resolve differently than when the file was read, so the address in use is compared.
       const old = listed.hostName === null ? listed.address : inUse;
       if (old === null || address === null || old === address) continue;
       changes.push(

@@ -69,7 +69,10 @@ function longStall(map: ReadonlyConfigMap): readonly RiskySetting[] {
   ];
 }
 
-/** C counts only the nodes that have an address on link 0 (spec config 4.1), and all nodes must count alike. */
+/**
+ * Warns if the token timeout does not grow with the cluster because link 0 is unused. Only nodes on link 0 are counted,
+ * so that the timeout equals that of C nodes (spec config 4.1).
+ */
 function missingCoefficient(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const keys = [...nodeKeys(map)].filter(({ name }) => /^ring[0-9]+_addr$/.test(name));
   const nodeCount = nodePositions(map).length;

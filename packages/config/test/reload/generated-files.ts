@@ -3,11 +3,13 @@ import fc from "fast-check";
 type Lines = readonly string[];
 
 const section = (name: string, lines: Lines): Lines => [`${name} {`, ...lines, "}"];
+/** The generated lines, or none. */
+const optional = (part: fc.Arbitrary<Lines>): fc.Arbitrary<Lines> => fc.option(part, { nil: [] as Lines });
 /** A line with one of these values, or no line. */
-const line = (key: string, values: readonly (string | number)[]) =>
-  fc
-    .option(fc.constantFrom(...values), { nil: null })
-    .map((value) => (value === null ? [] : [`${key}: ${value}`]));
+function line(key: string, values: readonly (string | number)[]): fc.Arbitrary<Lines> {
+  const setting = fc.constantFrom(...values).map((value): Lines => [`${key}: ${value}`]);
+  return optional(setting);
+}
 const lines = (...parts: fc.Arbitrary<Lines>[]): fc.Arbitrary<Lines> =>
   fc.tuple(...parts).map((found) => found.flat());
 
@@ -66,6 +68,10 @@ const quorum = lines(
   line("last_man_standing", [0, 1]),
 );
 
+const totemLogger = line("debug", ["on", "off"]).map((debug) =>
+  section("logger_subsys", ["subsys: TOTEM", ...debug]),
+);
+
 const logging = lines(
   line("to_stderr", YES_NO),
   line("to_syslog", YES_NO),
@@ -74,9 +80,7 @@ const logging = lines(
   line("timestamp", ["on", "off", "hires"]),
   line("syslog_facility", ["daemon", "local3"]),
   line("fileline", ["on", "off"]),
-  fc
-    .option(line("debug", ["on", "off"]), { nil: null })
-    .map((debug) => (debug === null ? [] : section("logger_subsys", ["subsys: TOTEM", ...debug]))),
+  optional(totemLogger),
 );
 
 const uidgid = fc
@@ -84,32 +88,31 @@ const uidgid = fc
   .map((accounts) => accounts.flatMap((account) => section("uidgid", [account])));
 
 /** The section for one resource of the machine, or no section. */
-const resource = (name: string, limits: readonly (string | number)[]) =>
-  fc
-    .option(
-      lines(
-        line("max", limits),
-        line("recovery", ["watchdog", "reboot"]),
-        line("poll_period", [100, 700, 3000]),
-      ),
-      { nil: null },
-    )
-    .map((keys) => (keys === null ? [] : section(name, keys)));
+function resource(name: string, limits: readonly (string | number)[]): fc.Arbitrary<Lines> {
+  const settings = lines(
+    line("max", limits),
+    line("recovery", ["watchdog", "reboot"]),
+    line("poll_period", [100, 700, 3000]),
+  );
+  return optional(settings.map((keys) => section(name, keys)));
+}
+
+const systemResources = lines(resource("memory_used", [80, 95, "much"]), resource("load_15min", [0.7, 4]));
 
 const resources = lines(
   line("watchdog_timeout", [1, 6, 20]),
   line("watchdog_device", ["off", "/dev/watchdog"]),
-  lines(resource("memory_used", [80, 95, "much"]), resource("load_15min", [0.7, 4])).map((systems) =>
-    section("system", systems),
-  ),
+  systemResources.map((keys) => section("system", keys)),
 );
+
+const unknownSection = fc.constantFrom("a", "b").map((word) => section("something", [`of_ours: ${word}`]));
 
 const others = lines(
   resources.map((keys) => section("resources", keys)),
-  fc
-    .option(fc.constantFrom("a", "b"), { nil: null })
-    .map((word) => (word === null ? [] : section("something", [`of_ours: ${word}`]))),
+  optional(unknownSection),
 );
+
+const LOCAL_NODE_ID = 1;
 
 /** The other nodes in any order, and this node's position among them. */
 const nodes = fc
@@ -121,15 +124,15 @@ const nodes = fc
     identified: fc.constantFrom(true, true, true, true, false),
   })
   .map(({ ids, at, votes, named, identified }) => {
-    const all = [...ids.slice(0, at), 1, ...ids.slice(at)];
-    return all.flatMap((id) =>
-      section("node", [
-        ...(identified || id === 1 ? [`nodeid: ${id}`] : []),
-        `ring0_addr: 10.66.0.${id}`,
-        ...(named ? [`name: g${id}`] : []),
-        ...(votes === null ? [] : [`quorum_votes: ${votes}`]),
-      ]),
-    );
+    const all = [...ids.slice(0, at), LOCAL_NODE_ID, ...ids.slice(at)];
+    return all.flatMap((id) => {
+      const keys: string[] = [];
+      if (identified || id === LOCAL_NODE_ID) keys.push(`nodeid: ${id}`);
+      keys.push(`ring0_addr: 10.66.0.${id}`);
+      if (named) keys.push(`name: g${id}`);
+      if (votes !== null) keys.push(`quorum_votes: ${votes}`);
+      return section("node", keys);
+    });
   });
 
 const changeable = fc.record({ timers, links, quorum, logging, uidgid, others, nodes });
@@ -152,7 +155,7 @@ function fileOf(kept: Fixed, free: Changeable): string {
   return `${all.flat().join("\n")}\n`;
 }
 
-/** Some files that follow one another on one node; node 1 is 10.66.0.1. Not all of them can be used. */
+/** Some files that follow one another on one node; node 1 is 10.66.0.1. Some of them are invalid. */
 export const filesOfOneNode = fc
   .record({ kept: fixed, first: changeable, next: fc.array(changeable, { minLength: 1, maxLength: 3 }) })
   .map(({ kept, first, next }) => ({

@@ -27,7 +27,7 @@ function events(harness: ReloadHarness): string[] {
   return found;
 }
 
-/** @param reason as the log has it */
+/** The key changes of a reload that is refused with this message. */
 const refused = (reason: string) => [
   "create> config.totemconfig_reload_in_progress (u8) = 1",
   "create> config.reload_in_progress (u8) = 1",
@@ -94,7 +94,9 @@ describe("an invalid file", () => {
     {
       what: "no nodelist",
       text: "totem {\nversion: 2\ntransport: udp\ninterface {\nringnumber: 0\nbindnetaddr: 10.66.0.0\nmcastaddr: 239.1.1.1\nmcastport: 5405\n}\n}\n",
-      reason: /^Cannot configure new interface definitions|^Configuration is not valid/,
+      reason: expect.stringMatching(
+        /^Cannot configure new interface definitions|^Configuration is not valid/,
+      ),
     },
   ])("leaves everything as it was: $what", ({ text, reason }) => {
     const harness = new ReloadHarness(file(), environment);
@@ -104,8 +106,7 @@ describe("an invalid file", () => {
     expect(harness.logLines.at(-1)).toMatch(/^error {3}\[CFG {3}\] /);
     const said = harness.logLines.at(-1)!.slice("error   [CFG   ] ".length);
     expect(found).toEqual(refused(said));
-    if (typeof reason === "string") expect(said).toBe(reason);
-    else expect(said).toMatch(reason);
+    expect(said).toEqual(reason);
     expect(harness.applied).toEqual([]);
     expect(harness.node.running).toBe(running);
   });
@@ -217,9 +218,8 @@ describe("an applied file", () => {
   it("reports failures that occur while it is applied", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.unapplied = ["no socket for 10.66.0.3: ÄNO"];
-    expect(
-      harness.reload(file({ nodes: nodeSection(1) + nodeSection(2) + nodeSection(3) })).unapplied,
-    ).toEqual(harness.unapplied);
+    const report = harness.reload(file({ nodes: nodeSection(1) + nodeSection(2) + nodeSection(3) }));
+    expect(report.unapplied).toEqual(harness.unapplied);
     expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ÄNO");
     harness.failed("nor for 10.66.0.4");
     expect(harness.map.string(ERROR_KEY)).toBe("no socket for 10.66.0.3: ÄNO; nor for 10.66.0.4");

@@ -37,10 +37,11 @@ interface Situation {
   readonly notifications: readonly string[];
 }
 
-/** Lines of the log that a reload itself writes; the others are those of knet, and of the ring later. */
+/** Returns the log lines that the reload itself wrote. The recording also has lines from knet and from the ring. */
 const ownLines = ({ log }: Situation) =>
   log.filter((line) => /\[CFG {3}\] (?!Config reload requested)|different address/.test(line));
 
+// The recording has only the configuration texts. These situations also need a missing file, which the test simulates.
 const REMOVED = "file removed";
 const NO_KEY = "encryption switched on, no key file";
 

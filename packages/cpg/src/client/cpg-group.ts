@@ -305,7 +305,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     return this.#finishing;
   }
 
-  /** Requests are answered in order: the answer to finalize means that all multicasts were taken. */
+  /** Sends finalize last. Requests are handled in order, so its response confirms all earlier multicasts. */
   async #finalize(): Promise<void> {
     await this.#connection?.close(encodeBareRequest(REQUEST_ID.finalize));
     await this.#session?.close();

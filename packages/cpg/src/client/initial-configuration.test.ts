@@ -10,7 +10,7 @@ const NAME = new TextEncoder().encode("orders");
 const SELF = { nodeId: 2, pid: 77, reason: REASON.join };
 
 /** A reader on node 2, with helpers that feed it events. */
-function group(initialConfiguration = true) {
+function group({ initialConfiguration = true } = {}) {
   const events: string[] = [];
   const reader = new EventReader(
     SELF,
@@ -70,7 +70,7 @@ describe("the initial configuration", () => {
   });
 
   it("is omitted when it is not requested", () => {
-    const { events, ring, join } = group(false);
+    const { events, ring, join } = group({ initialConfiguration: false });
     ring(5);
     join();
     ring(9);

@@ -16,7 +16,9 @@ export async function joinGroup(
   name: GroupName,
   options: Partial<JoinOptions> & { readonly socketDirectory?: string } = {},
 ): Promise<CpgGroup> {
-  const directory = options.socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
+  // An empty variable counts as unset.
+  const defaultDirectory = process.env["COROSYNC_SOCKET_DIR"] || undefined;
+  const directory = options.socketDirectory ?? defaultDirectory;
   const connection = await connectStream({ address: serviceAddress("cpg", directory) });
   try {
     return await CpgGroup.join(soleConnection(connection), name, {

@@ -4,7 +4,7 @@ import { pause } from "@corosync/service/internal";
 import { DELIVER_INITIAL_TOTEM_CONF, REQUEST_ID } from "../protocol/message-ids.ts";
 import { joinRequest } from "../protocol/requests.ts";
 
-/** A join is repeated while a former process of the same pid is still leaving. */
+/** The most attempts to join while a former process with the same pid is still leaving. */
 const JOIN_ATTEMPTS = 500;
 const JOIN_RETRY_MS = 10;
 

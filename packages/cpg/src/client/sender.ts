@@ -69,7 +69,10 @@ export class Sender {
     try {
       signal?.throwIfAborted();
       requireBytes(bytes);
-      if (bytes.length <= MAX_ATOMIC_MESSAGE_BYTES && this.trySend(bytes)) return DONE;
+      if (bytes.length <= MAX_ATOMIC_MESSAGE_BYTES) {
+        const isSent = this.trySend(bytes);
+        if (isSent) return DONE;
+      }
       requirePossibleLength(bytes);
       return this.#enqueue(signal, () => this.#sendOne(bytes, signal));
     } catch (error) {
@@ -184,7 +187,8 @@ export class Sender {
 /** Rejects strings and other arrays, whose elements would be silently coerced to bytes. */
 function requireBytes(bytes: Uint8Array): void {
   if (bytes instanceof Uint8Array) return;
-  const kind = Object.prototype.toString.call(bytes).slice("[object ".length, -1);
+  const tag = Object.prototype.toString.call(bytes);
+  const kind = tag.slice("[object ".length, -"]".length);
   throw new TypeError(`the message must be a Uint8Array, but is ${kind}`);
 }
 

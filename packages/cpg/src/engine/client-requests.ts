@@ -120,7 +120,8 @@ export class ClientRequests {
     if (error !== null) return answer(connection.server, RESPONSE_ID.join, error);
     const message = procChange.encode({ name, pid, reason: REASON.join });
     const { host, groups } = this.membership;
-    if (!host.multicast(RING_FN.procJoin, new ByteSpan(message))) return "later";
+    const isQueued = host.multicast(RING_FN.procJoin, new ByteSpan(message));
+    if (!isQueued) return "later";
     const wantsTotem = (flags & DELIVER_INITIAL_TOTEM_CONF) !== 0;
     this.membership.enter(connection, groups.obtain(name), pid, wantsTotem);
     return answer(connection.server, RESPONSE_ID.join, null);
@@ -147,7 +148,8 @@ export class ClientRequests {
     const { host, behaviour } = this.membership;
     const pid = behaviour.leaveOnlyJoinedGroup ? connection.pid : fields.pid;
     const message = procChange.encode({ name: fields.name, pid, reason: REASON.leave });
-    if (!host.multicast(RING_FN.procLeave, new ByteSpan(message))) return "later";
+    const isQueued = host.multicast(RING_FN.procLeave, new ByteSpan(message));
+    if (!isQueued) return "later";
     connection.state = "leaveStarted";
     return answer(connection.server, RESPONSE_ID.leave, null);
   }
@@ -222,7 +224,10 @@ export class ClientRequests {
 
   #iterationFinalize(connection: GroupConnection, request: ByteSpan): RequestOutcome {
     const fields = tryDecode(iterationRequest, request);
-    const closed = fields !== null && connection.iterations?.close(fields.handle) === true;
+    const { iterations } = connection;
+    if (fields === null || iterations === null)
+      return answer(connection.server, RESPONSE_ID.iterationFinalize, "CS_ERR_LIBRARY");
+    const closed = iterations.close(fields.handle);
     return answer(connection.server, RESPONSE_ID.iterationFinalize, closed ? null : "CS_ERR_LIBRARY");
   }
 

@@ -49,7 +49,8 @@ export class Departures {
 
   /** Sends as many pending leaves as possible. */
   sendWaiting(): void {
-    if (!this.#sendWhileRoom()) this.#retry();
+    const hadRoom = this.#sendWhileRoom();
+    if (!hadRoom) this.#retry();
   }
 
   /** @returns false when the ring has no room */
@@ -61,7 +62,8 @@ export class Departures {
       const departure = this.#unsent[0]!;
       const { pid, group } = departure;
       const message = procChange.encode({ name: group.name, pid, reason: REASON.procDown });
-      if (!host.multicast(RING_FN.procLeave, new ByteSpan(message))) return false;
+      const isQueued = host.multicast(RING_FN.procLeave, new ByteSpan(message));
+      if (!isQueued) return false;
       this.#unsent.shift();
       this.#inFlight.push(departure);
     }

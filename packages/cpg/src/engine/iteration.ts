@@ -50,7 +50,9 @@ export class Iterations {
   next(handle: bigint): IterationEntry | "end" | "unknown" {
     const open = this.#find(handle);
     if (open === null) return "unknown";
-    return open.entries[open.next++] ?? "end";
+    const entry = open.entries[open.next];
+    open.next++;
+    return entry ?? "end";
   }
 
   /** Closes an iteration. Returns false if the handle was not open. */

@@ -5,7 +5,7 @@ import { joinlistEntry, joinlistEntryAt, joinlistLength } from "../protocol/ring
 /** The limit per synchronization on joinlist entries, and also on recorded leaves. */
 const MAX_ENTRIES = 100_000;
 
-/** Each byte is one character. */
+/** Decodes names for use in keys. Unlike UTF-8, it never maps different bytes to the same text. */
 const latin1 = new TextDecoder("latin1");
 
 /** Receives one joinlist entry, whose `cpg_name` is at offset `nameAt` of the message. */
@@ -27,8 +27,10 @@ export class Joinlists {
     const entries = joinlistLength(message);
     if (this.length + entries > MAX_ENTRIES) return false;
     this.length += entries;
-    if (entries > 0)
-      this.#messages.push({ nodeId, message: new ByteSpan(message.copy(0, joinlistEntryAt(entries))) });
+    if (entries > 0) {
+      const usedBytes = message.copy(0, joinlistEntryAt(entries));
+      this.#messages.push({ nodeId, message: new ByteSpan(usedBytes) });
+    }
     return true;
   }
 

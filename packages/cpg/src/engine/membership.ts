@@ -210,5 +210,6 @@ function byGroup(processes: readonly Process[], reason: number): Map<Group, Proc
     if (list === undefined) lists.set(group, [{ nodeId, pid, reason }]);
     else list.push({ nodeId, pid, reason });
   }
-  return new Map([...lists].sort(([a], [b]) => compareNames(a.name, b.name)));
+  const inNameOrder = [...lists].sort(([a], [b]) => compareNames(a.name, b.name));
+  return new Map(inNameOrder);
 }

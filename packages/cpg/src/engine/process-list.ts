@@ -31,7 +31,8 @@ export class ProcessList {
     this.version++;
     this.#all.splice(positionAfter(this.#all, nodeId, pid), 0, process);
     group.processes.splice(positionAfter(group.processes, nodeId, pid), 0, process);
-    group.processesOfNode.set(nodeId, (group.processesOfNode.get(nodeId) ?? 0) + 1);
+    const count = group.processesOfNode.get(nodeId) ?? 0;
+    group.processesOfNode.set(nodeId, count + 1);
     return process;
   }
 
@@ -64,9 +65,10 @@ function positionAfter(list: readonly Process[], nodeId: number, pid: number): n
   let low = 0;
   let high = list.length;
   while (low < high) {
-    const middle = (low + high) >>> 1;
+    const middle = Math.floor((low + high) / 2);
     const other = list[middle]!;
-    if (other.nodeId < nodeId || (other.nodeId === nodeId && other.pid <= pid)) low = middle + 1;
+    const sortsBeforeOrEqual = other.nodeId < nodeId || (other.nodeId === nodeId && other.pid <= pid);
+    if (sortsBeforeOrEqual) low = middle + 1;
     else high = middle;
   }
   return low;

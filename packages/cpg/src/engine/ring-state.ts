@@ -19,7 +19,7 @@ export class RingState implements SyncCallbacks {
   #members: readonly number[] = [];
   #leftNodes: readonly number[] = [];
   readonly #joinlists = new Joinlists();
-  /** Numbers the activations. */
+  /** The number of completed synchronizations, for comparison with `Process.listedIn`. */
   #syncNumber = 0;
   /** Messages of this node's state that are not multicast yet; null before they are made. */
   #unsent: OutgoingMessage[] | null = null;

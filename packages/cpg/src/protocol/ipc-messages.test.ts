@@ -72,9 +72,9 @@ interface Recorded {
 /** Fills a buffer beforehand, to show which bytes an encoder leaves alone. */
 const UNWRITTEN = 0xaa;
 
-const messages: Recorded[] = JSON.parse(
-  readFileSync(new URL("../../test/vectors/ipc-cpg.json", import.meta.url), "utf8"),
-).messages.filter((m: Recorded) => m.hex !== undefined);
+const recordingUrl = new URL("../../test/vectors/ipc-cpg.json", import.meta.url);
+const recording: { messages: Recorded[] } = JSON.parse(readFileSync(recordingUrl, "utf8"));
+const messages = recording.messages.filter((m) => m.hex !== undefined);
 const bytesOf = (m: Recorded) => Uint8Array.from(Buffer.from(m.hex, "hex"));
 const text = (name: Uint8Array) => Buffer.from(name).toString();
 const name = (group: string) => Uint8Array.from(Buffer.from(group));
@@ -90,7 +90,8 @@ const requests: Record<string, Check> = {
   join: (bytes, expected) => {
     const fields = { name: name(expected.group), pid: expected.pid, flags: expected.flags };
     expect(joinRequest.decode(bytes)).toEqual(fields);
-    expect(joinRequest.decode(encodeRequest(REQUEST_ID.join, joinRequest, fields))).toEqual(fields);
+    const ours = encodeRequest(REQUEST_ID.join, joinRequest, fields);
+    expect(joinRequest.decode(ours)).toEqual(fields);
   },
   leave: (bytes, expected) =>
     expect(leaveRequest.decode(bytes)).toEqual({ name: name(expected.group), pid: expected.pid }),
@@ -210,12 +211,18 @@ const CHECKS: Readonly<Record<string, Readonly<Record<string, Check>>>> = {
   event: events,
 };
 
-/** Our ids, by the names in the recording. Our responses to zero-copy requests differ from C's. */
+/** Our ids, by the names in the recording. */
 const IDS: Readonly<Record<string, Readonly<Record<string, number>>>> = {
   request: REQUEST_ID,
   response: RESPONSE_ID,
   event: EVENT_ID,
 };
+/** The recorded responses whose ids are not compared with ours, because we refuse zero-copy requests. */
+const ZERO_COPY_RESPONSES = new Set([
+  "zc_alloc reply (id 0, error field uninitialised)",
+  "zc_free reply (id 0, error field uninitialised)",
+  "mcast(zc_execute)",
+]);
 const camelCase = (name: string) => name.replace(/_(.)/g, (_, letter: string) => letter.toUpperCase());
 
 describe("IPC messages recorded between libcpg and the C daemon", () => {
@@ -227,7 +234,7 @@ describe("IPC messages recorded between libcpg and the C daemon", () => {
       const bytes = bytesOf(message);
       const header = message.dir === "request" ? requestHeader : responseHeader;
       expect(header.decode(bytes)).toMatchObject({ id: expected.id, size: expected.size });
-      if (message.dir === "request" || /^\w+$/.test(expected.name))
+      if (!ZERO_COPY_RESPONSES.has(expected.name))
         expect(IDS[message.dir]?.[camelCase(expected.name)]).toBe(expected.id);
       check?.(bytes, expected);
     });

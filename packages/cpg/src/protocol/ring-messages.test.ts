@@ -47,8 +47,10 @@ interface Recorded {
 const OPAQUE_SOURCE_AT = 176;
 /** The length of the Totem group prefix that precedes each recorded message. */
 const GROUP_A_BYTES = 5;
-const vector = (file: string): Recorded[] =>
-  JSON.parse(readFileSync(new URL(`../../test/vectors/${file}`, import.meta.url), "utf8")).messages;
+function vector(file: string): Recorded[] {
+  const url = new URL(`../../test/vectors/${file}`, import.meta.url);
+  return JSON.parse(readFileSync(url, "utf8")).messages;
+}
 const files = [
   "exec-cpg-messages.json",
   "sync-first-single-node.json",
@@ -57,13 +59,8 @@ const files = [
   "sync-partition-merge.json",
   "sync-leave-during-sync.json",
 ];
-const recorded = files
-  .flatMap(vector)
-  .filter((m) => m.expect.service === "cpg")
-  .map((m) => ({
-    expected: m.expect,
-    bytes: messageBytes(m.hex),
-  }));
+const cpgMessages = files.flatMap(vector).filter((m) => m.expect.service === "cpg");
+const recorded = cpgMessages.map((m) => ({ expected: m.expect, bytes: messageBytes(m.hex) }));
 const text = (name: Uint8Array) => Buffer.from(name).toString();
 const name = (group: string) => Uint8Array.from(Buffer.from(group));
 

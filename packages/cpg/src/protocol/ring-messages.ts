@@ -98,7 +98,8 @@ export function joinlistLength(message: ByteSpan): number {
   if (message.length < JOINLIST_HEADER_BYTES)
     throw new CodecError("joinlist", "header", `the message has ${message.length} bytes`);
   const end = Math.min(message.i32(responseHeader.at.size), message.length);
-  const length = Math.max(0, Math.floor((end - JOINLIST_HEADER_BYTES) / joinlistEntry.size));
+  const bodyBytes = Math.max(0, end - JOINLIST_HEADER_BYTES);
+  const length = Math.floor(bodyBytes / joinlistEntry.size);
   for (let i = 0; i < length; i++) {
     const nameBytes = message.u32(joinlistEntryAt(i) + joinlistEntry.at.name);
     if (nameBytes > CPG_NAME_MAX_BYTES)

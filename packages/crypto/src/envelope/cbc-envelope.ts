@@ -12,8 +12,9 @@ import {
   SALT_AT,
 } from "./packet-scratch.ts";
 
-/** The block size without a cipher, and the length of the header in the format of knet. */
+/** The block size when there is no cipher. */
 const NO_BLOCKS = 0;
+/** The length of the header in the format of knet. */
 const NO_HEADER = 0;
 
 /**
@@ -65,8 +66,10 @@ export class CbcEnvelope implements PacketEnvelope {
 
   plainLimit(sealedBytes: number): number {
     const room = sealedBytes - this.#dataOffset - this.#digestBytes;
+    if (this.#blockBytes === NO_BLOCKS) return room;
+    const wholeBlocksLength = room - (room % this.#blockBytes);
     // Padding takes at least one byte of the last block.
-    return this.#blockBytes === NO_BLOCKS ? room : room - (room % this.#blockBytes) - 1;
+    return wholeBlocksLength - 1;
   }
 
   seal(plain: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
@@ -152,7 +155,9 @@ export class CbcEnvelope implements PacketEnvelope {
 
   #paddedLength(plainLength: number): number {
     const blockBytes = this.#blockBytes;
-    return blockBytes === NO_BLOCKS ? plainLength : plainLength - (plainLength % blockBytes) + blockBytes;
+    if (blockBytes === NO_BLOCKS) return plainLength;
+    const padding = blockBytes - (plainLength % blockBytes);
+    return plainLength + padding;
   }
 
   /** Compares in constant time, so that an attacker cannot find a digest byte by byte. */

@@ -21,7 +21,8 @@ const PLAIN = Uint8Array.from({ length: 60 }, (_, i) => i);
 
 function sealed(by: PacketEnvelope): Uint8Array {
   const out = new Uint8Array(by.sealedLength(PLAIN.length));
-  return out.subarray(0, by.seal(PLAIN, 0, PLAIN.length, out, 0));
+  const length = by.seal(PLAIN, 0, PLAIN.length, out, 0);
+  return out.subarray(0, length);
 }
 
 function opens(by: PacketEnvelope, packet: Uint8Array): boolean {

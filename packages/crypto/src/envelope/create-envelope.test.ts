@@ -17,7 +17,7 @@ import {
 } from "./cipher-suite.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
-import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
 const key = new Authkey(new TextEncoder().encode("SECRETKEY".repeat(20)));
@@ -108,12 +108,14 @@ describe("an envelope", () => {
   });
 
   it("shows no key when inspected", () => {
-    const shown = [createEnvelope, createPortableEnvelope]
-      .map((create) => create({ cipher: "aes256", hash: "sha512", key, fillRandom }))
-      .map((envelope) => inspect(envelope, { depth: 9, showHidden: true }) + JSON.stringify(envelope))
-      .join();
-    // "SEC" as numbers, and as the inner and outer key blocks of HMAC hold it.
-    for (const trace of ["83, 69, 67", "101, 115, 117", "15, 25, 31"]) expect(shown).not.toContain(trace);
+    const envelopes = [createEnvelope, createPortableEnvelope].map((create) =>
+      create({ cipher: "aes256", hash: "sha512", key, fillRandom }),
+    );
+    const dump = (value: unknown) => inspect(value, { depth: 9, showHidden: true }) + JSON.stringify(value);
+    const shown = envelopes.map(dump).join();
+    // The first three bytes of the key as `inspect` would print them. HMAC keeps the key XORed with each of its pads.
+    const traces = { plain: "83, 69, 67", withInnerPad: "101, 115, 117", withOuterPad: "15, 25, 31" };
+    for (const trace of Object.values(traces)) expect(shown).not.toContain(trace);
     expect(shown.length).toBeLessThan(1000);
   });
 });
@@ -171,9 +173,11 @@ describe("rejected packets", () => {
     expect(open(packet)).toBe(OpenFailure.InvalidDigest);
     expect(reason(packet)).toBe("Received message has invalid digest... ignoring.");
     const otherHash = required(createEnvelope({ ...options, hash: "sha512" }));
-    expect(open(sealed("x".repeat(60), otherHash))).toBeLessThan(0);
+    const ofOtherHash = sealed("x".repeat(60), otherHash);
+    expect(open(ofOtherHash)).toSatisfy(isOpenFailure);
     const otherCipher = required(createEnvelope({ ...options, cipher: "none" }));
-    expect(open(sealed("hello", otherCipher))).toBeLessThan(0);
+    const ofOtherCipher = sealed("hello", otherCipher);
+    expect(open(ofOtherCipher)).toSatisfy(isOpenFailure);
   });
 
   it("rejects nonzero reserved bytes, but only after authentication", () => {

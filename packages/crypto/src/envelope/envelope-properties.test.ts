@@ -123,7 +123,7 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
     fc.assert(
       fc.property(fc.oneof(fc.uint8Array({ maxLength: 300 }), marked), (bytes) => {
         const code = opens.open(bytes, 0, bytes.length, out, 0);
-        expect(code).toBeLessThan(0);
+        expect(isOpenFailure(code)).toBe(true);
         expect(openFailureReason(code, bytes, 0, bytes.length)).not.toBe("");
       }),
       { numRuns: 60 },

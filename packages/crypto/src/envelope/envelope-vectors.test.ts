@@ -42,25 +42,28 @@ function startingWith(salt: Uint8Array): FillRandom {
   return (bytes) => bytes.set(salt);
 }
 
+const aesOrUnencrypted = vectors.filter(({ cipher }) => cipher !== "3des");
+
 const implementations = [
-  { name: "openssl", create: createEnvelope },
-  { name: "portable", create: createPortableEnvelope },
+  { name: "openssl", create: createEnvelope, offered: vectors },
+  { name: "portable", create: createPortableEnvelope, offered: aesOrUnencrypted },
 ];
 
 it("the vectors cover every pair of cipher and hash", () => {
-  expect(new Set(vectors.map(({ cipher, hash }) => `${cipher}/${hash}`)).size).toBe(25);
+  const pairs = new Set(vectors.map(({ cipher, hash }) => `${cipher}/${hash}`));
+  expect(pairs.size).toBe(25);
 });
 
-describe.each(implementations)("packets of corosync 2.3.5, $name", ({ name, create }) => {
-  const offered = vectors.filter(({ cipher }) => name !== "portable" || cipher !== "3des");
+describe.each(implementations)("packets of corosync 2.3.5, $name", ({ create, offered }) => {
   it.each(offered)("opens $cipher/$hash $packet", ({ cipher, hash, packet, plaintext }) => {
     const envelope =
       create({ cipher, hash, key, fillRandom: nothingRandom }) ?? expect.unreachable("no envelope");
     const received = Buffer.from(packet, "hex");
     const out = new Uint8Array(received.length);
     const length = envelope.open(received, 0, received.length, out, 0);
-    expect(Buffer.from(out.subarray(0, Math.max(length, 0))).toString("hex")).toBe(plaintext);
     expect(length).toBe(plaintext.length / 2);
+    const opened = Buffer.from(out.subarray(0, length));
+    expect(opened.toString("hex")).toBe(plaintext);
   });
 
   it.each(offered)(
@@ -83,7 +86,7 @@ describe("sealing the same bytes", () => {
     return Buffer.from(out).toString("hex");
   };
 
-  it.each(vectors.filter(({ cipher }) => cipher !== "3des"))("portable, $cipher/$hash $packet", (vector) => {
+  it.each(aesOrUnencrypted)("portable, $cipher/$hash $packet", (vector) => {
     const salt = Buffer.from(vector.packet, "hex").subarray(SALT_AT, CIPHERTEXT_AT);
     expect(sealed(createPortableEnvelope, vector, startingWith(salt))).toBe(vector.packet);
   });
@@ -125,6 +128,6 @@ it("produces packets that an independent cipher decrypts with the sent IV", () =
     const expected = Buffer.concat([cipher.update(plain), cipher.final()]);
     expect(packet.subarray(CIPHERTEXT_AT, packet.length - DIGEST_BYTES.md5)).toEqual(expected);
   }
-  // The random source repeats itself after 256 packets; chaining alone must not make IVs repeat.
+  // The random source repeats after 256 packets, but each IV also depends on the previous packet, so all differ.
   expect(salts.size).toBe(300);
 });

@@ -59,7 +59,8 @@ describe.each(file.vectors)("a frame of libknet, $cipher/$hash $name (spec knet 
     const envelope =
       createPortableEnvelope({ cipher, hash, key, fillRandom: salted, format: "knet" }) ??
       expect.unreachable("no envelope");
-    expect(Buffer.from(sealed(envelope, Buffer.from(plain, "hex"))).toString("hex")).toBe(vector.packet);
+    const reproduced = sealed(envelope, Buffer.from(plain, "hex"));
+    expect(Buffer.from(reproduced).toString("hex")).toBe(vector.packet);
   });
 });
 

@@ -176,7 +176,8 @@ class NodeCryptoCbc implements PacketCipher {
   decrypt(length: number): void {
     const scratch = this.#scratch;
     if (this.blockBytes < SALT_BYTES) scratch.copyWithin(this.#ivAt, SALT_AT, this.#ivAt);
-    scratch.set(this.#decipher.update(scratch.subarray(this.#ivAt, DATA_AT + length)), this.#ivAt);
+    const decrypted = this.#decipher.update(scratch.subarray(this.#ivAt, DATA_AT + length));
+    scratch.set(decrypted, this.#ivAt);
   }
 
   wipe(): void {

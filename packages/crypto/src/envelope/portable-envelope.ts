@@ -69,7 +69,8 @@ class PortableHmac implements PacketAuthenticator {
 
   digest(length: number, digest: Uint8Array): void {
     this.#keyed._cloneInto(this.#working);
-    this.#working.update(this.#scratch.subarray(this.#packetAt, this.#packetAt + length)).digestInto(digest);
+    const packet = this.#scratch.subarray(this.#packetAt, this.#packetAt + length);
+    this.#working.update(packet).digestInto(digest);
   }
 
   wipe(): void {
@@ -95,12 +96,14 @@ class PortableCbc implements PacketCipher {
 
   encrypt(length: number): void {
     const data = this.#scratch.subarray(DATA_AT, DATA_AT + length);
-    this.#scratch.set(cbc(this.#key, this.#salt, { disablePadding: true }).encrypt(data), DATA_AT);
+    const cipher = cbc(this.#key, this.#salt, { disablePadding: true });
+    this.#scratch.set(cipher.encrypt(data), DATA_AT);
   }
 
   decrypt(length: number): void {
     const data = this.#scratch.subarray(DATA_AT, DATA_AT + length);
-    this.#scratch.set(cbc(this.#key, this.#salt, { disablePadding: true }).decrypt(data), DATA_AT);
+    const cipher = cbc(this.#key, this.#salt, { disablePadding: true });
+    this.#scratch.set(cipher.decrypt(data), DATA_AT);
   }
 
   wipe(): void {

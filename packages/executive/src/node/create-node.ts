@@ -186,7 +186,7 @@ class RunningNode implements ClusterNode {
   }
 
   #publishAddresses(nodeId: number): void {
-    // The key appears when the node first joins.
+    // Only an existing key is updated, because the key must not appear before the node has first joined.
     const key = `runtime.members.${nodeId}.ip`;
     if (this.map.has(key)) this.map.setString(key, interfacesText(nodeId, this.ring));
   }

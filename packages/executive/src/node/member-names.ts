@@ -4,7 +4,7 @@ import type { NodePlatform } from "./platform.ts";
 
 /** The interval at which the members are checked, and so the shortest time between two lookups of a name. */
 const CHECK_MS = 200;
-/** The interval between lookups grows to this, as a quarter of the time that the member has been away. */
+/** The longest interval between two lookups of the name of a member that is away. */
 const INTERVAL_MAX_MS = 5000;
 /**
  * The system's resolver blocks a thread and cannot be cancelled, and libuv gives it two threads for the whole process.
@@ -12,7 +12,10 @@ const INTERVAL_MAX_MS = 5000;
  */
 const LOOKUPS_MAX = 2;
 const SLOW_LOOKUP_MS = 1000;
-/** Members that exchange addresses seem to share one until both names have been looked up, so a warning waits. */
+/**
+ * The number of consecutive lookups that must find a conflict before it is reported. Two members that exchange their
+ * addresses appear to conflict until both names have been looked up.
+ */
 const CONFLICTS_BEFORE_WARNING = 3;
 /** A time that has always passed. */
 const DUE_AT_ONCE_MS = 0;
@@ -172,8 +175,7 @@ export class MemberNames {
     const nowMs = loop.now();
     const awayMs = nowMs - (name.awaySinceMs ?? nowMs);
     name.wasSlow = nowMs - startMs >= SLOW_LOOKUP_MS;
-    const intervalMs = Math.max(CHECK_MS / 2, awayMs / 4);
-    name.dueMs = nowMs + Math.min(intervalMs, INTERVAL_MAX_MS);
+    name.dueMs = nowMs + lookupIntervalMs(awayMs);
     if (this.#names.includes(name) && this.#isAway(name)) this.#takeAnswers(name, name.answers);
     this.#startLookups();
   }
@@ -185,7 +187,8 @@ export class MemberNames {
     // A socket serves one address family, and a name such as "localhost" has addresses of both.
     const usable = answers.filter((address) => own === null || familyOf(address) === familyOf(own));
     const free = usable.filter((address) => this.#holderOf(address, name) === undefined);
-    name.conflicts = usable.length > 0 && free.length === 0 ? name.conflicts + 1 : 0;
+    const areAllTaken = usable.length > 0 && free.length === 0;
+    name.conflicts = areAllTaken ? name.conflicts + 1 : 0;
     if (answers.length === 0) {
       const effect =
         current === null ? "The node is absent until it does" : `Its last address ${current} is kept`;
@@ -216,7 +219,7 @@ export class MemberNames {
     if (own !== null && isLoopback(own) && !isLoopback(address)) this.#reportLoopback(own, name);
   }
 
-  /** Debian's installer maps the machine's own name to 127.0.1.1. */
+  /** Warns once that this node's name has a loopback address. That is common, as Debian maps it to 127.0.1.1. */
   #reportLoopback(own: string, { link, text }: HostName): void {
     const name = this.#member(this.#self)?.names?.[link] ?? null;
     if (name === null || this.#hasReportedLoopback) return;
@@ -264,7 +267,7 @@ export class MemberNames {
     reported.add(fault);
     const message = `The name ${text} of node ${nodeId} ${problem}`;
     this.#platform.log("TOTEM", "warning", message);
-    // In a container, a name usually resolves only while its node runs.
+    // An unresolved name need not be a mistake: in a container, a name usually resolves only while its node runs.
     if (fault !== "unresolved") this.#platform.warn?.(message);
   }
 
@@ -309,6 +312,13 @@ export class MemberNames {
   #nameOf(nodeId: number, link: number): HostName | undefined {
     return this.#names.find((name) => name.nodeId === nodeId && name.link === link);
   }
+}
+
+/** The longer a member has been away, the less often its name is looked up. */
+function lookupIntervalMs(awayMs: number): number {
+  const shortestMs = CHECK_MS / 2;
+  const uncappedMs = Math.max(shortestMs, awayMs / 4);
+  return Math.min(uncappedMs, INTERVAL_MAX_MS);
 }
 
 function familyOf(address: string): "IPv4" | "IPv6" {

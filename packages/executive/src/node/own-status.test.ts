@@ -6,7 +6,11 @@ const rings = Array.from({ length: 24 }, (_, index) => {
   return { agoMs: 24 - index, cause: "tokenLost", text: "", left: [], joined: [] };
 });
 const status = { ...statusFromMaps(1, new Map(), 0), clusterName: "zürich", rings };
-const decoded = (bytesMax: number) => parseNodeStatus(String.fromCharCode(...encodeStatus(status, bytesMax)));
+
+function decoded(bytesMax: number) {
+  const bytes = encodeStatus(status, bytesMax);
+  return parseNodeStatus(String.fromCharCode(...bytes));
+}
 
 it("encodes a status in ASCII", () => {
   expect(decoded(60_000)).toEqual(status);

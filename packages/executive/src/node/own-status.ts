@@ -7,6 +7,7 @@ import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { isKnet } from "./link-status.ts";
 
 const RINGS_MAX = 24;
+const NOT_PRINTABLE_ASCII = /[^ -~]/g;
 /** The lists of a status that are cut when it is too long. */
 const SHORTENED_LISTS = ["rings", "links", "clients", "refusals"] as const;
 // biome-ignore lint/style/noRestrictedGlobals: parsing reads no clock
@@ -36,7 +37,7 @@ export function ownStatus(
   const knet = isKnet(transport) ? transport.knet.core : null;
   const values = statusValues(map, statistics);
   const status = statusFromMaps(nodeId, values, now);
-  // A node inside a program has no such key.
+  // An embedded node has no `totem.transport` key, so its transport is inferred from the ring.
   if (!values.has("totem.transport") && knet === null) status.transport = "udpu";
   const knetLinks = knet === null ? [] : file?.links;
   for (const node of status.nodes) {
@@ -56,15 +57,10 @@ export function ownStatus(
     const failuresMs = host?.links[one.link]?.failuresMs ?? [];
     one.failuresAgoMs = failuresMs.map(agoMs);
   }
-  const rings = keysOf(statistics, "stats.membership.")
-    .slice(-RINGS_MAX)
-    .map((key) => statistics.get(key))
-    .filter((value) => value !== undefined)
-    .map((value) => JSON.parse(String(plainValue(value))));
   const refusals = [...ring.refusals, ...(knet?.refusals ?? [])];
   return {
     ...status,
-    rings: rings.map((record) => ringChange(record, now)),
+    rings: latestRings(statistics).map((record) => ringChange(record, now)),
     excluded: Object.fromEntries(totem.excluded),
     refusals: refusals.map(({ peer, reason, atMs }) => ({ from: peer, reason, agoMs: agoMs(atMs) })),
   };
@@ -84,7 +80,25 @@ function statusValues(map: Icmap, statistics: StatisticsMap): Map<string, string
   return values;
 }
 
-function ringChange({ time, reason }: { time: string; reason: MembershipReason }, now: number) {
+/** An entry of the membership history, which the stats map holds as JSON. */
+interface RingRecord {
+  readonly time: string;
+  readonly reason: MembershipReason;
+}
+
+function latestRings(statistics: StatisticsMap): RingRecord[] {
+  const keys = keysOf(statistics, "stats.membership.").slice(-RINGS_MAX);
+  const records: RingRecord[] = [];
+  for (const key of keys) {
+    const value = statistics.get(key);
+    if (value === undefined) continue;
+    const json = String(plainValue(value));
+    records.push(JSON.parse(json));
+  }
+  return records;
+}
+
+function ringChange({ time, reason }: RingRecord, now: number) {
   return {
     agoMs: Math.max(0, now - parseTime(time)),
     cause: reason.cause.kind,
@@ -96,8 +110,7 @@ function ringChange({ time, reason }: { time: string; reason: MembershipReason }
 
 /** Encodes a status as JSON in ASCII. One that is too long loses events and links, and as a last resort everything. */
 export function encodeStatus(status: NodeStatus, bytesMax: number): Uint8Array {
-  const escaped = (one: string) => `\\u${one.charCodeAt(0).toString(16).padStart(4, "0")}`;
-  const json = JSON.stringify(status).replace(/[^ -~]/g, escaped);
+  const json = JSON.stringify(status).replace(NOT_PRINTABLE_ASCII, unicodeEscape);
   if (json.length <= bytesMax) return new TextEncoder().encode(json);
   const bytesOf = (name: keyof NodeStatus) => JSON.stringify(status[name] ?? []).length;
   const longest = SHORTENED_LISTS.reduce((most, name) => (bytesOf(name) > bytesOf(most) ? name : most));
@@ -105,6 +118,11 @@ export function encodeStatus(status: NodeStatus, bytesMax: number): Uint8Array {
   if (list.length === 0) return new TextEncoder().encode("null");
   const secondHalf = list.slice(Math.ceil(list.length / 2));
   return encodeStatus({ ...status, [longest]: secondHalf }, bytesMax);
+}
+
+function unicodeEscape(character: string): string {
+  const hex = character.charCodeAt(0).toString(16);
+  return `\\u${hex.padStart(4, "0")}`;
 }
 
 /** Returns the keys of the stats map that have a prefix. */

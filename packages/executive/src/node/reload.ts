@@ -80,10 +80,10 @@ export class Reloader implements ReloadTarget {
       return;
     }
     const { files, environment } = reading;
+    const reloadWith = (resolved: ConfigEnvironment) => finish(this.#reload.reload(files, resolved));
     // The promise never rejects: a name whose lookup fails simply has no address.
-    if (environment instanceof Promise)
-      void environment.then((one) => finish(this.#reload.reload(files, one)));
-    else finish(this.#reload.reload(files, environment));
+    if (environment instanceof Promise) void environment.then(reloadWith);
+    else reloadWith(environment);
   }
 
   /** Returns what a reload would do. Its `fixed` has all the changed keys that take effect only at the next start. */
@@ -97,7 +97,8 @@ export class Reloader implements ReloadTarget {
   prepare(next: Configuration, running: Configuration): PreparedChange {
     const acceptKey = this.#prepareKey(next);
     const compress = this.#prepareCompression(next);
-    // Invalid log settings are replaced by those of the previous file. Applying these could undo run-time changes.
+    // A file with invalid log settings inherits the running ones. They are not applied again, because that could undo
+    // changes made at run time.
     const newLogging = next.logging !== running.logging;
     return {
       apply: (failed) => {
@@ -105,7 +106,9 @@ export class Reloader implements ReloadTarget {
         acceptKey();
         compress();
         for (const text of next.riskWarnings) this.log("CFG", "warning", text);
-        return [...this.#reportUntilRestart(next), ...(newLogging ? this.#applyLogging(next) : [])];
+        const restartNotes = this.#reportUntilRestart(next);
+        const loggingFailures = newLogging ? this.#applyLogging(next) : [];
+        return [...restartNotes, ...loggingFailures];
       },
     };
   }

@@ -11,9 +11,12 @@ interface Recorded {
   keys: string[];
 }
 
-const records: Recorded[] = JSON.parse(
+const vector: { records: Recorded[] } = JSON.parse(
   readFileSync(new URL("../../test/vectors/cmap-runtime-changes.json", import.meta.url), "utf8"),
-).records.filter(({ situation }: Recorded) => /totem\./.test(situation));
+);
+const records = vector.records.filter(({ situation }) => situation.includes("totem."));
+/** The recorded command whose value C applies, although it is out of range. */
+const OUT_OF_RANGE = "set totem.token u32 10";
 
 function start(memberCount = 1) {
   const map = new Icmap();
@@ -43,16 +46,14 @@ function act(map: Icmap, situation: string): void {
 describe("keys of totem that are written while the ring runs (spec config 7.2)", () => {
   it("have the effects recorded from C, one after the other, but for a value out of range", () => {
     const { map, log } = start();
-    // Without a configuration nothing has been computed yet.
+    // The map starts without the `runtime.config.totem.*` keys, so a first write is needed to create them.
     act(map, "set totem.token u32 3000");
     for (const { situation, keys } of records) {
       act(map, situation);
-      const ours = keys
-        .map((line) => line.slice(0, line.indexOf(" ")))
-        .filter((key) => !key.includes("knet_ping"));
-      const shown = ours.map((key) => `${key} (u32) = ${map.number(key, "u32")}`);
-      const wanted = keys.filter((key) => !key.includes("knet_ping"));
-      if (situation === "set totem.token u32 10") {
+      const wanted = keys.filter((line) => !line.includes("knet_ping"));
+      const names = wanted.map((line) => line.slice(0, line.indexOf(" ")));
+      const shown = names.map((key) => `${key} (u32) = ${map.number(key, "u32")}`);
+      if (situation === OUT_OF_RANGE) {
         expect(map.number("runtime.config.totem.token", "u32")).toBe(4000);
         expect(log).toEqual([
           "error parse error in config: The token timeout parameter (10 ms) may not be less than (30 ms).",

@@ -8,16 +8,15 @@ import { newConnectionCounters } from "@corosync/ipc/internal";
 import { FLOW_CONTROL } from "@corosync/service/internal";
 import type { RingCounters } from "@corosync/totem/internal";
 import { assert, describe, expect, it } from "vitest";
+import { keysOf } from "./own-status.ts";
 import { addRingStatistics } from "./ring-statistics.ts";
 
 const vector = readFileSync(new URL("../../test/vectors/cmap-stats-udpu.txt", import.meta.url), "utf8");
+/** The client in the recording. C identifies a connection by its address in memory. */
+const RECORDED_CONNECTION_ID = 0x555dcf76f8c0;
+const RECORDED_PID = 22876;
 
-function keys(statistics: StatisticsMap): string[] {
-  const found: string[] = [];
-  for (let key = statistics.nextKey("", null); key !== undefined; key = statistics.nextKey("", key))
-    found.push(key);
-  return found;
-}
+const keys = (statistics: StatisticsMap) => keysOf(statistics, "");
 
 function read(statistics: StatisticsMap, key: string): string | number {
   const found = statistics.get(key);
@@ -52,13 +51,11 @@ describe("the map of statistics", () => {
       groupCounters: () => ({ msg_queue_avail: 3, msg_reserved: 4 }),
       clear: () => {},
     });
-    new ClientStatistics(statistics, (pid) => `p${pid}`).opened(
-      protocol.CMAP_SERVICE_ID,
-      connection(0x5555, 22876),
-    );
+    const clients = new ClientStatistics(statistics, (pid) => `p${pid}`);
+    clients.opened(protocol.CMAP_SERVICE_ID, connection(RECORDED_CONNECTION_ID, RECORDED_PID));
     const ours = keys(statistics).map((key) => `${key} (${statistics.get(key)?.type})`);
     const lines = vector.split("\n").filter((line) => line.startsWith("stats."));
-    const theirs = lines.map((line) => line.slice(0, line.indexOf(" =")).replace("0x555dcf76f8c0", "0x5555"));
+    const theirs = lines.map((line) => line.slice(0, line.indexOf(" =")));
     expect(ours).toEqual([...theirs, "stats.srp.token_retx (u64)"]);
   });
 

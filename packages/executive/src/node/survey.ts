@@ -1,7 +1,7 @@
 import type { EventLoop } from "@corosync/totem";
 import { type BlobFetch, blobBytesMax, type OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 
-/** The longest report. It also fits into one value of the map. */
+/** The size limit of a report, which is low enough for a report to be published as one value of the map. */
 export const REPORT_BYTES_MAX = blobBytesMax("report");
 
 /** An echo is a u32, which its reply repeats. The echoes of a survey count up from a random number. */
@@ -91,16 +91,18 @@ export class Surveyor {
         nodes.set(nodeId, { ...reports, echoes, roundTripsMs });
       done(nodes);
     };
+    const collectLastReports = (first: Uint8Array) => {
+      this.#fetchReports(peers, "last");
+      host.report((last) => {
+        const endMs = host.loop.now() + LAST_REPORTS_MS;
+        this.#awaitReports(peers, endMs, () => finish(first, last));
+      });
+    };
     const firstEcho = host.loop.random(2 ** 32 - ECHO_COUNT);
     this.#fetchReports(peers, "first");
-    host.report((first) =>
-      this.#echo(peers, firstEcho, ECHO_COUNT, () => {
-        this.#fetchReports(peers, "last");
-        host.report((last) =>
-          this.#awaitReports(peers, host.loop.now() + LAST_REPORTS_MS, () => finish(first, last)),
-        );
-      }),
-    );
+    host.report((first) => {
+      this.#echo(peers, firstEcho, ECHO_COUNT, () => collectLastReports(first));
+    });
   }
 
   /** Abandons a running survey, and stops making reports. */
@@ -146,7 +148,8 @@ export class Surveyor {
 
   #awaitReports(peers: ReadonlyMap<number, Peer>, endMs: number, done: () => void): void {
     const isAwaited = (peer: Peer) => hasAnswered(peer) && peer.reports.last === null;
-    if (this.#host.loop.now() >= endMs || ![...peers.values()].some(isAwaited)) done();
+    const isAnyAwaited = [...peers.values()].some(isAwaited);
+    if (this.#host.loop.now() >= endMs || !isAnyAwaited) done();
     else this.#after(ECHO_INTERVAL_MS, () => this.#awaitReports(peers, endMs, done));
   }
 

@@ -136,8 +136,8 @@ function memoryStore(): ExpectedVotesStore {
 
 const NODE_INFO = messageId(voting.VOTEQUORUM_SERVICE_ID, voting.RING_FN.nodeInfo);
 
-/** Each node announces its votes under its own id. The votes of its quorum device carry no node's id. */
-function introduce(nodeId: number, message: Uint8Array): void {
+/** Rewrites a node info message as if `nodeId` had sent it. One that describes the quorum device is left as it is. */
+function rewriteSender(nodeId: number, message: Uint8Array): void {
   if (requestHeader.decode(message).id !== NODE_INFO) return;
   const info = voting.nodeInfo.decode(message);
   if (info.nodeId !== voting.DEVICE_NODE_ID)
@@ -166,7 +166,7 @@ function start(file: File, expectedVotesStore: ExpectedVotesStore) {
     while (node.sent.length > 0) {
       for (const message of node.sent.splice(0))
         for (const nodeId of members) {
-          introduce(nodeId, message.bytes);
+          rewriteSender(nodeId, message.bytes);
           node.deliver(nodeId, message);
         }
       node.token();
@@ -225,7 +225,8 @@ it("votequorum has the same state after a reload as after a start, unless a key 
       reloaded?.reload(next);
       const expected = await start(next, disk)?.state();
       if (reloaded === null || expected === undefined || keys(first, next).length > 0) return;
-      // A newly started node waits for votes that no node has, whereas one that was already quorate does not.
+      // The states rightly differ if wait_for_all holds back the new node, because it does not affect a node that has
+      // been quorate before.
       if (expected.waitForAllStatus === true) return;
       compared++;
       expect(await reloaded.state()).toEqual(expected);
@@ -262,8 +263,11 @@ function watched(first: File, ...next: readonly File[]) {
   }
   node.pass(300_000);
   const keys = [...node.map.keys("resources.")].filter((key) => !key.endsWith(".last_updated"));
-  const tickledEveryMs = ticks.at(-1)! - ticks.at(-2)!;
-  if (node.nowMs - ticks.at(-1)! > tickledEveryMs) ends.push("not tickled any more");
+  const lastTickMs = ticks.at(-1);
+  const previousTickMs = ticks.at(-2);
+  assert(lastTickMs !== undefined && previousTickMs !== undefined);
+  const tickledEveryMs = lastTickMs - previousTickMs;
+  if (node.nowMs - lastTickMs > tickledEveryMs) ends.push("not tickled any more");
   const values = new Map(keys.map((key) => [key, node.map.get(key)]));
   return { values, ends, timeoutS, tickledEveryMs };
 }

@@ -58,11 +58,10 @@ export class UntilRestart {
 }
 
 function givesMoreVotes({ cmap, membersListed }: Configuration): boolean {
+  const exceedsOneVote = (key: string) => (cmap.number(key, "u32") ?? 0) > 1;
   // Without a nodelist, quorum.votes gives the votes of this node.
-  if (!membersListed && (cmap.number("quorum.votes", "u32") ?? 0) > 1) return true;
-  return cmap
-    .keysUnder(NODE_PREFIX)
-    .some((key) => key.endsWith(".quorum_votes") && (cmap.number(key, "u32") ?? 0) > 1);
+  if (!membersListed && exceedsOneVote("quorum.votes")) return true;
+  return cmap.keysUnder(NODE_PREFIX).some((key) => key.endsWith(".quorum_votes") && exceedsOneVote(key));
 }
 
 function voteOption({ quorum }: Configuration, key: string): unknown {
@@ -78,5 +77,6 @@ function watchdog({ cmap }: Configuration): unknown {
 
 /** The `service` sections, as text that does not depend on their positions or on the order of their keys. */
 function loaded({ services }: Configuration): string {
-  return JSON.stringify(services.map(({ name, settings }) => [name, [...settings].sort()]));
+  const sections = services.map(({ name, settings }) => ({ name, settings: [...settings].sort() }));
+  return JSON.stringify(sections);
 }

@@ -5,10 +5,13 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { ExpectedVotesFile } from "./expected-votes-file.ts";
 import { StateDirectory } from "./state-directory.ts";
 
+const PERMISSION_BITS = 0o777;
+
 let folder: string;
 let warnings: string[];
 const file = () =>
   new ExpectedVotesFile(new StateDirectory(folder, () => undefined), (text) => warnings.push(text));
+const permissions = () => statSync(join(folder, "ev_tracking")).mode & PERMISSION_BITS;
 const content = () => readFileSync(join(folder, "ev_tracking")).toString("hex");
 
 beforeEach(() => {
@@ -21,7 +24,7 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
   it("starts with four zero bytes and mode 0700, as C makes it", () => {
     expect(file().load()).toBe(0);
     expect(content()).toBe("00000000");
-    expect(statSync(join(folder, "ev_tracking")).mode & 0o777).toBe(0o700);
+    expect(permissions()).toBe(0o700);
   });
 
   it("is honoured when it is there, also one that C wrote", () => {
@@ -36,7 +39,7 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
     await first.written();
     expect(file().load()).toBe(50);
     expect(readdirSync(folder)).toEqual(["ev_tracking"]);
-    expect(statSync(join(folder, "ev_tracking")).mode & 0o777).toBe(0o700);
+    expect(permissions()).toBe(0o700);
     expect(warnings).toEqual([]);
   });
 

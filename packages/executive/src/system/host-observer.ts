@@ -3,7 +3,7 @@ import { networkInterfaces } from "node:os";
 import type { HostObserver } from "../node/platform.ts";
 
 const TICK_MS = 200;
-/** A timer that is later than this shows a pause. */
+/** The shortest delay of the thread that is recorded as a pause. */
 const PAUSE_MIN_MS = 300;
 const PAUSES_MAX = 32;
 /** The fields of `schedstat` are the time on a processor, the time in a run queue, and the number of time slices. */
@@ -16,7 +16,7 @@ export function observeHost(): HostObserver {
   let tickedMs = performance.now();
   const tick = () => {
     const nowMs = performance.now();
-    // The pause began at some time between two ticks.
+    // The start of a pause is unknown, so it is assumed to lie halfway between two ticks.
     const lateMs = nowMs - tickedMs - TICK_MS / 2;
     tickedMs = nowMs;
     if (lateMs < PAUSE_MIN_MS) return;

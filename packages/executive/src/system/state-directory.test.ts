@@ -30,8 +30,9 @@ it("does not blame the disk for time in which the thread did not run", async () 
   // Like a write to a fast disk, this needs a few turns of the event loop.
   const write = async () => {
     await nextTurn();
+    const neverNotified = new Int32Array(new SharedArrayBuffer(4));
     // biome-ignore lint/plugin: a blocked thread is the subject of the test
-    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1100);
+    Atomics.wait(neverNotified, 0, 0, 1100);
     for (let turn = 0; turn < 5; turn++) await nextTurn();
   };
   await directory.watch("file", write());

@@ -66,14 +66,10 @@ export class StateDirectory {
   write(path: string, attempt: () => Promise<void>): Promise<void> {
     const written = attempt().catch(async (error: unknown) => {
       if (this.#mode === null || this.#realPath === null) throw error;
-      // Another write may have made the directory already, so only the second attempt decides.
+      const warning = `The state directory ${this.path} was removed, and has been created again.`;
       await mkdir(this.#realPath, this.#mode).then(
-        () =>
-          this.#log(
-            "MAIN",
-            "warning",
-            `The state directory ${this.path} was removed, and has been created again.`,
-          ),
+        () => this.#log("MAIN", "warning", warning),
+        // A failure is ignored, because another write may have created the directory already.
         () => undefined,
       );
       await attempt();
@@ -85,7 +81,10 @@ export class StateDirectory {
   async watch<T>(path: string, result: Promise<T>): Promise<T> {
     const write = { path, sinceMs: Date.now() };
     const startMs = performance.now();
-    const elapsed = () => `${((performance.now() - startMs) / 1000).toFixed(1)} s`;
+    const elapsed = () => {
+      const seconds = (performance.now() - startMs) / 1000;
+      return `${seconds.toFixed(1)} s`;
+    };
     const warn = (): void => {
       timer = setTimeout(warn, WARNING_INTERVAL_MS).unref();
       const text = `The state directory is stalled: a write to ${path} has not finished after ${elapsed()}.`;
@@ -106,7 +105,8 @@ export class StateDirectory {
       this.#pending--;
       cancel();
       clearTimeout(timer);
-      if (this.#stalled.delete(write)) {
+      const wasStalled = this.#stalled.delete(write);
+      if (wasStalled) {
         this.#log("MAIN", "notice", `The stalled write to ${path} has ended after ${elapsed()}.`);
         this.#publish();
       }

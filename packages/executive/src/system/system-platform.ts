@@ -26,7 +26,10 @@ export function systemPlatform(
     loop: SYSTEM_LOOP,
     time: () => new Date().toISOString(),
     crypto: { fillRandom: fillSystemRandom },
-    lookup: async (name) => (await lookup(name, { all: true, verbatim: true })).map(({ address }) => address),
+    lookup: async (name) => {
+      const answers = await lookup(name, { all: true, verbatim: true });
+      return answers.map(({ address }) => address);
+    },
     stateDirectory,
     ringIds: (durable) => {
       const file = new RingIdFile(stateDirectory.path, nodeId, durable);

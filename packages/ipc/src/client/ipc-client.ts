@@ -274,7 +274,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     return this.#paused && !this.#serverGone;
   }
 
-  /** @returns whether there may be more */
+  /** Handles the next held event or received frame. Returns false if none can be handled now. */
   #takeFrame(): boolean {
     if (!this.#isHoldingEvents) {
       const held = this.#held.take();
@@ -286,9 +286,9 @@ export class IpcClient implements ClientConnection, ByteSink {
     // Keep reading during `drained`: the server may not read requests until this client has read its events.
     const wanted = !this.#isHoldingEvents || this.#responses.length > 0 || this.#drains.length > 0;
     if (wanted && this.#reader.peek()) {
-      if (this.#take()) return true;
-      this.#setChannelPaused(true);
-      return false;
+      const isConsumed = this.#take();
+      if (!isConsumed) this.#setChannelPaused(true);
+      return isConsumed;
     }
     this.#setChannelPaused(!wanted);
     return false;
@@ -299,15 +299,19 @@ export class IpcClient implements ClientConnection, ByteSink {
     const { type, body } = this.#reader;
     if (type === FrameType.event) {
       checkMessage("event", body, RESPONSE_HEADER_BYTES);
-      if (this.#isHoldingEvents && !this.#held.keep(body)) {
-        this.#startStallTimer();
-        return false;
+      if (this.#isHoldingEvents) {
+        const isKept = this.#held.keep(body);
+        if (!isKept) {
+          this.#startStallTimer();
+          return false;
+        }
       }
       this.#reader.advance();
       if (!this.#isHoldingEvents) this.onEvent?.(body);
     } else if (type === FrameType.response) {
       checkMessage("response", body, RESPONSE_HEADER_BYTES);
-      if (!this.#responses.resolveNext(body.copy())) throw new ProtocolError("response without a request");
+      const wasAwaited = this.#responses.resolveNext(body.copy());
+      if (!wasAwaited) throw new ProtocolError("response without a request");
       this.#reader.advance();
     } else if (type === FrameType.flowControl && body.length === FLOW_CONTROL_BYTES) {
       this.#flowControl = body.u32(0);

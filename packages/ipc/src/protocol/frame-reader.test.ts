@@ -42,15 +42,11 @@ function readAll(reader: FrameReader): Frame[] {
   return frames;
 }
 
-const frames = fc.array(
-  fc.record({
-    type: fc.constantFrom(...Object.values(FrameType)),
-    body: fc
-      .oneof(fc.nat(40), fc.integer({ min: 4000, max: 9000 }))
-      .map((length) => Uint8Array.from({ length }, (_, index) => index * 31 + length)),
-  }),
-  { maxLength: 12 },
-);
+const anyType = fc.constantFrom(...Object.values(FrameType));
+const anyLength = fc.oneof(fc.nat(40), fc.integer({ min: 4000, max: 9000 }));
+const bodyOfLength = (length: number) => Uint8Array.from({ length }, (_, index) => index * 31 + length);
+const anyFrame = fc.record({ type: anyType, body: anyLength.map(bodyOfLength) });
+const frames = fc.array(anyFrame, { maxLength: 12 });
 
 describe("frame reader", () => {
   it("yields the same frames however the stream is split", () => {
@@ -64,7 +60,8 @@ describe("frame reader", () => {
         for (const cut of [...cuts, stream.length]) {
           reader.push(stream.slice(at, at + cut));
           at = Math.min(stream.length, at + cut);
-          if (turn % (lag + 1) === 0) got.push(...readAll(reader));
+          const readsInThisTurn = turn % (lag + 1) === 0;
+          if (readsInThisTurn) got.push(...readAll(reader));
           turn++;
         }
         got.push(...readAll(reader));

@@ -18,6 +18,7 @@ export class FrameReader {
   #view = NOTHING_VIEW;
   #at = 0;
   readonly #queue: Uint8Array[] = [];
+  /** Collects a frame that spans chunks. */
   #carry = NOTHING;
   #carryView = NOTHING_VIEW;
   #carryLength = 0;
@@ -61,7 +62,10 @@ export class FrameReader {
         return true;
       }
     }
-    if (left === 0) return this.#enterNext() && this.peek();
+    if (left === 0) {
+      const hasChunk = this.#enterNext();
+      return hasChunk && this.peek();
+    }
     this.#carryOver(left);
     return this.#peekCarried();
   }
@@ -80,19 +84,24 @@ export class FrameReader {
   }
 
   #peekCarried(): boolean {
-    if (this.#carryLength < FRAME_HEADER_BYTES && !this.#fillCarry(FRAME_HEADER_BYTES)) return false;
+    const hasHeader = this.#fillCarry(FRAME_HEADER_BYTES);
+    if (!hasHeader) return false;
     const length = this.#checkHeader(this.#carryView, 0);
-    if (!this.#fillCarry(FRAME_HEADER_BYTES + length)) return false;
+    const hasBody = this.#fillCarry(FRAME_HEADER_BYTES + length);
+    if (!hasBody) return false;
     this.body.pointAt(this.#carry, this.#carryView, FRAME_HEADER_BYTES, length);
     return true;
   }
 
-  /** Copies from the chunks until the carry holds `lengthBytes`. */
+  /** Copies from the chunks until the carry holds `lengthBytes`. Returns false if too few bytes have arrived. */
   #fillCarry(lengthBytes: number): boolean {
     while (this.#carryLength < lengthBytes) {
       const left = this.#chunk.length - this.#at;
       if (left > 0) this.#carryOver(Math.min(left, lengthBytes - this.#carryLength));
-      else if (!this.#enterNext()) return false;
+      else {
+        const hasChunk = this.#enterNext();
+        if (!hasChunk) return false;
+      }
     }
     return true;
   }
@@ -107,8 +116,9 @@ export class FrameReader {
 
   /** Grows the carry buffer according to the bytes received, not to the length that the header claims. */
   #growCarry(lengthBytes: number): void {
-    const most = FRAME_HEADER_BYTES + this.#maxBodyBytes;
-    const grown = new Uint8Array(Math.min(most, Math.max(CARRY_START_BYTES, 2 * lengthBytes)));
+    const maxFrameBytes = FRAME_HEADER_BYTES + this.#maxBodyBytes;
+    const wantedBytes = Math.max(CARRY_START_BYTES, 2 * lengthBytes);
+    const grown = new Uint8Array(Math.min(maxFrameBytes, wantedBytes));
     grown.set(this.#carry.subarray(0, this.#carryLength));
     this.#carry = grown;
     this.#carryView = new DataView(grown.buffer);

@@ -101,7 +101,8 @@ describe("handshake of the stream transport", () => {
     const plain = hello.slice();
     for (const at of [HeadAt.magic, HeadAt.version, HelloAt.features]) plain.fill(0, at, at + u32.size);
     expect(Buffer.from(plain).toString("hex")).toBe(vectors.handshakes[0]?.requestHex);
-    expect(Buffer.from(hello.subarray(HeadAt.magic, HeadAt.magic + u32.size)).toString()).toBe("TSIP");
+    const magic = hello.subarray(HeadAt.magic, HeadAt.magic + u32.size);
+    expect(Buffer.from(magic).toString()).toBe("TSIP");
   });
 
   it("decodes what it encodes", () => {
@@ -113,7 +114,7 @@ describe("handshake of the stream transport", () => {
           features,
           maxMessageBytes: Math.max(max, MIN_MESSAGE_LIMIT_BYTES),
         });
-        const answer = { error: error | 0, features, maxMessageBytes: max, connectionNumber: id };
+        const answer = { error, features, maxMessageBytes: max, connectionNumber: id };
         const bytes = encodeStreamAnswer(answer);
         expect(answerLength(bytes)).toBe(STREAM_ANSWER_BYTES);
         expect(decodeAnswer(bytes)).toEqual({ kind: "stream", ...answer });

@@ -24,7 +24,7 @@ const STREAM_CONNECTION_TYPE = 0x5453;
 /** The type of a connection whose messages go through shared memory. */
 export const SHARED_MEMORY_CONNECTION_TYPE = 1;
 
-/** The offsets of the fields with which every hello and answer begins. libqb has padding for magic and version. */
+/** The offsets of the fields with which every hello and answer begins. In libqb, magic and version are padding. */
 export const HeadAt = { id: 0, magic: 4, size: 8, version: 12 } as const;
 export const HelloAt = { maxMessageBytes: 16, features: 20 } as const;
 export const AnswerAt = {
@@ -134,7 +134,8 @@ export function encodeLibqbReply({ maxMessageBytes, connectionNumber, paths }: L
 
 function pathAt(bytes: Uint8Array, start: number): string {
   const path = bytes.subarray(start, start + LIBQB_PATH_BYTES);
-  return new TextDecoder().decode(path.subarray(0, path.indexOf(0)));
+  const nulAt = path.indexOf(0);
+  return new TextDecoder().decode(path.subarray(0, nulAt));
 }
 
 function libqbAnswer(error: number): { bytes: Uint8Array; view: DataView } {

@@ -8,13 +8,13 @@ const MIB = 1024 * 1024;
 
 describe("output buffer", () => {
   it("writes reserved frames in order, for any interleaving of flushes and writes", () => {
-    const step = fc.oneof(
+    const anyStep = fc.oneof(
       fc.record({ do: fc.constant("reserve" as const), length: fc.integer({ min: 1, max: 3000 }) }),
       fc.record({ do: fc.constant("reserve" as const), length: fc.integer({ min: 30_000, max: 70_000 }) }),
-      fc.record({ do: fc.constantFrom("flush" as const, "written" as const), length: fc.constant(0) }),
+      fc.record({ do: fc.constantFrom("flush" as const, "written" as const) }),
     );
     fc.assert(
-      fc.property(fc.array(step, { maxLength: 60 }), (steps) => {
+      fc.property(fc.array(anyStep, { maxLength: 60 }), (steps) => {
         const reader = new FrameReader(70_000);
         let unwritten = 0;
         const output = new OutputBuffer(new ChunkPool(), (bytes) => {
@@ -22,12 +22,13 @@ describe("output buffer", () => {
           unwritten++;
         });
         const lengths: number[] = [];
-        for (const { do: what, length } of steps) {
-          if (what === "flush") output.flush();
-          else if (what === "written" && unwritten > 0) {
+        for (const step of steps) {
+          if (step.do === "flush") output.flush();
+          else if (step.do === "written" && unwritten > 0) {
             unwritten--;
             output.written();
-          } else if (what === "reserve") {
+          } else if (step.do === "reserve") {
+            const { length } = step;
             const span = output.reserve(FrameType.event, length);
             expect(Buffer.compare(span.subarray(), new Uint8Array(length))).toBe(0);
             span.subarray().fill(lengths.length + 1);
@@ -37,7 +38,8 @@ describe("output buffer", () => {
         output.flushAll();
         for (const [index, length] of lengths.entries()) {
           expect(reader.peek()).toBe(true);
-          expect(Buffer.compare(reader.body.subarray(), new Uint8Array(length).fill(index + 1))).toBe(0);
+          const expected = new Uint8Array(length).fill(index + 1);
+          expect(Buffer.compare(reader.body.subarray(), expected)).toBe(0);
           reader.advance();
         }
         expect(reader.bufferedBytes).toBe(0);

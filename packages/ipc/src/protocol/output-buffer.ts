@@ -9,7 +9,7 @@ export interface Chunk {
   used: number;
 }
 
-/** A larger frame gets a chunk of its own, because combining it with other frames gains nothing. */
+/** A frame above this size gets a chunk of its own, because combining it with other frames gains nothing. */
 const LARGE_FRAME_BYTES = 32 * 1024;
 
 /** The size of the largest chunk that the pool keeps. Sizes are powers of two, so that chunks can be reused. */
@@ -38,9 +38,9 @@ export class ChunkPool {
 
   /** Returns an empty chunk that is at least as large as both `minBytes` and `defaultBytes`. */
   take(minBytes: number, defaultBytes = CHUNK_BYTES): Chunk {
-    const bits = ceilLog2(Math.max(minBytes, defaultBytes));
-    const chunk = this.#free[bits]!.pop();
-    if (chunk === undefined) return newChunk(1 << bits);
+    const log2Bytes = ceilLog2(Math.max(minBytes, defaultBytes));
+    const chunk = this.#free[log2Bytes]!.pop();
+    if (chunk === undefined) return newChunk(1 << log2Bytes);
     this.#freeBytes -= chunk.bytes.length;
     return chunk;
   }

@@ -32,7 +32,7 @@ import { type Output, outputTo } from "./split-output.ts";
  */
 type State = "open" | "draining" | "closing" | "closed";
 
-/** With more bytes of events queued for a client, its requests are delayed as long as it keeps reading. */
+/** The size of a client's event queue above which `RequestThrottle` delays its requests. */
 const THROTTLE_BYTES = 32 * 1024 * 1024;
 
 /** A client that has been accepted. */
@@ -164,7 +164,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     this.#server.wake(this);
   }
 
-  /** The connection's share of one turn of the event loop. */
+  /** Handles as many requests as one turn of the event loop allows, and sends the buffered output. */
   turn(): void {
     this.#turnScheduled = false;
     const { limits, turnShare } = this.#server;
@@ -262,7 +262,8 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
       if (this.#requestsLeft <= 0 || this.#bytesLeft <= 0) return "more";
       const request = reader.body;
       this.#checkRequest(reader.type, request);
-      if (server.handler.request(this, request) === "later") {
+      const outcome = server.handler.request(this, request);
+      if (outcome === "later") {
         this.#deferred = true;
         this.counters.deferred++;
         return "waiting";

@@ -106,7 +106,8 @@ export class IpcServer implements TransportServer {
     const handshake = new ServerHandshake(this, channel, this.#nextConnectionId(), credentials);
     this.#handshakes.add(handshake);
     channel.sink = handshake;
-    if (this.#connectionLimit.take(handshake, credentials)) return;
+    const isWithinLimit = this.#connectionLimit.take(handshake, credentials);
+    if (isWithinLimit) return;
     this.logClientError(
       `connection refused: too many connections (${this.#connectionLimit.taken} files are open)`,
     );

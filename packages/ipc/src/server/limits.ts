@@ -86,7 +86,8 @@ export class ConnectionLimit {
    */
   takeMore(pending: PendingConnection, count: number, credentials: PeerCredentials | null): boolean {
     if (this.#takenCount + count > this.#limitFor(credentials)) return false;
-    this.#setCount(pending, (this.#takenBy.get(pending) ?? 0) + count);
+    const previous = this.#takenBy.get(pending) ?? 0;
+    this.#setCount(pending, previous + count);
     return true;
   }
 

@@ -1,6 +1,6 @@
 import type { TaskScheduler } from "../protocol/byte-channel.ts";
 
-/** A client that has read nothing for this long may be waiting for its requests to be handled first. */
+/** Requests are no longer delayed once the client has read nothing for this long, since it may be waiting for them. */
 const STALL_TIMEOUT_MS = 1000;
 
 /**

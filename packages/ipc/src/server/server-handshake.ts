@@ -137,7 +137,8 @@ export class ServerHandshake implements ByteSink, PendingConnection {
       this.#refuse(encodeLibqbRefusal(error));
       return;
     }
-    if (!this.#server.reserveFiles(this, LIBQB_FILES, credentials)) {
+    const isReserved = this.#server.reserveFiles(this, LIBQB_FILES, credentials);
+    if (!isReserved) {
       this.#refuseLibqb("too many open files", -Errno.EMFILE);
       return;
     }

@@ -43,7 +43,8 @@ class SplitOutput implements Output {
   }
 
   reserve(type: FrameType, lengthBytes: number): ByteSpan {
-    return (type === FrameType.event ? this.#events : this.#responses).reserve(type, lengthBytes);
+    const buffer = type === FrameType.event ? this.#events : this.#responses;
+    return buffer.reserve(type, lengthBytes);
   }
 
   flush(): void {

@@ -65,7 +65,10 @@ export class SupervisorChannel {
     return new Promise((resolve, reject) => {
       this.#socket.cork();
       for (const part of parts.slice(0, -1)) this.#socket.write(part);
-      this.#socket.write(parts.at(-1)!, (error) => (error ? reject(lostError(operation)) : resolve()));
+      this.#socket.write(parts.at(-1)!, (error) => {
+        if (error) reject(lostError(operation));
+        else resolve();
+      });
       this.#socket.uncork();
     });
   }

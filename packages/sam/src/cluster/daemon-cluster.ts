@@ -10,7 +10,7 @@ const RECONNECT = { initialMs: 50, maxMs: 2_000 };
  */
 export function daemonCluster(options: ConnectOptions = {}): SamCluster {
   const open = async (service: string) => {
-    // As in libsam, the call fails if no daemon runs. With `reconnect` it would wait for one.
+    // A connection with `reconnect` waits for a daemon. This probe makes the call fail if none runs, as in libsam.
     const probe = await connect({ ...options, services: [service] });
     await probe.close();
     return await connect({ ...options, reconnect: RECONNECT, services: [service] });

@@ -118,7 +118,8 @@ export class FrameReader {
 
   #reserve(needed: number): void {
     if (needed <= this.#body.length) return;
-    const larger = new Uint8Array(Math.min(this.#bodyBytes, Math.max(needed, 2 * this.#body.length)));
+    const wantedBytes = Math.max(needed, 2 * this.#body.length);
+    const larger = new Uint8Array(Math.min(this.#bodyBytes, wantedBytes));
     larger.set(this.#body.subarray(0, this.#bodyRead));
     this.#body = larger;
   }

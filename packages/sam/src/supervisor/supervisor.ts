@@ -214,7 +214,9 @@ export class Supervisor {
     const { quorum, keys, onEvent, signalExitCode } = this.#start;
     this.#settleChecks(false);
     if (end.failed) onEvent({ type: "state", state: "failed" });
-    await Promise.all([quorum?.close(), end.failed ? keys?.leaveFailed() : keys?.remove()]);
+    const quorumClosed = quorum?.close();
+    const keysClosed = end.failed ? keys?.leaveFailed() : keys?.remove();
+    await Promise.all([quorumClosed, keysClosed]);
     const { code, signal } = end.exit ?? { code: 0, signal: null };
     const ofSignal = signalExitCode && signal !== null ? SIGNAL_EXIT_BASE + signal : 0;
     return { ...end, exitCode: code ?? ofSignal, spawnError: this.#spawnError };

@@ -39,7 +39,10 @@ interface Call {
 /** The most bytes of requests that are unanswered on a connection. Each counts as at least `CALL_BYTES`. */
 const WINDOW_BYTES = 2 * 1024 * 1024;
 const CALL_BYTES = 256;
-/** Longer than Corosync's default timers take to exclude a failed node from a small cluster. */
+/**
+ * How long a call without a signal waits while the service answers nothing. It is long enough for a small cluster to
+ * exclude a failed node with Corosync's default timers.
+ */
 const LIMIT_SECONDS = 30;
 const DEFERRED = csErrorCode(REPLY_CODES.deferred);
 
@@ -150,7 +153,8 @@ export class CallQueue {
         return;
       }
       this.#lastAnswerSecond = this.#seconds;
-      call.request.resolve(VALUES.parse(responseText(response, call.request.operation)));
+      const text = responseText(response, call.request.operation);
+      call.request.resolve(VALUES.parse(text));
       this.#remove(call);
     } catch (error) {
       this.#reject(call, error);
@@ -162,13 +166,12 @@ export class CallQueue {
     let response: Uint8Array | null = firstResponse;
     while (response !== null && responseError(response) === DEFERRED) {
       this.#deferral = textOf(response);
+      const request = encodeCall(REQUEST.wait, this.#deferral, "wait");
       // If the connection is lost, the calls go to the next one, or get the connector's error.
-      response = await connection
-        .request(encodeCall(REQUEST.wait, this.#deferral, "wait"))
-        .catch(async () => {
-          await connection.closed;
-          return null;
-        });
+      response = await connection.request(request).catch(async () => {
+        await connection.closed;
+        return null;
+      });
     }
     this.#deferral = null;
     this.#listUnsent();
@@ -217,7 +220,8 @@ export class CallQueue {
     this.#remove(call);
     call.request.reject(error);
     // Calls that are given up during a long outage must not pile up.
-    if (this.#unsent.length - this.#next > 2 * this.#calls.size) this.#listUnsent();
+    const queuedCount = this.#unsent.length - this.#next;
+    if (queuedCount > 2 * this.#calls.size) this.#listUnsent();
     this.#sendSoon();
   }
 

@@ -8,7 +8,7 @@ export const STRING = v.string("a string");
 export const BOOLEAN = v.boolean("true or false");
 export const POSITIVE = v.message(v.pipe(v.number(), v.gtValue(0)), "a positive number");
 export const NOT_NEGATIVE = v.message(v.pipe(v.number(), v.minValue(0)), "a number that is not negative");
-/** Test frameworks run code in contexts of their own, in which `instanceof` fails. */
+/** Recognizes a signal by its shape, because `instanceof` fails in the separate contexts of test frameworks. */
 export const SIGNAL = v.object({ aborted: v.boolean("an AbortSignal") }, "an AbortSignal");
 /** For an option that is checked where it is used, or that a message must not show. */
 export const CHECKED_LATER = v.unknown();
@@ -40,7 +40,8 @@ function namesOf(schemas: object): string {
 }
 
 function kindOf(value: unknown): string {
-  return Object.prototype.toString.call(value).slice("[object ".length, -1);
+  const tag = Object.prototype.toString.call(value);
+  return tag.slice("[object ".length, -"]".length);
 }
 
 function show(value: unknown): string {

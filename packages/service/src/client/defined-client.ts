@@ -72,9 +72,11 @@ export function createDefinedClient(
         queue.add({ id, operation, signal: options?.signal, resolve, reject }, text);
       });
   };
+  const methodsOf = (id: number, names: readonly string[]) =>
+    Object.fromEntries(names.map((name) => [name, method(id, name)]));
   return {
-    ...Object.fromEntries(Object.keys(commands).map((name) => [name, method(REQUEST.command, name)])),
-    ...Object.fromEntries(Object.keys(queries).map((name) => [name, method(REQUEST.query, name)])),
+    ...methodsOf(REQUEST.command, Object.keys(commands)),
+    ...methodsOf(REQUEST.query, Object.keys(queries)),
     subscribe: (options?: CallOptions) =>
       subscribeToEvents(connector, `${definition.name} subscribe`, options),
   };
@@ -93,7 +95,7 @@ function callText(
     }
     try {
       const text = VALUES.stringify(checked.value);
-      // Each level takes more than one character.
+      // A short text needs no check, because each level of nesting takes more than one character.
       if (text.length > MAX_DEPTH) checkDepth(checked.value, 0, new Set());
       return `${name} ${text}`;
     } catch (cause) {
@@ -104,7 +106,7 @@ function callText(
   return checked instanceof Promise ? checked.then(encode) : encode(checked);
 }
 
-/** Parsing is recursive. Near the limit of the stack, it would fail on some nodes and succeed on others. */
+/** Refuses deep nesting, because the recursive parser could overflow the stack on some nodes and not on others. */
 function checkDepth(value: unknown, depth: number, seen: Set<object>): void {
   if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || seen.has(value)) return;
   if (depth === MAX_DEPTH) throw new RangeError(`The argument is nested more than ${MAX_DEPTH} levels deep.`);
@@ -132,7 +134,8 @@ function subscribeToEvents(connector: ServiceConnector, operation: string, optio
       responseText(await abortable(response, signal), operation);
     },
     decode: (bytes) => {
-      const event = VALUES.parse(decodeText(bytes.subarray(responseHeader.size))) as TypedEvent;
+      const text = decodeText(bytes.subarray(responseHeader.size));
+      const event = VALUES.parse(text) as TypedEvent;
       sizes.set(event, bytes.length);
       return event;
     },

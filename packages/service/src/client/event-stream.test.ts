@@ -37,7 +37,7 @@ describe("an event stream, iterated", () => {
     for (let value = 0; value < 3000; value++) stream.push(number(value));
     expect(await take(stream, 1500)).toEqual(Array.from({ length: 1500 }, (_, i) => i));
     stream.end(null);
-    expect(await take(stream, 9999)).toEqual(Array.from({ length: 1500 }, (_, i) => 1500 + i));
+    expect(await take(stream, Infinity)).toEqual(Array.from({ length: 1500 }, (_, i) => 1500 + i));
   });
 
   it("pauses its flow above the limit and resumes it at half of that", async () => {
@@ -180,16 +180,16 @@ describe("an event stream with listeners", () => {
   it("queues events again after the last listener is removed, by its function or its signal", async () => {
     const stream = new EventStream<Event>();
     const abort = new AbortController();
-    const seen: number[] = [];
-    const off = stream.on("number", (event) => seen.push(event.value));
-    stream.on("number", (event) => seen.push(-event.value), { signal: abort.signal });
+    const seen: string[] = [];
+    const off = stream.on("number", (event) => seen.push(`first ${event.value}`));
+    stream.on("number", (event) => seen.push(`second ${event.value}`), { signal: abort.signal });
     stream.push(number(1));
     off();
     stream.push(number(2));
     abort.abort();
     stream.push(number(3));
-    stream.on("number", (event) => seen.push(event.value), { signal: abort.signal });
-    expect(seen).toEqual([1, -1, -2]);
+    stream.on("number", (event) => seen.push(`third ${event.value}`), { signal: abort.signal });
+    expect(seen).toEqual(["first 1", "second 1", "second 2"]);
     expect(await take(stream, 1)).toEqual([3]);
   });
 

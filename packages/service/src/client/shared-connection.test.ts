@@ -5,6 +5,7 @@ import type { Session, SessionHandler } from "./service-connector.ts";
 import { SharedConnection } from "./shared-connection.ts";
 
 const connection = (name: string) => ({ name }) as unknown as ClientConnection;
+const nameOf = (one: ClientConnection) => (one as unknown as { name: string }).name;
 const lost = new CsError("CS_ERR_LIBRARY", "connection lost");
 const { signal } = new AbortController();
 
@@ -15,7 +16,7 @@ class Sessions {
   /** The error with which the connector fails. */
   failure: Error | null = null;
   readonly shared = new SharedConnection(this, {
-    resume: async (one) => void this.seen.push(`resumed ${(one as unknown as { name: string }).name}`),
+    resume: async (one) => void this.seen.push(`resumed ${nameOf(one)}`),
     lost: ({ code }) => void this.seen.push(`lost ${code}`),
   });
 

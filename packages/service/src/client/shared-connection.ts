@@ -86,7 +86,7 @@ class SharedSession implements SessionHandler {
 
 function nextConnection(): Deferred<ClientConnection> {
   const connection = deferred<ClientConnection>();
-  // There may be no caller waiting.
+  // Prevents an unhandled rejection when no caller is waiting.
   connection.promise.catch(() => undefined);
   return connection;
 }

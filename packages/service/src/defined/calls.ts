@@ -44,7 +44,10 @@ export interface Call {
 export interface SentCommand {
   readonly call: Call;
   readonly number: number;
-  /** Whether the ring delivered it to this node in its round. If not, no node applies it, as a sender misses none. */
+  /**
+   * Whether the ring delivered it to this node in its round. If not, no node applies it, because a sender always
+   * receives its own messages.
+   */
   isOrdered: boolean;
   /** The client's queries between this command and its next one. */
   readonly queries: { readonly call: Call; readonly text: string }[];
@@ -105,9 +108,10 @@ export class Calls {
   /** Adds the command that has just been multicast with `nextCommandNumber`. */
   addCommand(client: Client, bytes: number): void {
     const call = this.add(client, REQUEST.command, bytes);
-    client.awaited = { call, number: this.nextCommandNumber++, isOrdered: false, queries: [] };
+    const number = this.nextCommandNumber++;
+    client.awaited = { call, number, isOrdered: false, queries: [] };
     client.hasSentCommands = true;
-    this.commands.set(client.awaited.number, client.awaited);
+    this.commands.set(number, client.awaited);
   }
 
   /** Sets the reply of a call, unless it has one, and sends the replies that are due. */

@@ -63,7 +63,9 @@ export class LocalReplica {
 
   /** Takes the result of the oldest pending task. */
   completed(result: TaskResult): void {
-    const task = this.#pending[this.#first++] ?? invariantViolated("a result belongs to no task");
+    const task = this.#pending[this.#first] ?? invariantViolated("a result belongs to no task");
+    this.#first++;
+    // Completed tasks are dropped only once they are half of the list, so that it is rarely copied.
     if (2 * this.#first >= this.#pending.length) {
       this.#pending = this.#pending.slice(this.#first);
       this.#first = 0;
@@ -106,7 +108,7 @@ export class LocalReplica {
   }
 }
 
-/** A damaged record counts as none, which is safe: the node then vouches for nothing, like one that has lost its disk. */
+/** Returns null for a damaged record. That is safe, because the node is then treated like one that has lost its disk. */
 function parseRecord(text: string | null): EpochRecord | null {
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), recordSchema), text);
   if (!parsed.success) return null;

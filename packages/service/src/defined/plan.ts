@@ -117,11 +117,15 @@ export function decide(facts: RoundFacts): Decision {
   };
 }
 
-/** Returns the lists of the newest record. A member that saw its round complete has dropped the former ones. */
+/**
+ * Returns the nodelists of the newest record. Within an epoch, the record with the fewest lists is the newest, because
+ * a member drops the former lists once all members have recorded the new one.
+ */
 function recordedVoters(members: readonly Announced[]): Voters[] {
-  const [newest] = members
-    .flatMap(({ record }) => record ?? [])
-    .sort((a, b) => compareEpochs(b.epoch, a.epoch) || a.voterLists.length - b.voterLists.length);
+  const records = members.flatMap(({ record }) => record ?? []);
+  const [newest] = records.sort(
+    (a, b) => compareEpochs(b.epoch, a.epoch) || a.voterLists.length - b.voterLists.length,
+  );
   return newest?.voterLists ?? [];
 }
 
@@ -136,15 +140,18 @@ function newestOf(holders: readonly Holder[]): Holder[] {
   return holders.toSorted(byAge).slice(0, 1);
 }
 
+/** Orders states for `merge`: the most recently quorate first, then by most members, then by most applied entries. */
+function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
+  return (
+    b.quorateSequence - a.quorateSequence || b.members.length - a.members.length || b.applied - a.applied
+  );
+}
+
 /** Returns one holder of each state that `merge` has to see. */
 function partitionsOf(holders: readonly Holder[]): Holder[] {
-  const ranked = holders
-    // Merging the initial state of a restarted node would bring back what commands have deleted from it.
-    .filter(({ copy }) => copy.lastCommands.length > 0)
-    .sort(
-      ({ copy: a }, { copy: b }) =>
-        b.quorateSequence - a.quorateSequence || b.members.length - a.members.length || b.applied - a.applied,
-    );
+  // Merging the initial state of a restarted node would bring back what commands have deleted from it.
+  const withCommands = holders.filter(({ copy }) => copy.lastCommands.length > 0);
+  const ranked = withCommands.sort(compareForMerge);
   const chosen: Holder[] = [];
   for (const holder of ranked) {
     const contains = ({ copy }: Holder) =>
@@ -208,7 +215,10 @@ function initialPart(members: readonly Announced[]): Part {
   return { copy: null, holders: [], sender: Math.min(...idsOf(members)) };
 }
 
-/** A state cannot be converted back. The nodes of the first part go on, and those that do not fit it stay out. */
+/**
+ * Excludes nodes if a part is newer than a member's code, because a state cannot be downgraded. If it is the first
+ * part, the outdated members are excluded; otherwise the holders of that part are. Returns null if there is no conflict.
+ */
 function versionConflict(
   members: readonly Announced[],
   first: Part,
@@ -249,8 +259,9 @@ export function commonRelease(a: Release, b: Release): Release {
 
 function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holder[], release: Release): Copy {
   let epoch = ofRing;
-  // The ring's sequence starts again if all members have lost their ring id files.
-  for (const { epoch: known } of members.flatMap(({ copy, record }) => copy ?? record ?? []))
+  // The epoch must be above all known ones, even if the members have lost their ring id files and the sequence is lower.
+  const copiesOrRecords = members.flatMap(({ copy, record }) => copy ?? record ?? []);
+  for (const { epoch: known } of copiesOrRecords)
     if (compareEpochs(known, epoch) >= 0)
       epoch = { ...epoch, sequence: known.sequence, round: known.round + 1 };
   const first = chosen[0]?.copy;

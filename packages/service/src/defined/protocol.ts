@@ -28,7 +28,9 @@ export const MAX_BYTES = 1024 * 1024 - 128;
 
 /** Returns the name in the text of a call, which is the name, a space, and the serialized argument. */
 export function operationOf(text: string): string {
-  return text.slice(0, Math.max(0, text.indexOf(" ")));
+  const spaceAt = text.indexOf(" ");
+  const hasName = spaceAt > 0;
+  return hasName ? text.slice(0, spaceAt) : "";
 }
 
 const ERROR_CHARACTERS_MAX = 10_000;

@@ -26,7 +26,7 @@ import { votersOf } from "./voters.ts";
 
 /** A sequence below that of every ring. */
 const BEFORE_FIRST_RING = 0;
-/** The request of a call that is answered at once is not kept. */
+/** The size that is counted for a call that is answered at once, because its request is not kept. */
 const NO_BYTES_HELD = 0;
 
 /** What this node knows of the present ring. */
@@ -68,7 +68,7 @@ export class ServiceMember {
 
   constructor(outline: ServiceOutline, runner: Runner, host: ServiceHost) {
     const replica = new LocalReplica(host, runner, () => this.#reportBacklog());
-    // Requests that had to wait are offered again after a token, which an idle ring has to be asked for.
+    // Postponed requests are retried after each token. This empty callback makes an idle ring pass the token.
     const calls = new Calls(() => host.afterToken(() => true));
     const self = { nodeId: host.nodeId, incarnation: low32Bits(host.random()) };
     this.#parts = { outline, host, self, replica, calls, status: new ServiceStatus(outline, host) };
@@ -260,7 +260,7 @@ export class ServiceMember {
   #decide(round: Round, announced: Announced[]): void {
     const { outline, self, status, tag } = round;
     const { sequence, withoutService } = this.#ring;
-    // Ring ids can repeat after a node has lost its file; incarnations do not.
+    // The id includes an incarnation, because a ring's sequence can repeat after a node has lost its ring id file.
     const [lowest = self] = round.members.values();
     const id = `${sequence}.${tag.round}.${lowest.nodeId}.${lowest.incarnation}`;
     const decision = decide({
@@ -370,7 +370,7 @@ export class ServiceMember {
     const phase = this.#phase;
     switch (phase.name) {
       case "serving":
-        // A node whose ring is stalled loses quorum without a new round.
+        // Quorum is checked again, because a node whose ring is stalled loses it without leaving this phase.
         return outline.requireQuorum && !host.quorum.quorate
           ? { state: "waiting", reason: NO_QUORUM }
           : { state: "serving" };

@@ -57,13 +57,13 @@ export class ServiceStatus {
     this.#setText("problem", problems.length > 0 ? problems.join(" ") : null);
   }
 
-  /** The text may quote an error of the author's code, and the map refuses some characters and lengths. */
+  /** Shortens the text and replaces its control characters, because it may quote an error that the map would refuse. */
   #setText(key: string, text: string | null): void {
-    if (!text) this.host.map.delete(this.#prefix + key);
-    else
-      this.host.map.setString(
-        this.#prefix + key,
-        text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " "),
-      );
+    if (!text) {
+      this.host.map.delete(this.#prefix + key);
+      return;
+    }
+    const printable = text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " ");
+    this.host.map.setString(this.#prefix + key, printable);
   }
 }

@@ -74,7 +74,8 @@ export class Serving {
       request.offset + requestHeader.size,
       request.length - requestHeader.size,
     );
-    if (!host.multicast(MESSAGE.command, header, payload)) return false;
+    const isSent = host.multicast(MESSAGE.command, header, payload);
+    if (!isSent) return false;
     calls.addCommand(client, request.length);
     return true;
   }
@@ -109,7 +110,7 @@ export class Serving {
     }
   }
 
-  /** The state now tells what has become of the commands that were under way when the last round ended. */
+  /** Ends the calls that were under way when the last round ended. The agreed state shows which may have been applied. */
   #concludeEarlierCalls(): void {
     const { replica, calls, self, outline } = this.round;
     replica.releaseWithheld();

@@ -14,8 +14,12 @@ export interface Snapshot {
   readonly timers: TimerQueue;
 }
 
-/** A little more than a usual slice. The messages of other programs wait behind the pieces that are queued. */
+/**
+ * The maximum length of a piece. Longer slices are split, so that queued pieces do not delay the messages of other
+ * programs for long. A slice of the usual length fits into one piece.
+ */
 const PIECE_CHARACTERS = 80 * 1024;
+/** The maximum length of a serialized snapshot. */
 const MAX_CHARACTERS = 256 * 1024 * 1024;
 const CODE_UNIT_MAX = 0xffff;
 const FNV_OFFSET = 0x811c9dc5;
@@ -32,7 +36,7 @@ export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, un
       throw new RangeError(`It is larger than ${MAX_CHARACTERS / 2 ** 20} MiB`);
     for (let start = 0; start < slice.length; ) {
       let end = Math.min(start + PIECE_CHARACTERS, slice.length);
-      // The halves of a surrogate pair have no encoding in UTF-8.
+      // A surrogate pair stays in one piece, because half of one cannot be encoded in UTF-8.
       const splitsPair = slice.codePointAt(end - 1)! > CODE_UNIT_MAX;
       if (splitsPair) end--;
       yield { type: "piece", text: slice.slice(start, end), endsSlice: end === slice.length };
@@ -84,5 +88,6 @@ export function digestOf(snapshot: Snapshot): { digest: number; bytes: number } 
     for (let i = 0; i < encoded.length; i++) hash = Math.imul(hash ^ encoded[i]!, FNV_PRIME);
     bytes += encoded.length;
   }
-  return { digest: hash >>> 0, bytes };
+  const unsignedHash = hash >>> 0;
+  return { digest: unsignedHash, bytes };
 }

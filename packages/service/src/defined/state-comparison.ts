@@ -72,7 +72,8 @@ export class StateComparison {
 
   #schedule(): void {
     const { host, replica, send } = this.round;
-    const pauseMs = Math.min(Math.max(PAUSE_FACTOR * replica.digestMs, PAUSE_MIN_MS), PAUSE_MAX_MS);
+    const wantedMs = Math.max(PAUSE_FACTOR * replica.digestMs, PAUSE_MIN_MS);
+    const pauseMs = Math.min(wantedMs, PAUSE_MAX_MS);
     this.#cancelTimer = host.setTimer(pauseMs, () => send({ type: "compare", number: this.#count }));
   }
 

@@ -5,9 +5,12 @@ import type { Round } from "./round.ts";
 import { LAST_PIECE } from "./snapshot.ts";
 import { namesAllNodes } from "./voters.ts";
 
-/** The most pieces of this node that are queued or under way. Other programs' messages wait behind them. */
+/** The most pieces of this node that are queued or under way. It is small, because they delay other programs' messages. */
 const PIECES_IN_FLIGHT = 3;
-/** All members wait for the slowest disk. This is well below the time for which their callers wait. */
+/**
+ * How long this node may take to save its record before it withdraws. All members wait for the write, so the limit is
+ * well below the timeout of their clients' calls.
+ */
 const RECORD_TIMEOUT_MS = 15_000;
 
 export interface ExchangeListener {

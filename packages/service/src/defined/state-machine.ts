@@ -17,7 +17,7 @@ import { cloneSnapshot, digestOf, LAST_PIECE, PieceReader, type Snapshot, writeP
 import type { Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
 import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
 
-/** So that one entry takes a bounded time when many timers are due at once. The next entry runs more of them. */
+/** The most timers that one entry runs, which bounds its duration. Further due timers are left to the next entry. */
 const TIMERS_PER_ENTRY = 1000;
 const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: [] };
 
@@ -42,14 +42,16 @@ export class StateMachine {
     readonly settings: ServiceSettings,
     readonly timerRan: () => void = () => undefined,
   ) {
-    this.snapshot = this.#upgraded(cloneSnapshot(this.#initial()), definition.version ?? FIRST_VERSION);
+    const initial = cloneSnapshot(this.#initial());
+    this.snapshot = this.#upgraded(initial, definition.version ?? FIRST_VERSION);
   }
 
   run(task: Task): TaskResult {
     switch (task.type) {
       case "query": {
         const { state, version } = this.snapshot;
-        return { reply: replyOf(this.#call(this.definition.queries ?? {}, task.text, state, { version })) };
+        const outcome = this.#call(this.definition.queries ?? {}, task.text, state, { version });
+        return { reply: replyOf(outcome) };
       }
       case "digest":
         return orFailure(() => digestOf(this.snapshot));
@@ -183,11 +185,11 @@ export class StateMachine {
   }
 
   #removeCaller(snapshot: Snapshot, caller: Caller, effects: Effects): void {
-    if (!snapshot.callers.delete(caller)) return;
+    const wasKnown = snapshot.callers.delete(caller);
+    if (!wasKnown) return;
+    const context = this.#context(snapshot, caller, effects);
     try {
-      requireSynchronous(
-        this.definition.callerLeft?.(snapshot.state, caller, this.#context(snapshot, caller, effects)),
-      );
+      requireSynchronous(this.definition.callerLeft?.(snapshot.state, caller, context));
     } catch (thrown) {
       noteMistake(effects, "callerLeft", thrown);
     }
@@ -248,7 +250,7 @@ export class StateMachine {
   #merged(first: ReceivedPart, others: readonly ReceivedPart[], version: number): Snapshot {
     const readyPart = (part: ReceivedPart) => {
       const snapshot = this.#upgraded(part.snapshot, version);
-      // Otherwise `merge` might prefer the entry of a caller that has gone to that of its successor.
+      // Absent callers are removed first, or `merge` might keep their data in place of that of a present caller.
       this.#removeAbsentCallers(snapshot, {});
       return { ...snapshot, members: part.members };
     };
@@ -302,7 +304,7 @@ function replyOf(outcome: Outcome): Reply {
   }
 }
 
-/** It never throws, because the command has usually changed the state by then. */
+/** Adds an event to the effects. It never throws, because the command has usually changed the state by then. */
 function emit(effects: Effects, event: TypedEvent): void {
   try {
     if (typeof event?.type !== "string") throw new TypeError("It must be an object whose type is a string.");

@@ -18,10 +18,15 @@ it("gives back any state", () => {
     withTypedArray: true,
     withNullPrototype: true,
   });
-  fc.assert(fc.property(value, (any) => void expect(copy({ any })).toEqual({ any })));
+  fc.assert(
+    fc.property(value, (any) => {
+      expect(copy({ any })).toEqual({ any });
+    }),
+  );
 });
 
-it("keeps slices short, and references between them shared", () => {
+/** A state of many slices, with references between them. */
+function largeState() {
   const users = Array.from({ length: 20_000 }, (_, id) => ({ id, name: `user ${id}`, key: Buffer.of(id) }));
   const state = {
     users,
@@ -30,9 +35,16 @@ it("keeps slices short, and references between them shared", () => {
     self: {},
   };
   state.self = state;
-  const lengths = Array.from(writeSlices(state), (slice) => slice.length);
+  return state;
+}
+
+it("keeps slices short", () => {
+  const lengths = Array.from(writeSlices(largeState()), (slice) => slice.length);
   expect(Math.max(...lengths)).toBeLessThan(200_000);
-  const copied = copy(state);
+});
+
+it("keeps references between slices shared", () => {
+  const copied = copy(largeState());
   expect(copied.byName.get("user 19999")).toBe(copied.users[19_999]);
   expect(copied.keys[7]).toBe(copied.users[7]!.key);
   expect(copied.self).toBe(copied);
@@ -40,7 +52,8 @@ it("keeps slices short, and references between them shared", () => {
 
 it("keeps the holes of an array, which take no room", () => {
   const byId = Object.assign([], { 1000000: "last", length: 1_000_002 });
-  expect([...writeSlices({ byId })].join("").length).toBeLessThan(100);
+  const serialized = [...writeSlices({ byId })].join("");
+  expect(serialized.length).toBeLessThan(100);
   const { byId: copied } = copy({ byId });
   expect(Object.entries(copied)).toEqual([["1000000", "last"]]);
   expect(copied).toHaveLength(1_000_002);

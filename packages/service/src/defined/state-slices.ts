@@ -19,6 +19,7 @@ interface FoundContainer {
 
 /** The approximate length of a slice. A single string is never split. */
 const SLICE_CHARACTERS = 64 * 1024;
+/** The estimated length of an item, apart from its text. */
 const ITEM_CHARACTERS = 8;
 const ROOT_NUMBER = 0;
 
@@ -122,10 +123,17 @@ export class SliceReader {
     for (const [number, ...items] of JSON.parse(slice) as Item[][]) {
       const container = this.#known(number);
       const values = items.map((item) => this.#value(item));
-      if (Array.isArray(container) && !this.#sparse.has(container))
-        for (const value of values) container.push(value);
-      else if (container instanceof Set) for (const value of values) container.add(value);
-      else for (let i = 0; i < values.length; i += 2) put(container, values[i], values[i + 1]);
+      this.#fill(container, values);
+    }
+  }
+
+  #fill(container: object, values: readonly unknown[]): void {
+    if (Array.isArray(container) && !this.#sparse.has(container)) {
+      for (const value of values) container.push(value);
+    } else if (container instanceof Set) {
+      for (const value of values) container.add(value);
+    } else {
+      for (let keyAt = 0; keyAt < values.length; keyAt += 2) put(container, values[keyAt], values[keyAt + 1]);
     }
   }
 

@@ -10,7 +10,8 @@ const NODES_MAX = 384;
 export function votersOf(map: Icmap, ringMembers: readonly number[]): Voters {
   const listed: Voters = [];
   const key = (field: string) => nodeKey(listed.length, field);
-  while (["nodeid", "name", "ring0_addr"].some((field) => map.has(key(field)))) {
+  const hasNextNode = () => ["nodeid", "name", "ring0_addr"].some((field) => map.has(key(field)));
+  while (hasNextNode()) {
     const nodeId = map.number(key("nodeid"), "u32") ?? UNKNOWN_NODE;
     listed.push({ nodeId, votes: map.number(key("quorum_votes"), "u32") ?? 1 });
   }
@@ -20,11 +21,12 @@ export function votersOf(map: Icmap, ringMembers: readonly number[]): Voters {
   const expectedVotes = map.number("quorum.expected_votes", "u32") ?? 0;
   const count = listed.length > 0 ? listed.length : expectedVotes;
   if (count === 0) return [];
-  const length = Math.min(Math.max(count, ringMembers.length), NODES_MAX);
+  const countWithAllMembers = Math.max(count, ringMembers.length);
+  const length = Math.min(countWithAllMembers, NODES_MAX);
   return Array.from({ length }, (_, index) => ({ nodeId: ringMembers[index] ?? UNKNOWN_NODE, votes: 1 }));
 }
 
-/** A list that only counts some nodes means nothing outside the ring for which it was made. */
+/** Whether the list has the id of every node. Only such a list can be compared with the members of a later ring. */
 export function namesAllNodes(voters: Voters): boolean {
   return voters.length > 0 && voters.every(({ nodeId }) => nodeId !== UNKNOWN_NODE);
 }

@@ -24,5 +24,6 @@ export async function loadServiceModule(
   if (outline !== null)
     return { createEngine: () => new DefinedEngine(outline, runner) } satisfies ServicePackage;
   runner.stop();
-  return (await abortable(import(/* webpackIgnore: true */ url), abandoned)).service;
+  const { service } = await abortable(import(/* webpackIgnore: true */ url), abandoned);
+  return service;
 }

@@ -47,7 +47,7 @@ export class ProcessRunner implements Runner {
       installed: installed || "",
       bundledName: "corosync-service",
     });
-    // The argument is only for the list of processes.
+    // The child ignores its argument, which only identifies the service in the output of `ps`.
     this.#child = fork(file, [url], {
       execArgv: [`--max-old-space-size=${this.#heapMb}`],
       env: { ...process.env, NODE_OPTIONS: "" },
@@ -100,7 +100,7 @@ export class ProcessRunner implements Runner {
     this.#watch();
   }
 
-  /** A message fails only when the process has ended, which `#ended` reports. */
+  /** Errors are ignored, because sending fails only when the process has ended, which `#ended` reports. */
   #send(message: ToProcess): void {
     if (this.#child.connected) this.#child.send(message, () => undefined);
   }

@@ -109,7 +109,10 @@ export class TestNode implements OrderedNode<RingMessage> {
   /** Runs the work that waits for this node to send a token. */
   token(): void {
     if (this.confirmsSafe) for (const done of this.#safeWaiters.splice(0)) done(true);
-    for (const work of this.works.splice(0)) if (!work()) this.works.push(work);
+    for (const work of this.works.splice(0)) {
+      const isDone = work();
+      if (!isDone) this.works.push(work);
+    }
   }
 
   /** The node's clock, in nanoseconds. */

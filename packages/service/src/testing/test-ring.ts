@@ -41,7 +41,8 @@ export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Nod
       for (let rotations = 0; waiting.length > 0; rotations++) {
         if (rotations === MAX_ROTATIONS)
           throw new Error(`${service} on node ${waiting[0]!.nodeId} did not finish synchronizing`);
-        waiting = waiting.filter(({ sync }) => sync !== null && !sync.process());
+        for (const state of waiting) state.ready = state.sync?.process() ?? true;
+        waiting = waiting.filter(({ ready }) => !ready);
         this.settle();
       }
       for (const { sync } of states) sync?.activate();

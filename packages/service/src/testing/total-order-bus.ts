@@ -16,8 +16,10 @@ interface SendQueue {
 const QUEUE_BYTES = 4 * 1024 * 1024;
 /** Messages that one token visit may send. */
 const WINDOW = 50;
-/** Each queued message costs a packet's worth at least. */
+/** A queued message takes up room in whole packets of this size. */
 const PACKET_BYTES = 1500;
+/** A bus that is still busy after this many rotations counts as stuck. */
+const MAX_ROTATIONS = 10_000;
 
 /** A node's process groups on the bus. Like a real node, it has two send queues and runs work after tokens. */
 export class BusNode extends MemoryGroups implements OrderedNode<GroupMessage> {
@@ -104,6 +106,13 @@ function cost(bytes: number): number {
   return (Math.floor(bytes / PACKET_BYTES) + 1) * PACKET_BYTES;
 }
 
+/** The members in the order of the ring, beginning with `first` if it is one of them. */
+function visitingOrder(members: readonly number[], first: number | undefined): readonly number[] {
+  if (first === undefined || !members.includes(first)) return members;
+  const start = members.indexOf(first);
+  return [...members.slice(start), ...members.slice(0, start)];
+}
+
 /** Rings of process groups whose tokens the test moves. Use it to test executives and other users of groups. */
 export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<GroupMessage, Node> {
   /** One rotation of every ring's token; a ring that has node `first` starts there. */
@@ -111,9 +120,7 @@ export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<Gr
     const rings = new Set([...this.nodes.values()].map(({ ring }) => ring));
     for (const ring of rings) {
       if (ring === null) continue;
-      const hasFirst = first !== undefined && ring.members.includes(first);
-      const start = hasFirst ? ring.members.indexOf(first) : 0;
-      for (const nodeId of [...ring.members.slice(start), ...ring.members.slice(0, start)]) {
+      for (const nodeId of visitingOrder(ring.members, first)) {
         const node = this.nodes.get(nodeId);
         if (node?.ring === ring) this.visit(node);
       }
@@ -122,8 +129,10 @@ export class TotalOrderBus<Node extends BusNode = BusNode> extends TotalOrder<Gr
 
   /** Rotates until nothing is queued, undelivered or waiting for a token. */
   settle(first?: number): void {
-    for (let rotations = 0; [...this.nodes.values()].some(({ busy }) => busy); rotations++) {
-      if (rotations === 10_000) throw new Error("the bus is still busy after 10000 rotations");
+    const isBusy = () => [...this.nodes.values()].some(({ busy }) => busy);
+    for (let rotations = 0; isBusy(); rotations++) {
+      if (rotations === MAX_ROTATIONS)
+        throw new Error(`the bus is still busy after ${MAX_ROTATIONS} rotations`);
       this.rotate(first);
     }
   }

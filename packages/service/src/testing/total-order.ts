@@ -47,7 +47,7 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
   /** Delivers up to `count` messages to a node. @returns whether there were any */
   catchUp(node: Node, count = Number.POSITIVE_INFINITY): boolean {
     const before = node.delivered;
-    while (node.delivered - before < count && behind(node) > 0) deliverNext(node);
+    while (node.delivered - before < count && undeliveredCount(node) > 0) deliverNext(node);
     return node.delivered > before;
   }
 
@@ -64,11 +64,10 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
     const ring = { id: { representative: members[0]!, sequence }, members, log: [] };
     const moves = nodes.map((node) => {
       const survivors = node.ring === null ? [node] : nodes.filter((other) => other.ring === node.ring);
-      const furthest = Math.max(...survivors.map(({ delivered }) => delivered));
-      const gap = Math.max(furthest, Math.min(safe, node.ring?.log.length ?? 0));
-      return { node, survivors: survivors.map(({ nodeId }) => nodeId), gap };
+      const regularCount = regularMessageCount(node, survivors, safe);
+      return { node, survivors: survivors.map(({ nodeId }) => nodeId), regularCount };
     });
-    for (const { node, survivors, gap } of moves) leaveRing(node, survivors, gap, ring.id);
+    for (const { node, survivors, regularCount } of moves) leaveRing(node, survivors, regularCount, ring.id);
     for (const { node, survivors } of moves) {
       node.ring = ring;
       node.delivered = 0;
@@ -86,7 +85,22 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
   }
 }
 
-function behind({ ring, delivered }: OrderedNode<unknown>): number {
+/**
+ * The number of messages of its old ring that a node delivers before the transitional configuration. They include all
+ * that are safe, and all that any of the survivors has delivered already.
+ */
+function regularMessageCount(
+  node: OrderedNode<unknown>,
+  survivors: readonly OrderedNode<unknown>[],
+  safe: number,
+): number {
+  const orderedCount = node.ring?.log.length ?? 0;
+  const safeCount = Math.min(safe, orderedCount);
+  const deliveredCounts = survivors.map(({ delivered }) => delivered);
+  return Math.max(safeCount, ...deliveredCounts);
+}
+
+function undeliveredCount({ ring, delivered }: OrderedNode<unknown>): number {
   return ring === null ? 0 : ring.log.length - delivered;
 }
 
@@ -98,15 +112,15 @@ function deliverNext<Message>(node: OrderedNode<Message>, from?: readonly number
   if (from === undefined || from.includes(sender)) node.deliver(sender, message);
 }
 
-/** Delivers the messages before the gap, the transitional configuration, and then later messages from `survivors`. */
+/** Delivers the messages up to `regularCount`, the transitional configuration, and then later ones from `survivors`. */
 function leaveRing(
   node: OrderedNode<unknown>,
   survivors: readonly number[],
-  gap: number,
+  regularCount: number,
   ringId: RingId,
 ): void {
-  while (node.delivered < gap) deliverNext(node);
+  while (node.delivered < regularCount) deliverNext(node);
   const left = (node.ring?.members ?? []).filter((nodeId) => !survivors.includes(nodeId));
   node.configurationChanged({ kind: "transitional", members: survivors, left, joined: [], ringId });
-  while (behind(node) > 0) deliverNext(node, survivors);
+  while (undeliveredCount(node) > 0) deliverNext(node, survivors);
 }

@@ -15,7 +15,7 @@ import { RingError } from "./ring-error.ts";
 import { ringConfig } from "./ring-settings.ts";
 
 const DEFAULT_QUEUED_BYTES = 64 * 1024 * 1024;
-/** Long enough to detect a lost token and form a new ring, with Corosync's defaults and a few nodes. */
+/** How long `leave` waits by default. A few nodes with Corosync's defaults recover from a lost token in this time. */
 const LEAVE_TIMEOUT_MS = 5000;
 
 /**

@@ -12,15 +12,14 @@ function packets(messages: readonly { length: number; whole: boolean }[]): numbe
   const target = new Uint8Array(LIMIT);
   const view = new DataView(target.buffer);
   const found: number[][] = [];
-  while (packer.nextPacket(target, view, 0, LIMIT) > 0) {
+  const lengthAt = (index: number) => view.getUint16(TotempgHeader.lengthsAt + LENGTH_BYTES * index, true);
+  for (;;) {
+    const packetBytes = packer.nextPacket(target, view, 0, LIMIT);
+    if (packetBytes === 0) return found;
     const count = view.getUint16(TotempgHeader.countAt, true);
-    found.push(
-      Array.from({ length: count }, (_, i) =>
-        view.getUint16(TotempgHeader.lengthsAt + LENGTH_BYTES * i, true),
-      ),
-    );
+    const lengths = Array.from({ length: count }, (_, index) => lengthAt(index));
+    found.push(lengths);
   }
-  return found;
 }
 
 describe("a message that must not be fragmented", () => {

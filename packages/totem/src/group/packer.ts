@@ -21,6 +21,11 @@ export const NO_FRAGMENT = 0;
 export const FIRST_FRAGMENT = 1;
 const FRAGMENT_MAX = 255;
 
+/** Returns the next fragment number. The numbers skip `NO_FRAGMENT` when they wrap. */
+function fragmentAfter(fragment: number): number {
+  return (fragment % FRAGMENT_MAX) + FIRST_FRAGMENT;
+}
+
 /** The part of a message that is still to be sent, and the number of the fragment that it continues. */
 interface MessageRemainder {
   readonly bytes: Uint8Array;
@@ -46,6 +51,11 @@ export class Packer {
   /** Whether the first message of the FIFO is partly sent. */
   get midMessage(): boolean {
     return this.#continuation !== NO_FRAGMENT;
+  }
+
+  /** The index in the FIFO of the first message of which nothing has been sent. */
+  get firstUnsentIndex(): number {
+    return this.midMessage ? 1 : 0;
   }
 
   /**
@@ -114,7 +124,7 @@ export class Packer {
       }
       const piece = Math.min(length, room);
       view.setUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * count, piece, true);
-      if (piece < length) fragmented = (this.#continuation % FRAGMENT_MAX) + FIRST_FRAGMENT;
+      if (piece < length) fragmented = fragmentAfter(this.#continuation);
       count++;
       used += LENGTH_BYTES + piece;
       dataBytes += piece;

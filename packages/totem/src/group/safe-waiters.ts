@@ -35,7 +35,7 @@ export class SafeWaiters {
     });
   }
 
-  /** The ring has ended, and no token will show which of its members have the remaining messages. */
+  /** Reports all remaining messages as not safe, because no token of their ring will show which members have them. */
   ringEnded(): void {
     while (this.#waiters.length > 0) {
       for (const { done } of this.#waiters.splice(0)) done(false);

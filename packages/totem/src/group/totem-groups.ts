@@ -159,8 +159,8 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
    * assemblies of the synchronization.
    */
   #sendLeftovers(): void {
-    const left = this.#transitional.fifo.removeFrom(this.#transitional.midMessage ? 1 : 0);
-    if (left.length > 0) this.#normal.fifo.insertAt(this.#normal.midMessage ? 1 : 0, left);
+    const left = this.#transitional.fifo.removeFrom(this.#transitional.firstUnsentIndex);
+    if (left.length > 0) this.#normal.fifo.insertAt(this.#normal.firstUnsentIndex, left);
   }
 
   afterToken(work: () => boolean): () => void {
@@ -254,9 +254,10 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
    * Begins a message only if this visit can finish it, or if it is too long for any visit. If the synchronization ended
    * with the message half sent, its tail would go to the other family of assemblies.
    */
-  readonly #mayBeginInTransition = (messageBytes: number, roomBytes: number): boolean =>
-    this.#firstOfVisit ||
-    messageBytes <= roomBytes + this.#packetsLeft * (this.#packetBytes - PACKET_OVERHEAD_BYTES);
+  readonly #mayBeginInTransition = (messageBytes: number, roomBytes: number): boolean => {
+    const laterRoomBytes = this.#packetsLeft * (this.#packetBytes - PACKET_OVERHEAD_BYTES);
+    return this.#firstOfVisit || messageBytes <= roomBytes + laterRoomBytes;
+  };
 
   // Calls from the ring's delivery
 

@@ -33,24 +33,26 @@ function idleWindow(): CongestionWindow {
 
 describe("the congestion window (spec totem 10.8)", () => {
   it("limits nothing without a failure timeout, until a rotation takes long", () => {
-    expect(visits(idleWindow(), { packetMs: 0.5, count: 2, startsSlowly: false })).toEqual([17, 17]);
-    expect(visits(idleWindow(), { packetMs: 40, count: 4, startsSlowly: false })).toEqual([
-      17, 8.5, 4.25, 4.25,
-    ]);
+    const onFastLine = visits(idleWindow(), { packetMs: 0.5, count: 2, startsSlowly: false });
+    expect(onFastLine).toEqual([17, 17]);
+    const onSlowLine = visits(idleWindow(), { packetMs: 40, count: 4, startsSlowly: false });
+    expect(onSlowLine).toEqual([17, 8.5, 4.25, 4.25]);
   });
 
   it("shrinks to parts of a packet, but not below 4 KiB", () => {
-    expect(visits(idleWindow(), { packetMs: 1e6, count: 6 }).map((packets) => packets * 64)).toEqual([
-      64, 32, 16, 8, 4, 4,
-    ]);
+    const packets = visits(idleWindow(), { packetMs: 1e6, count: 6 });
+    const sizesKiB = packets.map((count) => (count * PACKET_BYTES) / 1024);
+    expect(sizesKiB).toEqual([64, 32, 16, 8, 4, 4]);
   });
 
   it("opens fully on a fast line, however long it is", () => {
-    expect(visits(idleWindow(), { packetMs: 0.5, count: 7 })).toEqual([1, 2, 4, 8, 16, 17, 17]);
+    const window = idleWindow();
+    expect(visits(window, { packetMs: 0.5, count: 7 })).toEqual([1, 2, 4, 8, 16, 17, 17]);
   });
 
   it("keeps the queue of a slow line below a quarter of the failure timeout", () => {
-    expect(visits(idleWindow(), { packetMs: 40, count: 5 })).toEqual([1, 2, 4, 4, 4]);
+    const window = idleWindow();
+    expect(visits(window, { packetMs: 40, count: 5 })).toEqual([1, 2, 4, 4, 4]);
   });
 
   it("opens again when the path has become much longer", () => {

@@ -6,7 +6,7 @@ const QUEUE_PART = 1 / 4;
 
 /**
  * Limits the new bytes of a visit, so that load does not make a rotation outlast the failure timeout or the token
- * timeout (spec totem 10.8). A visit may send a megabyte, which a slow line or a slow processor takes seconds for.
+ * timeout (spec totem 10.8). A visit may send a megabyte, which takes seconds on a slow line or a slow processor.
  *
  * It follows delay and not loss: a window that is halved for each loss carries less than C does on a long line with
  * random loss. A failure timeout is so short that the window has to begin with a slow start (RFC 9002, section 7.3).

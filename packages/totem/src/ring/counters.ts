@@ -116,6 +116,7 @@ export class TokenTimes {
     const count = this.#count;
     if (count === 0) return;
     const first = Math.max(0, count - TOKENS);
+    const firstMs = this.#receivedMs[first % TOKENS]!;
     const lastMs = this.#receivedMs[(count - 1) % TOKENS]!;
     let workload = 0;
     let passed = 0;
@@ -129,7 +130,7 @@ export class TokenTimes {
     }
     const gaps = count - first - 1;
     counters.time_since_token_last_received = Math.trunc(nowMs - lastMs);
-    if (gaps > 0) counters.mtt_rx_token = Math.trunc((lastMs - this.#receivedMs[first % TOKENS]!) / gaps);
+    if (gaps > 0) counters.mtt_rx_token = Math.trunc((lastMs - firstMs) / gaps);
     if (passed > 0) counters.avg_token_workload = Math.trunc(workload / passed);
     counters.avg_backlog_calc = Math.trunc(backlog / (count - first));
   }

@@ -43,7 +43,8 @@ function probing(timeoutMs = NO_TIMEOUT, nodes = members(2), ptoMs = 0): Failure
 function probeTimes(detector: FailureDetector, fromMs: number, toMs: number, probed?: (ms: number) => void) {
   const times: number[] = [];
   for (let nowMs = fromMs; nowMs <= toMs; nowMs += 20) {
-    if (!detector.poll(nowMs).some(({ nodeId }) => nodeId === 2)) continue;
+    const nodeIds = probedAt(detector, nowMs);
+    if (!nodeIds.includes(2)) continue;
     times.push(nowMs);
     probed?.(nowMs);
   }
@@ -128,7 +129,8 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
   });
 
   it("is none with a C node", () => {
-    expect(detectorOf(TIMEOUT_MS, [member(2), cNode(3)]).timeoutMs).toBe(NO_TIMEOUT);
+    const detector = detectorOf(TIMEOUT_MS, [member(2), cNode(3)]);
+    expect(detector.timeoutMs).toBe(NO_TIMEOUT);
   });
 
   it("excludes no member before all have declared theirs, but a candidate", () => {
@@ -236,15 +238,15 @@ describe("probes (spec totem 13.6)", () => {
     const detector = probing();
     const answer = (sentMs: number) => detector.answered(2, sentMs, sentMs + rttMs);
     answer(100);
-    expect(gaps([100, ...probeTimes(detector, 120, 4000, answer)])).toEqual(expected);
+    const times = probeTimes(detector, 120, 4000, answer);
+    expect(gaps([100, ...times])).toEqual(expected);
   });
 
   it("confirm each node after 0.45 failure timeouts, counted from when the token or the last probe was sent", () => {
     const detector = detectorOf(TIMEOUT_MS, members(1));
     detector.tokenReturned(20, 100);
-    expect(probeTimes(detector, 100, 1700, (ms) => detector.answered(2, ms, ms + 10))).toEqual([
-      560, 1100, 1640,
-    ]);
+    const answer = (sentMs: number) => detector.answered(2, sentMs, sentMs + 10);
+    expect(probeTimes(detector, 100, 1700, answer)).toEqual([560, 1100, 1640]);
   });
 
   it("do not flood a node whose answers are too late to confirm it", () => {
@@ -430,6 +432,9 @@ describe("a silent node (spec totem 13.6)", () => {
     detector.heard(2, 1290);
     expect(detector.unanswering(1299)).toEqual([]);
     expect(detector.unanswering(1300)).toEqual([2, 3]);
+  });
+
+  it("is never listed as unanswering without a failure timeout", () => {
     expect(probing().unanswering(9000)).toEqual([]);
   });
 });
@@ -477,7 +482,7 @@ describe("the other nodes (spec totem 13.6)", () => {
 });
 
 describe("a node that has lost the majority (spec totem 13.6)", () => {
-  /** The last token that returned was sent at time 20. These nodes still answer. */
+  /** A detector whose last returned token was sent at time 20, and whose probes only `answering` have answered. */
   function cutOff(nodes: WatchedNode[], answering: number[], probedMs = 600): FailureDetector {
     const detector = detectorOf(TIMEOUT_MS, nodes);
     detector.tokenReturned(20, 500);
@@ -487,15 +492,18 @@ describe("a node that has lost the majority (spec totem 13.6)", () => {
   }
 
   it("gives the others up 0.9 failure timeouts after it sent what they last confirmed", () => {
-    expectFailuresAt(cutOff(members(4), [2]), 1100, silent(3, 4, 5));
+    const detector = cutOff(members(4), [2]);
+    expectFailuresAt(detector, 1100, silent(3, 4, 5));
   });
 
   it("must have probed them for a third of the timeout", () => {
-    expectFailuresAt(cutOff(members(2), [], 900), 1300, silent(2, 3));
+    const detector = cutOff(members(2), [], 900);
+    expectFailuresAt(detector, 1300, silent(2, 3));
   });
 
   it("has not lost it with half of the members, whatever the candidates do", () => {
-    expect(cutOff([...members(3), candidate(5), candidate(6)], [2]).failures(1300)).toEqual([]);
+    const detector = cutOff([...members(3), candidate(5), candidate(6)], [2]);
+    expect(detector.failures(1300)).toEqual([]);
   });
 
   it("forms a ring of one at 0.95 failure timeouts, if the minority has formed none", () => {

@@ -24,7 +24,7 @@ import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 const POLL_MS = 20;
 /** What each node adds to the shortest interval. All probe the same node, which then gets at most 200 a second. */
 const INTERVAL_PER_NODE_MS = 5;
-/** The longest interval between probes. Linux sends a host about one ICMP error a second. */
+/** The longest interval between probes. It matches the rate at which Linux sends a host ICMP errors. */
 const PROBE_INTERVAL_MAX_MS = 1000;
 /** The least time for which the token is late before it is overdue. */
 const OVERDUE_MIN_MS = 40;
@@ -32,7 +32,7 @@ const OVERDUE_MIN_MS = 40;
 const VERIFY_MIN_MS = 100;
 /** How long a restarted daemon is waited for. It usually joins by then, which takes one new ring instead of two. */
 const REJOIN_MS = 1000;
-/** The part of the failure timeout after which an unconfirmed node is probed. An idle token returns sooner. */
+/** The part of the failure timeout after which an unconfirmed node is probed. An idle token confirms it earlier. */
 const RENEW_PART = 0.45;
 /** The part of the failure timeout after which a node that has lost the majority gives up. */
 const LEASE_PART = 0.9;
@@ -42,7 +42,7 @@ const ALONE_PART = 0.95;
 const PROBED_PART = 1 / 3;
 const WHOLE_TIMEOUT = 1;
 
-/** The time of something that is not due, and of something that has not happened yet. Both compare as times do. */
+/** Times for events that are not due or have not happened. They are infinite, so comparisons need no special case. */
 const NEVER = Number.POSITIVE_INFINITY;
 const LONG_AGO = Number.NEGATIVE_INFINITY;
 
@@ -121,7 +121,7 @@ export class FailureDetector {
   /** How late the token must be to be overdue, and how long a node is probed. Both grow with a rotation's time. */
   #graceMs = OVERDUE_MIN_MS;
   #verifyMs = VERIFY_MIN_MS;
-  /** Until when a node may take the token for held, and so have no reason to send anything. */
+  /** Until when a node may assume that the token is held, and so have no reason to send anything. */
   #idleUntilMs = LONG_AGO;
   #lastIdleUntilMs = LONG_AGO;
   #announcesSinceMs = NEVER;

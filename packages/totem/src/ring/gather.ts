@@ -294,7 +294,7 @@ function takeBack(core: RingCore, { systemFrom, ringSequence, failed, leave }: J
   const excluded = gather.excluders.get(systemFrom);
   if (leave || excluded === undefined || failed.includes(core.nodeId) || gather.takenBack.has(systemFrom))
     return;
-  // The excluding join may have overtaken this one.
+  // Ignore a join that may have been sent before the excluding one.
   const isRecent = core.nowMs - excluded.atMs < core.config.joinMs;
   if (ringSequence < excluded.ringSequence) return;
   if (ringSequence === excluded.ringSequence && isRecent) return;
@@ -444,7 +444,7 @@ export function foreignTraffic(
       systemFrom,
     );
   } else if (core.state === "gather") {
-    // A renewal of the ring must not become a wait for the nodes that ignore this one.
+    // A node that renews its ring of one must not add a node that ignores it, or it would wait for consensus in vain.
     if (gather.processors.length === 1 && isExcludedBy(core, systemFrom)) return;
     const isNew = addAll(gather.processors, [systemFrom]);
     if (!isNew) return;

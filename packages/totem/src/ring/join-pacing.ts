@@ -2,8 +2,9 @@ import { without } from "./node-set.ts";
 import type { RingCore } from "./ring-core.ts";
 
 /**
- * Decides when a join is repeated, and which nodes get it (spec totem 6.2). In C every join goes to all nodes, at each change of its lists and
- * every `join` ms, so the work of a node grows with the size of the cluster until it falls behind.
+ * Decides when a join is repeated, and which nodes get it (spec totem 6.2). In C every join goes to all nodes, at each
+ * change of its lists and every `join` ms, so the work of a node grows with the size of the cluster until it falls
+ * behind.
  *
  * Only the representative of the next ring needs the joins at once, because it creates the commit token. The others
  * learn of new candidates from its joins, and need each other's only before their consensus timeout. So joins to all
@@ -36,11 +37,14 @@ function excludedNodes({ gather, members }: RingCore): readonly number[] {
 /** When to repeat a join. While the lists stay the same, the interval doubles from `join` to the spacing (RFC 6206). */
 export function nextJoinMs(core: RingCore): number {
   const { gather, config, nowMs } = core;
-  // Failed lists are not always adopted, so the representative may come to the same one at any later time.
-  if (excludedNodes(core).length > 0) return nowMs + config.joinMs;
+  const earliestMs = nowMs + config.joinMs;
+  // Do not back off during an exclusion: the representative may reach the same failed list at any later time, and then
+  // needs another join from this node.
+  if (excludedNodes(core).length > 0) return earliestMs;
   const backedOffMs = nowMs + (nowMs - gather.changedMs);
   const dueToAllMs = gather.joinToAllMs + joinSpacingMs(core);
-  return Math.max(nowMs + config.joinMs, Math.min(backedOffMs, dueToAllMs));
+  const wantedMs = Math.min(backedOffMs, dueToAllMs);
+  return Math.max(earliestMs, wantedMs);
 }
 
 /** Sends a join with this node's present lists, to all nodes or only to those that cannot wait for it. */

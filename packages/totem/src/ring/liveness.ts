@@ -14,7 +14,7 @@ import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
 /** Token timeouts that differ by more than this factor are logged. Adding a node changes them by less. */
 const TOKEN_MISMATCH_FACTOR = 1.25;
-/** The part of the failure timeout in which a join reaches a node by way of another. It is the longest round trip. */
+/** The part of the failure timeout that is allowed for two hops, so that a join can reach a node by way of another. */
 export const GATHER_PART = 1 / 4;
 /** In a ring of up to this size, an overdue token makes each node probe all others, which saves a step. */
 const SMALL_RING_NODES = 6;
@@ -46,7 +46,8 @@ function probedFirst(core: RingCore, ring: readonly number[]): readonly number[]
   const last = ours[PROBED_SUCCESSORS - 1];
   if (last === undefined) return ring;
   const representative = ring[0]!;
-  return [representative, ...successors.slice(0, successors.indexOf(last) + 1)];
+  const covered = successors.slice(0, successors.indexOf(last) + 1);
+  return [representative, ...covered];
 }
 
 /** Passes on the transport's evidence that a node's daemon has ended. */
@@ -108,7 +109,7 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
   logFailureTimeout(core);
   if (probe.tokenOverdue || core.detector.isTokenOverdue(core.nowMs)) logTokenMismatch(core, probe);
   if (probe.isAnswer || !probe.tokenOverdue) return;
-  // This node may be needed as a witness, so it must not go on taking the token for held.
+  // This node may be needed as a witness, so it must stop assuming that the token is held.
   expectReleasedToken(core);
   if (core.hold.isHolding) sendTokenAgain(core);
   else tokenMissed(core);

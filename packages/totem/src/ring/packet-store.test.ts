@@ -69,7 +69,7 @@ describe("PacketStore", () => {
     expect(store.slab.length).toBe(firstBytes);
   });
 
-  it("counts misses of a sequence until it is filled", () => {
+  it("counts the misses of each sequence, and keeps the counts when it grows", () => {
     const store = new PacketStore(8);
     expect(store.missed(5)).toBe(1);
     expect(store.missed(5)).toBe(2);
@@ -77,12 +77,18 @@ describe("PacketStore", () => {
     expect(store.missed(5)).toBe(3);
     store.ensure(2000);
     expect(store.missed(5)).toBe(4);
+  });
+
+  it("frees a packet that arrived after it was missed", () => {
+    const store = new PacketStore(8);
+    store.missed(5);
+    store.ensure(2000);
     store.add(5, packet(5, 3), 0, 3);
     store.release(5);
     expect(store.has(5)).toBe(false);
   });
 
-  it("stores packets longer than its stride and frees them on release", () => {
+  it("stores packets longer than its stride and frees them on reset", () => {
     const store = new PacketStore(16);
     const large = packet(3, 5000);
     expect(store.add(3, large, 0, large.length)).toBe(true);

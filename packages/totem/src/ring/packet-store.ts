@@ -3,7 +3,7 @@ import { sequenceAfter, sequenceDistance } from "./sequence.ts";
 
 /** The slots of a sort queue in C (spec totem 3.2), which limit how many packets can be unfreed. */
 export const SORT_QUEUE_SLOTS = 16_384;
-/** The limits on the initial memory and number of slots. A ring with long packets seldom needs more than 128. */
+/** The upper limits on the memory and the number of slots that a store starts with. */
 const FIRST_BYTES = 2 ** 21;
 const FIRST_SLOTS_MAX = 256;
 /** The length of a slot that holds no packet. */

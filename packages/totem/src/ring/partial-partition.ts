@@ -15,7 +15,7 @@ import { NOT_YET, type Peer, UNHEARD_SEQUENCE, type Unreachable } from "./ring-s
 
 /** The number of a candidate's joins that may be lost before it counts as gone. */
 const JOINS_LOST_MAX = 4;
-/** `leftToOthersMs` once the warning has been logged, which then is never due again. */
+/** The value of `leftToOthersMs` after its warning has been logged. It keeps the warning from being repeated. */
 const WARNED = Number.POSITIVE_INFINITY;
 
 /** Records that a node was heard, through a join or a packet of another ring. */
@@ -83,7 +83,7 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
   }
   peer.hasSentJoin = true;
   peer.unlisted = unlisted;
-  // The join that gave the reason for an exclusion may have overtaken this one.
+  // Keep the reports that have led to an exclusion, because this join may be older than the one that made them.
   const excluded = peer.unheard.filter((id) => core.gather.failed.includes(id) && !failed.includes(id));
   peer.unheard = [...unheard, ...without(excluded, unheard)];
   peer.failed = failed;
@@ -102,11 +102,11 @@ function noteJoin(core: RingCore, peer: Peer, join: Join): void {
 function noteExclusion(core: RingCore, peer: Peer, { processors, failed }: Join): void {
   const { nodeId, members, nowMs, config } = core;
   if (failed.includes(nodeId)) {
-    // A node that has just started is on the failed list because of its predecessor.
+    // If this node has just started, the failed list refers to its previous process, so it is no exclusion.
     if (core.state === "operational" && members.length === 1) return;
     for (const id of without(processors, failed)) peerOf(core, id).excludedUsMs = nowMs;
   } else if (peer.excludedUsMs !== null && processors.includes(nodeId)) {
-    // The excluding join may have overtaken this one.
+    // A join that arrives just after the excluding one may be older, so it does not end the exclusion.
     if (nowMs - peer.excludedUsMs >= config.joinMs) peer.excludedUsMs = null;
   }
 }
@@ -131,7 +131,8 @@ export function noteProposal(core: RingCore, { systemFrom, processors, failed, u
   if (unlisted === null) return;
   const { members, gather, reachability } = core;
   const isTrusted = core.state === "operational" && members.includes(systemFrom);
-  const proposed = without(processors, [...failed, ...gather.processors]).filter(
+  const newCandidates = without(processors, [...failed, ...gather.processors]);
+  const proposed = newCandidates.filter(
     (id) => isTrusted || reachability.unreachable.get(id)?.cause === "unheard",
   );
   if (proposed.length > 0) retry(core, (id) => proposed.includes(id));
@@ -224,39 +225,54 @@ export function excludeUnreachable(core: RingCore): void {
  * hear the same joins make the same choice.
  */
 export function candidatesToExclude(core: RingCore): readonly number[] {
-  const { members } = core;
-  const { peers } = core.reachability;
   let candidates = without(core.gather.processors, core.gather.failed);
-  // Each pair holds two candidates that cannot be in one ring, in either order.
-  let pairs = candidates.flatMap((one) =>
-    excludedBy(peers.get(one))
-      .filter((other) => candidates.includes(other) && !isAwaited(core, other))
-      .map((other) => [one, other] as const),
-  );
+  let conflicts = conflictsAmong(core, candidates);
   const found: number[] = [];
-  while (pairs.length > 0) {
-    const nodesInConflict = (id: number) => {
-      const own = pairs.filter((pair) => pair.includes(id));
-      return new Set(own.flat()).size;
-    };
-    // A member that has restarted is in a later ring.
-    const ringOf = (id: number) => {
-      const heardSequence = peers.get(id)?.ringSequence ?? UNHEARD_SEQUENCE;
-      return members.includes(id) ? Math.max(core.ringId.sequence, heardSequence) : heardSequence;
-    };
-    const ringSize = (id: number) => candidates.filter((other) => ringOf(other) === ringOf(id)).length;
-    const order = (a: number, b: number) =>
-      Number(isResponsive(core, a)) - Number(isResponsive(core, b)) ||
-      nodesInConflict(b) - nodesInConflict(a) ||
-      ringSize(a) - ringSize(b) ||
-      b - a;
-    const excluded = without(pairs.flat(), [core.nodeId]).sort(order)[0];
+  while (conflicts.length > 0) {
+    const excluded = firstToExclude(core, candidates, conflicts);
     if (excluded === undefined) break;
     found.push(excluded);
     candidates = without(candidates, [excluded]);
-    pairs = pairs.filter((pair) => !pair.includes(excluded));
+    conflicts = conflicts.filter((conflict) => !conflict.includes(excluded));
   }
   return found;
+}
+
+/** Two candidates that cannot be in one ring. */
+type Conflict = readonly [reporter: number, reported: number];
+
+function conflictsAmong(core: RingCore, candidates: readonly number[]): readonly Conflict[] {
+  const conflicts: Conflict[] = [];
+  for (const reporter of candidates) {
+    for (const reported of excludedBy(core.reachability.peers.get(reporter))) {
+      if (candidates.includes(reported) && !isAwaited(core, reported)) conflicts.push([reporter, reported]);
+    }
+  }
+  return conflicts;
+}
+
+/** Chooses one of the other nodes that are in a conflict, in the order that `candidatesToExclude` describes. */
+function firstToExclude(
+  core: RingCore,
+  candidates: readonly number[],
+  conflicts: readonly Conflict[],
+): number | undefined {
+  const nodesInConflict = (id: number) => {
+    const own = conflicts.filter((conflict) => conflict.includes(id));
+    return new Set(own.flat()).size;
+  };
+  const ringOf = (id: number) => {
+    const heardSequence = core.reachability.peers.get(id)?.ringSequence ?? UNHEARD_SEQUENCE;
+    // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
+    return core.members.includes(id) ? Math.max(core.ringId.sequence, heardSequence) : heardSequence;
+  };
+  const ringSize = (id: number) => candidates.filter((other) => ringOf(other) === ringOf(id)).length;
+  const goneFirst = (a: number, b: number) => Number(isResponsive(core, a)) - Number(isResponsive(core, b));
+  const mostConflictsFirst = (a: number, b: number) => nodesInConflict(b) - nodesInConflict(a);
+  const smallerRingFirst = (a: number, b: number) => ringSize(a) - ringSize(b);
+  const others = without(conflicts.flat(), [core.nodeId]);
+  others.sort((a, b) => goneFirst(a, b) || mostConflictsFirst(a, b) || smallerRingFirst(a, b) || b - a);
+  return others[0];
 }
 
 /**
@@ -281,12 +297,10 @@ export function unresponsive(core: RingCore, nodeIds: readonly number[]): readon
 /** Whether a candidate still sends joins. Members get a grace period, because they send none outside GATHER. */
 function isResponsive(core: RingCore, nodeId: number): boolean {
   const { reachability, members, gather } = core;
-  const sinceMs = lastJoinsMs(core);
-  return (
-    (reachability.peers.get(nodeId)?.heardMs ?? NOT_YET) > sinceMs ||
-    // The first join of a GATHER goes to all without delay.
-    (members.includes(nodeId) && gather.enteredMs > lastJoinsMs(core, 0))
-  );
+  const heardMs = reachability.peers.get(nodeId)?.heardMs ?? NOT_YET;
+  if (heardMs > lastJoinsMs(core)) return true;
+  // The grace period allows for no spacing, because the first join of a GATHER goes to all without delay.
+  return members.includes(nodeId) && gather.enteredMs > lastJoinsMs(core, 0);
 }
 
 /**
@@ -317,10 +331,11 @@ export function isKeptOut(core: RingCore, nodeId: number): boolean {
   if (reachability.reported.includes(nodeId)) return false;
   if (core.state === "operational" && isLeftToOthers(core, nodeId)) return true;
   const unreachable = unreachableFrom(reachability.peers.get(nodeId));
-  return without(core.members, core.gather.failed).some(
-    (member) =>
-      unreachable.includes(member) || unreachableFrom(reachability.peers.get(member)).includes(nodeId),
-  );
+  const remainingMembers = without(core.members, core.gather.failed);
+  return remainingMembers.some((member) => {
+    if (unreachable.includes(member)) return true;
+    return unreachableFrom(reachability.peers.get(member)).includes(nodeId);
+  });
 }
 
 /**

@@ -27,8 +27,10 @@ export function causeOf(core: RingCore, reason: GatherReason, by: number): Reaso
   if (pausedMs !== null) return cause("paused", [], pausedMs);
   const silentMs = core.nowMs - core.rotation.lastReceivedMs;
   switch (reason) {
-    case GatherReason.tokenLostInOperational:
-      return cause("tokenLost", core.members.length === 1 ? [] : [predecessor(core)], silentMs);
+    case GatherReason.tokenLostInOperational: {
+      const awaitedFrom = core.members.length === 1 ? [] : [predecessor(core)];
+      return cause("tokenLost", awaitedFrom, silentMs);
+    }
     case GatherReason.failedToReceive:
       return cause(core.gather.failedToReceive ? "failedToReceive" : "messageLost");
     case GatherReason.interfaceChange:

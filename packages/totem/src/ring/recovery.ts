@@ -31,8 +31,9 @@ export function enterRecovery(
   const { origin } = messages;
   const oldRings = token.entries.map(({ ringId }) => ringId);
   const transitionalMembers = core.members.filter((id) => {
+    if (!token.members.includes(id)) return false;
     const position = token.members.indexOf(id);
-    return position >= 0 && sameRing(oldRings[position]!, core.oldRing.id);
+    return sameRing(oldRings[position]!, core.oldRing.id);
   });
   core.becomeRecovery(new RecoveryState(oldRings, transitionalMembers, origin));
   messages.recovery.reset();

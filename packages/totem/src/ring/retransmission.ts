@@ -95,7 +95,8 @@ function fragmentCopies({ repair, behaviour }: RingCore, seq: number): number {
   if (!behaviour.repairEarly) return 1;
   repair.failedAttempts = seq === repair.resentSeq ? repair.failedAttempts + 1 : 0;
   repair.resentSeq = seq;
-  return Math.min(1 + Math.floor(repair.failedAttempts / ATTEMPTS_PER_COPY), COPIES_MAX);
+  const extraCopies = Math.floor(repair.failedAttempts / ATTEMPTS_PER_COPY);
+  return Math.min(1 + extraCopies, COPIES_MAX);
 }
 
 /** Multicasts the packet just located, as it was first sent. */

@@ -242,8 +242,8 @@ export class RingCore {
   }
 
   /**
-   * The consensus timeout in effect. With a failure timeout, silent nodes are gone after half of this time. What is left
-   * are nodes that cannot agree.
+   * The consensus timeout in effect. It is at most two failure timeouts: silent nodes are excluded after the first, so
+   * only nodes that answer but do not agree are waited for any longer.
    */
   get consensusMs(): number {
     return Math.min(this.config.consensusMs, 2 * this.#failureLimitMs);
@@ -264,7 +264,9 @@ export class RingCore {
   }
 
   get tokenWarningMs(): number {
-    return Math.max(1, Math.trunc((this.config.tokenWarningPercent * this.config.tokenTimeoutMs) / 100));
+    const { tokenWarningPercent, tokenTimeoutMs } = this.config;
+    const warningMs = Math.trunc((tokenWarningPercent * tokenTimeoutMs) / 100);
+    return Math.max(1, warningMs);
   }
 
   /**

@@ -26,6 +26,7 @@ import { FORCED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
 import { GatherReason, type MembershipState, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
+import type { Unreachable } from "./ring-state.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
 import { expectReleasedToken, pathChanged, requestToken, tokenMissed } from "./token-timing.ts";
@@ -71,7 +72,9 @@ export class Ring {
 
   /** The nodes with which this one does not form a ring: they are not listed, are not heard, or do not hear it. */
   get excluded(): ReadonlyMap<number, "unlisted" | "unheard" | "oneWay"> {
-    return new Map([...this.core.reachability.unreachable].map(([nodeId, { cause }]) => [nodeId, cause]));
+    const causes = new Map<number, Unreachable["cause"]>();
+    for (const [nodeId, { cause }] of this.core.reachability.unreachable) causes.set(nodeId, cause);
+    return causes;
   }
 
   get ringId(): RingId {

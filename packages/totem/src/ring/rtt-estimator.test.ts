@@ -16,12 +16,15 @@ describe("the estimate of a rotation (spec totem 10.7)", () => {
   });
 
   it("keeps a margin when all rotations take the same time", () => {
-    expect(settled({ rotationMs: 0.6, hops: 3 }).ptoMs(3)).toBeCloseTo(3.6);
-    expect(settled({ rotationMs: 160, hops: 4 }).ptoMs(4)).toBeCloseTo(180);
+    const fast = settled({ rotationMs: 0.6, hops: 3 });
+    expect(fast.ptoMs(3)).toBeCloseTo(3.6);
+    const slow = settled({ rotationMs: 160, hops: 4 });
+    expect(slow.ptoMs(4)).toBeCloseTo(180);
   });
 
   it("scales with the ring", () => {
-    expect(settled({ rotationMs: 160, hops: 4 }).ptoMs(8)).toBeCloseTo(360);
+    const estimator = settled({ rotationMs: 160, hops: 4 });
+    expect(estimator.ptoMs(8)).toBeCloseTo(360);
   });
 
   it("doubles with each timeout, and takes no sample from that rotation", () => {

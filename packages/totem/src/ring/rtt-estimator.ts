@@ -1,9 +1,12 @@
 /** The least allowance for variation. Timers have a resolution of 1 ms, and a visit can take as long. */
 const GRANULARITY_MS = 3;
-/** With this much back-off, the timeout is beyond any configured limit. */
+/** The most times that the timeout is doubled. By then it is beyond any configured limit. */
 const PTO_COUNT_MAX = 16;
 /** After this many late rotations in a row, the path is taken to have become slower. */
 const LATE_ROTATIONS = 8;
+/** The weights of a new sample in the two moving averages (RFC 9002, section 5.3). */
+const RTT_GAIN = 1 / 8;
+const VARIATION_GAIN = 1 / 4;
 
 /**
  * Estimates how long the token takes to come back, and from that when to send it again. It follows RFC 9002, sections
@@ -30,7 +33,9 @@ export class RttEstimator {
     if (!this.#hasSample) return Number.POSITIVE_INFINITY;
     const rttMs = hops * this.#smoothedRttMs;
     // On a line with a constant delay the variation tends to 0, so it gets at least RFC 9002's threshold of 9/8.
-    return rttMs + Math.max(4 * hops * this.#rttVarMs, rttMs / 8, GRANULARITY_MS);
+    const leastMarginMs = Math.max(rttMs / 8, GRANULARITY_MS);
+    const variationMs = 4 * hops * this.#rttVarMs;
+    return rttMs + Math.max(variationMs, leastMarginMs);
   }
 
   /** The time until the token is sent again, with back-off. */
@@ -70,7 +75,8 @@ export class RttEstimator {
       this.#rttVarMs = latestRttMs / 2;
       return;
     }
-    this.#rttVarMs += (Math.abs(this.#smoothedRttMs - latestRttMs) - this.#rttVarMs) / 4;
-    this.#smoothedRttMs += (latestRttMs - this.#smoothedRttMs) / 8;
+    const errorMs = latestRttMs - this.#smoothedRttMs;
+    this.#rttVarMs += VARIATION_GAIN * (Math.abs(errorMs) - this.#rttVarMs);
+    this.#smoothedRttMs += RTT_GAIN * errorMs;
   }
 }

@@ -9,7 +9,7 @@ const HOLD_MIN_MS = 10;
 const ROTATIONS_PER_FAILURE_TIMEOUT = 5;
 /** How much longer than the hold a member waits for the token. Its clock and its view of the load differ a little. */
 const WAIT_FACTOR = 1.25;
-/** The weight of the earlier packets in the mean time of recent packets, which is then about two intervals ago. */
+/** The weight of the old value in the moving average of packet times. The average then lags by about two packets. */
 const EARLIER_WEIGHT = 2 / 3;
 /** With more delay per hop the token is not held early, because asking for it would delay a message too much. */
 const HOP_MAX_MS = 3;
@@ -135,7 +135,8 @@ export class TokenHold {
 
   get #isLongIdle(): boolean {
     const { rotation, config, isRepresentative } = this.core;
-    return rotation.seqUnchanged >= config.seqnoUnchangedConst + (isRepresentative ? 1 : 0);
+    const extraRotations = isRepresentative ? 1 : 0;
+    return rotation.seqUnchanged >= config.seqnoUnchangedConst + extraRotations;
   }
 
   /**

@@ -8,7 +8,7 @@ import type { RingCore } from "./ring-core.ts";
 
 /** By how many rotations the members' counts of idle rotations can differ. */
 const IDLE_COUNT_SKEW = 2;
-/** A hold so short that a suspect still sends its own probes while it is being verified. */
+/** The part of an early hold that needs no extra wait, because the time for verifying a suspect already covers it. */
 const VERIFIED_HOLD_MS = 40;
 
 /** Records that the token has come back, which ends a rotation. */

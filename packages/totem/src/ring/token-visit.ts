@@ -106,7 +106,8 @@ function visit(core: RingCore, token: DataView): void {
   if (core.state === "operational") deliverReceived(core);
   armAfterVisit(core, token, forward);
   for (let i = core.tokenSent.length - 1; i >= 0; i--) core.tokenSent[i]!();
-  // Work that is not done gets as many visits as in C before the token is held. The representative need not ask.
+  // Callbacks that are still registered need further visits, so prevent an early hold until C would hold the token too.
+  // The representative needs no request, because it checks its own callbacks before an early hold.
   const hasWork = core.tokenSent.length > 0 && rotation.seqUnchanged < core.config.seqnoUnchangedConst;
   if (hasWork && !core.isRepresentative) requestToken(core);
 }
@@ -224,7 +225,8 @@ function armAfterVisit(core: RingCore, token: DataView, forward: boolean): void 
   awaitToken(core);
   if (!forward) {
     const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
-    deadlines.arm(Timer.hold, nowMs + core.hold.durationMs(!isComplete && core.behaviour.measureRotation));
+    const shortensHold = !isComplete && core.behaviour.measureRotation;
+    deadlines.arm(Timer.hold, nowMs + core.hold.durationMs(shortensHold));
   }
   armHeartbeat(core, forward);
 }

@@ -37,7 +37,7 @@ export interface SentPacket {
 /** The name under which a node receives its own packets. */
 export const OWN = "this node";
 
-/** Far more events than a ring of a few nodes causes, even under load. */
+/** More events than this count as a packet storm. A ring of a few nodes causes far fewer, even under load. */
 const EVENTS_A_SECOND_MAX = 400_000;
 
 /**

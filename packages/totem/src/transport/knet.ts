@@ -13,6 +13,17 @@ import { refuseMemberPorts } from "./udp-options.ts";
 const ALL_NODES = 0;
 const BITS_PER_BYTE = 8;
 
+/** How the status of a link shows a missing address. */
+const NO_ADDRESS = "";
+const UNCONFIGURED_LINK: LinkStatus = {
+  enabled: false,
+  connected: false,
+  dynamicallyConnected: false,
+  mtuBytes: 0,
+  source: NO_ADDRESS,
+  destination: NO_ADDRESS,
+};
+
 /** The links of a ring, by number. The members' addresses on them come from the member list. */
 export type KnetLinks = Omit<KnetNetwork, "hosts">;
 
@@ -135,7 +146,8 @@ export class KnetTransport implements Transport {
   /** Logs a one-way link with the same wording as the ring uses over udpu, where it detects such links itself. */
   #logOneWay(nodeId: number, link: number, isOneWay: boolean): void {
     const { links } = this.#links;
-    const where = links.filter((one) => one !== null).length > 1 ? ` on link ${link}` : "";
+    const linkCount = links.filter((one) => one !== null).length;
+    const where = linkCount > 1 ? ` on link ${link}` : "";
     const advice =
       this.#envelope instanceof ChangingEnvelope && this.#envelope.isChanging
         ? "A change of key is under way, and that node may have only the other key. Install the same key on all nodes, and reload."
@@ -179,14 +191,18 @@ export class KnetTransport implements Transport {
   links(nodeId: number): readonly LinkStatus[] {
     const own = this.#ownAddresses();
     const { core } = this.knet;
-    return Array.from(core.hosts.get(nodeId)?.links ?? [], (link, number) => ({
-      enabled: link !== undefined,
-      connected: link?.connected ?? false,
-      dynamicallyConnected: false,
-      mtuBytes: link === undefined ? 0 : core.linkMtuBytes(link),
-      source: link === undefined ? "" : (own[number] ?? ""),
-      destination: link?.address ?? "",
-    }));
+    const links = core.hosts.get(nodeId)?.links ?? [];
+    return Array.from(links, (link, number) => {
+      if (link === undefined) return { ...UNCONFIGURED_LINK };
+      return {
+        enabled: true,
+        connected: link.connected,
+        dynamicallyConnected: false,
+        mtuBytes: core.linkMtuBytes(link),
+        source: own[number] ?? NO_ADDRESS,
+        destination: link.address,
+      };
+    });
   }
 
   block(nodeIds: readonly number[]): void {

@@ -24,7 +24,7 @@ export class PacketReceiver {
   readonly #removedNodes = new Map<number, string>();
   /** All packets from these addresses are dropped. */
   #unheard: ReadonlySet<string> = new Set();
-  /** The addresses of the nodes whose packets are dropped although a member that is heard shares the address. */
+  /** Blocked and removed nodes that share their address with an accepted member, and so are recognized by node id. */
   #unheardNodes: ReadonlyMap<number, string> = new Map();
   #closed = false;
   /** The receiver of the packets. Packets that arrive before it is set are lost. */

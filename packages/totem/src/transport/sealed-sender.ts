@@ -90,6 +90,7 @@ class SealedSender implements PacketSeal {
 
   seal(packet: Uint8Array, length: number): Uint8Array {
     const sealed = new Uint8Array(this.#envelope.sealedLength(length));
-    return sealed.subarray(0, this.#envelope.seal(packet, 0, length, sealed, 0));
+    const sealedLength = this.#envelope.seal(packet, 0, length, sealed, 0);
+    return sealed.subarray(0, sealedLength);
   }
 }

@@ -10,7 +10,7 @@ export const PORT_MIN = 1;
 const PORT_MAX = 65_535;
 /** The code point of traffic without priority. */
 export const DEFAULT_DSCP = 0;
-/** What `isIP` returns for any other text. */
+/** What `isIP` returns for text that is neither an IPv4 nor an IPv6 address. */
 const NOT_AN_IP_ADDRESS = 0;
 
 /** The size to request for each buffer of a socket. */

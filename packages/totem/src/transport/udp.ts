@@ -82,7 +82,7 @@ export function udp(settings: UdpSettings): OpenTransport {
   };
 }
 
-/** 224.0.0.0/4 and ff00::/8. */
+/** Whether an address is in 224.0.0.0/4 or ff00::/8. */
 function isMulticastAddress(address: string): boolean {
   if (isIPv6(address)) return /^ff/i.test(address);
   const first = Number(address.split(".")[0]);

@@ -4,7 +4,7 @@ import type { RingId } from "@corosync/virtual-synchrony";
 /** A ring id inside a packet: representative u32, sequence u64 (spec totem 2.2). */
 export const RING_ID_BYTES = 12;
 const SEQUENCE_AT = 4;
-/** A sequence is accessed as two 32-bit words, because a BigInt would be allocated. */
+/** A sequence is accessed as two 32-bit words, to avoid allocating a BigInt. */
 const HIGH_WORD_AT = 4;
 const WORD_RANGE = 0x1_0000_0000;
 

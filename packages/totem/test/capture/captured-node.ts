@@ -11,7 +11,7 @@ import type { ReplayOptions } from "./replay-options.ts";
 
 /** A packet to this node itself takes this long. */
 const SELF_MS = 0.08;
-/** C's timers fire a little late. Ours fire on time, or later after the node has sent itself many packets. */
+/** How long the replay runs past the last captured packet, because our timers may fire slightly later than C's did. */
 const LATE_MS = 10;
 /** How long the ring has been idle before the last visit: more than a merge timeout, less than a hold. */
 const IDLE_MS = 600;
@@ -221,12 +221,11 @@ export class CapturedNode {
   }
 
   #asksLater(seq: number): boolean {
-    return this.#packets.some(
-      (packet) =>
-        this.#isMine(packet) &&
-        packet.decoded.msg === "orf_token" &&
-        (packet.decoded["rtr_list"] as readonly { seq: number }[]).some((entry) => entry.seq === seq),
+    const ownTokens = this.#packets.filter(
+      (packet) => this.#isMine(packet) && packet.decoded.msg === "orf_token",
     );
+    const requests = ownTokens.flatMap(({ decoded }) => decoded["rtr_list"] as readonly { seq: number }[]);
+    return requests.some((request) => request.seq === seq);
   }
 
   /** Plays the visits up to `lastTokenSeq` that the capture omits because their tokens carried nothing new. */
@@ -288,14 +287,13 @@ export class CapturedNode {
 /** Sorts packets by time and removes duplicates, because the windows of a capture overlap. */
 function inOrder(packets: readonly CapturedPacket[]): CapturedPacket[] {
   const seen = new Set<string>();
-  return packets
-    .filter(({ t_ms, src, dst, hex }) => {
-      const key = `${t_ms} ${src} ${dst.join()} ${hex}`;
-      if (seen.has(key)) return false;
-      seen.add(key);
-      return true;
-    })
-    .sort((a, b) => a.t_ms - b.t_ms);
+  const distinct: CapturedPacket[] = [];
+  for (const packet of packets) {
+    const key = `${packet.t_ms} ${packet.src} ${packet.dst.join()} ${packet.hex}`;
+    if (!seen.has(key)) distinct.push(packet);
+    seen.add(key);
+  }
+  return distinct.sort((a, b) => a.t_ms - b.t_ms);
 }
 
 function withSender(join: Uint8Array, nodeId: number): Uint8Array {

@@ -105,12 +105,16 @@ export class CapturedSends implements PacketSource {
     const { ring, seq, tokenSeq, backlog } = this.#arrived;
     if (this.#tokenless.has(ring)) return this.#payloads.has(`${ring}/${seq + 1}`) ? 1 : 0;
     const sentToken = this.#tokens.get(`${ring}/${tokenSeq + 1}`);
-    if (sentToken) return Math.max(0, sentToken.backlog - backlog + this.#previousBacklog);
-    return this.#isBehindLast(ring, tokenSeq) ? this.#payloadsFrom(seq + 1) : 0;
+    if (sentToken) {
+      const backlogOfOthers = backlog - this.#previousBacklog;
+      return Math.max(0, sentToken.backlog - backlogOfOthers);
+    }
+    return this.#isAfterLastCapturedToken(ring, tokenSeq) ? this.#payloadsFrom(seq + 1) : 0;
   }
 
-  #isBehindLast(ring: string, tokenSeq: number): boolean {
-    return tokenSeq >= (this.#lastSent.get(ring) ?? Number.POSITIVE_INFINITY);
+  #isAfterLastCapturedToken(ring: string, tokenSeq: number): boolean {
+    const lastSent = this.#lastSent.get(ring);
+    return lastSent !== undefined && tokenSeq >= lastSent;
   }
 
   /** Counts the captured payloads of a visit during which the capture ends. */

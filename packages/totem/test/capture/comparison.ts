@@ -12,7 +12,7 @@ import { PACKET_NAMES } from "../wire-layout.ts";
 /** The packets that a capture omits: idle tokens, or mcasts, which then count as received. */
 export type LeftOut = "idle tokens" | "mcasts" | undefined;
 
-/** Whether the capture would have shown a packet that our ring sent. */
+/** Returns a filter that passes those of our packets that the capture would have shown. Use it for one list only. */
 export function shownBy(captured: readonly Uint8Array[], leftOut: LeftOut): (sent: Uint8Array) => boolean {
   if (leftOut === undefined) return () => true;
   if (leftOut === "mcasts") return (bytes) => bytes[TYPE_AT] !== PacketType.mcast;
@@ -21,7 +21,10 @@ export function shownBy(captured: readonly Uint8Array[], leftOut: LeftOut): (sen
   return (bytes) => {
     if (bytes[TYPE_AT] !== PacketType.orfToken) return bytes[TYPE_AT] !== PacketType.mergeDetect;
     // Each token matches once, because the capture also omits duplicates.
-    return tokenSeqs.delete(readToken(bytes).tokenSeq);
+    const { tokenSeq } = readToken(bytes);
+    const isShown = tokenSeqs.has(tokenSeq);
+    tokenSeqs.delete(tokenSeq);
+    return isShown;
   };
 }
 
@@ -42,7 +45,8 @@ export function comparable(packets: readonly Uint8Array[], node: number): string
       firstSeqno ??= seqno;
       view.setInt32(Mcast.thisSeqnoAt, seqno - firstSeqno, true);
     }
-    const text = `${PACKET_NAMES[bytes[TYPE_AT]!]} ${Buffer.from(bytes).toString("hex")}`;
+    const typeName = PACKET_NAMES[bytes[TYPE_AT]!];
+    const text = `${typeName} ${Buffer.from(bytes).toString("hex")}`;
     const isRepeatedJoin = bytes[TYPE_AT] === PacketType.join && text === texts.at(-1);
     if (!isRepeatedJoin) texts.push(text);
   }

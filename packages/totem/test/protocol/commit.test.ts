@@ -16,10 +16,9 @@ const OLD_RING = { representative: 1, sequence: 5 };
 describe("the creation of a commit token (spec totem 7.1)", () => {
   it("by the lowest id: members ascending, the highest known sequence plus four, entries empty", () => {
     const ring = ringIn("gather", { nodeId: 2 });
-    ring
-      .receive(join({ from: 9, processors: [9, 5], ringSequence: 77 }))
-      .receive(join({ from: 5, processors: [2, 9, 5], ringSequence: 1 }))
-      .receive(join({ from: 9, processors: [2, 9, 5], ringSequence: 1 }));
+    ring.receive(join({ from: 9, processors: [9, 5], ringSequence: 77 }));
+    ring.receive(join({ from: 5, processors: [2, 9, 5], ringSequence: 1 }));
+    ring.receive(join({ from: 9, processors: [2, 9, 5], ringSequence: 1 }));
     const token = lastCommitToken(ring);
     expect(token.ringId).toEqual({ representative: 2, sequence: 81 });
     expect(token.members).toEqual([2, 5, 9]);
@@ -70,8 +69,10 @@ describe("entering COMMIT (spec totem 7.2)", () => {
   });
 
   it("sends the token to the next member, wrapping from the last to the first", () => {
-    expect(ringIn("gather", { nodeId: 3 }).agree([1, 2, 3]).commit().sent.at(-1)!.to).toBe(1);
-    expect(ringIn("gather").agree([1, 2, 3]).sent.at(-1)!.to).toBe(2);
+    const last = ringIn("gather", { nodeId: 3 }).agree([1, 2, 3]).commit();
+    expect(last.sent.at(-1)!.to).toBe(1);
+    const first = ringIn("gather").agree([1, 2, 3]);
+    expect(first.sent.at(-1)!.to).toBe(2);
   });
 
   it("forwards it with token_seq plus one and its own node id", () => {
@@ -82,7 +83,8 @@ describe("entering COMMIT (spec totem 7.2)", () => {
   });
 
   it("stores the sequence of the new ring", () => {
-    expect(ringIn("gather").agree([1, 2, 3]).trace).toContain("persist 5");
+    const ring = ringIn("gather").agree([1, 2, 3]);
+    expect(ring.trace).toContain("persist 5");
   });
 });
 
@@ -103,7 +105,8 @@ describe("COMMIT while a member still gathers (spec totem 10.7, 13.6)", () => {
   const stateAfter = (ms: number, processors: number[], failureTimeoutMs = 800) => {
     const ring = ringIn("commit", { behaviour: TOTEM_BEHAVIOUR, settings: { failureTimeoutMs } });
     ring.nowMs += ms;
-    return ring.receive(join({ from: 2, processors, ringSequence: 1 })).ring.state;
+    ring.receive(join({ from: 2, processors, ringSequence: 1 }));
+    return ring.ring.state;
   };
 
   it("ends after a quarter of the failure timeout if the member wants another ring", () => {

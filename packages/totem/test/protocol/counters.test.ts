@@ -37,7 +37,11 @@ const ROWS: readonly CounterRow[] = [
     counter: "orf_token_tx",
     when: "an initial token is sent, no other",
     in: "commit",
-    count: (ring) => ring.recover().token().pass(RETRANSMIT_MS),
+    count: (ring) => {
+      ring.recover();
+      ring.token();
+      ring.pass(RETRANSMIT_MS);
+    },
   },
   {
     counter: "token_retx",
@@ -276,7 +280,8 @@ describe("every counter of stats.srp (spec totem 18)", () => {
     const ring = ringIn("gather");
     ring.ring.forceGather();
     expect(ring.ring.counters.continuous_gather).toBe(1);
-    expect(ring.agree([1]).ring.counters.continuous_gather).toBe(0);
+    ring.agree([1]);
+    expect(ring.ring.counters.continuous_gather).toBe(0);
   });
 
   it("continuous_sendmsg_failures is cleared by a success", () => {
@@ -291,23 +296,24 @@ describe("every counter of stats.srp (spec totem 18)", () => {
     ring.ring.clearCounters();
     ring.waiting.push("a", "b", "c", "d");
     // The window is full: nothing is sent, and the backlog stays.
-    ring
-      .pass(500)
-      .token({ fcc: 50 })
-      .pass(40)
-      .token({ fcc: 50, backlog: 4 })
-      .pass(21)
-      .token({ fcc: 50, backlog: 4 });
+    ring.pass(500);
+    ring.token({ fcc: 50 });
+    ring.pass(40);
+    ring.token({ fcc: 50, backlog: 4 });
+    ring.pass(21);
+    ring.token({ fcc: 50, backlog: 4 });
     ring.pass(938);
     expect(ring.ring.counters.mtt_rx_token).toBe(0);
-    expect(ring.pass(1).ring.counters).toMatchObject({
+    ring.pass(1);
+    expect(ring.ring.counters).toMatchObject({
       mtt_rx_token: 30,
       avg_backlog_calc: 4,
       avg_token_workload: 0,
       time_since_token_last_received: 939,
     });
     ring.ring.clearCounters();
-    expect(ring.pass(STATISTICS_INTERVAL_MS).ring.counters).toMatchObject({
+    ring.pass(STATISTICS_INTERVAL_MS);
+    expect(ring.ring.counters).toMatchObject({
       mtt_rx_token: 0,
       avg_backlog_calc: 0,
     });

@@ -15,9 +15,9 @@ describe("reception of mcasts (spec totem 11.1)", () => {
   });
 
   it("ignores duplicates regardless of their content", () => {
-    const ring = ringIn("operational")
-      .receive(mcast(2, RING, 1, "first"))
-      .receive(mcast(2, RING, 1, "again"));
+    const ring = ringIn("operational");
+    ring.receive(mcast(2, RING, 1, "first"));
+    ring.receive(mcast(2, RING, 1, "again"));
     expect(ring.trace).toEqual(["deliver first from 2"]);
   });
 
@@ -36,7 +36,8 @@ describe("own messages (spec totem 11.2)", () => {
   it("are delivered in the visit that sends them, if nothing is missing before them", () => {
     const ring = ringIn("operational");
     ring.waiting.push("own");
-    expect(ring.token().trace.at(-1)).toBe("deliver own from 1");
+    ring.token();
+    expect(ring.trace.at(-1)).toBe("deliver own from 1");
   });
 
   it("wait for missing earlier messages", () => {

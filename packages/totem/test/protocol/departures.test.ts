@@ -20,7 +20,8 @@ describe("leave (spec totem 13.1)", () => {
     expect(joinsOf(ring)).toEqual([
       encoded({ from: 2, processors: [1, 3], failed: [2], ringSequence: 5, leave: true }),
     ]);
-    expect(ring.pass(10_000).token().sent).toHaveLength(1);
+    ring.pass(10_000).token();
+    expect(ring.sent).toHaveLength(1);
   });
 
   it("makes the others agree without a timeout, excluding the leaving node", () => {
@@ -83,7 +84,10 @@ describe("failed to receive (spec totem 13.2)", () => {
 describe("a pause of the process (spec totem 13.3)", () => {
   /** Delivers a join after no timer has run for `pausedMs`. */
   const joinAfterPause = (pausedMs: number): ScriptedRing => {
-    const ring = ringIn("operational").token().pass(PAUSE_TIMER_MS).forget();
+    const ring = ringIn("operational");
+    ring.token();
+    ring.pass(PAUSE_TIMER_MS);
+    ring.forget();
     ring.nowMs += pausedMs;
     return ring
       .receive(join({ from: 5, processors: [5], ringSequence: 1 }))
@@ -107,10 +111,9 @@ describe("a pause of the process (spec totem 13.3)", () => {
 describe("the heartbeat (spec totem 13.4)", () => {
   it("acts as the token timeout of the state it expires in", () => {
     const ring = ringIn("operational", { settings: { heartbeatFailuresAllowed: 2 } }).token();
-    ring
-      .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 }))
-      .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 }))
-      .receive(join({ from: 3, processors: [1, 2, 3], ringSequence: 5 }));
+    ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 }));
+    ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 5 }));
+    ring.receive(join({ from: 3, processors: [1, 2, 3], ringSequence: 5 }));
     expect(ring.ring.state).toBe("commit");
     ring.pass(HEARTBEAT_MS);
     expect(ring.gatherReasons.at(-1)).toBe("tokenLostInCommit");
@@ -118,7 +121,8 @@ describe("the heartbeat (spec totem 13.4)", () => {
   });
 
   it("is off by default", () => {
-    expect(ringIn("operational").pass(TOKEN_MS - 1).gatherReasons).toEqual([]);
+    const ring = ringIn("operational").pass(TOKEN_MS - 1);
+    expect(ring.gatherReasons).toEqual([]);
   });
 });
 

@@ -10,8 +10,7 @@ const FOREIGN = { representative: 7, sequence: 99 };
 eventTable("12.3", "commit", [
   {
     event: "ORF token",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => {
       ring.receive(orfToken({ ringId: ring.ring.ringId, tokenSeq: 0 }));
       ring.receive(orfToken({ ringId: FOREIGN, tokenSeq: 0 }));
@@ -20,8 +19,7 @@ eventTable("12.3", "commit", [
   {
     event: "mcast, ring id == my_ring_id (new ring)",
     // C stores it according to its encapsulated flag, so a normal mcast goes into the old ring's queue (Q9).
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => {
       ring.receive(mcast(2, ring.ring.ringId, 1, "normal"));
       ring.receive(mcast(2, ring.ring.ringId, 2, mcast(2, FOREIGN, 1, "recovered")));
@@ -31,7 +29,6 @@ eventTable("12.3", "commit", [
   {
     event: "mcast, foreign",
     action: "rx_msg_dropped + 1",
-    next: "same",
     when: (ring) => ring.receive(mcast(9, FOREIGN, 1, "x")),
     expected: (ring) => {
       expect(ring.trace).toEqual([]);
@@ -40,21 +37,23 @@ eventTable("12.3", "commit", [
   },
   {
     event: "merge_detect",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
   },
   {
     event: "join from a member of my_new_memb_list, ring_seq >= my_ring_id.seq, no news",
     action: "process",
-    next: "GATHER(joinInCommit)",
+    enters: [{ state: "gather", reason: "joinInCommit" }],
     when: (ring) =>
       ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: ring.ring.ringId.sequence })),
   },
   {
     event: "join from a member of my_new_memb_list, ring_seq >= my_ring_id.seq, news",
     action: "process",
-    next: "GATHER(mergeDuringJoin) GATHER(joinInCommit)",
+    enters: [
+      { state: "gather", reason: "mergeDuringJoin" },
+      { state: "gather", reason: "joinInCommit" },
+    ],
     when: (ring) =>
       ring.receive(join({ from: 2, processors: [1, 2, 3, 4], ringSequence: ring.ring.ringId.sequence })),
     expected: (ring) => {
@@ -65,21 +64,19 @@ eventTable("12.3", "commit", [
   },
   {
     event: "join from a member, older",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) =>
       ring.receive(join({ from: 2, processors: [1, 2, 3, 4], ringSequence: ring.ring.ringId.sequence - 1 })),
   },
   {
     event: "join from a foreign node",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.receive(join({ from: 9, processors: [9], ringSequence: 1000 })),
   },
   {
     event: "commit token, same ring seq, fully filled",
     action: "8.1",
-    next: "RECOVERY",
+    enters: [{ state: "recovery" }],
     when: (ring) =>
       ring.receive(
         commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }),
@@ -88,8 +85,7 @@ eventTable("12.3", "commit", [
   },
   {
     event: "commit token, not fully filled",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) =>
       ring.receive(
         commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 2, tokenSeq: 2 }),
@@ -97,8 +93,7 @@ eventTable("12.3", "commit", [
   },
   {
     event: "commit token, other ring seq",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) =>
       ring.receive(
         commitToken({
@@ -112,41 +107,37 @@ eventTable("12.3", "commit", [
   {
     event: "hold cancel, own ring",
     action: "rep resends the saved (commit) token",
-    next: "same",
     when: (ring) => ring.receive(encodeHoldCancel(2, ring.ring.ringId)),
     expected: (ring) => expect(ring.trace).toEqual(["commit_token"]),
   },
   {
     event: "hold cancel, own ring, not the representative",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     options: { nodeId: 2 },
     when: (ring) => ring.receive(encodeHoldCancel(3, ring.ring.ringId)),
   },
   {
     event: "token timeout",
     action: "commit_token_lost + 1",
-    next: "GATHER(tokenLostInCommit)",
+    enters: [{ state: "gather", reason: "tokenLostInCommit" }],
     when: (ring) => ring.pass(TOKEN_MS),
     expected: (ring) => expect(ring.ring.counters.commit_token_lost).toBe(1),
   },
   {
     event: "retransmit timer",
     action: "resend commit token, re-arm",
-    next: "same",
     when: (ring) => ring.pass(2 * RETRANSMIT_MS),
     expected: (ring) => expect(ring.trace).toEqual(["commit_token", "commit_token"]),
   },
   {
     event: "hold, merge timer",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.pass(RETRANSMIT_MS - 1),
   },
   {
     event: "interface up/down",
     action: "the transport has its members again",
-    next: "GATHER(interfaceChange)",
+    enters: [{ state: "gather", reason: "interfaceChange" }],
     when: (ring) => ring.ring.interfaceChanged(),
     expected: (ring) => expect(ring.trace).toEqual(["join"]),
   },

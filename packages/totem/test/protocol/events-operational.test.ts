@@ -19,7 +19,6 @@ eventTable("12.1", "operational", [
   {
     event: "ORF token, own ring, new",
     action: "section 10: multicast, pass the token, deliver",
-    next: "same",
     when: (ring) => {
       ring.waiting.push("hello");
       ring.token();
@@ -29,7 +28,7 @@ eventTable("12.1", "operational", [
   {
     event: "ORF token, own ring, new, this node fails to receive",
     action: "the token is not passed",
-    next: "GATHER(failedToReceive)",
+    enters: [{ state: "gather", reason: "failedToReceive" }],
     options: { settings: { failRecvConst: 3 } },
     when: (ring) => {
       for (let i = 0; i < 3; i++) ring.token({ seq: 1, aru: 0, aruAddr: 1 });
@@ -39,20 +38,17 @@ eventTable("12.1", "operational", [
   },
   {
     event: "ORF token, other ring",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.receive(orfToken({ ringId: FOREIGN, tokenSeq: 1000 })),
   },
   {
     event: "ORF token, old token_seq",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.duplicateToken(),
   },
   {
     event: "mcast, own ring",
     action: "store, advance aru, deliver",
-    next: "same",
     when: (ring) => {
       ring.receive(mcast(2, ring.ring.ringId, 2, "second"));
       expect(ring.trace).toEqual([]);
@@ -66,54 +62,51 @@ eventTable("12.1", "operational", [
   {
     event: "mcast, foreign",
     action: "add sender",
-    next: "GATHER(foreignMessageInOperational)",
+    enters: [{ state: "gather", reason: "foreignMessageInOperational" }],
     when: (ring) => ring.receive(mcast(9, FOREIGN, 1, "x")),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 2, 3, 9]),
   },
   {
     event: "merge_detect, own ring id",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.receive(encodeMergeDetect({ systemFrom: 1, ringId: ring.ring.ringId })),
   },
   {
     event: "merge_detect, foreign",
     action: "add sender",
-    next: "GATHER(mergeInOperational)",
+    enters: [{ state: "gather", reason: "mergeInOperational" }],
     when: (ring) => ring.receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 2, 3, 9]),
   },
   {
     event: "join that calls this node failed (6.3)",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.receive(join({ from: 2, processors: [1, 2, 3], failed: [1], ringSequence: 100 })),
   },
   {
     event: "join of a member, older than the ring (6.3)",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) =>
       ring.receive(join({ from: 2, processors: [2], ringSequence: ring.ring.ringId.sequence - 1 })),
   },
   {
     event: "join, other, with news",
     action: "6.3: lists united",
-    next: "GATHER(mergeDuringJoin)",
+    enters: [{ state: "gather", reason: "mergeDuringJoin" }],
     when: (ring) => ring.receive(join({ from: 4, processors: [4], ringSequence: 1 })),
     expected: (ring) => expect(ring.ring.processors).toEqual([1, 2, 3, 4]),
   },
   {
     event: "join, other, without news",
     action: "6.3",
-    next: "GATHER(joinInOperational)",
+    enters: [{ state: "gather", reason: "joinInOperational" }],
     when: (ring) =>
       ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: ring.ring.ringId.sequence })),
   },
   {
     event: "leave",
     action: "6.3: leaver failed and remembered",
-    next: "GATHER(mergeDuringJoin)",
+    enters: [{ state: "gather", reason: "mergeDuringJoin" }],
     when: (ring) =>
       ring.receive(
         join({
@@ -136,8 +129,7 @@ eventTable("12.1", "operational", [
   },
   {
     event: "commit token",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) =>
       ring.receive(
         commitToken({
@@ -151,31 +143,30 @@ eventTable("12.1", "operational", [
   {
     event: "hold cancel, own ring",
     action: "10.2: the representative sends the saved token at once",
-    next: "same",
     when: (ring) => idle(ring).receive(encodeHoldCancel(2, ring.ring.ringId)),
     expected: (ring) => expect(ring.trace).toEqual(["orf_token"]),
   },
   {
     event: "hold cancel, own ring, not the representative",
     action: "idle rotations counted anew",
-    next: "same",
     options: { nodeId: 2 },
     when: (ring) => {
       for (let i = 0; i < 29; i++) ring.token();
-      ring.receive(encodeHoldCancel(3, ring.ring.ringId)).forget().token();
+      ring.receive(encodeHoldCancel(3, ring.ring.ringId));
+      ring.forget();
+      ring.token();
     },
     expected: (ring) => expect(ring.ring.tokenHeld).toBe(false),
   },
   {
     event: "hold cancel, other ring",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => idle(ring).receive(encodeHoldCancel(2, FOREIGN)),
   },
   {
     event: "token timeout",
     action: "operational_token_lost + 1",
-    next: "GATHER(tokenLostInOperational)",
+    enters: [{ state: "gather", reason: "tokenLostInOperational" }],
     when: (ring) => {
       ring.pass(TOKEN_MS - 1);
       expect(ring.ring.state).toBe("operational");
@@ -186,7 +177,7 @@ eventTable("12.1", "operational", [
   {
     event: "heartbeat",
     action: "as the token timeout",
-    next: "GATHER(tokenLostInOperational)",
+    enters: [{ state: "gather", reason: "tokenLostInOperational" }],
     options: { settings: { heartbeatFailuresAllowed: 2 } },
     when: (ring) => {
       ring.pass(HEARTBEAT_MS - 1);
@@ -198,7 +189,6 @@ eventTable("12.1", "operational", [
   {
     event: "retransmit timer",
     action: "resend saved token, re-arm",
-    next: "same",
     when: (ring) => {
       ring.token().pass(2 * RETRANSMIT_MS);
     },
@@ -211,7 +201,6 @@ eventTable("12.1", "operational", [
   {
     event: "hold timer",
     action: "resend saved token",
-    next: "same",
     when: (ring) => {
       idle(ring).pass(HOLD_MS - 1);
       expect(ring.tokens).toEqual([]);
@@ -222,21 +211,26 @@ eventTable("12.1", "operational", [
   {
     event: "merge timer, representative",
     action: "send merge_detect",
-    next: "same",
-    when: (ring) => ring.token().forget().pass(200),
+    when: (ring) => {
+      ring.token();
+      ring.forget();
+      ring.pass(200);
+    },
     expected: (ring) => expect(ring.trace).toEqual(["merge_detect"]),
   },
   {
     event: "merge timer, not the representative",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     options: { nodeId: 2 },
-    when: (ring) => ring.token().forget().pass(200),
+    when: (ring) => {
+      ring.token();
+      ring.forget();
+      ring.pass(200);
+    },
   },
   {
     event: "join and consensus timers",
     action: "cannot happen: not armed",
-    next: "same",
     when: (ring) => {
       for (let i = 0; i < 10; i++) ring.token().pass(1000);
     },
@@ -248,7 +242,7 @@ eventTable("12.1", "operational", [
   {
     event: "interface up/down",
     action: "the transport has its members again",
-    next: "GATHER(interfaceChange)",
+    enters: [{ state: "gather", reason: "interfaceChange" }],
     when: (ring) => ring.ring.interfaceChanged(),
     expected: (ring) => expect(ring.trace).toEqual(["join"]),
   },

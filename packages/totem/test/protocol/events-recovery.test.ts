@@ -10,43 +10,41 @@ import { HOLD_MS, RETRANSMIT_MS, TOKEN_MS } from "./scripted-ring.ts";
 const FOREIGN = { representative: 7, sequence: 99 };
 
 /** Makes the node a representative whose commit token has gone round only once. */
-function notYetOriginated(ring: ScriptedRing): ScriptedRing {
+function recoverBeforeInitialToken(ring: ScriptedRing): void {
   ring.ring.forceGather();
-  ring
-    .agree([1, 2, 3])
-    .receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }));
+  ring.agree([1, 2, 3]);
+  ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }));
   expect(ring.ring.state).toBe("recovery");
-  return ring.forget();
+  ring.forget();
 }
 
 eventTable("12.4", "recovery", [
   {
     event: "ORF token, own ring, new",
     action: "section 10 with 8.3",
-    next: "same",
     when: (ring) => ring.token({ aru: INITIAL_ARU, aruAddr: 1 }),
     expected: (ring) => expect(ring.trace).toEqual(["orf_token"]),
   },
   {
     event: "ORF token, own ring, new, for the fourth time with nothing to recover",
     action: "section 9",
-    next: "OPERATIONAL",
+    enters: [{ state: "operational" }],
     when: (ring) => ring.install(),
     expected: (ring) => expect(ring.trace.slice(-3)).toEqual(["orf_token", "transitional ", "regular 1,2,3"]),
   },
   {
     event: "ORF token, other ring or old token_seq",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => {
-      ring.token().forget().duplicateToken();
+      ring.token();
+      ring.forget();
+      ring.duplicateToken();
       ring.receive(orfToken({ ringId: FOREIGN, tokenSeq: 1000 }));
     },
   },
   {
     event: "mcast, own (new) ring, encapsulated",
     action: "8.4: kept, aru advanced, not delivered",
-    next: "same",
     when: (ring) => {
       ring.receive(mcast(2, ring.ring.ringId, 1, mcast(2, FOREIGN, 1, "of another old ring")));
       ring.token({ seq: 1 });
@@ -59,14 +57,12 @@ eventTable("12.4", "recovery", [
   {
     event: "mcast, own (new) ring, normal",
     // C stores it in the old ring's queue (Q9).
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.receive(mcast(2, ring.ring.ringId, 1, "early")),
   },
   {
     event: "mcast, foreign",
     action: "rx_msg_dropped + 1",
-    next: "same",
     when: (ring) => ring.receive(mcast(9, FOREIGN, 1, "x")),
     expected: (ring) => {
       expect(ring.trace).toEqual([]);
@@ -75,14 +71,16 @@ eventTable("12.4", "recovery", [
   },
   {
     event: "merge_detect",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => ring.receive(encodeMergeDetect({ systemFrom: 9, ringId: FOREIGN })),
   },
   {
     event: "join from a member, ring_seq >= my_ring_id.seq, no news",
     action: "process, restore old state, recovery_token_lost + 1",
-    next: "GATHER(tokenLostInRecovery) GATHER(joinInRecovery)",
+    enters: [
+      { state: "gather", reason: "tokenLostInRecovery" },
+      { state: "gather", reason: "joinInRecovery" },
+    ],
     when: (ring) =>
       ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: ring.ring.ringId.sequence })),
     expected: (ring) => {
@@ -93,14 +91,17 @@ eventTable("12.4", "recovery", [
   {
     event: "join from a member, ring_seq >= my_ring_id.seq, news",
     action: "process, restore old state",
-    next: "GATHER(mergeDuringJoin) GATHER(tokenLostInRecovery) GATHER(joinInRecovery)",
+    enters: [
+      { state: "gather", reason: "mergeDuringJoin" },
+      { state: "gather", reason: "tokenLostInRecovery" },
+      { state: "gather", reason: "joinInRecovery" },
+    ],
     when: (ring) =>
       ring.receive(join({ from: 2, processors: [1, 2, 3, 4], ringSequence: ring.ring.ringId.sequence })),
   },
   {
     event: "other join",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) => {
       ring.receive(join({ from: 2, processors: [2], ringSequence: ring.ring.ringId.sequence - 1 }));
       ring.receive(join({ from: 9, processors: [9], ringSequence: 1000 }));
@@ -109,9 +110,9 @@ eventTable("12.4", "recovery", [
   {
     event: "commit token, self is rep, not yet originated",
     action: "initial ORF token",
-    next: "same",
     when: (ring) => {
-      notYetOriginated(ring).receive(
+      recoverBeforeInitialToken(ring);
+      ring.receive(
         commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }),
       );
     },
@@ -123,8 +124,7 @@ eventTable("12.4", "recovery", [
   },
   {
     event: "commit token, initial token already sent",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     when: (ring) =>
       ring.receive(
         commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }),
@@ -132,8 +132,7 @@ eventTable("12.4", "recovery", [
   },
   {
     event: "commit token, not the representative",
-    action: "ignored",
-    next: "same",
+    ignored: true,
     options: { nodeId: 2 },
     when: (ring) =>
       ring.receive(
@@ -143,21 +142,19 @@ eventTable("12.4", "recovery", [
   {
     event: "hold cancel, own ring",
     action: "rep resends the saved token",
-    next: "same",
     when: (ring) => ring.receive(encodeHoldCancel(2, ring.ring.ringId)),
     expected: (ring) => expect(ring.trace).toEqual(["orf_token"]),
   },
   {
     event: "token timeout",
     action: "8.5: recovery_token_lost + 1",
-    next: "GATHER(tokenLostInRecovery)",
+    enters: [{ state: "gather", reason: "tokenLostInRecovery" }],
     when: (ring) => ring.pass(TOKEN_MS),
     expected: (ring) => expect(ring.ring.counters.recovery_token_lost).toBe(1),
   },
   {
     event: "retransmit timer, no ORF token yet",
     action: "resend the commit token, re-arm",
-    next: "same",
     options: { nodeId: 2 },
     when: (ring) => ring.pass(2 * RETRANSMIT_MS),
     expected: (ring) => expect(ring.trace).toEqual(["commit_token", "commit_token"]),
@@ -165,28 +162,33 @@ eventTable("12.4", "recovery", [
   {
     event: "retransmit timer",
     action: "resend the ORF token, re-arm",
-    next: "same",
     when: (ring) => ring.token().pass(2 * RETRANSMIT_MS),
     expected: (ring) => expect(ring.trace).toEqual(["orf_token", "orf_token", "orf_token"]),
   },
   {
     event: "hold timer",
     action: "resend saved token",
-    next: "same",
     options: { settings: { seqnoUnchangedConst: 1 } },
-    when: (ring) => ring.token().token().forget().pass(HOLD_MS),
+    when: (ring) => {
+      ring.token().token();
+      ring.forget();
+      ring.pass(HOLD_MS);
+    },
     expected: (ring) => expect(ring.trace).toEqual(["orf_token"]),
   },
   {
     event: "merge timer",
-    action: "ignored",
-    next: "same",
-    when: (ring) => ring.token().token().forget().pass(400),
+    ignored: true,
+    when: (ring) => {
+      ring.token().token();
+      ring.forget();
+      ring.pass(400);
+    },
   },
   {
     event: "interface up/down",
     action: "restore old state",
-    next: "GATHER(interfaceChange)",
+    enters: [{ state: "gather", reason: "interfaceChange" }],
     when: (ring) => ring.ring.interfaceChanged(),
     expected: (ring) => expect(ring.trace).toEqual(["join"]),
   },

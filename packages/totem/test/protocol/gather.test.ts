@@ -25,7 +25,9 @@ describe("start (spec totem 4, 4.1, 4.2)", () => {
   });
 
   it("neither receives nor sends before it starts", () => {
-    const ring = new ScriptedRing().receive(join({ from: 2, processors: [2], ringSequence: 1 })).pass(10_000);
+    const ring = new ScriptedRing();
+    ring.receive(join({ from: 2, processors: [2], ringSequence: 1 }));
+    ring.pass(10_000);
     expect(ring.trace).toEqual([]);
     expect(ring.ring.state).toBe("operational");
   });
@@ -128,15 +130,13 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
 describe("entering GATHER (spec totem 6.1)", () => {
   it("resets the consensus, which must be reached again", () => {
     const ring = ringIn("gather", { nodeId: 2 });
-    ring
-      .receive(join({ from: 1, processors: [1, 2, 3], ringSequence: 1 }))
-      .receive(join({ from: 1, processors: [1, 2, 3], ringSequence: 1 }))
-      .receive(join({ from: 3, processors: [1, 2, 3, 4], ringSequence: 1 }));
-    ring
-      .receive(join({ from: 3, processors: [1, 2, 3, 4], ringSequence: 1 }))
-      .receive(join({ from: 4, processors: [1, 2, 3, 4], ringSequence: 1 }))
-      .forget();
-    // Node 1 had agreed to another set.
+    ring.receive(join({ from: 1, processors: [1, 2, 3], ringSequence: 1 }));
+    ring.receive(join({ from: 1, processors: [1, 2, 3], ringSequence: 1 }));
+    ring.receive(join({ from: 3, processors: [1, 2, 3, 4], ringSequence: 1 }));
+    ring.receive(join({ from: 3, processors: [1, 2, 3, 4], ringSequence: 1 }));
+    ring.receive(join({ from: 4, processors: [1, 2, 3, 4], ringSequence: 1 }));
+    ring.forget();
+    // Node 1 agreed only to the earlier set, without node 4, so the timeout marks it as failed.
     ring.pass(CONSENSUS_MS);
     expect(joinsOf(ring).at(-1)).toEqual(
       encoded({ from: 2, processors: [2, 1, 3, 4], failed: [1], ringSequence: 1 }),
@@ -146,24 +146,27 @@ describe("entering GATHER (spec totem 6.1)", () => {
   it("drops ORF tokens until the next RECOVERY", () => {
     const ring = ringIn("operational");
     ring.ring.forceGather();
-    expect(ring.forget().token().trace).toEqual([]);
+    ring.forget().token();
+    expect(ring.trace).toEqual([]);
   });
 });
 
 describe("joins (spec totem 6.2)", () => {
   it("carry the sender's ring sequence and both lists in its own order", () => {
-    const ring = new ScriptedRing({ nodeId: 3 })
-      .start(41)
-      .receive(join({ from: 9, processors: [9, 1], ringSequence: 7 }))
-      .forget();
-    expect(joinsOf(ring.pass(50))).toEqual([encoded({ from: 3, processors: [3, 9, 1], ringSequence: 42 })]);
+    const ring = new ScriptedRing({ nodeId: 3 });
+    ring.start(41);
+    ring.receive(join({ from: 9, processors: [9, 1], ringSequence: 7 }));
+    ring.forget();
+    ring.pass(50);
+    expect(joinsOf(ring)).toEqual([encoded({ from: 3, processors: [3, 9, 1], ringSequence: 42 })]);
   });
 
   it("loop back asynchronously to their sender, which lets a lone node form a ring", () => {
     const ring = new ScriptedRing().start();
     expect(ring.ring.state).toBe("gather");
     expect(ring.looped).toHaveLength(1);
-    expect(ring.loopBack().ring.state).toBe("commit");
+    ring.loopBack();
+    expect(ring.ring.state).toBe("commit");
   });
 });
 
@@ -178,9 +181,9 @@ describe("a received join (spec totem 6.3)", () => {
       ring.agree([1, 2, 3]);
       expect(ring.ring.ringId.sequence, state).toBe(1004);
     }
-    const gathering = ringIn("gather")
-      .receive(join({ from: 2, processors: [2], ringSequence: 1000 }))
-      .agree([1, 2]);
+    const gathering = ringIn("gather");
+    gathering.receive(join({ from: 2, processors: [2], ringSequence: 1000 }));
+    gathering.agree([1, 2]);
     expect(gathering.ring.ringId.sequence).toBe(1004);
   });
 
@@ -195,11 +198,10 @@ describe("a received join (spec totem 6.3)", () => {
 
   it("with a leave does not count towards consensus", () => {
     const ring = ringIn("gather", { nodeId: 2 });
-    ring
-      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
-      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1, leave: true }))
-      .forget()
-      .pass(CONSENSUS_MS);
+    ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
+    ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1, leave: true }));
+    ring.forget();
+    ring.pass(CONSENSUS_MS);
     expect(joinsOf(ring).at(-1)).toEqual(
       encoded({ from: 2, processors: [2, 1], failed: [1], ringSequence: 1 }),
     );
@@ -209,11 +211,10 @@ describe("a received join (spec totem 6.3)", () => {
 describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
   it("marks silent nodes as failed, but not those that agreed", () => {
     const ring = ringIn("gather");
-    ring
-      .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }))
-      .receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }))
-      .forget()
-      .pass(CONSENSUS_MS);
+    ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }));
+    ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }));
+    ring.forget();
+    ring.pass(CONSENSUS_MS);
     expect(joinsOf(ring).at(-1)).toEqual(
       encoded({ from: 1, processors: [1, 2, 3], failed: [3], ringSequence: 1, unheard: [3] }),
     );
@@ -221,23 +222,22 @@ describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
 
   it("after agreement, waits a token timeout for the commit token, then fails nodes that did not agree again", () => {
     const ring = ringIn("gather", { nodeId: 2 });
-    ring
-      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
-      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
-      .forget();
+    ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
+    ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
+    ring.forget();
     ring.pass(CONSENSUS_MS + TOKEN_MS - 1);
     expect(joinsOf(ring).at(-1)).toEqual(encoded({ from: 2, processors: [2, 1], ringSequence: 1 }));
-    expect(joinsOf(ring.pass(1)).at(-1)).toEqual(
+    ring.pass(1);
+    expect(joinsOf(ring).at(-1)).toEqual(
       encoded({ from: 2, processors: [2, 1], failed: [1], ringSequence: 1 }),
     );
   });
 
   it("ends when the commit token comes in time", () => {
     const ring = ringIn("gather", { nodeId: 2 });
-    ring
-      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
-      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
-      .pass(4400);
+    ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
+    ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
+    ring.pass(4400);
     ring.receive(
       commitToken({
         ringId: { representative: 1, sequence: 5 },
@@ -254,7 +254,8 @@ describe("foreign traffic (spec totem 6.6)", () => {
   it("is attributed to its system_from, whichever node forwarded it", () => {
     const packet = mcast(9, FOREIGN, 1, "x");
     new DataView(packet.buffer).setUint32(NODE_ID_AT, 8, true);
-    expect(ringIn("gather").receive(packet).ring.processors).toEqual([1, 9]);
+    const ring = ringIn("gather").receive(packet);
+    expect(ring.ring.processors).toEqual([1, 9]);
   });
 
   it("is dropped and counted in COMMIT and RECOVERY", () => {

@@ -24,7 +24,7 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
       r.receive(mcast(1, OLD_RING, 4, "m4"));
       r.receive(mcast(2, OLD_RING, 6, "m6"));
     });
-    // m1 was delivered at once; m4 is from a node that is not in the new ring.
+    // m1 was delivered before the trace was cleared. m4 is dropped because its sender is not in the new ring.
     expect(ring.trace.filter((line) => /deliver|transitional|regular/.test(line))).toEqual([
       "transitional 2,3",
       "deliver m3 from 3",
@@ -34,7 +34,10 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
   });
 
   it("reports both changes within the visit, when the token is on its way to the next member", () => {
-    const ring = ringIn("recovery").token().token().token().forget().token();
+    const ring = ringIn("recovery");
+    ring.token().token().token();
+    ring.forget();
+    ring.token();
     expect(ring.trace).toEqual(["orf_token", "transitional ", "regular 1,2,3"]);
   });
 
@@ -96,9 +99,12 @@ describe("entering OPERATIONAL (spec totem 9)", () => {
 
 it("a node that is alone ignores other rings until it has synchronized, for at most `merge` (spec totem 6.6)", () => {
   const stateAfter = (prepare: (ring: ScriptedRing) => unknown) => {
-    const ring = new ScriptedRing({ behaviour: TOTEM_BEHAVIOUR }).start(0).agree([1]).recover().install();
+    const ring = new ScriptedRing({ behaviour: TOTEM_BEHAVIOUR });
+    ring.start(0);
+    ring.agree([1]).recover().install();
     prepare(ring);
-    return ring.receive(join({ from: 2, processors: [2], ringSequence: 1 })).ring.state;
+    ring.receive(join({ from: 2, processors: [2], ringSequence: 1 }));
+    return ring.ring.state;
   };
   expect(stateAfter((ring) => ring.pass(199))).toBe("operational");
   expect(stateAfter((ring) => ring.pass(200))).toBe("gather");

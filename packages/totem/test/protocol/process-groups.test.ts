@@ -54,10 +54,10 @@ describe("totempg packets (spec totem 14.1)", () => {
   it("with an inconsistent length are ignored and reported", () => {
     const end = new GroupEnd(1);
     const packet = packetTo(["a"], "x").copy();
-    expect(end.groups.receive(2, new ByteSpan(packet.subarray(0, packet.length - 1)))).toMatch(/msg_len/);
-    expect(end.groups.receive(2, new ByteSpan(packet.subarray(0, TotempgHeader.lengthsAt - 1)))).toMatch(
-      /at least 8/,
-    );
+    const cutInMessage = new ByteSpan(packet.subarray(0, packet.length - 1));
+    expect(end.groups.receive(2, cutInMessage)).toMatch(/msg_len/);
+    const cutInHeader = new ByteSpan(packet.subarray(0, TotempgHeader.lengthsAt - 1));
+    expect(end.groups.receive(2, cutInHeader)).toMatch(/at least 8/);
     expect(end.delivered).toEqual([]);
   });
 });
@@ -88,10 +88,15 @@ describe("groups (spec totem 14.2)", () => {
 });
 
 describe("packing (spec totem 14.3)", () => {
-  it("wakes the ring and sends queued messages in as few packets as possible", () => {
+  it("wakes the ring for each queued message", () => {
     const end = new GroupEnd(1);
     for (let i = 0; i < 10; i++) end.send("m".repeat(100));
     expect(end.woken).toBe(10);
+  });
+
+  it("sends queued messages in as few packets as possible", () => {
+    const end = new GroupEnd(1);
+    for (let i = 0; i < 10; i++) end.send("m".repeat(100));
     expect(end.visit()).toHaveLength(1);
   });
 
@@ -187,27 +192,26 @@ describe("limits (spec totem 3.3 and 14.6)", () => {
   });
 
   it("give the queue level in bands, with the previous level between them", () => {
-    const levels = [10, 35, 45, 55, 65, 72, 80, 72, 65, 55, 45, 35, 10];
+    const steps = [
+      { percent: 10, expected: "low" },
+      { percent: 35, expected: "low" },
+      { percent: 45, expected: "good" },
+      { percent: 55, expected: "good" },
+      { percent: 65, expected: "high" },
+      { percent: 72, expected: "high" },
+      { percent: 80, expected: "critical" },
+      { percent: 72, expected: "critical" },
+      { percent: 65, expected: "high" },
+      { percent: 55, expected: "high" },
+      { percent: 45, expected: "good" },
+      { percent: 35, expected: "good" },
+      { percent: 10, expected: "low" },
+    ];
     let level = nextQueueLevel("good", 0);
-    const seen = levels.map((percent) => {
+    for (const { percent, expected } of steps) {
       level = nextQueueLevel(level, percent);
-      return level;
-    });
-    expect(seen).toEqual([
-      "low",
-      "low",
-      "good",
-      "good",
-      "high",
-      "high",
-      "critical",
-      "critical",
-      "high",
-      "high",
-      "good",
-      "good",
-      "low",
-    ]);
+      expect(level, `at ${percent} %`).toBe(expected);
+    }
     expect(nextQueueLevel("good", 29)).toBe("low");
     for (const percent of [30, 60, 70, 74]) expect(nextQueueLevel("good", percent)).toBe("good");
     expect(nextQueueLevel("good", 75)).toBe("critical");

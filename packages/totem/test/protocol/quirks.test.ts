@@ -40,8 +40,11 @@ describe("the switches", () => {
 
   it("persistBeforeSend (spec totem Q5): the sequence is stored before the commit token leaves, in C after", () => {
     const { ours, c } = bothSettings("persistBeforeSend");
-    const commits = (behaviour: TotemBehaviour) =>
-      ringIn("gather", { behaviour }).agree([1, 2, 3]).trace.slice(-2);
+    const commits = (behaviour: TotemBehaviour) => {
+      const ring = ringIn("gather", { behaviour });
+      ring.agree([1, 2, 3]);
+      return ring.trace.slice(-2);
+    };
     expect(commits(ours)).toEqual(["persist 5", "commit_token"]);
     expect(commits(c)).toEqual(["commit_token", "persist 5"]);
   });
@@ -66,14 +69,9 @@ describe("the switches", () => {
   it("skipRecoveredMessages (spec totem Q7): retrans_flg is cleared although nothing was sent", () => {
     const ring = recoveringWith([1]);
     const { ringId } = ring.ring;
-    ring.receive(
-      mcast(
-        3,
-        ringId,
-        1,
-        mcast(3, { representative: 1, sequence: ringId.sequence - RING_SEQUENCE_STEP }, 1, "m1"),
-      ),
-    );
+    const oldRing = { representative: 1, sequence: ringId.sequence - RING_SEQUENCE_STEP };
+    const original = mcast(3, oldRing, 1, "m1");
+    ring.receive(mcast(3, ringId, 1, original));
     ring.token({ seq: 1, retransFlg: 1 });
     expect(ring.mcasts).toEqual([]);
     expect(ring.tokens.map((token) => readToken(token).retransFlg)).toEqual([0]);
@@ -134,7 +132,8 @@ describe("the switches", () => {
     const woken = (behaviour: TotemBehaviour, pauseMs = 0) => {
       const ring = ringIn("operational", { behaviour });
       while (!ring.ring.tokenHeld) ring.token();
-      ring.pass(pauseMs).waiting.push("news");
+      ring.pass(pauseMs);
+      ring.waiting.push("news");
       ring.forget().receive(encodeHoldCancel(1, ring.ring.ringId));
       return { trace: ring.trace, token: readToken(ring.tokens[0]!) };
     };
@@ -143,7 +142,7 @@ describe("the switches", () => {
     expect(first.trace).toEqual(["mcast", "orf_token", "deliver news from 1"]);
     expect(later.trace).toEqual(["orf_token"]);
     expect(first.token).toEqual({ ...later.token, seq: 1, aru: 1, fcc: 1, backlog: 1 });
-    // The hold timer has sent a copy: the next must be the same.
+    // Once the hold timer has sent the token, it can only be repeated unchanged, so no message is sent.
     expect(woken(ours, HOLD_MS).trace).toEqual(["orf_token"]);
   });
 
@@ -152,7 +151,8 @@ describe("the switches", () => {
     const sent = (behaviour: TotemBehaviour) => {
       const ring = ringIn("operational", { behaviour });
       for (let i = 0; i < 20; i++) ring.waiting.push(`m${i}`);
-      return ring.token({ fcc: 51 }).mcasts.length;
+      ring.token({ fcc: 51 });
+      return ring.mcasts.length;
     };
     expect(sent(ours)).toBe(0);
     expect(sent(c)).toBe(17);
@@ -357,9 +357,8 @@ describe("quirks without a switch", () => {
 
   it("a delayed join is forgotten in COMMIT (spec totem Q18)", () => {
     const committing = new ScriptedRing({ nodeId: 2, settings: { sendJoinMs: 30 } }).start();
-    committing
-      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }))
-      .receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
+    committing.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
+    committing.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
     committing.receive(
       commitToken({
         ringId: { representative: 1, sequence: 5 },
@@ -379,9 +378,8 @@ describe("quirks without a switch", () => {
     ring.agree([1, 2, 3], [3]).recover().install();
     expect(ring.mcasts).toEqual([]);
     ring.token();
-    expect(ring.mcasts.map((bytes) => Buffer.from(bytes.subarray(Mcast.payloadAt)).toString())).toEqual([
-      "queued",
-    ]);
+    const payloads = ring.mcasts.map((bytes) => Buffer.from(bytes.subarray(Mcast.payloadAt)).toString());
+    expect(payloads).toEqual(["queued"]);
   });
 
   it("a node that fails to receive marks itself failed (spec totem Q20)", () => {

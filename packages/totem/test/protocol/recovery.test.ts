@@ -46,13 +46,17 @@ describe("entering RECOVERY (spec totem 8.1)", () => {
   it("has nothing to originate when all have received everything", () => {
     const ring = ringIn("operational").receive(mcast(2, OLD_RING, 1, "m1"));
     const entry = () => ({ ringId: OLD_RING, aru: 1, received: true });
-    ring.agree([1, 2, 3]).commit(entry).recover(entry).forget().install();
+    ring.agree([1, 2, 3]).commit(entry).recover(entry);
+    ring.forget();
+    ring.install();
     expect(ring.mcasts).toEqual([]);
     expect(ring.ring.state).toBe("operational");
   });
 
   it("resends its messages from the lowest aru on, unchanged and encapsulated", () => {
-    const ring = recovering([1, 2, 3, 5], 2).forget().token();
+    const ring = recovering([1, 2, 3, 5], 2);
+    ring.forget();
+    ring.token();
     expect(ring.mcasts.map(inner)).toEqual([3, 5]);
     expect(ring.mcasts.map(mcastSeq)).toEqual([1, 2]);
     const [first] = ring.mcasts;
@@ -86,19 +90,25 @@ describe("the size of packets (spec totem 2.9)", () => {
     ring.token();
     expect(ring.mcasts.map(({ length }) => length)).toEqual([1455]);
     const entry = () => ({ ringId: OLD_RING, received: false });
-    ring.agree([1, 2, 3], [1]).commit(entry).recover(entry).forget().token();
+    ring.agree([1, 2, 3], [1]).commit(entry).recover(entry);
+    ring.forget();
+    ring.token();
     expect(ring.mcasts.map(({ length }) => length)).toEqual([1500]);
   });
 });
 
 describe("the initial ORF token (spec totem 8.2)", () => {
   it("sets retrans_flg if the representative has messages to send", () => {
-    expect(readToken(recovering([1], 0).tokens.at(-1)!)).toMatchObject({ retransFlg: 1, aru: INITIAL_ARU });
-    expect(readToken(recovering([], 0).tokens.at(-1)!)).toMatchObject({ retransFlg: 0, aru: INITIAL_ARU });
+    const withMessage = recovering([1], 0);
+    expect(readToken(withMessage.tokens.at(-1)!)).toMatchObject({ retransFlg: 1, aru: INITIAL_ARU });
+    const withoutMessages = recovering([], 0);
+    expect(readToken(withoutMessages.tokens.at(-1)!)).toMatchObject({ retransFlg: 0, aru: INITIAL_ARU });
   });
 
   it("goes to the successor even in a ring of one", () => {
-    const ring = new ScriptedRing().start().agree([1]).recover();
+    const ring = new ScriptedRing();
+    ring.start();
+    ring.agree([1]).recover();
     expect(ring.sent.at(-1)!.to).toBe(1);
     expect(ring.tokens).toHaveLength(1);
   });
@@ -108,8 +118,12 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
   it("become OPERATIONAL on the fourth visit when nothing is to be recovered", () => {
     for (const nodeId of [1, 2, 3]) {
       const ring = ringIn("recovery", { nodeId });
-      for (let visit = 1; visit <= 3; visit++) expect(ring.token().ring.state).toBe("recovery");
-      expect(ring.token().ring.state).toBe("operational");
+      for (let visit = 1; visit <= 3; visit++) {
+        ring.token();
+        expect(ring.ring.state).toBe("recovery");
+      }
+      ring.token();
+      expect(ring.ring.state).toBe("operational");
     }
   });
 
@@ -131,17 +145,21 @@ describe("token visits in RECOVERY (spec totem 8.3)", () => {
   });
 
   it("set the flag where the representative had nothing to send", () => {
-    const ring = recovering([1, 2], 0, { settings: { maxMessagesPackets: 1 } })
-      .forget()
-      .token({ retransFlg: 0 });
+    const ring = recovering([1, 2], 0, { settings: { maxMessagesPackets: 1 } });
+    ring.forget();
+    ring.token({ retransFlg: 0 });
     expect(readToken(ring.tokens[0]!).retransFlg).toBe(1);
   });
 
   it("restart the rotation count after each rotation with the flag set", () => {
     const ring = ringIn("recovery");
     ring.token().token().token({ retransFlg: 1 });
-    for (let visit = 1; visit <= 3; visit++) expect(ring.token().ring.state).toBe("recovery");
-    expect(ring.token().ring.state).toBe("operational");
+    for (let visit = 1; visit <= 3; visit++) {
+      ring.token();
+      expect(ring.ring.state).toBe("recovery");
+    }
+    ring.token();
+    expect(ring.ring.state).toBe("operational");
   });
 
   it("wait until the whole ring has received what was recovered", () => {
@@ -197,9 +215,8 @@ describe("token loss in RECOVERY (spec totem 8.5)", () => {
     ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, 2, "m2"))).pass(TOKEN_MS);
     expect(ring.gatherReasons.at(-1)).toBe("tokenLostInRecovery");
     expect(ring.ring.counters.recovery_token_lost).toBe(1);
-    ring
-      .receive(join({ from: 3, processors: [1, 2, 3], failed: [1], ringSequence: 9 }))
-      .receive(join({ from: 3, processors: [1, 2, 3], failed: [1], ringSequence: 9 }));
+    ring.receive(join({ from: 3, processors: [1, 2, 3], failed: [1], ringSequence: 9 }));
+    ring.receive(join({ from: 3, processors: [1, 2, 3], failed: [1], ringSequence: 9 }));
     expect(
       ring.logs.filter((line) => line.includes("Restoring instance->my_aru 1 my high seq received 3")),
     ).toHaveLength(1);

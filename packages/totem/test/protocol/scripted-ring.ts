@@ -138,7 +138,8 @@ export class ScriptedRing implements PacketSource {
   #record(to: number | "all", bytes: Uint8Array): void {
     this.sent.push({ to, bytes });
     if (bytes[TYPE_AT] === PacketType.orfToken) this.#lastSeq = readToken(bytes).seq;
-    this.trace.push(PACKET_NAMES[bytes[TYPE_AT]!]!);
+    const type = bytes[TYPE_AT]!;
+    this.trace.push(PACKET_NAMES[type]!);
   }
 
   // PacketSource
@@ -253,7 +254,7 @@ export class ScriptedRing implements PacketSource {
     return this;
   }
 
-  /** The four visits after which there is nothing left to recover. */
+  /** Delivers the four tokens that take a ring with nothing to recover from RECOVERY to OPERATIONAL. */
   install(): this {
     this.token({ aru: INITIAL_ARU, aruAddr: this.#members[0]! });
     for (let i = 0; i < 3; i++) this.token();

@@ -20,9 +20,9 @@ function withWaiting(count: number, settings = {}): ScriptedRing {
 
 describe("a token visit (spec totem 10)", () => {
   it("retransmits, multicasts, passes the token, and delivers, in that order", () => {
-    const ring = ringIn("operational")
-      .receive(mcast(2, RING, 1, "old"))
-      .receive(mcast(2, RING, 2, "newer"));
+    const ring = ringIn("operational");
+    ring.receive(mcast(2, RING, 1, "old"));
+    ring.receive(mcast(2, RING, 2, "newer"));
     ring.waiting.push("own");
     ring.forget().token({ seq: 2, aru: 1, aruAddr: 3, requests: [1] });
     expect(ring.trace).toEqual(["mcast", "mcast", "orf_token", "deliver own from 1"]);
@@ -47,16 +47,21 @@ describe("a token visit (spec totem 10)", () => {
 });
 
 describe("flow control (spec totem 10.1)", () => {
-  it("allows max_messages, and what is left of the window", () => {
-    expect(withWaiting(40).token().mcasts).toHaveLength(17);
-    expect(withWaiting(40).token({ fcc: 45 }).mcasts).toHaveLength(5);
-    expect(withWaiting(40).token({ fcc: 50 }).mcasts).toHaveLength(0);
+  it.each([
+    { fcc: 0, allowed: 17 },
+    { fcc: 45, allowed: 5 },
+    { fcc: 50, allowed: 0 },
+  ])("allows max_messages, and what is left of the window: fcc $fcc", ({ fcc, allowed }) => {
+    const ring = withWaiting(40);
+    ring.token({ fcc });
+    expect(ring.mcasts).toHaveLength(allowed);
   });
 
   it("shares the window by the backlog of the last visit", () => {
     const ring = withWaiting(10, { windowSizePackets: 20, maxMessagesPackets: 5 }).token();
     for (let i = 0; i < 20; i++) ring.waiting.push("more");
-    // Backlog of the ring 90 + 25 - 10, of which 10 were this node's: floor(20 x 10 / 105) = 1.
+    // This node's backlog has grown from 10 to 25, so that of the ring is 90 - 10 + 25 = 105.
+    // Its share of the window follows from the earlier value: floor(20 x 10 / 105) = 1.
     ring.forget().token({ backlog: 90, fcc: 5 });
     expect(ring.mcasts).toHaveLength(1);
   });
@@ -100,7 +105,8 @@ describe("hold and cancel (spec totem 10.2)", () => {
   it("sends a held token with token_seq already incremented", () => {
     const ring = ringIn("operational");
     while (!ring.ring.tokenHeld) ring.token();
-    const { tokenSeq } = readToken(ring.forget().pass(HOLD_MS).tokens[0]!);
+    ring.forget().pass(HOLD_MS);
+    const { tokenSeq } = readToken(ring.tokens[0]!);
     // In a ring of three, the representative sends the multiples of 3.
     expect(tokenSeq % 3).toBe(0);
   });
@@ -108,7 +114,8 @@ describe("hold and cancel (spec totem 10.2)", () => {
   it("is cancelled once by a new message, with a hold cancel to all nodes including this one", () => {
     const ring = ringIn("operational", { nodeId: 2 });
     while (!ring.ring.tokenHeld) ring.token();
-    ring.forget().ring.wakeHeldToken();
+    ring.forget();
+    ring.ring.wakeHeldToken();
     ring.ring.wakeHeldToken();
     expect(ring.trace).toEqual(["hold_cancel"]);
     expect(ring.looped).toHaveLength(1);
@@ -122,10 +129,15 @@ describe("hold and cancel (spec totem 10.2)", () => {
   });
 
   it("from another node makes the representative send the saved token, whether or not it holds it", () => {
-    const ring = ringIn("operational").token().forget().receive(encodeHoldCancel(2, RING));
+    const ring = ringIn("operational");
+    ring.token();
+    ring.forget();
+    ring.receive(encodeHoldCancel(2, RING));
     expect(ring.trace).toEqual(["orf_token"]);
-    expect(ring.pass(RETRANSMIT_MS - 1).tokens).toHaveLength(1);
-    expect(ring.pass(1).tokens).toHaveLength(2);
+    ring.pass(RETRANSMIT_MS - 1);
+    expect(ring.tokens).toHaveLength(1);
+    ring.pass(1);
+    expect(ring.tokens).toHaveLength(2);
   });
 
   it("ends for a retransmission if cancel_token_hold_on_retransmit is set", () => {
@@ -152,8 +164,10 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
 
   it("begins after one whole rotation without a message, for at least 10 ms", () => {
     const ring = afterMessage(1, 3);
-    expect(ring.token().pass(9).tokens).toHaveLength(0);
-    expect(ring.pass(1).tokens).toHaveLength(1);
+    ring.token().pass(9);
+    expect(ring.tokens).toHaveLength(0);
+    ring.pass(1);
+    expect(ring.tokens).toHaveLength(1);
   });
 
   it("is expected by exactly the members that see that rotation", () => {
@@ -166,23 +180,25 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
     const ring = ours(1);
     for (let seq = 1; seq <= 30; seq++) {
       ring.nowMs += 20;
-      ring
-        .receive(encodeHoldCancel(3, RING))
-        .receive(mcast(3, RING, seq, "x"))
-        .token({ seq })
-        .token();
+      ring.receive(encodeHoldCancel(3, RING));
+      ring.receive(mcast(3, RING, seq, "x"));
+      ring.token({ seq }).token();
     }
-    const holdsMs = Array.from({ length: 6 }, () => {
-      const startMs = ring.forget().nowMs;
+    const holdsMs: number[] = [];
+    for (let hold = 0; hold < 6; hold++) {
+      ring.forget();
+      const startMs = ring.nowMs;
       while (ring.tokens.length === 0) ring.wakeNext();
-      return Math.round(ring.token().nowMs - startMs);
-    });
+      ring.token();
+      holdsMs.push(Math.round(ring.nowMs - startMs));
+    }
     expect(holdsMs).toEqual([40, 80, 160, 320, 640, 685]);
   });
 
   it("is skipped once when the hold cancel has overtaken the token", () => {
     const ring = afterMessage(1, 3).receive(encodeHoldCancel(2, RING));
-    expect(ring.token().token().tokens).toHaveLength(1);
+    ring.token().token();
+    expect(ring.tokens).toHaveLength(1);
   });
 
   it("is cancelled after each visit while work waits for the token, for 30 rotations", () => {
@@ -193,11 +209,15 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
   });
 
   it("does not postpone the token timeout of a representative that sends from the held token", () => {
-    const ring = afterMessage(1, 3).pass(800).token().pass(400);
+    const ring = afterMessage(1, 3);
+    ring.pass(800);
+    ring.token();
+    ring.pass(400);
     ring.waiting.push("news");
     ring.receive(encodeHoldCancel(1, RING));
     expect(ring.mcasts).toHaveLength(1);
-    expect(ring.pass(TOKEN_MS - 400).ring.state).toBe("gather");
+    ring.pass(TOKEN_MS - 400);
+    expect(ring.ring.state).toBe("gather");
   });
 
   it.each([{ aru: 0, aruAddr: 3 }, { fcc: 1 }, { backlog: 1 }])(
@@ -210,17 +230,19 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
   );
 
   it("is ended by a hold cancel to the representative alone", () => {
-    const other = ours(2)
-      .receive(mcast(3, RING, 1, "x"))
-      .token({ seq: 1 })
-      .token({ seq: 1 })
-      .forget();
+    const other = ours(2);
+    other.receive(mcast(3, RING, 1, "x"));
+    other.token({ seq: 1 });
+    other.token({ seq: 1 });
+    other.forget();
     other.ring.wakeHeldToken();
     expect(other.sent.map(({ to }) => to)).toEqual([1]);
   });
 
   it("is ended by the representative when it has a message", () => {
-    const representative = afterMessage(1, 3).token().forget();
+    const representative = afterMessage(1, 3);
+    representative.token();
+    representative.forget();
     representative.waiting.push("news");
     representative.ring.wakeHeldToken();
     const [holdCancel] = representative.sent.splice(0);
@@ -239,20 +261,21 @@ describe("early hold in a ring without C nodes (spec totem 10.2)", () => {
   });
 
   it("does not resend a token that is in flight", () => {
-    const ring = ours(1)
-      .receive(mcast(3, RING, 1, "x"))
-      .token({ seq: 1 })
-      .forget();
-    expect(ring.receive(encodeHoldCancel(2, RING)).trace).toEqual([]);
+    const ring = ours(1);
+    ring.receive(mcast(3, RING, 1, "x"));
+    ring.token({ seq: 1 });
+    ring.forget();
+    ring.receive(encodeHoldCancel(2, RING));
+    expect(ring.trace).toEqual([]);
   });
 });
 
 describe("requests for retransmission (spec totem 10.3)", () => {
   it("are answered by whoever has the message, with the stored bytes, and removed", () => {
     const original = mcast(3, RING, 1, "of another");
-    const ring = ringIn("operational")
-      .receive(original)
-      .token({ seq: 1, aru: 0, aruAddr: 2, requests: [1] });
+    const ring = ringIn("operational");
+    ring.receive(original);
+    ring.token({ seq: 1, aru: 0, aruAddr: 2, requests: [1] });
     expect(ring.mcasts.map((bytes) => Buffer.from(bytes))).toEqual([Buffer.from(original)]);
     expect(lastToken(ring).requests).toEqual([]);
     expect(ring.ring.counters.mcast_retx).toBe(1);
@@ -268,26 +291,32 @@ describe("requests for retransmission (spec totem 10.3)", () => {
 
   it("are added at the fifth visit that sees the hole, and at every later one", () => {
     const ring = ringIn("operational");
-    const requested = Array.from(
-      { length: 7 },
-      () => lastToken(ring.token({ seq: 1, aru: 0, aruAddr: 1 })).requests,
-    );
+    const requested: number[][] = [];
+    for (let visit = 0; visit < 7; visit++) {
+      ring.token({ seq: 1, aru: 0, aruAddr: 1 });
+      requested.push(lastToken(ring).requests);
+    }
     expect(requested).toEqual([[], [], [], [], [1], [1], [1]]);
   });
 
   it("are not added twice, nor beyond 30", () => {
     const ring = ringIn("operational", { settings: { missCountConst: 1 } });
-    expect(lastToken(ring.token({ seq: 2, aru: 0, aruAddr: 1, requests: [2] })).requests).toEqual([2, 1]);
-    expect(lastToken(ring.token({ seq: 40, aru: 0, aruAddr: 1 })).requests).toHaveLength(30);
+    ring.token({ seq: 2, aru: 0, aruAddr: 1, requests: [2] });
+    expect(lastToken(ring).requests).toEqual([2, 1]);
+    ring.token({ seq: 40, aru: 0, aruAddr: 1 });
+    expect(lastToken(ring).requests).toHaveLength(30);
   });
 
   it("restart the visit count of a hole once it is filled", () => {
     const ring = ringIn("operational");
     for (let i = 0; i < 4; i++) ring.token({ seq: 1, aru: 0, aruAddr: 1 });
     ring.receive(mcast(2, RING, 1, "x"));
-    for (let i = 0; i < 4; i++)
-      expect(lastToken(ring.token({ seq: 2, aru: 0, aruAddr: 1 })).requests).toEqual([]);
-    expect(lastToken(ring.token({ seq: 2, aru: 0, aruAddr: 1 })).requests).toEqual([2]);
+    for (let i = 0; i < 4; i++) {
+      ring.token({ seq: 2, aru: 0, aruAddr: 1 });
+      expect(lastToken(ring).requests).toEqual([]);
+    }
+    ring.token({ seq: 2, aru: 0, aruAddr: 1 });
+    expect(lastToken(ring).requests).toEqual([2]);
   });
 });
 
@@ -309,14 +338,18 @@ describe("a message that no node retransmits", () => {
   });
 
   it("is awaited while others send, because a lossy path rarely passes long packets", () => {
-    expect(visits({ fcc: 1, seconds: 14 }).ring.state).toBe("operational");
-    expect(visits({ fcc: 1, seconds: 16 }).ring.state).toBe("gather");
+    const beforeLimit = visits({ fcc: 1, seconds: 14 });
+    expect(beforeLimit.ring.state).toBe("operational");
+    const afterLimit = visits({ fcc: 1, seconds: 16 });
+    expect(afterLimit.ring.state).toBe("gather");
   });
 
   it("is awaited for token plus consensus if that is longer (spec totem 13.2)", () => {
     const ring = ringIn("operational", { settings: { tokenTimeoutMs: 30_000, consensusMs: 36_000 } });
-    expect(visits({ fcc: 1, seconds: 65 }, ring).ring.state).toBe("operational");
-    expect(visits({ fcc: 1, seconds: 2 }, ring).logs).toContain(
+    visits({ fcc: 1, seconds: 65 }, ring);
+    expect(ring.ring.state).toBe("operational");
+    visits({ fcc: 1, seconds: 2 }, ring);
+    expect(ring.logs).toContain(
       "error Message 1 was requested for 66000 ms and has not arrived, forming new configuration.",
     );
   });
@@ -337,7 +370,9 @@ describe("multicasting (spec totem 10.4)", () => {
   it("never resets this_seqno", () => {
     const ring = withWaiting(2).token();
     ring.waiting.push("in the next ring");
-    ring.agree([1, 2, 3]).recover().install().forget().token();
+    ring.agree([1, 2, 3]).recover().install();
+    ring.forget();
+    ring.token();
     expect(new DataView(ring.mcasts[0]!.buffer).getInt32(Mcast.thisSeqnoAt, true)).toBe(2);
   });
 });
@@ -346,7 +381,8 @@ describe("the queue in use (spec totem 10.5)", () => {
   it("is the retransmit queue in RECOVERY, while application messages wait", () => {
     const ring = ringIn("recovery");
     ring.waiting.push("later");
-    expect(ring.token().mcasts).toEqual([]);
+    ring.token();
+    expect(ring.mcasts).toEqual([]);
     expect(lastToken(ring).backlog).toBe(0);
   });
 });
@@ -360,10 +396,13 @@ describe("the token's aru (spec totem 10.6)", () => {
   it("is raised only by the node that lowered it, or by any node if none has", () => {
     const ring = ringIn("operational");
     for (const seq of [1, 2, 3]) ring.receive(mcast(2, RING, seq, "x"));
-    expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: 3 }))).toMatchObject({ aru: 1, aruAddr: 3 });
-    expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: 1 }))).toMatchObject({ aru: 3, aruAddr: 1 });
+    ring.token({ seq: 4, aru: 1, aruAddr: 3 });
+    expect(lastToken(ring)).toMatchObject({ aru: 1, aruAddr: 3 });
+    ring.token({ seq: 4, aru: 1, aruAddr: 1 });
+    expect(lastToken(ring)).toMatchObject({ aru: 3, aruAddr: 1 });
     ring.receive(mcast(2, RING, 4, "x"));
-    expect(lastToken(ring.token({ seq: 4, aru: 1, aruAddr: NO_ARU_ADDR }))).toMatchObject({
+    ring.token({ seq: 4, aru: 1, aruAddr: NO_ARU_ADDR });
+    expect(lastToken(ring)).toMatchObject({
       aru: 4,
       aruAddr: NO_ARU_ADDR,
     });
@@ -382,7 +421,8 @@ describe("no token is passed (spec totem 10, step 17)", () => {
     for (const nodeId of [1, 2]) {
       const ring = ringIn("operational", { nodeId });
       while (!ring.ring.tokenHeld) ring.token();
-      expect(ring.forget().token().ofType(PacketType.orfToken)).toHaveLength(nodeId === 1 ? 0 : 1);
+      ring.forget().token();
+      expect(ring.ofType(PacketType.orfToken)).toHaveLength(nodeId === 1 ? 0 : 1);
     }
   });
 });

@@ -17,7 +17,8 @@ export function findBindAddress(
   const covering = interfaces.find(({ address, netmask }) => sameNetwork(address, wanted, netmask));
   if (covering === undefined) return null;
   const { address, netmask, loopback } = covering;
-  return loopback && isIpv4Loopback(wanted) && !isNetwork(wanted, netmask) ? wanted : address;
+  const isLoopbackHost = loopback && isIpv4Loopback(wanted) && !isNetwork(wanted, netmask);
+  return isLoopbackHost ? wanted : address;
 }
 
 /** Whether this is a network address rather than a host address: no bit outside the netmask is set. */

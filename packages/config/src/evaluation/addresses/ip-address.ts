@@ -46,7 +46,8 @@ export function mappedIpv4({ family, bytes }: IpAddress): IpAddress | null {
 /** Whether two addresses are in the network that a mask defines, all of one family. */
 export function sameNetwork(a: IpAddress, b: IpAddress, mask: IpAddress): boolean {
   if (a.family !== b.family || a.family !== mask.family) return false;
-  return mask.bytes.every((bits, index) => (a.bytes[index]! & bits) === (b.bytes[index]! & bits));
+  const networkByte = ({ bytes }: IpAddress, index: number) => bytes[index]! & mask.bytes[index]!;
+  return mask.bytes.every((_, index) => networkByte(a, index) === networkByte(b, index));
 }
 
 /** Whether the address is in 127.0.0.0/8. */

@@ -90,7 +90,8 @@ describe("names in a configuration", () => {
 
   it("takes node ids from the IPv4 address of a name, whatever ip_version prefers", () => {
     const text = conf("transport: udpu", "both").replace("nodeid: 1\n", "");
-    expect(evaluate(parsed(text), environment).configuration?.nodeId).toBe(ID_OF_192_0_2_1);
+    const { configuration } = evaluate(parsed(text), environment);
+    expect(configuration?.nodeId).toBe(ID_OF_192_0_2_1);
     const six = evaluate(parsed(text.replace("ring0_addr: both", "ring0_addr: six")), environment);
     expect(six.error?.message).toBe("An IPV6 network requires that a node ID be specified");
   });
@@ -99,6 +100,7 @@ describe("names in a configuration", () => {
     const text = `totem {\ninterface {\nbindnetaddr: net\nmcastaddr: group\nmember {\nmemberaddr: other\n}\n}\n}\n`;
     const nodes =
       "nodelist {\nnode {\nring0_addr: both\nring1_addr: 192.0.2.1\nname: n\n}\nnode {\nring0_addr: both\n}\n}\n";
-    expect([...namesToResolve(parsed(text + nodes))].sort()).toEqual(["both", "group", "net", "other"]);
+    const names = namesToResolve(parsed(text + nodes));
+    expect([...names].sort()).toEqual(["both", "group", "net", "other"]);
   });
 });

@@ -39,7 +39,7 @@ export function resolveAddress(
   return onlyFirst ? null : (answers[0] ?? null);
 }
 
-/** The names that evaluation will ask the resolver for, as the resolver wants them. */
+/** Returns the names that evaluation will look up, so that they can be resolved in advance. */
 export function namesToResolve(map: ReadonlyConfigMap): Set<string> {
   const names = new Set<string>();
   const add = (key: string): void => {

@@ -34,9 +34,11 @@ export function readCrypto(
   if (withoutNodelist && secauth === undefined) warnings.add("secauthUnset");
   // 2.x encrypts by default (spec config 6.1).
   const secure = withoutNodelist ? secauth !== "off" : secauth === "on";
-  const cipher = choice(CIPHER_NAMES, map.string("totem.crypto_cipher")) ?? (secure ? "aes256" : "none");
   const secureHash = withoutNodelist ? "sha1" : "sha256";
-  const hash = choice(HASH_NAMES, map.string("totem.crypto_hash")) ?? (secure ? secureHash : "none");
+  const defaultCipher = secure ? "aes256" : "none";
+  const defaultHash = secure ? secureHash : "none";
+  const cipher = choice(CIPHER_NAMES, map.string("totem.crypto_cipher")) ?? defaultCipher;
+  const hash = choice(HASH_NAMES, map.string("totem.crypto_hash")) ?? defaultHash;
   if (cipher !== "none" && hash === "none") {
     throw totemError("cipher-without-hash", "crypto_cipher requires crypto_hash with value other than none", {
       key: "totem.crypto_cipher",

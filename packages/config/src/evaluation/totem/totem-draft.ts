@@ -78,7 +78,7 @@ export interface TotemWarning {
   readonly key: string | null;
 }
 
-/** In the order in which the C daemon logs them (spec config 3.1). The last three are ours. */
+/** The warnings, in the order in which the C daemon logs them (spec config 3.1). It does not have the last three. */
 const WARNINGS = {
   membersIgnored: {
     text: "member section is used together with nodelist. Members ignored.",

@@ -16,7 +16,7 @@ export const DEFAULT_MTU_SEARCH_INTERVAL_S = 30;
 const MIN_I32 = -0x8000_0000;
 const MAX_I32 = 0x7fff_ffff;
 const DEFAULT_TOKEN_COEFFICIENT_MS = 650;
-/** 1000 / HZ of the C daemon. */
+/** Subtracted from the default hold time. It is one clock tick of the C daemon (1000 / HZ). */
 const HOLD_MARGIN_MS = 10;
 const UDP_NET_MTU_BYTES = 1500;
 const KNET_NET_MTU_BYTES = 65536;
@@ -41,10 +41,12 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
   // The token timeout must not expire before the failure timeout.
   const tokenTimeoutMs = Math.max(scaledTokenMs, failureTimeoutMs);
   map.setNumber("runtime.config.totem.token", "u32", tokenTimeoutMs);
-  const tokenRetransmitMs = u32(
-    "token_retransmit",
-    unsignedOfDouble(tokenTimeoutMs / (tokenRetransmitsBeforeLossConst + 0.2)),
-  );
+  const defaultRetransmitMs = unsignedOfDouble(tokenTimeoutMs / (tokenRetransmitsBeforeLossConst + 0.2));
+  const tokenRetransmitMs = u32("token_retransmit", defaultRetransmitMs);
+  const defaultHoldMs = unsignedOfDouble(tokenRetransmitMs * 0.8 - HOLD_MARGIN_MS);
+  // C computes this product in double and rounds it to single precision.
+  const defaultConsensusMs = unsignedOfDouble(Math.fround(1.2 * tokenTimeoutMs));
+  const defaultNetMtuBytes = knet ? KNET_NET_MTU_BYTES : UDP_NET_MTU_BYTES;
   publishKnetGlobals(map, u32);
   return {
     tokenTimeoutMs,
@@ -52,11 +54,10 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     tokenWarningPercent: u32("token_warning", 75, "valid"),
     tokenRetransmitMs,
     tokenRetransmitsBeforeLossConst,
-    holdMs: u32("hold", unsignedOfDouble(tokenRetransmitMs * 0.8 - HOLD_MARGIN_MS)),
+    holdMs: u32("hold", defaultHoldMs),
     joinMs: u32("join", 50),
     sendJoinMs: u32("send_join", 0, "valid"),
-    // C computes this product in double and rounds it to single precision.
-    consensusMs: u32("consensus", unsignedOfDouble(Math.fround(1.2 * tokenTimeoutMs))),
+    consensusMs: u32("consensus", defaultConsensusMs),
     mergeMs: u32("merge", 200),
     downcheckMs: u32("downcheck", 1000),
     failRecvConst: u32("fail_recv_const", 2500),
@@ -66,10 +67,10 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     maxMessagesPackets: u32("max_messages", 17),
     heartbeatFailuresAllowed: u32("heartbeat_failures_allowed", 0, "valid"),
     maxNetworkDelayMs: u32("max_network_delay", 50),
-    netMtuBytes: map.number("totem.netmtu", "u32") || (knet ? KNET_NET_MTU_BYTES : UDP_NET_MTU_BYTES),
+    netMtuBytes: map.number("totem.netmtu", "u32") || defaultNetMtuBytes,
     cancelTokenHoldOnRetransmit: yesNo(map, "cancel_token_hold_on_retransmit", false),
     blockUnlistedIps: yesNo(map, "block_unlisted_ips", true),
-    // This is not a key of the C daemon.
+    // The C daemon does not have this key, so it is not published.
     trustPortUnreachable: map.string("totem.trust_port_unreachable") === "yes",
   };
 }

@@ -37,6 +37,7 @@ const HIGH_BIT = 2 ** 31;
 
 const ring = (bind: string, more = "") => `interface {\nringnumber: 0\nbindnetaddr: ${bind}\n${more}}`;
 const MULTICAST = "mcastaddr: 239.255.1.1\nmcastport: 5405\n";
+const SECOND_RING = ring("198.51.100.0", MULTICAST).replace("ringnumber: 0", "ringnumber: 1");
 
 describe("a file of 2.x without nodelist", () => {
   it("is a multicast cluster with ids derived from addresses, encrypted by default", () => {
@@ -66,20 +67,18 @@ describe("a file of 2.x without nodelist", () => {
     { keys: "secauth: off\ncrypto_hash: sha512", cipher: "none", hash: "sha512" },
     { keys: "crypto_cipher: 3des", cipher: "3des", hash: "sha1" },
   ])("with $keys uses $cipher and $hash", ({ keys, cipher, hash }) => {
-    expect(read(`${keys}\n${ring("10.66.0.0", MULTICAST)}`).configuration?.crypto).toMatchObject({
-      cipher,
-      hash,
-    });
+    const { configuration } = read(`${keys}\n${ring("10.66.0.0", MULTICAST)}`);
+    expect(configuration?.crypto).toMatchObject({ cipher, hash });
   });
 
   it.each([
     { bind: "198.51.100.0", keys: "", nodeId: idOf("198.51.100.1") },
     { bind: "198.51.100.0", keys: "clear_node_high_bit: yes\n", nodeId: idOf("198.51.100.1") - HIGH_BIT },
     { bind: "10.66.0.0", keys: "nodeid: 7\n", nodeId: 7 },
-    { bind: "fd66::", keys: "nodeid: 8\nip_version: ipv6\ncluster_name: x\n", nodeId: 8 },
-  ])("bindnetaddr $bind, $keys: node id $nodeId", ({ bind, keys, nodeId }) => {
-    const multicast = bind.includes(":") ? "" : MULTICAST;
-    expect(read(`secauth: off\n${keys}${ring(bind, multicast)}`).configuration?.nodeId).toBe(nodeId);
+    { bind: "fd66::", keys: "nodeid: 8\nip_version: ipv6\ncluster_name: x\n", nodeId: 8, multicast: "" },
+  ])("bindnetaddr $bind, $keys: node id $nodeId", ({ bind, keys, nodeId, multicast = MULTICAST }) => {
+    const { configuration } = read(`secauth: off\n${keys}${ring(bind, multicast)}`);
+    expect(configuration?.nodeId).toBe(nodeId);
   });
 
   it("takes the members of udpu from the interface section, with ids from their addresses", () => {
@@ -112,7 +111,7 @@ describe("a file of 2.x without nodelist", () => {
     },
     {
       what: "two rings",
-      totem: `${ring("10.66.0.0", MULTICAST)}\n${ring("198.51.100.0", MULTICAST).replace("ringnumber: 0", "ringnumber: 1")}`,
+      totem: `${ring("10.66.0.0", MULTICAST)}\n${SECOND_RING}`,
       message: "parse error in config: 2 is too many configured interfaces for the rrp_mode setting none.",
     },
     {
@@ -130,9 +129,8 @@ describe("a file of 2.x without nodelist", () => {
   });
 
   it("keeps ring 0 of redundant rings, whatever their order", () => {
-    const other = ring("198.51.100.0", MULTICAST).replace("ringnumber: 0", "ringnumber: 1");
     const found = read(
-      `secauth: off\nrrp_mode: passive\n${other}\n${ring("10.66.0.0", MULTICAST)}`,
+      `secauth: off\nrrp_mode: passive\n${SECOND_RING}\n${ring("10.66.0.0", MULTICAST)}`,
     ).configuration;
     expect(found?.links).toHaveLength(1);
     expect(found).toMatchObject({ bindAddress: "10.66.0.1" });

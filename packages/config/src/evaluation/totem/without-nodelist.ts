@@ -5,7 +5,10 @@ import { type IpAddress, sameAddress } from "../addresses/ip-address.ts";
 import { nodeIdOfAddress } from "../addresses/name-resolution.ts";
 import { type Link, type LinkMember, type TotemDraft, totemError } from "./totem-draft.ts";
 
-/** A member has a provisional id until it announces its own. No host has an IPv4 address in this range. */
+/**
+ * The first of the ids given to members whose address yields none, until they announce their own. They cannot collide
+ * with automatic ids, because no host has an IPv4 address in this range.
+ */
 const FIRST_PROVISIONAL_NODE_ID = 0xffff_0000;
 
 /**

@@ -15,7 +15,7 @@ import { checkedPaths, checkRingBufferFile, removeLeftovers } from "./ring-buffe
 const READ_AND_WRITE = constants.O_RDWR | constants.O_NOFOLLOW;
 const BITS_PER_BYTE = 8;
 const BYTE_MASK = 0xff;
-/** Indexes of bytes in the read position. The more significant byte frees more room, so it comes first. */
+/** The bytes of the read position that `releaseSome` tries to replace, starting with the one that frees most room. */
 const REPLACEABLE_BYTES = [2, 1];
 
 /**
@@ -82,10 +82,10 @@ class OpenedRingBuffer {
 
   /** Whether the daemon's write position is `word`. It is read twice, because a read is not atomic. */
   protected isWrittenUpTo(word: number): boolean {
-    return (
-      this.headerWord(RingBufferHeader.writeWord) === word &&
-      this.headerWord(RingBufferHeader.writeWord) === word
-    );
+    const firstRead = this.headerWord(RingBufferHeader.writeWord);
+    if (firstRead !== word) return false;
+    const secondRead = this.headerWord(RingBufferHeader.writeWord);
+    return secondRead === word;
   }
 
   protected headerWord(at: number): number {

@@ -45,7 +45,8 @@ it.each<[title: string, change: (buffers: RingBufferPaths) => RingBufferPaths]>(
   ["a path that goes up", () => ringsIn("/dev/shm/qb-1-x/../../../tmp")],
   ["a name mixed with a path", () => ({ request: "a", response: "b", event: "../c" })],
 ])("refuses %s", (_title, change) => {
-  expect(() => checkedPaths(change(ringsIn(FOLDER)))).toThrow(ProtocolError);
+  const announced = change(ringsIn(FOLDER));
+  expect(() => checkedPaths(announced)).toThrow(ProtocolError);
 });
 
 it("refuses a symbolic link to a folder", () => {

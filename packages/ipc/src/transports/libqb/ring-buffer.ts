@@ -55,7 +55,7 @@ export const MESSAGE_MARK_AT = 4;
 export const COMMITTED = 0xa1a1a1a1;
 /** What libqb writes to the first word of a new ring buffer (spec ipc 5.3). */
 export const FRESH_BUFFER_WORD = 5;
-/** libqb adds this to the longest message, for its header and a free word. */
+/** The space that a ring buffer needs beyond its longest message: a message header and one free word. */
 const MARGIN_BYTES = 12;
 
 function wordsFor(lengthBytes: number): number {
@@ -74,13 +74,14 @@ export function maxMessageCount(wordCount: number): number {
 
 /** The length of the data file. The client computes it too, and must get the same result (spec ipc 5.1). */
 export function dataFileBytes(maxMessageBytes: number, pageBytes: number): number {
-  return Math.ceil((maxMessageBytes + MARGIN_BYTES + 1) / pageBytes) * pageBytes;
+  const minBytes = maxMessageBytes + MARGIN_BYTES + 1;
+  return Math.ceil(minBytes / pageBytes) * pageBytes;
 }
 
 /** The number of bytes to read ahead per message. Most requests are shorter. */
-const SHORT_BYTES = 512;
+const READ_AHEAD_BYTES = 512;
 /** The most bytes to read ahead for several messages together. */
-const LONG_BYTES = 16 * 1024;
+const MAX_READ_AHEAD_BYTES = 16 * 1024;
 
 /** Reads messages from a ring buffer. It publishes its read position, but relies only on its private copy. */
 export class RingBufferReader {
@@ -110,7 +111,7 @@ export class RingBufferReader {
    * @throws ProtocolError when there is no valid message at the read position
    */
   take(count: number): { count: number; frames: Uint8Array } {
-    let bytes = this.#read(Math.min(count * SHORT_BYTES, LONG_BYTES));
+    let bytes = this.#read(Math.min(count * READ_AHEAD_BYTES, MAX_READ_AHEAD_BYTES));
     const firstBytes = MESSAGE_HEADER_BYTES + this.#lengthAt(bytes, 0);
     if (firstBytes > bytes.length) bytes = this.#read(firstBytes);
     const view = new DataView(bytes.buffer);

@@ -5,6 +5,8 @@ import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { CHALLENGE_BYTES } from "../../protocol/frame.ts";
 import { shmIdentityCheck, shmIdentityProof, UNKNOWN_PID } from "./identity.ts";
 
+const PERMISSION_BITS = 0o777;
+
 describe("identity proof by a directory", () => {
   let challenge = new Uint8Array(CHALLENGE_BYTES);
   let path: string;
@@ -16,7 +18,7 @@ describe("identity proof by a directory", () => {
 
   it("yields the owner and removes the directory", async () => {
     await shmIdentityProof.create(challenge);
-    expect(statSync(path).mode & 0o777).toBe(0o700);
+    expect(statSync(path).mode & PERMISSION_BITS).toBe(0o700);
     const { uid, gid } = statSync(path);
     expect(await shmIdentityCheck.owner(challenge)).toEqual({ pid: UNKNOWN_PID, uid, gid });
     expect(existsSync(path)).toBe(false);
@@ -39,9 +41,8 @@ describe("identity proof by a directory", () => {
   });
 
   it("uses a new name for each challenge", () => {
-    const names = new Set(
-      Array.from({ length: 50 }, () => Buffer.from(shmIdentityCheck.challenge()).toString("hex")),
-    );
+    const challenges = Array.from({ length: 50 }, () => shmIdentityCheck.challenge());
+    const names = new Set(challenges.map((bytes) => Buffer.from(bytes).toString("hex")));
     expect(names.size).toBe(50);
     expect([...names].every((name) => name.length === 2 * CHALLENGE_BYTES)).toBe(true);
   });

@@ -13,7 +13,7 @@ import { describeAddress, isAddressServed } from "./address.ts";
 import { canProveIdentity, shmIdentityCheck } from "./identity.ts";
 import { type GetPeerCredentials, SocketChannel, socketPeer } from "./socket-channel.ts";
 
-/** libqb's backlog (spec ipc 2.2). */
+/** The most connections that may wait to be accepted, as in libqb (spec ipc 2.2). */
 const BACKLOG = 128;
 
 /** The address of a service, and its handler. */
