@@ -44,9 +44,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
 
   save(expectedVotes: number): void {
     this.#next = expectedVotes;
-    this.#writing ??= this.#writeAll().finally(() => {
-      this.#writing = null;
-    });
+    this.#writing ??= this.#writeAll();
   }
 
   /** Resolves when everything that was saved is on disk. */
@@ -74,5 +72,6 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
         this.#warn("Unable to update ev_tracking_barrier on disk data!!!");
       }
     }
+    this.#writing = null;
   }
 }
