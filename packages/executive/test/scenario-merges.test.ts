@@ -27,12 +27,13 @@ function recorded(): { early: Record<string, string[]>; late: Record<string, str
 }
 
 /**
- * Sorts the characters of each event, so that a comparison ignores the order of the processes in it. That order follows
+ * Sorts each list in each event, so that a comparison ignores the order of the processes in it. That order follows
  * from the order of the joinlists, of which the recording shows only one.
  */
 function inAnyOrder(events: string[] | undefined): string[] | undefined {
-  const sortCharacters = (event: string) => [...event].sort().join("");
-  return events?.map(sortCharacters);
+  const betweenBrackets = /(?<=\[)[^\]]*/g;
+  const sortList = (list: string) => list.split(",").sort().join(",");
+  return events?.map((event) => event.replace(betweenBrackets, sortList));
 }
 
 describe("a process dies while two partitions merge (8.5)", () => {

@@ -171,7 +171,8 @@ eventTable("12.2", "gather", [
   },
   {
     event: "commit token, at the turn of another member",
-    action: "ignored: C would send it to itself and install a ring with members that are not there",
+    // C would send it to itself, and install a ring with members that are not there.
+    ignored: true,
     options: { nodeId: 2 },
     when: (ring) => {
       ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
