@@ -1,7 +1,7 @@
 // @ts-check
 // `npm test` without arguments: it builds, runs the checks and tests, and prints a summary.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { availableParallelism, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
 import { root, run } from "./commands.mjs";
@@ -64,9 +64,7 @@ async function checks(more, options) {
 
 async function unit() {
   if (!mustRunAll) return vitest("unit tests", [UNIT], WITHOUT_LONG);
-  // Most long tests wait for daemons, so there is one worker more than there are processors.
-  const workers = `--maxWorkers=${availableParallelism() + 1}`;
-  await vitest("unit tests and long tests", [UNIT, workers], { env: { TESTS_LEFT_OUT: SIMULATIONS } });
+  await vitest("unit tests and long tests", [UNIT], { env: { TESTS_LEFT_OUT: SIMULATIONS } });
 }
 
 /** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */

@@ -5,12 +5,9 @@ import { waitFor } from "@corosync/lab-process";
 import express from "express";
 import session, { type SessionData } from "express-session";
 import { describe, it, type TestContext } from "vitest";
-import { type SessionStore, sessionStore } from "../src/express-session.ts";
+import type { SessionStore } from "../src/express-session.ts";
+import { sessionStore } from "./patient-adapters.ts";
 import { promised, sessionOf, type Three } from "./sessions.ts";
-
-/** The first request also waits for the store to start, which may outlast the default `waitMs` on a busy machine. */
-const patientStore: typeof sessionStore = (cluster, options) =>
-  sessionStore(cluster, { waitMs: 600_000, ...options });
 
 /** Serves a login, a logout and the user's name. Returns a function that requests a path. */
 async function serve(store: SessionStore, { onTestFinished }: TestContext) {
@@ -39,7 +36,7 @@ describe("sessionStore", () => {
   it("shows a login and a logout to the next request on any instance", async (context) => {
     await using cluster = await openTestCluster(3);
     const instances = await Promise.all(
-      cluster.nodes.map(async (node) => serve(await patientStore(node), context)),
+      cluster.nodes.map(async (node) => serve(await sessionStore(node), context)),
     );
     for (let round = 0; round < 3; round++) {
       const request = (offset: number, path: string, cookie?: string) =>
@@ -53,7 +50,7 @@ describe("sessionStore", () => {
 
   it("leaves it to express-session to report a cookie whose date is not valid", async ({ expect }) => {
     await using cluster = await openTestCluster(1);
-    const store = promised(await patientStore(cluster.nodes[0]!));
+    const store = promised(await sessionStore(cluster.nodes[0]!));
     await store.set("a", {
       ...sessionOf("ada"),
       cookie: { originalMaxAge: null, expires: new Date(Number.NaN) },
@@ -65,7 +62,7 @@ describe("sessionStore", () => {
     expect,
   }) => {
     await using cluster = await openTestCluster(3);
-    const stores = await Promise.all(cluster.nodes.map((node) => patientStore(node)));
+    const stores = await Promise.all(cluster.nodes.map((node) => sessionStore(node)));
     await Promise.all(stores.map((store) => store.ready()));
     const [one, , three] = stores.map(promised) as Three<ReturnType<typeof promised>>;
     const impatient = promised(await sessionStore(cluster.nodes[2]!, { waitMs: 50 }));
@@ -81,8 +78,8 @@ describe("sessionStore", () => {
 
   it("lists, counts and clears the sessions of its name", async ({ expect }) => {
     await using cluster = await openTestCluster(1);
-    const store = promised(await patientStore(cluster.nodes[0]!));
-    const other = promised(await patientStore(cluster.nodes[0]!, { name: "admin" }));
+    const store = promised(await sessionStore(cluster.nodes[0]!));
+    const other = promised(await sessionStore(cluster.nodes[0]!, { name: "admin" }));
     await Promise.all([
       store.set("a", sessionOf("ada")),
       store.set("b", sessionOf("bob")),
@@ -96,7 +93,7 @@ describe("sessionStore", () => {
 
   it("keeps a session as long as its cookie or ttlMs, and from the last touch", async ({ expect }) => {
     await using cluster = await openTestCluster(1);
-    const store = promised(await patientStore(cluster.nodes[0]!, { ttlMs: 100 }));
+    const store = promised(await sessionStore(cluster.nodes[0]!, { ttlMs: 100 }));
     await store.set("lasting", sessionOf("ada", 60_000));
     await store.set("expired", sessionOf("bob", -1));
     expect(await store.get("expired")).toBeNull();
@@ -116,7 +113,7 @@ describe("sessionStore", () => {
 
   it("keeps the expiry of the last save with disableTouch", async ({ expect }) => {
     await using cluster = await openTestCluster(1);
-    const store = promised(await patientStore(cluster.nodes[0]!, { disableTouch: true }));
+    const store = promised(await sessionStore(cluster.nodes[0]!, { disableTouch: true }));
     await store.set("a", sessionOf("ada", 60_000));
     await store.touch("a", sessionOf("ada", 3_600_000));
     const { cookie } = (await store.get("a"))!;
@@ -127,7 +124,7 @@ describe("sessionStore", () => {
     expect,
   }) => {
     await using cluster = await openTestCluster(1);
-    const store = promised(await patientStore(cluster.nodes[0]!));
+    const store = promised(await sessionStore(cluster.nodes[0]!));
     await store.set("a", sessionOf("ada", 60_000));
     await store.touch("a", sessionOf("ada", 3_600_000));
     const { cookie } = (await store.get("a"))!;
@@ -136,7 +133,7 @@ describe("sessionStore", () => {
 
   it("passes an error to the callback for data that JSON cannot hold", async ({ expect }) => {
     await using cluster = await openTestCluster(1);
-    const store = await patientStore(cluster.nodes[0]!);
+    const store = await sessionStore(cluster.nodes[0]!);
     const data = { ...sessionOf("ada"), count: 1n } as SessionData;
     await expect(promised(store).set("a", data)).rejects.toThrow(TypeError);
   });

@@ -9,7 +9,8 @@ import { waitFor } from "@corosync/lab-process";
 import Keyv5 from "keyv";
 import * as vitest from "vitest";
 import { afterAll, beforeAll, describe, expect, it } from "vitest";
-import { KeyvStore, keyvStore } from "../src/keyv.ts";
+import { KeyvStore } from "../src/keyv.ts";
+import { keyvStore, PATIENT } from "./patient-adapters.ts";
 import type { Three } from "./sessions.ts";
 
 const folder = mkdtempSync(join(tmpdir(), "keyv-tools-"));
@@ -28,13 +29,13 @@ const Keyv6: typeof Keyv5 = loadTool("keyv6").Keyv;
 let cluster: TestCluster;
 beforeAll(async () => {
   cluster = await openTestCluster(3);
-  await Promise.all(cluster.nodes.map((node) => new KeyvStore(node).ready()));
+  await Promise.all(cluster.nodes.map((node) => new KeyvStore(node, PATIENT).ready()));
 });
 afterAll(() => cluster.close());
 
 /** Each store is on the next node. */
 let storeCount = 0;
-const nextStore = () => new KeyvStore(cluster.nodes[storeCount++ % 3]!);
+const nextStore = () => new KeyvStore(cluster.nodes[storeCount++ % 3]!, PATIENT);
 
 describe("@keyv/test-suite, which is for Keyv 5", () => {
   suite.default(vitest, Keyv5, nextStore);

@@ -5,7 +5,8 @@ import { openTestCluster, type TestCluster } from "@corosync/embedded/testing";
 import { waitFor } from "@corosync/lab-process";
 import { RateLimiterMemory, RateLimiterRes, RateLimiterUnion } from "rate-limiter-flexible";
 import { describe, it } from "vitest";
-import { type RateLimiter, type RateLimiterOptions, rateLimiter } from "../src/rate-limiter-flexible.ts";
+import type { RateLimiter, RateLimiterOptions } from "../src/rate-limiter-flexible.ts";
+import { rateLimiter } from "./patient-adapters.ts";
 import type { Three } from "./sessions.ts";
 
 const TEN_A_MINUTE = { points: 10, duration: 60 };
@@ -97,14 +98,14 @@ describe("rateLimiter", () => {
 
   it("keeps its counters when one instance is killed, and with recover when two were", async ({ expect }) => {
     await using cluster = await openTestCluster(3);
-    const [one, two] = await open(cluster, { waitMs: 20_000, recover: true });
+    const [one, two] = await open(cluster, { recover: true });
     await two.consume("ada");
     await cluster.kill(cluster.nodes[1]!);
     await expect(two.consume("ada")).rejects.toMatchObject({ code: "CS_ERR_BAD_HANDLE" });
     expect((await one.consume("ada")).consumedPoints).toBe(2);
     await cluster.kill(cluster.nodes[2]!);
     for (const node of cluster.nodes.slice(1)) await cluster.restart(node);
-    const [, restarted] = await open(cluster, { waitMs: 20_000, recover: true });
+    const [, restarted] = await open(cluster, { recover: true });
     expect((await restarted.consume("ada")).consumedPoints).toBe(3);
   });
 

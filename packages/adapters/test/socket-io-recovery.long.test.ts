@@ -7,7 +7,7 @@ import { waitFor } from "@corosync/lab-process";
 import { Server, type Socket } from "socket.io";
 import { io as connectClient } from "socket.io-client";
 import { describe, it, type TestContext } from "vitest";
-import { socketIoAdapter } from "../src/socket-io/adapter.ts";
+import { socketIoAdapter } from "./patient-adapters.ts";
 import type { Three } from "./sessions.ts";
 
 /** Starts three servers, and a client that is connected to the first and has an offset. */

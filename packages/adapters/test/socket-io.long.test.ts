@@ -6,7 +6,8 @@ import { waitFor } from "@corosync/lab-process";
 import { Server, type Socket } from "socket.io";
 import { type Socket as Client, io as connectClient } from "socket.io-client";
 import { describe, it, type TestContext } from "vitest";
-import { type SocketIoAdapterOptions, socketIoAdapter } from "../src/socket-io/adapter.ts";
+import type { SocketIoAdapterOptions } from "../src/socket-io/adapter.ts";
+import { socketIoAdapter } from "./patient-adapters.ts";
 import type { Three } from "./sessions.ts";
 
 /** A connection: its two ends, and the events that the client has received. */
@@ -20,7 +21,7 @@ async function serve(node: TestNode, { onTestFinished }: TestContext, options?: 
   const http = createServer().listen(0, "127.0.0.1");
   await once(http, "listening");
   // A request that waited for a dead server would outlast the test.
-  const adapter = await socketIoAdapter(node, { waitMs: 600_000, ...options });
+  const adapter = await socketIoAdapter(node, options);
   const io = new Server(http).adapter(adapter);
   onTestFinished(() => io.close());
   const connect = async (namespace = "/"): Promise<Connection> => {

@@ -11,10 +11,7 @@ import { LabProcess, waitFor } from "@corosync/lab-process";
 import { ClosedError, NotAppliedError, StoreFullError } from "@corosync/replica";
 import { Server } from "socket.io";
 import { describe, it, type TestContext } from "vitest";
-import { sessionStore } from "../src/express-session.ts";
-import { keyvStore } from "../src/keyv.ts";
-import { rateLimiter } from "../src/rate-limiter-flexible.ts";
-import { socketIoAdapter } from "../src/socket-io/adapter.ts";
+import { keyvStore, rateLimiter, sessionStore, socketIoAdapter } from "./patient-adapters.ts";
 import { promised, sessionOf } from "./sessions.ts";
 
 const LIMIT = { points: 10, duration: 60 };
@@ -55,7 +52,7 @@ describe("opening and closing", () => {
 
   it("closing the cluster ends the requests that wait for a store to open", async ({ expect }) => {
     await using cluster = await openTestCluster(3);
-    const store = await keyvStore(cluster.nodes[0]!, { waitMs: 600_000 });
+    const store = await keyvStore(cluster.nodes[0]!);
     const refused = expect(store.get("key")).rejects.toThrow("keyv:default was closed");
     await cluster.nodes[0]!.close();
     await refused;
@@ -168,7 +165,7 @@ describe("sessions", () => {
   it("survive on disk when all instances are killed, and a destroyed one stays gone", async (context) => {
     await using cluster = await openTestCluster(3, { stateDirectory: temporaryDirectory(context) });
     const openAll = async () =>
-      (await Promise.all(cluster.nodes.map((node) => sessionStore(node, { waitMs: 20_000 })))).map(promised);
+      (await Promise.all(cluster.nodes.map((node) => sessionStore(node)))).map(promised);
     const [before] = await openAll();
     await Promise.all([before!.set("a", sessionOf("ada")), before!.set("b", sessionOf("bob"))]);
     await before!.destroy("b");
@@ -200,11 +197,10 @@ describe("programs", () => {
     const kill = await start();
     await using one = await connect({ socketDirectory, reconnect: { maxMs: 100 } });
     await using two = await connect({ socketDirectory, reconnect: { maxMs: 100 } });
-    const waitMs = 20_000;
     const open = async (cluster: typeof one) => ({
-      sessions: promised(await sessionStore(cluster, { waitMs, store: "programs" })),
-      cache: await keyvStore(cluster, { waitMs, store: "programs" }),
-      limiter: await rateLimiter(cluster, { ...LIMIT, waitMs, store: "programs" }),
+      sessions: promised(await sessionStore(cluster, { store: "programs" })),
+      cache: await keyvStore(cluster, { store: "programs" }),
+      limiter: await rateLimiter(cluster, { ...LIMIT, store: "programs" }),
       io: new Server({ adapter: await socketIoAdapter(cluster) }),
     });
     const [writer, reader] = [await open(one), await open(two)];

@@ -49,7 +49,10 @@ async function startService() {
       .replaceAll("/run/web", join(cwd, "run0"))
       .replaceAll("/var/lib/web", "state0")
       .replaceAll("npx corosync-peers", `${process.execPath} ${ROOT}/packages/embedded/bin/corosync-peers.js`)
-      .replaceAll("npx corosync-map", `${process.execPath} ${ROOT}/packages/replica/bin/corosync-map.js`);
+      .replaceAll(
+        "npx corosync-map",
+        `${process.execPath} ${ROOT}/packages/replica/bin/corosync-map.js --wait 600000`,
+      );
     const { stdout } = await promisify(execFile)("/bin/sh", ["-ec", script], { cwd });
     return stdout;
   };

@@ -167,7 +167,7 @@ describe("every wait can be ended", () => {
   });
 
   it("in a write while the ring is stalled and the map still seems writable", async () => {
-    const [one] = await twoMaps<number>({ waitMs: 5000 });
+    const [one] = await twoMaps<number>({ waitMs: 600_000 });
     await nodes[2]!.die();
     expect(one.replicated.writable).toBe(true);
     await expect(one.set("a", 1, { waitMs: 50 })).rejects.toThrow("may or may not be applied");
@@ -345,14 +345,24 @@ describe("a replicated map", () => {
   it("can be listed, read, written, watched, dumped and restored from the command line", async () => {
     const program = fileURLToPath(new URL("../bin/corosync-map.js", import.meta.url));
     const env = { ...process.env, COROSYNC_SOCKET_DIR: nodes[2]!.socketDirectory };
+    const patient = ["--wait", "600000"];
     const run = (commandLine: string, input = "") =>
       new Promise<string>((resolve) => {
         const done = (error: { code?: unknown } | null, out: string, err: string) =>
           resolve(`${error?.code ?? 0} ${out}${err}`);
-        execFile(process.execPath, [program, ...commandLine.split(" ")], { env }, done).stdin!.end(input);
+        execFile(
+          process.execPath,
+          [program, ...patient, ...commandLine.split(" ")],
+          { env },
+          done,
+        ).stdin!.end(input);
       });
-    // The wait includes the start of the store's thread.
-    expect(await run("map list")).toMatch(/^2 corosync-map: .*no program has the state/);
+    // The wait includes the start of the store's thread, so the right length depends on the machine.
+    const listWithin = async (waitMs: number): Promise<string> => {
+      const output = await run(`--wait ${waitMs} map list`);
+      return output.includes("has not joined its group yet") ? await listWithin(2 * waitMs) : output;
+    };
+    expect(await listWithin(5000)).toMatch(/^2 corosync-map: .*no program has the state/);
     const [one] = await twoMaps<unknown>();
     await one.set("date", new Date(0), { ttlMs: 600_000 });
     expect(await run("--json map set list [1]")).toBe("0 ");
@@ -363,7 +373,7 @@ describe("a replicated map", () => {
     expect(await run("map restore", dump.slice(2))).toBe("0 ");
     expect(await one.read("date")).toEqual(new Date(0));
     expect(one.getEntry("date")!.expiresAtMs! - one.replicated.timeMs).toBeGreaterThan(500_000);
-    const watcher = execFile(process.execPath, [program, "map", "watch", "n"], { env });
+    const watcher = execFile(process.execPath, [program, ...patient, "map", "watch", "n"], { env });
     let watched = "";
     watcher.stdout!.on("data", (text) => {
       watched += text;
