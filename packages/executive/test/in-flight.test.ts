@@ -62,8 +62,10 @@ async function run(): Promise<Map<string, string[]>> {
   cluster.take();
   let next = 0;
   const send = (count: number) => {
-    for (const until = next + count; next < until; next++)
+    for (let sent = 0; sent < count; sent++) {
       for (const client of cluster.clients.values()) client.send(String(next));
+      next++;
+    }
   };
   send(400);
   for (let i = 0; i < 5; i++) cluster.bus.rotate(1 + (i % 4));

@@ -74,12 +74,28 @@ describe("packing", () => {
     }
   });
 
-  it("round-trips packed messages of any length", () => {
-    const short = fc.integer({ min: 1, max: 40 });
-    const long = fc.integer({ min: 1, max: 6000 });
-    const lengths = fc.array(fc.oneof(short, long), { minLength: 1, maxLength: 60 });
+  const shortLength = fc.integer({ min: 1, max: 40 });
+  const longLength = fc.integer({ min: 1, max: 6000 });
+  const messageLengths = fc.array(fc.oneof(shortLength, longLength), { minLength: 1, maxLength: 60 });
+
+  it("leaves no room for another message in any packet but the last", () => {
     fc.assert(
-      fc.property(lengths, fc.integer({ min: 200, max: 2000 }), fc.nat(5), (sizes, limit, burst) => {
+      fc.property(messageLengths, fc.integer({ min: 200, max: 2000 }), (sizes, limit) => {
+        const packer = new Packer();
+        for (const size of sizes) {
+          const message = new Uint8Array(size);
+          packer.fifo.push(message.subarray(0, 1), new ByteSpan(message, 1), undefined);
+        }
+        const packetLengths = Array.from(drain(packer, limit), ({ length }) => length);
+        for (const length of packetLengths.slice(0, -1))
+          expect(length).toBeGreaterThanOrEqual(limit - LENGTH_BYTES);
+      }),
+    );
+  });
+
+  it("round-trips packed messages of any length", () => {
+    fc.assert(
+      fc.property(messageLengths, fc.integer({ min: 200, max: 2000 }), fc.nat(5), (sizes, limit, burst) => {
         const packer = new Packer();
         const assembly = new Assembly(true);
         const sent: Uint8Array[] = [];
@@ -93,10 +109,7 @@ describe("packing", () => {
             if (packet) got.push(...assemble([packet], assembly));
           }
         }
-        for (const packet of drain(packer, limit)) {
-          if (packer.fifo.count > 0) expect(packet.length).toBeGreaterThanOrEqual(limit - LENGTH_BYTES);
-          got.push(...assemble([packet], assembly));
-        }
+        for (const packet of drain(packer, limit)) got.push(...assemble([packet], assembly));
         expect(got.map((m) => m.length)).toEqual(sizes);
         expect(Buffer.compare(Buffer.concat(got), Buffer.concat(sent))).toBe(0);
       }),
