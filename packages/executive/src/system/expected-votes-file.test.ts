@@ -1,7 +1,7 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { ExpectedVotesFile } from "./expected-votes-file.ts";
 import { StateDirectory } from "./state-directory.ts";
 
@@ -41,6 +41,19 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
     expect(readdirSync(folder)).toEqual(["ev_tracking"]);
     expect(permissions()).toBe(0o700);
     expect(warnings).toEqual([]);
+  });
+
+  it("writes a value that is saved just as the previous write ends", async () => {
+    const directory = new StateDirectory(folder, () => undefined);
+    const firstWrite = Promise.resolve();
+    const votes = new ExpectedVotesFile(directory, (text) => warnings.push(text));
+    const write = vi.spyOn(directory, "write").mockReturnValueOnce(firstWrite);
+    votes.save(1);
+    await firstWrite;
+    votes.save(2);
+    await votes.written();
+    expect(write).toHaveBeenCalledTimes(2);
+    expect(votes.load()).toBe(2);
   });
 
   it.each([[""], ["01"], ["010203"]])("is reinitialized when it is too short: '%s'", (hex) => {
