@@ -413,3 +413,14 @@ it("does not hold up a synchronization while statuses are missing", () => {
   a.ring({ b: NO_STATUS });
   expect(a.service.process()).toBe(true);
 });
+
+it("ignores the changes of a store that has stopped", () => {
+  const a = instance();
+  a.ring({ b: null, c: null });
+  a.store.stopped = AbortSignal.abort();
+  a.discovery.setOwn.mockClear();
+  a.store.setNodeList.mockClear();
+  a.change();
+  expect(a.discovery.setOwn).not.toHaveBeenCalled();
+  expect(a.store.setNodeList).not.toHaveBeenCalled();
+});

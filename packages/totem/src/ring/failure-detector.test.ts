@@ -545,3 +545,36 @@ describe("a member whose kind is unknown (spec totem 13.6)", () => {
     expect(detector.declaredTimeouts).toBeNull();
   });
 });
+
+describe("the nodes that are probed when the token is overdue", () => {
+  /** Only node 2 is probed first. The token is overdue at time 100. */
+  function overdue(): FailureDetector {
+    const detector = detectorOf(NO_TIMEOUT, [member(2), { ...member(3), isProbedFirst: false }]);
+    detector.tokenPassed(60, 60, 0);
+    return detector;
+  }
+
+  it("are at first only those that the ring has chosen", () => {
+    expect(probedAt(overdue(), 100)).toEqual([2]);
+  });
+
+  it("are all once there is evidence against one", () => {
+    const detector = overdue();
+    detector.suspect(2, "refused", 90);
+    expect(probedAt(detector, 100)).toEqual([2, 3]);
+  });
+
+  it("are all once another node needs a witness", () => {
+    const detector = overdue();
+    detector.witnessNeeded();
+    expect(probedAt(detector, 100)).toEqual([2, 3]);
+  });
+
+  it("are only the chosen ones again after the token has returned", () => {
+    const detector = overdue();
+    detector.witnessNeeded();
+    detector.tokenReturned(60, 70);
+    detector.tokenPassed(70, 70, 0);
+    expect(probedAt(detector, 110)).toEqual([2]);
+  });
+});
