@@ -1,6 +1,7 @@
 // For the other packages of this project. Any release may change these.
-export type { Datagrams, HostEvents } from "./knet-core.ts";
+
 export type { KnetCounters, WorkTimes } from "./knet-counters.ts";
+export type { Datagrams, HostEvents } from "./knet-environment.ts";
 export { type Link, type LinkCounters, TICK_MS, type Traffic } from "./link.ts";
 export { COMPRESSION_NAMES, createCompression } from "./message-compression.ts";
 export { type LocalEnd, localEnd, withoutZone } from "./sockets/local-end.ts";

@@ -32,6 +32,13 @@ class CompressionCounters {
   compressedBytes = 0;
   readonly times = new WorkTimes();
 
+  add(originalBytes: number, compressedBytes: number, durationMs: number): void {
+    this.packets++;
+    this.originalBytes += originalBytes;
+    this.compressedBytes += compressedBytes;
+    this.times.add(durationMs);
+  }
+
   clear(): void {
     this.packets = 0;
     this.originalBytes = 0;

@@ -4,13 +4,8 @@ import type { LogLevel } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE } from "@corosync/crypto/internal";
 import type { LinkPolicy } from "./host.ts";
-import {
-  type HostEvents,
-  KnetCore,
-  type KnetEnvironment,
-  type KnetHost,
-  type KnetTopology,
-} from "./knet-core.ts";
+import { KnetCore } from "./knet-core.ts";
+import type { HostEvents, KnetEnvironment, KnetHost, KnetTopology } from "./knet-environment.ts";
 import { type LinkTimes, TICK_MS } from "./link.ts";
 import { type CompressionSettings, createCompression, type FindCodec } from "./message-compression.ts";
 import { interfaceMtuBytes } from "./sockets/local-end.ts";

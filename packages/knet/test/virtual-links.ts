@@ -1,6 +1,7 @@
 import { Authkey, createEnvelope, type PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE } from "@corosync/crypto/internal";
-import { type Datagrams, KnetCore, type KnetTopology } from "../src/knet-core.ts";
+import { KnetCore } from "../src/knet-core.ts";
+import type { Datagrams, KnetTopology } from "../src/knet-environment.ts";
 import { TICK_MS } from "../src/link.ts";
 import { createCompression } from "../src/message-compression.ts";
 

@@ -1,0 +1,144 @@
+import { ByteSpan } from "@corosync/codec";
+import { LogLimiter, type PeerError } from "@corosync/codec/internal";
+import type { PacketEnvelope } from "@corosync/crypto";
+import {
+  DATA_HEADER_BYTES,
+  FRAME_BYTES_MIN,
+  FrameType,
+  MESSAGE_BYTES_MAX,
+  MESSAGE_CHANNEL,
+  ReceivedFrame,
+  VERSION,
+} from "./frame.ts";
+import type { KnetParts } from "./frame-sender.ts";
+import { type Host, LINKS_MAX } from "./host.ts";
+import type { HostTable } from "./host-table.ts";
+import type { KnetCounters } from "./knet-counters.ts";
+import type { KnetEnvironment } from "./knet-environment.ts";
+import { count } from "./link.ts";
+import type { LinkMonitor } from "./link-monitor.ts";
+import type { MessageCompression } from "./message-compression.ts";
+
+/** Opens and checks datagrams (spec knet 4.4). It delivers messages, and passes other frames to the link monitor. */
+export class FrameReceiver {
+  compression: MessageCompression;
+  readonly #environment: KnetEnvironment;
+  readonly #envelope: PacketEnvelope;
+  readonly #table: HostTable;
+  readonly #counters: KnetCounters;
+  readonly #monitor: LinkMonitor;
+  readonly #errorLimiter = new LogLimiter();
+  readonly #received = new ReceivedFrame(MESSAGE_BYTES_MAX);
+  readonly #message = new ByteSpan(this.#received.bytes);
+
+  constructor(parts: KnetParts, compression: MessageCompression, monitor: LinkMonitor) {
+    this.#environment = parts.environment;
+    this.#envelope = parts.envelope;
+    this.#table = parts.table;
+    this.#counters = parts.counters;
+    this.compression = compression;
+    this.#monitor = monitor;
+  }
+
+  /** The senders whose datagrams were refused most recently, and why. */
+  get refusals(): readonly PeerError[] {
+    return this.#errorLimiter.latest;
+  }
+
+  receive(bytes: Uint8Array, offset: number, length: number, from: string): void {
+    // An empty datagram only tests whether the port is open. libknet ignores it, too.
+    if (length === 0) return;
+    if (!this.#table.hasAddress(from)) {
+      this.#environment.unlisted?.(from);
+      this.#refuse(from, "Packet rejected: no host has this address");
+      return;
+    }
+    const startMs = this.#environment.now();
+    const frame = this.#received;
+    frame.length = this.#envelope.open(bytes, offset, length, frame.bytes, 0);
+    const openedMs = this.#environment.now();
+    if (frame.length < 0) {
+      this.#refuse(from, "Unable to decrypt packet: check authkey, crypto_cipher and crypto_hash");
+      return;
+    }
+    if (frame.length < FRAME_BYTES_MIN || frame.version !== VERSION) {
+      this.#refuse(from, "Packet is not a knet frame: check whether only the sender uses encryption");
+      return;
+    }
+    const host = this.#table.hosts.get(frame.hostId);
+    if (host === undefined) {
+      this.#refuse(from, `Unable to find source host ${frame.hostId} for this packet`);
+    } else if (frame.type === FrameType.Data) {
+      if (this.#envelope.overheadBytes > 0) {
+        const { rxCrypt } = this.#counters;
+        rxCrypt.packets++;
+        rxCrypt.times.add(openedMs - startMs);
+      }
+      this.#takeData(host, from, openedMs);
+    } else {
+      const link = frame.link < LINKS_MAX ? host.links[frame.link] : undefined;
+      if (link?.address === from) this.#monitor.take(frame, host, link);
+      else this.#refuse(from, `Host ${host.id} has no link ${frame.link} at this address`);
+    }
+  }
+
+  #refuse(from: string, reason: string): void {
+    const line = this.#errorLimiter.admit(
+      from,
+      `rx: ${reason} (from ${from})`,
+      this.#environment.now(),
+      reason,
+    );
+    if (line !== null) this.#environment.log("error", line);
+  }
+
+  #takeData(host: Host, from: string, nowMs: number): void {
+    const frame = this.#received;
+    const link = host.linkFrom(from);
+    if (link === undefined || frame.length <= DATA_HEADER_BYTES) {
+      this.#refuse(
+        from,
+        link ? "Data packet has no payload" : "Unable to determine source link for data packet",
+      );
+      return;
+    }
+    count(link.counters.rx.data, frame.length);
+    // A host that sends messages hears us, so the link is up before all pings are answered, as with libknet 1.27.
+    if (!host.reachable && link.answers) this.#monitor.linkUp(host, link);
+    if (!host.reachable) {
+      this.#environment.log("debug", `rx: Source host ${host.id} not reachable yet. Discarding packet.`);
+      return;
+    }
+    host.heard(nowMs);
+    if (frame.compression !== 0) host.compression = frame.compression;
+    if (frame.channel !== MESSAGE_CHANNEL) return;
+    const { sequence, fragments } = frame;
+    if (fragments <= 1) {
+      if (!host.window.takeMessage(sequence)) return;
+      if (frame.compression === 0) {
+        const payloadBytes = frame.length - DATA_HEADER_BYTES;
+        const message = this.#message.pointAt(frame.bytes, frame.view, DATA_HEADER_BYTES, payloadBytes);
+        this.#environment.deliver(message, host.id);
+      } else this.#decompress(frame.bytes.subarray(DATA_HEADER_BYTES, frame.length), host.id, from);
+      return;
+    }
+    const payload = frame.bytes.subarray(DATA_HEADER_BYTES, frame.length);
+    const message = host.window.takeFragment(sequence, fragments, frame.fragment, payload);
+    if (message === null) return;
+    if (frame.compression === 0) this.#environment.deliver(new ByteSpan(message), host.id);
+    else this.#decompress(message, host.id, from);
+  }
+
+  #decompress(compressed: Uint8Array, hostId: number, from: string): void {
+    const kind = this.#received.compression;
+    const startMs = this.#environment.now();
+    const message = this.compression.decompress(kind, compressed);
+    if (message === null) {
+      this.#refuse(from, `Unable to decompress packet of kind ${kind}`);
+      return;
+    }
+    const durationMs = this.#environment.now() - startMs;
+    this.#counters.rxCompressed.add(message.length, compressed.length, durationMs);
+    this.#environment.deliver(new ByteSpan(message), hostId);
+  }
+}

@@ -1,0 +1,199 @@
+import type { PacketEnvelope } from "@corosync/crypto";
+import { DATA_HEADER_BYTES, FRAGMENTS_MAX, MESSAGE_BYTES_MAX, writeDataHeader } from "./frame.ts";
+import type { Host } from "./host.ts";
+import type { HostTable } from "./host-table.ts";
+import type { KnetCounters } from "./knet-counters.ts";
+import type { Datagrams, KnetEnvironment } from "./knet-environment.ts";
+import { count, type Link, type Route } from "./link.ts";
+import { type MessageCompression, ZSTD } from "./message-compression.ts";
+
+/** At each multiple of this message number all hosts are pinged, so that idle ones keep up (spec knet 5.1). */
+const FORCED_PING_SEQUENCES = 8191;
+
+/** What the sender, the receiver and the link monitor of one host share. */
+export interface KnetParts {
+  readonly environment: KnetEnvironment;
+  readonly envelope: PacketEnvelope;
+  readonly table: HostTable;
+  readonly counters: KnetCounters;
+}
+
+/** Numbers, compresses, fragments and seals messages (spec knet 8), and seals the frames that monitor the links. */
+export class FrameSender {
+  compression: MessageCompression;
+  readonly #environment: KnetEnvironment;
+  readonly #envelope: PacketEnvelope;
+  readonly #table: HostTable;
+  readonly #counters: KnetCounters;
+  readonly #forcePings: () => void;
+  readonly #frame = new Uint8Array(MESSAGE_BYTES_MAX);
+  readonly #datagrams: Datagrams = {
+    bytes: new Uint8Array(0),
+    offsets: new Uint32Array(FRAGMENTS_MAX),
+    lengths: new Uint32Array(FRAGMENTS_MAX),
+    count: 0,
+  };
+  /** Whether a socket still reads the bytes of `#datagrams`, so that the next message needs others. */
+  #isBufferInUse = false;
+  #sequence = 0;
+
+  /** @param forcePings sends an untimed ping on every link */
+  constructor(parts: KnetParts, compression: MessageCompression, forcePings: () => void) {
+    this.#environment = parts.environment;
+    this.#envelope = parts.envelope;
+    this.#table = parts.table;
+    this.#counters = parts.counters;
+    this.compression = compression;
+    this.#forcePings = forcePings;
+  }
+
+  /** The number of the last message, or 0 before the first. */
+  get sequence(): number {
+    return this.#sequence;
+  }
+
+  multicast(message: Uint8Array, offset: number, length: number, fragmentCopies: number): void {
+    checkLength(length);
+    count(this.#counters.toSelf, length);
+    if (this.#table.routes.length === 0) return;
+    this.#seal(message, offset, length, true);
+    for (let copies = this.#datagrams.count > 1 ? fragmentCopies : 1; copies > 0; copies--) {
+      if (this.#table.topology.policy === "rr") {
+        for (const host of this.#table.hosts.values()) if (host.reachable) this.#sendTo(host);
+      } else for (const route of this.#table.routes) this.#send(route);
+    }
+  }
+
+  send(hostId: number, message: Uint8Array, offset: number, length: number): boolean {
+    checkLength(length);
+    const host = this.#table.hosts.get(hostId);
+    if (!host?.reachable) return false;
+    this.#seal(message, offset, length, false);
+    this.#sendTo(host);
+    return true;
+  }
+
+  #sendTo(host: Host): void {
+    const { active } = host;
+    if (this.#table.topology.policy === "rr") this.#send(active[host.turn++ % active.length]!.route);
+    else for (const link of active) this.#send(link.route);
+  }
+
+  /** Sends the datagrams that `#seal` prepared. */
+  #send({ link, links, hostIds }: Route): void {
+    const datagrams = this.#datagrams;
+    let bytes = 0;
+    for (let i = 0; i < datagrams.count; i++) bytes += datagrams.lengths[i]!;
+    for (let i = 0; i < links.length; i++) {
+      const { counters, mtu } = links[i]!;
+      counters.tx.data.packets += datagrams.count;
+      counters.tx.data.bytes += bytes;
+      mtu.sent(datagrams.lengths[0]!);
+    }
+    if (this.#environment.send(link, hostIds, datagrams)) this.#isBufferInUse = true;
+  }
+
+  /** Cuts a message into frames and seals each once, whatever the number of receivers. */
+  #seal(message: Uint8Array, offset: number, length: number, broadcast: boolean): void {
+    const { hostId } = this.#table.topology;
+    const shorter = this.#compress(message, offset, length);
+    const source = shorter ?? message;
+    const end = shorter === null ? offset + length : shorter.length;
+    let at = shorter === null ? offset : 0;
+
+    const payloadBytes = this.#table.dataMtuBytes;
+    const fragments = Math.ceil((end - at) / payloadBytes);
+    const slotBytes = this.#envelope.sealedLength(DATA_HEADER_BYTES + Math.min(payloadBytes, end - at));
+    const datagrams = this.#datagrams;
+    if (this.#isBufferInUse || datagrams.bytes.length < fragments * slotBytes)
+      datagrams.bytes = new Uint8Array(fragments * slotBytes);
+    this.#isBufferInUse = false;
+    const sequence = this.#nextSequence();
+    for (let i = 0; i < fragments; i++, at += payloadBytes) {
+      const next = Math.min(at + payloadBytes, end);
+      const frameBytes = DATA_HEADER_BYTES + next - at;
+      writeDataHeader(
+        this.#frame,
+        hostId,
+        sequence,
+        shorter === null ? 0 : this.compression.kind,
+        broadcast,
+        fragments,
+        i + 1,
+      );
+      this.#frame.set(source.subarray(at, next), DATA_HEADER_BYTES);
+      datagrams.offsets[i] = i * slotBytes;
+      datagrams.lengths[i] = this.#sealFrame(this.#frame, frameBytes, datagrams.bytes, i * slotBytes);
+    }
+    datagrams.count = fragments;
+  }
+
+  #sealFrame(frame: Uint8Array, length: number, out: Uint8Array, outOffset: number): number {
+    if (this.#envelope.overheadBytes === 0) return this.#envelope.seal(frame, 0, length, out, outOffset);
+    const { txCrypt } = this.#counters;
+    const startMs = this.#environment.now();
+    const sealedLength = this.#envelope.seal(frame, 0, length, out, outOffset);
+    txCrypt.times.add(this.#environment.now() - startMs);
+    txCrypt.packets++;
+    this.#counters.txCryptOverheadBytes += sealedLength - length;
+    return sealedLength;
+  }
+
+  /** Returns the compressed message, or null if it is to be sent uncompressed. */
+  #compress(message: Uint8Array, offset: number, length: number): Uint8Array | null {
+    const { kind, thresholdBytes } = this.compression;
+    if (kind === 0) return null;
+    const counters = this.#counters;
+    const startMs = this.#environment.now();
+    const isRead = kind !== ZSTD || this.#eachUses(ZSTD);
+    const shorter =
+      length > thresholdBytes && isRead
+        ? this.compression.compress(message.subarray(offset, offset + length))
+        : null;
+    if (shorter === null || shorter.length >= length) {
+      counters.txUncompressedPackets++;
+      return null;
+    }
+    counters.txCompressed.add(length, shorter.length, this.#environment.now() - startMs);
+    return shorter;
+  }
+
+  #eachUses(compression: number): boolean {
+    for (const host of this.#table.hosts.values())
+      if (host.reachable && host.compression !== compression) return false;
+    return true;
+  }
+
+  /** Sequence numbers run from 1 to 65535 and then wrap around. */
+  #nextSequence(): number {
+    this.#sequence = (this.#sequence % 0xffff) + 1;
+    if (this.#sequence % FORCED_PING_SEQUENCES === 0) this.#forcePings();
+    return this.#sequence;
+  }
+
+  /** @param kind the counter for this frame; answers to probes are not counted, as in C */
+  sendControl(link: Link, kind: "ping" | "pong" | "pmtu" | null, frame: Uint8Array): void {
+    const bytes = this.sealControl(frame);
+    if (kind !== null) count(link.counters.tx[kind], bytes.length);
+    const lengths = Uint32Array.of(bytes.length);
+    this.#environment.send(link.number, [link.hostId], {
+      bytes,
+      offsets: new Uint32Array(1),
+      lengths,
+      count: 1,
+    });
+  }
+
+  /** Returns a sealed ping, probe or answer. */
+  sealControl(frame: Uint8Array): Uint8Array {
+    const bytes = new Uint8Array(this.#envelope.sealedLength(frame.length));
+    this.#envelope.seal(frame, 0, frame.length, bytes, 0);
+    if (this.#envelope.overheadBytes > 0) this.#counters.txCrypt.packets++;
+    return bytes;
+  }
+}
+
+function checkLength(length: number): void {
+  if (length >= 1 && length <= MESSAGE_BYTES_MAX) return;
+  throw new RangeError(`a message must be between 1 and ${MESSAGE_BYTES_MAX} bytes long, but is ${length}`);
+}

@@ -1,0 +1,80 @@
+import type { ByteSpan } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
+import type { LinkPolicy } from "./host.ts";
+import type { LinkTimes } from "./link.ts";
+
+/** A node of the network, remote or local. */
+export interface KnetHost {
+  /** The id of the host, from 1 to 65535. */
+  readonly hostId: number;
+  /** The numeric address on each link, in canonical form, or null where the host is not on the link. */
+  readonly addresses: readonly (string | null)[];
+}
+
+/** The settings of one link, which is a network that connects the hosts. */
+export interface LinkSettings extends LinkTimes {
+  /** The MTU of this node's interface, including the IP header. */
+  readonly interfaceMtuBytes: number;
+}
+
+/** The hosts, and the links to each. */
+export interface KnetTopology {
+  /** The id of the local host. */
+  readonly hostId: number;
+  readonly hosts: readonly KnetHost[];
+  /** Up to 8 links, indexed by link number. An unused number has null. */
+  readonly links: readonly (LinkSettings | null)[];
+  readonly policy: LinkPolicy;
+  /** Whether to avoid a link that loses far more than another. Default true; libknet goes by priority alone. */
+  readonly avoidsLossyLinks?: boolean;
+  /** A fixed MTU, including the IP header, or 0 to discover the MTU. */
+  readonly mtuBytes: number;
+  readonly mtuSearchIntervalMs: number;
+}
+
+/** Datagrams that share one buffer. */
+export interface Datagrams {
+  bytes: Uint8Array;
+  readonly offsets: Uint32Array;
+  readonly lengths: Uint32Array;
+  count: number;
+}
+
+/** What the links show about a host, for a user that detects failures or retransmits. */
+export interface HostEvents {
+  /**
+   * Called when there is evidence that a host's process has ended: every link that is up says "port unreachable"
+   * ("refused"), or a new process has replaced it ("restarted"). A firewall can cause the former.
+   */
+  suspect?(hostId: number, evidence: "refused" | "restarted"): void;
+  /** Called for each ping, probe or answer from a host, unless it has restarted and has not sent a message since. */
+  heard?(hostId: number): void;
+  /** Called when messages to a host take other links from now on. Those that were just sent may have been lost. */
+  pathChanged?(hostId: number): void;
+  /** Called for each datagram, which is dropped unread, from a numeric address that no host has. */
+  unlisted?(address: string): void;
+}
+
+/** The core's interface to the outside world. Its methods may send messages, but must not call `receive`. */
+export interface KnetEnvironment extends HostEvents {
+  /** Monotonic time in ms, with fractions. */
+  now(): number;
+  /**
+   * Sends every datagram to each of these hosts on a link, and drops those that cannot be sent. Returns whether the
+   * buffer is still in use after the call. `hostIds` remains the same array until the set of hosts changes.
+   */
+  send(link: number, hostIds: readonly number[], datagrams: Datagrams): boolean;
+  /**
+   * Sends one datagram from another socket, which is connected to the host. Provide it if only such a socket can detect
+   * `portUnreachable`, as with Node's own.
+   */
+  readonly sendConnected?: ((link: number, hostId: number, datagram: Uint8Array) => void) | undefined;
+  /** Called with each received message. The message is valid only during the call. */
+  deliver(message: ByteSpan, hostId: number): void;
+  /** Called when a host becomes reachable or unreachable. */
+  reachable(hostId: number, reachable: boolean): void;
+  /** Called when a host that we hear on a link does not hear us there, and when it hears us again. */
+  oneWay(hostId: number, link: number, isOneWay: boolean): void;
+  /** Receives log lines. Lines that libknet also logs have the same wording. */
+  log(level: LogLevel, text: string): void;
+}

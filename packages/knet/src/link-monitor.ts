@@ -1,0 +1,228 @@
+import type { PacketEnvelope } from "@corosync/crypto";
+import {
+  FrameType,
+  PING_BYTES,
+  PROBE_HEADER_BYTES,
+  pingFrame,
+  probeFrame,
+  type ReceivedFrame,
+} from "./frame.ts";
+import type { FrameSender, KnetParts } from "./frame-sender.ts";
+import type { Host } from "./host.ts";
+import type { HostTable } from "./host-table.ts";
+import type { KnetEnvironment } from "./knet-environment.ts";
+import { count, type Link, TICK_MS } from "./link.ts";
+import { PROOF_INTERVAL_MS } from "./path-mtu.ts";
+
+/** The time in a ping from a connected socket. It marks the answer, which says nothing about the link's own socket. */
+const CONNECTED_PING_MS = Number.POSITIVE_INFINITY;
+/** The number of a link's failures whose times are kept. */
+const FAILURES_KEPT = 32;
+/** With more hosts than this, they take turns in having their path MTU confirmed. */
+const FEW_HOSTS = 5;
+/** What each further host adds to the wait before a ping is repeated. All hosts repeat theirs to one that is busy. */
+const REPEAT_PER_HOST_MS = 20;
+
+/** Sends and answers pings and MTU probes, and takes links up and down (spec knet 5, 7). */
+export class LinkMonitor {
+  readonly #environment: KnetEnvironment;
+  readonly #envelope: PacketEnvelope;
+  readonly #table: HostTable;
+  readonly #sender: FrameSender;
+  /** The hosts that have answered a ping of this process, and so know that its message numbers have begun anew. */
+  readonly #answered = new Set<number>();
+  #tickedMs: number;
+  /** The host whose turn it is to have its path MTU confirmed. */
+  #hostInTurn: Host | undefined;
+
+  constructor({ environment, envelope, table }: KnetParts, sender: FrameSender) {
+    this.#environment = environment;
+    this.#envelope = envelope;
+    this.#table = table;
+    this.#sender = sender;
+    this.#tickedMs = environment.now();
+  }
+
+  /** Pings and probes are answered at once, because other hosts use them to measure the link. */
+  take(frame: ReceivedFrame, host: Host, link: Link): void {
+    const { rx } = link.counters;
+    const nowMs = this.#environment.now();
+    const isPing = frame.type === FrameType.Ping || frame.type === FrameType.Pong;
+    if (frame.length < (isPing ? PING_BYTES : PROBE_HEADER_BYTES)) return;
+    switch (frame.type) {
+      case FrameType.Ping:
+        count(rx.ping, frame.length);
+        this.#sender.sendControl(link, "pong", frame.answer(FrameType.Pong, this.#table.topology.hostId));
+        host.pinged(frame.pingSequence, frame.timed, nowMs);
+        if (link.pingReceived(nowMs)) this.#environment.oneWay(host.id, link.number, true);
+        if (frame.pingCompression !== 0) host.compression = frame.pingCompression;
+        if (host.hasRestarted) this.#environment.suspect?.(host.id, "restarted");
+        break;
+      case FrameType.Pong:
+        count(rx.pong, frame.length);
+        if (frame.timeMs === CONNECTED_PING_MS) {
+          link.acceptsConnected = true;
+          break;
+        }
+        this.#answered.add(host.id);
+        link.mtu.pingAnswered(frame.timeMs);
+        if (link.pongReceived()) this.#environment.oneWay(host.id, link.number, false);
+        if (link.answered(frame.timeMs, nowMs)) this.linkUp(host, link);
+        if (frame.timeMs <= nowMs) host.answered(frame.timeMs, nowMs);
+        this.#judgeLoss(host, nowMs);
+        if (link.answers) this.#probe(link, nowMs);
+        break;
+      case FrameType.Probe:
+        count(rx.pmtu, frame.length);
+        this.#sender.sendControl(
+          link,
+          null,
+          frame.answer(FrameType.ProbeAnswer, this.#table.topology.hostId),
+        );
+        break;
+      case FrameType.ProbeAnswer:
+        count(rx.pmtu, frame.length);
+        this.#table.changeMtu(link, () => link.mtu.probeAnswered(frame.probeSize, nowMs));
+        this.#probe(link, nowMs);
+        break;
+    }
+    if (!host.hasRestarted) this.#environment.heard?.(host.id);
+  }
+
+  portUnreachable(number: number, address: string): void {
+    const host = [...this.#table.hosts.values()].find(({ links }) => links[number]?.address === address);
+    if (host === undefined) return;
+    const link = host.links[number]!;
+    if (this.#environment.sendConnected !== undefined && !link.acceptsConnected) return;
+    const isNews = link.connected && !link.isRefused;
+    // The link stays up, because ICMP is not authenticated. The next answer to a ping ends the refusal.
+    link.isRefused = true;
+    if (isNews) {
+      this.#table.reroute([host]);
+      // Find out at once whether the other links refuse too, even if the last check has no answer.
+      for (const other of host.links) if (other?.connected) this.#check(other);
+    }
+    if (host.refuses) this.#environment.suspect?.(host.id, "refused");
+  }
+
+  tick(): void {
+    const nowMs = this.#environment.now();
+    const pauseMs = nowMs - this.#tickedMs - TICK_MS;
+    this.#tickedMs = nowMs;
+    this.#hostInTurn = [...this.#table.hosts.values()][
+      Math.floor(nowMs / PROOF_INTERVAL_MS) % this.#table.hosts.size
+    ];
+    const repeatMs = REPEAT_PER_HOST_MS * Math.max(0, this.#table.hosts.size - FEW_HOSTS);
+    // A change of cipher or hash changes the room that is left for data.
+    this.#table.logMtu();
+    this.#table.eachLink((link) => {
+      // Answers that arrived while the process was paused have not been read yet.
+      if (pauseMs > TICK_MS) link.extendTimeouts(pauseMs, nowMs);
+      if (link.isLost(nowMs)) this.#linkDown(link);
+      this.#table.changeMtu(link, () => link.mtu.judgeProbe());
+      const hasPinged = link.answers && this.#probe(link, nowMs);
+      if (hasPinged || !link.isPingDue(nowMs, repeatMs)) return;
+      this.#ping(link, true);
+      if (link.connected && !link.acceptsConnected) this.#pingConnected(link);
+    });
+  }
+
+  checkLinks(hostId: number): void {
+    const host = this.#table.hosts.get(hostId);
+    if (!host?.takeCheck(this.#environment.now())) return;
+    for (const link of host.links) if (link !== undefined) this.#check(link);
+  }
+
+  /** Sends an untimed ping on every link. */
+  forcePings(): void {
+    this.#table.eachLink((link) => this.#ping(link, false));
+  }
+
+  #check(link: Link): void {
+    // This one goes first, because a host sends only a few ICMP errors.
+    if (link.acceptsConnected) this.#pingConnected(link);
+    this.#ping(link, true, "checked");
+  }
+
+  #pingConnected({ hostId, number }: Link): void {
+    const { sendConnected } = this.#environment;
+    if (sendConnected === undefined) return;
+    const frame = pingFrame(
+      this.#table.topology.hostId,
+      number,
+      CONNECTED_PING_MS,
+      this.#sender.sequence,
+      true,
+      this.#sender.compression.kind,
+    );
+    sendConnected(number, hostId, this.#sender.sealControl(frame));
+  }
+
+  #judgeLoss(host: Host, nowMs: number): void {
+    for (const { number, isLossy, lossPercent } of host.judgeLoss(
+      nowMs,
+      this.#table.topology.avoidsLossyLinks ?? true,
+    )) {
+      const name = `link: host: ${host.id} link: ${number}`;
+      if (isLossy) this.#environment.log("warning", `${name} has lost ${lossPercent} % of its recent pings`);
+      else
+        this.#environment.log(
+          "notice",
+          `${name} is no longer lossy: it has lost ${lossPercent} % of its recent pings`,
+        );
+    }
+    this.#table.reroute([host]);
+  }
+
+  #ping(link: Link, timed: boolean, record: "pinged" | "checked" = "pinged"): void {
+    const nowMs = this.#environment.now();
+    link[record](nowMs);
+    const { hostId } = this.#table.topology;
+    // Only the number 0 tells a host about a restart. If it missed that, it would drop new messages as duplicates.
+    const isNew = !this.#answered.has(link.hostId);
+    const sequence = isNew ? 0 : this.#sender.sequence;
+    const frame = pingFrame(
+      hostId,
+      link.number,
+      nowMs,
+      sequence,
+      timed || isNew,
+      this.#sender.compression.kind,
+    );
+    this.#sender.sendControl(link, "ping", frame);
+  }
+
+  /** Sends the next probe, followed by a ping, if a probe is due. Returns whether it sent one. */
+  #probe(link: Link, nowMs: number): boolean {
+    const bytes = link.mtu.nextProbe(nowMs, this.#mayConfirmMtu(link, nowMs));
+    if (bytes === 0) return false;
+    const { hostId } = this.#table.topology;
+    const frame = probeFrame(hostId, link.number, bytes, this.#envelope.plainLimit(bytes));
+    for (let i = 0; i < link.mtu.copies; i++) this.#sender.sendControl(link, "pmtu", frame);
+    this.#ping(link, true);
+    return true;
+  }
+
+  /**
+   * A confirmation takes four datagrams, so after a long multicast it would cost four times as much as the message.
+   * Among many hosts only the one in turn gets it, and those that seem to lose messages.
+   */
+  #mayConfirmMtu({ hostId }: Link, nowMs: number): boolean {
+    const host = this.#table.hosts.get(hostId)!;
+    return this.#table.hosts.size <= FEW_HOSTS || host === this.#hostInTurn || host.isBeingChecked(nowMs);
+  }
+
+  linkUp(host: Host, link: Link): void {
+    link.up();
+    this.#pingConnected(link);
+    this.#environment.log("info", `rx: host: ${host.id} link: ${link.number} is up`);
+    this.#table.reroute([host]);
+  }
+
+  #linkDown(link: Link): void {
+    if (!link.down()) return;
+    if (link.failuresMs.push(this.#environment.now()) > FAILURES_KEPT) link.failuresMs.shift();
+    this.#environment.log("info", `link: host: ${link.hostId} link: ${link.number} is down`);
+    this.#table.reroute([this.#table.hosts.get(link.hostId)!]);
+  }
+}
