@@ -109,7 +109,7 @@ export class FrameReceiver {
       this.#environment.log("debug", `rx: Source host ${host.id} not reachable yet. Discarding packet.`);
       return;
     }
-    host.heard(nowMs);
+    host.heard(frame.sequence, nowMs);
     if (frame.compression !== 0) host.compression = frame.compression;
     if (frame.channel !== MESSAGE_CHANNEL) return;
     const { sequence, fragments } = frame;

@@ -42,6 +42,8 @@ export class Host {
   /** Whether messages came since the last ping that was not timed. */
   #heard = false;
   #heardMs = Number.NEGATIVE_INFINITY;
+  /** When a message or an untimed ping last moved the window forward. */
+  #advancedMs = Number.NEGATIVE_INFINITY;
 
   constructor(readonly id: number) {}
 
@@ -59,6 +61,8 @@ export class Host {
     const same = chosen.length === this.active.length && chosen.every((link, i) => link === this.active[i]);
     this.active = chosen;
     if (!this.reachable) this.window.clear();
+    // Another process may answer next.
+    if (!this.reachable && !same) this.compression = 0;
     return !same;
   }
 
@@ -138,8 +142,9 @@ export class Host {
     return undefined;
   }
 
-  /** Records that a message or a fragment has arrived. */
-  heard(nowMs: number): void {
+  /** Records that a message or a fragment has arrived. Call it before the window takes the number. */
+  heard(sequence: number, nowMs: number): void {
+    this.#noteNumber(sequence, nowMs);
     this.#heard = true;
     this.hasRestarted = false;
     this.#heardMs = nowMs;
@@ -147,16 +152,16 @@ export class Host {
 
   /**
    * Handles the sequence number in a ping (spec knet 6.3). The number 0 means that the host has sent no message since
-   * it started, unless its first message has just overtaken the ping. An untimed ping arrives on every link but counts
-   * only once. It keeps the window in step while no messages arrive.
+   * it started, unless its first message has just overtaken the ping. That ping may be lost, or never sent. So a number
+   * below that of a message shows a restart too, unless the message can have overtaken the ping, perhaps on a faster
+   * link. An untimed ping arrives on every link but counts only once. It keeps the window in step while no messages
+   * arrive.
    */
-  pinged(sequence: number, timed: boolean, nowMs: number): void {
+  pinged({ times }: Link, sequence: number, timed: boolean, nowMs: number): void {
     if (timed) {
       const isLate = this.#timedSequence === 0 && nowMs - this.#heardMs <= OVERTAKEN_MS;
-      if (sequence === 0 && !isLate) {
-        this.window.moveTo(0, true);
-        this.hasRestarted = this.#heardMs > Number.NEGATIVE_INFINITY;
-      }
+      const hasGoneBack = this.window.isBehind(sequence) && nowMs - this.#advancedMs >= times.pongTimeoutMs;
+      if (sequence === 0 ? !isLate : hasGoneBack) this.#restarted();
       this.#timedSequence = sequence;
       return;
     }
@@ -164,7 +169,19 @@ export class Host {
     const silent = isNew && !this.#heard;
     if (isNew) this.#heard = false;
     this.#untimedSequence = sequence;
+    this.#noteNumber(sequence, nowMs);
     this.window.moveTo(sequence, silent);
+  }
+
+  #noteNumber(sequence: number, nowMs: number): void {
+    if (sequence !== this.window.newest && !this.window.isBehind(sequence)) this.#advancedMs = nowMs;
+  }
+
+  /** Forgets what was known about the host's previous process. */
+  #restarted(): void {
+    this.window.clear();
+    this.compression = 0;
+    this.hasRestarted = this.#heardMs > Number.NEGATIVE_INFINITY;
   }
 }
 

@@ -53,7 +53,7 @@ export class LinkMonitor {
       case FrameType.Ping:
         count(rx.ping, frame.length);
         this.#sender.sendControl(link, "pong", frame.answer(FrameType.Pong, this.#table.topology.hostId));
-        host.pinged(frame.pingSequence, frame.timed, nowMs);
+        host.pinged(link, frame.pingSequence, frame.timed, nowMs);
         if (link.pingReceived(nowMs)) this.#environment.oneWay(host.id, link.number, true);
         if (frame.pingCompression !== 0) host.compression = frame.pingCompression;
         if (host.hasRestarted) this.#environment.suspect?.(host.id, "restarted");

@@ -16,8 +16,18 @@ export class ReceiveWindow {
   /** 1 for each message whose reassembly has begun. */
   readonly #begun = new Uint8Array(WINDOW);
   readonly #reassembly = new Reassembly();
-  /** The newest sequence number, or 0 before the first message. */
   #newest = 0;
+
+  /** The newest sequence number, or 0 before the first message. */
+  get newest(): number {
+    return this.#newest;
+  }
+
+  /** Whether a number lies before the newest one, in the half of the numbers that precedes it. */
+  isBehind(sequence: number): boolean {
+    const behind = (this.#newest - sequence) & 0xffff;
+    return this.#newest !== 0 && behind > 0 && behind < 0x8000;
+  }
 
   /**
    * Whether to pass on a message that came in one piece. The second call for the same number returns false.

@@ -133,6 +133,50 @@ describe("messages", () => {
     }
   });
 
+  it.each([1, 2])(
+    "are delivered again as soon as with C when no ping of a restarted host has the number 0, on %d links (spec knet 6.1)",
+    (links) => {
+      const network = connected(3, links);
+      for (let i = 0; i < 1500; i++) network.host(1).core.multicast(pattern(10));
+      network.run(1);
+      const { core } = network.start(1);
+      // Host 2 misses the start, and no port refuses anything.
+      for (const link of network.links) link.dropsTo.add(2);
+      network.until(() => network.host(1).reachable.has(3));
+      for (let i = 0; i < 50; i++) core.multicast(pattern(10));
+      for (const link of network.links) {
+        link.dropsTo.clear();
+        link.loses = (frame) =>
+          frame[1] === FrameType.Ping && frame[3] === 1 && frame[23]! + frame[24]! === 0;
+      }
+      const receiver = network.host(2);
+      // C's link is up with the answer to its third ping.
+      for (let pings = 0; pings < 3; pings++) {
+        const ping = pingFrame(1, 0, network.nowMs, 50, true);
+        receiver.core.receive(ping, 0, ping.length, "10.0.0.1");
+        network.run(pings < 2 ? 750 : 0);
+      }
+      expect(receiver.log).toContain("1 is suspected: restarted");
+      receiver.received.length = 0;
+      for (let i = 0; i < 20; i++) core.multicast(pattern(10));
+      network.run(10);
+      expect(receiver.received).toHaveLength(20);
+      expect(receiver.core.hosts.get(1)!.links[0]!.counters.downs).toBe(0);
+    },
+  );
+
+  it("are not delivered twice when they overtake the pings of a slow link", () => {
+    const network = connected(2, 2, { policy: "active" });
+    network.links[1]!.delayMs = 600;
+    for (let burst = 0; burst < 40; burst++) {
+      network.host(1).core.multicast(pattern(10));
+      network.run(100 * (burst % 20));
+    }
+    network.run(1000);
+    expect(network.host(2).received).toHaveLength(40);
+    expect(network.host(2).log.join()).not.toContain("suspected");
+  });
+
   it("are numbered from 1 to 65535 and wrap around, with a ping to all hosts every 8191 messages (spec knet 5.1, 6.1)", () => {
     const network = connected(3, 1);
     const { core } = network.host(1);
@@ -592,6 +636,23 @@ describe("compression", () => {
       expect(network.host(2).core.counters.rxCompressed.packets).toBe(areShort ? 2 : 0);
     },
   );
+
+  it.each([0, 5000])("with zstd ends when a host restarts without it after %d ms", (downMs) => {
+    const network = new VirtualLinks(2, 1);
+    for (const hostId of [1, 2]) network.start(hostId, BARE_ENVELOPE, compressionOf(7));
+    network.run(2000);
+    const { core } = network.host(1);
+    core.multicast(pattern(1000));
+    network.host(2).paused = true;
+    network.run(downMs);
+    network.start(2);
+    // After an outage the first pings need not arrive.
+    network.links[0]!.loses = (frame) =>
+      downMs > 0 && frame[1] === FrameType.Ping && frame[3] === 2 && frame[24] === 0;
+    network.run(2000);
+    core.multicast(pattern(1000));
+    expect([core.counters.txCompressed.packets, core.counters.txUncompressedPackets]).toEqual([1, 1]);
+  });
 });
 
 describe("a change of key", () => {

@@ -13,8 +13,8 @@ export interface VirtualLink {
   /** Longer datagrams are silently dropped. */
   passesBytes: number;
   delayMs: number;
-  /** Decides whether to drop the next datagram. */
-  loses: () => boolean;
+  /** Decides whether to drop a datagram. */
+  loses: (datagram: Uint8Array) => boolean;
   /** How many times each datagram arrives. */
   copies: number;
   /** Hosts that receive nothing, as if their port were closed. */
@@ -119,7 +119,7 @@ export class VirtualLinks {
       for (let i = 0; i < datagrams.count; i++) {
         const at = datagrams.offsets[i]!;
         const bytes = datagrams.bytes.slice(at, at + datagrams.lengths[i]!);
-        if (cut || bytes.length > passesBytes || dropsTo.has(hostId) || loses()) continue;
+        if (cut || bytes.length > passesBytes || dropsTo.has(hostId) || loses(bytes)) continue;
         const arrive = () => {
           const host = this.hosts.get(hostId);
           if (host?.paused) this.#at(this.nowMs + 1, arrive);
