@@ -1,4 +1,5 @@
 /// <reference lib="es2024.string" />
+import { isDeepStrictEqual } from "node:util";
 import { parse, stringify } from "devalue";
 
 /** Turns values into text and back. */
@@ -42,6 +43,11 @@ function assertSupported(value: unknown): false {
   throw new TypeError(`the property "${lastKey}" of an instance of ${value.constructor.name} would be lost`);
 }
 
+/** Whether it has no named properties. Listing its keys instead would make a string of every index. */
+export function hasOnlyElements(list: unknown[] | Uint8Array): boolean {
+  return isDeepStrictEqual(list, Array.isArray(list) ? list.slice() : list.subarray());
+}
+
 /** These tuples are the stored and replicated format. */
 type ReducedView = [className: string, base64: string];
 type ReducedObject = [hasNullPrototype: boolean, ...entries: [key: string, value: unknown][]];
@@ -76,7 +82,10 @@ const REVIVERS = {
     Object.setPrototypeOf(Object.fromEntries(entries), hasNullPrototype ? null : Object.prototype),
 };
 
-/** Keeps what JSON keeps, and also undefined, all numbers, bigint, bytes, dates, maps, sets, and cycles. */
+/**
+ * The stored format of a replicated map's values. It keeps what JSON keeps, and also undefined, all numbers, bigint,
+ * bytes, dates, maps, sets, and cycles. Services use it only for values that contain no others.
+ */
 export const VALUES: Serializer = {
   stringify: (value) => {
     try {

@@ -66,6 +66,18 @@ describe("a caller", () => {
   });
 });
 
+it("synchronized comes before the events of timers and callers that a new round finds", async () => {
+  const ring = JournalRing.formed();
+  await ring.on(3).later({ line: "due", ms: 100 });
+  const events = await ring.on(1).subscribe();
+  for (const nodeId of ring.nodeIds) ring.form(nodeId);
+  ring.pass(100);
+  ring.form(1, 2);
+  const types: string[] = [];
+  for await (const { type } of events) if (types.push(type) === 3) break;
+  expect(types).toEqual(["synchronized", "added", "left"]);
+});
+
 describe("the agreed time", () => {
   const HOUR_MS = 3_600_000;
 

@@ -73,11 +73,12 @@ describe("commands and queries", () => {
     expect(await client.all()).toEqual([4]);
   });
 
-  it("are not sent with an argument so deep that parsing it could fail on some nodes", async () => {
-    const client = JournalRing.formed().on(1);
-    const nested = (depth: number) => JSON.parse(`${"[".repeat(depth)}${"]".repeat(depth)}`);
-    await expect(client.add(nested(201))).rejects.toThrow("nested more than 200 levels deep");
-    expect(await client.add(nested(200))).toBe(1);
+  it("take an argument that is nested more deeply than a recursive parser could follow", async () => {
+    const ring = JournalRing.formed();
+    let list: unknown[] = [];
+    for (let depth = 0; depth < 20_000; depth++) list = [list];
+    await ring.on(1).add(list);
+    expect(await ring.on(2).count()).toBe(1);
   });
 
   it("do not wait for the validator of a call that was aborted", async () => {

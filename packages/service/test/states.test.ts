@@ -97,6 +97,14 @@ describe("a class instance in the state", () => {
   });
 });
 
+it("a node that joins gets the state unchanged", async () => {
+  const ring = JournalRing.formed();
+  await ring.on(1).add(Object.assign([1], { total: 1 }));
+  ring.start(3);
+  ring.form(1, 2, 3);
+  expect(await ring.on(3).all()).toHaveProperty("0.total", 1);
+});
+
 describe("the comparison of states", () => {
   it("reports a query that sorts in place, and gives its node the state of the others", async () => {
     const ring = JournalRing.formed();

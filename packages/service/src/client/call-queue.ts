@@ -2,6 +2,7 @@ import { FORMATS, whenAborted } from "@corosync/codec/internal";
 import { type ClientConnection, CsError } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import { decodeText, encodeText, REPLY_CODES, REQUEST, type ThrownError } from "../defined/protocol.ts";
+import { deserialize } from "../defined/state-slices.ts";
 import {
   requestHeader,
   responseError,
@@ -9,7 +10,6 @@ import {
   stampRequest,
   writeRequestHeader,
 } from "../message-header.ts";
-import { VALUES } from "../serializer.ts";
 import { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "./call-errors.ts";
 import type { ServiceConnector } from "./service-connector.ts";
 
@@ -154,7 +154,7 @@ export class CallQueue {
       }
       this.#lastAnswerSecond = this.#seconds;
       const text = responseText(response, call.request.operation);
-      call.request.resolve(VALUES.parse(text));
+      call.request.resolve(deserialize(text));
       this.#remove(call);
     } catch (error) {
       this.#reject(call, error);
@@ -252,7 +252,7 @@ export function responseText(response: Uint8Array, operation: string): string {
   const error = responseError(response);
   const text = textOf(response);
   if (error === CS_OK) return text;
-  if (error === csErrorCode(REPLY_CODES.thrown)) throw new ServiceError(VALUES.parse(text) as ThrownError);
+  if (error === csErrorCode(REPLY_CODES.thrown)) throw new ServiceError(deserialize(text) as ThrownError);
   if (error === csErrorCode(REPLY_CODES.outcomeUnknown)) throw new OutcomeUnknownError(operation, text);
   throw new CsError(error, operation, text === "" ? {} : { advice: text });
 }

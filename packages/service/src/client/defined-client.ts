@@ -3,8 +3,8 @@ import { CsError } from "@corosync/ipc";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { ArgumentOf, ServiceDefinition, Synchronized } from "../defined/definition.ts";
 import { decodeText, REQUEST } from "../defined/protocol.ts";
+import { deserialize, serialize } from "../defined/state-slices.ts";
 import { responseHeader } from "../message-header.ts";
-import { VALUES } from "../serializer.ts";
 import { CallQueue, encodeCall, responseText, type SetTimer } from "./call-queue.ts";
 import { EVENT_BYTES } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
@@ -50,8 +50,6 @@ export type DefinedClient<Operations, Schemas, Event extends TypedEvent> = {
   subscribe(options?: CallOptions): Promise<Subscription<SubscriptionEvent<Event | Synchronized>>>;
 };
 
-const MAX_DEPTH = 200;
-
 const queues = new WeakMap<ServiceConnector, CallQueue>();
 
 /** @param setTimer measures the default limit of calls; by default in real time */
@@ -94,30 +92,13 @@ function callText(
       throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice, cause: checked.issues });
     }
     try {
-      const text = VALUES.stringify(checked.value);
-      // A short text needs no check, because each level of nesting takes more than one character.
-      if (text.length > MAX_DEPTH) checkDepth(checked.value, 0, new Set());
-      return `${name} ${text}`;
+      return `${name} ${serialize(checked.value)}`;
     } catch (cause) {
       throw new CsError("CS_ERR_INVALID_PARAM", operation, { advice: (cause as Error).message, cause });
     }
   };
   const checked = schema === undefined ? { value: argument } : schema["~standard"].validate(argument);
   return checked instanceof Promise ? checked.then(encode) : encode(checked);
-}
-
-/** Refuses deep nesting, because the recursive parser could overflow the stack on some nodes and not on others. */
-function checkDepth(value: unknown, depth: number, seen: Set<object>): void {
-  if (typeof value !== "object" || value === null || ArrayBuffer.isView(value) || seen.has(value)) return;
-  if (depth === MAX_DEPTH) throw new RangeError(`The argument is nested more than ${MAX_DEPTH} levels deep.`);
-  seen.add(value);
-  for (const item of contentsOf(value)) checkDepth(item, depth + 1, seen);
-}
-
-function contentsOf(value: object): Iterable<unknown> {
-  if (value instanceof Map) return [...value].flat();
-  if (value instanceof Set) return value;
-  return Object.values(value);
 }
 
 function describeIssue({ path = [], message }: StandardSchemaV1.Issue): string {
@@ -135,7 +116,7 @@ function subscribeToEvents(connector: ServiceConnector, operation: string, optio
     },
     decode: (bytes) => {
       const text = decodeText(bytes.subarray(responseHeader.size));
-      const event = VALUES.parse(text) as TypedEvent;
+      const event = deserialize(text) as TypedEvent;
       sizes.set(event, bytes.length);
       return event;
     },

@@ -83,7 +83,7 @@ export type Schemas<Operations> = {
  * node, so they must depend on their arguments alone: not on a clock, random numbers, files or other variables.
  *
  * The state, arguments, results and events may hold what JSON can, and also `Map`, `Set`, `Date`, `RegExp`, `URL`,
- * `Buffer`, typed arrays, `bigint`, `undefined` and cycles, but no functions and no instances of other classes.
+ * `Buffer`, typed arrays, `bigint`, `undefined` and cycles, but no functions, getters, symbols or instances of other classes.
  */
 export interface ServiceDefinition<
   State extends object = object,

@@ -65,7 +65,7 @@ export class PieceReader {
 
   /** @throws Error if the pieces were malformed */
   finish(): Snapshot {
-    const snapshot = this.#slices.state as Snapshot | null;
+    const snapshot = this.#slices.finish() as Snapshot | undefined;
     if (this.#failure === null && snapshot?.callers instanceof Set) return snapshot;
     throw new Error(`a state cannot be read: ${this.#failure ?? "it is incomplete"}`);
   }

@@ -1,6 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
 import type { TypedEvent } from "../client/listeners.ts";
-import { VALUES } from "../serializer.ts";
 import type { ServiceSettings } from "../service-package.ts";
 import { isCallerOn, nodeOfCaller } from "./caller.ts";
 import {
@@ -14,6 +13,7 @@ import {
 import type { Piece } from "./messages.ts";
 import { describeThrown, MAX_BYTES, operationOf, type Reply } from "./protocol.ts";
 import { cloneSnapshot, digestOf, LAST_PIECE, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
+import { deserialize, serialize } from "./state-slices.ts";
 import type { Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
 import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
 
@@ -81,7 +81,12 @@ export class StateMachine {
   #apply(entry: Entry): Effects {
     const { snapshot } = this;
     const effects: Effects = {};
-    if (entry.type === "start") this.#enter(entry.view);
+    if (entry.type === "start") {
+      this.#enter(entry.view);
+      // This is the first event of a round, because it tells subscribers that they may have missed some.
+      const synchronized: Synchronized = { type: "synchronized", members: [...this.#memberIds] };
+      emit(effects, synchronized);
+    }
     snapshot.nowMs = Math.max(snapshot.nowMs, entry.nowMs);
     this.#runDueTimers(effects);
 
@@ -94,8 +99,6 @@ export class StateMachine {
     } else if (entry.type === "start") {
       this.#removeAbsentCallers(snapshot, effects);
       effects.callers = [...snapshot.callers];
-      const synchronized: Synchronized = { type: "synchronized", members: this.#memberIds };
-      emit(effects, synchronized);
     }
     const nextTimer = snapshot.timers.inOrder[0];
     if (nextTimer !== undefined) effects.nextTimerMs = nextTimer.atMs;
@@ -130,7 +133,7 @@ export class StateMachine {
       return { kind: "unsupported", text: `${cause} Upgrade all nodes before the programs that call it.` };
     }
     try {
-      const argument = VALUES.parse(text.slice(name.length + 1));
+      const argument = deserialize(text.slice(name.length + 1));
       return { result: requireSynchronous(operation(state, argument as never, context)) };
     } catch (thrown) {
       return { thrown };
@@ -159,7 +162,7 @@ export class StateMachine {
           throw new RangeError(`The delay of a timer must be finite, but is ${delayMs}`);
         if (!Object.hasOwn(this.definition.commands, command) || !this.#view.operations.includes(command))
           throw new RangeError(`A timer cannot run "${command}", which is not a command on all nodes`);
-        setTimer(snapshot.timers, { key, atMs, text: `${command} ${VALUES.stringify(argument)}`, caller });
+        setTimer(snapshot.timers, { key, atMs, text: `${command} ${serialize(argument)}`, caller });
       },
       cancel: (key) => cancelTimer(snapshot.timers, key),
     };
@@ -285,17 +288,17 @@ function orFailure<Result>(work: () => Result): Result | Failure {
 }
 
 /** Refuses a huge text here, so that the ring's thread never gets it. The exact limit is in bytes, and is checked there. */
-function serialize(value: unknown): string {
-  const text = VALUES.stringify(value);
+function serializeBounded(value: unknown): string {
+  const text = serialize(value);
   if (text.length > MAX_BYTES) throw new RangeError("It is larger than 1 MiB.");
   return text;
 }
 
 function replyOf(outcome: Outcome): Reply {
   if ("kind" in outcome) return outcome;
-  if ("thrown" in outcome) return { kind: "thrown", text: VALUES.stringify(describeThrown(outcome.thrown)) };
+  if ("thrown" in outcome) return { kind: "thrown", text: serialize(describeThrown(outcome.thrown)) };
   try {
-    return { kind: "result", text: serialize(outcome.result) };
+    return { kind: "result", text: serializeBounded(outcome.result) };
   } catch (error) {
     return {
       kind: "unsendable",
@@ -309,7 +312,7 @@ function emit(effects: Effects, event: TypedEvent): void {
   try {
     if (typeof event?.type !== "string") throw new TypeError("It must be an object whose type is a string.");
     effects.events ??= [];
-    effects.events.push(serialize(event));
+    effects.events.push(serializeBounded(event));
   } catch (error) {
     effects.lostEvent = describeThrown(error).message;
   }

@@ -1,14 +1,13 @@
+import { inspect } from "node:util";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { SliceReader, writeSlices } from "./state-slices.ts";
+import { deserialize, SliceReader, serialize, writeSlices } from "./state-slices.ts";
 
-function copy<State extends object>(state: State): State {
-  const reader = new SliceReader();
-  for (const slice of writeSlices(state)) reader.read(`${Buffer.from(slice)}`);
-  return reader.state as State;
+function copy<Value>(value: Value): Value {
+  return deserialize(`${Buffer.from(serialize(value))}`) as Value;
 }
 
-it("gives back any state", () => {
+it("gives back any value", () => {
   const value = fc.anything({
     key: fc.oneof(fc.string(), fc.constant("__proto__")),
     withBigInt: true,
@@ -20,7 +19,7 @@ it("gives back any state", () => {
   });
   fc.assert(
     fc.property(value, (any) => {
-      expect(copy({ any })).toEqual({ any });
+      expect(copy(any)).toEqual(any);
     }),
   );
 });
@@ -59,8 +58,47 @@ it("keeps the holes of an array, which take no room", () => {
   expect(copied).toHaveLength(1_000_002);
 });
 
-it.each([[() => 1], [new (class Account {})()], [Symbol("s")]])("refuses %o", (value) => {
-  expect(() => copy({ list: [value] })).toThrow(TypeError);
+it.each<[string, unknown]>([
+  ["an array with a named property", Object.assign([1], { total: 1 })],
+  ["special numbers", [-0, Number.NaN, -Infinity, undefined]],
+  ["half a surrogate pair and a line break", "\ud800\n"],
+  ["a regular expression and a URL", [/a/gu, new URL("https://example.org/?a=1")]],
+  ["an object without a prototype", Object.assign(Object.create(null), { length: 1 })],
+  ["an object with the key __proto__", JSON.parse('{"__proto__":{"a":1}}')],
+])("keeps %s", (_, value) => {
+  expect(inspect(copy(value), { showHidden: true })).toBe(inspect(value, { showHidden: true }));
+});
+
+it.each(["freeze", "seal", "preventExtensions"] as const)("keeps the effect of Object.%s", (name) => {
+  const restrict: (value: object) => object = Object[name];
+  const values = [{ a: 1 }, [1], Object.assign([], { 2: 1 }), new Date(0)].map(restrict);
+  const describe = (value: object) => [Object.isExtensible(value), Object.getOwnPropertyDescriptors(value)];
+  expect(copy(values).map(describe)).toEqual(values.map(describe));
+});
+
+const withProperty = (property: PropertyDescriptor) =>
+  Object.defineProperty({}, "a", { enumerable: true, configurable: true, ...property });
+
+it.each<[string, unknown, string]>([
+  ["a function", () => 1, "function"],
+  ["a symbol", Symbol("s"), "Symbol"],
+  ["an instance of a class", new (class Account {})(), "Account would lose its class"],
+  ["a symbol as a key", { [Symbol("s")]: 1 }, "has a symbol as its key"],
+  ["a symbol as a key of an array", Object.assign([1], { [Symbol("s")]: 1 }), "has a symbol as its key"],
+  ["a getter", withProperty({ get: () => 1 }), '"a" has a getter'],
+  ["a hidden property", withProperty({ value: 1, writable: true, enumerable: false }), "not enumerable"],
+  ["a hidden length", Object.defineProperty({}, "length", { value: 1 }), "not enumerable"],
+  ["a read-only property", withProperty({ value: 1 }), "not writable"],
+  ["a permanent property", withProperty({ value: 1, writable: true, configurable: false }), "not writable"],
+  ["a map with a property", Object.assign(new Map(), { total: 1 }), '"total" of an instance of Map'],
+  ["a set with a property", Object.assign(new Set(), { total: 1 }), '"total" of an instance of Set'],
+  ["a date with a symbol", Object.assign(new Date(0), { [Symbol("s")]: 1 }), "of an instance of Date"],
+  ["a buffer with a property", Object.assign(Buffer.of(1), { total: 1 }), "Buffer has named properties"],
+  ["bytes that are not extensible", Object.preventExtensions(Uint8Array.of(1)), "is not extensible"],
+  ["a regular expression amid a search", Object.assign(/a/g, { lastIndex: 1 }), '"lastIndex"'],
+])("refuses %s", (_, value, reason) => {
+  expect(() => serialize({ list: [value] })).toThrow(TypeError);
+  expect(() => serialize({ list: [value] })).toThrow(reason);
 });
 
 it.each(['[["__proto__", 1]]', '[[0, ["length"]]]', "[[7, 1]]", "{}"])(

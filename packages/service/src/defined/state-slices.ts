@@ -1,19 +1,35 @@
 /**
- * Serializes a state in slices, so that it travels through the ring a little at a time and is never one large string.
+ * The serializer of states, arguments, results and events. It writes slices, so that a state is sent a little at a time
+ * and is never one large string. It does not recurse, so no depth overflows the stack on some nodes and not on others.
  *
  * Objects are numbered as they are met, breadth first, so shared references and cycles survive. A slice is a JSON array
- * of runs. A run is the number of a container followed by some of its items, which for a map, an object or a sparse array are keys and
- * values in turn. Container 0 is an array that holds the state.
+ * of runs. A run is the number of a container followed by some of its items, which for a map, an object or a sparse
+ * array are keys and values in turn. Container 0 is an array that holds the value.
  */
 import { VALUES } from "../serializer.ts";
+import {
+  assertOnlyValue,
+  type ContainerKind,
+  containerKindOf,
+  contentsOf,
+  hasKeys,
+  type Integrity,
+  integrityOf,
+} from "./value-kinds.ts";
 
-/** A JSON value as it is; `[kind]`, a new container; `[number]`, an object met before; or any other value, serialized. */
-type Item = string | number | boolean | null | [kindOrNumber: string | number] | { readonly value: string };
+/** A JSON value as it is; a new container; an object met before; or any other value, such as a date, as text. */
+type Item =
+  | string
+  | number
+  | boolean
+  | null
+  | [kindOrNumber: ContainerKind | number, integrity?: Integrity]
+  | { readonly value: string; readonly integrity?: Integrity | undefined };
 
 /** A container whose items are to be written. */
 interface FoundContainer {
   readonly container: object;
-  readonly kind: string;
+  readonly kind: ContainerKind;
   readonly number: number;
 }
 
@@ -22,14 +38,6 @@ const SLICE_CHARACTERS = 64 * 1024;
 /** The estimated length of an item, apart from its text. */
 const ITEM_CHARACTERS = 8;
 const ROOT_NUMBER = 0;
-
-const KINDS = new Map<unknown, string>([
-  [Array.prototype, "array"],
-  [Object.prototype, "object"],
-  [null, "bare"],
-  [Map.prototype, "map"],
-  [Set.prototype, "set"],
-]);
 
 const CREATE = new Map<unknown, () => object>([
   ["array", () => []],
@@ -40,45 +48,70 @@ const CREATE = new Map<unknown, () => object>([
   ["set", () => new Set()],
 ]);
 
+const RESTRICT = new Map<unknown, (value: object) => object>([
+  ["freeze", Object.freeze],
+  ["seal", Object.seal],
+  ["preventExtensions", Object.preventExtensions],
+]);
+
+/** Returns well-formed Unicode. @throws TypeError for a value that `deserialize` would not give back as it is */
+export function serialize(value: unknown): string {
+  return [...writeSlices(value)].join("\n");
+}
+
+/** @throws Error if the text is malformed */
+export function deserialize(text: string): unknown {
+  const reader = new SliceReader();
+  for (const slice of text.split("\n")) reader.read(slice);
+  return reader.finish();
+}
+
 /**
- * Yields the slices of a state, which must not change meanwhile.
- * @throws TypeError for a value that `VALUES` refuses
+ * Yields the slices of a value. If the value changes meanwhile, each container is written as it was when the walk
+ * reached it. Such slices are no copy of the value, but are the same wherever the same changes happen between them.
+ * @throws as `serialize` does
  */
-export function* writeSlices(state: object): Generator<string, void, undefined> {
-  const root = [state];
+export function* writeSlices(value: unknown): Generator<string, void, undefined> {
+  const root = [value];
   const numbers = new Map<object, number>([[root, ROOT_NUMBER]]);
   const containers: FoundContainer[] = [{ container: root, kind: "array", number: ROOT_NUMBER }];
   let runs: Item[][] = [];
   let characters = 0;
 
+  const asText = (value: unknown): string => {
+    const text = VALUES.stringify(value);
+    characters += text.length;
+    return text;
+  };
+
   const item = (value: unknown): Item => {
     characters += ITEM_CHARACTERS + (typeof value === "string" ? value.length : 0);
     if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
     if (typeof value === "number" && Number.isFinite(value) && !Object.is(value, -0)) return value;
-    if (typeof value === "object") {
-      const known = numbers.get(value);
-      if (known !== undefined) return [known];
-      const number = numbers.size;
-      numbers.set(value, number);
-      const kind = kindOf(value);
-      if (kind !== undefined) {
-        containers.push({ container: value, kind, number });
-        return [kind];
-      }
+    if (typeof value !== "object") return { value: asText(value) };
+    const known = numbers.get(value);
+    if (known !== undefined) return [known];
+    const number = numbers.size;
+    numbers.set(value, number);
+    const kind = containerKindOf(value);
+    const integrity = integrityOf(value);
+    if (kind === undefined) {
+      const text = asText(value);
+      assertOnlyValue(value);
+      return { value: text, integrity };
     }
-    const text = VALUES.stringify(value);
-    characters += text.length;
-    return { value: text };
+    containers.push({ container: value, kind, number });
+    return integrity === undefined ? [kind] : [kind, integrity];
   };
 
   for (const { container, kind, number } of containers) {
-    const isList = kind === "array" || kind === "set";
-    const keys = isList ? (container as Iterable<unknown>) : keysOf(container, kind);
+    const contents = contentsOf(container, kind);
+    const isKeyed = hasKeys(kind);
     let run: Item[] = [number];
     runs.push(run);
-    for (const key of keys) {
-      run.push(item(key));
-      if (!isList) run.push(item(valueAt(container, key)));
+    for (let at = 0; at < contents.length; ) {
+      if (isKeyed) run.push(item(contents[at++]));
+      run.push(item(contents[at++]));
       if (characters < SLICE_CHARACTERS) continue;
       yield JSON.stringify(runs);
       run = [number];
@@ -89,68 +122,54 @@ export function* writeSlices(state: object): Generator<string, void, undefined> 
   yield JSON.stringify(runs);
 }
 
-function keysOf(container: object, kind: string): Iterable<unknown> {
-  if (container instanceof Map) return container.keys();
-  const names = Object.keys(container);
-  if (kind === "sparse") names.push("length");
-  return names;
-}
-
-function valueAt(container: object, key: unknown): unknown {
-  return container instanceof Map ? container.get(key) : Reflect.get(container, key as string);
-}
-
-function kindOf(value: object): string | undefined {
-  const kind = KINDS.get(Object.getPrototypeOf(value));
-  // `includes` finds holes too. An array that really holds undefined is also written as a sparse one.
-  return kind === "array" && (value as unknown[]).includes(undefined) ? "sparse" : kind;
-}
-
-/** Builds a state from its slices. */
+/** Builds a value from its slices. */
 export class SliceReader {
   readonly #root: unknown[] = [];
   readonly #objects: unknown[] = [this.#root];
   readonly #sparse = new Set<unknown>();
-
-  /** The state, which is complete after the last slice. Null if the slices held no object. */
-  get state(): object | null {
-    const [state] = this.#root;
-    return typeof state === "object" ? state : null;
-  }
+  /** Each freezes or seals an object, which has to wait until it is filled. */
+  readonly #restrictions: (() => void)[] = [];
 
   /** @throws Error if the slice is malformed */
   read(slice: string): void {
-    for (const [number, ...items] of JSON.parse(slice) as Item[][]) {
-      const container = this.#known(number);
-      const values = items.map((item) => this.#value(item));
-      this.#fill(container, values);
-    }
+    for (const run of JSON.parse(slice) as Item[][]) this.#fill(this.#known(run[0]), run);
   }
 
-  #fill(container: object, values: readonly unknown[]): void {
-    if (Array.isArray(container) && !this.#sparse.has(container)) {
-      for (const value of values) container.push(value);
-    } else if (container instanceof Set) {
-      for (const value of values) container.add(value);
-    } else {
-      for (let keyAt = 0; keyAt < values.length; keyAt += 2) put(container, values[keyAt], values[keyAt + 1]);
-    }
+  /** Returns the value, after the last slice. */
+  finish(): unknown {
+    for (const restrict of this.#restrictions) restrict();
+    return this.#root[0];
+  }
+
+  #fill(container: object, run: readonly Item[]): void {
+    let at = 1;
+    const next = () => this.#value(run[at++]!);
+    if (Array.isArray(container) && !this.#sparse.has(container))
+      while (at < run.length) container.push(next());
+    else if (container instanceof Set) while (at < run.length) container.add(next());
+    else if (container instanceof Map) while (at < run.length) container.set(next(), next());
+    else while (at < run.length) put(container, String(next()), next());
   }
 
   #value(item: Item): unknown {
     if (typeof item !== "object" || item === null) return item;
     if (!Array.isArray(item)) {
       const value = VALUES.parse(item.value);
-      if (typeof value === "object") this.#objects.push(value);
-      return value;
+      return typeof value === "object" ? this.#add(value as object, item.integrity) : value;
     }
     const kindOrNumber = item[0];
     const create = CREATE.get(kindOrNumber);
     if (create === undefined) return this.#known(kindOrNumber);
     const container = create();
     if (kindOrNumber === "sparse") this.#sparse.add(container);
-    this.#objects.push(container);
-    return container;
+    return this.#add(container, item[1]);
+  }
+
+  #add(value: object, integrity: Integrity | undefined): object {
+    const restrict = RESTRICT.get(integrity);
+    if (restrict !== undefined) this.#restrictions.push(() => restrict(value));
+    this.#objects.push(value);
+    return value;
   }
 
   #known(number: unknown): object {
@@ -160,15 +179,9 @@ export class SliceReader {
   }
 }
 
-function put(container: object, key: unknown, value: unknown): void {
-  if (container instanceof Map) container.set(key, value);
+function put(container: object, key: string, value: unknown): void {
   // An assignment to this key would change the object's prototype.
-  else if (String(key) === "__proto__")
-    Object.defineProperty(container, "__proto__", {
-      value,
-      writable: true,
-      enumerable: true,
-      configurable: true,
-    });
-  else Reflect.set(container, String(key), value);
+  if (key === "__proto__")
+    Object.defineProperty(container, key, { value, writable: true, enumerable: true, configurable: true });
+  else (container as Record<string, unknown>)[key] = value;
 }

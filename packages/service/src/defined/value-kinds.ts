@@ -1,0 +1,89 @@
+/** Decides how the serializer writes an object, and refuses every object that would not be read back as it is. */
+import { hasOnlyElements } from "../serializer.ts";
+
+/** `sparse` is an array with holes or named properties; `bare` is an object without a prototype. */
+export type ContainerKind = "array" | "sparse" | "object" | "bare" | "map" | "set";
+/** Names the function of `Object` that restores it. Without it, a command could throw on some nodes only. */
+export type Integrity = "freeze" | "seal" | "preventExtensions";
+
+const KINDS = new Map<unknown, ContainerKind>([
+  [Array.prototype, "array"],
+  [Object.prototype, "object"],
+  [null, "bare"],
+  [Map.prototype, "map"],
+  [Set.prototype, "set"],
+]);
+
+/** Returns undefined for an object that holds no other values, such as a date, and for an instance of a class. */
+export function containerKindOf(value: object): ContainerKind | undefined {
+  const kind = KINDS.get(Object.getPrototypeOf(value));
+  if (kind !== "array") return kind;
+  // `includes` finds holes too. An array that really holds undefined is also written as a sparse one.
+  const array = value as unknown[];
+  return array.includes(undefined) || !hasOnlyElements(array) ? "sparse" : "array";
+}
+
+export function integrityOf(value: object): Integrity | undefined {
+  if (Object.isExtensible(value)) return undefined;
+  if (Object.isFrozen(value)) return "freeze";
+  return Object.isSealed(value) ? "seal" : "preventExtensions";
+}
+
+/** Whether the contents are keys and values in turn. */
+export function hasKeys(kind: ContainerKind): boolean {
+  return kind !== "array" && kind !== "set";
+}
+
+/** Returns a list of what a container holds now. @throws TypeError if it has more than the list can express */
+export function contentsOf(container: object, kind: ContainerKind): unknown[] {
+  if (kind === "array") return (container as unknown[]).slice();
+  if (kind !== "map" && kind !== "set") return propertiesOf(container);
+  refuseProperties(container, Reflect.ownKeys(container));
+  if (kind === "set") return [...(container as Set<unknown>)];
+  const contents: unknown[] = [];
+  (container as Map<unknown, unknown>).forEach((value, key) => {
+    contents.push(key, value);
+  });
+  return contents;
+}
+
+function propertiesOf(container: object): unknown[] {
+  const contents: unknown[] = [];
+  for (const key of Reflect.ownKeys(container)) {
+    const property = Object.getOwnPropertyDescriptor(container, key)!;
+    const loss = key === "length" && Array.isArray(container) ? null : lossOf(container, key, property);
+    if (loss !== null) throw refusal(`the property "${String(key)}" ${loss}`);
+    contents.push(key, property.value);
+  }
+  return contents;
+}
+
+function lossOf(container: object, key: PropertyKey, property: PropertyDescriptor): string | null {
+  if (typeof key === "symbol") return "has a symbol as its key";
+  if (!("value" in property)) return "has a getter or a setter";
+  if (!property.enumerable) return "is not enumerable";
+  const isOrdinary = property.writable && property.configurable;
+  return isOrdinary || !Object.isExtensible(container) ? null : "is not writable or not configurable";
+}
+
+/** For an object that is no container. @throws TypeError if it has more than its value */
+export function assertOnlyValue(value: object): void {
+  if (ArrayBuffer.isView(value)) {
+    if (!hasOnlyElements(value as Uint8Array) || !Object.isExtensible(value))
+      throw refusal(`an instance of ${value.constructor.name} has named properties, or is not extensible`);
+    return;
+  }
+  const isAtStart = value instanceof RegExp && value.lastIndex === 0;
+  // A URL keeps its parts under symbols in some versions of Node.
+  const keys = value instanceof URL ? Object.getOwnPropertyNames(value) : Reflect.ownKeys(value);
+  refuseProperties(value, isAtStart ? keys.slice(1) : keys);
+}
+
+function refuseProperties(value: object, [key]: readonly PropertyKey[]): void {
+  if (key !== undefined)
+    throw refusal(`the property "${String(key)}" of an instance of ${value.constructor.name} would be lost`);
+}
+
+function refusal(reason: string): TypeError {
+  return new TypeError(`The value cannot be replicated: ${reason}`);
+}
