@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { createMemoryNetwork } from "@corosync/totem";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type EmbeddedCluster, openCluster, type PeerOptions, ServiceLoadError } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
 import { openTestCluster } from "../src/testing.ts";
@@ -53,6 +53,14 @@ describe("the option services", () => {
     expect(await second.service(service).open(1)).toBe(100_001);
     await waitFor(async () => expect((await second.health()).ready).toBe(true));
     expect(await ringCount(first)).toBe(rings + 1);
+  });
+
+  it("gives a service the program's environment", async () => {
+    vi.stubEnv("LEDGER_TITLE", "from the environment");
+    onTestFinished(() => void vi.unstubAllEnvs());
+    const peers = await freePeers(1);
+    await using cluster = await openPeer(peers[0]!, peers, [MODULE]);
+    expect(await cluster.service(service).summary()).toMatchObject({ title: "from the environment" });
   });
 
   it("takes the service itself in a cluster of one", async () => {

@@ -25,7 +25,9 @@ export function startThread(
   transferList: Transferable[] = [],
 ): Worker {
   // By default a worker inherits the program's flags and NODE_OPTIONS, and so runs its loaders and agents again.
-  return new Worker(threadFile(thread), { workerData, transferList, execArgv: [], env: {}, resourceLimits });
+  // The other variables are passed on, because the processes of services inherit them from their node's thread.
+  const { NODE_OPTIONS: _, ...env } = process.env;
+  return new Worker(threadFile(thread), { workerData, transferList, execArgv: [], env, resourceLimits });
 }
 
 /** Finds the module, for a worker or a child process. @throws Error when the program was bundled without it */
