@@ -26,6 +26,7 @@ const OPTIONS = [
   "events",
   "initial",
   "commands",
+  "timerCommands",
   "queries",
   "schemas",
   "merge",
@@ -76,7 +77,7 @@ function checkDefinition(definition: ServiceDefinition): void {
   if (typeof commands !== "object" || commands === null)
     throw new TypeError("commands must be an object of functions");
 
-  const { initial, merge, callerLeft, upgrades = {} } = definition;
+  const { initial, merge, callerLeft, upgrades = {}, timerCommands = {} } = definition;
   if (requireQuorum && merge !== undefined)
     throw new TypeError("merge is never called with requireQuorum, because there is one history; remove it");
   if (!requireQuorum && merge === undefined)
@@ -89,10 +90,11 @@ function checkDefinition(definition: ServiceDefinition): void {
   if (merge !== undefined) checkSynchronous("merge", merge);
   if (callerLeft !== undefined) checkSynchronous("callerLeft", callerLeft);
   for (const [key, upgrade] of Object.entries(upgrades)) checkSynchronous(`upgrades.${key}`, upgrade);
-  for (const [key, operation] of operations) checkSynchronous(key, operation);
+  const withTimerCommands = [...operations, ...Object.entries(timerCommands)];
+  for (const [key, operation] of withTimerCommands) checkSynchronous(key, operation);
   // `then` would make the client look like a promise.
   const taken = new Set(["subscribe", "then"]);
-  for (const [key] of operations) {
+  for (const [key] of withTimerCommands) {
     if (taken.has(key) || key.includes(" "))
       throw new TypeError(`"${key}" cannot name a command or query: it is in use, or has a space`);
     taken.add(key);

@@ -39,6 +39,7 @@ export type {
   QueryContext,
   Schemas,
   ServiceDefinition,
+  SetupContext,
   StatePart,
   Synchronized,
   Timers,

@@ -1,5 +1,6 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
+import type { SetupContext } from "../src/index.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
 describe("a caller", () => {
@@ -105,6 +106,91 @@ describe("the agreed time", () => {
     ring.start(1, { timeOfDayMs: 900 * HOUR_MS });
     ring.form(1, 2, 3);
     expect((await ring.on(1).context()).now).toBe(500);
+  });
+
+  it("does not fall behind although each round takes time", async () => {
+    const ring = new JournalRing();
+    const { settle } = ring;
+    /** Forms a ring in which each message takes 10 ms. */
+    const formSlowly = () => {
+      ring.settle = () => {
+        for (const node of ring.nodes.values()) node.pass(0);
+        for (const node of ring.nodes.values()) node.pass(10);
+        settle.call(ring);
+      };
+      ring.form(1, 2, 3);
+      ring.settle = settle;
+    };
+    const timeOfDayMs = () => ring.node(1).startedAtMs + ring.node(1).nowMs;
+    formSlowly();
+    for (const nodeId of [1, 2, 3]) {
+      expect((await ring.on(nodeId).context()).now).toBe(timeOfDayMs());
+      ring.start(nodeId, { timeOfDayMs: timeOfDayMs() });
+      formSlowly();
+    }
+    expect((await ring.on(3).context()).now).toBe(timeOfDayMs());
+  });
+
+  it.each([
+    ["catches up with the clocks of a majority", [1, 2], [1, 2, 3], HOUR_MS],
+    ["does not follow one of two members", [1], [1, 2], 0],
+    ["does not follow a minority that serves alone", [1], [1], 0],
+  ])("%s", async (_, stepped, members, now) => {
+    const ring = JournalRing.formed(journal({ merge: concatenate }));
+    await ring.on(1).add("line");
+    for (const nodeId of stepped) ring.node(nodeId).startedAtMs = nodeId * HOUR_MS;
+    ring.form(...members);
+    expect(await ring.on(1).context()).toMatchObject({ now });
+  });
+});
+
+describe("a timer without a caller", () => {
+  const sweeping: Parameters<typeof journal>[0] = {
+    initial(_settings, { now, timers }) {
+      timers.set("sweep", 100, "sweep", now);
+      return { lines: [] };
+    },
+    timerCommands: {
+      sweep: ({ lines }, setAt: number, { nodeId, now }) => lines.push({ nodeId, afterMs: now - setAt }),
+    },
+  };
+
+  it.each([
+    ["requireQuorum", journal(sweeping)],
+    ["merge", journal({ ...sweeping, merge: concatenate })],
+  ])("is set once by initial, with %s", async (_, service) => {
+    const ring = new JournalRing(service);
+    ring.pass(5000);
+    ring.form(1, 2, 3);
+    ring.pass(60);
+    ring.start(1, { timeOfDayMs: 5060 });
+    ring.form(1);
+    ring.form(1, 2, 3);
+    ring.pass(40);
+    expect(await ring.on(1).all()).toEqual([{ nodeId: 0, afterMs: 100 }]);
+  });
+
+  it("is set by an upgrade", async () => {
+    const ring = JournalRing.formed();
+    ring.pass(5000);
+    const upgrades = { 2: (_: unknown, context: SetupContext) => sweeping.initial!(new Map(), context) };
+    const service = journal({ timerCommands: sweeping.timerCommands!, version: 2, upgrades });
+    for (const nodeId of ring.nodeIds) {
+      ring.start(nodeId, { service });
+      ring.form(1, 2, 3);
+    }
+    ring.pass(100);
+    expect(await ring.on(1).all()).toEqual([{ nodeId: 0, afterMs: 100 }]);
+  });
+
+  it("has a command that no client can call", async () => {
+    const service = journal(sweeping);
+    expect(JournalRing.formed(service).on(1)).not.toHaveProperty("sweep");
+    const commands = { ...service.definition.commands, sweep: () => undefined };
+    const ring = new JournalRing({ ...service, definition: { ...service.definition, commands } });
+    ring.form(1, 2, 3);
+    await expect(Reflect.get(ring.on(1), "sweep")()).rejects.toThrow("Only a timer can run this command.");
+    expect(await ring.on(1).all()).toEqual([]);
   });
 });
 

@@ -232,6 +232,8 @@ it.each<[options: object, message: string]>([
   [{ version: 2, upgrades: { 2: () => undefined } }, "upgrades.2 must return an object"],
   [{ commands: { add: async () => 1 } }, "add must be a synchronous function"],
   [{ queries: { subscribe: () => 1 } }, '"subscribe" cannot name a command or query'],
+  [{ timerCommands: { add: () => 1 } }, '"add" cannot name a command or query'],
+  [{ timerCommands: { sweep: async () => 1 } }, "sweep must be a synchronous function"],
   [{ schemas: { remove: v.string() } }, "schemas.remove names no command or query"],
   [{ schemas: { add: {} } }, "schemas.add is not a Standard Schema validator"],
   [{ initial: () => 0 }, "initial must return an object"],

@@ -16,7 +16,9 @@ export interface Journal {
   lines: unknown[];
 }
 
-type JournalOptions = Partial<Pick<ServiceDefinition<Journal>, "name" | "version" | "upgrades" | "merge">>;
+type JournalOptions = Partial<
+  Pick<ServiceDefinition<Journal>, "name" | "version" | "initial" | "upgrades" | "merge" | "timerCommands">
+>;
 
 /** Accepts a line in a later turn. For the line "hangs" it never answers. */
 function acceptSlowly(line: string): Promise<boolean> {
@@ -81,6 +83,12 @@ export function journal(options: JournalOptions = {}) {
     },
     ...options,
   });
+}
+
+/** The same service without `callerLeft`. */
+export function ignoringCallers(service: JournalService): JournalService {
+  const { callerLeft: _, ...definition } = service.definition;
+  return defineService(definition) as JournalService;
 }
 
 export const concatenate: NonNullable<JournalOptions["merge"]> = (parts) => ({

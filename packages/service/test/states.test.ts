@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { MESSAGE } from "../src/defined/messages.ts";
-import { concatenate, JournalRing, journal } from "./journal-ring.ts";
+import { concatenate, ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
 
 const mergingRing = () => JournalRing.formed(journal({ merge: concatenate }));
 
@@ -74,6 +74,112 @@ describe("when the members change", () => {
   });
 });
 
+describe("a part that has run no command since the split", () => {
+  /** Node 3 is cut off with the line "old". A merge would repeat that line. */
+  async function split(service = ignoringCallers(journal({ merge: concatenate }))) {
+    const ring = JournalRing.formed(service);
+    await ring.on(3).add("old");
+    ring.form(3);
+    ring.form(1, 2);
+    return ring;
+  }
+
+  async function healed(ring: JournalRing): Promise<unknown[]> {
+    ring.form(1, 2, 3);
+    return await ring.on(3).all();
+  }
+
+  it.each([
+    ["the minority", 1],
+    ["the majority", 3],
+  ])("does not undo a deletion if it is %s", async (_, activeNode) => {
+    const ring = await split();
+    await ring.on(activeNode).removeLast();
+    expect(await healed(ring)).toEqual([]);
+  });
+
+  it("is not merged with another such part", async () => {
+    expect(await healed(await split())).toEqual(["old"]);
+  });
+
+  it("is not merged after the others have restarted and merged among themselves", async () => {
+    const ring = await split();
+    await ring.on(1).removeLast();
+    for (const nodeId of [1, 2]) {
+      ring.start(nodeId);
+      ring.form(1, 2);
+    }
+    for (const nodeId of [1, 2]) ring.form(nodeId);
+    for (const nodeId of [1, 2]) await ring.on(nodeId).add(nodeId);
+    ring.form(1, 2);
+    expect(await healed(ring)).toEqual([1, 2]);
+  });
+
+  it("is not merged if its node has joined after the last command", async () => {
+    const ring = new JournalRing(ignoringCallers(journal({ merge: concatenate })));
+    ring.form(1, 2);
+    await ring.on(1).add("old");
+    ring.form(1, 2, 3);
+    ring.form(3);
+    ring.form(1, 2);
+    await ring.on(1).removeLast();
+    ring.form(1, 2);
+    expect(await healed(ring)).toEqual([]);
+  });
+
+  it("is not merged if the split follows a merge", async () => {
+    const ring = await split();
+    for (const nodeId of [1, 3]) await ring.on(nodeId).add(nodeId);
+    const merged = await healed(ring);
+    ring.form(3);
+    ring.form(1, 2);
+    await ring.on(1).removeLast();
+    expect(await healed(ring)).toEqual(merged.slice(0, -1));
+  });
+
+  it("is merged if the others have missed its last command", async () => {
+    const ring = JournalRing.formed(ignoringCallers(journal({ merge: concatenate })));
+    await ring.on(1).add("old");
+    ring.flows = false;
+    const added = ring.on(3).add("last");
+    await ring.requests(1);
+    for (const message of ring.node(3).sent.splice(0)) ring.node(3).deliver(3, message);
+    ring.flows = true;
+    ring.form(3);
+    await added;
+    ring.form(1, 2);
+    await ring.on(1).removeLast();
+    expect(await healed(ring)).toEqual(["old", "last"]);
+  });
+
+  it("is merged if the others have lost the common past", async () => {
+    const ring = await split();
+    for (const nodeId of [1, 2]) ring.start(nodeId);
+    ring.form(1, 2);
+    await ring.on(1).add("new");
+    expect(await healed(ring)).toEqual(["new", "old"]);
+  });
+
+  it.each([
+    ["is merged while it has a caller for whom the others have run callerLeft", false, ["old"]],
+    ["is not merged once that caller has gone", true, []],
+  ])("%s", async (_, hasGone, lines) => {
+    const ring = await split(journal({ merge: concatenate }));
+    if (hasGone) await ring.disconnect(3);
+    await ring.on(3).count();
+    await ring.on(1).removeLast();
+    expect(await healed(ring)).toEqual(lines);
+  });
+
+  it("does not set the time back for its callers", async () => {
+    const ring = await split();
+    await ring.on(1).add("new");
+    ring.node(3).pass(500);
+    ring.form(1, 2, 3);
+    expect((await ring.on(1).context()).now).toBe(500);
+  });
+});
+
 describe("a class instance in the state", () => {
   it("is a problem until it is removed", async () => {
     const ring = JournalRing.formed();
@@ -114,6 +220,44 @@ describe("the comparison of states", () => {
     ring.pass(1000);
     expect(ring.status(3, "problem")).toContain("The state on node 1 differed from that on nodes 2, 3");
     expect(await ring.on(1).all()).toEqual(["b", "a"]);
+  });
+
+  /** Returns a ring whose state has 2 MB, at the first step of a walk. */
+  async function walking() {
+    const ring = JournalRing.formed();
+    for (let count = 0; count < 20; count++) await ring.on(1).add([`${count}`.padEnd(100_000)]);
+    ring.pass(1000);
+    return ring;
+  }
+
+  const bytesOf = (ring: JournalRing) =>
+    ring.node(2).map.number("runtime.defined_services.journal.bytes", "u32");
+
+  it("walks over a large state in steps, between which commands change it", async () => {
+    const ring = await walking();
+    let steps = 0;
+    for (; bytesOf(ring) === 0; steps++) {
+      await ring.on(1 + (steps % 3)).removeLast();
+      await ring.on(1).add([steps]);
+      ring.pass(150);
+    }
+    expect(steps).toBeGreaterThan(4);
+    expect(ring.errors(1)).toEqual([]);
+  });
+
+  it("finds a difference that arises behind the walk in the next one", async () => {
+    const ring = await walking();
+    await expect(ring.on(2).sortInPlace()).rejects.toThrow("It has run");
+    while (ring.status(3, "problem") === undefined && ring.node(1).nowMs < 10_000) ring.pass(150);
+    expect(ring.status(3, "problem")).toContain("The state on node 2 differed from that on nodes 1, 3");
+  });
+
+  it("begins anew for all when a node joins during a walk", async () => {
+    const ring = await walking();
+    ring.start(2);
+    ring.form(1, 2, 3);
+    while (bytesOf(ring) === 0) ring.pass(150);
+    expect(ring.errors(1)).toEqual([]);
   });
 
   it("publishes the size of the state", async () => {

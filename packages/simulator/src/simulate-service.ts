@@ -1,4 +1,5 @@
 import type { DefinedService } from "@corosync/service";
+import { Violation } from "./checkers/violation.ts";
 import { PROFILES } from "./profile.ts";
 import { runSimulation, type SimulationOptions } from "./simulation.ts";
 import { type ServiceSimulation, ServiceWorkload } from "./workloads/service-workload.ts";
@@ -28,7 +29,7 @@ export async function simulateService<State, Client, Told = undefined>(
   let lastRejection: unknown;
   for (const seed of seeds) {
     const workload = new ServiceWorkload(service, options, { seed, durationMs });
-    await runService(workload, { nodeCount, profile: SERVICE_PROFILE });
+    await runService(workload, { nodeCount, profile: SERVICE_PROFILE, becomesIdle: false });
     successes += workload.successes;
     lastRejection = workload.lastRejection ?? lastRejection;
   }
@@ -39,7 +40,7 @@ export async function simulateService<State, Client, Told = undefined>(
 /** Makes one run. @throws Error that names the seed */
 export async function runService<State, Client, Told>(
   workload: ServiceWorkload<State, Client, Told>,
-  cluster: Pick<SimulationOptions, "nodeCount" | "profile" | "quorum">,
+  cluster: Pick<SimulationOptions, "nodeCount" | "profile" | "quorum" | "becomesIdle">,
 ): Promise<void> {
   const { violation } = await runSimulation({
     ...workload.run,
@@ -48,7 +49,13 @@ export async function runService<State, Client, Told>(
     check: (event) => workload.observe(event),
   });
   if (violation === null) return;
-  throw new Error(`${violation.message}\nTo repeat this run, pass seeds: [${workload.run.seed}].`, {
+  throw new Error(`${describeFailure(violation)}\nTo repeat this run, pass seeds: [${workload.run.seed}].`, {
     cause: violation,
   });
+}
+
+/** An author can do nothing about a failed check of the ring, and does not know its name. */
+function describeFailure(error: Error): string {
+  if (!(error instanceof Violation) || error.property === "service") return error.message;
+  return `The simulated cluster has failed, which is a fault of Corosync and not of your service. Please report it, with this text: ${error.message}`;
 }

@@ -45,6 +45,8 @@ export interface SimulationOptions {
   readonly noise?: number;
   /** If false, the run ends after `durationMs` and the cluster need not converge. */
   readonly settles?: boolean;
+  /** False if the workload may send for ever, as a service with a repeating timer does. */
+  readonly becomesIdle?: boolean;
   /** An additional workload, whose services run on all nodes. */
   readonly workload?: Workload;
   readonly reader?: TraceReader;
@@ -151,7 +153,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     flow.end();
     for (const workload of workloads) workload.end();
     if (options.settles !== false) {
-      await settle(cluster);
+      await settle(cluster, options.becomesIdle);
       for (const workload of workloads) await workload.settled(cluster);
     }
   } catch (error) {

@@ -1,5 +1,7 @@
+import { readFileSync } from "node:fs";
 import { type CommandContext, defineService, type ServiceDefinition } from "@corosync/service";
 import { describe, expect, it } from "vitest";
+import { Violation } from "../src/checkers/violation.ts";
 import { simulateService } from "../src/index.ts";
 
 describe("a service under faults", () => {
@@ -27,6 +29,70 @@ describe("a service under faults", () => {
         expect(await client.count({ id, padding: "x".repeat(random.chance(0.2) ? 100_000 : 0) })).toBe(id);
       },
       check: ({ counts }) => expect(Math.max(0, ...counts.values())).toBeLessThanOrEqual(1),
+    });
+  });
+
+  it("passes with a timer that repeats for ever", async () => {
+    const service = defineService({
+      name: "sweeper",
+      id: 20,
+      requireQuorum: true,
+      initial(_settings, { timers }) {
+        timers.set("next", 1000, "sweep");
+        return { sweeps: 0 };
+      },
+      commands: { count: ({ sweeps }) => sweeps },
+      timerCommands: {
+        sweep(state, _argument, { timers }) {
+          state.sweeps++;
+          timers.set("next", 1000, "sweep");
+        },
+      },
+    });
+    await simulateService(service, {
+      seeds: [1],
+      durationMs: 5000,
+      operate: (client) => client.count(),
+      checkAtEnd: ({ sweeps }) => expect(sweeps).toBeGreaterThan(5),
+    });
+  });
+});
+
+describe("the service of the README", () => {
+  const service = defineService({
+    name: "votes",
+    id: 20,
+    initial: () => new Map<string, { choice: string; at: number }>(),
+    commands: {
+      cast: (votes, { voter, choice }: { voter: string; choice: string }, { now }) =>
+        votes.set(voter, { choice, at: now }).size,
+    },
+    queries: { choiceOf: (votes, voter: string) => votes.get(voter)?.choice },
+    // After a partition, each voter's latest vote wins.
+    merge: (parts) => new Map(parts.flatMap(({ state }) => [...state]).sort((a, b) => a[1].at - b[1].at)),
+  });
+
+  it("is the one that is simulated here", () => {
+    const definitionIn = (url: URL) =>
+      /name: "votes".*?\n *}\);/s.exec(readFileSync(url, "utf8"))![0].replace(/\s/g, "");
+    expect(definitionIn(new URL(import.meta.url))).toBe(
+      definitionIn(new URL("../../../README.md", import.meta.url)),
+    );
+  });
+
+  it("never shows a voter an earlier vote than one that it has acknowledged", async () => {
+    const voters = new Map<object, { name: string; cast: number; acknowledged: number }>();
+    await simulateService(service, {
+      seeds: [1, 2, 3],
+      async operate(client) {
+        const voter = voters.get(client) ?? { name: `voter ${voters.size}`, cast: 0, acknowledged: 0 };
+        voters.set(client, voter);
+        const { acknowledged } = voter;
+        expect(Number((await client.choiceOf(voter.name)) ?? 0)).toBeGreaterThanOrEqual(acknowledged);
+        const choice = ++voter.cast;
+        await client.cast({ voter: voter.name, choice: `${choice}` });
+        voter.acknowledged = choice;
+      },
     });
   });
 });
@@ -132,6 +198,14 @@ describe("simulateService fails with the seed", () => {
     const check = ({ value }: Counter) => expect(value).toBeLessThan(2);
     const run = simulateService(counter(), { ...short, operate: (client) => client.next(), [option]: check });
     await expect(run).rejects.toThrow("less than 2");
+  });
+
+  it("and does not blame the service when a check of the ring fails", async () => {
+    const check = () => {
+      throw new Violation("L1", "no ring");
+    };
+    const run = simulateService(counter(), { ...short, operate: (client) => client.next(), check });
+    await expect(run).rejects.toThrow(/not of your service.*L1: no ring/);
   });
 
   it("when an operation never ends", async () => {

@@ -17,3 +17,6 @@ export function isCallerOn(caller: Caller, { nodeId, incarnation }: Member): boo
 export function nodeOfCaller(caller: Caller): number {
   return Number.parseInt(caller, 10);
 }
+
+/** The caller of the timers that `initial` and `upgrades` set. No node has the id 0. */
+export const NO_CALLER: Caller = callerOf({ nodeId: 0, incarnation: 0 }, 0);

@@ -15,12 +15,20 @@ export type Caller = string;
 export interface Timers {
   /**
    * Runs a command once, when `delayMs` have passed, as if the present caller had called it. It replaces the timer
-   * that has the same key.
+   * that has the same key. The command may be one of `timerCommands`.
    * @throws RangeError for an invalid delay, or a command that not all nodes have; TypeError for an invalid argument
    */
   set(key: string, delayMs: number, command: string, argument?: unknown): void;
   /** Cancels a timer. Returns false if there is none with this key. */
   cancel(key: string): boolean;
+}
+
+/** The second argument of `initial` and of `upgrades`. */
+export interface SetupContext {
+  /** The agreed time, in ms since 1970. */
+  readonly now: number;
+  /** The commands of these timers get a `caller` that is no program, and the `nodeId` 0. */
+  readonly timers: Timers;
 }
 
 /** The third argument of a query. */
@@ -37,8 +45,8 @@ export interface CommandContext<Event> extends QueryContext {
   /** The ids of the nodes of the ring that run the service, ascending. */
   readonly members: readonly number[];
   /**
-   * The agreed time, in ms since 1970. It starts from the nodes' time of day when the state is created, and then
-   * follows their monotonic clocks, so it never goes back.
+   * The agreed time, in ms since 1970. It starts from the nodes' time of day and follows their monotonic clocks, so
+   * it never goes back. At a membership change it catches up with the time of day of the majority.
    */
   readonly now: number;
   readonly timers: Timers;
@@ -102,7 +110,9 @@ export interface ServiceDefinition<
    */
   readonly version?: number;
   /** By version, the function that returns the state of that version for the state of the one before. */
-  readonly upgrades?: Readonly<Record<number, (state: NoInfer<State>) => NoInfer<State>>>;
+  readonly upgrades?: Readonly<
+    Record<number, (state: NoInfer<State>, context: SetupContext) => NoInfer<State>>
+  >;
   /**
    * Whether the service has one history. It then serves only in a quorate ring that has the newest state, and answers
    * only when all members have the command. Otherwise every ring serves, and `merge` is required. Default: false.
@@ -114,16 +124,19 @@ export interface ServiceDefinition<
    * Returns the first state, as version 1 has it; `upgrades` are applied to it. `settings` has the keys of the service's
    * section in corosync.conf.
    */
-  initial(settings: ServiceSettings): State;
+  initial(settings: ServiceSettings, context: SetupContext): State;
   /** They run on all nodes of the ring, in one order. If one throws, what it has changed by then stays changed. */
   readonly commands: C & Commands<State, Event>;
+  /** Commands that only timers can run. The client has no methods for them, and the nodes refuse calls of them. */
+  readonly timerCommands?: Commands<NoInfer<State>, NoInfer<Event>>;
   /** They run on the caller's node, after the commands that the caller has called before. */
   readonly queries?: Q & Queries<State>;
   /** Standard Schema validators, such as those of zod, valibot or arktype. The client applies them before it sends. */
   readonly schemas?: S;
   /**
    * Returns one state for those of rings that meet. The part that was quorate last comes first; among equals, the one
-   * with more nodes. A node that has just started and run no command has no part.
+   * with more nodes. A part whose commands are all in another part is left out, unless `callerLeft` has removed
+   * its callers there. This function is not called if one part remains.
    */
   merge?(parts: readonly [StatePart<State>, ...StatePart<State>[]]): NoInfer<State>;
   /**
@@ -149,11 +162,13 @@ export interface ServiceOutline {
   readonly id: number;
   readonly version: number;
   readonly requireQuorum: boolean;
-  /** The names of the commands and queries. */
+  readonly hasCallerLeft: boolean;
+  /** The names of the commands, the timers' commands and the queries. */
   readonly operations: readonly string[];
 }
 
 export function outlineOf(definition: ServiceDefinition): ServiceOutline {
   const { name, id, version = FIRST_VERSION, requireQuorum = false, commands, queries } = definition;
-  return { name, id, version, requireQuorum, operations: Object.keys({ ...commands, ...queries }) };
+  const operations = Object.keys({ ...commands, ...definition.timerCommands, ...queries });
+  return { name, id, version, requireQuorum, hasCallerLeft: definition.callerLeft !== undefined, operations };
 }

@@ -23,8 +23,6 @@ export class LocalReplica {
   copy: Copy | null = null;
   record: EpochRecord | null;
   isBacklogFull = false;
-  /** How long the last digest took. */
-  digestMs = 0;
   /** The answers and events of entries that were not safe when their ring ended. */
   #withheld: (() => void)[] = [];
   /** The agreed time minus this node's monotonic clock. */

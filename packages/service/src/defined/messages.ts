@@ -29,6 +29,9 @@ export const recordSchema = v.object({
   voterLists: v.array(voters),
 });
 
+/** See history.ts. `nodeIds` are the nodes that may hold a state of that round. */
+const history = v.array(v.object({ epochId: v.string(), commands: count, nodeIds: v.array(u32) }));
+
 const copy = v.object({
   /** The last round in which the node accepted this state. */
   epoch,
@@ -43,6 +46,9 @@ const copy = v.object({
   lastCommands: v.array(v.object({ nodeId: u32, incarnation: u32, number: count })),
   /** The sequence of the last quorate ring that had this state, or `NEVER_QUORATE`. */
   quorateSequence: count,
+  history,
+  /** Whether a timer has ever been set. The state then has a past even if no command has run on it. */
+  hasTimers: v.boolean(),
 });
 
 const announcement = v.object({
@@ -53,6 +59,9 @@ const announcement = v.object({
   record: v.nullable(recordSchema),
   /** The agreed time by this node's clock, or its time of day if it has no copy. */
   nowMs: count,
+  timeOfDayMs: count,
+  /** Whether the service has `callerLeft`, and a caller of commands is connected to this node. */
+  hasCallers: v.boolean(),
   isQuorate: v.boolean(),
   voters,
   /** Whether an administrator has told it to go on in this ring. */
@@ -91,6 +100,8 @@ export type Release = v.InferOutput<typeof release>;
 export type Voters = v.InferOutput<typeof voters>;
 /** What a node saves on its disk before it serves. */
 export type EpochRecord = v.InferOutput<typeof recordSchema>;
+/** The rounds whose commands a state contains. */
+export type History = v.InferOutput<typeof history>;
 /** Describes a node's copy of the state. */
 export type Copy = v.InferOutput<typeof copy>;
 /** The first message of each member in a round. */

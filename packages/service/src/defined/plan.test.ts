@@ -3,7 +3,14 @@ import type { ServiceOutline } from "./definition.ts";
 import type { Copy } from "./messages.ts";
 import { type Announced, decide, LOSS_NOTICE } from "./plan.ts";
 
-const outline: ServiceOutline = { name: "jobs", id: 20, requireQuorum: true, version: 1, operations: [] };
+const outline: ServiceOutline = {
+  name: "jobs",
+  id: 20,
+  requireQuorum: true,
+  hasCallerLeft: false,
+  version: 1,
+  operations: [],
+};
 const release = { version: 1, operations: [] };
 const copy: Copy = {
   epoch: { sequence: 4, round: 1, id: "before" },
@@ -13,9 +20,20 @@ const copy: Copy = {
   members: [1, 2, 3, 4, 5],
   lastCommands: [],
   quorateSequence: 4,
+  history: [],
+  hasTimers: false,
 };
 const epoch = { sequence: 8, round: 1, id: "now" };
-const holder = { type: "announcement", release, copy, nowMs: 0, isQuorate: true, isForced: false } as const;
+const holder = {
+  type: "announcement",
+  release,
+  copy,
+  nowMs: 0,
+  timeOfDayMs: 0,
+  hasCallers: false,
+  isQuorate: true,
+  isForced: false,
+} as const;
 
 const votersOf = (nodeIds: number[]) => nodeIds.map((nodeId) => ({ nodeId, votes: 1 }));
 

@@ -16,7 +16,9 @@
  * outrank a later one.
  */
 import { invariantViolated } from "@corosync/codec";
+import { startTimeMs } from "./agreed-time.ts";
 import { FIRST_VERSION, type ServiceOutline } from "./definition.ts";
+import { contains, joinHistories } from "./history.ts";
 import {
   type Announcement,
   type Copy,
@@ -105,12 +107,13 @@ export function decide(facts: RoundFacts): Decision {
   const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, holders));
   const conflict = versionConflict(members, first, others);
   if (conflict !== null) return conflict;
-  const holderTimesMs = chosen.map(({ nowMs }) => nowMs);
+  // A part that is left out of a merge has served too, and the time must not go back for its callers.
+  const served = outline.requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
   return {
     type: "serve",
     parts: [first, ...others],
     copy: resultOf(facts, chosen, releaseOf(members, chosen, isComplete)),
-    nowMs: chosen.length > 0 ? Math.max(...holderTimesMs) : medianTimeMs(members),
+    nowMs: startTimeMs(members, served, voters),
     voters,
     formerVoters,
     loss,
@@ -147,18 +150,29 @@ function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
   );
 }
 
+function hasCommands({ copy }: Holder): boolean {
+  return copy.lastCommands.length > 0;
+}
+
 /** Returns one holder of each state that `merge` has to see. */
 function partitionsOf(holders: readonly Holder[]): Holder[] {
+  const ranked = holders.toSorted(compareForMerge);
   // Merging the initial state of a restarted node would bring back what commands have deleted from it.
-  const withCommands = holders.filter(({ copy }) => copy.lastCommands.length > 0);
-  const ranked = withCommands.sort(compareForMerge);
-  const chosen: Holder[] = [];
-  for (const holder of ranked) {
-    const contains = ({ copy }: Holder) =>
-      copy.epoch.id === holder.copy.epoch.id || stateIdOf(copy) === stateIdOf(holder.copy);
-    if (!chosen.some(contains)) chosen.push(holder);
-  }
-  return chosen;
+  const withCommands = ranked.filter(hasCommands);
+  if (withCommands.length === 0) return ranked.filter(({ copy }) => copy.hasTimers).slice(0, 1);
+  const isSamePart = ({ copy: a }: Holder, { copy: b }: Holder) =>
+    a.epoch.id === b.epoch.id || stateIdOf(a) === stateIdOf(b);
+  const parts: Holder[] = [];
+  for (const holder of withCommands) if (!parts.some((part) => isSamePart(part, holder))) parts.push(holder);
+
+  const covers = (a: Holder, b: Holder) => contains(a.copy.history, b.copy.history);
+  // Of parts with the same commands, the first one stays.
+  const isIdle = (part: Holder, rank: number) =>
+    parts.some((other, otherRank) => covers(other, part) && (otherRank < rank || !covers(part, other)));
+  // The other parts have run `callerLeft` for its callers, so it alone still has their data.
+  const hasCallers = (part: Holder) =>
+    holders.some((holder) => holder.hasCallers && isSamePart(part, holder));
+  return parts.filter((part, rank) => !isIdle(part, rank) || hasCallers(part));
 }
 
 /** Decides whether `newest` has all answered commands. Returns why the service waits, or else what may be lost. */
@@ -267,6 +281,7 @@ function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holde
   const first = chosen[0]?.copy;
   const isRingQuorate = members.some(({ isQuorate }) => isQuorate);
   const earlierQuorateSequence = first?.quorateSequence ?? NEVER_QUORATE;
+  const histories = chosen.map(({ copy }) => copy.history);
   return {
     epoch,
     applied: 0,
@@ -275,12 +290,9 @@ function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holde
     members: idsOf(members),
     lastCommands: first?.lastCommands ?? [],
     quorateSequence: isRingQuorate ? ofRing.sequence : earlierQuorateSequence,
+    history: joinHistories(histories, epoch.id, idsOf(members)),
+    hasTimers: chosen.some(({ copy }) => copy.hasTimers),
   };
-}
-
-function medianTimeMs(members: readonly Announced[]): number {
-  const times = members.map(({ nowMs }) => nowMs).sort((a, b) => a - b);
-  return times[Math.floor(times.length / 2)] ?? 0;
 }
 
 function compareEpochs(a: Epoch, b: Epoch): number {

@@ -22,6 +22,8 @@ export interface ServiceParts {
  */
 export interface Round extends ServiceParts {
   readonly tag: RoundTag;
+  /** When this node began it, by its monotonic clock. */
+  readonly beganAtMs: number;
   /** By ascending node id. */
   readonly members: ReadonlyMap<number, Member>;
   /** Multicasts a message of this round as soon as the ring has room. It does nothing once the round has ended. */

@@ -232,12 +232,13 @@ export class ServiceMember {
   }
 
   #beginRound(): void {
-    const { replica, outline } = this.#parts;
+    const { replica, outline, host, calls } = this.#parts;
     const ring = this.#ring;
     ring.tag = { ...ring.tag, round: ring.tag.round + 1 };
     const round: Round = {
       ...this.#parts,
       tag: ring.tag,
+      beganAtMs: host.nowMs(),
       members: new Map([...ring.members].sort(([a], [b]) => a - b)),
       send: (message) => {
         if ("round" in this.#phase && this.#phase.round === round) this.#send(message);
@@ -253,6 +254,8 @@ export class ServiceMember {
       copy: replica.copy,
       record: replica.record,
       nowMs: replica.nowMs,
+      timeOfDayMs: Math.max(0, Math.floor(host.timeOfDayMs())),
+      hasCallers: outline.hasCallerLeft && [...calls.clients.values()].some((each) => each.hasSentCommands),
       ...conditions,
     });
   }

@@ -3,6 +3,7 @@ import { requestHeader } from "../message-header.ts";
 import { callerOf, isCallerOn, type Member } from "./caller.ts";
 import type { Call, Client, SentCommand } from "./calls.ts";
 import type { Caller } from "./definition.ts";
+import { dropEarlierStates, noteCommand } from "./history.ts";
 import { type CommandMessage, type Copy, encodeCommandHeader, MESSAGE, type Message } from "./messages.ts";
 import { decodeText, REQUEST } from "./protocol.ts";
 import type { Round } from "./round.ts";
@@ -45,6 +46,7 @@ export class Serving {
 
   start(nowMs: number, isSafe: boolean): void {
     const { epoch, release } = this.copy;
+    this.copy.history = dropEarlierStates(this.copy.history, this.copy.members);
     if (isSafe) this.#concludeEarlierCalls();
     const view = {
       epochId: epoch.id,
@@ -127,6 +129,7 @@ export class Serving {
   #applyCommand(sender: Member, { number, nowMs, connection, text }: CommandMessage, isSafe: boolean): void {
     const { self, calls } = this.round;
     this.#noteLastCommand(sender, number);
+    noteCommand(this.copy.history, this.copy.epoch.id, this.copy.members);
 
     const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
     const caller = callerOf(sender, connection);
@@ -200,6 +203,7 @@ export class Serving {
   #tickAt(atMs: number): void {
     const { host, replica, send } = this.round;
     const ticker = this.#ticker;
+    this.copy.hasTimers = true;
     if (ticker.state === "off" || ticker.state === "sent") return;
     if (ticker.state === "armed") {
       if (ticker.atMs <= atMs) return;

@@ -21,6 +21,8 @@ export interface Snapshot {
 const PIECE_CHARACTERS = 80 * 1024;
 /** The maximum length of a serialized snapshot. */
 const MAX_CHARACTERS = 256 * 1024 * 1024;
+/** The approximate length that one step of a digest covers. Calls wait for a step, so it takes about 10 ms. */
+const STEP_CHARACTERS = 256 * 1024;
 const CODE_UNIT_MAX = 0xffff;
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
@@ -28,12 +30,19 @@ const FNV_PRIME = 0x01000193;
 export const LAST_PIECE: Piece = { type: "piece", text: "", endsSlice: true };
 
 /** @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large */
-export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, undefined> {
+function* slicesOf(snapshot: Snapshot): Generator<string, undefined, undefined> {
   let characters = 0;
   for (const slice of writeSlices(snapshot)) {
     characters += slice.length;
     if (characters > MAX_CHARACTERS)
       throw new RangeError(`It is larger than ${MAX_CHARACTERS / 2 ** 20} MiB`);
+    yield slice;
+  }
+}
+
+/** @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large */
+export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, undefined> {
+  for (const slice of slicesOf(snapshot)) {
     for (let start = 0; start < slice.length; ) {
       let end = Math.min(start + PIECE_CHARACTERS, slice.length);
       // A surrogate pair stays in one piece, because half of one cannot be encoded in UTF-8.
@@ -78,16 +87,35 @@ export function cloneSnapshot(snapshot: Snapshot): Snapshot {
   return reader.finish();
 }
 
-/** Returns the FNV-1a hash and the size of the serialized snapshot. @throws as `writePieces` does */
-export function digestOf(snapshot: Snapshot): { digest: number; bytes: number } {
+export interface DigestStep {
+  /** The FNV-1a hash of the slices so far. */
+  readonly digest: number;
+  /** Their size. */
+  readonly bytes: number;
+  readonly isLast: boolean;
+}
+
+/** Walks over a snapshot, which commands may change between the steps. @throws as `writePieces` does */
+export function* digestSteps(snapshot: Snapshot): Generator<DigestStep, undefined, undefined> {
   const encoder = new TextEncoder();
-  let hash = FNV_OFFSET;
+  let digest = FNV_OFFSET;
   let bytes = 0;
-  for (const { text } of writePieces(snapshot)) {
-    const encoded = encoder.encode(text);
-    for (let i = 0; i < encoded.length; i++) hash = Math.imul(hash ^ encoded[i]!, FNV_PRIME);
+  let stepCharacters = 0;
+  for (const slice of slicesOf(snapshot)) {
+    const encoded = encoder.encode(slice);
+    digest = addToHash(digest, encoded);
     bytes += encoded.length;
+    stepCharacters += slice.length;
+    if (stepCharacters < STEP_CHARACTERS) continue;
+    stepCharacters = 0;
+    yield { digest, bytes, isLast: false };
   }
-  const unsignedHash = hash >>> 0;
-  return { digest: unsignedHash, bytes };
+  // The end is hashed too, so that members with equal digests agree on whether the walk is over.
+  yield { digest: addToHash(digest, Uint8Array.of(0)), bytes, isLast: true };
+}
+
+function addToHash(before: number, bytes: Uint8Array): number {
+  let hash = before | 0;
+  for (let i = 0; i < bytes.length; i++) hash = Math.imul(hash ^ bytes[i]!, FNV_PRIME);
+  return hash >>> 0;
 }

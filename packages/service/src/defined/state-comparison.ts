@@ -1,20 +1,25 @@
 import type { Round } from "./round.ts";
 import { describeNodes } from "./voters.ts";
 
-/** The pause between comparisons is this many times as long as a digest takes, within the two limits. */
-const PAUSE_FACTOR = 20;
-const PAUSE_MIN_MS = 1000;
-const PAUSE_MAX_MS = 40_000;
+/** The pause between two walks over the state. */
+const WALK_PAUSE_MS = 1000;
+/** The pause between the steps of a walk, which limits it to about a twentieth of the time. */
+const STEP_PAUSE_MS = 150;
 
 /**
- * Compares the members' states from time to time, while the service is in use. Each member computes a digest where
- * `compare` stands in the order. This also measures the state, and shows whether it could be sent to a node that joins.
+ * Compares the members' states from time to time, while the service is in use. The members walk over the state in short
+ * steps, so that no call waits for a whole walk. Each takes a step where `compare` stands in the order, so all see the
+ * same values although commands change them between the steps. The walk also measures the state, and shows whether it
+ * could be sent to a node that joins.
  */
 export class StateComparison {
-  /** The number of comparisons that have begun. Several members may ask for the same one. */
+  /** The number of steps that have begun. Several members may ask for the same one. */
   #count = 0;
-  /** The digests of the comparison that is under way. That of a state which cannot be serialized is null. */
+  /** The digests of the step that is under way. That of a state which cannot be serialized is null. */
   #digests: Map<number, number | null> | null = null;
+  /** Whether a walk has begun, and this node has not taken its last step. */
+  #isWalking = false;
+  /** Whether the author's code has run since the last walk began. */
   #isStateUsed = false;
   #cancelTimer: (() => void) | null = null;
 
@@ -28,7 +33,7 @@ export class StateComparison {
   stateUsed(): void {
     if (this.#isStateUsed) return;
     this.#isStateUsed = true;
-    if (this.#digests === null) this.#schedule();
+    if (this.#digests === null && !this.#isWalking) this.#schedule(WALK_PAUSE_MS);
   }
 
   end(): void {
@@ -37,14 +42,13 @@ export class StateComparison {
 
   compare(number: number): void {
     if (number !== this.#count) return;
-    const { replica, host, status, send } = this.round;
-    const startMs = host.nowMs();
+    const { replica, status, send } = this.round;
     this.#count++;
     this.#digests = new Map();
-    this.#isStateUsed = false;
+    if (!this.#isWalking) this.#isStateUsed = false;
     this.#cancelTimer?.();
     replica.run({ type: "digest" }, (result) => {
-      replica.digestMs = host.nowMs() - startMs;
+      this.#isWalking = "isLast" in result && !result.isLast;
       if ("failure" in result) {
         const advice = "Correct the state with a command before you restart any node.";
         status.setProblem(
@@ -54,8 +58,10 @@ export class StateComparison {
         send({ type: "digest", digest: null });
         return;
       }
-      status.setProblem("serialization", null);
-      status.setNumber("bytes", result.bytes);
+      if (result.isLast) {
+        status.setProblem("serialization", null);
+        status.setNumber("bytes", result.bytes);
+      }
       send({ type: "digest", digest: result.digest });
     });
   }
@@ -67,13 +73,12 @@ export class StateComparison {
     if (digests.size !== this.round.members.size) return;
     this.#digests = null;
     if (new Set(digests.values()).size > 1) this.#resolveDifference(digests);
-    else if (this.#isStateUsed) this.#schedule();
+    else if (this.#isWalking) this.#schedule(STEP_PAUSE_MS);
+    else if (this.#isStateUsed) this.#schedule(WALK_PAUSE_MS);
   }
 
-  #schedule(): void {
-    const { host, replica, send } = this.round;
-    const wantedMs = Math.max(PAUSE_FACTOR * replica.digestMs, PAUSE_MIN_MS);
-    const pauseMs = Math.min(wantedMs, PAUSE_MAX_MS);
+  #schedule(pauseMs: number): void {
+    const { host, send } = this.round;
     this.#cancelTimer = host.setTimer(pauseMs, () => send({ type: "compare", number: this.#count }));
   }
 

@@ -1,3 +1,4 @@
+import { estimateTimeMs } from "./agreed-time.ts";
 import { FIRST_VERSION } from "./definition.ts";
 import type { Copy, Message, Piece } from "./messages.ts";
 import { commonRelease, type Part, type Plan } from "./plan.ts";
@@ -48,7 +49,9 @@ export class StateExchange {
   ) {
     const lacking = plan.parts.filter(({ holders }) => holders.length < round.members.size);
     this.#senders = new Set(lacking.map(({ sender }) => sender));
-    this.#clockOffsetMs = plan.nowMs - round.host.nowMs();
+    const { host, beganAtMs } = round;
+    const agreedMs = estimateTimeMs(plan.nowMs, host.nowMs() - beganAtMs, host.timeOfDayMs());
+    this.#clockOffsetMs = agreedMs - host.nowMs();
     if (this.#senders.size === 0) this.#prepare();
     if (this.#senders.has(round.self.nodeId)) {
       for (let i = 0; i < PIECES_IN_FLIGHT; i++) this.#sendPiece();
@@ -100,7 +103,8 @@ export class StateExchange {
   #sendPiece(): void {
     if (this.#hasSentAll) return;
     const { replica, send, self } = this.round;
-    replica.run({ type: "write", isInitial: this.plan.parts[0].copy === null }, (piece) => {
+    const { parts, nowMs } = this.plan;
+    replica.run({ type: "write", ...(parts[0].copy === null && { initialAtMs: nowMs }) }, (piece) => {
       if (this.#hasSentAll) return;
       this.#hasSentAll = "failure" in piece || endsState(piece);
       if ("failure" in piece)
@@ -128,12 +132,15 @@ export class StateExchange {
       members: copy?.members ?? [],
     }));
     const view = { epochId: epoch.id, members: [...members.values()], operations: release.operations };
-    replica.run({ type: "prepare", parts, version: release.version, view }, (result) => {
-      if (this.#hasEnded) return;
-      if ("failure" in result)
-        send({ type: "failure", reason: `The states cannot be merged: ${result.failure}.` });
-      else this.#accept(result.upgradeFailure);
-    });
+    replica.run(
+      { type: "prepare", parts, version: release.version, view, startMs: this.plan.nowMs },
+      (result) => {
+        if (this.#hasEnded) return;
+        if ("failure" in result)
+          send({ type: "failure", reason: `The states cannot be merged: ${result.failure}.` });
+        else this.#accept(result.upgradeFailure);
+      },
+    );
   }
 
   #accept(upgradeFailure: string | null): void {

@@ -1,18 +1,27 @@
 import { invariantViolated } from "@corosync/codec";
 import type { TypedEvent } from "../client/listeners.ts";
 import type { ServiceSettings } from "../service-package.ts";
-import { isCallerOn, nodeOfCaller } from "./caller.ts";
+import { isCallerOn, NO_CALLER, nodeOfCaller } from "./caller.ts";
 import {
   type Caller,
   type CommandContext,
   FIRST_VERSION,
   type ServiceDefinition,
+  type SetupContext,
   type Synchronized,
   type Timers,
 } from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import { describeThrown, MAX_BYTES, operationOf, type Reply } from "./protocol.ts";
-import { cloneSnapshot, digestOf, LAST_PIECE, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
+import {
+  cloneSnapshot,
+  type DigestStep,
+  digestSteps,
+  LAST_PIECE,
+  PieceReader,
+  type Snapshot,
+  writePieces,
+} from "./snapshot.ts";
 import { deserialize, serialize } from "./state-slices.ts";
 import type { Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
 import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
@@ -32,6 +41,9 @@ export class StateMachine {
   #writer: Iterator<Piece, undefined> | null = null;
   readonly #readers = new Map<number, PieceReader>();
   #prepared: Snapshot | null = null;
+  #walk: Iterator<DigestStep> | null = null;
+  /** What timers can run. */
+  readonly #allCommands: ServiceDefinition["commands"];
 
   /**
    * @param timerRan called after the command of each timer, of which one task may run many
@@ -42,8 +54,9 @@ export class StateMachine {
     readonly settings: ServiceSettings,
     readonly timerRan: () => void = () => undefined,
   ) {
-    const initial = cloneSnapshot(this.#initial());
-    this.snapshot = this.#upgraded(initial, definition.version ?? FIRST_VERSION);
+    this.#allCommands = { ...definition.commands, ...definition.timerCommands };
+    const initial = cloneSnapshot(this.#initial(0));
+    this.snapshot = this.#upgraded(initial, definition.version ?? FIRST_VERSION, 0);
   }
 
   run(task: Task): TaskResult {
@@ -54,10 +67,12 @@ export class StateMachine {
         return { reply: replyOf(outcome) };
       }
       case "digest":
-        return orFailure(() => digestOf(this.snapshot));
+        return orFailure(() => this.#digestStep());
       case "write":
         return orFailure(() => {
-          this.#writer ??= writePieces(task.isInitial ? this.#initial() : this.snapshot);
+          this.#writer ??= writePieces(
+            task.initialAtMs === undefined ? this.snapshot : this.#initial(task.initialAtMs),
+          );
           return this.#writer.next().value ?? LAST_PIECE;
         });
       case "read":
@@ -70,12 +85,22 @@ export class StateMachine {
         return this.run({ type: "reset" });
       case "reset":
         this.#writer = null;
+        this.#walk = null;
         this.#readers.clear();
         this.#prepared = null;
         return null;
       default:
         return this.#apply(task);
     }
+  }
+
+  #digestStep(): DigestStep {
+    const walk = this.#walk ?? digestSteps(this.snapshot);
+    // A walk that throws is over too.
+    this.#walk = null;
+    const step: DigestStep = walk.next().value;
+    if (!step.isLast) this.#walk = walk;
+    return step;
   }
 
   #apply(entry: Entry): Effects {
@@ -92,7 +117,7 @@ export class StateMachine {
 
     if (entry.type === "command") {
       snapshot.callers.add(entry.caller);
-      const outcome = this.#command(entry.text, entry.caller, effects);
+      const outcome = this.#command(this.definition.commands, entry, effects);
       if (entry.needsReply) effects.reply = replyOf(outcome);
     } else if (entry.type === "callerLeft") {
       this.#removeCaller(snapshot, entry.caller, effects);
@@ -110,14 +135,13 @@ export class StateMachine {
     this.#memberIds = Object.freeze(view.members.map(({ nodeId }) => nodeId));
   }
 
-  #command(text: string, caller: Caller, effects: Effects): Outcome {
+  #command(
+    commands: ServiceDefinition["commands"],
+    { text, caller }: { readonly text: string; readonly caller: Caller },
+    effects: Effects,
+  ): Outcome {
     const { snapshot } = this;
-    return this.#call(
-      this.definition.commands,
-      text,
-      snapshot.state,
-      this.#context(snapshot, caller, effects),
-    );
+    return this.#call(commands, text, snapshot.state, this.#context(snapshot, caller, effects));
   }
 
   #call<Context>(
@@ -129,6 +153,8 @@ export class StateMachine {
     const name = operationOf(text);
     const operation = this.#view.operations.includes(name) ? operations[name] : undefined;
     if (operation === undefined) {
+      if (operations !== this.#allCommands && Object.hasOwn(this.definition.timerCommands ?? {}, name))
+        return { kind: "unsupported", text: "Only a timer can run this command." };
       const cause = `Not all nodes have this operation: the service runs at version ${this.snapshot.version}.`;
       return { kind: "unsupported", text: `${cause} Upgrade all nodes before the programs that call it.` };
     }
@@ -147,12 +173,20 @@ export class StateMachine {
       members: this.#memberIds,
       version: snapshot.version,
       now: snapshot.nowMs,
-      timers: this.#timers(snapshot, caller),
+      timers: this.#timers(snapshot, caller, this.#view.operations),
       emit: (event) => emit(effects, event),
     };
   }
 
-  #timers(snapshot: Snapshot, caller: Caller): Timers {
+  #setupContext(snapshot: Pick<Snapshot, "nowMs" | "timers">): SetupContext {
+    return { now: snapshot.nowMs, timers: this.#timers(snapshot, NO_CALLER, Object.keys(this.#allCommands)) };
+  }
+
+  #timers(
+    snapshot: Pick<Snapshot, "nowMs" | "timers">,
+    caller: Caller,
+    operations: readonly string[],
+  ): Timers {
     return {
       set: (key, delayMs, command, argument) => {
         if (typeof key !== "string") throw new TypeError("The key of a timer must be a string");
@@ -160,7 +194,7 @@ export class StateMachine {
         const atMs = snapshot.nowMs + Math.max(1, Math.ceil(delayMs));
         if (!Number.isSafeInteger(atMs))
           throw new RangeError(`The delay of a timer must be finite, but is ${delayMs}`);
-        if (!Object.hasOwn(this.definition.commands, command) || !this.#view.operations.includes(command))
+        if (!Object.hasOwn(this.#allCommands, command) || !operations.includes(command))
           throw new RangeError(`A timer cannot run "${command}", which is not a command on all nodes`);
         setTimer(snapshot.timers, { key, atMs, text: `${command} ${serialize(argument)}`, caller });
       },
@@ -172,7 +206,7 @@ export class StateMachine {
     for (let count = 0; count < TIMERS_PER_ENTRY; count++) {
       const timer = takeDueTimer(this.snapshot.timers, this.snapshot.nowMs);
       if (timer === null) return;
-      const outcome = this.#command(timer.text, timer.caller, effects);
+      const outcome = this.#command(this.#allCommands, timer, effects);
       this.timerRan();
       if ("result" in outcome) continue;
       const cause = "thrown" in outcome ? outcome.thrown : outcome.text;
@@ -198,14 +232,15 @@ export class StateMachine {
     }
   }
 
-  #initial(): Snapshot {
-    const state = requireObject(this.definition.initial(this.settings), "initial");
+  #initial(nowMs: number): Snapshot {
+    const timers = { byKey: new Map(), inOrder: [] };
+    const state = this.definition.initial(this.settings, this.#setupContext({ nowMs, timers }));
     return {
-      state,
+      state: requireObject(state, "initial"),
       version: FIRST_VERSION,
-      nowMs: 0,
+      nowMs,
       callers: new Set(),
-      timers: { byKey: new Map(), inOrder: [] },
+      timers,
     };
   }
 
@@ -215,7 +250,7 @@ export class StateMachine {
     return reader;
   }
 
-  #prepare({ parts, version, view }: Prepare): TaskResult<Prepare> {
+  #prepare({ parts, version, view, startMs }: Prepare): TaskResult<Prepare> {
     this.#enter(view);
     const [first, ...others] = parts.map(({ sender, members }) => ({
       snapshot: sender === null ? this.snapshot : this.#readerOf(sender).finish(),
@@ -223,10 +258,10 @@ export class StateMachine {
     }));
     if (first === undefined) return invariantViolated("a state is prepared from no parts");
     if (others.length > 0) {
-      this.#prepared = this.#merged(first, others, version);
+      this.#prepared = this.#merged(first, others, version, startMs);
       return { upgradeFailure: null };
     }
-    const upgraded = orFailure(() => this.#upgraded(first.snapshot, version));
+    const upgraded = orFailure(() => this.#upgraded(first.snapshot, version, startMs));
     if ("failure" in upgraded) {
       this.#prepared = first.snapshot;
       return { upgradeFailure: upgraded.failure };
@@ -236,23 +271,23 @@ export class StateMachine {
   }
 
   /** Converts a copy, so that an upgrade that throws leaves the state as it was. */
-  #upgraded(old: Snapshot, version: number): Snapshot {
+  #upgraded(old: Snapshot, version: number, startMs: number): Snapshot {
     const steps = Object.entries(this.definition.upgrades ?? {}).filter(
       ([to]) => Number(to) > old.version && Number(to) <= version,
     );
     if (steps.length === 0) return { ...old, version };
-    const snapshot = { ...cloneSnapshot(old), version };
+    const snapshot = { ...cloneSnapshot(old), version, nowMs: Math.max(old.nowMs, startMs) };
     for (const [to, upgrade] of steps)
-      snapshot.state = requireObject(upgrade(snapshot.state), `upgrades.${to}`);
+      snapshot.state = requireObject(upgrade(snapshot.state, this.#setupContext(snapshot)), `upgrades.${to}`);
     // This throws if the converted state could not be sent to another node.
-    digestOf(snapshot);
+    Array.from(digestSteps(snapshot));
     return snapshot;
   }
 
   /** All parts are received copies, so a `merge` that throws leaves every node's own state as it was. */
-  #merged(first: ReceivedPart, others: readonly ReceivedPart[], version: number): Snapshot {
+  #merged(first: ReceivedPart, others: readonly ReceivedPart[], version: number, startMs: number): Snapshot {
     const readyPart = (part: ReceivedPart) => {
-      const snapshot = this.#upgraded(part.snapshot, version);
+      const snapshot = this.#upgraded(part.snapshot, version, startMs);
       // Absent callers are removed first, or `merge` might keep their data in place of that of a present caller.
       this.#removeAbsentCallers(snapshot, {});
       return { ...snapshot, members: part.members };

@@ -4,6 +4,7 @@ import type { Member } from "./caller.ts";
 import type { Caller } from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import type { Reply } from "./protocol.ts";
+import type { DigestStep } from "./snapshot.ts";
 
 /** What the author's code can see of a round. */
 export interface RoundView {
@@ -43,16 +44,19 @@ export interface Prepare {
   readonly parts: readonly { readonly sender: number | null; readonly members: readonly number[] }[];
   readonly version: number;
   readonly view: RoundView;
+  /** The agreed time at which the round starts, which `upgrades` see. */
+  readonly startMs: number;
 }
 
 export type Task =
   | Entry
   | { readonly type: "query"; readonly text: string }
+  /** Takes the next step of a walk over the state, or the first step of a new walk. */
   | { readonly type: "digest" }
-  /** Forgets the pieces and the prepared state of an earlier round. */
+  /** Forgets the pieces, the prepared state and the walk of an earlier round. */
   | { readonly type: "reset" }
-  /** Returns the next piece of this node's state, or of a new initial state. */
-  | { readonly type: "write"; readonly isInitial: boolean }
+  /** Returns the next piece of this node's state, or of an initial state that is made at the given agreed time. */
+  | { readonly type: "write"; readonly initialAtMs?: number }
   | { readonly type: "read"; readonly sender: number; readonly piece: Piece }
   | Prepare
   /** Replaces the state with the prepared one. */
@@ -65,7 +69,7 @@ export interface Failure {
 interface Results
   extends Record<Entry["type"] | "query", Effects>,
     Record<"reset" | "read" | "accept", null> {
-  digest: { readonly digest: number; readonly bytes: number } | Failure;
+  digest: DigestStep | Failure;
   write: Piece | Failure;
   /** After a failed upgrade, the prepared state is the old one. */
   prepare: { readonly upgradeFailure: string | null } | Failure;

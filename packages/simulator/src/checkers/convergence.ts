@@ -23,8 +23,9 @@ const QUIET_MS = 3000;
  * Ends all faults and checks that the cluster recovers. First the nodes are kept in one or two components, and one node
  * may die. Each component must form a ring (L1), and the rings must merge once the network heals (L2). The final ring
  * must deliver all messages (M7, M8), stay stable (L4) and be quiet when it is idle (L3).
+ * @param becomesIdle false leaves out the checks of the final ring, which assume that nothing sends any more
  */
-export async function settle(cluster: Cluster): Promise<void> {
+export async function settle(cluster: Cluster, becomesIdle = true): Promise<void> {
   const { scheduler, network, profile, seed, checks } = cluster.context;
   const random = new SeededRandom(seed ^ 0x5e771e);
   checks.rings.tokenCopiesMin = Number.POSITIVE_INFINITY;
@@ -37,6 +38,7 @@ export async function settle(cluster: Cluster): Promise<void> {
   if (profile.voting > 0) await voteInPartitions(cluster, random, profile.voting);
   await formed(cluster, [cluster.ids]);
   await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
+  if (!becomesIdle) return void (await scheduler.runUntil(scheduler.nowMs + 3 * QUIET_MS));
   await keepsOneRing(cluster, async () => {
     for (const client of cluster.nodes.flatMap(({ clients }) => clients)) client.send(100, 1);
     await scheduler.runUntil(scheduler.nowMs + QUIET_MS);

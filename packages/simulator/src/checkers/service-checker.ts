@@ -85,12 +85,13 @@ export class ServiceChecker {
   }
 
   #guarded(definition: ServiceDefinition): ServiceDefinition {
-    const { commands, queries = {}, upgrades = {}, merge, callerLeft } = definition;
+    const { commands, timerCommands = {}, queries = {}, upgrades = {}, merge, callerLeft } = definition;
     const replicated = <F extends AuthorFunction>(name: string, work: F) =>
       this.#withoutMistakes(name, this.#deterministic(name, work));
     return {
       ...definition,
       commands: mapValues(commands, (name, work) => replicated(`the command ${name}`, work)),
+      timerCommands: mapValues(timerCommands, (name, work) => replicated(`the command ${name}`, work)),
       queries: mapValues(queries, (name, work) => this.#withoutMistakes(`the query ${name}`, work)),
       upgrades: mapValues(upgrades, (version, work) => replicated(`upgrades.${version}`, work)),
       ...(merge && { merge: replicated("merge", merge) }),
