@@ -1,3 +1,4 @@
+import { writeSync } from "node:fs";
 import { defineService } from "@corosync/service";
 
 /** @param {number} ms */
@@ -11,10 +12,23 @@ export const service = defineService({
   id: 21,
   requireQuorum: true,
   initial: () => ({ last: 0 }),
+  events: /** @type {{ type: "job", index: number, text: string }} */ ({}),
   commands: {
     next: (state) => ++state.last,
     leaveRejection: () => void Promise.reject(new Error("the webhook is down")),
-    hang: () => block(Number.POSITIVE_INFINITY),
+    countBy(state, /** @type {number} */ step) {
+      for (let count = 0; count < 10; count += step) state.last++;
+    },
+    loopInTimer: (_state, _argument, { timers }) => timers.set("loop", 1, "countBy", 0),
+    /** No JavaScript runs in a stopped process, so it cannot interrupt itself. */
+    freeze: () => void process.kill(process.pid, "SIGSTOP"),
+    announceAndHang() {
+      writeSync(1, `hangs in ${process.pid}\n`);
+      block(Number.POSITIVE_INFINITY);
+    },
+    emitMany(_state, /** @type {{ count: number, length: number }} */ { count, length }, { emit }) {
+      for (let index = 0; index < count; index++) emit({ type: "job", index, text: "x".repeat(length) });
+    },
     messageParent: () => void process.send?.(null),
     nextIn50Ms(state) {
       block(50);
@@ -26,6 +40,7 @@ export const service = defineService({
   },
   queries: {
     last: (state) => state.last,
+    slowQuery: () => block(Number.POSITIVE_INFINITY),
     pid: () => process.pid,
     nodeOptions: () => process.execArgv,
   },

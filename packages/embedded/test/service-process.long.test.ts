@@ -1,11 +1,11 @@
-import { mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { processExists } from "@corosync/ipc/internal";
-import { waitFor } from "@corosync/lab-process";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 import { OutcomeUnknownError } from "@corosync/service";
 import { createMemoryNetwork, type Logger } from "@corosync/totem";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./faulty-service.mjs";
@@ -13,10 +13,15 @@ import { service as ledger } from "./ledger-service.mjs";
 
 const MODULE = new URL("./faulty-service.mjs", import.meta.url);
 
+function temporaryDirectory(): string {
+  const path = mkdtempSync(join(tmpdir(), "service-process-"));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  return path;
+}
+
 /** Returns a function that starts the only node of a cluster, always on one directory, and the errors that it logs. */
 function singleNode(settings: Record<string, string> = {}) {
-  const ringIdDirectory = mkdtempSync(join(tmpdir(), "service-process-"));
-  onTestFinished(() => rmSync(ringIdDirectory, { recursive: true }));
+  const ringIdDirectory = temporaryDirectory();
   const errors: string[] = [];
   const ignore = () => undefined;
   const levels = { fatal: ignore, warn: ignore, info: ignore, debug: ignore, trace: ignore };
@@ -30,7 +35,7 @@ function singleNode(settings: Record<string, string> = {}) {
       logger,
       services: [{ service: MODULE, settings }],
     });
-  return { open, errors };
+  return { open, errors, snapshot: join(ringIdDirectory, "service_faulty_1.snapshot") };
 }
 
 it("a rejection that nothing awaits is logged with the service's name, and the state stays", async () => {
@@ -43,19 +48,54 @@ it("a rejection that nothing awaits is logged with the service's name, and the s
   expect(await node.service(service).next()).toBe(2);
 });
 
-it("a command that never returns stops its service, and the node's other services go on", async () => {
-  const services = [{ service: MODULE, settings: { command_timeout: "1000" } }, ledger];
-  await using node = await openCluster({ services });
-  await expect(node.service(service).hang()).rejects.toThrow(OutcomeUnknownError);
-  await expect(node.service(service).next()).rejects.toThrow(
-    "Its code did not return within 1000 ms (command_timeout). Unfinished calls: hang",
+it("a command that loops fails, and all nodes stay ready with one copy of the state", async () => {
+  const services = [{ service: MODULE, settings: { command_timeout: "500" } }];
+  await using cluster = await openTestCluster(3, { services });
+  const clients = cluster.nodes.map((node) => node.service(service));
+  await clients[0]!.next();
+  const pid = await clients[0]!.pid();
+  const looping = clients[0]!.countBy(0);
+  await expect(looping).rejects.toThrow(OutcomeUnknownError);
+  await expect(looping).rejects.toThrow(
+    "The function countBy did not return within 500 ms (command_timeout)",
   );
-  expect(await node.health()).toMatchObject({
-    live: true,
-    ready: false,
-    reasons: [expect.stringContaining("faulty")],
-  });
+  // Each node has counted to another number.
+  const first = await clients[0]!.next();
+  expect(first).toBeGreaterThan(2);
+  expect([await clients[1]!.next(), await clients[2]!.next()]).toEqual([first + 1, first + 2]);
+  expect(await clients[0]!.pid()).toBe(pid);
+  for (const node of cluster.nodes) await waitFor(async () => expect((await node.health()).ready).toBe(true));
+});
+
+it("a timer that loops is interrupted, and the state stays", async () => {
+  const { open, errors } = singleNode({ command_timeout: "500" });
+  await using node = await open();
+  await node.service(service).loopInTimer();
+  await waitFor(() => errors.length > 0);
+  expect(errors[0]).toContain("The function countBy did not return");
+  expect(await node.service(service).last()).toBeGreaterThan(0);
+});
+
+it("a query that never returns fails alone", async () => {
+  const { open, errors } = singleNode({ command_timeout: "500" });
+  await using node = await open();
+  const client = node.service(service);
+  expect(await Promise.allSettled([client.next(), client.slowQuery(), client.next()])).toMatchObject([
+    { value: 1 },
+    { reason: { message: expect.stringContaining("The function slowQuery did not return") } },
+    { value: 2 },
+  ]);
+  expect(errors).toEqual([]);
+});
+
+it("a process that cannot be interrupted is replaced, and the node's other services continue", async () => {
+  const services = [{ service: MODULE, settings: { command_timeout: "500" } }, ledger];
+  await using node = await openCluster({ services });
+  await expect(node.service(service).freeze()).rejects.toThrow(
+    "could not be interrupted. Unfinished calls: freeze",
+  );
   expect(await node.service(ledger).open(1)).toBe(1);
+  expect(await node.service(service).next()).toBe(1);
 });
 
 it("command_timeout applies to each of the timers that are due together", async () => {
@@ -70,15 +110,35 @@ it("a message that the service's code sends to its parent process does not reach
   expect(await node.service(service).next()).toBe(1);
 });
 
-it("a service whose process dies stops on that node alone, and gets its state back at a restart", async () => {
+it("a killed process is started again, and fetches the state from the other nodes", async () => {
   await using cluster = await openTestCluster(3, { services: [MODULE] });
-  const on = (index: number) => cluster.nodes[index]!.service(service);
-  await on(0).next();
-  process.kill(await on(0).pid(), "SIGKILL");
-  await expect(on(0).pid()).rejects.toThrow("has stopped on this node. Its process was killed by SIGKILL.");
-  expect(await on(1).next()).toBe(2);
-  await cluster.restart(cluster.nodes[0]!);
-  expect(await on(0).next()).toBe(3);
+  const node = cluster.nodes[0]!;
+  await node.service(service).next();
+  process.kill(await node.service(service).pid(), "SIGKILL");
+  await waitFor(async () =>
+    expect((await node.health()).services[0]?.problem).toContain("killed by SIGKILL"),
+  );
+  expect(await node.service(service).next()).toBe(2);
+});
+
+it("a restart waits while the module has another definition", async () => {
+  const file = join(temporaryDirectory(), "service.mjs");
+  const install = (version: number) =>
+    writeFileSync(
+      file,
+      `import { service as base } from "${MODULE}";
+      export const service = { definition: { ...base.definition, version: ${version} } };`,
+    );
+  install(1);
+  await using node = await openCluster({ services: [file] });
+  const pid = await node.service(service).pid();
+  install(2);
+  process.kill(pid, "SIGKILL");
+  await waitFor(async () =>
+    expect((await node.health()).reasons.join()).toContain("its definition has changed"),
+  );
+  install(1);
+  expect(await node.service(service).next()).toBe(1);
 });
 
 it("max_heap_mb limits the heap of the service's process", async () => {
@@ -99,11 +159,82 @@ it("the process ends with its node", async () => {
   await waitFor(() => !processExists(pid));
 });
 
-it("a node learns from its state directory that a state has been lost", async () => {
-  const { open, errors } = singleNode();
-  for (const lossCount of [0, 1]) {
-    await using node = await open();
-    expect(await node.service(service).next()).toBe(1);
-    expect(errors.filter((text) => text.includes("The newest state may be lost"))).toHaveLength(lossCount);
+it.each([
+  ["a command", `await cluster.service(service).announceAndHang();`, MODULE.href],
+  [
+    "its module",
+    "",
+    `data:text/javascript,import{service}from"${MODULE}";service.definition.commands.announceAndHang()`,
+  ],
+])("a process that hangs in %s ends when its node is killed", async (_, call, url) => {
+  const program = new LabProcess([
+    process.execPath,
+    "--input-type=module",
+    "--eval",
+    `import { openCluster } from "${new URL("../dist/index.js", import.meta.url)}";
+    import { service } from "${MODULE}";
+    const services = [{ service: ${JSON.stringify(url)}, settings: { command_timeout: "999999" } }];
+    const cluster = await openCluster({ services });
+    ${call}`,
+  ]);
+  const line = await program.log.waitFor(/hangs in/);
+  const pid = Number(/hangs in (\d+)/.exec(line)?.[1]);
+  const runs = () => processExists(pid) && !/\) Z/.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
+  onTestFinished(() => void (runs() && process.kill(pid, "SIGKILL")));
+  expect(runs()).toBe(true);
+  program.signal("SIGKILL");
+  await waitFor(() => !runs());
+});
+
+it("many large events of one command arrive in their order", async () => {
+  await using node = await singleNode().open();
+  const events = await node.service(service).subscribe();
+  await node.service(service).emitMany({ count: 100, length: 100_000 });
+  let next = 0;
+  for await (const event of events) {
+    if (event.type === "job") expect(event.index).toBe(next++);
+    if (next === 100) break;
   }
+  expect(next).toBe(100);
+});
+
+it("a cluster of one keeps its state over clean stops", async () => {
+  const { open, errors, snapshot } = singleNode();
+  for (const expected of [1, 2, 3]) {
+    await using node = await open();
+    expect(await node.service(service).next()).toBe(expected);
+    await waitFor(() => !existsSync(snapshot));
+  }
+  expect(errors).toEqual([]);
+});
+
+it.each<[string, (newest: Buffer, older: Buffer) => Buffer]>([
+  [
+    "damaged",
+    (newest) => Buffer.from(newest.toString("latin1").replace('"applied":', '"applied" '), "latin1"),
+  ],
+  ["truncated", (newest) => newest.subarray(0, -1)],
+  ["outdated", (_, older) => older],
+])("a snapshot that is %s is not used, and the loss is a warning and a problem", async (_, spoil) => {
+  const { open, snapshot } = singleNode();
+  const takeNumber = async () => {
+    const node = await open();
+    await node.service(service).next();
+    await node.close();
+    return readFileSync(snapshot);
+  };
+  const older = await takeNumber();
+  writeFileSync(snapshot, spoil(await takeNumber(), older));
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  onTestFinished(() => warn.mockRestore());
+
+  await using node = await open();
+  expect(await node.service(service).next()).toBe(1);
+  expect(warn).toHaveBeenCalledWith(
+    expect.stringContaining("The newest state may be lost"),
+    "ClusterWarning",
+  );
+  await waitFor(async () =>
+    expect((await node.health()).services[0]?.problem).toMatch(/may be lost.*\.snapshot is damaged/),
+  );
 });

@@ -61,6 +61,15 @@ it.each(["joining", "waiting", "stopped"])("is live but not ready while a servic
   });
 });
 
+it("is ready with a warning while a service is inactive", async () => {
+  const { cluster, publish } = await start();
+  publish({ reason: "Load it on more nodes.", state: "inactive" });
+  expect(await cluster.health(patiently)).toMatchObject({
+    ready: true,
+    warnings: ['the service "jobs" is inactive: Load it on more nodes.'],
+  });
+});
+
 it("is not ready if the services cannot be read", async () => {
   const { cluster } = await start();
   vi.spyOn(cluster.cmap, "find").mockRejectedValue(new Error("refused"));
@@ -80,6 +89,7 @@ it("has metrics for each service", async () => {
     'corosync_service_state{service_name="jobs",state="synchronizing"} 0',
     'corosync_service_state{service_name="jobs",state="joining"} 0',
     'corosync_service_state{service_name="jobs",state="waiting"} 0',
+    'corosync_service_state{service_name="jobs",state="inactive"} 0',
     'corosync_service_state{service_name="jobs",state="stopped"} 0',
     'corosync_service_version{service_name="jobs"} 2',
     'corosync_service_declared_version{service_name="jobs"} 3',

@@ -83,6 +83,8 @@ export interface Executive {
   ringStalled(): void;
   /** Resolves after the first synchronization. From then on clients may connect. */
   readonly ready: Promise<void>;
+  /** Lets the services finish their work before a clean stop. Resolves when they have, or when `signal` aborts. */
+  prepareClose(signal?: AbortSignal): Promise<void>;
   /**
    * Unloads all services, which disconnects their clients. Resolves when the other nodes are certain to learn that
    * these clients have left, or when `signal` aborts. Leave the ring after that.
@@ -188,6 +190,12 @@ class RunningExecutive implements Executive {
   ringStalled(): void {
     this.#admitting = true;
     this.quorum.suspend();
+  }
+
+  async prepareClose(signal?: AbortSignal): Promise<void> {
+    if (this.#closed !== null) return;
+    const aborted = new Promise<void>((resolve) => whenAborted(signal, resolve));
+    await Promise.race([Promise.all(this.#engines.map((engine) => engine.prepareStop?.())), aborted]);
   }
 
   close(signal?: AbortSignal): Promise<void> {

@@ -23,6 +23,7 @@ const OPTIONS = [
   "id",
   "version",
   "requireQuorum",
+  "onLoss",
   "events",
   "initial",
   "commands",
@@ -36,7 +37,8 @@ const OPTIONS = [
 
 /**
  * Makes a service whose state is the same on all nodes of a ring, and its client. The daemon, `openCluster` and the
- * simulator can load it. The state is in memory, and is lost when all nodes that have it stop.
+ * simulator can load it. The state is in memory. A node saves it when it stops cleanly, so it is lost only when all
+ * nodes that have it crash.
  *
  * @throws TypeError or RangeError that names the invalid option
  */
@@ -55,7 +57,10 @@ export function defineService(definition: ServiceDefinition): DefinedService<obj
     ipcName: definition.name,
     definition,
     createEngine: (settings) =>
-      new DefinedEngine(outlineOf(definition), new InlineRunner(new StateMachine(definition, settings))),
+      new DefinedEngine(
+        outlineOf(definition),
+        new InlineRunner(() => new StateMachine(definition, settings)),
+      ),
     createClient: (connector) => createDefinedClient(definition, connector),
   };
 }
@@ -74,6 +79,11 @@ function checkDefinition(definition: ServiceDefinition): void {
   if (!Number.isInteger(version) || version < 1 || version > LAST_VERSION)
     throw new RangeError(`version must be a positive integer, but is ${JSON.stringify(version)}`);
   if (typeof requireQuorum !== "boolean") throw new TypeError("requireQuorum must be true or false");
+  const { onLoss } = definition;
+  if (onLoss !== undefined && onLoss !== "continue" && onLoss !== "wait")
+    throw new TypeError(`onLoss must be "continue" or "wait", but is ${JSON.stringify(onLoss)}`);
+  if (onLoss === "wait" && !requireQuorum)
+    throw new TypeError('onLoss: "wait" needs requireQuorum, because without it every ring serves');
   if (typeof commands !== "object" || commands === null)
     throw new TypeError("commands must be an object of functions");
 

@@ -78,6 +78,11 @@ export interface ServiceEngine {
    * @throws when the service cannot start; the message is the reason
    */
   start(host: ServiceHost): void;
+  /**
+   * The node is about to stop cleanly. The ring and the clients keep running until the promise resolves, for at most
+   * 20 s. It must not reject. `stop` follows.
+   */
+  prepareStop?(): Promise<void>;
   /** Ends the service. Its clients are gone already. */
   stop?(): void;
   /** A client has connected. */

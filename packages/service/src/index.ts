@@ -40,6 +40,7 @@ export type {
   Schemas,
   ServiceDefinition,
   SetupContext,
+  StateLost,
   StatePart,
   Synchronized,
   Timers,

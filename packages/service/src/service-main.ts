@@ -1,14 +1,25 @@
 /** The process of one service. It imports the author's module, and runs the tasks that its node sends. */
 import { writeFile } from "node:fs/promises";
 import { getPriority, setPriority } from "node:os";
+import { Worker } from "node:worker_threads";
 import { outlineOf, type ServiceDefinition } from "./defined/definition.ts";
 import { describeThrown } from "./defined/protocol.ts";
-import { StateMachine } from "./defined/state-machine.ts";
 import type { Task, TaskResult } from "./defined/tasks.ts";
-import { type FromProcess, isLongTask, type ToProcess } from "./process/process-messages.ts";
+import { BATCH_MS, GuardedMachine } from "./process/guarded-machine.ts";
+import {
+  type FromProcess,
+  isLongTask,
+  LIFELINE_FD,
+  type Load,
+  type ToProcess,
+} from "./process/process-messages.ts";
+import { reportsOf } from "./process/reports.ts";
 
-/** Results are sent at least this often, so that many slow commands do not look like one that hangs. */
-const TURN_MS = 20;
+/** Kills this process when its node has gone. It runs in a thread of its own, because the author's code may hang. */
+const WATCH_LIFELINE = `
+  const kill = () => process.kill(process.pid, "SIGKILL");
+  const { Socket } = process.getBuiltinModule("node:net");
+  new Socket({ fd: ${LIFELINE_FD} }).on("error", kill).on("close", kill).resume();`;
 const NORMAL_PRIORITY = 0;
 const OOM_SCORE_KILL_FIRST = "1000";
 
@@ -25,19 +36,20 @@ let lastProgressMs = 0;
 
 /** Restarts the node's time limit, so that it applies to each timer and not to all that are due together. */
 function reportProgress(): void {
-  if (performance.now() - lastProgressMs < TURN_MS) return;
+  if (performance.now() - lastProgressMs < BATCH_MS) return;
   lastProgressMs = performance.now();
   void send({ type: "results", results: [] });
 }
 
-async function load(url: string, settings: ReadonlyMap<string, string>): Promise<void> {
+async function load({ url, settings, commandTimeoutMs }: Load): Promise<void> {
   const { service } = await import(/* webpackIgnore: true */ url);
   const definition: ServiceDefinition | undefined = service?.definition;
-  if (definition !== undefined) serve(new StateMachine(definition, settings, reportProgress));
+  if (definition !== undefined)
+    serve(new GuardedMachine(definition, new Map(settings), commandTimeoutMs, reportProgress));
   await send({ type: "loaded", outline: definition === undefined ? null : outlineOf(definition) });
 }
 
-function serve(machine: StateMachine): void {
+function serve(machine: GuardedMachine): void {
   let running = Promise.resolve();
   process.on("message", (message: ToProcess) => {
     if (message.type !== "tasks") return;
@@ -45,21 +57,20 @@ function serve(machine: StateMachine): void {
   });
 }
 
-async function runTasks(machine: StateMachine, tasks: readonly Task[]): Promise<void> {
-  const results: TaskResult[] = [];
+async function runTasks(machine: GuardedMachine, tasks: readonly Task[]): Promise<void> {
+  let results: TaskResult[] = [];
   let turnStartMs = performance.now();
-  let followsLongTask = false;
-  for (const task of tasks) {
+  for (let next = 0; next < tasks.length; ) {
+    const batch = machine.run(tasks, next);
+    results = results.concat(batch);
+    next += batch.length;
     // The node applies the time limit of the oldest task without a result, so results are sent before and after a long one.
-    const endsTurn = isLongTask(task) || followsLongTask || performance.now() - turnStartMs > TURN_MS;
-    if (endsTurn && results.length > 0) {
-      await send({ type: "results", results: results.splice(0) });
-      turnStartMs = performance.now();
-    }
-    results.push(machine.run(task));
-    followsLongTask = isLongTask(task);
+    const isNearLongTask = tasks.slice(next - 1, next + 1).some(isLongTask);
+    if (next < tasks.length && !isNearLongTask && performance.now() - turnStartMs <= BATCH_MS) continue;
+    for (const message of reportsOf(results)) await send(message);
+    results = [];
+    turnStartMs = performance.now();
   }
-  await send({ type: "results", results });
 }
 
 function report(error: unknown): Promise<unknown> {
@@ -79,13 +90,12 @@ process.on("unhandledRejection", report);
 // Signals are ignored: a terminal or service manager sends them to the whole group, but the node ends this process.
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => undefined);
 process.on("disconnect", () => process.exit());
+new Worker(WATCH_LIFELINE, { eval: true }).unref();
 // The daemon's priority, and its protection from Linux's out-of-memory killer, are inherited but meant for the ring.
 if (getPriority() < NORMAL_PRIORITY) setPriority(NORMAL_PRIORITY);
 writeFile("/proc/self/oom_score_adj", OOM_SCORE_KILL_FIRST).catch(() => undefined);
 
 process.on("message", (message: ToProcess) => {
   if (message.type !== "load") return;
-  load(message.url, new Map(message.settings)).catch((error) =>
-    send({ type: "loadFailed", reason: describeThrown(error).message }),
-  );
+  load(message).catch((error) => send({ type: "loadFailed", reason: describeThrown(error).message }));
 });

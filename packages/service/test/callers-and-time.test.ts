@@ -188,6 +188,7 @@ describe("a timer without a caller", () => {
     expect(JournalRing.formed(service).on(1)).not.toHaveProperty("sweep");
     const commands = { ...service.definition.commands, sweep: () => undefined };
     const ring = new JournalRing({ ...service, definition: { ...service.definition, commands } });
+    for (const nodeId of ring.nodeIds) ring.start(nodeId, { service });
     ring.form(1, 2, 3);
     await expect(Reflect.get(ring.on(1), "sweep")()).rejects.toThrow("Only a timer can run this command.");
     expect(await ring.on(1).all()).toEqual([]);

@@ -3,7 +3,14 @@ import { waitFor } from "@corosync/lab-process";
 import * as v from "valibot";
 import { onTestFinished } from "vitest";
 import { defineService, type ServiceDefinition } from "../src/index.ts";
-import { createDefinedClient } from "../src/internal.ts";
+import {
+  createDefinedClient,
+  DefinedEngine,
+  InlineRunner,
+  type Machine,
+  outlineOf,
+  StateMachine,
+} from "../src/internal.ts";
 import {
   type OrderedRing,
   type RingMessage,
@@ -17,7 +24,10 @@ export interface Journal {
 }
 
 type JournalOptions = Partial<
-  Pick<ServiceDefinition<Journal>, "name" | "version" | "initial" | "upgrades" | "merge" | "timerCommands">
+  Pick<
+    ServiceDefinition<Journal>,
+    "name" | "version" | "initial" | "upgrades" | "merge" | "onLoss" | "timerCommands"
+  >
 >;
 
 /** Accepts a line in a later turn. For the line "hangs" it never answers. */
@@ -46,6 +56,9 @@ export function journal(options: JournalOptions = {}) {
       add({ lines }, line: unknown, { emit }) {
         emit({ type: "added", line });
         return lines.push(line);
+      },
+      announce(_state, lines: unknown[], { emit }) {
+        for (const line of lines) emit({ type: "added", line });
       },
       addLength: ({ lines }, length: number) => lines.push(length),
       addSlowly: ({ lines }, line: string) => lines.push(line),
@@ -99,7 +112,7 @@ type JournalService = ReturnType<typeof journal>;
 export type Client = ReturnType<JournalService["createClient"]>;
 
 interface StartOptions {
-  readonly service?: Pick<JournalService, "createEngine">;
+  readonly service?: Pick<JournalService, "definition">;
   readonly settings?: ReadonlyMap<string, string>;
   readonly hasLostDisk?: boolean;
   readonly timeOfDayMs?: number;
@@ -111,6 +124,9 @@ export class JournalRing extends TestRing<TestNode> {
   flows = true;
   /** The verdict of the quorum provider. */
   isQuorate = (members: readonly number[]) => 2 * members.length > this.nodeIds.length;
+  /** By node, the text in a command at which that node's state machine is interrupted before it changes anything. */
+  readonly interruptsAt = new Map<number, string>();
+  readonly #runners = new Map<number, InlineRunner>();
   readonly #connectors = new Map<number, TestConnector>();
   #incarnations = 0;
   #requests = 0;
@@ -140,13 +156,48 @@ export class JournalRing extends TestRing<TestNode> {
     node.startedAtMs = timeOfDayMs;
     node.quorum.provide();
     this.setNodelist(nodeId, this.nodeIds);
-    const engine = node.start(service.createEngine(settings));
+    const runner = new InlineRunner(() => this.#machine(nodeId, service.definition, settings));
+    this.#runners.set(nodeId, runner);
+    const engine = node.start(new DefinedEngine(outlineOf(service.definition), runner));
     const connector = new TestConnector(engine, () => {
       this.#requests++;
       if (this.flows) this.settle();
     });
     this.#connectors.set(nodeId, connector);
     onTestFinished(() => connector.close());
+  }
+
+  #machine(nodeId: number, definition: ServiceDefinition, settings: ReadonlyMap<string, string>): Machine {
+    const machine = new StateMachine(definition, settings);
+    return {
+      run: (task) => {
+        const text = this.interruptsAt.get(nodeId);
+        const isInterrupted = text !== undefined && task.type === "command" && task.text.includes(text);
+        return isInterrupted ? { interrupted: "It was interrupted." } : machine.run(task);
+      },
+    };
+  }
+
+  /** Kills the process of the service on a node. */
+  killProcess(nodeId: number): void {
+    this.#runners.get(nodeId)?.fail("Its process was killed.");
+    this.settle();
+  }
+
+  /** Stops nodes cleanly, at the same time. The test then forms the ring of those that remain. */
+  async stop(...nodeIds: number[]): Promise<void> {
+    const engines = nodeIds.flatMap((nodeId) => this.node(nodeId).engines);
+    let isSaved = false;
+    void Promise.all(engines.map((engine) => engine.prepareStop?.())).then(() => {
+      isSaved = true;
+    });
+    await this.settleUntil(() => isSaved);
+    for (const engine of engines) engine.stop?.();
+  }
+
+  /** Settles until something is true that depends on promises, as the storage of snapshots does. */
+  async settleUntil(condition: () => boolean): Promise<void> {
+    for (this.settle(); !condition(); this.settle()) await new Promise(setImmediate);
   }
 
   setNodelist(nodeId: number, listed: readonly number[]): void {

@@ -1,6 +1,7 @@
 import { waitFor } from "@corosync/lab-process";
 import { assert, describe, expect, it } from "vitest";
 import { OutcomeUnknownError } from "../src/index.ts";
+import { memoryStorage } from "../src/internal.ts";
 import { eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
 const LOSS = expect.stringContaining("The newest state may be lost");
@@ -185,11 +186,15 @@ it("a service that runs on too few nodes of a quorate ring does not serve", () =
   for (const nodeId of [2, 3]) Object.assign(ring.node(nodeId).engines[0]!, silent);
   ring.form(1, 2, 3);
   expect(ring.status(1, "reason")).toContain("does not run on a majority of the cluster's nodes");
+  expect(ring.status(1, "state")).toBe("inactive");
 });
 
 it("a node that cannot save the epoch stays out, and the others serve", async () => {
   const ring = JournalRing.formed();
-  ring.node(3).storage = () => ({ load: () => null, save: (_, done) => done(new Error("ENOSPC")) });
+  ring.node(3).storage = (name) => ({
+    ...memoryStorage()(name),
+    save: (_, done) => done(new Error("ENOSPC")),
+  });
   ring.start(3);
   ring.form(1, 2, 3);
   await expect(ring.on(3).count()).rejects.toThrow("It cannot write to the state directory: ENOSPC.");
@@ -198,7 +203,7 @@ it("a node that cannot save the epoch stays out, and the others serve", async ()
 
 it("a node whose disk stalls is left out after a limit, and the others serve", async () => {
   const ring = JournalRing.formed();
-  ring.node(3).storage = () => ({ load: () => null, save: () => undefined });
+  ring.node(3).storage = (name) => ({ ...memoryStorage()(name), save: () => undefined });
   ring.start(3);
   ring.form(1, 2, 3);
   ring.pass(15_000);

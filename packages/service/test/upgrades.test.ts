@@ -9,7 +9,7 @@ function ringBefore(next = journal({ version: 2, upgrades })) {
   const { removeLast: _, ...commands } = next.definition.commands;
   const old = defineService({ ...next.definition, version: 1, upgrades: {}, commands });
   const ring = new JournalRing(next);
-  const install = (nodeId: number, service: Pick<typeof next, "createEngine"> = next) => {
+  const install = (nodeId: number, service: Pick<typeof next, "definition"> = next) => {
     ring.start(nodeId, { service });
     ring.form(1, 2, 3);
   };

@@ -2,6 +2,7 @@ import { ConfigError } from "@corosync/config";
 import { knetLinks } from "@corosync/config/internal";
 import { TICK_MS } from "@corosync/knet/internal";
 import type { ServiceEngine } from "@corosync/service";
+import { memoryStorage } from "@corosync/service/internal";
 import type { TotemConfig } from "@corosync/totem";
 import type { ClusterChecks } from "./checkers/cluster-checks.ts";
 import { SentMessages } from "./checkers/sent-messages.ts";
@@ -115,7 +116,7 @@ export class Cluster {
   forgetRing(id: number): void {
     this.context.counts.amnesias++;
     this.disk(id).ringSequence = 0;
-    this.disk(id).serviceFiles.clear();
+    this.disk(id).serviceStorage = memoryStorage();
   }
 
   /** Whether these nodes, and no others, are members of one ring and synchronized. */

@@ -115,7 +115,7 @@ describe("loadServices", () => {
     try {
       const loading = load(file);
       vi.advanceTimersByTime(30_000);
-      await expect(loading).rejects.toThrow(`corosync.conf:3: ${file} did not load within 30 s`);
+      await expect(loading).rejects.toThrow(`corosync.conf:3: ${file}: it did not load within 30 s`);
     } finally {
       vi.useRealTimers();
     }

@@ -7,9 +7,6 @@ import { DaemonExit, EXIT } from "../exit.ts";
 import type { SubsystemLog } from "../logging/log-system.ts";
 import { packageModule, untrustedPath } from "./package-module.ts";
 
-/** A module that waits for something at its top level would hold up the daemon for good. */
-const LOAD_TIMEOUT_MS = 30_000;
-
 /** Options for `loadServices`. */
 export interface LoadServicesOptions {
   readonly sections: readonly ServiceSection[];
@@ -36,7 +33,7 @@ export async function loadServices(options: LoadServicesOptions): Promise<readon
   for (const section of sections) {
     const forget = whenAborted(stopped, () => abandon.abort());
     try {
-      engines.push(await loadEngine(section, engines, uid, abandon));
+      engines.push(await loadEngine(section, engines, uid, abandon.signal));
     } catch (error) {
       abandon.abort();
       if (stopped.aborted) return null;
@@ -55,7 +52,7 @@ async function loadEngine(
   { name, settings }: ServiceSection,
   others: readonly ServiceEngine[],
   uid: number,
-  abandon: AbortController,
+  abandoned: AbortSignal,
 ): Promise<ServiceEngine> {
   const file = packageModule(name);
   const path = untrustedPath(file, uid);
@@ -68,16 +65,10 @@ async function loadEngine(
   // This project's own services are engines, so no process has to be started to find that out.
   const loading = name.startsWith("@corosync/")
     ? import(url).then(({ service }) => service)
-    : loadServiceModule(url, settings, abandon.signal);
-  const late = new Error(`${file} did not load within ${LOAD_TIMEOUT_MS / 1000} s`);
-  // The timer also keeps the process alive when nothing else does.
-  const timer = setTimeout(() => abandon.abort(late), LOAD_TIMEOUT_MS);
-  const service = await loading
-    .catch((error: unknown) => {
-      if (error === late) throw error;
-      // A syntax error does not name its file.
-      throw new Error(`${file}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
-    })
-    .finally(() => clearTimeout(timer));
+    : loadServiceModule(url, settings, abandoned);
+  const service = await loading.catch((error: unknown) => {
+    // A syntax error does not name its file.
+    throw new Error(`${file}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
+  });
   return createEngineOf(service, file, settings, others);
 }

@@ -32,6 +32,7 @@ it.each(["joining", "synchronizing"] as const)("finds no fault in a service that
 });
 
 it.each([
+  ["service-waiting", "is inactive", { state: "inactive", reason: "Do this." }],
   ["service-waiting", "is waiting", { state: "waiting", reason: "Do this." }],
   ["service-stopped", "is stopped", { state: "stopped", reason: "Do this." }],
   ["service-problem", "has a problem", { problem: "Do this." }],

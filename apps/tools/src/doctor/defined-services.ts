@@ -15,7 +15,8 @@ export function causesInServices(evidence: Evidence): readonly Cause[] {
   const isInQuorateRing = (id: number) =>
     daemon.quorate !== false && daemon.nodes.some(({ nodeId, isMember }) => nodeId === id && isMember);
   const unavailable = services.filter(
-    ({ state, nodeId }) => state === "stopped" || (state === "waiting" && isInQuorateRing(nodeId)),
+    ({ state, nodeId }) =>
+      state === "stopped" || (["waiting", "inactive"].includes(state) && isInQuorateRing(nodeId)),
   );
   const causes: Cause[] = [];
   for (const { service, nodeIds } of grouped(unavailable, ["name", "state", "reason"])) {

@@ -50,6 +50,8 @@ const SILENCE_MS = 10_000;
 /** Programs in containers can share a process id, so a check joins under a random one above all that Linux gives out. */
 const FIRST_PID = 2 ** 22;
 const PID_COUNT = 2 ** 30;
+/** All services synchronize in each new ring. A rollout that adds or removes one must continue while it is inactive. */
+const READY_STATES: readonly ServiceStatus["state"][] = ["serving", "synchronizing", "inactive"];
 
 /** Decides whether a program is live and ready. It does nothing between checks. */
 export class HealthMonitor {
@@ -110,7 +112,10 @@ export class HealthMonitor {
       (error) => ({ services: [], error: messageOf(error) }),
     );
     const { live, reasons, warnings } = summarize(await Promise.all(checking));
-    reasons.push(...serviceReasons(defined.services));
+    for (const service of defined.services) {
+      if (!READY_STATES.includes(service.state)) reasons.push(describeService(service));
+      else if (service.state === "inactive") warnings.push(describeService(service));
+    }
     // This error is reported only on its own, because a node that is too slow for the other checks also causes it.
     if (defined.error !== null && reasons.length === 0)
       reasons.push(`the status of the services could not be read: ${defined.error}`);
@@ -194,14 +199,9 @@ async function ringReason(
   }
 }
 
-/** Describes the services that are not ready. One that synchronizes counts as ready, as all do so in each new ring. */
-function serviceReasons(services: readonly ServiceStatus[]): string[] {
-  return services
-    .filter(({ state }) => state !== "serving" && state !== "synchronizing")
-    .map(({ name, state, reason }) => {
-      const text = `the service "${name}" is ${state}`;
-      return reason ? `${text}: ${reason}` : text;
-    });
+function describeService({ name, state, reason }: ServiceStatus): string {
+  const text = `the service "${name}" is ${state}`;
+  return reason ? `${text}: ${reason}` : text;
 }
 
 async function noQuorumReason({ cmap }: Services, signal: AbortSignal): Promise<string> {

@@ -41,6 +41,8 @@ import { followTotemKeys, watchTriggers } from "./runtime-keys.ts";
 
 /** The longest wait for the last messages of a leaving node to reach the others. */
 const LEAVE_TIMEOUT_MS = 2_000;
+/** The longest wait for services to save their states. systemd's unit and Kubernetes kill a process after 30 s. */
+const PREPARE_STOP_TIMEOUT_MS = 20_000;
 
 /** A running node: its ring and, on it, the services. `createNode` returns it. */
 export interface ClusterNode {
@@ -60,7 +62,10 @@ export interface ClusterNode {
    * already listed keeps the address that it has.
    */
   setMemberList(members: readonly Member[]): Promise<void>;
-  /** Unloads the services and leaves the ring. It waits for its last messages for 2 s, or until `signal` aborts. */
+  /**
+   * Unloads the services and leaves the ring. It waits up to 20 s for services that save their states and 2 s for its
+   * last messages, or until `signal` aborts.
+   */
   leave(signal?: AbortSignal): Promise<void>;
   /** Stops without notifying the other nodes, as if the process had died. */
   close(): Promise<void>;
@@ -192,14 +197,18 @@ class RunningNode implements ClusterNode {
   }
 
   async leave(signal?: AbortSignal): Promise<void> {
-    this.#names?.close();
     const { log, loop } = this.#platform;
+    const within = async (timeoutMs: number, step: (ended: AbortSignal) => Promise<void>) => {
+      const timeout = new AbortController();
+      const cancelTimeout = loop.setTimer(timeoutMs, () => timeout.abort());
+      await step(signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal);
+      cancelTimeout();
+    };
+    await within(PREPARE_STOP_TIMEOUT_MS, (ended) => this.executive.prepareClose(ended));
+    this.#names?.close();
     this.#stopReports();
     log("SERV", "notice", "Unloading all Corosync service engines.");
-    const timeout = new AbortController();
-    const cancelTimeout = loop.setTimer(LEAVE_TIMEOUT_MS, () => timeout.abort());
-    await this.executive.close(signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal);
-    cancelTimeout();
+    await within(LEAVE_TIMEOUT_MS, (ended) => this.executive.close(ended));
     await this.ring.leave();
     this.crypto?.envelope.wipe();
   }

@@ -1,7 +1,7 @@
 import { abortable } from "@corosync/codec/internal";
 import { CsError } from "@corosync/ipc";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
-import type { ArgumentOf, ServiceDefinition, Synchronized } from "../defined/definition.ts";
+import type { ArgumentOf, ServiceDefinition, StateLost, Synchronized } from "../defined/definition.ts";
 import { decodeText, REQUEST } from "../defined/protocol.ts";
 import { deserialize, serialize } from "../defined/state-slices.ts";
 import { responseHeader } from "../message-header.ts";
@@ -47,7 +47,9 @@ export type DefinedClient<Operations, Schemas, Event extends TypedEvent> = {
   >;
 } & {
   /** Subscribes to the events that the service emits from now on. `signal` ends the wait for the subscription. */
-  subscribe(options?: CallOptions): Promise<Subscription<SubscriptionEvent<Event | Synchronized>>>;
+  subscribe(
+    options?: CallOptions,
+  ): Promise<Subscription<SubscriptionEvent<Event | Synchronized | StateLost>>>;
 };
 
 const queues = new WeakMap<ServiceConnector, CallQueue>();

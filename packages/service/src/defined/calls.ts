@@ -53,10 +53,9 @@ export interface SentCommand {
   readonly queries: { readonly call: Call; readonly text: string }[];
 }
 
-/** The clients of a service on this node, their unanswered calls, and the subscribers. */
+/** The clients of a service on this node, and their unanswered calls. */
 export class Calls {
   readonly clients = new Map<ServerConnection, Client>();
-  readonly subscribers = new Set<ServerConnection>();
   /** By their numbers. */
   readonly commands = new Map<number, SentCommand>();
   nextCommandNumber = 1;
@@ -90,7 +89,6 @@ export class Calls {
 
   remove(client: Client): void {
     this.clients.delete(client.connection);
-    this.subscribers.delete(client.connection);
     // This frees the room of its calls. The replies arrive only if it is the node that closes the connection.
     const reply: Reply = { kind: "outcomeUnknown", text: "The connection to the node has been closed." };
     for (let call = client.first; call !== null; call = call.next) this.answer(call, reply);
@@ -156,18 +154,11 @@ export class Calls {
     }
   }
 
-  /** Sends a serialized event to the subscribers. Returns false if it is too large. */
-  emit(event: string): boolean {
-    if (this.subscribers.size === 0) return true;
-    const bytes = encodeReply(REQUEST.subscribe, { kind: "result", text: event });
-    if (bytes === null) return false;
-    for (const subscriber of this.subscribers) subscriber.event(bytes.length).write(0, bytes.subarray());
-    return true;
-  }
-
-  /** Disconnects the subscribers, so that they notice that they miss events. */
-  closeSubscriptions(reason: string): void {
-    for (const subscriber of this.subscribers) subscriber.close(reason);
+  /** Fails the queries that are under way. They are not repeated, because one of them may have ended the process. */
+  failQueries(reason: string): void {
+    for (const client of this.clients.values())
+      for (let call = client.first; call !== null; call = call.next)
+        if (call.id === REQUEST.query) this.answer(call, refusalOf({ state: "stopped", reason }));
   }
 
   #account({ id, bytes }: Call, sign: 1 | -1): void {
@@ -184,7 +175,8 @@ export function refusalOf(availability: Availability): Reply {
   return { kind: "stopped", text: `The service has stopped on this node. ${availability.reason}` };
 }
 
-function encodeReply(id: number, { kind, text }: Reply): ByteSpan | null {
+/** The result is valid until the next text is encoded. It is null if the text is too long. */
+export function encodeReply(id: number, { kind, text }: Reply): ByteSpan | null {
   const bytes = encodeText(responseHeader.size, text);
   if (bytes !== null) writeResponseHeader(bytes, id, REPLY_CODES[kind]);
   return bytes;

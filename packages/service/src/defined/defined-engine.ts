@@ -76,6 +76,10 @@ export class DefinedEngine implements ServiceEngine {
     ];
   }
 
+  prepareStop(): Promise<void> {
+    return this.#member.leave();
+  }
+
   stop(): void {
     for (const stop of this.#stopWatching) stop();
     this.#member.stop();

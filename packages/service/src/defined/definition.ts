@@ -118,6 +118,12 @@ export interface ServiceDefinition<
    * only when all members have the command. Otherwise every ring serves, and `merge` is required. Default: false.
    */
   readonly requireQuorum?: boolean;
+  /**
+   * What a service with `requireQuorum` does when acknowledged commands may have been lost, as after a power cut of all
+   * nodes: `"continue"` with the newest state that is left or the initial one, or `"wait"` until an administrator accepts
+   * the loss. Default: `"continue"`.
+   */
+  readonly onLoss?: "continue" | "wait";
   /** Declares the type of the events, as in `events: {} as Added | Removed`. Its value is not used. */
   readonly events?: Event;
   /**
@@ -156,12 +162,20 @@ export interface Synchronized {
   readonly members: readonly number[];
 }
 
+/** Acknowledged commands may be missing from the state with which the service continues. `synchronized` follows. */
+export interface StateLost {
+  readonly type: "stateLost";
+  /** What has happened, as in the log. */
+  readonly reason: string;
+}
+
 /** What the ring's thread knows of a service. It holds none of the author's code. */
 export interface ServiceOutline {
   readonly name: string;
   readonly id: number;
   readonly version: number;
   readonly requireQuorum: boolean;
+  readonly waitsAfterLoss: boolean;
   readonly hasCallerLeft: boolean;
   /** The names of the commands, the timers' commands and the queries. */
   readonly operations: readonly string[];
@@ -169,6 +183,15 @@ export interface ServiceOutline {
 
 export function outlineOf(definition: ServiceDefinition): ServiceOutline {
   const { name, id, version = FIRST_VERSION, requireQuorum = false, commands, queries } = definition;
+  const waitsAfterLoss = definition.onLoss === "wait";
   const operations = Object.keys({ ...commands, ...definition.timerCommands, ...queries });
-  return { name, id, version, requireQuorum, hasCallerLeft: definition.callerLeft !== undefined, operations };
+  return {
+    name,
+    id,
+    version,
+    requireQuorum,
+    waitsAfterLoss,
+    hasCallerLeft: definition.callerLeft !== undefined,
+    operations,
+  };
 }

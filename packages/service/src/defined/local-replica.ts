@@ -1,5 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
-import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
+import { abortable, FORMATS, unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
 import type { ServiceHost } from "../engine.ts";
 import { type Copy, type EpochRecord, recordSchema, type Voters } from "./messages.ts";
@@ -7,7 +7,7 @@ import { stateIdOf } from "./plan.ts";
 import type { Runner, Task, TaskResult } from "./tasks.ts";
 import { namesAllNodes } from "./voters.ts";
 
-/** When tasks of this size wait for the state machine, all members stop sending commands until half of them are done. */
+/** When tasks and events of this size wait, all members stop sending commands until half of them are done. */
 const BACKLOG_BYTES = 16 * 1024 * 1024;
 /** What each task counts towards the backlog, besides its text. */
 const TASK_BYTES = 512;
@@ -30,7 +30,11 @@ export class LocalReplica {
   /** The tasks without a result, from `#first` on. */
   #pending: PendingTask[] = [];
   #first = 0;
-  #pendingBytes = 0;
+  /** The pending tasks, and the events that wait to be written. */
+  #backlogBytes = 0;
+  /** The copy that was restored from the record's snapshot. */
+  #savedCopy: Copy | null = null;
+  #machineLost = new AbortController();
 
   /** @throws Error if the record cannot be read */
   constructor(
@@ -47,6 +51,15 @@ export class LocalReplica {
     return Math.max(0, Math.floor(nowMs));
   }
 
+  /** Aborts when the present state machine is lost. */
+  get machineLost(): AbortSignal {
+    return this.#machineLost.signal;
+  }
+
+  get isCopySaved(): boolean {
+    return this.copy === this.#savedCopy && this.record?.snapshotId !== undefined;
+  }
+
   /** Moves the estimate forward if it is behind the time of an entry. */
   observeTime(nowMs: number): void {
     this.#clockOffsetMs = Math.max(this.#clockOffsetMs, nowMs - this.host.nowMs());
@@ -56,7 +69,28 @@ export class LocalReplica {
     const bytes = TASK_BYTES + ("text" in task ? task.text.length : 0);
     this.#pending.push({ bytes, done: done as PendingTask["done"] });
     this.runner.run(task);
-    this.#account(bytes);
+    this.addBacklog(bytes);
+  }
+
+  /** Runs a task. @throws Error if the state machine is lost before it has the result */
+  ask<T extends Task>(task: T): Promise<TaskResult<T>> {
+    return abortable(new Promise<TaskResult<T>>((resolve) => this.run(task, resolve)), this.machineLost);
+  }
+
+  /** The state machine is gone, and the copy and the pending tasks with it. The record stays. */
+  loseMachine(reason: string): void {
+    const tasks = this.#pending.slice(this.#first);
+    this.copy = null;
+    this.#withheld = [];
+    this.#pending = [];
+    this.#first = 0;
+    for (const { bytes } of tasks) this.addBacklog(-bytes);
+    this.#machineLost.abort(new Error(reason));
+  }
+
+  /** The runner has a new state machine. */
+  machineRestarted(): void {
+    this.#machineLost = new AbortController();
   }
 
   /** Takes the result of the oldest pending task. */
@@ -68,7 +102,7 @@ export class LocalReplica {
       this.#pending = this.#pending.slice(this.#first);
       this.#first = 0;
     }
-    this.#account(-task.bytes);
+    this.addBacklog(-task.bytes);
     task.done(result);
   }
 
@@ -91,15 +125,43 @@ export class LocalReplica {
     this.run({ type: "accept" });
   }
 
-  saveRecord({ epoch, release }: Copy, lists: readonly Voters[], done: (error: Error | null) => void): void {
-    this.record = { format: FORMATS.oldest, epoch, release, voterLists: lists.filter(namesAllNodes) };
-    this.host.storage.save(JSON.stringify(this.record), done);
+  /** Like `accept`, for the copy in the record's snapshot. */
+  acceptSaved(copy: Copy, clockOffsetMs: number): void {
+    this.#savedCopy = copy;
+    this.accept(copy, clockOffsetMs);
   }
 
-  #account(bytes: number): void {
-    this.#pendingBytes += bytes;
+  /** The new record names no snapshot, because the copy is about to change. */
+  saveRecord({ epoch, release }: Copy, lists: readonly Voters[], done: (error: Error | null) => void): void {
+    const { storage } = this.host;
+    const hasSnapshot = this.record?.snapshotId !== undefined;
+    this.record = { format: FORMATS.oldest, epoch, release, voterLists: lists.filter(namesAllNodes) };
+    storage.save(JSON.stringify(this.record), (error) => {
+      // A snapshot that stays only takes space.
+      if (error === null && hasSnapshot) storage.removeSnapshot().catch(() => undefined);
+      done(error);
+    });
+  }
+
+  /** Writes the record as it is, if there is one. That also shows whether the disk works. */
+  rewriteRecord(done: (error: Error | null) => void): void {
+    if (this.record === null) done(null);
+    else this.host.storage.save(JSON.stringify(this.record), done);
+  }
+
+  /** Makes a snapshot of the copy valid. @throws the error of the write; Error if the node has stopped meanwhile */
+  async recordSnapshot(snapshotId: string): Promise<void> {
+    this.machineLost.throwIfAborted();
+    this.record = { ...(this.record ?? invariantViolated("a copy is saved without a record")), snapshotId };
+    const error = await new Promise((resolve) => this.rewriteRecord(resolve));
+    if (error !== null) throw error;
+  }
+
+  /** @param bytes negative for work that is done */
+  addBacklog(bytes: number): void {
+    this.#backlogBytes += bytes;
     const limitBytes = this.isBacklogFull ? BACKLOG_BYTES / 2 : BACKLOG_BYTES;
-    const isFull = this.#pendingBytes > limitBytes;
+    const isFull = this.#backlogBytes > limitBytes;
     if (isFull === this.isBacklogFull) return;
     this.isBacklogFull = isFull;
     this.backlogChanged();

@@ -27,6 +27,8 @@ export const recordSchema = v.object({
   release,
   /** The next round needs a majority of each. There are several only while a change of the nodelist takes effect. */
   voterLists: v.array(voters),
+  /** Names the copy that the node saved when it stopped. A node that serves has a record without it. */
+  snapshotId: v.optional(v.string()),
 });
 
 /** See history.ts. `nodeIds` are the nodes that may hold a state of that round. */
@@ -49,7 +51,14 @@ const copy = v.object({
   history,
   /** Whether a timer has ever been set. The state then has a past even if no command has run on it. */
   hasTimers: v.boolean(),
+  /** The first entry that was interrupted, counted as in `applied`. From there on the state is that node's own. */
+  interruption: v.nullable(v.object({ at: count, nodeId: u32 })),
+  /** The last loss in the history of this state, and the round that accepted it. */
+  loss: v.nullable(v.object({ epoch, text: v.string() })),
 });
+
+/** The first text of a saved copy: its description, and the agreed time and the time of day when it was saved. */
+export const savedHeaderSchema = v.object({ copy, nowMs: count, timeOfDayMs: v.number() });
 
 const announcement = v.object({
   type: v.literal("announcement"),
@@ -66,6 +75,8 @@ const announcement = v.object({
   voters,
   /** Whether an administrator has told it to go on in this ring. */
   isForced: v.boolean(),
+  /** Whether this node's code has `onLoss: "wait"`. */
+  waitsAfterLoss: v.boolean(),
 });
 
 const control = v.variant("type", [
@@ -78,6 +89,7 @@ const control = v.variant("type", [
     hasStopped: v.boolean(),
   }),
   v.object({ type: v.literal("withdrawal") }),
+  v.object({ type: v.literal("rejoin") }),
   v.object({ type: v.literal("backlog"), isFull: v.boolean() }),
   // These agree on the state.
   v.object({ type: v.literal("nextRound") }),

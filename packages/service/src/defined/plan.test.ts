@@ -8,6 +8,7 @@ const outline: ServiceOutline = {
   id: 20,
   requireQuorum: true,
   hasCallerLeft: false,
+  waitsAfterLoss: false,
   version: 1,
   operations: [],
 };
@@ -22,6 +23,8 @@ const copy: Copy = {
   quorateSequence: 4,
   history: [],
   hasTimers: false,
+  interruption: null,
+  loss: null,
 };
 const epoch = { sequence: 8, round: 1, id: "now" };
 const holder = {
@@ -33,6 +36,7 @@ const holder = {
   hasCallers: false,
   isQuorate: true,
   isForced: false,
+  waitsAfterLoss: false,
 } as const;
 
 const votersOf = (nodeIds: number[]) => nodeIds.map((nodeId) => ({ nodeId, votes: 1 }));
@@ -49,6 +53,6 @@ it("a loss is reported if most nodes of the former nodelist are present without 
   const record = { format: 1, epoch: copy.epoch, release, voterLists: [votersOf([1, 2, 3])] };
   const members = [{ ...holder, nodeId: 3, voters: votersOf([3]), record }];
   expect(decide({ outline, epoch, members, withoutService: [1, 2] })).toMatchObject({
-    loss: expect.stringContaining(LOSS_NOTICE),
+    copy: { loss: { text: expect.stringContaining(LOSS_NOTICE) } },
   });
 });

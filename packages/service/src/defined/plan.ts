@@ -11,6 +11,9 @@
  *    it has restarted and has no copy. A node without a record may have lost its disk, and does not count.
  * 4. Majorities of two nodelists need not share a node. So, as in Raft's joint consensus, rounds need a majority of
  *    both until all members of one such round have recorded the new list.
+ * 5. A copy is saved only after its node has left the copy's round at a point of the order, so 2 holds for it too.
+ * 6. A node answers nothing from its first interrupted entry on. The copy that got furthest before that has every
+ *    answered command, but only if it has been compared with the copies of all members of its round.
  *
  * Epochs grow with the ring's sequence, which a node saves before it joins a ring. So a round that was given up cannot
  * outrank a later one.
@@ -33,6 +36,7 @@ import { describeNodes, isMajority } from "./voters.ts";
 export const FORCE_PREFIX = "runtime.force_service.";
 /** Begins every log line about a loss, so that administrators can search for one text. */
 export const LOSS_NOTICE = "The newest state may be lost";
+const ALL_STOPPED = "all nodes that had it have stopped without saving it";
 export const NO_QUORUM = "The cluster is not quorate on this node.";
 
 export interface Announced extends Announcement {
@@ -69,13 +73,11 @@ export interface Plan {
   readonly voters: Voters;
   /** The other nodelists under which the service may have served last. */
   readonly formerVoters: readonly Voters[];
-  /** Says that answered commands may be missing from the result, if so. */
-  readonly loss: string | null;
 }
 
 export type Decision =
   | Plan
-  | { readonly type: "wait"; readonly reason: string }
+  | { readonly type: "wait"; readonly reason: string; readonly isInactive: boolean }
   | { readonly type: "exclude"; readonly nodeIds: readonly number[]; readonly reason: string };
 
 interface Holder extends Announced {
@@ -83,7 +85,8 @@ interface Holder extends Announced {
 }
 
 /** Copies with the same id have had the same entries applied, because each node applies a prefix of its round's order. */
-export function stateIdOf({ applied, baseId, epoch }: Copy): string {
+export function stateIdOf({ applied, baseId, epoch, interruption }: Copy): string {
+  if (interruption !== null) return `${epoch.id}/${applied}/${interruption.nodeId}`;
   return applied === 0 ? baseId : `${epoch.id}/${applied}`;
 }
 
@@ -101,9 +104,11 @@ export function decide(facts: RoundFacts): Decision {
   let loss: string | null = null;
   if (outline.requireQuorum) {
     const verdict = judgeHistory(facts, chosen[0]?.copy ?? null, voters, formerVoters);
-    if ("reason" in verdict) return { type: "wait", reason: verdict.reason };
+    if ("reason" in verdict)
+      return { type: "wait", reason: verdict.reason, isInactive: isInactive(facts, voters) };
     loss = verdict.loss;
-  }
+  } else if (isComplete && holders.length === 0 && members.some(({ record }) => record !== null))
+    loss = `${LOSS_NOTICE}: ${ALL_STOPPED}. It continues with its initial state.`;
   const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, holders));
   const conflict = versionConflict(members, first, others);
   if (conflict !== null) return conflict;
@@ -112,11 +117,10 @@ export function decide(facts: RoundFacts): Decision {
   return {
     type: "serve",
     parts: [first, ...others],
-    copy: resultOf(facts, chosen, releaseOf(members, chosen, isComplete)),
+    copy: resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss),
     nowMs: startTimeMs(members, served, voters),
     voters,
     formerVoters,
-    loss,
   };
 }
 
@@ -132,21 +136,37 @@ function recordedVoters(members: readonly Announced[]): Voters[] {
   return newest?.voterLists ?? [];
 }
 
-function absentOf({ members, withoutService }: RoundFacts, voters: Voters): number[] {
+function absentOf(
+  { members, withoutService }: RoundFacts,
+  nodes: readonly { readonly nodeId: number }[],
+): number[] {
   const present = [...idsOf(members), ...withoutService];
-  return [...new Set(idsOf(voters))].filter((nodeId) => !present.includes(nodeId));
+  return [...new Set(idsOf(nodes))].filter((nodeId) => !present.includes(nodeId));
+}
+
+/** Whether the service lacks a majority because nodes run without it, as they do while a rollout adds or removes it. */
+function isInactive({ members, withoutService }: RoundFacts, voters: Voters): boolean {
+  const isLeftOut = voters.some(({ nodeId, votes }) => votes > 0 && withoutService.includes(nodeId));
+  return isLeftOut && members.some(({ isQuorate }) => isQuorate) && !isMajority(voters, idsOf(members));
+}
+
+/** Orders copies of one epoch: first the one with the most entries before any interruption. */
+function compareProgress(a: Copy, b: Copy): number {
+  const intact = ({ interruption, applied }: Copy) => (interruption === null ? applied : interruption.at - 1);
+  const isInterrupted = ({ interruption }: Copy) => Number(interruption !== null);
+  return intact(b) - intact(a) || isInterrupted(a) - isInterrupted(b) || b.applied - a.applied;
 }
 
 function newestOf(holders: readonly Holder[]): Holder[] {
   const byAge = (a: Holder, b: Holder) =>
-    compareEpochs(b.copy.epoch, a.copy.epoch) || b.copy.applied - a.copy.applied;
+    compareEpochs(b.copy.epoch, a.copy.epoch) || compareProgress(a.copy, b.copy);
   return holders.toSorted(byAge).slice(0, 1);
 }
 
 /** Orders states for `merge`: the most recently quorate first, then by most members, then by most applied entries. */
 function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
   return (
-    b.quorateSequence - a.quorateSequence || b.members.length - a.members.length || b.applied - a.applied
+    b.quorateSequence - a.quorateSequence || b.members.length - a.members.length || compareProgress(a, b)
   );
 }
 
@@ -192,30 +212,48 @@ function judgeHistory(
   const isNewerThanState = (epoch: Epoch) => newest === null || compareEpochs(epoch, newest.epoch) > 0;
   const isOutdated = members.some(({ record }) => record !== null && isNewerThanState(record.epoch));
   const listsInDoubt = [voters, ...formerVoters].filter((list) => isOutdated || !isMajority(list, witnesses));
-  if (listsInDoubt.length === 0) return { loss: null };
+  const uncompared = newest === null ? [] : uncomparedMembers(members, newest);
+  if (listsInDoubt.length === 0 && uncompared.length === 0) return { loss: null };
 
-  const absent = absentOf(facts, listsInDoubt.flat());
-  const outcome = `It goes on with ${newest === null ? "its initial state" : "the newest state that is left"}.`;
+  const absent = absentOf(facts, [...listsInDoubt.flat(), ...uncompared.map((nodeId) => ({ nodeId }))]);
+  const isForced = members.some((member) => member.isForced);
+  const remainder = newest === null ? "its initial state" : "the newest state that is left";
+  const command = `corosync-cmapctl -s ${FORCE_PREFIX}${outline.name} str yes`;
+  const lost = (cause: string) => {
+    if (isForced || !members.some(({ waitsAfterLoss }) => waitsAfterLoss))
+      return { loss: `${LOSS_NOTICE}: ${cause}. It continues with ${remainder}.` };
+    return {
+      reason: `It waits for an administrator, because acknowledged commands may be missing: ${cause}. To continue with ${remainder}, run: ${command}`,
+    };
+  };
   if (absent.length > 0) {
     const nodes = describeNodes(absent);
-    if (members.some(({ isForced }) => isForced))
-      return { loss: `${LOSS_NOTICE}: an administrator told it not to wait for ${nodes}. ${outcome}` };
-    const command = `corosync-cmapctl -s ${FORCE_PREFIX}${outline.name} str yes`;
+    if (isForced) return lost(`an administrator told it not to wait for ${nodes}`);
     return {
       reason: `It waits for ${nodes}, which may have a newer state. Start or reconnect ${nodes}, or follow the advice in the log there. If that is impossible, make sure that the service is not running there, and accept the loss of that state with: ${command}`,
     };
   }
   if (!isMajority(voters, idsOf(members)))
     return { reason: "It does not run on a majority of the cluster's nodes. Load it on more of them." };
-  if (isOutdated) return { loss: `${LOSS_NOTICE}: all nodes that had it have stopped. ${outcome}` };
+  if (isOutdated) return lost(ALL_STOPPED);
+  if (uncompared.length > 0)
+    return lost(`a command was interrupted, and ${describeNodes(uncompared)} may have completed it`);
   if (formerVoters.some((list) => !isMajority(list, idsOf(members))))
-    return { loss: `${LOSS_NOTICE}: it no longer runs on a majority of the former nodelist. ${outcome}` };
+    return lost("it no longer runs on a majority of the former nodelist");
   const empty = members.filter(({ record, copy }) => record === null && copy === null);
   const forgetful = idsOf(empty).filter((nodeId) => newest?.members.includes(nodeId));
   if (forgetful.length === 0) return { loss: null };
-  return {
-    loss: `${LOSS_NOTICE}: its file is missing from the state directory of ${describeNodes(forgetful)}. ${outcome}`,
-  };
+  return lost(`its file is missing from the state directory of ${describeNodes(forgetful)}`);
+}
+
+/** Returns the nodes that may have completed and answered an entry at which this copy was interrupted. */
+function uncomparedMembers(
+  announced: readonly Announced[],
+  { interruption, epoch, members }: Copy,
+): number[] {
+  if (interruption === null) return [];
+  const compared = idsOf(announced.filter(({ copy }) => copy?.epoch.id === epoch.id));
+  return members.filter((nodeId) => !compared.includes(nodeId));
 }
 
 function partOf({ nodeId, copy }: Holder, holders: readonly Holder[]): Part {
@@ -271,7 +309,12 @@ export function commonRelease(a: Release, b: Release): Release {
   };
 }
 
-function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holder[], release: Release): Copy {
+function resultOf(
+  { members, epoch: ofRing }: RoundFacts,
+  chosen: readonly Holder[],
+  release: Release,
+  loss: string | null,
+): Copy {
   let epoch = ofRing;
   // The epoch must be above all known ones, even if the members have lost their ring id files and the sequence is lower.
   const copiesOrRecords = members.flatMap(({ copy, record }) => copy ?? record ?? []);
@@ -292,10 +335,12 @@ function resultOf({ members, epoch: ofRing }: RoundFacts, chosen: readonly Holde
     quorateSequence: isRingQuorate ? ofRing.sequence : earlierQuorateSequence,
     history: joinHistories(histories, epoch.id, idsOf(members)),
     hasTimers: chosen.some(({ copy }) => copy.hasTimers),
+    interruption: null,
+    loss: loss === null ? (first?.loss ?? null) : { epoch, text: loss },
   };
 }
 
-function compareEpochs(a: Epoch, b: Epoch): number {
+export function compareEpochs(a: Epoch, b: Epoch): number {
   return a.sequence - b.sequence || a.round - b.round;
 }
 

@@ -26,6 +26,15 @@ export interface Reply {
 /** The longest request, response or event, with its header. The rest of 1 MiB is for the header of a message. */
 export const MAX_BYTES = 1024 * 1024 - 128;
 
+/** The most that the events of one entry may take in the node's memory. */
+export const ENTRY_EVENT_BYTES_MAX = 128 * 1024 * 1024;
+const EVENT_OVERHEAD_BYTES = 64;
+
+/** Estimates the memory that a serialized event takes while it waits. */
+export function eventBytesOf(text: string): number {
+  return EVENT_OVERHEAD_BYTES + text.length;
+}
+
 /** Returns the name in the text of a call, which is the name, a space, and the serialized argument. */
 export function operationOf(text: string): string {
   const spaceAt = text.indexOf(" ");

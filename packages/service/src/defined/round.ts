@@ -5,6 +5,7 @@ import type { ServiceOutline } from "./definition.ts";
 import type { LocalReplica } from "./local-replica.ts";
 import type { ProtocolMessage, RoundTag } from "./messages.ts";
 import type { ServiceStatus } from "./service-status.ts";
+import type { Subscribers } from "./subscribers.ts";
 
 /** The parts of a service on one node that last as long as the node does. */
 export interface ServiceParts {
@@ -13,12 +14,13 @@ export interface ServiceParts {
   readonly self: Member;
   readonly replica: LocalReplica;
   readonly calls: Calls;
+  readonly subscribers: Subscribers;
   readonly status: ServiceStatus;
 }
 
 /**
  * In a round, a fixed set of members agrees on a state and then serves it. Each ring begins a round. Another one begins,
- * at the same point of the order on all members, when one of them withdraws or something that they agreed on changes.
+ * at the same point of the order on all members, when a node withdraws or rejoins, or something that they agreed on changes.
  */
 export interface Round extends ServiceParts {
   readonly tag: RoundTag;

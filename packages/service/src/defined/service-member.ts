@@ -3,7 +3,7 @@ import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { ServiceHost, SyncStart } from "../engine.ts";
 import { requestHeader } from "../message-header.ts";
 import { Outbox } from "../outbox.ts";
-import type { Member } from "./caller.ts";
+import { BackOff } from "./back-off.ts";
 import { Calls, refusalOf, SUCCESS } from "./calls.ts";
 import type { ServiceOutline } from "./definition.ts";
 import { LocalReplica } from "./local-replica.ts";
@@ -13,14 +13,16 @@ import {
   encodeMessage,
   type Message,
   type ProtocolMessage,
-  type RoundTag,
 } from "./messages.ts";
 import { type Announced, decide, NO_QUORUM, type Plan } from "./plan.ts";
-import { decodeText, MAX_BYTES, REQUEST } from "./protocol.ts";
+import { decodeText, describeThrown, MAX_BYTES, REQUEST } from "./protocol.ts";
+import { low32Bits, RingView } from "./ring-view.ts";
 import type { Round, ServiceParts } from "./round.ts";
+import { restoreCopy, saveCopy } from "./saved-copy.ts";
 import { type Availability, ServiceStatus } from "./service-status.ts";
 import { Serving } from "./serving.ts";
 import { StateExchange } from "./state-exchange.ts";
+import { Subscribers } from "./subscribers.ts";
 import type { Runner, RunnerListener } from "./tasks.ts";
 import { votersOf } from "./voters.ts";
 
@@ -28,75 +30,115 @@ import { votersOf } from "./voters.ts";
 const BEFORE_FIRST_RING = 0;
 /** The size that is counted for a call that is answered at once, because its request is not kept. */
 const NO_BYTES_HELD = 0;
-
-/** What this node knows of the present ring. */
-interface RingView {
-  readonly sequence: number;
-  readonly nodeIds: readonly number[];
-  /** The nodes that take part in its rounds. */
-  readonly members: Map<number, Member>;
-  /** The nodes that have shown no sign of the service. */
-  readonly withoutService: Set<number>;
-  /** The members whose state machines are far behind. */
-  readonly congested: Set<number>;
-  /** Why nodes with this service id cannot take part. */
-  readonly conflicts: Set<string>;
-  tag: RoundTag;
-  isForced: boolean;
-}
+const SHUTTING_DOWN = "The node is shutting down.";
 
 type Phase =
   /** From the end of a ring until the next one is synchronized. */
   | { readonly name: "betweenRings" }
   | { readonly name: "announcing"; readonly round: Round; readonly heard: Map<number, Announced> }
-  | { readonly name: "waiting"; readonly round: Round; readonly reason: string }
+  | { readonly name: "waiting"; readonly round: Round; readonly reason: string; readonly isInactive: boolean }
   | { readonly name: "exchanging"; readonly round: Round; readonly exchange: StateExchange }
   | { readonly name: "serving"; readonly round: Round; readonly serving: Serving }
-  /** Out of this ring's rounds. The node keeps its copy, and tries again in the next ring. */
+  /** Out of the rounds. The node keeps its copy, and tries again after a delay or in the next ring. */
   | { readonly name: "withdrawn"; readonly reason: string }
-  /** The state machine is gone for good. */
-  | { readonly name: "stopped"; readonly reason: string };
+  /** The state machine is lost, and a new one is started after a delay. */
+  | { readonly name: "restarting"; readonly reason: string }
+  /** The copy that was saved at the last stop is being read. */
+  | { readonly name: "restoring" }
+  /** It is ready to take part, and waits for its `rejoin` to be delivered. */
+  | { readonly name: "rejoining" }
+  /** The node is shutting down. Its copy no longer changes. */
+  | { readonly name: "left" };
+
+/** The phases in which a node takes no part in a new ring. */
+const ABSENT_PHASES: readonly Phase["name"][] = ["restarting", "restoring", "left"];
 
 /** Leads a service on this node through its rounds, and hands requests and messages to the phase that it is in. */
 export class ServiceMember {
   readonly #parts: ServiceParts;
   readonly #outbox: Outbox;
-  #ring = ringView(BEFORE_FIRST_RING, []);
+  readonly #runner: Runner;
+  readonly #backOff: BackOff;
+  #ring = new RingView(BEFORE_FIRST_RING, []);
   #phase: Phase = { name: "betweenRings" };
   /** The result of `#conditions` in this node's last announcement, as JSON. */
   #announcedConditions: string | null = null;
+  /** Set while the node shuts down. It is called at the point of the order where the node is out of the rounds. */
+  #hasLeft: (() => void) | null = null;
 
   constructor(outline: ServiceOutline, runner: Runner, host: ServiceHost) {
     const replica = new LocalReplica(host, runner, () => this.#reportBacklog());
     // Postponed requests are retried after each token. This empty callback makes an idle ring pass the token.
     const calls = new Calls(() => host.afterToken(() => true));
     const self = { nodeId: host.nodeId, incarnation: low32Bits(host.random()) };
-    this.#parts = { outline, host, self, replica, calls, status: new ServiceStatus(outline, host) };
+    const status = new ServiceStatus(outline, host);
+    const subscribers = new Subscribers(status, (bytes) => replica.addBacklog(bytes));
+    this.#parts = { outline, host, self, replica, calls, subscribers, status };
     this.#outbox = new Outbox(host);
+    this.#runner = runner;
+    this.#backOff = new BackOff(host);
     this.#publish();
     const listener: RunnerListener = {
       completed: (result) => replica.completed(result),
-      uncaught: (text) => this.#parts.status.logRarely(`An error was not caught: ${text}`),
+      uncaught: (text) => status.logRarely(`An error was not caught: ${text}`),
       failed: (reason) => this.#fail(reason),
+      restarted: () => {
+        replica.machineRestarted();
+        if (this.#phase.name === "restarting") this.#restoreAndRejoin();
+      },
     };
     runner.start(listener, host);
+    if (replica.record?.snapshotId !== undefined) this.#restoreAndRejoin();
+  }
+
+  /**
+   * Leaves the rounds, and saves the copy. It applies entries until its withdrawal is delivered or the ring ends, because
+   * the others acknowledge commands until then.
+   */
+  async leave(): Promise<void> {
+    await new Promise<void>((resolve) => {
+      this.#hasLeft = resolve;
+      this.#send({ type: "withdrawal" });
+      if (!("round" in this.#phase)) this.#finishLeaving();
+    });
+    const { replica, status } = this.#parts;
+    if (replica.copy === null) return;
+    await saveCopy(this.#parts).catch((error) =>
+      status.reportIncident(
+        "snapshot",
+        `Its copy of the state was not saved: ${describeThrown(error).message}`,
+      ),
+    );
+  }
+
+  #finishLeaving(): void {
+    this.#enter({ name: "left" });
+    this.#abandonCalls(SHUTTING_DOWN);
+    this.#hasLeft?.();
   }
 
   stop(): void {
-    // The node is going, so this is neither published nor logged.
+    // The node is going, so this is not published.
     this.#endPhase();
-    this.#phase = { name: "stopped", reason: "The node is shutting down." };
+    this.#phase = { name: "left" };
+    this.#parts.replica.loseMachine("the node did not wait for it");
+    this.#hasLeft?.();
   }
 
   // The ring
 
   /** Later messages of the old ring may follow a gap. They are not applied, so that every state is a prefix of the order. */
   ringEnded(): void {
-    if (this.#phase.name !== "stopped") this.#enter({ name: "betweenRings" });
+    this.#ring.stage = "ended";
+    if (ABSENT_PHASES.includes(this.#phase.name)) return;
+    if (this.#hasLeft !== null) this.#finishLeaving();
+    else this.#enter({ name: "betweenRings" });
   }
 
   ringFormed({ ringId, members }: SyncStart): void {
-    this.#ring = ringView(ringId.sequence, members);
+    this.#ring = new RingView(ringId.sequence, members);
+    // A `rejoin` for the old ring is ignored, and `hello` takes its place.
+    if (this.#phase.name === "rejoining") this.#enter({ name: "betweenRings" });
   }
 
   /** This short message is all that the service adds to the synchronization. Returns false if the ring has no room. */
@@ -107,30 +149,23 @@ export class ServiceMember {
       name: outline.name,
       requireQuorum: outline.requireQuorum,
       incarnation: self.incarnation,
-      hasStopped: this.#phase.name === "stopped",
+      hasStopped: ABSENT_PHASES.includes(this.#phase.name),
     });
     return host.multicast(fn, bytes);
   }
 
   /** A node has a service with this id, but cannot take part. It counts as absent. */
   noteConflict(nodeId: number, reason: string): void {
-    const isFirstSign = this.#noteHasService(nodeId);
+    const isFirstSign = this.#ring.noteHasService(nodeId);
     if (isFirstSign) this.#ring.conflicts.add(reason);
   }
 
-  /** Returns false if that was known already, or comes too late because the ring's rounds have begun. */
-  #noteHasService(nodeId: number): boolean {
-    if (this.#phase.name !== "betweenRings") return false;
-    return this.#ring.withoutService.delete(nodeId);
-  }
-
   synchronized(): void {
+    this.#ring.stage = "running";
     this.#outbox.flush();
-    if (this.#phase.name === "stopped") return;
     const conflicts = [...this.#ring.conflicts];
     this.#parts.status.setProblem("conflict", conflicts.length > 0 ? conflicts.join(" ") : null);
-    if (this.#parts.replica.isBacklogFull) this.#reportBacklog();
-    this.#beginRound();
+    this.#membersChanged();
   }
 
   receive(nodeId: number, fn: number, bytes: ByteSpan): void {
@@ -156,31 +191,41 @@ export class ServiceMember {
       );
     else if (hello.requireQuorum !== requireQuorum)
       this.noteConflict(nodeId, `Node ${nodeId} has a state of its own, because its requireQuorum differs.`);
-    else {
-      const isFirstSign = this.#noteHasService(nodeId);
-      if (isFirstSign && !hello.hasStopped)
-        this.#ring.members.set(nodeId, { nodeId, incarnation: hello.incarnation });
+    else if (this.#ring.noteHasService(nodeId)) {
+      const peer = { nodeId, incarnation: hello.incarnation };
+      this.#ring.peers.set(nodeId, peer);
+      if (!hello.hasStopped) this.#ring.members.set(nodeId, peer);
     }
   }
 
   #deliver(nodeId: number, round: number, message: Message, isSafe: boolean): void {
-    const { members, congested, tag } = this.#ring;
+    const { peers, members, congested, tag, stage } = this.#ring;
     const phase = this.#phase;
-    if (message.type === "command" && nodeId === this.#parts.self.nodeId && round === tag.round) {
+    const isOwn = nodeId === this.#parts.self.nodeId;
+    if (message.type === "command" && isOwn && round === tag.round) {
       const own = this.#parts.calls.commands.get(message.number);
       if (own !== undefined) own.isOrdered = true;
     }
-    const sender = members.get(nodeId);
-    if (sender === undefined || !("round" in phase)) return;
+    const sender = peers.get(nodeId);
+    if (sender === undefined || stage !== "running") return;
+    this.#ring.position++;
 
-    if (message.type === "withdrawal") {
+    if (message.type === "rejoin") {
+      members.set(nodeId, sender);
+      this.#membersChanged();
+    } else if (!members.has(nodeId)) {
+      return;
+    } else if (message.type === "withdrawal") {
       members.delete(nodeId);
       congested.delete(nodeId);
-      this.#beginRound();
+      // The administrator has not accepted the loss of a copy that may have gone with this member.
+      this.#ring.isForced = false;
+      if (isOwn && this.#hasLeft !== null && "round" in phase) this.#finishLeaving();
+      else this.#membersChanged();
     } else if (message.type === "backlog") {
       if (message.isFull) congested.add(nodeId);
       else congested.delete(nodeId);
-    } else if (round === tag.round) {
+    } else if (round === tag.round && "round" in phase) {
       if (message.type === "nextRound") this.#beginRound();
       else if (phase.name === "serving") phase.serving.deliver(sender, message, isSafe);
       else if (phase.name === "exchanging") phase.exchange.deliver(nodeId, message, isSafe);
@@ -212,7 +257,7 @@ export class ServiceMember {
     this.#send({ type: "nextRound" });
   }
 
-  /** Makes a service that waits for absent nodes go on without them, for as long as this ring lasts. */
+  /** Makes a service that waits for absent nodes go on without them, until the members change. */
   force(): void {
     const { host, status } = this.#parts;
     if (this.#phase.name !== "waiting" || !host.quorum.quorate) {
@@ -231,10 +276,22 @@ export class ServiceMember {
     return { isQuorate, voters: votersOf(host.map, this.#ring.nodeIds), isForced: this.#ring.isForced };
   }
 
+  /** The members begin a round. A node that is able to take part, but is not one of them yet, has sent `rejoin`. */
+  #membersChanged(): void {
+    const { self, replica } = this.#parts;
+    if (this.#phase.name === "withdrawn" || ABSENT_PHASES.includes(this.#phase.name)) return;
+    if (!this.#ring.members.has(self.nodeId)) {
+      this.#enter({ name: "rejoining" });
+      return;
+    }
+    if (replica.isBacklogFull) this.#reportBacklog();
+    this.#beginRound();
+  }
+
   #beginRound(): void {
     const { replica, outline, host, calls } = this.#parts;
     const ring = this.#ring;
-    ring.tag = { ...ring.tag, round: ring.tag.round + 1 };
+    ring.beginRound();
     const round: Round = {
       ...this.#parts,
       tag: ring.tag,
@@ -245,37 +302,40 @@ export class ServiceMember {
       },
     };
     this.#enter({ name: "announcing", round, heard: new Map() });
-    replica.run({ type: "reset" });
     const conditions = this.#conditions();
     this.#announcedConditions = JSON.stringify(conditions);
-    round.send({
-      type: "announcement",
-      release: { version: outline.version, operations: [...outline.operations] },
-      copy: replica.copy,
-      record: replica.record,
-      nowMs: replica.nowMs,
-      timeOfDayMs: Math.max(0, Math.floor(host.timeOfDayMs())),
-      hasCallers: outline.hasCallerLeft && [...calls.clients.values()].some((each) => each.hasSentCommands),
-      ...conditions,
-    });
+    // A pending entry may yet be interrupted, so the copy is described only when all have been applied.
+    replica.run({ type: "reset" }, () =>
+      round.send({
+        type: "announcement",
+        release: { version: outline.version, operations: [...outline.operations] },
+        copy: replica.copy,
+        record: replica.record,
+        nowMs: replica.nowMs,
+        timeOfDayMs: Math.max(0, Math.floor(host.timeOfDayMs())),
+        hasCallers: outline.hasCallerLeft && [...calls.clients.values()].some((each) => each.hasSentCommands),
+        waitsAfterLoss: outline.waitsAfterLoss,
+        ...conditions,
+      }),
+    );
   }
 
   #decide(round: Round, announced: Announced[]): void {
-    const { outline, self, status, tag } = round;
-    const { sequence, withoutService } = this.#ring;
+    const { outline, self, status } = round;
+    const { sequence, round: number, withoutService } = this.#ring;
     // The id includes an incarnation, because a ring's sequence can repeat after a node has lost its ring id file.
     const [lowest = self] = round.members.values();
-    const id = `${sequence}.${tag.round}.${lowest.nodeId}.${lowest.incarnation}`;
+    const id = `${sequence}.${number}.${lowest.nodeId}.${lowest.incarnation}`;
     const decision = decide({
       outline,
       members: announced.sort((a, b) => a.nodeId - b.nodeId),
       withoutService: [...withoutService],
-      epoch: { sequence, round: tag.round, id },
+      epoch: { sequence, round: number, id },
     });
     if (decision.type === "serve") this.#exchange(round, decision);
     else if (decision.type === "wait") {
       status.log(decision.reason === NO_QUORUM ? "info" : "warning", decision.reason);
-      this.#enter({ name: "waiting", round, reason: decision.reason });
+      this.#enter({ name: "waiting", round, reason: decision.reason, isInactive: decision.isInactive });
       this.#abandonCalls(decision.reason);
     } else if (decision.nodeIds.includes(self.nodeId)) this.#withdraw(decision.reason);
   }
@@ -287,6 +347,7 @@ export class ServiceMember {
         const serving = new Serving(round, copy, () => this.#beginRound());
         serving.start(plan.nowMs, isSafe);
         this.#enter({ name: "serving", round, serving });
+        this.#backOff.served();
       },
     });
     this.#enter({ name: "exchanging", round, exchange });
@@ -298,24 +359,69 @@ export class ServiceMember {
     replica.run({ type: "reset" }, () => calls.abandon(({ isOrdered }) => isOrdered, reason));
   }
 
+  // Recovery
+
   #withdraw(cause: string): void {
-    const reason = `${cause} This node tries again when the members change. Do not restart the nodes on which the service still runs.`;
+    const reason = `${cause} This node keeps trying. Do not restart the nodes on which the service still runs.`;
+    this.#parts.status.log("error", `It has stopped on this node. ${reason}`);
     this.#leaveRounds({ name: "withdrawn", reason });
     this.#abandonCalls(reason);
+    this.#rejoinLater();
+  }
+
+  /** The disk is tried first, because all members would wait for a write that stalls in a round. */
+  #rejoinLater(): void {
+    const phase = this.#phase;
+    if (phase.name !== "withdrawn") return;
+    this.#backOff.retry(() =>
+      this.#parts.replica.rewriteRecord((error) => {
+        if (this.#phase !== phase) return;
+        if (error === null) this.#rejoin();
+        else this.#rejoinLater();
+      }),
+    );
   }
 
   #fail(cause: string): void {
-    const { calls, outline } = this.#parts;
-    const reason = `${cause} Its copy of the state is lost. Correct the cause, and restart the affected nodes one by one.`;
-    this.#leaveRounds({ name: "stopped", reason });
-    calls.abandon(() => true, `The service has stopped on this node. ${reason}`);
-    calls.closeSubscriptions(`The service ${outline.name} has stopped.`);
+    const { replica, calls, status } = this.#parts;
+    const reason = `${cause} The node starts it again, and fetches the state from the other nodes.`;
+    status.reportIncident("restart", reason);
+    replica.loseMachine(cause);
+    calls.failQueries(reason);
+    calls.abandon(() => true, reason);
+    this.#leaveRounds({ name: "restarting", reason });
+    if (this.#phase.name === "restarting") this.#backOff.retry(() => this.#runner.restart());
   }
 
-  #leaveRounds(phase: Extract<Phase, { name: "withdrawn" | "stopped" }>): void {
-    this.#parts.status.log("error", `It has stopped on this node. ${phase.reason}`);
+  #leaveRounds(phase: Extract<Phase, { name: "withdrawn" | "restarting" }>): void {
     this.#send({ type: "withdrawal" });
+    if (this.#hasLeft !== null) this.#finishLeaving();
+    else this.#enter(phase);
+  }
+
+  /** A snapshot that cannot be used leaves the node as it would be after a crash. */
+  #restoreAndRejoin(): void {
+    const { replica, status } = this.#parts;
+    const snapshotId = replica.record?.snapshotId;
+    if (snapshotId === undefined) {
+      this.#rejoin();
+      return;
+    }
+    const phase: Phase = { name: "restoring" };
     this.#enter(phase);
+    void restoreCopy(this.#parts, snapshotId)
+      .catch((error) => {
+        if (this.#phase !== phase) return;
+        status.reportIncident("snapshot", `Its saved copy is not used: ${describeThrown(error).message}.`);
+      })
+      .then(() => {
+        if (this.#phase === phase) this.#rejoin();
+      });
+  }
+
+  #rejoin(): void {
+    this.#enter({ name: "rejoining" });
+    this.#send({ type: "rejoin" });
   }
 
   #enter(phase: Phase): void {
@@ -325,6 +431,7 @@ export class ServiceMember {
   }
 
   #endPhase(): void {
+    this.#backOff.cancel();
     if (this.#phase.name === "exchanging") this.#phase.exchange.end();
     if (this.#phase.name === "serving") this.#phase.serving.end();
   }
@@ -346,8 +453,8 @@ export class ServiceMember {
         reason: decodeText(request.subarray(requestHeader.size)),
       };
       calls.answerWait(client, availability);
-    } else if (id === REQUEST.subscribe && phase.name !== "stopped") {
-      calls.subscribers.add(connection);
+    } else if (id === REQUEST.subscribe) {
+      this.#parts.subscribers.add(connection);
       calls.answer(calls.add(client, id, NO_BYTES_HELD), SUCCESS);
     } else if (phase.name !== "serving" || availability.state !== "serving" || client.isDeferred) {
       calls.answer(calls.add(client, id, NO_BYTES_HELD), refusalOf(availability));
@@ -365,6 +472,7 @@ export class ServiceMember {
     const { calls } = this.#parts;
     const client = calls.clientOf(connection);
     calls.remove(client);
+    this.#parts.subscribers.remove(connection);
     if (client.hasSentCommands && this.#phase.name === "serving") this.#phase.serving.clientLeft(client);
   }
 
@@ -378,10 +486,13 @@ export class ServiceMember {
           ? { state: "waiting", reason: NO_QUORUM }
           : { state: "serving" };
       case "waiting":
-        return { state: "waiting", reason: phase.reason };
+        return { state: phase.isInactive ? "inactive" : "waiting", reason: phase.reason };
       case "withdrawn":
-      case "stopped":
         return { state: "stopped", reason: phase.reason };
+      case "restarting":
+        return { state: "joining", reason: phase.reason };
+      case "left":
+        return { state: "synchronizing", reason: SHUTTING_DOWN };
       default: {
         const receivesState = phase.name === "exchanging" && !phase.exchange.holdsFirstPart;
         if (replica.copy === null || receivesState)
@@ -397,21 +508,4 @@ export class ServiceMember {
     status.setAvailability(availability);
     for (const client of calls.clients.values()) calls.answerWait(client, availability);
   }
-}
-
-function ringView(sequence: number, nodeIds: readonly number[]): RingView {
-  return {
-    sequence,
-    nodeIds,
-    members: new Map(),
-    withoutService: new Set(nodeIds),
-    congested: new Set(),
-    conflicts: new Set(),
-    tag: { ring: low32Bits(sequence), round: 0 },
-    isForced: false,
-  };
-}
-
-function low32Bits(value: number): number {
-  return value >>> 0;
 }

@@ -9,14 +9,23 @@ const TEXT_CHARACTERS_MAX = 800;
 /** Whether the service takes calls on this node. `reason` is one or more sentences. */
 export type Availability =
   | { readonly state: "serving" }
-  | { readonly state: "synchronizing" | "joining" | "waiting" | "stopped"; readonly reason: string };
+  | {
+      readonly state: "synchronizing" | "joining" | "waiting" | "inactive" | "stopped";
+      readonly reason: string;
+    };
 
-type ProblemKind = "conflict" | "difference" | "serialization" | "upgrade";
+type ProblemKind = "conflict" | "difference" | "serialization" | "upgrade" | IncidentKind;
+
+const HOUR_MS = 3_600_000;
+/** How long each kind of incident is listed as a problem. Nothing else ends it, because the service has recovered. */
+const INCIDENT_MS = { loss: 24 * HOUR_MS, restart: HOUR_MS, interruption: HOUR_MS, snapshot: HOUR_MS };
+type IncidentKind = keyof typeof INCIDENT_MS;
 
 /** Writes a service's log lines, and its keys in the node's map, from which health, metrics and the doctor are made. */
 export class ServiceStatus {
   readonly #prefix: string;
   readonly #problems = new Map<ProblemKind, string>();
+  readonly #cancelExpiry = new Map<IncidentKind, () => void>();
 
   constructor(
     readonly outline: ServiceOutline,
@@ -53,8 +62,18 @@ export class ServiceStatus {
       this.#problems.set(kind, text);
       this.log("error", text);
     }
-    const problems = [...this.#problems.values()];
+    // The newest comes first, because the text may be shortened.
+    const problems = [...this.#problems.values()].reverse();
     this.#setText("problem", problems.length > 0 ? problems.join(" ") : null);
+  }
+
+  /** Logs something that has happened, even if it has happened before, and lists it as a problem for a while. */
+  reportIncident(kind: IncidentKind, text: string): void {
+    const end = () => this.setProblem(kind, null);
+    this.#cancelExpiry.get(kind)?.();
+    this.#cancelExpiry.set(kind, this.host.setTimer(INCIDENT_MS[kind], end));
+    end();
+    this.setProblem(kind, text);
   }
 
   /** Shortens the text and replaces its control characters, because it may quote an error that the map would refuse. */

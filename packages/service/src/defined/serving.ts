@@ -27,7 +27,8 @@ type Ticker =
  * The part of a round in which the members have one state: it multicasts commands, and applies them in the ring's order.
  *
  * An entry that is not safe when the ring ends is applied too, because another member may have found it safe and
- * answered. But its own answer and events are withheld until a later round goes on from this state.
+ * answered. But its own answer and events are withheld until a later round goes on from this state. So is all
+ * that follows an interrupted entry, because the members' states may differ from there on.
  */
 export class Serving {
   readonly #comparison: StateComparison;
@@ -151,38 +152,49 @@ export class Serving {
   #runQuery(call: Call, text: string, isSafe: boolean): void {
     const { replica } = this.round;
     this.#comparison.stateUsed();
-    replica.run({ type: "query", text }, (effects) => this.#output(effects, isSafe, call));
+    replica.run({ type: "query", text }, (effects) => this.#output(effects, this.#isFinal(isSafe), call));
   }
 
   #apply(entry: Entry, isSafe: boolean, own?: SentCommand): void {
     const { replica, calls } = this.round;
-    this.copy.applied++;
+    const position = ++this.copy.applied;
     this.#comparison.stateUsed();
     replica.observeTime(entry.nowMs);
     replica.run(entry, (effects) => {
-      if (own !== undefined && isSafe) calls.commands.delete(own.number);
+      if (effects.interrupted !== undefined) this.#interrupted(position, effects.interrupted, own);
+      const isFinal = this.#isFinal(isSafe);
+      if (own !== undefined && isFinal) calls.commands.delete(own.number);
       if (entry.type === "tick" && this.#ticker.state === "sent") this.#ticker = { state: "idle" };
       if (effects.nextTimerMs !== undefined) this.#tickAt(effects.nextTimerMs);
       if (effects.callers !== undefined) this.#reportClosedClients(effects.callers);
-      this.#output(effects, isSafe, own?.call);
+      this.#output(effects, isFinal, own?.call);
     });
   }
 
-  #output(effects: Effects, isSafe: boolean, call: Call | undefined): void {
-    const { replica, calls, status, outline } = this.round;
-    if (!isSafe) {
+  /** Whether the output of the task that has just finished holds for every state with which the service may continue. */
+  #isFinal(isSafe: boolean): boolean {
+    return isSafe && this.copy.interruption === null;
+  }
+
+  /** Marks the copy as this node's own, and asks for a round that chooses one copy for all. */
+  #interrupted(position: number, cause: string, own: SentCommand | undefined): void {
+    const { self, calls, status, send } = this.round;
+    const text = `${cause} What it had changed by then may stay changed.`;
+    status.reportIncident("interruption", `${text} Correct the service, or raise command_timeout.`);
+    if (own !== undefined) calls.answer(own.call, { kind: "outcomeUnknown", text });
+    if (this.copy.interruption !== null) return;
+    this.copy.interruption = { at: position, nodeId: self.nodeId };
+    send({ type: "nextRound" });
+  }
+
+  #output(effects: Effects, isFinal: boolean, call: Call | undefined): void {
+    const { replica, calls, subscribers, status } = this.round;
+    if (!isFinal) {
       replica.withhold(() => this.#output(effects, true, call));
       return;
     }
-    let { lostEvent } = effects;
-    for (const event of effects.events ?? []) {
-      const isSent = calls.emit(event);
-      if (!isSent) lostEvent = "It is larger than 1 MiB.";
-    }
-    if (lostEvent !== undefined) {
-      status.logRarely(`An event cannot be sent. ${lostEvent}`);
-      calls.closeSubscriptions(`An event of the service ${outline.name} cannot be sent.`);
-    }
+    if (effects.events !== undefined) subscribers.emit(effects.events);
+    if (effects.lostEvent !== undefined) subscribers.lose(effects.lostEvent);
     for (const mistake of effects.mistakes ?? []) status.logRarely(mistake);
     if (call !== undefined && effects.reply !== undefined) calls.answer(call, effects.reply);
   }

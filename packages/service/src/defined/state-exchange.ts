@@ -1,9 +1,10 @@
 import { estimateTimeMs } from "./agreed-time.ts";
-import { FIRST_VERSION } from "./definition.ts";
+import { FIRST_VERSION, type StateLost } from "./definition.ts";
 import type { Copy, Message, Piece } from "./messages.ts";
-import { commonRelease, type Part, type Plan } from "./plan.ts";
+import { commonRelease, compareEpochs, type Part, type Plan } from "./plan.ts";
 import type { Round } from "./round.ts";
 import { LAST_PIECE } from "./snapshot.ts";
+import { serialize } from "./state-slices.ts";
 import { namesAllNodes } from "./voters.ts";
 
 /** The most pieces of this node that are queued or under way. It is small, because they delay other programs' messages. */
@@ -136,16 +137,16 @@ export class StateExchange {
       { type: "prepare", parts, version: release.version, view, startMs: this.plan.nowMs },
       (result) => {
         if (this.#hasEnded) return;
-        if ("failure" in result)
-          send({ type: "failure", reason: `The states cannot be merged: ${result.failure}.` });
-        else this.#accept(result.upgradeFailure);
+        if (!("failure" in result)) this.#accept(result.upgradeFailure);
+        else if (parts.length === 1) this.listener.failed(`It cannot take the state: ${result.failure}.`);
+        else send({ type: "failure", reason: `The states cannot be merged: ${result.failure}.` });
       },
     );
   }
 
   #accept(upgradeFailure: string | null): void {
     const { replica, status, send } = this.round;
-    const { parts, loss } = this.plan;
+    const { parts } = this.plan;
     const copy = { ...this.plan.copy };
     const before = parts[0].copy?.release ?? { ...copy.release, version: FIRST_VERSION };
     if (upgradeFailure === null) status.setProblem("upgrade", null);
@@ -157,14 +158,27 @@ export class StateExchange {
       );
       copy.release = commonRelease(copy.release, before);
     }
-    if (loss !== null) status.log("error", loss);
-    else if (parts[0].copy === null) status.log("notice", "It starts with its initial state.");
+    const loss = this.#newLoss();
+    if (loss !== null) {
+      const event: StateLost = { type: "stateLost", reason: loss };
+      status.reportIncident("loss", loss);
+      this.round.subscribers.emit([serialize(event)]);
+    } else if (parts[0].copy === null) status.log("notice", "It starts with its initial state.");
     else if (copy.release.version > before.version)
       status.log("notice", `It now runs at version ${copy.release.version}.`);
     status.setNumber("version", copy.release.version);
     replica.accept(copy, this.#clockOffsetMs);
     this.#copy = copy;
     send({ type: "accepted" });
+  }
+
+  /** Returns the loss that this round accepts, or one that has happened since this node last took part. */
+  #newLoss(): string | null {
+    const { loss, epoch } = this.plan.copy;
+    if (loss === null) return null;
+    const known = this.round.replica.copy ?? this.round.replica.record;
+    const isNew = known === null ? loss.epoch.id === epoch.id : compareEpochs(loss.epoch, known.epoch) > 0;
+    return isNew ? loss.text : null;
   }
 
   #record(copy: Copy): void {

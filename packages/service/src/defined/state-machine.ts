@@ -30,6 +30,8 @@ import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
 const TIMERS_PER_ENTRY = 1000;
 const BEFORE_FIRST_ROUND: RoundView = { epochId: "", members: [], operations: [] };
 
+const INTERRUPTED: Outcome = { thrown: "it was interrupted" };
+
 type Outcome = { readonly result: unknown } | { readonly thrown: unknown } | Reply;
 
 /** Holds the state of a service, and is the only class that calls the author's code. */
@@ -46,13 +48,13 @@ export class StateMachine {
   readonly #allCommands: ServiceDefinition["commands"];
 
   /**
-   * @param timerRan called after the command of each timer, of which one task may run many
+   * @param guard runs each command and `callerLeft`, of which one task may run many. It may interrupt them.
    * @throws what `initial` and `upgrades` throw; TypeError if their state could never be sent to another node
    */
   constructor(
     readonly definition: ServiceDefinition,
     readonly settings: ServiceSettings,
-    readonly timerRan: () => void = () => undefined,
+    readonly guard: (name: string, work: () => void) => void = (_name, work) => work(),
   ) {
     this.#allCommands = { ...definition.commands, ...definition.timerCommands };
     const initial = cloneSnapshot(this.#initial(0));
@@ -141,7 +143,11 @@ export class StateMachine {
     effects: Effects,
   ): Outcome {
     const { snapshot } = this;
-    return this.#call(commands, text, snapshot.state, this.#context(snapshot, caller, effects));
+    let outcome = INTERRUPTED;
+    this.guard(operationOf(text), () => {
+      outcome = this.#call(commands, text, snapshot.state, this.#context(snapshot, caller, effects));
+    });
+    return outcome;
   }
 
   #call<Context>(
@@ -207,7 +213,6 @@ export class StateMachine {
       const timer = takeDueTimer(this.snapshot.timers, this.snapshot.nowMs);
       if (timer === null) return;
       const outcome = this.#command(this.#allCommands, timer, effects);
-      this.timerRan();
       if ("result" in outcome) continue;
       const cause = "thrown" in outcome ? outcome.thrown : outcome.text;
       noteMistake(effects, `The command ${operationOf(timer.text)} of a timer`, cause);
@@ -225,11 +230,13 @@ export class StateMachine {
     const wasKnown = snapshot.callers.delete(caller);
     if (!wasKnown) return;
     const context = this.#context(snapshot, caller, effects);
-    try {
-      requireSynchronous(this.definition.callerLeft?.(snapshot.state, caller, context));
-    } catch (thrown) {
-      noteMistake(effects, "callerLeft", thrown);
-    }
+    this.guard("callerLeft", () => {
+      try {
+        requireSynchronous(this.definition.callerLeft?.(snapshot.state, caller, context));
+      } catch (thrown) {
+        noteMistake(effects, "callerLeft", thrown);
+      }
+    });
   }
 
   #initial(nowMs: number): Snapshot {
@@ -329,9 +336,13 @@ function serializeBounded(value: unknown): string {
   return text;
 }
 
+export function thrownReply(thrown: unknown): Reply {
+  return { kind: "thrown", text: serialize(describeThrown(thrown)) };
+}
+
 function replyOf(outcome: Outcome): Reply {
   if ("kind" in outcome) return outcome;
-  if ("thrown" in outcome) return { kind: "thrown", text: serialize(describeThrown(outcome.thrown)) };
+  if ("thrown" in outcome) return thrownReply(outcome.thrown);
   try {
     return { kind: "result", text: serializeBounded(outcome.result) };
   } catch (error) {

@@ -35,6 +35,8 @@ export interface Effects {
   nextTimerMs?: number;
   /** After `start`: the callers that the state knows. */
   callers?: Caller[];
+  /** A sentence about a function of this entry that was interrupted. Other nodes may have got further with it, or less far. */
+  interrupted?: string;
 }
 
 /** Makes one state of the parts, without replacing the present state. */
@@ -81,6 +83,8 @@ export type TaskResult<T extends Task = Task> = Results[T["type"]];
 export interface Runner {
   start(listener: RunnerListener, host: ServiceHost): void;
   run(task: Task): void;
+  /** After `failed`, starts a new state machine without a state. It ends in `restarted`, or in `failed` again. */
+  restart(): void;
   stop(): void;
 }
 
@@ -88,35 +92,62 @@ export interface RunnerListener {
   completed(result: TaskResult): void;
   /** The author's code has thrown outside a task, as an unawaited promise does. The state machine goes on. */
   uncaught(text: string): void;
-  /** The state is gone, and no more results follow. `reason` is a sentence. */
+  /** The state is gone, and the pending tasks get no results. `reason` is a sentence. */
   failed(reason: string): void;
+  restarted(): void;
+}
+
+export interface Machine {
+  run(task: Task): TaskResult;
 }
 
 /** Runs the state machine in the ring's thread. It is for tests and the simulator, where a service is not a module. */
 export class InlineRunner implements Runner {
   readonly #tasks: Task[] = [];
-  #schedule: (() => void) | null = null;
+  /** Null between `fail` and `restart`. */
+  #machine: Machine | null;
+  /** Null before `start` and after `stop`. */
+  #node: { readonly listener: RunnerListener; readonly host: ServiceHost } | null = null;
 
   /** @param delayMs returns how long the next tasks wait */
   constructor(
-    readonly machine: { run(task: Task): TaskResult },
+    readonly createMachine: () => Machine,
     readonly delayMs: () => number = () => 0,
-  ) {}
+  ) {
+    this.#machine = createMachine();
+  }
 
   start(listener: RunnerListener, host: ServiceHost): void {
-    const runAll = () => {
-      for (const task of this.#tasks.splice(0)) listener.completed(this.machine.run(task));
-    };
-    this.#schedule = () => host.setTimer(this.delayMs(), runAll);
+    this.#node = { listener, host };
   }
 
   run(task: Task): void {
+    const machine = this.#machine;
+    if (machine === null || this.#node === null) return;
+    const { listener, host } = this.#node;
     this.#tasks.push(task);
-    if (this.#tasks.length === 1) this.#schedule?.();
+    if (this.#tasks.length > 1) return;
+    host.setTimer(this.delayMs(), () => {
+      if (machine !== this.#machine) return;
+      for (const each of this.#tasks.splice(0)) listener.completed(machine.run(each));
+    });
+  }
+
+  /** Loses the state machine, as when the process of a service is killed. */
+  fail(reason: string): void {
+    if (this.#machine === null) return;
+    this.#machine = null;
+    this.#tasks.length = 0;
+    this.#node?.listener.failed(reason);
+  }
+
+  restart(): void {
+    this.#machine = this.createMachine();
+    this.#node?.listener.restarted();
   }
 
   stop(): void {
-    this.#schedule = null;
+    this.#node = null;
     this.#tasks.length = 0;
   }
 }

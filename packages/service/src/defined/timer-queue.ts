@@ -36,6 +36,12 @@ export function takeDueTimer(queue: TimerQueue, nowMs: number): Timer | null {
   return first;
 }
 
+/** Makes the queue consistent again after one of the functions above was interrupted. */
+export function repairTimers(queue: TimerQueue): void {
+  queue.inOrder.length = 0;
+  for (const timer of queue.byKey.values()) queue.inOrder.splice(positionOf(queue.inOrder, timer), 0, timer);
+}
+
 /** Returns the number of timers that come before this one. */
 function positionOf(timers: readonly Timer[], { atMs, key }: Timer): number {
   let low = 0;

@@ -2,23 +2,39 @@
 import type { ServiceOutline } from "../defined/definition.ts";
 import type { Task, TaskResult } from "../defined/tasks.ts";
 
-export type ToProcess =
-  | {
-      readonly type: "load";
-      readonly url: string;
-      readonly settings: readonly [key: string, value: string][];
-    }
-  | { readonly type: "tasks"; readonly tasks: readonly Task[] };
+/** The descriptor of a pipe on which nothing is sent. The operating system closes it when the node ends, in whatever way. */
+export const LIFELINE_FD = 4;
+
+const LONG_TASK_TIMEOUT_MS = 120_000;
+
+export interface Load {
+  readonly type: "load";
+  readonly url: string;
+  readonly settings: readonly [key: string, value: string][];
+  readonly commandTimeoutMs: number;
+}
+
+export type ToProcess = Load | { readonly type: "tasks"; readonly tasks: readonly Task[] };
+
+/** What a process sends once it has loaded its module. */
+export type Report =
+  | { readonly type: "results"; readonly results: readonly TaskResult[] }
+  /** Some events of the next result. Reading many at once would delay the ring. */
+  | { readonly type: "events"; readonly events: readonly string[] }
+  /** An exception or rejection outside the functions that the state machine calls. */
+  | { readonly type: "uncaught"; readonly text: string };
 
 export type FromProcess =
   /** `outline` is null if the module exports no service of `defineService`. */
   | { readonly type: "loaded"; readonly outline: ServiceOutline | null }
   | { readonly type: "loadFailed"; readonly reason: string }
-  | { readonly type: "results"; readonly results: readonly TaskResult[] }
-  /** An exception or rejection outside the functions that the state machine calls. */
-  | { readonly type: "uncaught"; readonly text: string };
+  | Report;
 
 /** Whether a task may take a time that depends on the size of the state. It gets a longer limit. */
 export function isLongTask({ type }: Task): boolean {
   return type === "digest" || type === "prepare" || type === "write" || type === "start";
+}
+
+export function timeoutMsOf(task: Task, commandTimeoutMs: number): number {
+  return isLongTask(task) ? Math.max(commandTimeoutMs, LONG_TASK_TIMEOUT_MS) : commandTimeoutMs;
 }

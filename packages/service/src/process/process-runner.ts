@@ -1,116 +1,141 @@
-import { type ChildProcess, fork } from "node:child_process";
-import { threadFile } from "@corosync/ipc/internal";
 import type { ServiceOutline } from "../defined/definition.ts";
-import { operationOf } from "../defined/protocol.ts";
+import { describeThrown, operationOf } from "../defined/protocol.ts";
 import type { Runner, RunnerListener, Task } from "../defined/tasks.ts";
 import type { ServiceHost } from "../engine.ts";
 import type { ServiceSettings } from "../service-package.ts";
-import { type FromProcess, isLongTask, type ToProcess } from "./process-messages.ts";
+import { type Load, type Report, timeoutMsOf } from "./process-messages.ts";
+import { ServiceProcess } from "./service-process.ts";
 
 const DEFAULT_HEAP_MB = 2048;
 const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
-const LONG_TASK_TIMEOUT_MS = 120_000;
+/**
+ * The process interrupts its own code, and keeps its state. It is killed only if that fails, as in a blocking system
+ * call: after twice the limit and this time.
+ */
+const KILL_GRACE_MS = 2000;
 /** Time is counted in steps, so that a pause of the whole machine counts as one step and stops no service. */
 const STEP_MS = 100;
 /** The most names of unfinished calls in the reason for a failure. */
 const LISTED_CALLS_MAX = 5;
 
 /**
- * Runs the state machine of a service in a child process, and stops it if it hangs. A worker thread would not do: when
+ * Runs the state machine of a service in a child process, and kills it if it hangs. A worker thread would not do: when
  * one runs out of heap, V8 may abort the whole process, and a command does the same on every node.
  */
 export class ProcessRunner implements Runner {
-  readonly #child: ChildProcess;
+  readonly #load: Load;
   readonly #heapMb: number;
-  readonly #commandTimeoutMs: number;
-  /** Resolves when the process has ended, with a sentence that says how. */
-  readonly #ended: Promise<string>;
+  /** Null before `load`, after a failure and after `stop`. */
+  #process: ServiceProcess | null = null;
+  /** What the first process has loaded. */
+  #outline: ServiceOutline | null = null;
   /** The tasks without a result. The last `#unsentCount` of them wait for the end of this turn. */
   readonly #pending: Task[] = [];
   #unsentCount = 0;
+  /** The events that have arrived ahead of the next result. */
+  #events: string[] = [];
   #silentMs = 0;
   #isWatching = false;
   /** Null before `start` and after `stop`. */
   #node: { readonly listener: RunnerListener; readonly host: ServiceHost } | null = null;
 
   /** @throws RangeError for an invalid limit in `settings` */
-  constructor(
-    readonly url: string,
-    readonly settings: ServiceSettings,
-  ) {
+  constructor(url: string, settings: ServiceSettings) {
+    const commandTimeoutMs = limitOf(settings, "command_timeout", DEFAULT_COMMAND_TIMEOUT_MS);
+    this.#load = { type: "load", url, settings: [...settings], commandTimeoutMs };
     this.#heapMb = limitOf(settings, "max_heap_mb", DEFAULT_HEAP_MB);
-    this.#commandTimeoutMs = limitOf(settings, "command_timeout", DEFAULT_COMMAND_TIMEOUT_MS);
-    // This path is valid both from the sources and from the build.
-    const installed = import.meta.url && new URL("../../dist/service-main.js", import.meta.url);
-    const file = threadFile({
-      packageName: "@corosync/service",
-      installed: installed || "",
-      bundledName: "corosync-service",
-    });
-    // The child ignores its argument, which only identifies the service in the output of `ps`.
-    this.#child = fork(file, [url], {
-      execArgv: [`--max-old-space-size=${this.#heapMb}`],
-      env: { ...process.env, NODE_OPTIONS: "" },
-      stdio: ["ignore", "inherit", "inherit", "ipc"],
-      serialization: "advanced",
-    });
-    this.#ended = new Promise((resolve) => {
-      this.#child.on("error", ({ message }) => resolve(`Its process has failed: ${message}.`));
-      this.#child.on("exit", (code, signal) => resolve(this.#describeExit(code, signal)));
-    });
   }
 
   /**
-   * Imports the module in the process. Resolves with null if it exports no service of `defineService`.
+   * Imports the module in a process. Resolves with null if it exports no service of `defineService`.
    * @throws Error with the reason why the module, or its initial state, cannot be loaded
    */
-  load(): Promise<ServiceOutline | null> {
-    this.#send({ type: "load", url: this.url, settings: [...this.settings] });
-    return new Promise((resolve, reject) => {
-      void this.#ended.then((reason) => reject(new Error(reason)));
-      this.#child.on("message", (message: FromProcess) => {
-        if (message.type === "loaded") resolve(message.outline);
-        else if (message.type === "loadFailed") reject(new Error(message.reason));
-        else this.#receive(message);
-      });
-    });
+  async load(): Promise<ServiceOutline | null> {
+    this.#outline = await this.#startProcess().loaded;
+    return this.#outline;
   }
 
   start(listener: RunnerListener, host: ServiceHost): void {
     this.#node = { listener, host };
-    void this.#ended.then((reason) => this.#fail(reason));
+    this.#failWhenEnded();
   }
 
   run(task: Task): void {
-    if (this.#node === null) return;
+    if (this.#process === null) return;
     this.#pending.push(task);
     this.#unsentCount++;
     if (this.#unsentCount === 1) setImmediate(() => this.#sendTasks());
   }
 
+  restart(): void {
+    this.#reload().then(
+      () => {
+        this.#failWhenEnded();
+        this.#node?.listener.restarted();
+      },
+      (error) => this.#fail(`Its module cannot be loaded again: ${describeThrown(error).message}`),
+    );
+  }
+
   stop(): void {
     this.#node = null;
+    this.#kill();
+  }
+
+  async #reload(): Promise<void> {
+    const outline = await this.#startProcess().loaded;
+    // The other nodes have been told the name, the version and the operations.
+    if (JSON.stringify(outline) !== JSON.stringify(this.#outline))
+      throw new Error("its definition has changed. Restart this node to run the new one.");
+  }
+
+  #startProcess(): ServiceProcess {
+    const started: ServiceProcess = new ServiceProcess(this.#load, this.#heapMb, (report) => {
+      if (started === this.#process) this.#receive(report);
+    });
+    this.#process = started;
+    return started;
+  }
+
+  #failWhenEnded(): void {
+    const watched = this.#process;
+    void watched?.ended.then((reason) => {
+      if (watched === this.#process) this.#fail(reason);
+    });
+  }
+
+  #kill(): void {
+    this.#process?.kill();
+    this.#process = null;
     this.#pending.length = 0;
-    this.#child.kill("SIGKILL");
+    this.#unsentCount = 0;
+    this.#events = [];
+    this.#silentMs = 0;
   }
 
   #sendTasks(): void {
-    this.#send({ type: "tasks", tasks: this.#pending.slice(-this.#unsentCount) });
+    if (this.#unsentCount === 0) return;
+    this.#process?.send({ type: "tasks", tasks: this.#pending.slice(-this.#unsentCount) });
     this.#unsentCount = 0;
     this.#watch();
   }
 
-  /** Errors are ignored, because sending fails only when the process has ended, which `#ended` reports. */
-  #send(message: ToProcess): void {
-    if (this.#child.connected) this.#child.send(message, () => undefined);
-  }
-
-  #receive(message: FromProcess): void {
-    if (message.type === "uncaught") this.#node?.listener.uncaught(message.text);
-    if (message.type !== "results") return;
+  #receive(report: Report): void {
+    if (report.type === "uncaught") {
+      this.#node?.listener.uncaught(report.text);
+      return;
+    }
     this.#silentMs = 0;
-    this.#pending.splice(0, message.results.length);
-    for (const result of message.results) this.#node?.listener.completed(result);
+    if (report.type === "events") {
+      for (const event of report.events) this.#events.push(event);
+      return;
+    }
+    this.#pending.splice(0, report.results.length);
+    for (const result of report.results) {
+      const events = this.#events;
+      if (events.length > 0) this.#events = [];
+      this.#node?.listener.completed(events.length > 0 ? { ...result, events } : result);
+    }
   }
 
   #watch(): void {
@@ -120,33 +145,24 @@ export class ProcessRunner implements Runner {
       this.#isWatching = false;
       const oldest = this.#pending[0];
       if (oldest === undefined) return;
-      const limitMs = isLongTask(oldest)
-        ? Math.max(this.#commandTimeoutMs, LONG_TASK_TIMEOUT_MS)
-        : this.#commandTimeoutMs;
+      const limitMs = timeoutMsOf(oldest, this.#load.commandTimeoutMs);
       this.#silentMs += STEP_MS;
-      if (this.#silentMs <= limitMs) this.#watch();
-      else this.#fail(`Its code did not return within ${limitMs} ms (command_timeout).`);
+      if (this.#silentMs <= 2 * limitMs + KILL_GRACE_MS) this.#watch();
+      else
+        this.#fail(
+          `Its code did not return within ${limitMs} ms (command_timeout), and could not be interrupted.`,
+        );
     });
   }
 
   #fail(reason: string): void {
-    const listener = this.#node?.listener;
     const names = new Set<string>();
     for (const task of this.#pending) {
       if ("text" in task) names.add(operationOf(task.text));
     }
     const listed = [...names].slice(0, LISTED_CALLS_MAX).join(", ");
-    this.stop();
-    listener?.failed(names.size === 0 ? reason : `${reason} Unfinished calls: ${listed}.`);
-  }
-
-  #describeExit(code: number | null, signal: NodeJS.Signals | null): string {
-    // V8 ends with one of these when it cannot allocate.
-    if (signal === "SIGABRT" || signal === "SIGTRAP")
-      return `Its process has aborted, probably because it has exhausted its heap of ${this.#heapMb} MB (max_heap_mb).`;
-    return signal === null
-      ? `Its process has exited with code ${code}.`
-      : `Its process was killed by ${signal}.`;
+    this.#kill();
+    this.#node?.listener.failed(names.size === 0 ? reason : `${reason} Unfinished calls: ${listed}.`);
   }
 }
 

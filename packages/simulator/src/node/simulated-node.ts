@@ -10,7 +10,7 @@ import {
   type StopReason,
 } from "@corosync/executive/internal";
 import { type ClientConnection, type MemoryTransport, memoryTransport } from "@corosync/ipc";
-import type { LogLevel, QuorumState, ServiceEngine } from "@corosync/service";
+import type { LogLevel, QuorumState, ServiceEngine, ServiceStorage } from "@corosync/service";
 import type { EventLoop, Totem, TotemDriverOptions } from "@corosync/totem";
 import { C_TOTEM_BEHAVIOUR, type TotemObservation } from "@corosync/totem/internal";
 import { C_VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
@@ -255,16 +255,7 @@ export class SimulatedNode implements TransportOwner {
           disk.expectedVotes = votes;
         },
       },
-      serviceStorage: (service) => ({
-        load: () => disk.serviceFiles.get(service) ?? null,
-        save: (text, done) =>
-          context.queue.after(SERVICE_FILE_WRITE_MS, () =>
-            this.#turn(() => {
-              disk.serviceFiles.set(service, text);
-              done(null);
-            }),
-          ),
-      }),
+      serviceStorage: (service) => this.#serviceStorage(service),
       listen: (service, handler) => {
         const transport = memoryTransport(handler, { service, loop, nextConnectionId: () => connections++ });
         this.#transports.set(service, transport);
@@ -289,6 +280,18 @@ export class SimulatedNode implements TransportOwner {
       ...(rollout && { rollout }),
       stop: (reason) => this.#stop(reason),
       observeGroups: (groups) => ringLog.watch(groups),
+    };
+  }
+
+  /** Each write takes a while, and is lost if the node dies meanwhile. */
+  #serviceStorage(service: string): ServiceStorage {
+    const storage = this.disk.serviceStorage(service);
+    const later = (work: () => void) =>
+      this.context.queue.after(SERVICE_FILE_WRITE_MS, () => this.#turn(work));
+    return {
+      ...storage,
+      save: (text, done) => later(() => storage.save(text, done)),
+      writeSnapshot: (texts) => new Promise<void>(later).then(() => storage.writeSnapshot(texts)),
     };
   }
 

@@ -104,10 +104,11 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
 
   engines(): readonly ServiceEngine[] {
     const { definition } = this.#installed;
-    const machine = this.#checker.machine(definition, new Map(Object.entries(this.options.settings ?? {})));
+    const createMachine = () =>
+      this.#checker.machine(definition, new Map(Object.entries(this.options.settings ?? {})));
     // A real state machine is another process, which is sometimes far behind its node.
     const delayMs = () => this.#random.exponential(this.#random.chance(0.02) ? 50 : 0.2);
-    return [new DefinedEngine(outlineOf(definition), new InlineRunner(machine, delayMs))];
+    return [new DefinedEngine(outlineOf(definition), new InlineRunner(createMachine, delayMs))];
   }
 
   /** Pass every event of the run, so that it sees what the nodes log. */

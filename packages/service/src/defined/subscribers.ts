@@ -1,0 +1,110 @@
+import type { ServerConnection } from "@corosync/ipc";
+import { encodeReply } from "./calls.ts";
+import { ENTRY_EVENT_BYTES_MAX, eventBytesOf, REQUEST } from "./protocol.ts";
+import type { ServiceStatus } from "./service-status.ts";
+
+/** After writing this much, which takes a few milliseconds, the ring gets a turn. */
+const TURN_BYTES = 2 * 1024 * 1024;
+/** What each write counts besides its text. */
+const WRITE_BYTES = 512;
+/** Commands stop long before the queue is this large, but timers do not. */
+const QUEUE_BYTES_MAX = 2 * ENTRY_EVENT_BYTES_MAX;
+
+/** The serialized events of one entry. */
+interface Batch {
+  readonly events: readonly string[];
+  readonly bytes: number;
+  /** The subscribers at the time of the entry. */
+  readonly receivers: readonly ServerConnection[];
+  /** The number of writes that are done. Each event goes to all receivers before the next. */
+  written: number;
+  next: Batch | null;
+}
+
+/** The subscribers on this node. Their events are written over as many turns as it takes, so that the ring keeps running. */
+export class Subscribers {
+  /** It is replaced and never changed, because batches share it. */
+  #connections: readonly ServerConnection[] = [];
+  #first: Batch | null = null;
+  #last: Batch | null = null;
+  #queuedBytes = 0;
+  /** What has been written since the last pause. At `TURN_BYTES` or more, a timer is set that ends the pause. */
+  #turnBytes = 0;
+
+  /** @param queued called when the queue grows, and with a negative number when it shrinks */
+  constructor(
+    readonly status: ServiceStatus,
+    readonly queued: (bytes: number) => void,
+  ) {}
+
+  add(connection: ServerConnection): void {
+    if (!this.#connections.includes(connection)) this.#connections = [...this.#connections, connection];
+  }
+
+  remove(connection: ServerConnection): void {
+    this.#connections = this.#connections.filter((other) => other !== connection);
+  }
+
+  /** Sends serialized events after those before them. */
+  emit(events: readonly string[]): void {
+    if (this.#connections.length === 0 || events.length === 0) return;
+    if (this.#queuedBytes > QUEUE_BYTES_MAX) {
+      this.lose("The service emits events faster than they can be written.");
+      return;
+    }
+    const bytes = events.reduce((sum, text) => sum + eventBytesOf(text), 0);
+    const batch: Batch = { events, bytes, receivers: this.#connections, written: 0, next: null };
+    if (this.#last === null) this.#first = batch;
+    else this.#last.next = batch;
+    this.#last = batch;
+    this.#account(bytes);
+    if (this.#turnBytes < TURN_BYTES) this.#writeTurn();
+  }
+
+  /** Disconnects the subscribers, so that they notice that they miss an event. @param reason a sentence */
+  lose(reason: string): void {
+    const connections = this.#connections;
+    this.status.logRarely(`An event cannot be sent. ${reason}`);
+    this.#connections = [];
+    while (this.#first !== null) this.#dequeue(this.#first);
+    for (const connection of connections)
+      connection.close(`An event of the service ${this.status.outline.name} cannot be sent.`);
+  }
+
+  #writeTurn(): void {
+    while (this.#first !== null && this.#turnBytes < TURN_BYTES) this.#writeEvent(this.#first);
+    if (this.#turnBytes < TURN_BYTES) return;
+    this.status.host.setTimer(0, () => {
+      this.#turnBytes = 0;
+      this.#writeTurn();
+    });
+  }
+
+  /** Writes the next event of the first batch, to as many of its receivers as this turn allows. */
+  #writeEvent(batch: Batch): void {
+    const { events, receivers } = batch;
+    const text = events[Math.floor(batch.written / receivers.length)]!;
+    const bytes = encodeReply(REQUEST.subscribe, { kind: "result", text });
+    if (bytes === null) {
+      this.lose("It is larger than 1 MiB.");
+      return;
+    }
+    do {
+      const receiver = receivers[batch.written++ % receivers.length]!;
+      if (receiver.open) receiver.event(bytes.length).write(0, bytes.subarray());
+      this.#turnBytes += WRITE_BYTES + bytes.length;
+    } while (batch.written % receivers.length !== 0 && this.#turnBytes < TURN_BYTES);
+    if (batch.written === events.length * receivers.length) this.#dequeue(batch);
+  }
+
+  #dequeue(first: Batch): void {
+    this.#first = first.next;
+    if (this.#first === null) this.#last = null;
+    this.#account(-first.bytes);
+  }
+
+  #account(bytes: number): void {
+    this.#queuedBytes += bytes;
+    this.queued(bytes);
+  }
+}

@@ -1,0 +1,73 @@
+import { type ChildProcess, fork } from "node:child_process";
+import { threadFile } from "@corosync/ipc/internal";
+import type { ServiceOutline } from "../defined/definition.ts";
+import type { FromProcess, Load, Report, ToProcess } from "./process-messages.ts";
+
+/** A module may loop, or wait for something at its top level. */
+const LOAD_TIMEOUT_MS = 30_000;
+
+/** One child process of a service, from its start until it ends. */
+export class ServiceProcess {
+  /**
+   * Resolves when the module is imported, with null if it exports no service of `defineService`. Rejects with the reason
+   * why the module, or its initial state, cannot be loaded.
+   */
+  readonly loaded: Promise<ServiceOutline | null>;
+  /** Resolves when the process has ended, with a sentence that says how. */
+  readonly ended: Promise<string>;
+  readonly #child: ChildProcess;
+
+  /** @throws Error if the file of the process is missing, or the system has no memory for a process */
+  constructor(load: Load, heapMb: number, receive: (report: Report) => void) {
+    // This path is valid both from the sources and from the build.
+    const installed = import.meta.url && new URL("../../dist/service-main.js", import.meta.url);
+    const file = threadFile({
+      packageName: "@corosync/service",
+      installed: installed || "",
+      bundledName: "corosync-service",
+    });
+    // The child ignores its argument, which only identifies the service in the output of `ps`.
+    const child = fork(file, [load.url], {
+      execArgv: [`--max-old-space-size=${heapMb}`],
+      env: { ...process.env, NODE_OPTIONS: "" },
+      // The last is `LIFELINE_FD`.
+      stdio: ["ignore", "inherit", "inherit", "ipc", "pipe"],
+      serialization: "advanced",
+    });
+    this.#child = child;
+    this.ended = new Promise((resolve) => {
+      child.on("error", ({ message }) => resolve(`Its process has failed: ${message}.`));
+      child.on("exit", (code, signal) => resolve(describeExit(code, signal, heapMb)));
+    });
+    let timer: NodeJS.Timeout | undefined;
+    this.loaded = new Promise<ServiceOutline | null>((resolve, reject) => {
+      const fail = (reason: string) => reject(new Error(reason));
+      timer = setTimeout(fail, LOAD_TIMEOUT_MS, `it did not load within ${LOAD_TIMEOUT_MS / 1000} s`);
+      void this.ended.then(fail);
+      child.on("message", (message: FromProcess) => {
+        if (message.type === "loaded") resolve(message.outline);
+        else if (message.type === "loadFailed") fail(message.reason);
+        else receive(message);
+      });
+    }).finally(() => clearTimeout(timer));
+    this.send(load);
+  }
+
+  /** Errors are ignored, because sending fails only when the process has ended, which `ended` reports. */
+  send(message: ToProcess): void {
+    if (this.#child.connected) this.#child.send(message, () => undefined);
+  }
+
+  kill(): void {
+    this.#child.kill("SIGKILL");
+  }
+}
+
+function describeExit(code: number | null, signal: NodeJS.Signals | null, heapMb: number): string {
+  // V8 ends with one of these when it cannot allocate.
+  if (signal === "SIGABRT" || signal === "SIGTRAP")
+    return `Its process has aborted, probably because it has exhausted its heap of ${heapMb} MB (max_heap_mb).`;
+  return signal === null
+    ? `Its process has exited with code ${code}.`
+    : `Its process was killed by ${signal}.`;
+}

@@ -1,0 +1,403 @@
+import { waitFor } from "@corosync/lab-process";
+import { assert, describe, expect, it } from "vitest";
+import { defineService, OutcomeUnknownError, type ServiceStorage } from "../src/index.ts";
+import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
+
+const LOSS = "The newest state may be lost";
+const FIRST_DELAY_MS = 250;
+
+const losses = (ring: JournalRing, nodeId: number) =>
+  ring.errors(nodeId).filter((line) => line.includes(LOSS));
+const states = (ring: JournalRing) => ring.nodeIds.map((nodeId) => ring.status(nodeId, "state"));
+
+function force(ring: JournalRing, nodeId: number): void {
+  ring.node(nodeId).map.setString("runtime.force_service.journal", "yes");
+  ring.settle();
+}
+
+/** Starts nodes again, and waits until their ring has decided. */
+async function startAgain(ring: JournalRing, nodeIds: number[], state = "serving"): Promise<void> {
+  for (const nodeId of nodeIds) ring.start(nodeId);
+  await restored(ring, nodeIds);
+  ring.form(...nodeIds);
+  expect(nodeIds.map((nodeId) => ring.status(nodeId, "state"))).toEqual(nodeIds.map(() => state));
+}
+
+/** A node that has read its saved copy sends `rejoin`. */
+async function restored(ring: JournalRing, nodeIds: number[]): Promise<void> {
+  const isDone = (nodeId: number) => {
+    const node = ring.node(nodeId);
+    node.pass(0);
+    return node.sent.length > 0 || !node.storage("journal").load()?.includes("snapshotId");
+  };
+  while (!nodeIds.every(isDone)) await new Promise(setImmediate);
+}
+
+/** Restarts a node with some methods of its storage replaced. */
+function changeStorage(
+  ring: JournalRing,
+  nodeId: number,
+  change: (real: ServiceStorage) => Partial<ServiceStorage>,
+) {
+  const real = ring.node(nodeId).storage("journal");
+  ring.node(nodeId).storage = () => ({ ...real, ...change(real) });
+  ring.start(nodeId);
+  ring.form(...ring.nodeIds);
+}
+
+describe("a service whose process is killed", () => {
+  it("is restarted in the same ring, and fetches the state", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(1).add("before");
+    ring.killProcess(1);
+    await ring.on(2).add("meanwhile");
+    const waiting = ring.on(1).all();
+    await ring.requests(2);
+    ring.pass(FIRST_DELAY_MS);
+    expect(await waiting).toEqual(["before", "meanwhile"]);
+    expect(ring.status(1, "problem")).toContain("Its process was killed.");
+    expect(losses(ring, 1)).toEqual([]);
+  });
+
+  it("rejoins although it has missed rounds and a ring", async () => {
+    const ring = JournalRing.formed();
+    ring.killProcess(1);
+    ring.form(1, 2, 3);
+    for (const nodeId of [2, 3]) ring.setNodelist(nodeId, [3, 2, 1]);
+    ring.settle();
+    ring.pass(FIRST_DELAY_MS);
+    expect(states(ring)).toEqual(["serving", "serving", "serving"]);
+  });
+
+  it("rejoins if it is restarted during a synchronization", () => {
+    const stepCount = [...JournalRing.formed().change(1, 2, 3)].length;
+    for (let restartStep = 0; restartStep < stepCount; restartStep++) {
+      const ring = JournalRing.formed();
+      ring.killProcess(1);
+      let step = 0;
+      for (const _ of ring.change(1, 2, 3)) if (step++ === restartStep) ring.node(1).pass(FIRST_DELAY_MS);
+      ring.settle();
+      expect(states(ring)).toEqual(["serving", "serving", "serving"]);
+    }
+  });
+
+  it("waits twice as long after each repeat, until it has served for a minute", () => {
+    const ring = JournalRing.formed();
+    const expectDelay = (delayMs: number) => {
+      ring.killProcess(1);
+      ring.pass(delayMs - 1);
+      expect(ring.status(1, "state")).toBe("joining");
+      ring.pass(1);
+      expect(ring.status(1, "state")).toBe("serving");
+    };
+    for (const factor of [1, 2, 4]) expectDelay(factor * FIRST_DELAY_MS);
+    ring.pass(60_000);
+    expectDelay(FIRST_DELAY_MS);
+  });
+
+  it("is no longer a problem after an hour", () => {
+    const ring = JournalRing.formed();
+    ring.killProcess(1);
+    ring.pass(3_600_000);
+    expect(ring.status(1, "problem")).toBeUndefined();
+  });
+
+  it("does not serve an older copy while the only node with the newest one is away", async () => {
+    const ring = JournalRing.formed();
+    ring.form(3);
+    ring.form(1, 2);
+    await ring.on(1).add("newest");
+    ring.form(1);
+    ring.killProcess(2);
+    ring.form(2, 3);
+    ring.pass(FIRST_DELAY_MS);
+    expect(ring.status(2, "reason")).toContain("It waits for node 1");
+  });
+});
+
+describe("a node that has withdrawn", () => {
+  it("rejoins in the same ring when its slow write has finished, and pauses nobody until then", async () => {
+    const ring = JournalRing.formed();
+    let stalled: (() => void)[] | null = [];
+    changeStorage(ring, 3, (real) => ({
+      save: (text, done) =>
+        stalled === null ? real.save(text, done) : void stalled.push(() => real.save(text, done)),
+    }));
+    ring.pass(15_000);
+    ring.pass(10_000);
+    expect(states(ring)).toEqual(["serving", "serving", "stopped"]);
+    const writes = stalled;
+    stalled = null;
+    for (const finish of writes) finish();
+    expect(await ring.on(3).add("line")).toBe(1);
+  });
+
+  it("rejoins when its disk has room again", async () => {
+    const ring = JournalRing.formed();
+    let isFull = true;
+    changeStorage(ring, 3, (real) => ({
+      save: (text, done) => (isFull ? done(new Error("ENOSPC")) : real.save(text, done)),
+    }));
+    ring.pass(1000);
+    isFull = false;
+    ring.pass(1000);
+    expect(await ring.on(3).add("line")).toBe(1);
+  });
+
+  it("rejoins when the state can be sent again", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(1).addInstance();
+    ring.start(3);
+    ring.form(1, 2, 3);
+    await ring.on(1).removeLast();
+    ring.pass(FIRST_DELAY_MS);
+    expect(await ring.on(3).add("line")).toBe(1);
+  });
+});
+
+describe("an interrupted command", () => {
+  function interrupting(nodeIds: number[], service = journal()): JournalRing {
+    const ring = JournalRing.formed(service);
+    for (const nodeId of nodeIds) ring.interruptsAt.set(nodeId, "slow");
+    return ring;
+  }
+
+  /** Node 3 completes the command and acknowledges it. The ring ends before the others' `nextRound` is delivered. */
+  async function acknowledgedByNode3(): Promise<JournalRing> {
+    const ring = interrupting([1, 2]);
+    ring.flows = false;
+    const answer = ring.on(3).add("slow");
+    await ring.requests(1);
+    const [command] = ring.node(3).sent.splice(0);
+    assert(command);
+    for (const node of ring.nodes.values()) {
+      node.deliver(3, command);
+      node.token();
+    }
+    ring.node(3).pass(0);
+    expect(await answer).toBe(1);
+    ring.flows = true;
+    ring.form(1, 2);
+    return ring;
+  }
+
+  it("fails, and the service continues with the earlier commands", async () => {
+    const ring = interrupting([1, 2, 3]);
+    await ring.on(2).add("before");
+    await expect(ring.on(2).add("slow")).rejects.toThrow(OutcomeUnknownError);
+    await ring.on(3).add("after");
+    for (const nodeId of ring.nodeIds) expect(await ring.on(nodeId).all()).toEqual(["before", "after"]);
+    expect(ring.status(1, "problem")).toContain("It was interrupted.");
+    expect(losses(ring, 1)).toEqual([]);
+  });
+
+  it.each([journal(), journal({ merge: concatenate })])(
+    "takes effect everywhere if one node has completed it (%#)",
+    async (service) => {
+      const ring = interrupting([1, 2], service);
+      expect(await ring.on(3).add("slow")).toBe(1);
+      for (const nodeId of ring.nodeIds) expect(await ring.on(nodeId).all()).toEqual(["slow"]);
+    },
+  );
+
+  it("is followed by no answer or event from a copy that is then replaced", async () => {
+    const ring = interrupting([1]);
+    const events = await eventsOf(ring.on(1));
+    ring.flows = false;
+    const outcomes = Promise.allSettled([ring.on(1).add("slow"), ring.on(1).add("next"), ring.on(1).count()]);
+    await ring.requests(3);
+    ring.flows = true;
+    ring.settle();
+    const unknown = { reason: expect.any(OutcomeUnknownError) };
+    expect(await outcomes).toMatchObject([unknown, unknown, { value: 2 }]);
+    await ring.on(1).add("last");
+    await waitFor(() => events.length > 0);
+    expect(events).toEqual([{ type: "added", line: "last" }]);
+  });
+
+  it("makes a majority wait for the node that may have acknowledged it", async () => {
+    const ring = await acknowledgedByNode3();
+    expect(ring.status(1, "reason")).toContain("It waits for node 3");
+    ring.form(1, 2, 3);
+    expect(await ring.on(1).all()).toEqual(["slow"]);
+  });
+
+  it("is reported as a loss if that node has crashed", async () => {
+    const ring = await acknowledgedByNode3();
+    ring.start(3);
+    ring.form(1, 2, 3);
+    expect(losses(ring, 1)).toEqual([expect.stringContaining("node 3 may have completed it")]);
+  });
+});
+
+describe("after a clean stop of all nodes", () => {
+  /** Node 1 stops first, and misses the second line. */
+  async function stoppedInTurn(): Promise<JournalRing> {
+    const ring = JournalRing.formed();
+    await ring.on(1).add("first");
+    await ring.stop(1);
+    ring.form(2, 3);
+    await ring.on(2).add("second");
+    await ring.stop(2);
+    ring.form(3);
+    await ring.stop(3);
+    return ring;
+  }
+
+  it.each([[[1, 2, 3]], [[1, 2]], [[1, 3]], [[2, 3]]])("nodes %j have every command", async (nodeIds) => {
+    const ring = await stoppedInTurn();
+    await startAgain(ring, nodeIds);
+    for (const nodeId of nodeIds) {
+      expect(await ring.on(nodeId).all()).toEqual(["first", "second"]);
+      expect(ring.errors(nodeId)).toEqual([]);
+    }
+  });
+
+  it("a saved copy has the commands that were ordered before its node's withdrawal", async () => {
+    const ring = JournalRing.formed();
+    ring.flows = false;
+    const answer = ring.on(1).add("last");
+    await ring.requests(1);
+    await ring.stop(2, 3);
+    expect(await answer).toBe(1);
+    ring.flows = true;
+    await startAgain(ring, [2, 3]);
+    expect(await ring.on(2).all()).toEqual(["last"]);
+  });
+
+  it("a second stop before the service has served loses nothing", async () => {
+    const ring = await stoppedInTurn();
+    await startAgain(ring, [2], "waiting");
+    await ring.stop(2);
+    await startAgain(ring, [1, 2]);
+    expect(await ring.on(1).all()).toEqual(["first", "second"]);
+  });
+
+  it("a process that is killed before the service has served reads the saved copy again", async () => {
+    const ring = await stoppedInTurn();
+    await startAgain(ring, [2], "waiting");
+    ring.killProcess(2);
+    ring.start(1);
+    ring.form(1, 2);
+    ring.pass(FIRST_DELAY_MS);
+    await ring.settleUntil(() => ring.status(1, "state") === "serving");
+    expect(await ring.on(1).all()).toEqual(["first", "second"]);
+  });
+
+  it("an older copy does not win if the newer one is unreadable", async () => {
+    const ring = await stoppedInTurn();
+    await ring.node(2).storage("journal").removeSnapshot();
+    await startAgain(ring, [1, 2], "waiting");
+    expect(ring.status(2, "problem")).toContain("Its saved copy is not used");
+    expect(ring.status(1, "reason")).toContain("It waits for node 3");
+  });
+
+  it("a copy is not used again once its node has served", async () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    changeStorage(ring, 1, () => ({ removeSnapshot: () => Promise.reject(new Error("EIO")) }));
+    await ring.on(1).add("saved");
+    await ring.stop(1);
+    await startAgain(ring, [1]);
+    await ring.on(1).removeLast();
+    await startAgain(ring, [1]);
+    expect(await ring.on(1).all()).toEqual([]);
+    expect(losses(ring, 1)).toHaveLength(1);
+  });
+
+  it("callers have left, and timers that fell due meanwhile run", async () => {
+    const ring = JournalRing.formed(journal({ merge: concatenate }), [1]);
+    await ring.on(1).addCaller();
+    await ring.on(1).later({ line: "due", ms: 5000 });
+    await ring.on(1).later({ line: "not due", ms: 7000 });
+    await ring.stop(1);
+    ring.start(1, { timeOfDayMs: 6000 });
+    ring.form(1);
+    await ring.settleUntil(() => ring.status(1, "state") === "serving");
+    expect(await ring.on(1).all()).toEqual(["due"]);
+  });
+
+  it("a state that cannot be saved is reported, and so is its loss", async () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    await ring.on(1).addInstance();
+    await ring.stop(1);
+    expect(ring.errors(1)).toEqual([expect.stringContaining("Its copy of the state was not saved")]);
+    await startAgain(ring, [1]);
+    expect(losses(ring, 1)).toHaveLength(1);
+  });
+});
+
+describe("a loss", () => {
+  function loseAll(ring: JournalRing): void {
+    for (const nodeId of ring.nodeIds) ring.killProcess(nodeId);
+    ring.pass(1000);
+  }
+
+  it("is an event before synchronized, and a problem for a day", async () => {
+    const ring = JournalRing.formed();
+    const events = (await ring.on(2).subscribe())[Symbol.asyncIterator]();
+    loseAll(ring);
+    let event = (await events.next()).value;
+    while (event?.type === "synchronized") event = (await events.next()).value;
+    expect(event).toEqual({ type: "stateLost", reason: expect.stringContaining(LOSS) });
+    expect((await events.next()).value).toMatchObject({ type: "synchronized" });
+    ring.pass(23 * 3_600_000);
+    expect(ring.status(2, "problem")).toContain(LOSS);
+    ring.pass(3_600_000);
+    expect(ring.status(2, "problem")).toBeUndefined();
+  });
+
+  it("is reported once to a node that was away, and not to one that restarts later", async () => {
+    const ring = JournalRing.formed();
+    ring.form(1);
+    for (const nodeId of [2, 3]) ring.start(nodeId);
+    ring.form(2, 3);
+    force(ring, 2);
+    ring.start(3);
+    for (let count = 0; count < 2; count++) ring.form(1, 2, 3);
+    expect(ring.nodeIds.map((nodeId) => losses(ring, nodeId).length)).toEqual([1, 1, 0]);
+  });
+
+  it('waits for an administrator each time with onLoss: "wait"', async () => {
+    const ring = JournalRing.formed(journal({ onLoss: "wait" }));
+    for (const count of [1, 2]) {
+      expect(await ring.on(1).add("line")).toBe(1);
+      loseAll(ring);
+      expect(ring.status(1, "reason")).toContain("It waits for an administrator");
+      force(ring, 2);
+      expect(losses(ring, 1)).toHaveLength(count);
+    }
+  });
+
+  it("is reported after a crash of a cluster of one without requireQuorum", async () => {
+    const ring = JournalRing.formed(journal({ merge: concatenate }), [1]);
+    await startAgain(ring, [1]);
+    expect(losses(ring, 1)).toHaveLength(1);
+  });
+
+  it.each([
+    [{ onLoss: "stop" }, 'onLoss must be "continue" or "wait", but is "stop"'],
+    [{ onLoss: "wait", requireQuorum: false, merge: concatenate }, 'onLoss: "wait" needs requireQuorum'],
+  ])("has an option that refuses %j", (options, text) => {
+    expect(() => defineService({ ...journal().definition, ...(options as object) })).toThrow(text);
+  });
+});
+
+it("the events of one command are written over several turns, in their order", async () => {
+  const count = 5000;
+  const ring = JournalRing.formed(journal(), [1]);
+  const lines = Array.from({ length: count }, (_, line) => line);
+  const subscribers = [await eventsOf(ring.on(1)), await eventsOf(ring.on(1))];
+  const node = ring.node(1);
+  ring.flows = false;
+  const answer = ring.on(1).announce(lines);
+  await ring.requests(1);
+  node.flush();
+  node.token();
+  node.expireTimers();
+  await answer;
+  await waitFor(() => subscribers.every((events) => events.length > 0));
+  expect(subscribers[0]!.length).toBeLessThan(count);
+  ring.settle();
+  await waitFor(() => subscribers.every((events) => events.length === count));
+  for (const events of subscribers) expect(events).toEqual(lines.map((line) => ({ type: "added", line })));
+});
