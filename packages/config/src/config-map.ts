@@ -1,5 +1,5 @@
 import type { Icmap, IcmapValue } from "@corosync/icmap";
-import { isValidKey, plainValue, TypedMap } from "@corosync/icmap/internal";
+import { equalValues, isValidKey, plainValue, TypedMap } from "@corosync/icmap/internal";
 import { type FilePosition, quotingError } from "./config-error.ts";
 import type { ServiceSection } from "./parser/service-section.ts";
 
@@ -14,6 +14,12 @@ export type ReadonlyConfigMap = Omit<
   "set" | "delete" | "setNumber" | "setU64" | "setString" | "store" | "addService"
 >;
 
+/** A line of a file whose value a later line has replaced with another. */
+export interface ReplacedValue {
+  readonly key: string;
+  readonly position: FilePosition;
+}
+
 /**
  * The configuration as typed cmap keys. Keys are sorted by their bytes, and every rule about "the first node" refers to
  * this order (spec config 1.5).
@@ -22,6 +28,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
   readonly #values = new Map<string, IcmapValue>();
   readonly #positions = new Map<string, FilePosition>();
   readonly #services: ServiceSection[] = [];
+  readonly #replaced: ReplacedValue[] = [];
   #sorted: readonly string[] | null = null;
 
   /** Used by logs, errors and debuggers: shows everything but the cluster's secret. */
@@ -39,6 +46,11 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
   /** The sections that name service packages, in file order. cmap has the keys of the last one. */
   get services(): readonly ServiceSection[] {
     return this.#services;
+  }
+
+  /** The lines whose values were replaced by later lines, in file order. */
+  get replaced(): readonly ReplacedValue[] {
+    return this.#replaced;
   }
 
   /** Adds a section that names a service package. */
@@ -67,6 +79,7 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
     const map = new ConfigMap();
     for (const [key, value] of this.#values) map.set(key, value, this.#positions.get(key));
     for (const section of this.#services) map.addService(section);
+    for (const one of this.#replaced) map.#replaced.push(one);
     return map;
   }
 
@@ -94,6 +107,9 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
         { key },
       );
     }
+    const earlier = this.#positions.get(key);
+    if (earlier !== undefined && !equalValues(this.#values.get(key)!, value))
+      this.#replaced.push({ key, position: earlier });
     this.set(key, value, position);
   }
 

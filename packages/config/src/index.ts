@@ -2,7 +2,7 @@ export { AuthkeyError, type CipherName, type HashName } from "@corosync/crypto";
 export type { CatalogueKey } from "./catalogue/catalogue-key.ts";
 export { KEY_CATALOGUE } from "./catalogue/key-catalogue.ts";
 export { ConfigError, type ConfigErrorCode, type ConfigExitCode, type FilePosition } from "./config-error.ts";
-export { ConfigMap, type ReadonlyConfigMap } from "./config-map.ts";
+export { ConfigMap, type ReadonlyConfigMap, type ReplacedValue } from "./config-map.ts";
 export type { Configuration, ConfiguredMember, LinkSettings } from "./evaluation/configuration.ts";
 export type { Evaluation, EvaluationOptions } from "./evaluation/evaluate.ts";
 export type { LogSettings } from "./evaluation/logging.ts";

@@ -102,6 +102,75 @@ describe("keys and values without effect", () => {
       ],
       lines: [10, 7, 8],
     },
+    {
+      what: "interface sections of 2.x",
+      text: totem(
+        "interface {\nringnumber: 0\nmcastport: 5500\n}\ninterface {\nringnumber: 1\nmcastport: 5600\n}",
+      ),
+      wanted: [
+        "totem.interface.ringnumber (corosync.conf:8) has no effect: use linknumber",
+        "totem.interface.ringnumber (corosync.conf:4) is ignored, because line 8 sets it again",
+        "totem.interface.0.mcastport (corosync.conf:5) is ignored, because line 9 sets it again",
+      ],
+      lines: [8, 4, 5],
+    },
+    {
+      what: "a key that is set twice, unless to the same value",
+      text: totem("token: 5000\njoin: 60\ntoken: 4000\njoin: 60"),
+      wanted: ["totem.token (corosync.conf:3) is ignored, because line 5 sets it again"],
+      lines: [3],
+    },
+    {
+      what: "last_man_standing with a node of three votes",
+      text: `${totem("")}quorum {\nprovider: corosync_votequorum\nlast_man_standing: 1\n}\n`,
+      nodelist: NODES.replace("extra: 1", "quorum_votes: 3"),
+      wanted: [
+        "quorum.last_man_standing (corosync.conf:7) has no effect, because a node has more than one vote",
+      ],
+      lines: [7],
+    },
+    {
+      what: "vote settings that others overrule",
+      text: `${totem("")}quorum {\nprovider: corosync_votequorum\nexpected_votes: 5\nallow_downscale: 1\nauto_tie_breaker_node: 8 9\n}\n`,
+      wanted: [
+        "quorum.auto_tie_breaker_node (corosync.conf:9) names no node of the nodelist, so auto_tie_breaker has no effect",
+        "quorum.expected_votes (corosync.conf:7) has no effect with allow_downscale",
+      ],
+      lines: [9, 7],
+    },
+    {
+      what: "votes with YKD",
+      text: `${totem("")}quorum {\nprovider: corosync_ykd\ntwo_node: 1\n}\n`,
+      wanted: ["quorum.two_node (corosync.conf:7) has no effect with provider corosync_ykd"],
+      lines: [7],
+    },
+    {
+      what: "knet settings that others overrule",
+      text: totem(
+        `link_mode: rr\nknet_mtu: 1400\nknet_pmtud_interval: 9\nknet_compression_level: 3\n${ring("knet_link_priority: 2")}`,
+      ),
+      wanted: [
+        "totem.interface.0.knet_link_priority (corosync.conf:9) has no effect with link_mode rr",
+        "totem.knet_compression_level (corosync.conf:6) has no effect without knet_compression_model",
+        "totem.knet_pmtud_interval (corosync.conf:5) has no effect with knet_mtu",
+      ],
+      lines: [9, 6, 5],
+    },
+    {
+      what: "a key file and secauth without encryption",
+      text: totem("keyfile: /k\nsecauth: on\ncrypto_cipher: none\ncrypto_hash: none"),
+      wanted: [
+        "totem.keyfile (corosync.conf:3) has no effect without encryption",
+        "totem.secauth (corosync.conf:4) has no effect with crypto_cipher and crypto_hash none",
+      ],
+      lines: [3, 4],
+    },
+    {
+      what: "a log file that is not used",
+      text: `${totem("")}logging {\nlogfile: /l\n}\n`,
+      wanted: ["logging.logfile (corosync.conf:6) has no effect without to_logfile: yes"],
+      lines: [6],
+    },
   ])(
     "$what is named with its line at the start and by --explain",
     ({ text, nodelist = NODES, wanted, lines }) => {

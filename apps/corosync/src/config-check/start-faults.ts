@@ -77,7 +77,7 @@ function ofLinks(map: ReadonlyConfigMap): readonly StartFault[] {
       key,
       position: map.position(key),
       text: SCTP_UNSUPPORTED,
-      reason: "Corosync removed SCTP support in 3.1.10.",
+      reason: "Node has no SCTP. Corosync 3.1.10 deprecates it, and libknet 1.35 no longer has it.",
       suggestion: "knet_transport: udp",
     }));
 }

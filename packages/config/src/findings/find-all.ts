@@ -51,7 +51,10 @@ export function findAll(
   }));
   const errorLines = new Set(errors.map(({ line }) => line));
   const lints = lintKeys(map)
-    .map(({ mark, ...lint }) => ({ ...lint, ...checker.locate(map.position(lint.key), mark) }))
+    .map(({ mark, position, ...lint }) => ({
+      ...lint,
+      ...checker.locate(position ?? map.position(lint.key), mark),
+    }))
     // An error on the same line already explains the `#`.
     .filter(({ reason, line }) => reason !== COMMENT_HINT || !errorLines.has(line));
   const skipped = (files.skipped ?? []).map(skippedFileFinding);

@@ -9,6 +9,7 @@ import {
   sectionKeys,
   sectionOf,
 } from "../catalogue/key-catalogue.ts";
+import type { FilePosition } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
 import { type UnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
@@ -19,6 +20,8 @@ import { beforeComment, COMMENT_HINT, type Mark } from "./source-lines.ts";
 export interface KeyLint {
   readonly severity: "warning" | "note";
   readonly key: string;
+  /** The line that it is about. Default: the one that gives the key its value. */
+  readonly position?: FilePosition;
   readonly mark: Mark;
   readonly text: string;
   readonly reason: string;
@@ -69,9 +72,9 @@ function unusedKey({ key, kind, meaning }: UnusedKey): KeyLint {
   };
 }
 
-function ineffectiveSetting({ key, at, message, reason }: IneffectiveSetting): KeyLint {
+function ineffectiveSetting({ key, position, at, message, reason }: IneffectiveSetting): KeyLint {
   const text = `${key} ${message}`;
-  return { severity: "warning", key, mark: at, text, reason, suggestion: null };
+  return { severity: "warning", key, position, mark: at, text, reason, suggestion: null };
 }
 
 function unknownKey(key: string, path: string): KeyLint | null {

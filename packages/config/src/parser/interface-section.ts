@@ -53,7 +53,7 @@ export class InterfaceSection {
   /** Stores the collected keys. Members are numbered from the last one, as C does. */
   store(map: ConfigMap): void {
     const link = `${SECTION}${this.#linkNumber ?? this.#ringNumber}.`;
-    for (const [name, { value, position }] of this.#values) map.set(link + name, value, position);
+    for (const [name, { value, position }] of this.#values) map.store(link + name, value, position);
     this.#members.reverse().forEach(({ address, position }, index) => {
       map.set(`${link}member.${index}`, rawString(address), position);
     });

@@ -1,11 +1,14 @@
-import { filePath } from "../catalogue/key-catalogue.ts";
+import { catalogueKey, filePath } from "../catalogue/key-catalogue.ts";
 import type { FilePosition } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { OWN_SUBSYSTEMS } from "../evaluation/logging.ts";
 import { nodeKeys } from "../evaluation/node-keys.ts";
 import { isWithoutNodelist } from "../evaluation/totem/without-nodelist.ts";
+import { overruledSetting } from "./overruled-settings.ts";
 
+/** A file may repeat a key any number of times, and each warning is logged. */
+const REPLACED_MAX = 32;
 const SUBSYSTEM = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
 
 /** A known key whose value has no effect, given the rest of the file. */
@@ -34,10 +37,36 @@ export function ineffectiveSettings(map: ReadonlyConfigMap): readonly Ineffectiv
       ofKnet(key, transport) ??
       ofMulticast(map, key, transport) ??
       ofValue(map, key) ??
-      ofQuorum(map, key);
+      ofQuorum(map, key) ??
+      ofOtherKeys(map, key);
     if (problem !== null) settings.push({ key, position, ...problem });
   }
-  return settings;
+  return [...settings, ...replacedValues(map)];
+}
+
+function ofOtherKeys(map: ReadonlyConfigMap, key: string): Problem | null {
+  const overruled = overruledSetting(map, key);
+  return overruled && { at: "key", ...overruled };
+}
+
+/** The last line wins if a key is set twice, as by two interface sections for one link. */
+function replacedValues(map: ReadonlyConfigMap): readonly IneffectiveSetting[] {
+  // Each service section keeps its own values.
+  const known = map.replaced.filter(({ key }) => catalogueKey(filePath(key)) && !key.startsWith("service."));
+  return known.slice(0, REPLACED_MAX).flatMap(({ key, position }) => {
+    const last = map.position(key);
+    if (last === undefined) return [];
+    const reason = key.startsWith("totem.interface.")
+      ? "Each interface section needs its own linknumber. A section without one is about link 0."
+      : "Only the last value of a key is used. Remove one of the two lines.";
+    return {
+      key,
+      position,
+      at: "key",
+      message: `is ignored, because line ${last.line} sets it again`,
+      reason,
+    };
+  });
 }
 
 /** Returns the warnings about ineffective settings that are logged at startup. */
@@ -107,6 +136,10 @@ function ofQuorum(map: ReadonlyConfigMap, key: string): Problem | null {
       "quorum.provider",
       'Without a provider, votes are not counted and every node is quorate. Add "provider: corosync_votequorum".',
     );
+  }
+  if (map.string("quorum.provider") === "corosync_ykd") {
+    const reason = "Only corosync_votequorum counts votes.";
+    return { at: "key", message: "has no effect with provider corosync_ykd", reason };
   }
   if (
     key.startsWith("quorum.device.") &&
