@@ -2,8 +2,7 @@ import { hostname } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
 import { strerror } from "@corosync/codec/internal";
-import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
-import { findBindAddress, localInterfaces, parseIpAddress } from "@corosync/config/internal";
+import { type ConfigError, type LoadConfigOptions, loadConfig } from "@corosync/config";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { loadNative, type Native } from "@corosync/native";
 import { KnetTransport } from "@corosync/totem/internal";
@@ -24,7 +23,7 @@ import { type ExitReason, handleSignals, handleStopSignals, StopRequest } from "
 import { runsInRealtime, setNice } from "./process/startup-priority.ts";
 import { systemdReady } from "./process/systemd.ts";
 import { openTestControl } from "./process/test-control.ts";
-import { awaitBindAddress } from "./startup/bind-address.ts";
+import { announceBindAddress } from "./startup/bind-address.ts";
 import { ConfigurationFile } from "./startup/configuration-file.ts";
 import { fileComparison } from "./startup/file-state.ts";
 import { loopbackFault } from "./startup/loopback-address.ts";
@@ -200,8 +199,7 @@ class Daemon {
     const control = openTestControl(() =>
       stop.request({ kind: "requested", text: "The parent process closed the test control channel" }),
     );
-    const bindAddress = await this.#bindAddress(settings.file);
-    if (bindAddress === null) return this.#end(null, await stop.reason);
+    const bindAddress = announceBindAddress(settings.file, this.#logs.subsystem("TOTEM"));
 
     const compareFiles = fileComparison(file.path, settings.map);
     const node = await startNode(settings, {
@@ -243,25 +241,6 @@ class Daemon {
     this.#logs.beforeEach = null;
     schedule.end();
     await this.#end(node, reason);
-  }
-
-  /** Returns this node's address on the first link, or null if the daemon is asked to stop before it has one. */
-  async #bindAddress({ transport, totem, wantedBindAddress }: Configuration): Promise<string | null> {
-    const log = this.#logs.subsystem("TOTEM");
-    const wanted = parseIpAddress(wantedBindAddress!)!;
-    if (transport === "knet") {
-      log("notice", "Initializing transport (Kronosnet).");
-      log("info", "totemknet initialized");
-      // Each knet link waits for its own address while the other links carry the ring.
-      return wanted.text;
-    }
-    return awaitBindAddress({
-      findBindAddress: () => findBindAddress(wanted, localInterfaces())?.text ?? null,
-      transportName: transport === "udpu" ? "UDP/IP Unicast" : "UDP/IP Multicast",
-      downcheckMs: totem.downcheckMs,
-      log,
-      signal: this.#stop.requested,
-    });
   }
 
   async #end(node: ClusterNode | null, reason: ExitReason): Promise<void> {

@@ -186,11 +186,12 @@ describe("the running daemon", () => {
     expect(readFileSync(sandbox.pidPath, "latin1")).toBe(`${next.pid}\n`);
   });
 
-  it("waits while no interface has its address, and can be stopped", async () => {
+  it("serves while no interface has its address, and can be stopped", async () => {
     const text = readFileSync(sandbox.configPath, "utf8").replaceAll(sandbox.address, "203.0.113.1");
     writeFileSync(sandbox.configPath, text);
     const daemon = start(["-f", ...sandbox.args]);
-    await daemon.logged("warning [TOTEM ] No network interface has the address of this node");
+    await daemon.logged("warning [TOTEM ] This node is alone while it waits for 203.0.113.1");
+    await daemon.logged(READY);
     daemon.signal("SIGTERM");
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);

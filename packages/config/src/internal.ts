@@ -1,7 +1,6 @@
 // For the other packages of this project. Any release may change these.
 export { catalogueKey, filePath } from "./catalogue/key-catalogue.ts";
 export { storeConfiguration } from "./config-map.ts";
-export { findBindAddress } from "./evaluation/addresses/bind-address.ts";
 export { ipAddress, isLoopback, parseIpAddress } from "./evaluation/addresses/ip-address.ts";
 export { knetLinks, ringMembers } from "./evaluation/configuration.ts";
 export type { ConfigEnvironment } from "./evaluation/environment.ts";
@@ -13,7 +12,6 @@ export type { StartFault } from "./findings/finding.ts";
 export { withoutSecret } from "./findings/secret-lines.ts";
 export { readConfigurationFiles } from "./host/configuration-files.ts";
 export { checkDefaultsFiles } from "./host/defaults-file.ts";
-export { localInterfaces } from "./host/host-environment.ts";
 export { type ConfigurationReading, readConfiguration, readLogSettings } from "./host/load-config.ts";
 export { type ConfigurationFiles, parseConfiguration } from "./parser/parse-configuration.ts";
 export { changedKeys } from "./reload/changed-keys.ts";

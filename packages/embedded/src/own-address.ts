@@ -1,8 +1,9 @@
 import { lookup } from "node:dns/promises";
 import { isIP } from "node:net";
-import { hostname, networkInterfaces } from "node:os";
+import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { isLoopback } from "@corosync/config/internal";
+import { isLinkLocal, type LocalAddress, localAddresses, readInterface } from "@corosync/host-network";
 import { isNumeric, type Peer } from "./peer-list.ts";
 import { bindError } from "./wait-for-port.ts";
 
@@ -27,13 +28,13 @@ export async function ownAddress(
   { host }: Peer,
   peers: readonly Peer[],
   warn: (text: string) => void,
-  system = { lookup: systemLookup, hostname, networkInterfaces },
+  system = { lookup: systemLookup, hostname, localAddresses: runningAddresses },
 ): Promise<string> {
   if (isNumeric(host)) return host;
   const bestFirst = addressOrder(peers);
   const hostName = system.hostname().toLowerCase();
   const isOwnName = host === hostName || host.startsWith(`${hostName}.`);
-  const fallback = isOwnName ? soleBestAddress(system.networkInterfaces(), bestFirst) : null;
+  const fallback = isOwnName ? soleBestAddress(system.localAddresses(), bestFirst) : null;
 
   let answers: readonly string[] = [];
   let lastWarning: string | null = null;
@@ -73,18 +74,17 @@ function addressOrder(peers: readonly Peer[]): AddressOrder {
   };
 }
 
+/** An address on an interface that is not running, such as an idle bridge of Docker's, is unlikely to be the right one. */
+function runningAddresses(): readonly LocalAddress[] {
+  return localAddresses().filter(
+    ({ interfaceName: name }) => name !== null && readInterface(name)?.state === "up",
+  );
+}
+
 /** The best address at which other hosts can reach this one, or null if there is none or several are equally good. */
-function soleBestAddress(
-  interfaces: ReturnType<typeof networkInterfaces>,
-  bestFirst: AddressOrder,
-): string | null {
-  const addresses = new Set<string>();
-  for (const entries of Object.values(interfaces)) {
-    for (const { address, internal, scopeid } of entries ?? []) {
-      // An address with a scope id is link-local, and so may not be reachable from other hosts.
-      if (!internal && !scopeid) addresses.add(address);
-    }
-  }
+function soleBestAddress(local: readonly LocalAddress[], bestFirst: AddressOrder): string | null {
+  const reachable = local.filter(({ address, isOnLoopback }) => !isOnLoopback && !isLinkLocal(address));
+  const addresses = new Set(reachable.map(({ address }) => address));
   const [best, second] = [...addresses].sort(bestFirst);
   if (best === undefined) return null;
   const isTied = second !== undefined && bestFirst(best, second) === 0;

@@ -3,6 +3,7 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { isIPv6 } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
+import { isTentative } from "@corosync/host-network";
 
 /**
  * The default wait for the port in a worker. It gives a process manager time to stop the old worker, and that worker
@@ -40,7 +41,8 @@ export async function waitForPort(
   try {
     for (;;) {
       const error = await bindError(address, port);
-      if (error === null) return;
+      // The transport binds a tentative address as soon as its interface has a carrier.
+      if (error === null || isTentative(address)) return;
       if (error.code !== "EADDRINUSE" || performance.now() >= endMs) throw error;
       await delay(RETRY_MS);
     }

@@ -1,4 +1,3 @@
-import type { NetworkInterfaceInfo } from "node:os";
 import { afterEach, describe, expect, it, vi } from "vitest";
 import { ownAddress, watchOwnAddress } from "../src/own-address.ts";
 import { parsePeer } from "../src/peer-list.ts";
@@ -11,7 +10,8 @@ const ELSEWHERE = "198.51.100.77";
 const host = (lookup: () => Promise<readonly string[]>, name = "other", addresses = ["127.0.0.9"]) => ({
   lookup,
   hostname: () => name,
-  networkInterfaces: () => ({ eth0: addresses.map((address) => ({ address }) as NetworkInterfaceInfo) }),
+  localAddresses: () =>
+    addresses.map((address) => ({ address, prefixBits: 8, interfaceName: "eth0", isOnLoopback: false })),
 });
 
 afterEach(() => void vi.useRealTimers());

@@ -7,6 +7,8 @@ import { PathMtu } from "./path-mtu.ts";
 
 /** The maximum length of a UDP datagram. */
 const DATAGRAM_BYTES_MAX = 65_507;
+/** Assumed for a route whose MTU is unknown. */
+const ETHERNET_MTU_BYTES = 1500;
 /** For each IP version, the size of the IP and UDP headers, and the minimum MTU including those headers. */
 const HEADERS = { 4: { bytes: 28, leastMtuBytes: 576 }, 6: { bytes: 48, leastMtuBytes: 1280 } } as const;
 
@@ -90,24 +92,23 @@ export class HostTable {
       delete host.links[number];
       return;
     }
-    const limits = this.#mtuLimits(settings.interfaceMtuBytes, address);
+    const { mtuBytes, mtuSearchIntervalMs: searchIntervalMs } = this.#topology;
+    const headers = HEADERS[address.includes(":") ? 6 : 4];
+    const datagram = (mtu: number) => Math.min(mtu - headers.bytes, DATAGRAM_BYTES_MAX);
+    const isFixed = mtuBytes !== 0;
+    const limits = {
+      leastBytes: datagram(isFixed ? mtuBytes : headers.leastMtuBytes),
+      isFixed,
+      searchIntervalMs,
+    };
+    const routeBytes = () =>
+      datagram(this.#environment.routeMtuBytes?.(number, address) ?? ETHERNET_MTU_BYTES);
     if (link?.address !== address) {
-      host.links[number] = new Link(host.id, number, address, new PathMtu(limits), settings);
+      host.links[number] = new Link(host.id, number, address, new PathMtu(limits, routeBytes), settings);
       return;
     }
     link.times = settings;
-    if (!link.mtu.isWithin(limits)) link.mtu = new PathMtu(limits);
-  }
-
-  #mtuLimits(interfaceMtuBytes: number, address: string): ConstructorParameters<typeof PathMtu>[0] {
-    const { mtuBytes, mtuSearchIntervalMs } = this.#topology;
-    const headers = HEADERS[address.includes(":") ? 6 : 4];
-    const datagram = (mtu: number) => Math.min(mtu - headers.bytes, DATAGRAM_BYTES_MAX);
-    return {
-      leastBytes: datagram(mtuBytes === 0 ? headers.leastMtuBytes : mtuBytes),
-      mostBytes: datagram(mtuBytes === 0 ? interfaceMtuBytes : mtuBytes),
-      searchIntervalMs: mtuSearchIntervalMs,
-    };
+    if (!link.mtu.isWithin(limits)) link.mtu = new PathMtu(limits, routeBytes);
   }
 
   /** Selects the links to these hosts again. @param isNewTopology whether the routes have changed in any case */

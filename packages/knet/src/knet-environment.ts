@@ -11,19 +11,13 @@ export interface KnetHost {
   readonly addresses: readonly (string | null)[];
 }
 
-/** The settings of one link, which is a network that connects the hosts. */
-export interface LinkSettings extends LinkTimes {
-  /** The MTU of this node's interface, including the IP header. */
-  readonly interfaceMtuBytes: number;
-}
-
 /** The hosts, and the links to each. */
 export interface KnetTopology {
   /** The id of the local host. */
   readonly hostId: number;
   readonly hosts: readonly KnetHost[];
   /** Up to 8 links, indexed by link number. An unused number has null. */
-  readonly links: readonly (LinkSettings | null)[];
+  readonly links: readonly (LinkTimes | null)[];
   readonly policy: LinkPolicy;
   /** Whether to avoid a link that loses far more than another. Default true; libknet goes by priority alone. */
   readonly avoidsLossyLinks?: boolean;
@@ -69,6 +63,8 @@ export interface KnetEnvironment extends HostEvents {
    * `portUnreachable`, as with Node's own.
    */
   readonly sendConnected?: ((link: number, hostId: number, datagram: Uint8Array) => void) | undefined;
+  /** The current MTU of the route to an address on a link, including the IP header. If it is unknown, 1500 is tried. */
+  routeMtuBytes?(link: number, address: string): number | null;
   /** Called with each received message. The message is valid only during the call. */
   deliver(message: ByteSpan, hostId: number): void;
   /** Called when a host becomes reachable or unreachable. */

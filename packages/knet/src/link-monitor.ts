@@ -194,7 +194,11 @@ export class LinkMonitor {
 
   /** Sends the next probe, followed by a ping, if a probe is due. Returns whether it sent one. */
   #probe(link: Link, nowMs: number): boolean {
-    const bytes = link.mtu.nextProbe(nowMs, this.#mayConfirmMtu(link, nowMs));
+    let bytes = 0;
+    // A search begins with the MTU of the route, which may have shrunk.
+    this.#table.changeMtu(link, () => {
+      bytes = link.mtu.nextProbe(nowMs, this.#mayConfirmMtu(link, nowMs));
+    });
     if (bytes === 0) return false;
     const { hostId } = this.#table.topology;
     const frame = probeFrame(hostId, link.number, bytes, this.#envelope.plainLimit(bytes));

@@ -8,7 +8,7 @@ import { KnetCore } from "./knet-core.ts";
 import type { HostEvents, KnetEnvironment, KnetHost, KnetTopology } from "./knet-environment.ts";
 import { type LinkTimes, TICK_MS } from "./link.ts";
 import { type CompressionSettings, createCompression, type FindCodec } from "./message-compression.ts";
-import { interfaceMtuBytes } from "./sockets/local-end.ts";
+import { AddressBinding, whyUnbound } from "./sockets/address-binding.ts";
 import type { OpenDatagramSocket } from "./sockets/native-peer-socket.ts";
 import { openPeerSocket } from "./sockets/open-peer-socket.ts";
 import type { Endpoint, PeerSocket } from "./sockets/peer-socket.ts";
@@ -93,12 +93,10 @@ export async function openKnet(options: KnetOptions): Promise<Knet> {
   return knet;
 }
 
-/** The link's address on this machine, and its socket once the address is there. */
-interface LocalLink {
-  readonly address: string;
-  readonly port: number;
-  socket: PeerSocket | null;
-  retry: NodeJS.Timeout | null;
+/** The link's address on this machine, and its socket. */
+interface LocalLink extends Endpoint {
+  /** Null while it is being opened. */
+  binding: AddressBinding<PeerSocket> | null;
 }
 
 /** This host's end of all links: the core, with sockets and a clock. */
@@ -127,12 +125,13 @@ export class Knet implements AsyncDisposable {
     this.core = new KnetCore(this.#topology(), envelope, compression, {
       now: () => performance.now(),
       send: (link, hostIds, datagrams) =>
-        this.#links[link]?.socket?.multicast(this.#unblocked(link, hostIds), datagrams) ?? false,
+        this.#socket(link)?.multicast(this.#unblocked(link, hostIds), datagrams) ?? false,
       sendConnected: options.openDatagramSocket
         ? undefined
         : (link, hostId, datagram) => {
-            if (this.#unblocked(link, [hostId]).length > 0) this.#links[link]?.socket?.send(hostId, datagram);
+            if (this.#unblocked(link, [hostId]).length > 0) this.#socket(link)?.send(hostId, datagram);
           },
+      routeMtuBytes: (link, address) => this.#socket(link)?.routeMtuBytes(address) ?? null,
       deliver: options.received ?? (() => {}),
       reachable: (hostId, reachable) => this.#notifyReachable(hostId, reachable),
       oneWay: options.oneWay ?? (() => {}),
@@ -147,7 +146,11 @@ export class Knet implements AsyncDisposable {
 
   /** Whether datagrams are queued because the kernel has no room for them. */
   get congested(): boolean {
-    return this.#links.some((link) => link?.socket?.congested);
+    return this.#links.some((link) => link?.binding?.sockets?.congested);
+  }
+
+  #socket(link: number): PeerSocket | null {
+    return this.#links[link]?.binding?.sockets ?? null;
   }
 
   /**
@@ -230,8 +233,7 @@ export class Knet implements AsyncDisposable {
       delete this.#links[number];
       const closing = closeLink(link);
       if (address === null || port === undefined) openings.push(closing);
-      else
-        openings.push(closing.then(() => this.#open(number, { address, port, socket: null, retry: null })));
+      else openings.push(closing.then(() => this.#open(number, { address, port, binding: null })));
     }
     await Promise.all(openings);
     this.#apply();
@@ -239,60 +241,43 @@ export class Knet implements AsyncDisposable {
 
   async #open(number: number, link: LocalLink): Promise<void> {
     this.#links[number] = link;
-    if (!(await this.#bind(number, link))) {
-      this.#log(
-        "warning",
-        `link: ${number} is waiting for ${link.address}, which this machine does not have`,
-      );
-      this.#retry(number, link);
-    }
-  }
-
-  /** Binds the link's socket. Returns false if this machine does not have the address. */
-  async #bind(number: number, link: LocalLink): Promise<boolean> {
-    try {
-      const socket = await openPeerSocket(
-        {
-          address: link.address,
-          port: link.port,
-          bufferBytes: SOCKET_BUFFER_BYTES,
-          trafficClass:
-            this.#trafficClass === 0 && isIPv4(link.address) ? IPTOS_LOWDELAY : this.#trafficClass,
-          fixedSourcePort: true,
-          received: (bytes, offset, length, from) => {
-            if (!this.#closed && !this.#isBlocked(number, from))
-              this.core.receive(bytes, offset, length, from);
-          },
-          portUnreachable: (address) => {
-            if (!this.#closed && !this.#isBlocked(number, address))
-              this.core.portUnreachable(number, address);
-          },
-          log: this.#log,
-        },
-        this.#options.openDatagramSocket ?? null,
-      );
-      if (this.#links[number] === link && !this.#closed) link.socket = socket;
-      else await socket.close();
-      return true;
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === "EADDRNOTAVAIL") return false;
-      throw error;
-    }
-  }
-
-  #retry(number: number, link: LocalLink): void {
-    link.retry = setTimeout(async () => {
-      try {
-        if (!(await this.#bind(number, link))) {
-          if (this.#links[number] === link && !this.#closed) this.#retry(number, link);
-          return;
-        }
-        this.#log("notice", `link: ${number} has ${link.address} now`);
+    const { address } = link;
+    const binding = await AddressBinding.open({
+      address,
+      mayBeMissing: true,
+      intervalMs: ADDRESS_RETRY_MS,
+      open: () => this.#openSocket(number, link),
+      opened: () => {
+        this.#log("notice", `link: ${number} has ${address} now`);
         this.#apply();
-      } catch (error) {
-        this.#log("error", `link: ${number} cannot be opened: ${(error as Error).message}`);
-      }
-    }, ADDRESS_RETRY_MS);
+      },
+      failed: (error) => this.#log("error", `link: ${number} cannot be opened: ${error.message}`),
+    });
+    if (this.#links[number] !== link || this.#closed) return binding.close();
+    link.binding = binding;
+    if (binding.sockets === null)
+      this.#log("warning", `link: ${number} is waiting for ${address}, which ${whyUnbound(address)}`);
+  }
+
+  #openSocket(number: number, { address, port }: Endpoint): Promise<PeerSocket> {
+    return openPeerSocket(
+      {
+        address,
+        port,
+        bufferBytes: SOCKET_BUFFER_BYTES,
+        trafficClass: this.#trafficClass === 0 && isIPv4(address) ? IPTOS_LOWDELAY : this.#trafficClass,
+        fixedSourcePort: true,
+        dontFragment: true,
+        received: (bytes, offset, length, from) => {
+          if (!this.#closed && !this.#isBlocked(number, from)) this.core.receive(bytes, offset, length, from);
+        },
+        portUnreachable: (to) => {
+          if (!this.#closed && !this.#isBlocked(number, to)) this.core.portUnreachable(number, to);
+        },
+        log: this.#log,
+      },
+      this.#options.openDatagramSocket ?? null,
+    );
   }
 
   /** Passes the current network to the core and the sockets. */
@@ -300,8 +285,7 @@ export class Knet implements AsyncDisposable {
     if (this.#closed) return;
     this.core.setTopology(this.#topology());
     this.#links.forEach((link, number) => {
-      if (!link?.socket) return;
-      link.socket.setPeers(this.#peersOn(number, link.port)).catch((error: Error) => {
+      link?.binding?.sockets?.setPeers(this.#peersOn(number, link.port)).catch((error: Error) => {
         // The link still works. Only the ICMP errors of some hosts are missed.
         this.#log("warning", `link: ${number} cannot open a socket to every host: ${error.message}`);
       });
@@ -323,11 +307,9 @@ export class Knet implements AsyncDisposable {
     return {
       hostId: this.#options.hostId,
       hosts,
-      links: links.map((link, number) => {
-        const address = this.#links[number]?.address;
-        if (link === null || address === undefined) return null;
-        return { ...DEFAULT_TIMES, ...link, interfaceMtuBytes: interfaceMtuBytes(address) };
-      }),
+      links: links.map((link, number) =>
+        link && this.#links[number] ? { ...DEFAULT_TIMES, ...link } : null,
+      ),
       policy,
       mtuBytes,
       mtuSearchIntervalMs,
@@ -349,8 +331,7 @@ export class Knet implements AsyncDisposable {
 }
 
 async function closeLink(link: LocalLink | undefined): Promise<void> {
-  if (link?.retry) clearTimeout(link.retry);
-  await link?.socket?.close();
+  await link?.binding?.close();
 }
 
 /** Validates the hosts, and returns them with their addresses in canonical form. */

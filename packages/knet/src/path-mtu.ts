@@ -11,8 +11,8 @@ export const PROOF_INTERVAL_MS = 500;
 export interface PathMtuLimits {
   /** The size that passes on every path. */
   readonly leastBytes: number;
-  /** The largest size that the interface can send. It equals `leastBytes` if the MTU is fixed. */
-  readonly mostBytes: number;
+  /** Whether the MTU is configured. `leastBytes` is then used without a search. */
+  readonly isFixed: boolean;
   /** Time from the end of one search to the beginning of the next. */
   readonly searchIntervalMs: number;
 }
@@ -24,14 +24,15 @@ export interface PathMtuLimits {
  * it. If the ping is answered and the probe is not, the probe is lost, however slow the path is. After three
  * failed attempts in a row the length counts as too long.
  *
- * A search tries the longest datagram first, which passes on most networks, and then halves the range. While
- * long datagrams are sent, their length is tested twice a second. If it no longer passes, the shortest length
+ * A search first tries the longest datagram that the route allows at that time, which passes on most networks, and
+ * then halves the range. While long datagrams are sent, their length is tested twice a second. If it no longer passes, the shortest length
  * is used at once and a new search begins, so the path is interrupted for little more than a second.
  */
 export class PathMtu {
   /** Length of the longest datagram that passes, as far as is known. */
   passingBytes: number;
   readonly #limits: PathMtuLimits;
+  readonly #mostBytes: () => number;
   /** Whether long datagrams were sent since the last successful probe. */
   #used = false;
   #searching = false;
@@ -47,8 +48,10 @@ export class PathMtu {
   #overtaken = false;
   #losses = 0;
 
-  constructor(limits: PathMtuLimits) {
+  /** @param routeBytes returns the longest datagram that the route allows now */
+  constructor(limits: PathMtuLimits, routeBytes: () => number) {
     this.#limits = limits;
+    this.#mostBytes = () => Math.max(limits.leastBytes, routeBytes());
     this.passingBytes = limits.leastBytes;
   }
 
@@ -57,8 +60,7 @@ export class PathMtu {
    * @param mayConfirm false postpones the test of the length in use, but not a search
    */
   nextProbe(nowMs: number, mayConfirm = true): number {
-    const { leastBytes, mostBytes } = this.#limits;
-    if (this.#waiting || leastBytes >= mostBytes) return 0;
+    if (this.#waiting || this.#limits.isFixed) return 0;
     if (this.#losses === 0) this.#probedBytes = this.#nextLength(nowMs, mayConfirm);
     if (this.#probedBytes === 0) return 0;
     this.#waiting = true;
@@ -77,8 +79,10 @@ export class PathMtu {
     if (!this.#searching) {
       if (nowMs < this.#nextSearchMs) return 0;
       this.#searching = true;
-      this.#failingBytes = this.#limits.mostBytes + 1;
-      return this.#limits.mostBytes;
+      const mostBytes = this.#mostBytes();
+      this.#failingBytes = mostBytes + 1;
+      this.passingBytes = Math.min(this.passingBytes, mostBytes);
+      return mostBytes;
     }
     if (this.#failingBytes - this.passingBytes > PRECISION_BYTES)
       return (this.passingBytes + this.#failingBytes) >> 1;
@@ -93,11 +97,11 @@ export class PathMtu {
   }
 
   /** Whether these limits equal the current ones. */
-  isWithin({ leastBytes, mostBytes, searchIntervalMs }: PathMtuLimits): boolean {
+  isWithin({ leastBytes, isFixed, searchIntervalMs }: PathMtuLimits): boolean {
     const limits = this.#limits;
     return (
       leastBytes === limits.leastBytes &&
-      mostBytes === limits.mostBytes &&
+      isFixed === limits.isFixed &&
       searchIntervalMs === limits.searchIntervalMs
     );
   }
@@ -124,9 +128,12 @@ export class PathMtu {
     if (this.#losses < LOSSES_MAX) return;
     this.#losses = 0;
     this.#failingBytes = this.#probedBytes;
+    // If the route has shrunk, a new search finds its exact MTU with the first probe.
+    const hasShrunk = this.#mostBytes() < this.#probedBytes;
+    if (hasShrunk) this.#nextSearchMs = Number.NEGATIVE_INFINITY;
+    this.#searching = !hasShrunk;
     if (this.#probedBytes > this.passingBytes) return;
     this.passingBytes = this.#limits.leastBytes;
-    this.#searching = true;
     this.#used = false;
   }
 

@@ -388,7 +388,7 @@ describe("an unanswered ping", () => {
     [20, 5],
   ])("among %i hosts is sent %i times in two seconds", (count, pings) => {
     const times = { priority: 1, pingIntervalMs: 2000, pongTimeoutMs: 8000, pongCount: 2, latencySamples: 8 };
-    const network = new VirtualLinks(count, 1, { links: [{ ...times, interfaceMtuBytes: 1500 }] });
+    const network = new VirtualLinks(count, 1, { links: [times] });
     network.run(1000);
     network.links[0]!.dropsTo.add(2);
     network.run(2000);
@@ -441,6 +441,23 @@ describe("the path MTU", () => {
     const { dataMtuBytes } = network.host(1).core;
     expect(dataMtuBytes).toBeGreaterThan(1246 - 17);
     expect(dataMtuBytes).toBeLessThanOrEqual(1246);
+  });
+
+  it("follows the MTU of the route when that is raised or lowered", () => {
+    const network = connected(2, 1);
+    for (const mtuBytes of [9000, 1300]) {
+      network.links[0]!.routeMtuBytes = mtuBytes;
+      network.run(31_000);
+      expect(network.host(1).core.dataMtuBytes).toBe(mtuBytes - 54);
+    }
+  });
+
+  it("is found exactly, long before the next search, when a route in use shrinks", () => {
+    const network = connected(2, 1);
+    longestSilence(network, 5000, 1000);
+    Object.assign(network.links[0]!, { routeMtuBytes: 1301, passesBytes: 1301 - 28 });
+    expect(longestSilence(network, 5000, 5000)).toBeLessThan(2000);
+    expect(network.host(1).core.dataMtuBytes).toBe(1301 - 54);
   });
 
   it.each([0, 200, 555, 30_500])(

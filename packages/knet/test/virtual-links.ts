@@ -12,6 +12,8 @@ export interface VirtualLink {
   cut: boolean;
   /** Longer datagrams are silently dropped. */
   passesBytes: number;
+  /** The MTU of the hosts' routes. */
+  routeMtuBytes: number;
   delayMs: number;
   /** Decides whether to drop a datagram. */
   loses: (datagram: Uint8Array) => boolean;
@@ -58,6 +60,7 @@ export class VirtualLinks {
     this.links = Array.from({ length: links }, () => ({
       cut: false,
       passesBytes: 65_507,
+      routeMtuBytes: 1500,
       delayMs: 0.2,
       loses: () => false,
       copies: 1,
@@ -74,7 +77,6 @@ export class VirtualLinks {
         pongTimeoutMs: 1500,
         pongCount: 2,
         latencySamples: 2048,
-        interfaceMtuBytes: 1500,
       })),
       policy: "passive",
       mtuBytes: 0,
@@ -96,6 +98,7 @@ export class VirtualLinks {
     const core = new KnetCore({ ...this.topology, hostId }, sealedBy, compression, {
       now: () => this.nowMs,
       send: (link, hostIds, datagrams) => this.#send(hostId, link, hostIds, datagrams),
+      routeMtuBytes: (link) => this.links[link]!.routeMtuBytes,
       deliver: (message, from) => received.push({ from, message: message.copy() }),
       reachable: (other, is) => (is ? reachable.add(other) : reachable.delete(other)),
       oneWay: (other, link, is) => log.push(`${other} is ${is ? "one-way" : "two-way"} on ${link}`),

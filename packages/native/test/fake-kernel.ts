@@ -68,6 +68,7 @@ export class FakeKernel implements DatagramCalls {
   }
 
   open = () => 7;
+  routeMtuBytes = () => null;
   prioritize = (): void => {};
   close = () => {
     this.closed = true;

@@ -12,6 +12,8 @@ export interface DaemonOptions {
   readonly realTimePriority?: number;
   /** Further arguments for the daemon. */
   readonly args?: readonly string[];
+  /** The host name that our daemon sees. Default this machine's. */
+  readonly hostName?: string;
   /** A folder to chroot the C daemon into, in order to run another release. Default none. */
   readonly root?: string;
   /** Another built checkout, whose daemon runs instead of this one's. Ignored for C. */
@@ -31,10 +33,12 @@ function tsDaemonFile(checkout = resolve(import.meta.dirname, "../../..")): stri
 export function daemonCommand(kind: DaemonKind, options: DaemonOptions): string[] {
   const args = ["-f", "-c", CONFIG_FILE, ...(options.args ?? [])];
   if (kind === "c") return inRoot(options.root, [C_DAEMON_FILE, ...args]);
-  const { nodeArgs, realTimePriority } = options;
+  const { nodeArgs, realTimePriority, hostName } = options;
   const node = nodeArgs === undefined ? [] : [process.execPath, ...nodeArgs];
   const scheduler = realTimePriority === undefined ? [] : ["chrt", "--rr", String(realTimePriority)];
-  return [...scheduler, ...node, tsDaemonFile(options.checkout), ...args];
+  const named =
+    hostName === undefined ? [] : ["unshare", "--uts", "sh", "-c", 'hostname "$0" && exec "$@"', hostName];
+  return [...named, ...scheduler, ...node, tsDaemonFile(options.checkout), ...args];
 }
 
 /** Wraps a command in `chroot` if a root folder is given. */

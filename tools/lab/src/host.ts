@@ -1,6 +1,6 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { LabProcess } from "@corosync/lab-process";
+import { LabProcess, waitFor } from "@corosync/lab-process";
 import { type DaemonKind, DaemonNode, type DaemonOptions, daemonCommand } from "./daemon-node.ts";
 import { type ExecuteOptions, execute } from "./execute.ts";
 import type { LabIdentity } from "./lab-identity.ts";
@@ -111,6 +111,18 @@ export class Host {
     await execute("ip", [...inHost, "route", "replace", "224.0.0.0/4", "dev", "eth0"]);
     // The kernel drops an interface's IPv6 addresses when it goes down, but keeps its IPv4 addresses.
     await execute("ip", [...inHost, "addr", "replace", `${this.address6}/64`, "dev", "eth0", "nodad"]);
+  }
+
+  /** Disables or enables the switch's end of the cable. The interface stays enabled, and keeps its addresses. */
+  async setCarrier(state: "off" | "on"): Promise<void> {
+    const { switchNamespace } = this.#identity;
+    const port = this.#identity.portName(this.number);
+    await execute("ip", ["-n", switchNamespace, "link", "set", port, state === "on" ? "up" : "down"]);
+    // The kernel applies a change of the carrier up to a second later.
+    await waitFor(
+      async () =>
+        (await this.run(["cat", "/sys/class/net/eth0/operstate"])).startsWith("up") === (state === "on"),
+    );
   }
 
   /** Removes the network interface. */

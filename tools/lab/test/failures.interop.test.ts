@@ -2,22 +2,13 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { type ConfigOptions, type Host, loggedAtMs, watchStall } from "../src/index.ts";
 import { type InteropCluster, type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
+import { WITHOUT_KOFFI } from "./node-tools.ts";
 
 const DEFAULTS: ConfigOptions = { transport: "knet", votequorum: true };
 const KNET: ConfigOptions = { ...DEFAULTS, totem: { trust_port_unreachable: "yes" } };
 const OURS: Mix = ["ts", "ts", "ts"];
 /** How long a ring is watched to show that it stays. An early exclusion from an idle ring takes a second. */
 const WATCH_MS = 2500;
-
-const HIDE_KOFFI = `export const resolve = (name, context, next) => {
-  if (name === "koffi") throw new Error("no such package");
-  return next(name, context);
-}`;
-const asModule = (source: string) => `data:text/javascript,${encodeURIComponent(source)}`;
-const WITHOUT_KOFFI = [
-  "--import",
-  asModule(`import { register } from "node:module"; register(${JSON.stringify(asModule(HIDE_KOFFI))});`),
-];
 
 /** Makes a host answer the UDP packets from these addresses with "port unreachable". */
 function reject(host: Host, ...sources: string[]): Promise<unknown> {

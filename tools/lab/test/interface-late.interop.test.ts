@@ -9,7 +9,7 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
       const host = cluster.lab.host(ours!);
       await host.setLink("down");
       for (const number of cluster.numbers) cluster.start(number);
-      await Promise.all([cluster.node(ours!).waitForLog(/waiting for one/), cluster.waitForRing(others)]);
+      await Promise.all([cluster.waitForRing([ours!]), cluster.waitForRing(others)]);
       await host.setLink("up");
       await cluster.waitForRing(cluster.numbers);
     }));

@@ -7,3 +7,14 @@ const OUR_TOOLS = resolve(import.meta.dirname, "../../../apps/tools/bin");
 export function toolCommand(kind: DaemonKind, name: string): string[] {
   return kind === "c" ? [`/usr/sbin/${name}`] : [process.execPath, `${OUR_TOOLS}/${name}.cjs`];
 }
+
+const HIDE_KOFFI = `export const resolve = (name, context, next) => {
+  if (name === "koffi") throw new Error("no such package");
+  return next(name, context);
+}`;
+const asModule = (source: string) => `data:text/javascript,${encodeURIComponent(source)}`;
+/** The arguments with which Node runs a program as if koffi were not installed. */
+export const WITHOUT_KOFFI = [
+  "--import",
+  asModule(`import { register } from "node:module"; register(${JSON.stringify(asModule(HIDE_KOFFI))});`),
+];

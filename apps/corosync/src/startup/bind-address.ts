@@ -1,38 +1,27 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { strerrorWithNumber } from "@corosync/codec/internal";
+import type { Configuration } from "@corosync/config";
+import { findLocalAddress, isTentative, readInterface } from "@corosync/host-network";
 import type { SubsystemLog } from "../logging/log-system.ts";
 
-export interface BindAddressSearch {
-  /** Returns the local address to bind, or null while this machine has no suitable one (spec config 3.7). */
-  findBindAddress(): string | null;
-  /** The name of the transport in the log. */
-  readonly transportName: string;
-  /** The time between two checks, in milliseconds. */
-  readonly downcheckMs: number;
-  readonly log: SubsystemLog;
-  /** Ends the search. */
-  readonly signal: AbortSignal;
-}
-
-/** Waits until the network is up and returns the address to bind, or null if the signal aborts first. */
-export async function awaitBindAddress(search: BindAddressSearch): Promise<string | null> {
-  const { log, signal } = search;
-  log("notice", `Initializing transport (${search.transportName}).`);
-  for (let attempt = 0; !signal.aborted; attempt++) {
-    const address = search.findBindAddress();
-    if (address !== null) {
-      log("notice", `The network interface [${address}] is now up.`);
-      return address;
-    }
-    if (attempt === 0) {
-      log(
-        "warning",
-        "No network interface has the address of this node or is in its network; waiting for one.",
-      );
-    }
-    await delay(search.downcheckMs, undefined, { signal }).catch(() => undefined);
+/**
+ * Logs the start of the transport as C does, and returns this node's address on the first link (spec config 3.7). This
+ * machine need not have it yet: every transport binds an address when it appears, and the node is alone until then.
+ */
+export function announceBindAddress(file: Configuration, log: SubsystemLog): string {
+  const { transport, bindAddress, wantedBindAddress, links } = file;
+  const address = bindAddress ?? links[0]?.localAddress ?? wantedBindAddress!;
+  if (transport === "knet") {
+    log("notice", "Initializing transport (Kronosnet).");
+    log("info", "totemknet initialized");
+    return address;
   }
-  return null;
+  log("notice", `Initializing transport (UDP/IP ${transport === "udpu" ? "Unicast" : "Multicast"}).`);
+  // As in C, an interface without carrier counts as up (spec totem 15.5).
+  const name = findLocalAddress(address)?.interfaceName;
+  if (name && readInterface(name)?.state !== "disabled" && !isTentative(address))
+    log("notice", `The network interface [${address}] is now up.`);
+  return address;
 }
 
 /** The same number of retries as in the C daemon (spec totem 15.2). */
@@ -41,10 +30,9 @@ const RETRIES = 10;
 const PAUSE_MS = 100;
 
 /**
- * Opens sockets, and retries if binding fails: an IPv6 address cannot be bound for a second or two after it appears,
- * and a previous daemon may still hold the port.
+ * Opens sockets, and retries while the port is in use: a previous daemon may still hold it.
  * @param wait waits for the given number of milliseconds
- * @throws the error of the last attempt; errors that do not come from binding are thrown at once
+ * @throws the error of the last attempt; other errors are thrown at once
  */
 export async function withBindRetries<T>(
   open: () => Promise<T>,
@@ -56,7 +44,7 @@ export async function withBindRetries<T>(
       return await open();
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
-      if (code !== "EADDRINUSE" && code !== "EADDRNOTAVAIL") throw error;
+      if (code !== "EADDRINUSE") throw error;
       warn(`bind token socket failed: ${strerrorWithNumber(error)}${addressOf(error)}`);
       if (retry > RETRIES) throw error;
       await wait(PAUSE_MS * retry);

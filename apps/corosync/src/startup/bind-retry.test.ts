@@ -22,16 +22,16 @@ function retried(outcomes: readonly (Error | string)[]) {
   return { result, waits, warnings, attempts: () => attempt };
 }
 
-it("retries with backoff until the address can be bound (spec totem 15.2)", async () => {
+it("retries with backoff until the port is free (spec totem 15.2)", async () => {
   const { result, waits, warnings } = retried([
-    fault("EADDRNOTAVAIL", -99),
+    fault("EADDRINUSE", -98),
     fault("EADDRINUSE", -98),
     "sockets",
   ]);
   expect(await result).toBe("sockets");
   expect(waits).toEqual([100, 200]);
   expect(warnings).toEqual([
-    "bind token socket failed: Cannot assign requested address (99): 127.0.0.1 port 5405",
+    "bind token socket failed: Address already in use (98): 127.0.0.1 port 5405",
     "bind token socket failed: Address already in use (98): 127.0.0.1 port 5405",
   ]);
 });

@@ -5,7 +5,7 @@ import { chmodSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:f
 import { connect } from "node:net";
 import { constants, tmpdir } from "node:os";
 import { join } from "node:path";
-import { evaluate, localInterfaces, parseConfiguration } from "@corosync/config/internal";
+import { evaluate, parseConfiguration, parseIpAddress } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
@@ -50,7 +50,15 @@ system {\nipc_socket_dir: ${socketDirectory ?? stateDirectory}\n}\n`;
   const keys = parseConfiguration({ main, uidgid: [] }, { userId: () => null, groupId: () => null });
   const { configuration, error } = evaluate(keys, {
     hostName: `n${nodeId}`,
-    interfaces: localInterfaces(),
+    interfaces: [
+      {
+        interfaceName: "lo",
+        address: parseIpAddress("127.0.0.1")!,
+        netmask: parseIpAddress("255.0.0.0")!,
+        loopback: true,
+        hostName: null,
+      },
+    ],
     defaultKeyFile: "",
     defaultStateDirectory: stateDirectory,
     resolve: () => [],

@@ -183,16 +183,14 @@ function ringTransport(
   const openDatagramSocket = native?.openDatagramSocket ?? null;
   // The log has already said that ip_dscp has no effect without koffi.
   const dscp = openDatagramSocket === null ? 0 : file.dscp;
-  if (transport === "udpu") return udpu({ bindAddress, port, envelope, openDatagramSocket, dscp });
+  const sockets = { bindAddress, waitForAddress: true, port, envelope, dscp };
+  if (transport === "udpu") return udpu({ ...sockets, openDatagramSocket });
   if (multicast !== null) {
     const { address, ttl, broadcast } = multicast;
     return udp({
-      bindAddress,
-      port,
-      envelope,
+      ...sockets,
       group: broadcast ? "broadcast" : address,
       ttl,
-      dscp,
       prioritizeSocket: native?.prioritizeSocket ?? null,
     });
   }

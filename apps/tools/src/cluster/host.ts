@@ -2,7 +2,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { hostname } from "node:os";
-import { localInterfaces } from "@corosync/config/internal";
+import { localAddresses } from "@corosync/host-network";
 import { ToolFailure } from "../tool-failure.ts";
 import { type LocalDaemon, localDaemon } from "./local-daemon.ts";
 
@@ -13,7 +13,7 @@ const LOCK_TIMEOUT_MS = 120_000;
 /** The machine that `init`, `invite` and `join` work on. Tests replace it. */
 export interface Host {
   readonly name: string;
-  /** The addresses of its interfaces that are up. */
+  /** The addresses of its interfaces, with or without a carrier. */
   readonly addresses: readonly string[];
   /** The directory of corosync.conf and authkey. */
   readonly configDirectory: string;
@@ -23,7 +23,7 @@ export interface Host {
 export function thisHost(): Host {
   return {
     name: hostname(),
-    addresses: localInterfaces().map(({ address }) => address.text),
+    addresses: localAddresses().map(({ address }) => address),
     configDirectory: "/etc/corosync",
     daemon: localDaemon(),
   };

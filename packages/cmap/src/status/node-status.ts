@@ -138,8 +138,13 @@ const schema = v.object({
   refusals: v.array(v.object({ from: text, reason: text, agoMs: number })),
   /** The nodes that it keeps out of its ring, by node id: `unlisted`, `unheard` or `oneWay`. */
   excluded: v.record(text, text),
-  /** The interface that has its address on each link. The name is null if no running interface has it. */
-  interfaces: v.array(v.object({ link: number, name: v.nullable(text), mtuBytes: number })),
+  /**
+   * The interface that has its address on each link. The name is null if no running interface has it. `fault` then says
+   * why, if that is known: `address-missing`, `no-carrier` or `disabled`.
+   */
+  interfaces: v.array(
+    v.object({ link: number, name: v.nullable(text), mtuBytes: number, fault: v.optional(text) }),
+  ),
   /** Its corosync.conf and its key, compared with what it runs with. */
   file: v.nullable(
     v.object({

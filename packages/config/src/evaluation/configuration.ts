@@ -71,8 +71,8 @@ export interface Configuration {
    */
   readonly membersListed: boolean;
   /**
-   * The numeric local address that udp and udpu bind (spec config 3.7). It is null while no interface matches, and the
-   * daemon then retries with `findBindAddress`.
+   * The numeric local address that udp and udpu bind (spec config 3.7). It is null if no interface matches, and the
+   * daemon then waits for the node's address in the nodelist.
    */
   readonly bindAddress: string | null;
   /**

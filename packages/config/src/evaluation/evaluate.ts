@@ -28,7 +28,7 @@ export interface EvaluationOptions {
   readonly testOnly?: boolean;
   /**
    * Accepts another node's host name that does not resolve, as the daemon does when it starts. The member then has no
-   * address. By default it is an error, as in C.
+   * address. It also finds this node by its address on any link, not only on link 0. By default both are errors, as in C.
    */
   readonly allowUnresolved?: boolean;
 }

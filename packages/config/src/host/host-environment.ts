@@ -1,12 +1,13 @@
-import { hostname, networkInterfaces } from "node:os";
+import { hostname } from "node:os";
+import { localAddresses } from "@corosync/host-network";
 import type { ReadonlyConfigMap } from "../config-map.ts";
-import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
+import { ipAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { findLocalNode } from "../evaluation/addresses/local-node.ts";
 import { namesToResolve } from "../evaluation/addresses/name-resolution.ts";
 import type { ConfigEnvironment, InterfaceAddress } from "../evaluation/environment.ts";
+import type { EvaluationOptions } from "../evaluation/evaluate.ts";
 import { hostFiles } from "./host-files.ts";
-import { kernelInterfaces } from "./kernel-interfaces.ts";
-import { type NameService, resolveNames, systemNameService } from "./name-service.ts";
+import { anyZoneNameService, type NameService, resolveNames, systemNameService } from "./name-service.ts";
 
 /** Properties of a machine. Those left out are read from the machine this runs on. */
 export interface HostOptions {
@@ -24,11 +25,10 @@ export interface HostOptions {
 /** Returns the environment of this machine, with all names that the configuration needs already resolved. */
 export async function hostEnvironment(
   map: ReadonlyConfigMap,
-  options: HostOptions,
+  options: HostOptions & Pick<EvaluationOptions, "allowUnresolved">,
 ): Promise<ConfigEnvironment> {
-  const host = environmentWithoutLookups(options);
-  const complete = options.interfaces === undefined ? await withAllInterfaces(map, host) : host;
-  return resolveNames(map, complete, options.nameService ?? systemNameService);
+  const service = options.nameService ?? (options.allowUnresolved ? anyZoneNameService : systemNameService);
+  return resolveNames(map, environmentWithoutLookups(options), service);
 }
 
 /** Like `hostEnvironment`, but synchronous. Returns null if a lookup would be needed. */
@@ -50,29 +50,21 @@ function environmentWithoutLookups(options: HostOptions): ConfigEnvironment {
   };
 }
 
-/** A node must find itself in the nodelist even when its interface is down. */
-async function withAllInterfaces(
-  map: ReadonlyConfigMap,
-  host: ConfigEnvironment,
-): Promise<ConfigEnvironment> {
-  if (findLocalNode(map, host) !== null) return host;
-  return { ...host, interfaces: (await kernelInterfaces()) ?? host.interfaces };
-}
-
-/**
- * The addresses of this machine's interfaces, IPv4 first as the kernel lists them. Interfaces that are
- * down are not among them: Node does not show them.
- */
-export function localInterfaces(): readonly InterfaceAddress[] {
-  const found: InterfaceAddress[] = [];
-  for (const [interfaceName, addresses] of Object.entries(networkInterfaces())) {
-    for (const { address, netmask, internal } of addresses ?? []) {
-      const own = parseIpAddress(address);
-      const mask = parseIpAddress(netmask);
-      if (own === null || mask === null) continue;
-      found.push({ interfaceName, address: own, netmask: mask, loopback: internal, hostName: null });
-    }
-  }
+/** The addresses of this machine's interfaces, whatever their state. IPv4 comes first, as the kernel lists them. */
+function localInterfaces(): readonly InterfaceAddress[] {
+  const found = localAddresses().flatMap(({ address: text, prefixBits, interfaceName, isOnLoopback }) => {
+    const address = parseIpAddress(text);
+    if (address === null) return [];
+    const netmask = ipAddress(prefixMask(address.bytes.length, prefixBits));
+    return { interfaceName: interfaceName ?? "", address, netmask, loopback: isOnLoopback, hostName: null };
+  });
   const ipv4 = found.filter(({ address }) => address.family === "ipv4");
   return [...ipv4, ...found.filter(({ address }) => address.family === "ipv6")];
+}
+
+function prefixMask(lengthBytes: number, prefixBits: number): Uint8Array {
+  return Uint8Array.from({ length: lengthBytes }, (_, index) => {
+    const networkBits = Math.min(Math.max(0, prefixBits - index * 8), 8);
+    return 0xff00 >> networkBits;
+  });
 }

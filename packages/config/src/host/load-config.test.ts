@@ -44,6 +44,14 @@ describe("loadConfig", () => {
   const node = (host: string, index: number) => `node {\nring0_addr: ${host}\nnodeid: ${index + 1}\n}\n`;
   const nodes = (...addresses: string[]) => `nodelist {\n${addresses.map(node).join("")}}\n`;
 
+  it("lets the daemon, but not a test of the file, find this node by its address on link 1", async () => {
+    const text = `totem {\nversion: 2\n}\nnodelist {\nnode {\nnodeid: 7\nname: a\nring0_addr: 192.0.2.77\nring1_addr: 127.0.0.1\n}\n}\n`;
+    expect((await load(text, { allowUnresolved: true })).configuration?.localNode).toMatchObject({
+      position: 0,
+    });
+    expect((await load(text)).error?.message).toContain("No valid name found for local host");
+  });
+
   it("loads a cluster on loopback with the interfaces of this machine, and asks no name service", async () => {
     const { configuration, error } = await load(totem + nodes("127.0.0.2", "127.0.0.1"));
     expect(error).toBeNull();

@@ -1,5 +1,5 @@
 import { lookup, lookupService } from "node:dns/promises";
-import { networkInterfaces } from "node:os";
+import { isLinkLocal, readInterface } from "@corosync/host-network";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { type IpAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { findLocalNode, localNodeCandidates } from "../evaluation/addresses/local-node.ts";
@@ -38,6 +38,12 @@ export const systemNameService: NameService = {
   },
 };
 
+/** Also accepts a link-local address whose zone names an interface that does not exist yet. */
+export const anyZoneNameService: NameService = {
+  ...systemNameService,
+  addresses: (name) => systemNameService.addresses(isLinkLocal(name) ? name.replace(/%[^%]+$/, "") : name),
+};
+
 /**
  * Parses an IPv6 address with a zone as the system's resolver does. An interface name is a valid zone only for
  * link-scope addresses, and a number is valid for all. As in C, the zone is then dropped.
@@ -46,7 +52,7 @@ function zoneAddress(text: string): { readonly address: string }[] {
   const [address = "", zone = "", ...more] = text.split("%");
   // Link-local unicast (fe80::/10), or multicast with the scope of a link (ffx2::).
   const linkScope = /^f(e[89ab]|f[0-9a-f]2)/i.test(address);
-  const known = /^[0-9]+$/.test(zone) || (linkScope && zone in networkInterfaces());
+  const known = /^[0-9]+$/.test(zone) || (linkScope && readInterface(zone) !== null);
   return known && more.length === 0 ? [{ address }] : [];
 }
 

@@ -29,10 +29,7 @@ function topology(hostIds: readonly number[]): KnetTopology {
   return {
     hostId: 1,
     hosts: hostIds.map((hostId) => ({ hostId, addresses: [`10.0.0.${hostId}`, `10.0.1.${hostId}`] })),
-    links: [
-      { ...times, interfaceMtuBytes: 1500 },
-      { ...times, interfaceMtuBytes: 1500 },
-    ],
+    links: [times, times],
     policy: "passive",
     mtuBytes: 0,
     mtuSearchIntervalMs: 30_000,

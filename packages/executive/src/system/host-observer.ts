@@ -1,5 +1,5 @@
 import { readFileSync } from "node:fs";
-import { networkInterfaces } from "node:os";
+import { findLocalAddress, readInterface } from "@corosync/host-network";
 import type { HostObserver } from "../node/platform.ts";
 
 const TICK_MS = 200;
@@ -28,13 +28,11 @@ export function observeHost(): HostObserver {
     close: () => clearInterval(timer),
     measure: (addresses) => {
       tick();
-      const running = runningInterfaces();
-      const interfaces = addresses.flatMap((address, link) => {
-        // All of 127.0.0.0/8 belongs to the loopback interface, although it lists only one address.
-        if (running === null || address === null || address.startsWith("127.")) return [];
-        const name = deviceWith(address, running);
-        return { link, name, mtuBytes: Number(kernelFile(`/sys/class/net/${name}/mtu`)) };
-      });
+      // A sandbox may forbid listing the interfaces. Nothing can be said about them then.
+      const isListed = findLocalAddress("127.0.0.1") !== null;
+      const interfaces = addresses.flatMap((address, link) =>
+        !isListed || address === null || address.startsWith("127.") ? [] : { link, ...interfaceOf(address) },
+      );
       return {
         interfaces,
         pauses: pauses.map(({ endMs, lengthMs }) => ({
@@ -53,23 +51,15 @@ function cpuWaitMs(): number {
   return Math.round(Number(waitNs) / NS_PER_MS);
 }
 
-type Interfaces = ReturnType<typeof networkInterfaces>;
-
-/** The name of the device that has an address. An alias, such as `eth0:1`, counts as its device. */
-function deviceWith(address: string, interfaces: Interfaces): string | null {
-  for (const [name, addresses] of Object.entries(interfaces)) {
-    if (addresses?.some((own) => own.address === address)) return name.replace(/:.*/, "");
-  }
-  return null;
-}
-
-function runningInterfaces(): Interfaces | null {
-  try {
-    return networkInterfaces();
-  } catch {
-    // A sandbox may forbid listing the interfaces.
-    return null;
-  }
+/** The interface of an address. Its `name` is null unless it works, which is all that older releases understand. */
+function interfaceOf(
+  address: string,
+): Omit<ReturnType<HostObserver["measure"]>["interfaces"][number], "link"> {
+  const local = findLocalAddress(address);
+  if (local === null) return { name: null, mtuBytes: 0, fault: "address-missing" };
+  const device = local.interfaceName === null ? null : readInterface(local.interfaceName);
+  if (device?.state === "up") return { name: device.name, mtuBytes: device.mtuBytes ?? 0 };
+  return { name: null, mtuBytes: 0, ...(device && { fault: device.state }) };
 }
 
 /** Returns null on a system that does not have the file. */

@@ -1,12 +1,8 @@
-import type { NetworkInterfaceInfo } from "node:os";
 import { expect, it } from "vitest";
 import { localEnd, withoutZone } from "./local-end.ts";
 
-function own(address: string): NetworkInterfaceInfo {
-  const netmask = "ffff:ffff:ffff:ffff::";
-  return { family: "IPv6", address, netmask, mac: "", internal: false, cidr: null, scopeid: 0 };
-}
-const INTERFACES = { lo: [own("::1")], eth7: [own("fd00::1"), own("fe80::1")] };
+const INTERFACES = (address: string) =>
+  ["fd00::1", "fe80::1"].includes(address) ? { interfaceName: "eth7" } : null;
 
 it("selects an interface by its address for IPv4", () => {
   const end = localEnd("192.0.2.1", INTERFACES);

@@ -19,6 +19,8 @@ export interface DatagramSocket {
   multicast(datagrams: DatagramBatch, first: number, count: number): void;
   /** Sends one datagram to the destination with this index. Returns the system's error, or null. */
   send(destination: number, datagram: Uint8Array): NodeJS.ErrnoException | null;
+  /** The MTU of the route that datagrams to a numeric address take, or null if there is no route. */
+  routeMtuBytes(address: string): number | null;
   /** Frees the port at once; nothing is received or reported any more. */
   close(): void;
 }
@@ -32,6 +34,7 @@ export type OpenDatagramSocket = (options: {
   readonly port: number;
   readonly bufferBytes: number;
   readonly trafficClass: number;
+  readonly dontFragment: boolean;
   readonly received: DatagramReceiver;
   readonly portUnreachable: PortUnreachable;
   readonly failed: (reason: string) => void;
@@ -49,13 +52,15 @@ export class NativePeerSocket implements PeerSocket {
   #group: { readonly peerIds: readonly number[]; readonly count: number } = { peerIds: [], count: 0 };
 
   constructor(options: PeerSocketOptions, open: OpenDatagramSocket) {
-    const { address, port, bufferBytes, trafficClass, received, portUnreachable, log } = options;
+    const { address, port, bufferBytes, trafficClass, dontFragment, received, portUnreachable, log } =
+      options;
     this.#local = localEnd(address);
     this.#socket = open({
       address: this.#local.address,
       port,
       bufferBytes,
       trafficClass,
+      dontFragment,
       received,
       portUnreachable,
       failed: (reason) => log("error", `UDP socket of ${address}: ${reason}`),
@@ -100,6 +105,10 @@ export class NativePeerSocket implements PeerSocket {
     const index = this.#order.indexOf(peerId);
     const error = index < 0 ? null : this.#socket.send(index, datagram);
     outcome?.(error);
+  }
+
+  routeMtuBytes(address: string): number | null {
+    return this.#socket.routeMtuBytes(this.#local.zoned(address));
   }
 
   async close(): Promise<void> {

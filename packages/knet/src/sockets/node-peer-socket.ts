@@ -1,4 +1,5 @@
 import type { Socket } from "node:dgram";
+import { routeMtuBytes } from "@corosync/host-network";
 import { ConnectedSocket, ConnectedSockets } from "./connected-sockets.ts";
 import { type LocalEnd, localEnd, withoutZone } from "./local-end.ts";
 import { boundSocket, closeSocket, isCongested } from "./node-socket.ts";
@@ -85,6 +86,10 @@ export class NodePeerSocket implements PeerSocket {
     const socket = this.#connected.get(peerId);
     if (socket === undefined) outcome(null);
     else socket.sendReporting(datagram, outcome);
+  }
+
+  routeMtuBytes(address: string): number | null {
+    return routeMtuBytes(withoutZone(this.#local.address), address);
   }
 
   async close(): Promise<void> {

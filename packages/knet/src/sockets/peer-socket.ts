@@ -29,6 +29,8 @@ export interface PeerSocketOptions extends Endpoint {
   readonly trafficClass: number;
   /** Whether datagrams must leave from `port`. Otherwise they may leave from any port. */
   readonly fixedSourcePort: boolean;
+  /** Whether to drop a datagram that is too long for its path, instead of fragmenting it. Node's own sockets cannot. */
+  readonly dontFragment: boolean;
   readonly received: DatagramReceiver;
   readonly portUnreachable: PortUnreachable;
   readonly log: (level: "error" | "info", text: string) => void;
@@ -57,5 +59,7 @@ export interface PeerSocket {
    * called. To that end it may leave from another port, even with `fixedSourcePort`.
    */
   send(peerId: number, datagram: Uint8Array, outcome?: SendOutcome): void;
+  /** The current MTU of the route to a numeric address, including the IP header; null if it is unknown. */
+  routeMtuBytes(address: string): number | null;
   close(): Promise<void>;
 }

@@ -21,12 +21,21 @@ const IP_RECVERR = 11;
 const IPV6_RECVERR = 25;
 const SOL_IPV6 = 41;
 const IPV6_V6ONLY = 26;
+const IP_MTU_DISCOVER = 10;
+const IPV6_MTU_DISCOVER = 23;
+const IPV6_DONTFRAG = 62;
+/** Forbids fragmentation, and leaves it to the sender to find the MTU of the path. */
+const PMTUDISC_PROBE = 3;
+const IP_MTU = 14;
+const IPV6_MTU = 24;
 const TEXT_BYTES = 46;
 
 /** The calls as glibc and musl declare them. @throws what koffi throws when one is missing */
 export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramCalls & PriorityCalls {
   const socket = library.func("socket", "int", ["int", "int", "int"]);
   const bind = library.func("bind", "int", ["int", "void *", "uint32_t"]);
+  const connect = library.func("connect", "int", ["int", "void *", "uint32_t"]);
+  const getOption = library.func("getsockopt", "int", ["int", "int", "int", "void *", "void *"]);
   const close = library.func("close", "int", ["int"]);
   const setOption = library.func("setsockopt", "int", ["int", "int", "int", "void *", "uint32_t"]);
   const sendMessages = library.func("sendmmsg", "int", ["int", "void *", "uint", "int"]);
@@ -35,7 +44,7 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
   const format = library.func("inet_ntop", "uintptr_t", ["int", "void *", "void *", "uint32_t"]);
   const interfaceIndex = library.func("if_nametoindex", "uint", ["str"]);
 
-  const open = (address: Uint8Array, addressBytes: number, bufferBytes: number): number => {
+  const open: DatagramCalls["open"] = (address, addressBytes, bufferBytes, dontFragment) => {
     const family = address[0]!;
     const check = (call: string, result: number): number => {
       if (result === -1) throw systemError(call, koffi.errno());
@@ -56,6 +65,10 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
       // Without this option, a socket that is not connected never hears of ICMP errors.
       if (family === AF_INET6) set(SOL_IPV6, IPV6_RECVERR, 1);
       else set(SOL_IP, IP_RECVERR, 1);
+      if (dontFragment && family === AF_INET6) {
+        set(SOL_IPV6, IPV6_MTU_DISCOVER, PMTUDISC_PROBE);
+        set(SOL_IPV6, IPV6_DONTFRAG, 1);
+      } else if (dontFragment) set(SOL_IP, IP_MTU_DISCOVER, PMTUDISC_PROBE);
       // Linux before 5.0 lacks this option and delivers each datagram separately.
       setOption(descriptor, SOL_UDP, UDP_GRO, Int32Array.of(1), 4);
       check("bind", bind(descriptor, address, addressBytes));
@@ -64,6 +77,21 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
       close(descriptor);
       throw error;
     }
+  };
+
+  /** Connecting a UDP socket looks up the route, and sends nothing. */
+  const routeMtuBytes: DatagramCalls["routeMtuBytes"] = (from, to) => {
+    const family = from[0]!;
+    const descriptor = socket(family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    if (descriptor === -1) return null;
+    const [level, option] = family === AF_INET6 ? [SOL_IPV6, IPV6_MTU] : [SOL_IP, IP_MTU];
+    const mtuBytes = new Int32Array(1);
+    const isKnown =
+      bind(descriptor, from, from.length) === 0 &&
+      connect(descriptor, to, to.length) === 0 &&
+      getOption(descriptor, level, option, mtuBytes, Uint32Array.of(mtuBytes.byteLength)) === 0;
+    close(descriptor);
+    return isKnown ? mtuBytes[0]! : null;
   };
 
   const addresses: AddressCalls = {
@@ -81,6 +109,7 @@ export function datagramCalls(library: ReturnType<typeof koffi.load>): DatagramC
     ...priorityCalls(library, addresses),
     addressOf: (memory) => koffi.address(memory),
     open,
+    routeMtuBytes,
     close: (descriptor) => void close(descriptor),
     sendMessages,
     receiveMessages: (descriptor, headers, count, flags) =>

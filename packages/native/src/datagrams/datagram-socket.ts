@@ -21,6 +21,8 @@ export interface DatagramSocketOptions {
   readonly bufferBytes: number;
   /** IPv4's type of service, or IPv6's traffic class: 0 to 255. Default 0. */
   readonly trafficClass?: number;
+  /** Drops a datagram that is too long for its path, instead of fragmenting it (IP_PMTUDISC_PROBE). Default false. */
+  readonly dontFragment?: boolean;
   readonly received: DatagramReceiver;
   /** Called when the host at this numeric address has answered a datagram to this port with ICMP "port unreachable". */
   readonly portUnreachable?: (address: string, port: number) => void;
@@ -43,6 +45,11 @@ export interface DatagramSocket {
   multicast(packets: PacketSlices, first?: number, count?: number): void;
   /** Sends one packet to the destination with this index. Returns the system's error, or null. */
   send(destination: number, packet: Uint8Array): Error | null;
+  /**
+   * The MTU of the route that datagrams to a numeric address take, including the IP header, or null if there is no
+   * route. It follows policy rules, and what routers have reported.
+   */
+  routeMtuBytes(address: string): number | null;
   /** Frees the port at once; nothing is received or reported any more. */
   close(): void;
 }

@@ -7,6 +7,7 @@ import type { PriorityCalls } from "./socket-priority.ts";
 import { type Errno, sendMessages, WaitingDatagrams } from "./waiting-datagrams.ts";
 
 const MSG_DONTWAIT = 0x40;
+const ANY_PORT = 0;
 const EINTR = 4;
 const EAGAIN = 11;
 /** EIO, EINVAL, EMSGSIZE and EOPNOTSUPP: the errors for a run that the kernel cannot segment on this interface. */
@@ -24,7 +25,9 @@ const SLOT_BYTES = 65_536 + 17 * 64;
 export interface DatagramCalls extends AddressCalls, Pick<PriorityCalls, "prioritize"> {
   addressOf: AddressOf;
   /** @returns the descriptor of a bound socket that does not block; throws the system's error */
-  open(address: Uint8Array, addressBytes: number, bufferBytes: number): number;
+  open(address: Uint8Array, addressBytes: number, bufferBytes: number, dontFragment: boolean): number;
+  /** The MTU of the route between two `struct sockaddr`, or null if there is none. */
+  routeMtuBytes(from: Uint8Array, to: Uint8Array): number | null;
   close(descriptor: number): void;
   sendMessages(descriptor: number, headers: ArrayBuffer | Uint8Array, count: number, flags: number): number;
   receiveMessages(descriptor: number, headers: ArrayBuffer, count: number, flags: number): number;
@@ -201,6 +204,17 @@ export class LinuxDatagramSocket implements DatagramSocket {
     return null;
   }
 
+  routeMtuBytes(address: string): number | null {
+    const name = (text: string, port: number): Uint8Array => {
+      const view = new DataView(fixedMemory(ADDRESS_BYTES));
+      return new Uint8Array(view.buffer, 0, writeAddress(view, text, port, this.#calls));
+    };
+    return this.#calls.routeMtuBytes(
+      name(this.#options.address, ANY_PORT),
+      name(address, this.#options.port),
+    );
+  }
+
   close(): void {
     if (this.#closed) return;
     this.#closed = true;
@@ -261,11 +275,14 @@ export class LinuxDatagramSocket implements DatagramSocket {
 }
 
 /** @throws the system's error, with `address` and `port` set as in the errors of Node's own sockets */
-function opened(calls: DatagramCalls, { address, port, bufferBytes }: DatagramSocketOptions): number {
+function opened(
+  calls: DatagramCalls,
+  { address, port, bufferBytes, dontFragment = false }: DatagramSocketOptions,
+): number {
   const own = new DataView(fixedMemory(ADDRESS_BYTES));
   const ownBytes = writeAddress(own, address, port, calls);
   try {
-    return calls.open(new Uint8Array(own.buffer), ownBytes, bufferBytes);
+    return calls.open(new Uint8Array(own.buffer), ownBytes, bufferBytes, dontFragment);
   } catch (error) {
     throw Object.assign(error as Error, { address, port });
   }

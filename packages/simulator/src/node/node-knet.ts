@@ -15,7 +15,6 @@ import type { SendQueue } from "../network/send-queue.ts";
 import { addressOf } from "./configuration-text.ts";
 import { NodeReceiver, type TransportOwner } from "./node-receiver.ts";
 
-const INTERFACE_MTU_BYTES = 1500;
 /** The length of an unencrypted ping. Ring messages are longer, which identifies a ping sent along with one. */
 const PING_BYTES = 26;
 
@@ -88,13 +87,11 @@ export class NodeKnet implements Transport, KnetControl {
   }
 
   #topology(): KnetTopology {
-    const { links, ...rest } = this.#links;
     return {
-      ...rest,
+      ...this.#links,
       hostId: this.owner.nodeId,
       avoidsLossyLinks: this.avoidsLossyLinks,
       hosts: this.#members.map(({ nodeId, addresses }) => ({ hostId: nodeId, addresses })),
-      links: links.map((link) => link && { ...link, interfaceMtuBytes: INTERFACE_MTU_BYTES }),
     };
   }
 

@@ -22,6 +22,11 @@ export interface SocketSettings {
   readonly port: number;
   /** This node's numeric address. Default: the one that the member list has for it. */
   readonly bindAddress?: string;
+  /**
+   * Opens the transport even if this machine does not have the address, and binds it when it appears. The node is alone
+   * until then. Default false: opening fails with EADDRNOTAVAIL, unless the address is only tentative.
+   */
+  readonly waitForAddress?: boolean;
   /** Protects packets with a key of Corosync's, from `createEnvelope` of `@corosync/crypto`, in place of a `secret`. */
   readonly envelope?: PacketEnvelope | null;
 }
@@ -40,6 +45,9 @@ export interface UdpOptions {
   /** The members that have an address; this node may be among them. */
   readonly peers: readonly Peer[];
   readonly bindAddress: string;
+  readonly waitForAddress: boolean;
+  /** The time between two attempts to bind the address. */
+  readonly downcheckMs: number;
   /** The port of this node. */
   readonly port: number;
   /** The port of members that have none of their own. */
@@ -129,6 +137,8 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
     nodeId,
     peers,
     bindAddress: own,
+    waitForAddress: settings.waitForAddress ?? false,
+    downcheckMs: config.downcheckMs,
     port: self?.port ?? port,
     defaultPort: port,
     envelope,

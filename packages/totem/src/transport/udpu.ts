@@ -1,10 +1,12 @@
 import {
+  type AddressBinding,
   type OpenDatagramSocket,
   openPeerSocket,
   type PeerSocket,
   trafficClassOf,
 } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
+import { bindWhenPossible } from "./bind-when-possible.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
 import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
 import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
@@ -81,7 +83,7 @@ class UdpuTransport implements Transport {
   readonly #interfaceWatch: InterfaceWatch;
   readonly #discard = new PendingDiscard();
   /** Null while it is being opened, and after `close`. */
-  #socket: PeerSocket | null = null;
+  #binding: AddressBinding<PeerSocket> | null = null;
   #blocked: readonly number[] = [];
   /** The ids of the other members that are not blocked. */
   #recipients: readonly number[] = [];
@@ -108,27 +110,44 @@ class UdpuTransport implements Transport {
   /** Binds the sockets. @throws the system's error when the address or port cannot be bound */
   static async open(options: UdpuOptions): Promise<UdpuTransport> {
     const transport = new UdpuTransport(options);
-    const socket = await openPeerSocket(
-      {
-        address: options.bindAddress,
-        port: options.port,
-        bufferBytes: SOCKET_BUFFER_BYTES,
-        trafficClass: options.trafficClass,
-        fixedSourcePort: false,
-        received: transport.#datagram,
-        portUnreachable: transport.#portUnreachable,
-        log: options.log,
+    transport.#binding = await bindWhenPossible(options, {
+      open: () => transport.#openSocket(),
+      opened: () => {
+        transport.#applyPeers().catch((error: Error) => {
+          options.log("error", `Unable to create a socket to every member: ${error.message}`);
+        });
       },
-      options.openDatagramSocket,
-    );
-    transport.#socket = socket;
+    });
     try {
-      await transport.#applyPeers(socket);
+      await transport.#applyPeers();
     } catch (error) {
       await transport.close();
       throw error;
     }
     return transport;
+  }
+
+  #openSocket(): Promise<PeerSocket> {
+    const { bindAddress, port, trafficClass, log, openDatagramSocket } = this.#options;
+    return openPeerSocket(
+      {
+        address: bindAddress,
+        port,
+        bufferBytes: SOCKET_BUFFER_BYTES,
+        trafficClass,
+        fixedSourcePort: false,
+        dontFragment: false,
+        received: this.#datagram,
+        portUnreachable: this.#portUnreachable,
+        log,
+      },
+      openDatagramSocket,
+    );
+  }
+
+  /** Null while the address cannot be bound, and after `close`. */
+  get #socket(): PeerSocket | null {
+    return this.#binding?.sockets ?? null;
   }
 
   get congested(): boolean {
@@ -159,7 +178,7 @@ class UdpuTransport implements Transport {
   }
 
   async setMemberList(members: readonly Member[]): Promise<void> {
-    if (this.#socket === null) return;
+    if (this.#binding === null) return;
     const peers = nextPeers(this.#options, members);
     this.#logPeers("removing", unlisted(this.#peers, peers));
     this.#logPeers("adding new", unlisted(peers, this.#peers));
@@ -167,12 +186,12 @@ class UdpuTransport implements Transport {
     this.#peers = peers;
     this.#listedAddresses = addressesOf(peers);
     this.#packets.setPeers(peers);
-    await this.#applyPeers(this.#socket);
+    await this.#applyPeers();
   }
 
-  #applyPeers(socket: PeerSocket): Promise<void> {
+  async #applyPeers(): Promise<void> {
     this.#chooseRecipients();
-    return socket.setPeers(new Map(this.#otherPeers().map((peer) => [peer.nodeId, peer])));
+    await this.#socket?.setPeers(new Map(this.#otherPeers().map((peer) => [peer.nodeId, peer])));
   }
 
   #otherPeers(): readonly Peer[] {
@@ -195,10 +214,10 @@ class UdpuTransport implements Transport {
   }
 
   async close(): Promise<void> {
-    const socket = this.#socket;
-    this.#socket = null;
+    const binding = this.#binding;
+    this.#binding = null;
     this.#packets.close();
-    await socket?.close();
+    await binding?.close();
   }
 
   #logPeers(action: string, peers: readonly Peer[]): void {

@@ -34,7 +34,7 @@ class Receiver {
       {
         hostId: 1,
         hosts: HOSTS.map((hostId) => ({ hostId, addresses: LINKS.map((link) => addressOf(hostId, link)) })),
-        links: LINKS.map(() => ({ ...times, interfaceMtuBytes: 1500 })),
+        links: LINKS.map(() => times),
         policy: "passive",
         mtuBytes: 0,
         mtuSearchIntervalMs: 30_000,

@@ -14,6 +14,8 @@ export function findBindAddress(
 ): IpAddress | null {
   const exact = interfaces.find(({ address }) => sameAddress(address, wanted));
   if (exact !== undefined) return exact.address;
+  // Every interface is in the network of a link-local address, so that says nothing about the right one.
+  if (/^fe[89ab].:/.test(wanted.text) && wanted.text !== "fe80::") return null;
   const covering = interfaces.find(({ address, netmask }) => sameNetwork(address, wanted, netmask));
   if (covering === undefined) return null;
   const { address, netmask, loopback } = covering;

@@ -1,7 +1,7 @@
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { nodeKeys } from "../node-keys.ts";
-import { type IpAddress, sameAddress } from "./ip-address.ts";
+import { sameAddress } from "./ip-address.ts";
 import { allAddresses } from "./name-resolution.ts";
 
 interface Candidate {
@@ -20,6 +20,22 @@ export function findLocalNode(map: ReadonlyConfigMap, environment: ConfigEnviron
     byInterface(candidates, environment) ??
     byResolution(candidates, environment)
   );
+}
+
+/**
+ * Returns the position of the one node that has an address of this machine on any link, or null. C looks only at link
+ * 0, so it cannot start while that address is missing, as when a network manager removes it with the carrier.
+ */
+export function findLocalNodeOnAnyLink(
+  map: ReadonlyConfigMap,
+  environment: ConfigEnvironment,
+): number | null {
+  const positions = new Set<number>();
+  for (const { key, position, name } of nodeKeys(map)) {
+    const text = /^ring\d+_addr$/.test(name) ? map.string(key) : undefined;
+    if (text !== undefined && isOwn(text, environment)) positions.add(position);
+  }
+  return positions.size === 1 ? [...positions][0]! : null;
 }
 
 /** The names and first addresses of all nodes, in the order in which they are tried. */
@@ -62,10 +78,13 @@ function byInterface(candidates: readonly Candidate[], environment: ConfigEnviro
 }
 
 function byResolution(candidates: readonly Candidate[], environment: ConfigEnvironment): number | null {
-  const isOwn = (found: IpAddress) =>
-    environment.interfaces.some(({ address }) => sameAddress(address, found));
-  const local = candidates.find(({ text }) => allAddresses(text, environment).some(isOwn));
-  return local?.position ?? null;
+  return candidates.find(({ text }) => isOwn(text, environment))?.position ?? null;
+}
+
+function isOwn(text: string, environment: ConfigEnvironment): boolean {
+  return allAddresses(text, environment).some((found) =>
+    environment.interfaces.some(({ address }) => sameAddress(address, found)),
+  );
 }
 
 function firstLabel(name: string): string {

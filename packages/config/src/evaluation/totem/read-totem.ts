@@ -1,6 +1,6 @@
 import { stringBytes, textOf } from "@corosync/icmap/internal";
 import type { ConfigMap } from "../../config-map.ts";
-import { findLocalNode } from "../addresses/local-node.ts";
+import { findLocalNode, findLocalNodeOnAnyLink } from "../addresses/local-node.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { nodePositions } from "../node-keys.ts";
 import { type CryptoSettings, readCrypto } from "./crypto-settings.ts";
@@ -122,8 +122,9 @@ function readTransport(map: ConfigMap, withoutNodelist: boolean): TransportName 
  * Finds this node and writes its position into the map. If it is not listed, we continue with the last node, as C does,
  * so errors in that node are reported before validation notices that this one is missing.
  */
-function publishLocalNode({ map, environment }: TotemDraft): number | null {
-  const position = findLocalNode(map, environment);
+function publishLocalNode({ map, environment, allowUnresolved }: TotemDraft): number | null {
+  const position =
+    findLocalNode(map, environment) ?? (allowUnresolved ? findLocalNodeOnAnyLink(map, environment) : null);
   if (position === null) return nodePositions(map).at(-1) ?? null;
   map.setNumber("nodelist.local_node_pos", "u32", position);
   return position;

@@ -1,0 +1,104 @@
+import { type Kernel, readTable, SYSTEM_KERNEL } from "./kernel.ts";
+import { addressOfHex, familyOf, type Prefix, prefixBitsOf } from "./prefix.ts";
+import { bestRoute, readRoutes } from "./route-table.ts";
+
+const IFA_F_OPTIMISTIC = 0x04;
+const IFA_F_TENTATIVE = 0x40;
+const IPV4_BITS = 32;
+
+/** An IP address of this machine, with the prefix of its network. */
+export interface LocalAddress extends Prefix {
+  /**
+   * The device that has the address; an alias such as `eth0:1` counts as its device. Null for an IPv4 address whose
+   * interface is not running and has no route to the address's network, as when it is disabled. The prefix is then
+   * unknown too, and given as 32 bits.
+   */
+  readonly interfaceName: string | null;
+  /** Whether its interface is a loopback device. */
+  readonly isOnLoopback: boolean;
+}
+
+/** All addresses, whether or not their interfaces have a carrier or are enabled. Those of running ones come first. */
+export function localAddresses(kernel = SYSTEM_KERNEL): readonly LocalAddress[] {
+  const running = runningAddresses(kernel);
+  const idle = ipv6Addresses(kernel).filter(
+    ({ address, interfaceName }) =>
+      !running.some((one) => one.address === address && one.interfaceName === interfaceName),
+  );
+  return [...running, ...idleIpv4Addresses(kernel, running), ...idle.map(({ local }) => local)];
+}
+
+/**
+ * Finds one address, and reads no more than it needs to.
+ * @param address in canonical form, without a zone
+ * @returns null if this machine does not have the address
+ */
+export function findLocalAddress(address: string, kernel = SYSTEM_KERNEL): LocalAddress | null {
+  const isWanted = (one: { readonly address: string }) => one.address === address;
+  if (familyOf(address) === "ipv6")
+    return ipv6Addresses(kernel).find(isWanted)?.local ?? runningAddresses(kernel).find(isWanted) ?? null;
+  const running = runningAddresses(kernel);
+  // All of 127.0.0.0/8 belongs to the loopback interface, although it lists only one address.
+  const loopback = address.startsWith("127.")
+    ? running.find((one) => one.address === "127.0.0.1")
+    : undefined;
+  return (
+    running.find(isWanted) ??
+    (loopback && { ...loopback, address }) ??
+    idleIpv4Addresses(kernel, running).find(isWanted) ??
+    null
+  );
+}
+
+/**
+ * Whether this machine has an IPv6 address, but cannot bind it yet. Duplicate address detection takes a second or two,
+ * and does not begin before the interface has a carrier (RFC 4862 section 5.4).
+ */
+export function isTentative(address: string, kernel = SYSTEM_KERNEL): boolean {
+  return ipv6Addresses(kernel).some(
+    (one) =>
+      one.address === address && (one.flags & (IFA_F_TENTATIVE | IFA_F_OPTIMISTIC)) === IFA_F_TENTATIVE,
+  );
+}
+
+function runningAddresses(kernel: Kernel): readonly LocalAddress[] {
+  return Object.entries(kernel.runningInterfaces()).flatMap(([label, addresses = []]) =>
+    addresses.map(({ address, netmask, internal }) => ({
+      address,
+      prefixBits: prefixBitsOf(netmask),
+      interfaceName: label.replace(/:.*/, ""),
+      isOnLoopback: internal,
+    })),
+  );
+}
+
+function ipv6Addresses(kernel: Kernel) {
+  return readTable(kernel, "if_inet6").map(([hex, , bits, , flags, interfaceName = ""]) => {
+    const address = addressOfHex(hex!);
+    const prefixBits = Number.parseInt(bits!, 16);
+    const local: LocalAddress = { address, prefixBits, interfaceName, isOnLoopback: interfaceName === "lo" };
+    return { address, interfaceName, flags: Number.parseInt(flags!, 16), local };
+  });
+}
+
+/**
+ * No file lists the IPv4 addresses of an interface. But each address has a local route, and the route to its network
+ * names the interface, and stays when the carrier is lost.
+ */
+function idleIpv4Addresses(kernel: Kernel, running: readonly LocalAddress[]): readonly LocalAddress[] {
+  const leaves = kernel.read("/proc/net/fib_trie")?.split("|-- ") ?? [];
+  const local = leaves.filter((leaf) => leaf.includes("/32 host LOCAL")).map((leaf) => leaf.split("\n")[0]!);
+  const idle = [...new Set(local)].filter((address) => !running.some((one) => one.address === address));
+  if (idle.length === 0) return [];
+  const networks = readRoutes(kernel, "ipv4").filter(
+    ({ hasGateway, interfaceName, prefixBits }) =>
+      !hasGateway &&
+      prefixBits > 0 &&
+      interfaceName !== null &&
+      !running.some((one) => one.interfaceName === interfaceName),
+  );
+  return idle.map((address) => {
+    const { interfaceName = null, prefixBits = IPV4_BITS } = bestRoute(networks, address) ?? {};
+    return { address, prefixBits, interfaceName, isOnLoopback: false };
+  });
+}

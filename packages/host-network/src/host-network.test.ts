@@ -1,0 +1,164 @@
+import type { NetworkInterfaceInfo } from "node:os";
+import { endianness } from "node:os";
+import { describe, expect, it } from "vitest";
+import { findLocalAddress, isTentative, localAddresses } from "./addresses.ts";
+import { hasStrictReversePath, listInterfaces } from "./interfaces.ts";
+import { lookUpRoute } from "./iproute.ts";
+import type { Kernel } from "./kernel.ts";
+import { routeMtuBytes } from "./routes.ts";
+
+const DEVICES = {
+  lo: { flags: "0x9", operstate: "unknown", mtu: 65_536, ifindex: 1 },
+  eth0: { flags: "0x1003", operstate: "up", mtu: 1500, ifindex: 2 },
+  eth1: { flags: "0x1003", operstate: "lowerlayerdown", mtu: 9000, ifindex: 3 },
+  eth2: { flags: "0x1002", operstate: "down", mtu: 1500, ifindex: 4 },
+  dummy0: { flags: "0x83", operstate: "unknown", mtu: 1500, ifindex: 5 },
+  wg0: { flags: "0x91", operstate: "unknown", mtu: 1420, ifindex: 6 },
+};
+
+const running = (address: string, netmask: string, internal = false) =>
+  ({ address, netmask, internal }) as NetworkInterfaceInfo;
+
+function route(name: string, network: string, mask: string, flags: string, metric = 0): string {
+  const hex = (address: string) => {
+    const bytes = Buffer.from(address.split(".").map(Number));
+    return (endianness() === "LE" ? bytes.reverse() : bytes).toString("hex").toUpperCase();
+  };
+  return [name, hex(network), "00000000", flags, 0, 0, metric, hex(mask), 0, 0, 0].join("\t");
+}
+
+const ZERO = "0".repeat(32);
+const FILES: Readonly<Record<string, string>> = {
+  "/proc/net/dev": `Inter-|   Receive\n face |bytes\n${Object.keys(DEVICES)
+    .map((name) => `  ${name}: 0 0\n`)
+    .join("")}`,
+  "/proc/net/route": [
+    "Iface\tDestination\tGateway \tFlags\tRefCnt\tUse\tMetric\tMask\t\tMTU\tWindow\tIRTT",
+    route("eth1", "0.0.0.0", "0.0.0.0", "0003", 200),
+    route("eth0", "0.0.0.0", "0.0.0.0", "0003", 100),
+    route("eth0", "10.0.0.0", "255.255.255.0", "0001"),
+    route("eth1", "10.1.0.0", "255.255.252.0", "0001"),
+    route("eth1", "10.9.0.3", "255.255.255.255", "0007"),
+    route("*", "10.9.0.4", "255.255.255.255", "0205"),
+  ].join("\n"),
+  "/proc/net/fib_trie": `Main:
+  +-- 10.0.0.0/8 2 0 2
+     |-- 10.0.0.1
+        /32 host LOCAL
+     |-- 10.1.0.0
+        /22 link UNICAST
+     |-- 10.1.0.1
+        /32 host LOCAL
+     |-- 10.1.3.255
+        /32 link BROADCAST
+     |-- 10.2.0.1
+        /32 host LOCAL
+  |-- 127.0.0.0
+     /8 host LOCAL
+Local:
+     |-- 10.1.0.1
+        /32 host LOCAL
+`,
+  "/proc/net/if_inet6": [
+    "fd000000000000000000000000000001 02 40 00 80     eth0",
+    "fe800000000000000000000000000001 03 40 20 c0     eth1",
+    "fd010000000000000000000000000001 03 30 00 c4     eth1",
+  ].join("\n"),
+  "/proc/net/ipv6_route": [
+    `fd000000000000000000000000000000 40 ${ZERO} 00 ${ZERO} 00000100 00000001 00000000 00000001     eth0`,
+    `fd000000000000000000000000000007 80 ${ZERO} 00 ${ZERO} 00000400 00000001 00000000 00000001      wg0`,
+    `${ZERO} 00 ${ZERO} 00 ${ZERO} ffffffff 00000001 00000000 00200200       lo`,
+  ].join("\n"),
+  "/proc/sys/net/ipv4/conf/all/rp_filter": "1\n",
+  "/proc/sys/net/ipv4/conf/eth0/rp_filter": "0\n",
+  "/proc/sys/net/ipv4/conf/eth1/rp_filter": "2\n",
+  ...Object.fromEntries(
+    Object.entries(DEVICES).flatMap(([name, files]) =>
+      Object.entries(files).map(([file, value]) => [`/sys/class/net/${name}/${file}`, `${value}\n`]),
+    ),
+  ),
+};
+
+const LINUX: Kernel = {
+  read: (path) => FILES[path] ?? null,
+  runningInterfaces: () => ({
+    lo: [running("127.0.0.1", "255.0.0.0", true), running("10.9.0.1", "255.255.255.255", true)],
+    eth0: [running("10.0.0.1", "255.255.255.0"), running("fd00::1", "ffff:ffff:ffff:ffff::")],
+    "eth0:1": [running("10.0.0.7", "255.255.255.128")],
+    wg0: [running("100.64.0.1", "255.255.255.255")],
+  }),
+};
+const WITHOUT_PROC: Kernel = { ...LINUX, read: () => null };
+
+describe("addresses", () => {
+  it("include those of interfaces that have no carrier or are disabled", () => {
+    const texts = localAddresses(LINUX).map((one) => `${one.address}/${one.prefixBits} ${one.interfaceName}`);
+    expect(texts).toEqual([
+      "127.0.0.1/8 lo",
+      "10.9.0.1/32 lo",
+      "10.0.0.1/24 eth0",
+      "fd00::1/64 eth0",
+      "10.0.0.7/25 eth0",
+      "100.64.0.1/32 wg0",
+      "10.1.0.1/22 eth1",
+      "10.2.0.1/32 null",
+      "fe80::1/64 eth1",
+      "fd01::1/48 eth1",
+    ]);
+  });
+
+  it.each([
+    ["10.1.0.1", "eth1"],
+    ["fe80::1", "eth1"],
+    ["127.3.0.1", "lo"],
+    ["10.1.0.2", undefined],
+  ])("are found one by one: %s on %s", (address, name) => {
+    expect(findLocalAddress(address, LINUX)?.interfaceName).toBe(name);
+  });
+
+  it("are tentative only while they cannot be bound", () => {
+    expect(["fd00::1", "fe80::1", "fd01::1", "fd02::1"].filter((one) => isTentative(one, LINUX))).toEqual([
+      "fe80::1",
+    ]);
+  });
+
+  it("come from Node alone where there is no /proc", () => {
+    expect(findLocalAddress("fd00::1", WITHOUT_PROC)?.interfaceName).toBe("eth0");
+    expect(listInterfaces(WITHOUT_PROC).map(({ name }) => name)).toEqual(["lo", "eth0", "wg0"]);
+  });
+});
+
+describe("interfaces", () => {
+  it("tell a missing carrier from a disabled device", () => {
+    const states = listInterfaces(LINUX).map(({ state }) => state);
+    expect(states).toEqual(["up", "up", "no-carrier", "disabled", "up", "up"]);
+  });
+
+  it("only hold addresses if they are loopback or dummy devices, and not tunnels", () => {
+    const holders = listInterfaces(LINUX).filter(({ isAddressHolder }) => isAddressHolder);
+    expect(holders.map(({ name }) => name)).toEqual(["lo", "dummy0"]);
+  });
+
+  it("filter strictly if the larger of the two settings of rp_filter is 1", () => {
+    expect(["eth0", "eth1"].map((name) => hasStrictReversePath(name, LINUX))).toEqual([true, false]);
+  });
+});
+
+describe("the MTU of a route", () => {
+  it.each([
+    ["is that of an interface without carrier", "10.1.0.1", "10.1.0.2", 9000],
+    ["from lo is that of the route with the lowest metric", "10.9.0.1", "10.9.0.2", 1500],
+    ["from lo is that of the route with the longest prefix", "10.9.0.1", "10.9.0.3", 9000],
+    ["from lo is unknown if the route discards packets", "10.9.0.1", "10.9.0.4", null],
+    ["is that of the source's tunnel, which a policy rule may choose", "100.64.0.1", "100.64.0.2", 1420],
+    ["is that of a tunnel that the table chooses", "fd00::1", "fd00::7", 1420],
+    ["to a link-local address is that of the zone", "fe80::1", "fe80::2", 9000],
+    ["within the machine is that of lo", "127.0.0.1", "127.0.0.2", 65_536],
+  ])("%s", (_title, from, to, mtuBytes) => {
+    expect(routeMtuBytes(from, to, LINUX)).toBe(mtuBytes);
+  });
+});
+
+it("does not take a missing source address for a missing route", async () => {
+  expect(await lookUpRoute("192.0.2.77", "192.0.2.78", 5405)).toMatchObject({ kind: "unknown" });
+});

@@ -1,0 +1,6 @@
+export { findLocalAddress, isTentative, type LocalAddress, localAddresses } from "./addresses.ts";
+export { hasStrictReversePath, listInterfaces, type NetworkInterface, readInterface } from "./interfaces.ts";
+export { localAddressesWithInterfaces, lookUpRoute, type Route } from "./iproute.ts";
+export type { Kernel } from "./kernel.ts";
+export type { Prefix } from "./prefix.ts";
+export { isArpUnanswered, isLinkLocal, routeMtuBytes } from "./routes.ts";

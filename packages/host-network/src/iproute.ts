@@ -1,0 +1,69 @@
+/**
+ * The two things that only netlink reveals, and so only the program `ip` can tell. These functions are for tools: to
+ * start a program would block the ring's thread.
+ */
+import { execFile } from "node:child_process";
+import { findLocalAddress, type LocalAddress, localAddresses } from "./addresses.ts";
+import { isLinkLocal } from "./routes.ts";
+
+const LIMIT_MS = 3000;
+/** How `ip route get` reports no route, and routes of the types unreachable, prohibit and blackhole. */
+const NO_ROUTE = /answers: (Network is unreachable|No route to host|Permission denied|Invalid argument)/;
+
+/** What the kernel does with a packet, after all policy rules. */
+export type Route =
+  | {
+      readonly kind: "unicast";
+      /** The device by which the packet leaves. */
+      readonly interfaceName: string;
+      /** The next router, or null on the local network. */
+      readonly gateway: string | null;
+      /** The name or number of the routing table, such as `main`. */
+      readonly table: string;
+    }
+  /** The destination is an address of this machine. */
+  | { readonly kind: "local" }
+  /** There is no route, or one that discards packets. */
+  | { readonly kind: "unreachable" }
+  | { readonly kind: "unknown"; readonly reason: string };
+
+/** Looks up the route of UDP packets between two numeric addresses without zones, from one port to the same. */
+export async function lookUpRoute(from: string, to: string, port: number): Promise<Route> {
+  const own = findLocalAddress(from);
+  if (own === null) return { kind: "unknown", reason: `this machine does not have the address ${from}` };
+  const zone = isLinkLocal(to) ? ["oif", `${own.interfaceName}`] : [];
+  const flow = ["ipproto", "udp", "sport", `${port}`, "dport", `${port}`];
+  try {
+    const [route] = await ip<{ type?: string; dev: string; gateway?: string; table?: string }>([
+      ...["route", "get", to, "from", from, ...zone, ...flow],
+    ]);
+    const { type, dev, gateway = null, table = "main" } = route!;
+    return type === "local" ? { kind: "local" } : { kind: "unicast", interfaceName: dev, gateway, table };
+  } catch (error) {
+    const { message } = error as Error;
+    return NO_ROUTE.test(message) ? { kind: "unreachable" } : { kind: "unknown", reason: message };
+  }
+}
+
+/** Returns `localAddresses`, with the interfaces that it cannot name filled in if `ip` is installed. */
+export async function localAddressesWithInterfaces(): Promise<readonly LocalAddress[]> {
+  const complete = async (one: LocalAddress): Promise<LocalAddress> => {
+    if (one.interfaceName !== null) return one;
+    const devices = await ip<{ ifname?: string }>(["address", "show", "to", one.address]).catch(() => []);
+    return { ...one, interfaceName: devices.find(({ ifname }) => ifname)?.ifname ?? null };
+  };
+  return Promise.all(localAddresses().map(complete));
+}
+
+/** @throws Error with the first line of the program's complaint */
+async function ip<Entry>(args: readonly string[]): Promise<readonly Entry[]> {
+  const env = { ...process.env, LC_ALL: "C", PATH: `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin` };
+  const json = await new Promise<string>((resolve, reject) => {
+    execFile("ip", ["-j", ...args], { timeout: LIMIT_MS, env }, (error, stdout, stderr) => {
+      if (error === null) resolve(stdout);
+      else if (error.code === "ENOENT") reject(new Error('the program "ip" of iproute2 is not installed'));
+      else reject(new Error(`"ip ${args[0]}" failed: ${(stderr || error.message).split("\n")[0]}`));
+    });
+  });
+  return JSON.parse(json) as readonly Entry[];
+}

@@ -1,0 +1,26 @@
+import { AddressBinding, whyUnbound } from "@corosync/knet/internal";
+import type { UdpOptions } from "./udp-options.ts";
+
+/**
+ * Opens the sockets of udp or udpu now, or as soon as the node's address can be bound, and logs the wait.
+ * @throws the system's error, unless the address is one to wait for
+ */
+export async function bindWhenPossible<Sockets extends { close(): Promise<void> }>(
+  { bindAddress: address, waitForAddress, downcheckMs, log }: UdpOptions,
+  sockets: { open(): Promise<Sockets>; opened?(sockets: Sockets): void; readonly needsZone?: boolean },
+): Promise<AddressBinding<Sockets>> {
+  const binding = await AddressBinding.open({
+    ...sockets,
+    address,
+    mayBeMissing: waitForAddress,
+    intervalMs: downcheckMs,
+    opened: (late) => {
+      log("notice", `The network interface [${address}] is now up.`);
+      sockets.opened?.(late);
+    },
+    failed: (error) => log("error", `Unable to create sockets on ${address}: ${error.message}`),
+  });
+  if (binding.sockets === null)
+    log("warning", `This node is alone while it waits for ${address}, which ${whyUnbound(address)}.`);
+  return binding;
+}
