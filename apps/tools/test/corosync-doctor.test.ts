@@ -6,7 +6,7 @@ import { diagnose, needsSecondPass } from "../src/doctor/diagnose.ts";
 import type { Evidence, FileFinding } from "../src/doctor/evidence.ts";
 import { reportJson, reportText } from "../src/doctor/report.ts";
 import { runningSettings } from "../src/doctor/settings.ts";
-import { type Difference, evidence, ring, SHARED, traffic } from "./doctor-evidence.ts";
+import { type Difference, device, evidence, ring, SHARED, traffic } from "./doctor-evidence.ts";
 import { checkLine } from "./json-lines.ts";
 import { link, node, status, VOTES } from "./node-status.ts";
 
@@ -71,11 +71,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
       },
     },
   ],
-  [
-    "interface-down",
-    "an interface that is down",
-    { host: { interfaces: [{ name: "eth0", up: false, mtuBytes: 1500, addresses: ["192.0.2.1"] }] } },
-  ],
+  ["interface-down", "an interface that is down", { host: { interfaces: [device({ state: "disabled" })] } }],
   ["address-missing", "an address that is gone", { host: { interfaces: [] } }],
 
   [
@@ -135,7 +131,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
       votes: { waitForAll: true, totalVotes: 2 },
     },
   ],
-  ["unknown", "too few votes", { daemon: { quorate: false }, votes: { totalVotes: 1 } }],
+  ["too-few-votes", "too few votes", { daemon: { quorate: false }, votes: { totalVotes: 1 } }],
   ["quorum-device", "a quorum device that does not run", { shared: { "quorum.device.model": "net" } }],
   ["cluster-name-mismatch", "a member with another name", { nodes: { 3: BANK } }],
   ["config-version-mismatch", "files of two versions", { versions: { 2: 2, 3: 2 } }],
@@ -491,8 +487,8 @@ describe("a diagnosis", () => {
 
   it.each([
     [{ registered: false }, "quorum-device"],
-    [{ alive: false }, "unknown"],
-    [{ castsVote: false }, "unknown"],
+    [{ alive: false }, "quorum-device-silent"],
+    [{ castsVote: false }, "quorum-device-no-vote"],
   ])("has a symptom when another node's quorum device is %j", (fault, cause) => {
     const device = { ...VOTES.device, registered: true, alive: true, castsVote: true };
     const voting = { votes: { ...VOTES, device } };
@@ -605,7 +601,7 @@ describe("evidence recorded in real clusters, with --json", () => {
     ["small-path-mtu", ["large-packets"], "1500 bytes"],
     ["swapped-cables", ["interface-mismatch"], "probably on this node's side"],
     ["swapped-cables-of-peer", ["interface-mismatch"], "node 3 (n3)"],
-    ["multicast-lost", ["unknown", "file-setting"], "Unknown"],
+    ["multicast-lost", ["unknown", "too-few-votes", "file-setting"], "Nothing that can be seen"],
     ["multicast-lost-stalled-ring", ["unknown", "file-setting"], "Unknown"],
     ["names-resolve-to-ipv6", ["address-mismatch"], "One uses IPv4 and the other IPv6"],
     ["cpu-quota", ["daemon-silent"], "does not respond"],

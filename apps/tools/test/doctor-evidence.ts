@@ -3,6 +3,7 @@ import type {
   Evidence,
   FileEvidence,
   HostEvidence,
+  HostInterface,
   LinkReport,
   NodeReport,
   Packets,
@@ -38,6 +39,14 @@ export function traffic(
     closedPorts: [],
     isForOtherHost: false,
     arpInterfaces: [],
+  };
+}
+
+/** An interface of node 1, by default the one that has its address. */
+export function device(change: Partial<HostInterface> = {}): HostInterface {
+  return {
+    ...{ name: "eth0", index: 2, state: "up", mtuBytes: 1500, addresses: [ADDRESSES[0]!] },
+    ...{ isAddressHolder: false, hasStrictReversePath: false, ...change },
   };
 }
 
@@ -150,7 +159,9 @@ export function evidence(difference: Difference = {}): Evidence {
       ...settings,
     },
     host: {
-      interfaces: [{ name: "eth0", up: true, mtuBytes: 1500, addresses: [ADDRESSES[0]!] }],
+      interfaces: [device()],
+      addressesOfUnknownInterface: [],
+      routes: {},
       directoryFaults: [],
       ...host,
     },

@@ -1,12 +1,12 @@
 import { expect, it } from "vitest";
-import { causesOnHost } from "../src/doctor/host-causes.ts";
-import { evidence } from "./doctor-evidence.ts";
+import { causesInOwnNetwork } from "../src/doctor/network-causes.ts";
+import { device, evidence } from "./doctor-evidence.ts";
 
 function causes(...addresses: string[]) {
   const members = addresses.map((address, index) => ({ nodeId: index + 1, address }));
   const links = [{ link: 0, port: 5405, localAddress: addresses[0]!, members }];
-  const interfaces = [{ name: "lo", up: true, mtuBytes: 65536, addresses: ["127.0.0.1"] }];
-  return causesOnHost(evidence({ settings: { links }, host: { interfaces } })).map(({ name }) => name);
+  const interfaces = [device({ name: "lo", addresses: ["127.0.0.1"] })];
+  return causesInOwnNetwork(evidence({ settings: { links }, host: { interfaces } })).map(({ name }) => name);
 }
 
 it("accepts a cluster whose nodes are all on loopback", () => {

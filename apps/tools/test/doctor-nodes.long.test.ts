@@ -7,6 +7,7 @@ import type { Diagnosis } from "../src/doctor/diagnose.ts";
 import { daemonPair, type PairedDaemon } from "./daemon-pair.ts";
 
 const DOCTOR = fileURLToPath(new URL("../bin/corosync-doctor.cjs", import.meta.url));
+const CFGTOOL = fileURLToPath(new URL("../bin/corosync-cfgtool.cjs", import.meta.url));
 
 function doctor(socketDirectory: string, ...args: string[]): Promise<Diagnosis> {
   const env = { ...process.env, COROSYNC_SOCKET_DIR: socketDirectory };
@@ -44,6 +45,24 @@ describe.concurrent("corosync-doctor with running nodes", { timeout: 120_000 }, 
     expect(textOf("settings-mismatch")).toMatch(/totem\.token is 3000 on this node, but 5000 on node 2/);
     expect(textOf("not-loaded")).toContain(`${fileOf(two)} on node 2`);
     expect(causes.find(({ name }) => name === "daemon-restarted")?.evidence.join()).toContain("was killed");
+  });
+
+  it("names the keys that a reload has left for the next start", async ({ expect, onTestFinished }) => {
+    const [one, two] = daemonPair();
+    for (const daemon of [one, two]) onTestFinished(() => daemon.remove());
+    setInTotem(two, "netmtu: 1400");
+    await Promise.all([one.start(), two.start()]);
+    await two.logged("Members[2]");
+    writeFileSync(fileOf(two), readFileSync(fileOf(two), "utf8").replace("netmtu: 1400\n", ""));
+    setInTotem(two, "block_unlisted_ips: no\ninterface {\nlinknumber: 0\nmcastport: 5500\n}");
+    const env = { ...process.env, COROSYNC_SOCKET_DIR: two.socketDirectory };
+    await new Promise((resolve) => execFile(process.execPath, [CFGTOOL, "-R"], { env }, resolve));
+    await two.logged("totem.block_unlisted_ips");
+    const { causes } = await doctor(one.socketDirectory);
+    expect(causes.find(({ name }) => name === "not-loaded")?.evidence).toEqual([
+      "These keys differ: totem.interface.0.mcastport, totem.netmtu, totem.block_unlisted_ips.",
+      expect.stringContaining("stop all nodes before you start any"),
+    ]);
   });
 
   it("names the old config_version for which a daemon has exited", async ({ expect, onTestFinished }) => {

@@ -13,7 +13,9 @@ import { fileOrigin } from "./configuration-file.ts";
 type FileStatus = NonNullable<NodeStatus["file"]>;
 
 const FILE_BYTES_MAX = 1024 * 1024;
-/** Access rights are not compared, so no name needs to be looked up. */
+/** The keys whose values in the map are rewritten or hidden. They are compared with the file that was loaded. */
+const AS_LOADED = /^(resources\.|totem\.key$)/;
+/** Access rights are left to the doctor, so no name needs to be looked up. */
 const NO_ACCOUNTS = { userId: () => 0, groupId: () => 0 };
 
 /**
@@ -41,11 +43,17 @@ async function compareFile(path: string, { cmap }: Configuration, map: Icmap): P
   try {
     const main = { path, content: await readStart(path, FILE_BYTES_MAX) };
     if (main.content.length === FILE_BYTES_MAX) return {};
+    const running = (key: string) => {
+      const live = map.has(key) && !AS_LOADED.test(key) ? map.get(key) : undefined;
+      // A reload deletes a removed key from the map even if its value stays in force until a restart.
+      const value = live ?? (key.startsWith("logging.") ? undefined : cmap.get(key));
+      return value && String(plainValue(value));
+    };
     const changed = changedKeys(
       parseConfiguration({ main, uidgid: [] }, NO_ACCOUNTS),
-      (key) => (map.has(key) ? String(plainValue(map.get(key)!)) : undefined),
+      running,
       cmap.keys().filter((key) => cmap.position(key) !== undefined),
-    );
+    ).filter((key) => !key.startsWith("uidgid."));
     const { digest, isCommitted } = await fileOrigin(path, Buffer.from(main.content).toString());
     return { notLoaded: changed.slice(0, 20), origin: { digest: digest.slice(0, 8), isCommitted } };
   } catch (error) {

@@ -43,7 +43,18 @@ export async function askDaemon(process: DaemonProcess | null, sinceMs: number):
     const listedId = position && (await cmap.find(nodeKey(Number(position.value), "nodeid"), signal));
     const nodeId = Number(listedId?.value ?? (await cluster.cfg.localNodeId(signal)));
     const read = () =>
-      readMaps(cmap, ["nodelist.", "runtime.members.", ...STATUS_KEYS.otherPrefixes], signal);
+      readMaps(
+        cmap,
+        [
+          "nodelist.",
+          "logging.",
+          "system.",
+          "uidgid.config.",
+          "runtime.members.",
+          ...STATUS_KEYS.otherPrefixes,
+        ],
+        signal,
+      );
 
     const before = statusFromMaps(nodeId, await read(), Date.now());
     const [messages, surveyed] = await Promise.all([

@@ -12,11 +12,14 @@ export const CAUSES = {
   "file-error": "present",
   "state-directory": "present",
   "interface-down": "present",
+  "no-carrier": "present",
   "address-missing": "present",
   "loopback-address": "present",
   "outdated-file": "present",
   "daemon-absent": "present",
   "daemon-silent": "present",
+  "route-missing": "present",
+  "wrong-route": "present",
   "interface-mismatch": "present",
   "wrong-option": "present",
   "name-unresolved": "present",
@@ -39,13 +42,18 @@ export const CAUSES = {
   "path-broken": "present",
   // Causes in the votes.
   "two-node-with-more": "votes",
+  "tracked-expected-votes": "votes",
   "too-many-expected-votes": "votes",
   "too-few-expected-votes": "votes",
   "wait-for-all": "votes",
+  "last-quorate-ring": "votes",
+  "quorum-not-lowered": "votes",
   // Causes on other nodes.
   "peer-daemon-absent": "present",
   "clean-shutdown": "present",
   "quorum-device": "votes",
+  "quorum-device-silent": "votes",
+  "quorum-device-no-vote": "votes",
   // Causes of a ring that works badly.
   "settings-mismatch": "present",
   "ping-timer-conflict": "present",
@@ -55,6 +63,10 @@ export const CAUSES = {
   latency: "present",
   "packet-loss": "present",
   "large-packets": "present",
+  // What follows from missing nodes.
+  "tie-breaker": "votes",
+  "tied-votes": "votes",
+  "too-few-votes": "votes",
   // Causes that are over.
   "daemon-restarted": "past",
   "daemon-paused": "past",
@@ -77,7 +89,7 @@ export const CAUSES = {
   "two-node-missing": "none",
   "file-setting": "none",
   "key-file": "none",
-  /** There are symptoms, and none of the above explains them. It is listed first. */
+  /** There are symptoms, and none of the above explains them. It is listed first, or after a rule that withholds quorum. */
   unknown: "none",
 } as const;
 

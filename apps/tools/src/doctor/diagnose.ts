@@ -1,9 +1,10 @@
-import { CAUSES, type Cause, here, problem } from "./cause.ts";
+import { CAUSES, type Cause, type CauseName, here, problem } from "./cause.ts";
 import { causesInServices } from "./defined-services.ts";
 import type { DaemonAnswers, Evidence } from "./evidence.ts";
 import { causesInFiles } from "./file-causes.ts";
 import { failureCounts } from "./history.ts";
 import { causesOnHost } from "./host-causes.ts";
+import { causesInOwnNetwork } from "./network-causes.ts";
 import { causesOnPaths } from "./path-causes.ts";
 import { causesBetweenNodes } from "./peer-causes.ts";
 import { isSuspect, type PeerLink, peerLinks, reportOf } from "./peer-link.ts";
@@ -24,6 +25,8 @@ export interface Diagnosis {
 }
 
 const ORDER = Object.keys(CAUSES);
+/** The rules that withhold quorum from a ring with enough votes. They matter more than why the others are missing. */
+const WITHHOLDING: readonly CauseName[] = ["wait-for-all", "last-quorate-ring", "quorum-not-lowered"];
 
 /**
  * Finds out what is wrong with a cluster. The symptoms decide whether it is sick. A cause is named only where the
@@ -41,9 +44,10 @@ export function diagnose(evidence: Evidence): Diagnosis {
     return { verdict: "unknown", symptoms: [], causes: [cause], unknown: evidence.unknown };
   }
   const symptoms = symptomsOf(evidence);
-  const causes = [
+  const found = [
     ...causesInFiles(evidence),
     ...causesOnHost(evidence),
+    ...causesInOwnNetwork(evidence),
     ...reportedCauses(evidence, symptoms),
     ...causesBetweenNodes(evidence),
     ...causesInSettings(evidence),
@@ -51,6 +55,11 @@ export function diagnose(evidence: Evidence): Diagnosis {
     ...causesInServices(evidence),
     ...causesOnPaths(evidence, symptoms),
   ];
+  // That a ring lacks a majority is worth saying only if nothing says why nodes are missing.
+  const hasPresentCause = found.some((cause) => isProblem(cause) && CAUSES[cause.name] === "present");
+  const causes = found.filter(
+    ({ name }) => !hasPresentCause || (name !== "too-few-votes" && name !== "tied-votes"),
+  );
   // Advice on settings comes before measurements that have done no harm.
   const group = (cause: Cause) => (isProblem(cause) ? 0 : CAUSES[cause.name] === "none" ? 1 : 2);
   const rank = (cause: Cause) => ORDER.indexOf(cause.name) + group(cause) * ORDER.length;
@@ -58,8 +67,15 @@ export function diagnose(evidence: Evidence): Diagnosis {
   if (daemon.state !== "answers") return { verdict: "problem", symptoms, causes, unknown: evidence.unknown };
 
   const explaining = causes.filter(isProblem).map(({ name }) => CAUSES[name]);
-  if (!explaining.includes("present") && symptoms.some((one) => !explaining.includes(kindOf(one))))
-    causes.unshift(unknownCause(evidence));
+  const unexplained = hasPresentCause ? [] : symptoms.filter((one) => !explaining.includes(kindOf(one)));
+  if (unexplained.length > 0) {
+    const position = causes.findLastIndex(({ name }) => WITHHOLDING.includes(name)) + 1;
+    causes.splice(
+      position,
+      0,
+      unknownCause(evidence, unexplained.length < symptoms.length ? unexplained : null),
+    );
+  }
   const unmeasured = unmeasuredSymptoms(evidence, daemon);
   const isSick = symptoms.length > 0 || causes.some(isProblem);
   return {
@@ -78,14 +94,19 @@ function kindOf({ name, when }: Symptom): "present" | "past" | "votes" {
   return name === "not-quorate" || name === "quorum-device" ? "votes" : when;
 }
 
-/** Silence has too many causes to name one: a machine that is down, a firewall, a frozen daemon, another nodelist. */
-function unknownCause(evidence: Evidence): Cause {
+/**
+ * Silence has too many causes to name one: a machine that is down, a firewall, a frozen daemon, another nodelist.
+ * @param remaining the symptoms without a cause, or null if that is all of them
+ */
+function unknownCause(evidence: Evidence, remaining: readonly Symptom[] | null): Cause {
   const { traffic } = evidence;
   const suspects = peerLinks(evidence).filter(isSuspect);
   const silent = suspects.filter((peer) => traffic !== null && !peer.traffic?.received.total);
   return problem(
     "unknown",
-    "Unknown. Nothing that can be seen from this node explains these symptoms.",
+    remaining === null
+      ? "Unknown. Nothing that can be seen from this node explains these symptoms."
+      : `Nothing that can be seen from this node explains this: ${remaining.map(({ text }) => text).join(" ")}`,
     silent.map(({ address }) => `No packet came from ${address} in ${duration(traffic!.listenedMs)}.`),
     here("corosync-doctor   # on the other nodes, too"),
   );
@@ -116,7 +137,7 @@ function unasked(evidence: Evidence, daemon: DaemonAnswers): readonly string[] {
 
 /** Whether the evidence may be that of a passing moment: a node that is just joining, or a large packet lost by chance. */
 export function needsSecondPass(evidence: Evidence): boolean {
-  const first = diagnose(evidence).causes[0]?.name;
+  const first = diagnose(evidence).causes.find(({ name }) => !WITHHOLDING.includes(name))?.name;
   const mayBeJoining = (peer: PeerLink) => isSuspect(peer) && (peer.traffic?.received.total || peer.report);
   return first === "large-packets" || (first === "unknown" && peerLinks(evidence).some(mayBeJoining));
 }

@@ -1,5 +1,6 @@
 import type { NodeStatus } from "@corosync/client/internal";
 import type { CipherName, HashName } from "@corosync/crypto";
+import type { NetworkInterface, Route } from "@corosync/host-network";
 
 /**
  * The facts that one node can find out about its cluster without changing anything: plain data, so that a diagnosis
@@ -75,6 +76,10 @@ interface LinkMember {
 
 export interface HostEvidence {
   readonly interfaces: readonly HostInterface[];
+  /** Addresses on interfaces that are not running, where only the missing program `ip` could tell which. */
+  readonly addressesOfUnknownInterface: readonly string[];
+  /** The routes to the other nodes, by `NODE.LINK`. */
+  readonly routes: Readonly<Record<string, Route>>;
   /** The directories to which the daemon cannot write, and why. */
   readonly directoryFaults: readonly DirectoryFault[];
 }
@@ -85,13 +90,10 @@ export interface DirectoryFault {
   readonly fault: string;
 }
 
-export interface HostInterface {
-  readonly name: string;
-  /** The kernel's index, if it is known. */
-  readonly index?: number;
-  readonly up: boolean;
-  readonly mtuBytes: number;
+export interface HostInterface extends NetworkInterface {
   readonly addresses: readonly string[];
+  /** Whether it drops the IPv4 packets whose answers would leave by another interface. */
+  readonly hasStrictReversePath: boolean;
 }
 
 export type DaemonEvidence =
@@ -211,4 +213,6 @@ export interface Probe {
   readonly largePackets: boolean | null;
   /** Whether the machine reports that nothing listens on the cluster's port. */
   readonly isPortClosed: boolean;
+  /** Whether this machine has asked for its hardware address in vain. */
+  readonly isArpUnanswered?: boolean;
 }

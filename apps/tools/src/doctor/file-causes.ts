@@ -1,10 +1,13 @@
-import { type Cause, here, onNode, problem } from "./cause.ts";
+import { advice, type Cause, here, onNode, problem } from "./cause.ts";
 import type { Evidence, FileEvidence, FileFinding } from "./evidence.ts";
 import { isReadable } from "./packet-causes.ts";
 import { reportsOf } from "./peer-link.ts";
 import { distinct, nodeName, nodeNames } from "./wording.ts";
 
 const OWN_PACKETS = "The key, cipher and hash on disk do not open the packets that the daemon sends";
+
+/** The keys that only a restart loads, and on which all nodes of a ring must agree. */
+const NEEDS_FULL_RESTART = /^totem\.(transport|interface\.\d+\.(mcastport|mcastaddr|broadcast))$/;
 
 /** Finds faults in the nodes' files and keys, and differences between those and what the daemons run with. */
 export function causesInFiles(evidence: Evidence): readonly Cause[] {
@@ -99,14 +102,25 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
       );
     // A key without effect need not be loaded.
     const changed = [...new Set([...(own?.notLoaded ?? []), ...(compared?.notLoaded ?? [])])].filter(
-      (key) => !own?.findings.some((finding) => finding.key === key && isWithoutEffect(key)),
+      (key) => !own?.findings.some((finding) => finding.key === key && isWithoutEffect(key, finding)),
     );
+    const splitting = changed.filter((key) => NEEDS_FULL_RESTART.test(key));
+    // Administrators often turn on debugging for a while.
+    const isHarmless = changed.every((key) => key.startsWith("logging."));
     if (changed.length > 0 && !isRefused)
       causes.push(
-        problem(
+        (isHarmless ? advice : problem)(
           "not-loaded",
           `The daemon does not run with what ${where} says: the file was changed and the change was not loaded, or the running value was changed.`,
-          [`These keys differ: ${changed.slice(0, 8).join(", ")}.`],
+          [
+            `These keys differ: ${distinct([...splitting, ...changed])
+              .slice(0, 8)
+              .join(", ")}.`,
+            ...splitting.map(
+              (key) =>
+                `A reload does not change ${key}, and a node that restarts with the new value cannot reach those that run with the old one. Restore it, or stop all nodes before you start any.`,
+            ),
+          ],
           onNode(
             evidence,
             nodeId,
@@ -154,8 +168,9 @@ function conflict(evidence: Evidence): readonly Cause[] {
   ];
 }
 
-function isWithoutEffect(key: string): boolean {
-  return !/^(nodelist|quorum)\.|^totem\.(token|token_coefficient|consensus|failure_timeout)$/.test(key);
+function isWithoutEffect(key: string, { text }: FileFinding): boolean {
+  // The rest of the file decides whether these have an effect, and the daemon may run with another file.
+  return !/^(nodelist|quorum)\./.test(key) && /has no effect|does not use|^unknown (key|section)/.test(text);
 }
 
 function sentence({ location, text }: FileFinding): string {

@@ -4,11 +4,11 @@ import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
 import { parseExits } from "@corosync/cmap/internal";
 import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
-import { changedKeys, inlineKey } from "@corosync/config/internal";
+import { changedKeys, inlineKey, isLoopback } from "@corosync/config/internal";
 import type { Authkey } from "@corosync/crypto";
 import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
-import { parseNodeKey } from "@corosync/icmap/internal";
+import { isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
 import { type Asked, askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
@@ -21,8 +21,11 @@ import { wasRemoved } from "./removed-node.ts";
 import { fileSettings, runningSettings } from "./settings.ts";
 
 const DEFAULT_FILE = "/etc/corosync/corosync.conf";
+const USUAL_MTU_BYTES = 1500;
 const DENIED = "Permission denied";
 const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
+/** The key is secret, and the others do not come from the file. */
+const NOT_COMPARED = /^(totem\.key|quorum\.cancel_wait_for_all|nodelist\.local_node_pos)$/;
 /** The bounds of the capture time. Knet sends a ping every quarter of the token timeout. */
 const LISTEN_MIN_MS = 1500;
 const LISTEN_MAX_MS = 10_000;
@@ -61,8 +64,12 @@ export async function gatherEvidence(
     ? await Promise.all([loadConfig(filePath, { allowUnresolved }), checkFile(filePath)])
     : [null, []];
   const findings = checked.filter(
-    ({ text }) =>
-      !(allowUnresolved && loaded?.configuration && text.includes("failed to parse node address")),
+    (one) =>
+      !(
+        allowUnresolved &&
+        loaded?.configuration &&
+        (one.text.includes("failed to parse node address") || isAboutLocalNode(one))
+      ),
   );
   const configuration = loaded?.configuration ?? null;
   const written = configuration === null ? null : fileSettings(configuration);
@@ -96,12 +103,13 @@ export async function gatherEvidence(
     asked.state === "absent" && hasFile
       ? { ...asked, exits: await readExits(stateDirectory) }
       : withLogEvents(asked, log, process, windowMs);
-  const evidence: Evidence = {
+  const local: Evidence = {
     ...{ windowMs, settings, host, daemon, log, unknown },
     ...{ file: hasFile ? file : null, traffic: null, probes: {} },
   };
   // Without a responding daemon, traffic and probes would show nothing useful.
-  if (settings === null || daemon.state !== "answers") return evidence;
+  if (settings === null || daemon.state !== "answers") return local;
+  const evidence = { ...local, host: { ...host, routes: await lookUpRoutes(peerLinks(local), unknown) } };
 
   waitFor("packets from the other nodes");
   const peers = peerLinks(evidence);
@@ -115,7 +123,9 @@ export async function gatherEvidence(
     configuration === null ? null : listen(settings, key, listenMs, unknown),
     Promise.all(
       peers.map((peer) =>
-        isSuspect(peer) || !peer.device ? null : arrivesWhole(peer.address, peer.device.mtuBytes, listenMs),
+        isSuspect(peer) || !peer.device
+          ? null
+          : arrivesWhole(peer.address, peer.device.mtuBytes ?? USUAL_MTU_BYTES, listenMs),
       ),
     ),
   ]);
@@ -123,10 +133,29 @@ export async function gatherEvidence(
   await Promise.all(
     peerLinks({ ...evidence, traffic }).map(async (peer, index) => {
       const isPortClosed = await hasClosedPort(peer);
-      probes[`${peer.nodeId}.${peer.link}`] = { largePackets: sizes[index] ?? null, isPortClosed };
+      probes[`${peer.nodeId}.${peer.link}`] = {
+        largePackets: sizes[index] ?? null,
+        isPortClosed,
+        isArpUnanswered: isArpUnanswered(peer.address),
+      };
     }),
   );
   return { ...evidence, traffic, probes };
+}
+
+/** Looks up one route after the other, because each takes a process. */
+async function lookUpRoutes(peers: readonly PeerLink[], unknown: string[]): Promise<Record<string, Route>> {
+  const routes: Record<string, Route> = {};
+  for (const { nodeId, link, localAddress, address, port, device } of peers) {
+    if (localAddress === null || device?.state !== "up" || isLoopback(address)) continue;
+    const route = await lookUpRoute(localAddress, address, port);
+    if (route.kind === "unknown") {
+      unknown.push(`by which interface the packets to the other nodes leave: ${route.reason}`);
+      break;
+    }
+    routes[`${nodeId}.${link}`] = route;
+  }
+  return routes;
 }
 
 /** The configuration file that the daemon was started with: `-c FILE`. */
@@ -182,12 +211,18 @@ function keyOf(
   }
 }
 
-/** Returns the keys that differ between the file and the daemon, except those that the daemon changes itself. */
+/**
+ * Returns the keys that differ between the file and the daemon's map, except those that the daemon changes itself. Our
+ * daemon also compares the other sections, because it still has the file that it loaded.
+ */
 function notLoaded({ cmap }: Configuration, keys: NonNullable<Asked["keys"]>): readonly string[] {
-  const fromFile = [...keys.keys()].filter(
-    (key) => parseNodeKey(key) !== null || /^quorum\.(?!cancel_wait_for_all)/.test(key),
-  );
-  const changed = changedKeys(cmap, (key) => keys.get(key)?.toString(), fromFile);
+  const isCompared = (key: string) =>
+    /^(nodelist|totem|quorum|logging|system)\./.test(key) && !NOT_COMPARED.test(key);
+  const changed = changedKeys(
+    cmap,
+    (key) => keys.get(key)?.toString(),
+    [...keys.keys()].filter(isCompared),
+  ).filter((key) => isCompared(key) || key.startsWith("uidgid.config."));
   // Before 3.1.10, C keeps the text of this key, such as "af41", and does not use it.
   return changed.filter((key) => key !== "totem.ip_dscp" || typeof keys.get(key) !== "string");
 }

@@ -1,14 +1,12 @@
-import { isLoopback } from "@corosync/config/internal";
 import { type Cause, here, problem } from "./cause.ts";
 import type { DaemonEvidence, DirectoryFault, Evidence } from "./evidence.ts";
 import { isAboutStateDirectory } from "./file-causes.ts";
-import type { PeerLink } from "./peer-link.ts";
 import { duration } from "./wording.ts";
 
 /** Finds faults on this machine that keep its daemon from working. */
 export function causesOnHost(evidence: Evidence): readonly Cause[] {
   const { daemon } = evidence;
-  const causes = [...diskCauses(evidence), ...addressCauses(evidence)];
+  const causes = [...diskCauses(evidence)];
   if (daemon.state === "absent") causes.push(whyAbsent(daemon, evidence));
   if (daemon.state === "silent") causes.push(whySilent(daemon));
   return causes;
@@ -104,54 +102,5 @@ function writeFaults(faults: readonly DirectoryFault[]): readonly Cause[] {
         ? "The daemon cannot write its log."
         : "C programs such as Pacemaker cannot connect to the daemon.";
     return problem("disk-full", `${path} cannot be written to: ${fault}. ${effect}`, [], command);
-  });
-}
-
-/** Whether a link cannot work because of the interface at one of its ends, which is reported as such. */
-export function lacksInterface(evidence: Evidence, { link, report }: PeerLink): boolean {
-  return (
-    addressCauses(evidence, link).length > 0 ||
-    report?.interfaces.some((one) => one.link === link && one.name === null) === true
-  );
-}
-
-/** Finds faults in this node's addresses, on all links or on one. */
-function addressCauses({ host, file, settings }: Evidence, onlyLink?: number): readonly Cause[] {
-  if (settings === null) return [];
-  const links = settings.links.filter(({ link }) => link === (onlyLink ?? link));
-  return links.flatMap(({ link, localAddress, members }): Cause[] => {
-    if (localAddress === null || members.length < 2) return [];
-    // A cluster on one machine may use any loopback address, even one that no interface lists.
-    if (members.every(({ address }) => isLoopback(address))) return [];
-    const found = host.interfaces.find(({ addresses }) => addresses.includes(localAddress));
-    if (isLoopback(localAddress))
-      return [
-        problem(
-          "loopback-address",
-          `On link ${link} this node has the address ${localAddress}, which no other machine can reach.`,
-          [
-            "The name in the nodelist resolves to this address. Check /etc/hosts: Debian maps the host name to 127.0.1.1.",
-          ],
-          here(`getent ahosts $(hostname); editor /etc/hosts ${file?.path ?? ""}`),
-        ),
-      ];
-    if (found === undefined)
-      return [
-        problem(
-          "address-missing",
-          `No interface of this machine has the address ${localAddress} that the configuration gives it on link ${link}.`,
-          host.interfaces.map(({ name, addresses }) => `${name}: ${addresses.join(", ") || "no address"}`),
-          here("ip address"),
-        ),
-      ];
-    if (found.up) return [];
-    return [
-      problem(
-        "interface-down",
-        `Interface ${found.name} is down. It has this node's address on link ${link}, ${localAddress}.`,
-        [`"ip address" shows that ${found.name} is disabled or has no carrier.`],
-        here(`ip link set ${found.name} up`),
-      ),
-    ];
   });
 }

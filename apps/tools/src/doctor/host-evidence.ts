@@ -1,24 +1,29 @@
 import { execFile } from "node:child_process";
 import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { access, constants, statfs } from "node:fs/promises";
-import { networkInterfaces, uptime } from "node:os";
+import { uptime } from "node:os";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/codec/internal";
+import { hasStrictReversePath, listInterfaces, localAddressesWithInterfaces } from "@corosync/host-network";
 import { setRunningTimeout } from "@corosync/ipc/internal";
-import type { DirectoryFault, HostEvidence, HostInterface } from "./evidence.ts";
+import type { DirectoryFault, HostEvidence } from "./evidence.ts";
 
 const LIMIT_MS = 3000;
 /** A connection of a C program takes three buffers of 1 MiB. */
 const SHARED_MEMORY_MIN_BYTES = 4 << 20;
 const CLOCK_TICKS_PER_SECOND = 100;
 
-/** Gathers the facts about this machine. */
+/** Gathers the facts about this machine, except its routes. */
 export async function readHost(directories: readonly Omit<DirectoryFault, "fault">[]): Promise<HostEvidence> {
-  const [interfaces, faults] = await Promise.all([
+  const [network, faults] = await Promise.all([
     readInterfaces(),
     Promise.all(directories.map(async (one) => ({ ...one, fault: await directoryFault(one) }))),
   ]);
-  return { interfaces, directoryFaults: faults.filter((one): one is DirectoryFault => one.fault !== null) };
+  return {
+    ...network,
+    routes: {},
+    directoryFaults: faults.filter((one): one is DirectoryFault => one.fault !== null),
+  };
 }
 
 /** Returns the result of a call to a file system, or `late` if that does not answer. */
@@ -40,28 +45,18 @@ export async function output(program: string, args: readonly string[]): Promise<
   }
 }
 
-async function readInterfaces(): Promise<readonly HostInterface[]> {
-  const listing = await output("ip", ["-j", "address"]);
-  if (listing === null) {
-    return Object.entries(networkInterfaces()).map(([name, addresses]) => {
-      return { name, up: true, mtuBytes: 1500, addresses: (addresses ?? []).map(({ address }) => address) };
-    });
-  }
-  const links = JSON.parse(listing) as readonly {
-    readonly ifname: string;
-    readonly ifindex: number;
-    readonly flags: readonly string[];
-    readonly mtu: number;
-    readonly addr_info?: readonly { readonly local?: string }[];
-  }[];
-  return links.map(({ ifname, ifindex, flags, mtu, addr_info }) => ({
-    name: ifname,
-    index: ifindex,
-    // An interface without a carrier counts as down.
-    up: flags.includes("UP") && !flags.includes("NO-CARRIER"),
-    mtuBytes: mtu,
-    addresses: (addr_info ?? []).flatMap(({ local }) => (local === undefined ? [] : [local])),
-  }));
+async function readInterfaces(): Promise<Pick<HostEvidence, "interfaces" | "addressesOfUnknownInterface">> {
+  const all = await localAddressesWithInterfaces();
+  const addressesOf = (name: string | null) =>
+    all.filter(({ interfaceName }) => interfaceName === name).map(({ address }) => address);
+  return {
+    interfaces: listInterfaces().map((one) => ({
+      ...one,
+      addresses: addressesOf(one.name),
+      hasStrictReversePath: hasStrictReversePath(one.name),
+    })),
+    addressesOfUnknownInterface: addressesOf(null),
+  };
 }
 
 function directoryFault({ use, path }: Omit<DirectoryFault, "fault">): Promise<string | null> {

@@ -127,7 +127,8 @@ function largePackets(evidence: Evidence): readonly Cause[] {
   const found = peerLinks(evidence).filter((peer) => !isBroken(peer) && peer.probe?.largePackets === false);
   const [first] = found;
   if (first === undefined) return [];
-  const { mtuBytes = 1500, name } = first.device ?? {};
+  const name = first.device?.name;
+  const mtuBytes = first.device?.mtuBytes ?? 1500;
   const links = listed(distinct(found.map(({ link }) => link)));
   const who = nodeNames(
     evidence,

@@ -1,12 +1,17 @@
 import { type Cause, type CauseName, here, onNode, problem, there } from "./cause.ts";
 import type { DaemonAnswers, Evidence, Settings } from "./evidence.ts";
-import { lacksInterface } from "./host-causes.ts";
+import { hasKnownNetworkFault } from "./network-causes.ts";
 import { causesInOtherPackets, type Found, isReadable, mismatchInPackets } from "./packet-causes.ts";
 import { hasMember, isDown, isSuspect, type PeerLink, peerLinks, reportOf, reportsOf } from "./peer-link.ts";
 import { capitalized, distinct, duration, listed, nodeName, nodeNames } from "./wording.ts";
 
 /** The findings that say only that packets do not pass. They are left out where the reason for that is known. */
-const NO_ANSWER: readonly CauseName[] = ["one-way-link", "path-broken", "local-packet-drop"];
+const NO_ANSWER: readonly CauseName[] = [
+  "one-way-link",
+  "path-broken",
+  "local-packet-drop",
+  "interface-mismatch",
+];
 
 type PeerFinding = Found & { readonly peer: PeerLink };
 
@@ -17,7 +22,7 @@ export function causesBetweenNodes(evidence: Evidence): readonly Cause[] {
   const peers = peerLinks(evidence);
   const found = peers.filter(isSuspect).flatMap((peer) => {
     const one = whyBroken(peer, evidence, daemon, settings);
-    if (one === null || (NO_ANSWER.includes(one.name) && lacksInterface(evidence, peer))) return [];
+    if (one === null || (NO_ANSWER.includes(one.name) && hasKnownNetworkFault(evidence, peer))) return [];
     return [{ ...one, peer }];
   });
   return [
@@ -80,6 +85,16 @@ function wrongInterface({ address, device, traffic }: PeerLink, { host }: Eviden
 function oneWay(peer: PeerLink, evidence: Evidence, own: DaemonAnswers): Found | null {
   const { received, sent, closedPorts } = peer.traffic!;
   if (isReadable(evidence) === false) return null;
+  if (sent.total === 0 && peer.probe?.isArpUnanswered === true)
+    return {
+      name: "one-way-link",
+      text: (who) =>
+        `Packets from ${who} arrive, but its machine does not answer ARP requests, so none can be sent to it. A wrong route with a strict rp_filter there has this effect.`,
+      evidence: [
+        `${received.total} packets came from ${peer.address}, and its neighbor entry is incomplete.`,
+      ],
+      commands: [there(peer.nodeId, "corosync-doctor")],
+    };
   if (peer.knet !== null && received.pings > 1 && sent.pongs === 0)
     return {
       name: "local-packet-drop",

@@ -1,3 +1,4 @@
+import type { Route } from "@corosync/host-network";
 import type {
   DaemonAnswers,
   Evidence,
@@ -21,7 +22,9 @@ export interface PeerLink {
   readonly port: number;
   readonly address: string;
   readonly localAddress: string | null;
-  /** The interface that has the local address. */
+  /** Null if it was not looked up. */
+  readonly route: Route | null;
+  /** The interface by which the packets leave; if that is unknown, the one that has the local address. */
   readonly device: HostInterface | undefined;
   /** Whether the node is in this node's ring, and that ring exists. */
   readonly isMember: boolean;
@@ -46,9 +49,12 @@ export function peerLinks({ daemon, traffic, probes, settings, host }: Evidence)
       .map(({ nodeId, address, port = linkPort }): PeerLink => {
         const seen = daemon.nodes.find((node) => node.nodeId === nodeId);
         const report = reportOf(daemon, nodeId);
+        const route = host.routes[`${nodeId}.${link}`] ?? null;
         return {
-          ...{ nodeId, link, port, address, localAddress, seen, isStalled, report },
-          device: host.interfaces.find(({ addresses }) => addresses.includes(localAddress ?? "")),
+          ...{ nodeId, link, port, address, localAddress, seen, isStalled, report, route },
+          device: host.interfaces.find(({ name, addresses }) =>
+            route?.kind === "unicast" ? name === route.interfaceName : addresses.includes(localAddress ?? ""),
+          ),
           // The member list of a ring that stands still may be out of date.
           isMember:
             seen?.isMember === true &&

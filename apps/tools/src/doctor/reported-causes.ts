@@ -10,6 +10,15 @@ const PRESENT_MS = 5000;
 /** The share of its time that a node must wait for a CPU to count as starved. */
 const STARVED_SHARE = 0.6;
 
+const INTERFACE_FAULTS = new Map<string | undefined, readonly [Cause["name"], string]>([
+  [
+    "no-carrier",
+    ["no-carrier", "has no carrier: check its cable, the switch port, or the host at the other end"],
+  ],
+  ["disabled", ["interface-down", "is disabled"]],
+  ["address-missing", ["address-missing", "has lost its address"]],
+]);
+
 /** Passes on the faults that the nodes state themselves. */
 export function reportedCauses(evidence: Evidence, symptoms: readonly Symptom[]): readonly Cause[] {
   const { daemon } = evidence;
@@ -62,14 +71,14 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
       "getent ahosts NAME   # for each ringN_addr",
     );
   // This machine's interfaces are examined directly.
-  for (const { link, name } of nodeId === daemon.nodeId ? [] : report.interfaces)
-    if (name === null)
-      add(
-        "interface-down",
-        `On ${who}, the interface of link ${link} is down or has lost its address.`,
-        [],
-        "ip address",
-      );
+  for (const { link, name, fault } of nodeId === daemon.nodeId ? [] : report.interfaces) {
+    if (name !== null) continue;
+    const [cause, text] = INTERFACE_FAULTS.get(fault) ?? [
+      "interface-down",
+      "is down or has lost its address",
+    ];
+    add(cause, `On ${who}, the interface of link ${link} ${text}.`, [], "ip address");
+  }
   if (stuck.length > 0)
     add(
       "slow-client",

@@ -1,7 +1,6 @@
-import { advice, type Cause, type CauseName, here, onNode, problem } from "./cause.ts";
+import { advice, type Cause, type CauseName, here } from "./cause.ts";
 import type { Evidence } from "./evidence.ts";
-import { withoutDevice } from "./symptoms.ts";
-import { nodeNames } from "./wording.ts";
+import { causesInDevice, whyInquorate } from "./quorum-causes.ts";
 
 /** Reasons why the members are not quorate, or why a failure would leave no quorate part or two. */
 export function causesInVotes(evidence: Evidence): readonly Cause[] {
@@ -32,18 +31,28 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
     : 0;
   const reachable = Math.max(listed, own.totalVotes) + deviceVotes;
   // Without a nodelist, nothing says how many votes there are.
-  if (
+  const expectsTooMany =
     listedVotes.length > 0 &&
     (own.quorum > reachable ||
       own.highestExpected > reachable ||
       own.expectedVotes > reachable ||
-      listed === 0)
-  )
+      listed === 0);
+  const expects = `The cluster expects ${Math.max(own.expectedVotes, own.highestExpected)} votes, but has only ${reachable} in total.`;
+  const needed = `${own.quorum} votes are needed; the nodelist has ${listed}.`;
+  if (expectsTooMany && listed > 0 && (isSet("expected_votes_tracking") || own.allowDownscale))
+    add(
+      "tracked-expected-votes",
+      "problem",
+      `${expects} With expected_votes_tracking or allow_downscale, each node remembers the highest number, even across restarts.`,
+      needed,
+      "rm /var/lib/corosync/ev_tracking   # in the state directory of each node, while all daemons are stopped",
+    );
+  else if (expectsTooMany)
     add(
       "too-many-expected-votes",
       "problem",
-      `The cluster expects ${Math.max(own.expectedVotes, own.highestExpected)} votes, but has only ${reachable} in total.`,
-      `${own.quorum} votes are needed; the nodelist has ${listed}.`,
+      expects,
+      needed,
       `editor ${path}   # remove quorum.expected_votes, check quorum_votes; then: corosync-cfgtool -R`,
     );
   const mayShrink = own.lastManStanding || own.allowDownscale || own.twoNode || own.autoTieBreaker;
@@ -74,28 +83,9 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
       "With two_node, a node that is cut off is quorate by itself.",
       `editor ${path}   # remove two_node on all nodes; then: corosync-cfgtool -R`,
     );
-  const missing = daemon.nodes.filter(({ isMember }) => !isMember).map(({ nodeId }) => nodeId);
-  const hasVotes = own.totalVotes >= own.quorum;
-  if (daemon.quorate === false && own.waitForAll && hasVotes && missing.length > 0)
-    add(
-      "wait-for-all",
-      "problem",
-      `wait_for_all is set, and this node has not seen ${nodeNames(evidence, missing)} since it started.`,
-      `It is not quorate, although it has enough votes (${own.totalVotes}; quorum is ${own.quorum}).`,
-      "corosync-cmapctl -s quorum.cancel_wait_for_all u8 1   # only if you are sure that the other nodes are down",
-    );
-  const unregistered = withoutDevice(daemon).flatMap(({ nodeId, votes }) =>
-    votes!.device.registered ? [] : nodeId,
-  );
-  if (unregistered.length > 0)
-    causes.push(
-      problem(
-        "quorum-device",
-        `No quorum device is registered on ${nodeNames(evidence, unregistered)}.`,
-        ["corosync-qdevice registers it when it starts."],
-        ...unregistered.map((nodeId) => onNode(evidence, nodeId, "systemctl status corosync-qdevice")),
-      ),
-    );
+  const isComplete = daemon.nodes.every(({ isMember }) => isMember);
+  const rule = expectsTooMany && isComplete ? null : whyInquorate(evidence, daemon, own);
+  causes.push(...(rule === null ? [] : [rule]), ...causesInDevice(evidence, daemon));
   if (
     nodeCount === 2 &&
     listedVotes.length === 2 &&

@@ -84,7 +84,7 @@ function planWith(input: ReloadInput, { cryptoFixed }: Pick<ReloadPlan, "cryptoF
   for (const key of changed) {
     const started = input.fixed.started(key);
     if (started === undefined) evaluated.delete(key);
-    else evaluated.set(key, started);
+    else evaluated.set(key, started, running.cmap.position(key));
   }
   const pings = behaviour.pingTimesFromNewToken ? {} : { pingTokenTimeoutMs: running.totem.tokenTimeoutMs };
   const evaluation = evaluateReload(evaluated, environment, running, pings);

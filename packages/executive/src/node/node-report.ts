@@ -5,6 +5,7 @@ import { encodeStatus, keysOf, ownStatus, type StatusSources } from "./own-statu
 import type { NodePlatform } from "./platform.ts";
 import { KEYLESS_FINGERPRINT, type RingCrypto } from "./ring-crypto.ts";
 import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";
+import { UntilRestart } from "./until-restart.ts";
 
 /** A client starts a survey by writing any value to this key. */
 const SURVEY_TRIGGER = "runtime.survey";
@@ -40,6 +41,7 @@ export function serveReports(
   const { ring, map } = node;
   const startedMs = loop.now();
   const host = platform.observeHost?.();
+  const untilRestart = node.file && new UntilRestart(node.file);
   let cancelRemoval = (): void => undefined;
   let surveys = 0;
 
@@ -61,7 +63,13 @@ export function serveReports(
     else
       void platform
         .describeFiles(file, crypto?.fingerprint ?? KEYLESS_FINGERPRINT)
-        .then((files) => finish({ ...measured, ...files }));
+        .then(({ file: compared, exits }) => {
+          // A reload puts these keys into the map, but they take effect only at the next start.
+          const notLoaded = [
+            ...new Set([...(compared?.notLoaded ?? []), ...(untilRestart?.preview(file) ?? [])]),
+          ];
+          finish({ ...measured, exits, file: compared && { ...compared, notLoaded } });
+        });
   };
   const surveyor = new Surveyor({
     nodeId,

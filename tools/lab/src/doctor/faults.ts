@@ -219,6 +219,31 @@ export const FAULTS: readonly Fault[] = [
     heal: ({ lab }) => lab.host(3).setLink("up"),
   },
   {
+    title: "The cable is out",
+    cluster: "knet",
+    expected: { 1: "unknown", 3: "no-carrier" },
+    remaining: [1, 2],
+    inject: ({ lab }) => lab.host(3).setCarrier("off"),
+    heal: ({ lab }) => lab.host(3).setCarrier("on"),
+  },
+  {
+    title: "A VPN client takes the route to the other nodes",
+    cluster: "knet",
+    expected: { 3: "wrong-route" },
+    pattern: /leave by vpn0/,
+    remaining: [1, 2],
+    inject: (cluster) =>
+      cluster.run(
+        3,
+        "sh",
+        "-ec",
+        `
+        ip link add vpn0 type veth peer name void; ip link set void up; ip link set vpn0 arp off up
+        ip route add 10.0.0.0/8 dev vpn0 table 52; ip rule add table 52`,
+      ),
+    heal: (cluster) => cluster.run(3, "sh", "-ec", "ip rule del table 52; ip link del vpn0"),
+  },
+  {
     title: "The daemon was killed",
     cluster: "knet",
     expected: { 1: "peer-daemon-absent", 3: "daemon-absent" },
@@ -342,6 +367,9 @@ export const FAULTS: readonly Fault[] = [
   reloaded("two_node with three nodes", { 1: "two-node-with-more" }, { quorum: { ...VOTES, two_node: 1 } }),
   changedFile("The file has changed but was not reloaded", { 3: "not-loaded" }, (text) =>
     text.replace("token: 1000", "token: 2000"),
+  ),
+  changedFile("The port has changed in the file", { 3: "not-loaded" }, (text) =>
+    text.replace("totem {\n", "totem {\n  interface {\n    linknumber: 0\n    mcastport: 5500\n  }\n"),
   ),
   changedFile("The running daemon's file is broken", { 3: "file-refused" }, (text) =>
     text.replace(/\}\s*$/, ""),

@@ -1,0 +1,146 @@
+import { isIPv4 } from "node:net";
+import { isLoopback } from "@corosync/config/internal";
+import { advice, type Cause, here, problem } from "./cause.ts";
+import type { Evidence, HostInterface } from "./evidence.ts";
+import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
+import { distinct, nodeNames } from "./wording.ts";
+
+/** Finds faults in this machine's addresses, interfaces and routes. */
+export function causesInOwnNetwork(evidence: Evidence): readonly Cause[] {
+  const groups = new Map<string, { fault: RouteFault; peers: PeerLink[] }>();
+  for (const peer of peerLinks(evidence)) {
+    const fault = routeFault(peer, evidence);
+    if (fault === null) continue;
+    const key = `${peer.link} ${isSuspect(peer)} ${fault("", peer).text}`;
+    groups.set(key, { fault, peers: [...(groups.get(key)?.peers ?? []), peer] });
+  }
+  const inRoutes = [...groups.values()].map(({ fault, peers }) => {
+    const nodeIds = distinct(peers.map(({ nodeId }) => nodeId));
+    return fault(nodeNames(evidence, nodeIds), peers[0]!);
+  });
+  return [...addressCauses(evidence), ...inRoutes];
+}
+
+/** Whether a link cannot work because of an interface at one of its ends or a route here, which is reported as such. */
+export function hasKnownNetworkFault(evidence: Evidence, peer: PeerLink): boolean {
+  return (
+    addressCauses(evidence, peer.link).length > 0 ||
+    routeFault(peer, evidence) !== null ||
+    peer.report?.interfaces.some((one) => one.link === peer.link && one.name === null) === true
+  );
+}
+
+/** In a routed mesh several interfaces may have the same address. */
+function interfacesWith({ host }: Evidence, address: string | null): readonly HostInterface[] {
+  return host.interfaces.filter(({ addresses }) => address !== null && addresses.includes(address));
+}
+
+/** Finds faults in this node's addresses, on all links or on one. */
+function addressCauses(evidence: Evidence, onlyLink?: number): readonly Cause[] {
+  const { host, file, settings } = evidence;
+  if (settings === null) return [];
+  const links = settings.links.filter(({ link }) => link === (onlyLink ?? link));
+  return links.flatMap(({ link, localAddress, members }): Cause | Cause[] => {
+    if (localAddress === null || members.length < 2) return [];
+    // A cluster on one machine may use any loopback address, even one that no interface lists.
+    if (members.every(({ address }) => isLoopback(address))) return [];
+    if (isLoopback(localAddress))
+      return problem(
+        "loopback-address",
+        `On link ${link} this node has the address ${localAddress}, which no other machine can reach.`,
+        [
+          "The name in the nodelist resolves to this address. Check /etc/hosts: Debian maps the host name to 127.0.1.1.",
+        ],
+        here(`getent ahosts $(hostname); editor /etc/hosts ${file?.path ?? ""}`),
+      );
+    const found = interfacesWith(evidence, localAddress);
+    if (found.some(({ state }) => state === "up")) return [];
+    if (found[0] !== undefined)
+      return interfaceFault(found[0], `It has this node's address on link ${link}, ${localAddress}.`);
+    if (host.addressesOfUnknownInterface.includes(localAddress))
+      return problem(
+        "interface-down",
+        `The interface that has this node's address on link ${link}, ${localAddress}, is disabled or has no carrier.`,
+        host.interfaces.filter(({ state }) => state !== "up").map(interfaceLine),
+        here("ip address"),
+      );
+    const hint = host.interfaces.some(({ state }) => state === "no-carrier")
+      ? " A network manager may remove the addresses of an interface that has no carrier."
+      : "";
+    return problem(
+      "address-missing",
+      `No interface of this machine has the address ${localAddress} that the configuration gives it on link ${link}.${hint}`,
+      host.interfaces.map(interfaceLine),
+      here("ip address"),
+    );
+  });
+}
+
+function interfaceLine({ name, state, addresses }: HostInterface): string {
+  const fault = { up: "", "no-carrier": " (no carrier)", disabled: " (disabled)" }[state];
+  return `${name}${fault}: ${addresses.join(", ") || "no address"}`;
+}
+
+/** @param role a sentence that says what the cluster needs the interface for */
+function interfaceFault({ name, state }: HostInterface, role: string): Cause {
+  if (state === "disabled")
+    return problem(
+      "interface-down",
+      `Interface ${name} is disabled. ${role}`,
+      [`"ip link" does not show the flag UP for ${name}.`],
+      here(`ip link set ${name} up`),
+    );
+  return problem(
+    "no-carrier",
+    `Interface ${name} has no carrier: check its cable, the switch port, or the host at the other end. ${role}`,
+    [`${name} is enabled, but "ip link" shows NO-CARRIER.`],
+    here(`ip link show ${name}; ethtool ${name}`),
+  );
+}
+
+/** Makes the cause for the nodes that share a fault. Its commands use the first of them as an example. */
+type RouteFault = (who: string, example: PeerLink) => Cause;
+
+/** Compares the interface by which packets to a node really leave with the one that has this node's address. */
+function routeFault(peer: PeerLink, evidence: Evidence): RouteFault | null {
+  const { route, link, localAddress } = peer;
+  const owners = interfacesWith(evidence, localAddress);
+  const intended = owners.find(({ state }) => state === "up");
+  // Otherwise the fault is that of the address.
+  if (route === null || intended === undefined) return null;
+  const lookUp = ({ address }: PeerLink) =>
+    here(`ip route get ${address} from ${localAddress}; ip rule; ip route show table all`);
+  if (route.kind === "unreachable" && isSuspect(peer))
+    return (who, example) =>
+      problem(
+        "route-missing",
+        `On link ${link} this machine has no route to ${who}, or one that discards the packets.`,
+        [`The kernel finds no usable route from ${localAddress} to ${example.address}.`],
+        lookUp(example),
+      );
+  if (route.kind !== "unicast") return null;
+  const outgoing = evidence.host.interfaces.find(({ name }) => name === route.interfaceName);
+  // An address on lo or a dummy device is meant to be reached through other interfaces.
+  if (intended.isAddressHolder || owners.some((one) => one === outgoing)) {
+    if (outgoing?.state !== "no-carrier") return null;
+    return (who) => interfaceFault(outgoing, `Packets of link ${link} to ${who} leave by it.`);
+  }
+  const via = route.gateway === null ? "" : ` via ${route.gateway}`;
+  const filtering =
+    intended.hasStrictReversePath && isIPv4(peer.address)
+      ? [
+          `rp_filter is strict on ${intended.name}, so the packets and ARP requests that arrive there are dropped.`,
+        ]
+      : [];
+  const works = !isSuspect(peer);
+  return (who, example) =>
+    (works ? advice : problem)(
+      "wrong-route",
+      `On link ${link}, packets to ${who} leave by ${route.interfaceName}, but this node's address ${localAddress} is on ${intended.name}.${works ? ` The link works, but it depends on ${route.interfaceName}.` : ""}`,
+      [
+        `The route to ${example.address} is in table ${route.table}, and leads to ${route.interfaceName}${via}. A VPN client may have added it.`,
+        ...filtering,
+      ],
+      lookUp(example),
+    );
+}

@@ -1,0 +1,110 @@
+import { type Cause, here, onNode, problem } from "./cause.ts";
+import type { DaemonAnswers, Evidence, SeenNode } from "./evidence.ts";
+import { withoutDevice } from "./symptoms.ts";
+import { nodeNames } from "./wording.ts";
+
+type Votes = NonNullable<SeenNode["votes"]>;
+
+/** Two parts that both follow this advice are both quorate. */
+const ONLY_IF_DOWN = "on one node, and only if you are sure that the missing nodes are down";
+
+/**
+ * Names the rule by which votequorum withholds quorum from this node (spec services-quorum-cmap-cfg 3.5, and
+ * `SharedVerdict`). Why nodes are missing is another question.
+ */
+export function whyInquorate(evidence: Evidence, daemon: DaemonAnswers, own: Votes): Cause | null {
+  if (daemon.quorate !== false) return null;
+  const { totalVotes, quorum } = own;
+  const expected = Math.max(own.expectedVotes, own.highestExpected);
+  const missing = daemon.nodes.filter(({ isMember }) => !isMember).map(({ nodeId }) => nodeId);
+  const hasEnough = totalVotes >= quorum;
+  const absent = [
+    ...(missing.length > 0 ? [nodeNames(evidence, missing)] : []),
+    ...(withoutDevice(daemon).length > 0 ? ["the quorum device"] : []),
+  ].join(" and ");
+  const count = `The ring has ${totalVotes} of ${expected} expected votes, and quorum is ${quorum}.`;
+  const run = (line: string) => (evidence.file === null ? [] : [here(line)]);
+  const release = run(`corosync-cmapctl -s quorum.cancel_wait_for_all u8 1   # ${ONLY_IF_DOWN}`);
+  const isHalf = totalVotes > 0 && 2 * totalVotes === expected;
+
+  if (own.waitForAll && totalVotes < expected && (hasEnough || (isHalf && own.autoTieBreaker)))
+    return problem(
+      "wait-for-all",
+      `wait_for_all is set, so this node waits for ${absent || "all expected votes"}. It does so after it starts, and again after every loss of quorum.`,
+      [count],
+      ...release,
+    );
+  if (hasEnough) {
+    if (!own.lastManStanding || daemon.isC || missing.length === 0) return null;
+    return problem(
+      "last-quorate-ring",
+      `last_man_standing is set, and this ring lacks a majority of the last quorate ring: ${absent} may have continued alone.`,
+      [
+        count,
+        "A node that has restarted does not count as a member of that ring. A ring of all nodes is always quorate.",
+      ],
+      ...release,
+    );
+  }
+  if (2 * totalVotes > expected)
+    return problem(
+      "quorum-not-lowered",
+      "The ring has a majority of the expected votes, but quorum is still that of a larger cluster. It does not decrease by itself.",
+      [count],
+      ...run(`corosync-quorumtool -e ${expected}   # ${ONLY_IF_DOWN}`),
+    );
+  const all = own.waitForAll ? " With wait_for_all, quorum returns only with all votes." : "";
+  if (!isHalf)
+    return problem(
+      "too-few-votes",
+      `This node's ring has too few votes for quorum${absent === "" ? "" : ` without ${absent}`}.${all}`,
+      [count],
+    );
+  if (!own.autoTieBreaker)
+    return problem(
+      "tied-votes",
+      `This node's ring has exactly half of the votes, and without auto_tie_breaker neither half is quorate.${all}`,
+      [count],
+    );
+  const rule = daemon.settings["quorum.auto_tie_breaker_node"] ?? "lowest";
+  return problem(
+    "tie-breaker",
+    "This node's ring has exactly half of the votes, and auto_tie_breaker does not choose it: the tie breaker is in the other half, or no member has been quorate since it started.",
+    [count, `auto_tie_breaker_node is "${rule}".`],
+  );
+}
+
+/** Tells apart the three ways in which a quorum device fails to vote. */
+export function causesInDevice(evidence: Evidence, daemon: DaemonAnswers): readonly Cause[] {
+  const faults = [
+    {
+      name: "quorum-device",
+      applies: ({ registered }: Votes["device"]) => !registered,
+      text: (who: string) => `No quorum device is registered on ${who}.`,
+      seen: "corosync-qdevice registers it when it starts.",
+      line: "systemctl status corosync-qdevice",
+    },
+    {
+      name: "quorum-device-silent",
+      applies: ({ registered, alive }: Votes["device"]) => registered && !alive,
+      text: (who: string) => `The quorum device on ${who} is registered, but does not poll the daemon.`,
+      seen: "corosync-qdevice has been killed, hangs, or has not reached its qnetd yet.",
+      line: "systemctl status corosync-qdevice; corosync-qdevice-tool -sv",
+    },
+    {
+      name: "quorum-device-no-vote",
+      applies: ({ registered, alive, castsVote }: Votes["device"]) => registered && alive && !castsVote,
+      text: (who: string) => `The quorum device on ${who} runs, but withholds its vote.`,
+      seen: "It does not reach qnetd, or qnetd gives the vote to another part of the cluster.",
+      line: "corosync-qdevice-tool -sv",
+    },
+  ] as const;
+  return faults.flatMap(({ name, applies, text, seen, line }) => {
+    const nodeIds = withoutDevice(daemon).flatMap(({ nodeId, votes }) =>
+      applies(votes!.device) ? nodeId : [],
+    );
+    if (nodeIds.length === 0) return [];
+    const commands = nodeIds.map((nodeId) => onNode(evidence, nodeId, line));
+    return problem(name, text(nodeNames(evidence, nodeIds)), [seen], ...commands);
+  });
+}

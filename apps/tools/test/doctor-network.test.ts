@@ -1,0 +1,104 @@
+import type { Route } from "@corosync/host-network";
+import { describe, expect, it } from "vitest";
+import { diagnose } from "../src/doctor/diagnose.ts";
+import { reportText } from "../src/doctor/report.ts";
+import { type Difference, device, evidence, traffic } from "./doctor-evidence.ts";
+
+const via = (interfaceName: string): Route => ({
+  kind: "unicast",
+  interfaceName,
+  gateway: null,
+  table: "52",
+});
+const other = (name: string) => device({ name, index: 3, addresses: [] });
+/** Node 3 is missing, and its pings arrive unanswered. */
+const BROKEN: Difference = { missing: [3], peers: { "192.0.2.3": traffic(3, { pongs: 0 }) } };
+
+function diagnosed(difference: Difference) {
+  const seen = evidence(difference);
+  const diagnosis = diagnose(seen);
+  const names = diagnosis.causes.map(({ name }) => name);
+  return { verdict: diagnosis.verdict, names, text: reportText(diagnosis, seen, { all: true }) };
+}
+
+describe("an interface that does not work", () => {
+  it("is not to be enabled if it lacks a carrier", () => {
+    const { names, text } = diagnosed({ host: { interfaces: [device({ state: "no-carrier" })] } });
+    expect(names).toEqual(["no-carrier"]);
+    expect(text).toContain("check its cable, the switch port, or the host at the other end");
+    expect(text).not.toContain("ip link set");
+  });
+
+  it("is to be enabled if it is disabled", () => {
+    const { text } = diagnosed({ host: { interfaces: [device({ state: "disabled" })] } });
+    expect(text).toContain("ip link set eth0 up");
+  });
+
+  it("has not lost its address if only its name is unknown", () => {
+    const host = { interfaces: [other("eth0")], addressesOfUnknownInterface: ["192.0.2.1"] };
+    expect(diagnosed({ host }).names).toEqual(["interface-down"]);
+  });
+
+  it.each([
+    ["no-carrier", "no-carrier"],
+    ["disabled", "interface-down"],
+    ["address-missing", "address-missing"],
+    [undefined, "interface-down"],
+  ])("on another node that reports %s is %s", (fault, name) => {
+    const interfaces = [{ link: 0, name: null, mtuBytes: 0, ...(fault && { fault }) }];
+    expect(diagnosed({ reports: { 3: { interfaces } } }).names).toEqual([name]);
+  });
+});
+
+describe("a route", () => {
+  const tunnel = { interfaces: [device(), other("vpn0")], routes: { "3.0": via("vpn0") } };
+
+  it("into a tunnel is the cause, and the other node is not blamed", () => {
+    const { names, text } = diagnosed({ ...BROKEN, host: tunnel });
+    expect(names).toEqual(["wrong-route"]);
+    expect(text).toContain(
+      "packets to node 3 (n3) leave by vpn0, but this node's address 192.0.2.1 is on eth0.",
+    );
+    expect(text).not.toMatch(/on node 3:|rp_filter/);
+  });
+
+  it("over another interface is named with a strict rp_filter", () => {
+    const interfaces = [device({ hasStrictReversePath: true }), other("vpn0")];
+    expect(diagnosed({ ...BROKEN, host: { ...tunnel, interfaces } }).text).toContain(
+      "rp_filter is strict on eth0",
+    );
+  });
+
+  it("over another interface is only advice while the link works", () => {
+    expect(diagnosed({ host: tunnel })).toMatchObject({ verdict: "healthy", names: ["wrong-route"] });
+  });
+
+  it("that is missing is the cause", () => {
+    const routes = { "3.0": { kind: "unreachable" } } as const;
+    expect(diagnosed({ ...BROKEN, host: { routes } }).names).toEqual(["route-missing"]);
+  });
+
+  it.each([
+    ["on lo", [device({ name: "lo", isAddressHolder: true }), other("eth1")]],
+    ["on both interfaces", [device(), device({ name: "eth1" })]],
+  ])(
+    "of a mesh with the address %s is right, unless its interface lacks a carrier",
+    (_title, [first, second]) => {
+      const routes = { "3.0": via("eth1") };
+      expect(diagnosed({ host: { interfaces: [first!, second!], routes } }).names).toEqual([]);
+      const interfaces = [first!, { ...second!, state: "no-carrier" } as const];
+      expect(diagnosed({ ...BROKEN, host: { interfaces, routes } }).names).toEqual(["no-carrier"]);
+    },
+  );
+
+  it("is not suspected here if the other machine does not answer ARP requests", () => {
+    const peers = { "192.0.2.3": traffic(3, { pongs: 0 }, { total: 0, pings: 0, pongs: 0 }) };
+    const { names, text } = diagnosed({
+      missing: [3],
+      peers,
+      probes: { "192.0.2.3": { isArpUnanswered: true } },
+    });
+    expect(names).toEqual(["one-way-link"]);
+    expect(text).toContain("on node 3: corosync-doctor");
+  });
+});

@@ -1,0 +1,75 @@
+import { expect, it } from "vitest";
+import type { CauseName } from "../src/doctor/cause.ts";
+import { diagnose } from "../src/doctor/diagnose.ts";
+import { type Difference, evidence } from "./doctor-evidence.ts";
+import { VOTES } from "./node-status.ts";
+
+/** Node 1 is not quorate, and nothing is heard from node 3, which has `absentVotes`. */
+function withheld(votes: Difference["votes"], absentVotes = 1, shared = {}): Difference {
+  const expectedVotes = 2 + absentVotes;
+  return {
+    ...{ missing: [3], peers: { "192.0.2.3": null }, daemon: { quorate: false }, shared },
+    reports: { 2: null },
+    nodes: { 3: { listedVotes: absentVotes } },
+    votes: {
+      totalVotes: 2,
+      expectedVotes,
+      highestExpected: expectedVotes,
+      quorum: (expectedVotes >> 1) + 1,
+      ...votes,
+    },
+  };
+}
+
+it.each<[string, Difference, readonly CauseName[], string]>([
+  ["wait_for_all", withheld({ waitForAll: true }), ["wait-for-all", "unknown"], "after every loss of quorum"],
+  [
+    "wait_for_all in the half with the tie breaker",
+    withheld({ waitForAll: true, autoTieBreaker: true }, 2),
+    ["wait-for-all", "unknown"],
+    "waits for node 3",
+  ],
+  [
+    "last_man_standing",
+    withheld({ lastManStanding: true }),
+    ["last-quorate-ring", "unknown"],
+    "node 3 (n3) may have continued alone",
+  ],
+  ["a quorum that stayed high", withheld({ quorum: 3 }), ["quorum-not-lowered", "unknown"], "larger cluster"],
+  ["a minority", withheld({}, 3), ["unknown", "too-few-votes"], "without node 3"],
+  [
+    "a minority with wait_for_all",
+    withheld({ waitForAll: true }, 3),
+    ["unknown", "too-few-votes"],
+    "only with all",
+  ],
+  ["a tie", withheld({}, 2), ["unknown", "tied-votes"], "neither half"],
+  ["a lost tie", withheld({ autoTieBreaker: true }, 2), ["unknown", "tie-breaker"], "does not choose it"],
+  [
+    "expected votes that were recorded",
+    {
+      ...{ daemon: { quorate: false }, shared: { "quorum.expected_votes_tracking": "1" } },
+      votes: { expectedVotes: 7, highestExpected: 7, quorum: 4 },
+    },
+    ["tracked-expected-votes"],
+    "even across restarts",
+  ],
+])("names the rule when quorum is withheld for %s", (_title, difference, names, text) => {
+  const { causes } = diagnose(evidence(difference));
+  expect(causes.map(({ name }) => name)).toEqual(names);
+  expect(causes.find(({ name }) => name !== "unknown")!.text).toContain(text);
+});
+
+it("says that only the absence of a node is unexplained", () => {
+  const { causes } = diagnose(evidence(withheld({ waitForAll: true })));
+  expect(causes[1]!.text).toMatch(/explains this: Not in the ring: node 3 \(n3\)\.$/);
+});
+
+it("names wait_for_all when only the vote of the device is missing", () => {
+  const device = { ...VOTES.device, registered: true, alive: true, votes: 2 };
+  const votes = { waitForAll: true, expectedVotes: 5, highestExpected: 5, quorum: 3, device };
+  const { causes } = diagnose(
+    evidence({ daemon: { quorate: false }, shared: { "quorum.device.model": "net" }, votes }),
+  );
+  expect(causes[0]!.text).toContain("waits for the quorum device");
+});
