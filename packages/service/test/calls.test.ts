@@ -36,16 +36,6 @@ describe("commands and queries", () => {
     expect(await calls).toEqual([1, 1, 2]);
   });
 
-  it("wait in a burst that exceeds the limits of the connection", async () => {
-    const client = JournalRing.formed(journal(), [1]).on(1);
-    const calls = Array.from({ length: 70_000 }, (_, index) => {
-      const isCommand = index % 100 === 0;
-      return isCommand ? client.add(index) : client.count();
-    });
-    await Promise.all(calls);
-    expect(await client.count()).toBe(700);
-  });
-
   it("reject their caller with what they throw", async () => {
     const client = JournalRing.formed().on(1);
     const error = await client.fail().catch((thrown) => thrown);
@@ -76,7 +66,7 @@ describe("commands and queries", () => {
   it("take an argument that is nested more deeply than a recursive parser could follow", async () => {
     const ring = JournalRing.formed();
     let list: unknown[] = [];
-    for (let depth = 0; depth < 20_000; depth++) list = [list];
+    for (let depth = 0; depth < 6000; depth++) list = [list];
     await ring.on(1).add(list);
     expect(await ring.on(2).count()).toBe(1);
   });

@@ -1,3 +1,4 @@
+import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
 import { MESSAGE } from "../src/defined/messages.ts";
 import { concatenate, ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
@@ -11,7 +12,8 @@ function slicesSent(ring: JournalRing): number {
 describe("when the members change", () => {
   it("a restarted node gets the state, and its initial state is not merged", async () => {
     const ring = mergingRing();
-    const long = "😀".repeat(100_000);
+    // Random text is not compressed, and so takes several pieces.
+    const long = `😀${randomBytes(200_000).toString("base64")}`;
     for (const line of [long, `x${long}`]) await ring.on(2).add(line);
     ring.start(1, { settings: new Map([["line", "initial"]]) });
     ring.form(1);

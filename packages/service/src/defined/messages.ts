@@ -127,7 +127,7 @@ export interface CommandHeader {
   readonly connection: number;
 }
 
-/** A piece of a slice of a state. An empty one ends the state. */
+/** A piece of a compressed block of slices of a state. An empty one ends the state. */
 export interface Piece {
   readonly type: "piece";
   readonly text: string;

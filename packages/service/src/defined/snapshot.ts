@@ -1,3 +1,4 @@
+import { compress, decompress } from "../compression.ts";
 import type { Caller } from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import { describeThrown } from "./protocol.ts";
@@ -14,42 +15,45 @@ export interface Snapshot {
   readonly timers: TimerQueue;
 }
 
-/**
- * The maximum length of a piece. Longer slices are split, so that queued pieces do not delay the messages of other
- * programs for long. A slice of the usual length fits into one piece.
- */
+/** The maximum length of a piece. Longer blocks are split, so that queued pieces do not delay other programs for long. */
 const PIECE_CHARACTERS = 80 * 1024;
 /** The maximum length of a serialized snapshot. */
 const MAX_CHARACTERS = 256 * 1024 * 1024;
-/** The approximate length that one step of a digest covers. Calls wait for a step, so it takes about 10 ms. */
-const STEP_CHARACTERS = 256 * 1024;
-const CODE_UNIT_MAX = 0xffff;
+const UTF8_BYTES_PER_CHARACTER = 3;
+/** The length from which slices form a block. Calls wait for the digest of one, which takes about 10 ms. */
+const BLOCK_CHARACTERS = 256 * 1024;
 const FNV_OFFSET = 0x811c9dc5;
 const FNV_PRIME = 0x01000193;
 
 export const LAST_PIECE: Piece = { type: "piece", text: "", endsSlice: true };
 
-/** @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large */
-function* slicesOf(snapshot: Snapshot): Generator<string, undefined, undefined> {
+/** Yields the slices in blocks, one slice on each line. */
+function* blocksOf(snapshot: Snapshot): Generator<{ text: string; isLast: boolean }, undefined, undefined> {
   let characters = 0;
+  let text = "";
   for (const slice of writeSlices(snapshot)) {
     characters += slice.length;
     if (characters > MAX_CHARACTERS)
       throw new RangeError(`It is larger than ${MAX_CHARACTERS / 2 ** 20} MiB`);
-    yield slice;
+    if (text.length >= BLOCK_CHARACTERS) {
+      yield { text, isLast: false };
+      text = "";
+    }
+    text += `${slice}\n`;
   }
+  yield { text, isLast: true };
 }
 
-/** @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large */
+/**
+ * Blocks are compressed, because the ring takes longer to carry a state than the nodes take to write and read it.
+ * @throws TypeError for a value that cannot be serialized; RangeError for a state that is too large
+ */
 export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, undefined> {
-  for (const slice of slicesOf(snapshot)) {
-    for (let start = 0; start < slice.length; ) {
-      let end = Math.min(start + PIECE_CHARACTERS, slice.length);
-      // A surrogate pair stays in one piece, because half of one cannot be encoded in UTF-8.
-      const splitsPair = slice.codePointAt(end - 1)! > CODE_UNIT_MAX;
-      if (splitsPair) end--;
-      yield { type: "piece", text: slice.slice(start, end), endsSlice: end === slice.length };
-      start = end;
+  for (const block of blocksOf(snapshot)) {
+    const text = compress(block.text);
+    for (let start = 0; start < text.length; start += PIECE_CHARACTERS) {
+      const end = start + PIECE_CHARACTERS;
+      yield { type: "piece", text: text.slice(start, end), endsSlice: end >= text.length };
     }
   }
 }
@@ -57,16 +61,17 @@ export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, un
 /** Builds a snapshot from its pieces. */
 export class PieceReader {
   readonly #slices = new SliceReader();
-  #slice = "";
+  #block = "";
   #failure: string | null = null;
 
   read({ text, endsSlice }: Piece): void {
     if (this.#failure !== null) return;
     try {
-      this.#slice += text;
+      this.#block += text;
       if (!endsSlice) return;
-      this.#slices.read(this.#slice);
-      this.#slice = "";
+      const lines = decompress(this.#block, UTF8_BYTES_PER_CHARACTER * MAX_CHARACTERS);
+      for (const slice of lines.split("\n").slice(0, -1)) this.#slices.read(slice);
+      this.#block = "";
     } catch (error) {
       this.#failure = describeThrown(error).message;
     }
@@ -100,18 +105,13 @@ export function* digestSteps(snapshot: Snapshot): Generator<DigestStep, undefine
   const encoder = new TextEncoder();
   let digest = FNV_OFFSET;
   let bytes = 0;
-  let stepCharacters = 0;
-  for (const slice of slicesOf(snapshot)) {
-    const encoded = encoder.encode(slice);
+  for (const { text, isLast } of blocksOf(snapshot)) {
+    // The end is hashed too, so that members with equal digests agree on whether the walk is over.
+    const encoded = encoder.encode(isLast ? `${text}\n` : text);
     digest = addToHash(digest, encoded);
     bytes += encoded.length;
-    stepCharacters += slice.length;
-    if (stepCharacters < STEP_CHARACTERS) continue;
-    stepCharacters = 0;
-    yield { digest, bytes, isLast: false };
+    yield { digest, bytes, isLast };
   }
-  // The end is hashed too, so that members with equal digests agree on whether the walk is over.
-  yield { digest: addToHash(digest, Uint8Array.of(0)), bytes, isLast: true };
 }
 
 function addToHash(before: number, bytes: Uint8Array): number {

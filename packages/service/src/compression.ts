@@ -1,0 +1,14 @@
+import { deflateRawSync, inflateRawSync } from "node:zlib";
+
+/** Calls wait while a state is compressed, so speed matters more than size. */
+const FASTEST = 1;
+
+/** Returns base64. */
+export function compress(text: string): string {
+  return deflateRawSync(text, { level: FASTEST }).toString("base64");
+}
+
+/** @throws Error if it is malformed, or holds more than `maxBytes` */
+export function decompress(base64: string, maxBytes: number): string {
+  return inflateRawSync(Buffer.from(base64, "base64"), { maxOutputLength: maxBytes }).toString();
+}

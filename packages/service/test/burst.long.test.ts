@@ -1,0 +1,12 @@
+import { expect, it } from "vitest";
+import { JournalRing, journal } from "./journal-ring.ts";
+
+it("calls wait in a burst that exceeds the limits of the connection", async () => {
+  const client = JournalRing.formed(journal(), [1]).on(1);
+  const calls = Array.from({ length: 70_000 }, (_, index) => {
+    const isCommand = index % 100 === 0;
+    return isCommand ? client.add(index) : client.count();
+  });
+  await Promise.all(calls);
+  expect(await client.count()).toBe(700);
+});
