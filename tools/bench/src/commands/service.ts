@@ -1,10 +1,13 @@
 import { resolve } from "node:path";
-import { createLab, integer, type Lab, list } from "@corosync/lab";
+import { createLab, integer, type Lab, list, oneOf } from "@corosync/lab";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
 import { ratesIn } from "../client-command.ts";
+import { measureLargeState } from "../defined-service/large-state.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
 const built = (file: string) => resolve(import.meta.dirname, "../../dist", file);
+const ROOT = resolve(import.meta.dirname, "../../../..");
+const PARTS = ["commands", "large-state"] as const;
 const CLIENTS = [
   { column: "commands", program: built("defined-service/command-bench.js") },
   { column: "messages of a group", program: built("cpg-bench.js") },
@@ -12,7 +15,7 @@ const CLIENTS = [
 
 export const serviceCommand = benchCommand(
   "service",
-  "Commands of a service of defineService, compared with CPG",
+  "Commands of a service of defineService, compared with CPG, and its calls with a large state",
   { rounds: 3 },
 )
   .option(
@@ -22,28 +25,47 @@ export const serviceCommand = benchCommand(
     [64, 1000, 8000],
   )
   .addOption(secondsOption())
-  .action(async ({ sizes, rounds, seconds, markdown }) => {
-    const lab = await createLab(3);
-    try {
-      const crypto = { cipher: "aes256", hash: "sha256" };
-      lab.writeConfig({ transport: "knet", crypto, service: built("defined-service/settings-service.js") });
-      for (const host of lab.hosts) host.start("ts");
-      await lab.waitForRing();
-      const samples: Sample[] = [];
-      for (const { column, program } of inTurns(rounds, CLIENTS))
-        for (const size of sizes) {
-          const args = `--size ${size} --seconds ${seconds} --warmup 1`.split(" ");
-          const output = await lab
-            .host(1)
-            .run([process.execPath, program, ...args], { timeoutMs: seconds * 1000 + 30_000 });
-          samples.push({ row: `${size} B, a second`, column, value: ratesIn(output)[0]![1] });
-        }
-      console.log(formatTable(sampleCells("", samples), markdown));
-      console.log(`\n${await measureJoin(lab)}`);
-    } finally {
-      await lab.teardown();
-    }
+  .option("--parts <parts>", "what to measure", list(oneOf(...PARTS)), [...PARTS])
+  .option("--beside <checkout>", "also measure the large state with this built checkout")
+  .action(async ({ parts, beside, ...options }) => {
+    if (parts.includes("commands")) await compareWithGroup(options);
+    if (!parts.includes("large-state")) return;
+    const checkouts = new Map([["ours", ROOT]]);
+    if (beside !== undefined) checkouts.set("other checkout", resolve(beside));
+    const samples: Sample[] = [];
+    for (const [column, checkout] of inTurns(options.rounds, [...checkouts]))
+      samples.push(...(await measureLargeState(checkout, column)));
+    console.log(formatTable(sampleCells("a state of 40 MB", samples, "first"), options.markdown));
   });
+
+async function compareWithGroup(options: {
+  sizes: number[];
+  rounds: number;
+  seconds: number;
+  markdown: boolean;
+}): Promise<void> {
+  const { sizes, rounds, seconds, markdown } = options;
+  const lab = await createLab(3);
+  try {
+    const crypto = { cipher: "aes256", hash: "sha256" };
+    lab.writeConfig({ transport: "knet", crypto, service: built("defined-service/settings-service.js") });
+    for (const host of lab.hosts) host.start("ts");
+    await lab.waitForRing();
+    const samples: Sample[] = [];
+    for (const { column, program } of inTurns(rounds, CLIENTS))
+      for (const size of sizes) {
+        const args = `--size ${size} --seconds ${seconds} --warmup 1`.split(" ");
+        const output = await lab
+          .host(1)
+          .run([process.execPath, program, ...args], { timeoutMs: seconds * 1000 + 30_000 });
+        samples.push({ row: `${size} B, a second`, column, value: ratesIn(output)[0]![1] });
+      }
+    console.log(formatTable(sampleCells("", samples), markdown));
+    console.log(`\n${await measureJoin(lab)}`);
+  } finally {
+    await lab.teardown();
+  }
+}
 
 /** Restarts a node when the state is large, and returns what a program on another node has noticed. */
 async function measureJoin(lab: Lab): Promise<string> {

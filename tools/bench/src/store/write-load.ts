@@ -11,6 +11,8 @@ export interface SharedStore {
   clear(options: { readonly prefix: string }): Promise<unknown>;
 }
 
+type Calls = Pick<SharedStore, "set" | "read">;
+
 const KEY_COUNT = 1000;
 const STEADY_MS = 20;
 /** A fill has about this much under way. */
@@ -18,14 +20,14 @@ const FILL_BYTES = 2_000_000;
 
 const textOf = (bytes: number) => randomBytes(bytes / 2).toString("hex");
 const times = (count: number, each: () => Promise<void>) => Promise.all(Array.from({ length: count }, each));
-const callOnce = (store: SharedStore, call: "set" | "read", key: string, value: string) =>
+const callOnce = (store: Calls, call: "set" | "read", key: string, value: string) =>
   call === "set" ? store.set(key, value) : store.read(key);
 /** Two thirds of the keys of a fill begin with "old". */
 const filledKey = (i: number) => `${i % 3 === 0 ? "new" : "old"}:${i}`;
 
 /** Each caller goes on as soon as its last call is answered. @returns the calls a second */
 export async function callRate(
-  store: SharedStore,
+  store: Calls,
   call: "set" | "read",
   callers: number,
   bytes: number,
@@ -42,7 +44,7 @@ export async function callRate(
 }
 
 /** Makes one small call after the other, with pauses. @returns how long they took, in milliseconds */
-export async function callSteadily(store: SharedStore, call: "set" | "read", until: AbortSignal) {
+export async function callSteadily(store: Calls, call: "set" | "read", until: AbortSignal) {
   const value = textOf(64);
   const tookMs: number[] = [];
   while (!until.aborted) {

@@ -1,0 +1,53 @@
+import { randomBytes } from "node:crypto";
+import { mkdirSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { setTimeout as pause } from "node:timers/promises";
+import { createLab, type LabProcess } from "@corosync/lab";
+import type { Sample } from "../sample-table.ts";
+import type { InstanceCommand } from "./jobs-instance.ts";
+
+const INSTANCE = resolve(import.meta.dirname, "../../dist/defined-service/jobs-instance.js");
+const LIMIT = { timeoutMs: 120_000 };
+/** About 40 MB. */
+const JOBS = 300_000;
+/** Long enough for the members to compare the whole state. */
+const HEALTHY_MS = 35_000;
+const RATE_SECONDS = 3;
+
+async function ask(instance: LabProcess, name: InstanceCommand, argument = 0): Promise<number> {
+  return Number((await instance.ask(`${name} ${argument}`, /^done /, LIMIT)).slice("done ".length));
+}
+
+/** Measures the calls of a service of 40 MB on three embedded instances of a built checkout. */
+export async function measureLargeState(checkout: string, column: string): Promise<Sample[]> {
+  await using lab = await createLab(3);
+  const peers = lab.hosts.map(({ address }) => address);
+  const secret = randomBytes(32).toString("hex");
+  const start = async (nodeId: number) => {
+    const host = lab.host(nodeId);
+    const stateDirectory = join(host.directory, "state");
+    mkdirSync(stateDirectory, { recursive: true });
+    const options = JSON.stringify({ self: host.address, peers, secret, stateDirectory });
+    const instance = host.spawn([process.execPath, INSTANCE, checkout, options]);
+    await instance.waitForLog(/^ready/, LIMIT);
+    return instance;
+  };
+  const [caller, , joiner] = await Promise.all([start(1), start(2), start(3)]);
+  const longestDuring = async (work: () => Promise<unknown>) => {
+    await ask(caller, "startProbe");
+    await work();
+    return await ask(caller, "stopProbe");
+  };
+
+  await ask(caller, "fill", JOBS);
+  const rate = await ask(caller, "rate", RATE_SECONDS);
+  const healthyMs = await longestDuring(() => pause(HEALTHY_MS));
+  joiner.endInput();
+  await joiner.waitForExit("the end of its input");
+  const joinMs = await longestDuring(() => start(3));
+  return [
+    { row: "ms of the longest call in a healthy cluster", column, value: healthyMs },
+    { row: "ms of the longest call while another node joins", column, value: joinMs },
+    { row: "commands a second, 64 callers", column, value: rate },
+  ];
+}
