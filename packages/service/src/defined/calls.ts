@@ -1,4 +1,4 @@
-import type { ByteSpan } from "@corosync/codec";
+import { type ByteSpan, invariantViolated } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
 import { responseHeader } from "../message-header.ts";
 import { writeResponseHeader } from "../responses.ts";
@@ -165,6 +165,7 @@ export class Calls {
     this.#count += sign;
     this.#bytes += sign * bytes;
     if (id === REQUEST.query) this.#queries += sign;
+    if (Math.min(this.#count, this.#bytes, this.#queries) < 0) invariantViolated("a call is answered twice");
   }
 }
 

@@ -132,7 +132,9 @@ export class LocalReplica {
   }
 
   /** The new record names no snapshot, because the copy is about to change. */
-  saveRecord({ epoch, release }: Copy, lists: readonly Voters[], done: (error: Error | null) => void): void {
+  saveRecord(copy: Copy, lists: readonly Voters[], done: (error: Error | null) => void): void {
+    const { epoch, release } = copy;
+    if (copy !== this.copy) invariantViolated(`the epoch ${epoch.id} is recorded without its state`);
     const { storage } = this.host;
     const hasSnapshot = this.record?.snapshotId !== undefined;
     this.record = { format: FORMATS.oldest, epoch, release, voterLists: lists.filter(namesAllNodes) };
@@ -160,6 +162,7 @@ export class LocalReplica {
   /** @param bytes negative for work that is done */
   addBacklog(bytes: number): void {
     this.#backlogBytes += bytes;
+    if (this.#backlogBytes < 0) invariantViolated(`the backlog has ${this.#backlogBytes} bytes`);
     const limitBytes = this.isBacklogFull ? BACKLOG_BYTES / 2 : BACKLOG_BYTES;
     const isFull = this.#backlogBytes > limitBytes;
     if (isFull === this.isBacklogFull) return;

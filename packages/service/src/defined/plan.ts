@@ -26,6 +26,7 @@ import {
   type Announcement,
   type Copy,
   type Epoch,
+  type History,
   NEVER_QUORATE,
   type Release,
   type Voters,
@@ -170,6 +171,15 @@ function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
   );
 }
 
+/** After an interruption, a copy's commands of that round are not those of any other copy. */
+function historyOf(copy: Copy): History {
+  if (copy.interruption === null) return copy.history;
+  return [
+    ...copy.history.filter(({ epochId }) => epochId !== copy.epoch.id),
+    { epochId: stateIdOf(copy), commands: 0, nodeIds: copy.members },
+  ];
+}
+
 function hasCommands({ copy }: Holder): boolean {
   return copy.lastCommands.length > 0;
 }
@@ -185,7 +195,7 @@ function partitionsOf(holders: readonly Holder[]): Holder[] {
   const parts: Holder[] = [];
   for (const holder of withCommands) if (!parts.some((part) => isSamePart(part, holder))) parts.push(holder);
 
-  const covers = (a: Holder, b: Holder) => contains(a.copy.history, b.copy.history);
+  const covers = (a: Holder, b: Holder) => contains(historyOf(a.copy), historyOf(b.copy));
   // Of parts with the same commands, the first one stays.
   const isIdle = (part: Holder, rank: number) =>
     parts.some((other, otherRank) => covers(other, part) && (otherRank < rank || !covers(part, other)));
@@ -324,7 +334,7 @@ function resultOf(
   const first = chosen[0]?.copy;
   const isRingQuorate = members.some(({ isQuorate }) => isQuorate);
   const earlierQuorateSequence = first?.quorateSequence ?? NEVER_QUORATE;
-  const histories = chosen.map(({ copy }) => copy.history);
+  const histories = chosen.map(({ copy }) => historyOf(copy));
   return {
     epoch,
     applied: 0,

@@ -1,4 +1,4 @@
-import type { ByteSpan } from "@corosync/codec";
+import { type ByteSpan, invariantViolated } from "@corosync/codec";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { ServiceHost, SyncStart } from "../engine.ts";
 import { requestHeader } from "../message-header.ts";
@@ -291,6 +291,7 @@ export class ServiceMember {
   #beginRound(): void {
     const { replica, outline, host, calls } = this.#parts;
     const ring = this.#ring;
+    if (!ring.members.has(host.nodeId)) invariantViolated("a node begins a round of which it is no member");
     ring.beginRound();
     const round: Round = {
       ...this.#parts,

@@ -1,4 +1,4 @@
-import { ByteSpan } from "@corosync/codec";
+import { ByteSpan, invariantViolated } from "@corosync/codec";
 import { requestHeader } from "../message-header.ts";
 import { callerOf, isCallerOn, type Member } from "./caller.ts";
 import type { Call, Client, SentCommand } from "./calls.ts";
@@ -157,6 +157,7 @@ export class Serving {
 
   #apply(entry: Entry, isSafe: boolean, own?: SentCommand): void {
     const { replica, calls } = this.round;
+    if (replica.copy !== this.copy) invariantViolated(`an entry of ${this.copy.epoch.id} meets another state`);
     const position = ++this.copy.applied;
     this.#comparison.stateUsed();
     replica.observeTime(entry.nowMs);

@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import { estimateTimeMs } from "./agreed-time.ts";
 import { FIRST_VERSION, type StateLost } from "./definition.ts";
 import type { Copy, Message, Piece } from "./messages.ts";
@@ -183,6 +184,8 @@ export class StateExchange {
 
   #record(copy: Copy): void {
     const { host, replica, send, members } = this.round;
+    if (this.#accepted.size < members.size)
+      invariantViolated(`an epoch is recorded when ${this.#accepted.size} of ${members.size} have accepted it`);
     const fail = (cause: string) => this.listener.failed(`It cannot write to the state directory: ${cause}.`);
     if (members.size > 1)
       this.#cancelRecordTimer = host.setTimer(RECORD_TIMEOUT_MS, () =>

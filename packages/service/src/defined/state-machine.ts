@@ -106,6 +106,7 @@ export class StateMachine {
   }
 
   #apply(entry: Entry): Effects {
+    if (this.#writer !== null) invariantViolated(`a ${entry.type} changes a state that is being written`);
     const { snapshot } = this;
     const effects: Effects = {};
     if (entry.type === "start") {

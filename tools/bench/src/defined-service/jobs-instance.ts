@@ -12,6 +12,8 @@ import { callRate, callSteadily } from "../store/write-load.ts";
 
 const JOBS_PER_CALL = 10_000;
 const CALLERS = 64;
+/** The first call waits for the state, however long that takes. */
+const UNLIMITED = { signal: new AbortController().signal };
 
 const [checkout = "", options = ""] = process.argv.slice(2);
 const file = createRequire(join(checkout, "package.json")).resolve("@corosync/embedded");
@@ -45,7 +47,7 @@ const COMMANDS = {
 };
 export type InstanceCommand = keyof typeof COMMANDS;
 
-await jobs.add(0);
+await jobs.add(0, UNLIMITED);
 console.log("ready");
 for await (const line of createInterface({ input: process.stdin })) {
   const [name, argument] = line.split(" ");
