@@ -10,6 +10,7 @@ import {
   type Machine,
   outlineOf,
   StateMachine,
+  type Task,
 } from "../src/internal.ts";
 import {
   type OrderedRing,
@@ -118,6 +119,28 @@ interface StartOptions {
   readonly timeOfDayMs?: number;
 }
 
+/** A runner whose state machine can fall behind, as a process does. */
+class StallingRunner extends InlineRunner {
+  stallsAt: Task["type"] | null = null;
+  readonly #held: Task[] = [];
+
+  override run(task: Task): void {
+    if (this.#held.length > 0 || task.type === this.stallsAt) this.#held.push(task);
+    else super.run(task);
+  }
+
+  resume(): void {
+    this.stallsAt = null;
+    for (const task of this.#held.splice(0)) super.run(task);
+  }
+
+  override fail(reason: string): void {
+    this.stallsAt = null;
+    this.#held.length = 0;
+    super.fail(reason);
+  }
+}
+
 /** The nodes of a cluster, in rings that the test forms. Each has one client. */
 export class JournalRing extends TestRing<TestNode> {
   /** Whether multicasts are delivered as soon as they are requested. */
@@ -126,7 +149,7 @@ export class JournalRing extends TestRing<TestNode> {
   isQuorate = (members: readonly number[]) => 2 * members.length > this.nodeIds.length;
   /** By node, the text in a command at which that node's state machine is interrupted before it changes anything. */
   readonly interruptsAt = new Map<number, string>();
-  readonly #runners = new Map<number, InlineRunner>();
+  readonly #runners = new Map<number, StallingRunner>();
   readonly #connectors = new Map<number, TestConnector>();
   #incarnations = 0;
   #requests = 0;
@@ -156,7 +179,7 @@ export class JournalRing extends TestRing<TestNode> {
     node.startedAtMs = timeOfDayMs;
     node.quorum.provide();
     this.setNodelist(nodeId, this.nodeIds);
-    const runner = new InlineRunner(() => this.#machine(nodeId, service.definition, settings));
+    const runner = new StallingRunner(() => this.#machine(nodeId, service.definition, settings));
     this.#runners.set(nodeId, runner);
     const engine = node.start(new DefinedEngine(outlineOf(service.definition), runner));
     const connector = new TestConnector(engine, () => {
@@ -176,6 +199,16 @@ export class JournalRing extends TestRing<TestNode> {
         return isInterrupted ? { interrupted: "It was interrupted." } : machine.run(task);
       },
     };
+  }
+
+  /** Makes a node's state machine pause before its next task of this type. */
+  stall(nodeId: number, type: Task["type"]): void {
+    this.#runners.get(nodeId)!.stallsAt = type;
+  }
+
+  resume(nodeId: number): void {
+    this.#runners.get(nodeId)!.resume();
+    this.settle();
   }
 
   /** Kills the process of the service on a node. */
@@ -236,6 +269,11 @@ export class JournalRing extends TestRing<TestNode> {
 
   status(nodeId: number, key: "state" | "reason" | "problem"): string | undefined {
     return this.node(nodeId).map.string(`runtime.defined_services.journal.${key}`) ?? undefined;
+  }
+
+  /** The state of the service on each node. */
+  get states(): (string | undefined)[] {
+    return this.nodeIds.map((nodeId) => this.status(nodeId, "state"));
   }
 
   errors(nodeId: number): string[] {

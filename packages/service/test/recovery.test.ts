@@ -8,7 +8,6 @@ const FIRST_DELAY_MS = 250;
 
 const losses = (ring: JournalRing, nodeId: number) =>
   ring.errors(nodeId).filter((line) => line.includes(LOSS));
-const states = (ring: JournalRing) => ring.nodeIds.map((nodeId) => ring.status(nodeId, "state"));
 
 function force(ring: JournalRing, nodeId: number): void {
   ring.node(nodeId).map.setString("runtime.force_service.journal", "yes");
@@ -66,7 +65,7 @@ describe("a service whose process is killed", () => {
     for (const nodeId of [2, 3]) ring.setNodelist(nodeId, [3, 2, 1]);
     ring.settle();
     ring.pass(FIRST_DELAY_MS);
-    expect(states(ring)).toEqual(["serving", "serving", "serving"]);
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
   });
 
   it("rejoins if it is restarted during a synchronization", () => {
@@ -77,7 +76,7 @@ describe("a service whose process is killed", () => {
       let step = 0;
       for (const _ of ring.change(1, 2, 3)) if (step++ === restartStep) ring.node(1).pass(FIRST_DELAY_MS);
       ring.settle();
-      expect(states(ring)).toEqual(["serving", "serving", "serving"]);
+      expect(ring.states).toEqual(["serving", "serving", "serving"]);
     }
   });
 
@@ -125,7 +124,7 @@ describe("a node that has withdrawn", () => {
     }));
     ring.pass(15_000);
     ring.pass(10_000);
-    expect(states(ring)).toEqual(["serving", "serving", "stopped"]);
+    expect(ring.states).toEqual(["serving", "serving", "stopped"]);
     const writes = stalled;
     stalled = null;
     for (const finish of writes) finish();

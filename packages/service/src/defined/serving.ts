@@ -157,7 +157,8 @@ export class Serving {
 
   #apply(entry: Entry, isSafe: boolean, own?: SentCommand): void {
     const { replica, calls } = this.round;
-    if (replica.copy !== this.copy) invariantViolated(`an entry of ${this.copy.epoch.id} meets another state`);
+    if (replica.copy !== this.copy)
+      invariantViolated(`an entry of ${this.copy.epoch.id} meets another state`);
     const position = ++this.copy.applied;
     this.#comparison.stateUsed();
     replica.observeTime(entry.nowMs);

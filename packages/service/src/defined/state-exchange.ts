@@ -185,7 +185,9 @@ export class StateExchange {
   #record(copy: Copy): void {
     const { host, replica, send, members } = this.round;
     if (this.#accepted.size < members.size)
-      invariantViolated(`an epoch is recorded when ${this.#accepted.size} of ${members.size} have accepted it`);
+      invariantViolated(
+        `an epoch is recorded when ${this.#accepted.size} of ${members.size} have accepted it`,
+      );
     const fail = (cause: string) => this.listener.failed(`It cannot write to the state directory: ${cause}.`);
     if (members.size > 1)
       this.#cancelRecordTimer = host.setTimer(RECORD_TIMEOUT_MS, () =>
