@@ -1,6 +1,7 @@
 import { waitFor } from "@corosync/lab-process";
 import { assert, describe, expect, it } from "vitest";
 import { defineService, OutcomeUnknownError, type ServiceStorage } from "../src/index.ts";
+import { TestRing } from "../src/testing/index.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
 const LOSS = "The newest state may be lost";
@@ -214,6 +215,21 @@ describe("an interrupted command", () => {
     expect(events).toEqual([{ type: "added", line: "last" }]);
   });
 
+  it("is noticed on a node that reaches it only after the next round has begun", async () => {
+    const ring = interrupting([1, 2]);
+    const deliverOnly = () => TestRing.prototype.settle.call(ring);
+    ring.flows = false;
+    const answer = ring.on(3).add("slow");
+    await ring.requests(1);
+    deliverOnly();
+    ring.node(1).pass(0);
+    deliverOnly();
+    ring.flows = true;
+    ring.settle();
+    expect(await answer).toBe(1);
+    expect(await ring.on(2).all()).toEqual(["slow"]);
+  });
+
   it("makes a majority wait for the node that may have acknowledged it", async () => {
     const ring = await acknowledgedByNode3();
     expect(ring.status(1, "reason")).toContain("It waits for node 3");
@@ -313,6 +329,16 @@ describe("after a clean stop of all nodes", () => {
     ring.form(1);
     await ring.settleUntil(() => ring.status(1, "state") === "serving");
     expect(await ring.on(1).all()).toEqual(["due"]);
+  });
+
+  it("a node that stops before its withdrawal is delivered saves nothing, and says so", async () => {
+    const ring = JournalRing.formed();
+    const engine = ring.node(1).engines[0];
+    const preparing = engine?.prepareStop?.();
+    engine?.stop?.();
+    await preparing;
+    expect(ring.errors(1)).toEqual([expect.stringContaining("was not saved: the node did not wait for it")]);
+    expect(ring.node(1).storage("journal").load()).not.toContain("snapshotId");
   });
 
   it("a state that cannot be saved is reported, and so is its loss", async () => {

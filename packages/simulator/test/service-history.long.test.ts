@@ -1,13 +1,17 @@
 import assert from "node:assert/strict";
 import { defineService, soleConnection } from "@corosync/service";
+import { LOSS_NOTICE, type Machine, type Task } from "@corosync/service/internal";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import { afterAll, expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
 import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
+import type { Profile } from "../src/profile.ts";
 import type { SeededRandom } from "../src/runtime/seeded-random.ts";
+import type { TraceEvent } from "../src/runtime/trace.ts";
 import { runService, SERVICE_PROFILE } from "../src/simulate-service.ts";
-import { ServiceWorkload } from "../src/workloads/service-workload.ts";
+import { type ServiceSimulation, ServiceWorkload } from "../src/workloads/service-workload.ts";
+import { ServiceFaults } from "./service-faults.ts";
 
 /** The nightly suite `service-history` raises it. */
 const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 15);
@@ -63,12 +67,22 @@ const LOADS = [
   { name: "a busy", callsOf: (random: SeededRandom) => random.below(12) },
 ];
 
-const CLUSTERS: { name: string; nodeCount: number; quorum?: Partial<QuorumSettings>; amnesia?: number }[] = [
+interface ClusterKind {
+  readonly name: string;
+  readonly nodeCount: number;
+  readonly quorum?: Partial<QuorumSettings>;
+  readonly profile?: Partial<Profile>;
+}
+
+const CLUSTERS: ClusterKind[] = [
   { name: "three nodes", nodeCount: 3 },
   { name: "five nodes", nodeCount: 5 },
-  { name: "four nodes that lose disks", nodeCount: 4, amnesia: 0.3 },
+  { name: "four nodes that lose disks", nodeCount: 4, profile: { amnesia: 0.3 } },
   { name: "two_node", nodeCount: 2, quorum: { switches: new Set(["two_node"]) } },
   { name: "three nodes with a quorum device", nodeCount: 3, quorum: { deviceVotes: 2 } },
+  { name: "four nodes whose nodelist changes", nodeCount: 4, profile: { reloads: 1.5 } },
+  // Any loss fails such a run, unless it has an upgrade, whose restarts save nothing.
+  { name: "three nodes that never crash", nodeCount: 3, profile: { crashes: 0, leaves: 0, kills: 0 } },
 ];
 
 /** Runs the worst quorum device for a service: it votes for every ring, so quorate rings need not share a node. */
@@ -77,14 +91,36 @@ class SequenceWorkload extends ServiceWorkload<Sequence, Client, Told> {
   readonly #polls = new Map<SimulatedNode, () => unknown>();
   #smallestRingWithVote = 1;
 
+  constructor(
+    readonly faults: ServiceFaults,
+    options: ServiceSimulation<Sequence, Client, Told>,
+  ) {
+    super(sequence(2), options, faults.run);
+  }
+
+  protected override runner(createMachine: () => Machine, delayMs: () => number) {
+    return this.faults.runner(createMachine, delayMs);
+  }
+
+  protected override interrupts(task: Task): boolean {
+    return this.faults.interrupts(task);
+  }
+
+  override observe(event: TraceEvent): void {
+    if (event.kind === "log" && event.text.includes(LOSS_NOTICE)) this.faults.checkLossIsPossible(event.text);
+    super.observe(event);
+  }
+
   override start(cluster: Cluster): void {
     super.start(cluster);
+    this.faults.start(cluster);
     if (cluster.context.settings.quorum.deviceVotes !== undefined) this.#startDevices(cluster);
   }
 
   /** The final checks of quorum know no device, so from now on it votes for a majority only. */
   override end(): void {
     super.end();
+    this.faults.end();
     this.#smallestRingWithVote = 2;
     for (const poll of this.#polls.values()) poll();
   }
@@ -119,8 +155,12 @@ const runs = Array.from({ length: SEED_COUNT }, (_, index) => ({
 }));
 
 // A single run may have no quorate ring, but a service that never answered would pass all of them.
-let answers = 0;
-afterAll(() => expect(answers).toBeGreaterThan(50 * SEED_COUNT));
+const totals = { answers: 0, kills: 0, interruptions: 0, cleanStops: 0 };
+afterAll(() => {
+  const { answers, ...faults } = totals;
+  expect(answers).toBeGreaterThan(50 * SEED_COUNT);
+  for (const [kind, count] of Object.entries(faults)) expect(count, kind).toBeGreaterThan(SEED_COUNT);
+});
 
 it.each(runs)(
   "no number is handed out twice in $load.name ring of $cluster.name, seed $seed",
@@ -130,24 +170,23 @@ it.each(runs)(
         Array.from({ length: load.callsOf(random) }, () => takeNumber(client, told)),
       );
       for (const outcome of outcomes) {
-        if (outcome.status === "fulfilled") answers++;
+        if (outcome.status === "fulfilled") totals.answers++;
         else if (outcome.reason instanceof assert.AssertionError) throw outcome.reason;
       }
     };
-    const workload = new SequenceWorkload(
-      sequence(2),
-      {
-        operate,
-        told: () => ({ numbers: new Set(), highest: 0 }),
-        checkAtEnd: ({ calls }) => assert.equal(calls.size, 0),
-        ...(isUpgraded && { upgradeFrom: sequence(1) }),
-      },
-      { seed, durationMs: DURATION_MS },
-    );
+    const profile = { ...SERVICE_PROFILE, crashes: 0.3, ...cluster.profile };
+    const faults = new ServiceFaults({ seed, durationMs: DURATION_MS }, profile.crashes > 0);
+    const workload = new SequenceWorkload(faults, {
+      operate,
+      told: () => ({ numbers: new Set(), highest: 0 }),
+      checkAtEnd: ({ calls }) => assert.equal(calls.size, 0),
+      ...(isUpgraded && { upgradeFrom: sequence(1) }),
+    });
     await runService(workload, {
       nodeCount: cluster.nodeCount,
-      profile: { ...SERVICE_PROFILE, crashes: 0.3, amnesia: cluster.amnesia ?? 0 },
+      profile,
       quorum: { ...PLAIN_QUORUM, ...cluster.quorum },
     });
+    for (const kind of ["kills", "interruptions", "cleanStops"] as const) totals[kind] += faults.counts[kind];
   },
 );

@@ -56,8 +56,9 @@ export class LocalReplica {
     return this.#machineLost.signal;
   }
 
-  get isCopySaved(): boolean {
-    return this.copy === this.#savedCopy && this.record?.snapshotId !== undefined;
+  /** Whether the record names a snapshot, and this node has no newer copy. */
+  get isSnapshotCurrent(): boolean {
+    return this.record?.snapshotId !== undefined && (this.copy === null || this.copy === this.#savedCopy);
   }
 
   /** Moves the estimate forward if it is behind the time of an entry. */

@@ -16,9 +16,10 @@ const MARK = { endsSlice: "1", continues: "0" } as const;
 /** @throws Error if the state cannot be serialized or written, or the state machine is lost meanwhile */
 export async function saveCopy(parts: ServiceParts): Promise<void> {
   const { replica, host } = parts;
+  if (replica.record === null || replica.isSnapshotCurrent) return;
   // A pending entry may yet be interrupted, which changes the description of the copy.
   await replica.ask({ type: "reset" });
-  if (replica.copy === null || replica.record === null || replica.isCopySaved) return;
+  if (replica.copy === null) return;
   const snapshotId = await host.storage.writeSnapshot(textsOf(parts, replica.copy));
   await replica.recordSnapshot(snapshotId);
 }

@@ -101,10 +101,8 @@ export class ServiceMember {
       this.#send({ type: "withdrawal" });
       if (!("round" in this.#phase)) this.#finishLeaving();
     });
-    const { replica, status } = this.#parts;
-    if (replica.copy === null) return;
     await saveCopy(this.#parts).catch((error) =>
-      status.reportIncident(
+      this.#parts.status.reportIncident(
         "snapshot",
         `Its copy of the state was not saved: ${describeThrown(error).message}`,
       ),

@@ -43,18 +43,33 @@ export class ServiceChecker {
     readonly fail: (error: unknown) => void,
   ) {}
 
-  /** Returns the state machine for one incarnation of a node. */
-  machine(definition: ServiceDefinition, settings: ServiceSettings): Pick<StateMachine, "run"> {
+  /**
+   * Returns the state machine for one process of a service.
+   * @param interrupts decides whether an entry is interrupted before it has changed anything
+   */
+  machine(
+    definition: ServiceDefinition,
+    settings: ServiceSettings,
+    interrupts: (task: Task) => boolean,
+  ): Pick<StateMachine, "run"> {
     const machine = new StateMachine(this.#guarded(definition), settings);
     let epochId = "";
     let applied = 0;
+    /** The state then differs from the others until the next round. */
+    let wasInterrupted = false;
     return {
       run: (task) => {
+        if (interrupts(task)) {
+          wasInterrupted = true;
+          return { interrupted: "A command was interrupted." };
+        }
         const result = machine.run(task);
         if (task.type === "start") {
           epochId = task.view.epochId;
           applied = 0;
+          wasInterrupted = false;
         }
+        if (wasInterrupted) return result;
         if ("nowMs" in task) applied++;
         try {
           checkResult(task, result);

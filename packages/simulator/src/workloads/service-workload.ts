@@ -12,7 +12,9 @@ import {
   DefinedEngine,
   InlineRunner,
   LOSS_NOTICE,
+  type Machine,
   outlineOf,
+  type Task,
 } from "@corosync/service/internal";
 import { ServiceChecker } from "../checkers/service-checker.ts";
 import { Violation } from "../checkers/violation.ts";
@@ -104,11 +106,20 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
 
   engines(): readonly ServiceEngine[] {
     const { definition } = this.#installed;
-    const createMachine = () =>
-      this.#checker.machine(definition, new Map(Object.entries(this.options.settings ?? {})));
+    const settings = new Map(Object.entries(this.options.settings ?? {}));
+    const createMachine = () => this.#checker.machine(definition, settings, (task) => this.interrupts(task));
     // A real state machine is another process, which is sometimes far behind its node.
     const delayMs = () => this.#random.exponential(this.#random.chance(0.02) ? 50 : 0.2);
-    return [new DefinedEngine(outlineOf(definition), new InlineRunner(createMachine, delayMs))];
+    return [new DefinedEngine(outlineOf(definition), this.runner(createMachine, delayMs))];
+  }
+
+  protected runner(createMachine: () => Machine, delayMs: () => number): InlineRunner {
+    return new InlineRunner(createMachine, delayMs);
+  }
+
+  /** Whether a node interrupts this task, as it does one that exceeds `command_timeout`. */
+  protected interrupts(_task: Task): boolean {
+    return false;
   }
 
   /** Pass every event of the run, so that it sees what the nodes log. */
