@@ -51,9 +51,12 @@ async function load({ url, settings, commandTimeoutMs }: Load): Promise<void> {
 
 function serve(machine: GuardedMachine): void {
   let running = Promise.resolve();
+  // Tasks that arrive while others run are joined, so that they share a time limit and a report.
+  const waiting: Task[] = [];
   process.on("message", (message: ToProcess) => {
     if (message.type !== "tasks") return;
-    running = running.then(() => runTasks(machine, message.tasks)).catch(fail);
+    if (waiting.length === 0) running = running.then(() => runTasks(machine, waiting.splice(0))).catch(fail);
+    for (const task of message.tasks) waiting.push(task);
   });
 }
 

@@ -280,6 +280,13 @@ describe("after a clean stop of all nodes", () => {
     expect(await ring.on(2).all()).toEqual(["last"]);
   });
 
+  it("a node with a saved copy is joining until a round has accepted it", async () => {
+    const ring = await stoppedInTurn();
+    ring.start(1);
+    await restored(ring, [1]);
+    for (const _ of ring.change(1)) expect(ring.status(1, "state")).toBe("joining");
+  });
+
   it("a second stop before the service has served loses nothing", async () => {
     const ring = await stoppedInTurn();
     await startAgain(ring, [2], "waiting");

@@ -494,7 +494,8 @@ export class ServiceMember {
         return { state: "synchronizing", reason: SHUTTING_DOWN };
       default: {
         const receivesState = phase.name === "exchanging" && !phase.exchange.holdsFirstPart;
-        if (replica.copy === null || receivesState)
+        const mayBeBehind = phase.name === "rejoining" || replica.isSnapshotCurrent;
+        if (replica.copy === null || receivesState || mayBeBehind)
           return { state: "joining", reason: "This node does not have the state yet." };
         return { state: "synchronizing", reason: "The members have changed, and are agreeing on the state." };
       }
