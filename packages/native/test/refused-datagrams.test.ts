@@ -38,8 +38,23 @@ const sent = () => kernel.sent.splice(0).map(line);
 
 it("packets of equal length are sent as one datagram, of which the last may be shorter", () => {
   socket.multicast(packets("aa", "bb", "c", "dd", "eee"));
-  expect(kernel.sent.map(({ segmentBytes }) => segmentBytes)).toEqual([2, 2, 0, 0, 0, 0]);
-  expect(sent()).toEqual(["2 aabbc", "3 aabbc", "2 dd", "3 dd", "2 eee", "3 eee"]);
+  expect(kernel.sent.map(({ segmentBytes }) => segmentBytes)).toEqual([2, 0, 0, 2, 0, 0]);
+  expect(sent()).toEqual(["2 aabbc", "2 dd", "2 eee", "3 aabbc", "3 dd", "3 eee"]);
+});
+
+it("one destination gets all fragments of a message before the next gets any", () => {
+  socket.multicast(packets(...Array<string>(48).fill("x".repeat(1472))));
+  const datagrams = kernel.sent.map(({ to, text }) => `${to} ${text.length / 1472}`);
+  expect(datagrams).toEqual(["2 44", "2 4", "3 44", "3 4"]);
+});
+
+it("queued packets keep that order, and none is sent twice", () => {
+  let room = 1;
+  kernel.judge = () => (room-- > 0 ? 0 : EAGAIN);
+  socket.multicast(packets("aa", "b", "cc", "dd"));
+  room = 9;
+  kernel.ready();
+  expect(sent()).toEqual(["2 aab", "2 cc", "2 dd", "3 aa", "3 b", "3 cc", "3 dd"]);
 });
 
 it("packets are queued in order while the kernel's buffer is full", () => {
@@ -65,15 +80,14 @@ it("packets are queued in order while the kernel's buffer is full", () => {
 it("an interface without segmentation gets single packets, and is reported once", () => {
   kernel.judge = ({ segmentBytes }) => (segmentBytes > 0 ? EIO : 0);
   socket.multicast(packets("aa", "bb"));
-  // The first packet tests whether the run or the destination caused the error.
-  expect(sent()).toEqual(["2 aa", "2 aa", "3 aa", "2 bb", "3 bb"]);
+  expect(sent()).toEqual(["2 aa", "2 bb", "3 aa", "3 bb"]);
   expect(segmentationFailed).toEqual(["EIO: sendmmsg answered 5"]);
   kernel.judge = ({ segmentBytes }) => {
     expect(segmentBytes).toBe(0);
     return 0;
   };
   socket.multicast(packets("cc", "dd"));
-  expect(sent()).toEqual(["2 cc", "3 cc", "2 dd", "3 dd"]);
+  expect(sent()).toEqual(["2 cc", "2 dd", "3 cc", "3 dd"]);
   expect(segmentationFailed).toHaveLength(1);
 });
 

@@ -77,8 +77,9 @@ export class NodePeerSocket implements PeerSocket {
     peerIds: readonly number[],
     { bytes, offsets, lengths, count }: DatagramBatch,
   ): void {
-    for (let i = 0; i < count; i++) {
-      for (const peerId of peerIds) this.#connected.get(peerId)?.send(bytes, offsets[i]!, lengths[i]!);
+    for (const peerId of peerIds) {
+      const socket = this.#connected.get(peerId);
+      for (let i = 0; i < count; i++) socket?.send(bytes, offsets[i]!, lengths[i]!);
     }
   }
 

@@ -49,7 +49,8 @@ export interface PeerSocket {
    */
   setPeers(peers: ReadonlyMap<number, Endpoint>): Promise<void>;
   /**
-   * Sends all datagrams to each of these peers.
+   * Sends all datagrams to the first of these peers, then all to the next, as libknet does. They may be the fragments
+   * of one message: if they were interleaved, a short queue on a shared path would leave every peer without the last.
    * @param peerIds should remain the same array until its content changes, and must not be modified
    * @returns whether the buffer is still in use after the call
    */

@@ -39,8 +39,8 @@ export interface DatagramSocket {
   /** Replaces the destinations of `multicast`; numeric addresses as in the options, with one port for all or one each. */
   setDestinations(addresses: readonly string[], ports: number | readonly number[]): void;
   /**
-   * Sends all packets to all destinations, or to `count` of them starting at `first`. Packets that the kernel refuses
-   * are lost.
+   * Sends all packets to all destinations, or to `count` of them starting at `first`. One destination gets all its
+   * packets before the next gets any. Packets that the kernel refuses are lost.
    */
   multicast(packets: PacketSlices, first?: number, count?: number): void;
   /** Sends one packet to the destination with this index. Returns the system's error, or null. */

@@ -1,7 +1,7 @@
 import type { DatagramSocket, DatagramSocketOptions, PacketSlices } from "./datagram-socket.ts";
 import { ErrorQueue } from "./error-queue.ts";
 import { type AddressOf, fixedMemory, MessageHeaders, Vectors } from "./message-headers.ts";
-import { SegmentedRun } from "./segmented-run.ts";
+import { SegmentedRuns } from "./segmented-runs.ts";
 import { ADDRESS_BYTES, type AddressCalls, AddressTexts, writeAddress } from "./socket-addresses.ts";
 import type { PriorityCalls } from "./socket-priority.ts";
 import { type Errno, sendMessages, WaitingDatagrams } from "./waiting-datagrams.ts";
@@ -50,7 +50,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
   readonly #texts: AddressTexts;
   readonly #waiting: WaitingDatagrams;
   readonly #errors: ErrorQueue;
-  readonly #run: SegmentedRun;
+  readonly #runs: SegmentedRuns;
   readonly #incoming = new MessageHeaders(RECEIVED_MAX);
   readonly #senders = new DataView(fixedMemory(RECEIVED_MAX * ADDRESS_BYTES));
   readonly #controls = new DataView(fixedMemory(RECEIVED_MAX * RUN_CONTROL_BYTES));
@@ -59,10 +59,10 @@ export class LinuxDatagramSocket implements DatagramSocket {
   /** Kept in a field because the kernel reads this memory during calls. */
   readonly #slotVectors = new Vectors(RECEIVED_MAX);
   #destinations = new DataView(fixedMemory(0));
+  #destinationsAddress = 0;
   #destinationBytes = 0;
+  #destinationCount = 0;
   #outgoing = new MessageHeaders(0);
-  /** The index after the last destination of the current call. */
-  #end = 0;
   #segmentation = true;
   #closed = false;
 
@@ -74,7 +74,7 @@ export class LinuxDatagramSocket implements DatagramSocket {
     this.#prioritize();
     this.#waiting = new WaitingDatagrams(calls, this.#descriptor);
     this.#errors = new ErrorQueue(calls, this.#descriptor, this.#texts);
-    this.#run = new SegmentedRun(calls.addressOf);
+    this.#runs = new SegmentedRuns(calls.addressOf);
     const [senders, slots, vectors] = [
       this.#senders,
       this.#slots,
@@ -106,58 +106,72 @@ export class LinuxDatagramSocket implements DatagramSocket {
 
   setDestinations(addresses: readonly string[], ports: number | readonly number[]): void {
     const destinations = new DataView(fixedMemory(addresses.length * ADDRESS_BYTES));
-    const outgoing = new MessageHeaders(addresses.length);
-    const base = Number(this.#calls.addressOf(destinations));
     addresses.forEach((address, i) => {
-      const at = i * ADDRESS_BYTES;
-      const view = new DataView(destinations.buffer, at, ADDRESS_BYTES);
+      const view = new DataView(destinations.buffer, i * ADDRESS_BYTES, ADDRESS_BYTES);
       const port = typeof ports === "number" ? ports : ports[i]!;
       this.#destinationBytes = writeAddress(view, address, port, this.#calls);
-      outgoing.setName(i, base + at, this.#destinationBytes);
     });
     this.#destinations = destinations;
-    this.#outgoing = outgoing;
-    this.#run.reset();
+    this.#destinationsAddress = Number(this.#calls.addressOf(destinations));
+    this.#destinationCount = addresses.length;
     this.#segmentation = true;
   }
 
-  multicast(packets: PacketSlices, first = 0, count = this.#outgoing.count - first): void {
-    this.#end = first + count;
-    if (this.#closed || count === 0) return;
-    for (let packet = 0; packet < packets.count; ) {
-      const taken = this.#run.take(packets, packet, this.#segmentation);
-      this.#sendRun(packets, packet, taken, first);
-      packet += taken;
-    }
+  multicast(packets: PacketSlices, first = 0, count = this.#destinationCount - first): void {
+    if (!this.#closed) this.#sendFrom(packets, first, first + count, 0);
   }
 
-  /** Sends the current run to the destinations of this call, starting at index `from`. */
-  #sendRun(packets: PacketSlices, first: number, count: number, from: number): void {
-    let next = from;
-    this.#run.address(this.#outgoing);
-    while (next < this.#end) {
-      const sent = this.congested ? -EAGAIN : this.#send(next);
-      if (sent > 0) next += sent;
-      else if (sent === -EAGAIN) {
-        this.#postpone(packets, first, count, next);
+  /** Sends each run to the destinations from `first` to before `end`, except for the first `skipped` messages. */
+  #sendFrom(packets: PacketSlices, first: number, end: number, skipped: number): void {
+    const runs = this.#runs;
+    runs.divide(packets, this.#segmentation);
+    const total = this.#fillHeaders(first, end);
+    for (let next = skipped; next < total; ) {
+      const sent = this.congested ? -EAGAIN : this.#send(next, total);
+      if (sent > 0) {
+        next += sent;
+        continue;
+      }
+      const destination = first + Math.floor(next / runs.count);
+      const run = next % runs.count;
+      const packet = runs.firstPacket(run);
+      if (sent === -EAGAIN) {
+        this.#postpone(packets, destination, end, packet);
         return;
-      } else if (
-        count > 1 &&
+      }
+      if (
+        runs.packetCount(run) > 1 &&
         SEGMENTATION_ERRORS.has(-sent) &&
-        this.#acceptsSinglePacket(packets, first, next)
+        this.#acceptsSinglePacket(packets, packet, destination)
       ) {
         this.#segmentation = false;
         this.#options.segmentationFailed(this.#calls.systemError("sendmmsg", -sent).message);
-        this.#sendUnsegmented(packets, first, count, next);
+        this.#sendFrom(packets, destination, end, packet + 1);
         return;
-      } else next++;
+      }
+      next++;
     }
   }
 
-  /** Sends to the destinations starting at `next`. Returns how many succeeded, or the negated errno of the first. */
-  #send(next: number): number {
+  /** Makes one message for each destination and run, in this order, and returns their number. */
+  #fillHeaders(first: number, end: number): number {
+    const runs = this.#runs;
+    const total = (end - first) * runs.count;
+    if (total > this.#outgoing.count) this.#outgoing = new MessageHeaders(total);
+    for (let destination = first, index = 0; destination < end; destination++) {
+      const name = this.#destinationsAddress + destination * ADDRESS_BYTES;
+      for (let run = 0; run < runs.count; run++, index++) {
+        this.#outgoing.setName(index, name, this.#destinationBytes);
+        runs.address(run, this.#outgoing, index);
+      }
+    }
+    return total;
+  }
+
+  /** Sends the messages from `next` on. Returns how many succeeded, or the negated errno of the first. */
+  #send(next: number, total: number): number {
     const headers = next === 0 ? this.#outgoing.memory : this.#outgoing.from(next);
-    return sendMessages(this.#calls, this.#descriptor, headers, this.#end - next);
+    return sendMessages(this.#calls, this.#descriptor, headers, total - next);
   }
 
   /** Whether a single packet can be sent where a run failed. If so, segmentation is the problem. */
@@ -170,21 +184,19 @@ export class LinuxDatagramSocket implements DatagramSocket {
     return this.#waiting.sendNow(packet, this.#destination(destination), this.#destinationBytes) === 0;
   }
 
-  /** Sends each packet separately. One destination gets the first packet twice; the ring ignores duplicates. */
-  #sendUnsegmented(packets: PacketSlices, first: number, count: number, from: number): void {
-    for (let i = first; i < first + count; i++) {
-      this.#run.take(packets, i, false);
-      this.#sendRun(packets, i, 1, from);
-    }
-  }
-
-  #postpone(packets: PacketSlices, first: number, count: number, from: number): void {
-    for (let i = first; i < first + count; i++) {
-      const at = packets.offsets[i]!;
-      const packet = packets.bytes.slice(at, at + packets.lengths[i]!);
-      for (let next = from; next < this.#end; next++)
-        this.#waiting.add(packet, this.#destination(next), this.#destinationBytes);
-    }
+  /** Queues the packets for the destinations from `first` to before `end`. The first has got `skipped` of them. */
+  #postpone(
+    { bytes, offsets, lengths, count }: PacketSlices,
+    first: number,
+    end: number,
+    skipped: number,
+  ): void {
+    const copies = Array.from({ length: count }, (_, i) =>
+      bytes.slice(offsets[i], offsets[i]! + lengths[i]!),
+    );
+    for (let destination = first; destination < end; destination++)
+      for (let i = destination === first ? skipped : 0; i < count; i++)
+        this.#waiting.add(copies[i]!, this.#destination(destination), this.#destinationBytes);
     this.#watch.writable(true);
   }
 

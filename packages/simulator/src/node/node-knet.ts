@@ -162,13 +162,14 @@ export class NodeKnet implements Transport, KnetControl {
     this.core.checkLinks(nodeId);
   }
 
-  /** Puts datagrams on the simulated network, each for all its receivers. */
+  /** Puts datagrams on the simulated network, host by host, as `PeerSocket.multicast` does. */
   #send(link: number, hostIds: readonly number[], { bytes, offsets, lengths, count }: Datagrams): boolean {
     const { pool } = this.network;
     const receivers = hostIds.filter((hostId) => !this.#blocked.includes(hostId));
     const message = lengths[0]! > this.envelope.sealedLength(PING_BYTES) ? this.#sending : null;
     if (message !== null && this.#links.policy === "passive")
       for (const hostId of hostIds) this.checks.leaves(this.core, hostId, link);
+    const packets: Packet[] = [];
     for (let i = 0; i < count; i++) {
       if (!this.sends.accepts()) continue;
       const packet = pool.copy(bytes, offsets[i]!, lengths[i]!);
@@ -176,9 +177,10 @@ export class NodeKnet implements Transport, KnetControl {
       packet.message = message;
       packet.part = i;
       packet.parts = count;
-      for (const hostId of receivers) this.sends.send(hostId, packet);
-      pool.release(packet);
+      packets.push(packet);
     }
+    for (const hostId of receivers) for (const packet of packets) this.sends.send(hostId, packet);
+    for (const packet of packets) pool.release(packet);
     return false;
   }
 

@@ -29,6 +29,8 @@ export class NodeTransport implements Transport {
     readonly network: Network,
     readonly sends: SendQueue,
     readonly ringLog: Pick<RingLog, "mcastSent" | "tokenSent">,
+    /** Our udpu sends a visit's packets host by host, as `PeerSocket.multicast` does. C's sends packet by packet. */
+    readonly order: "byHost" | "byPacket" = "byHost",
   ) {
     this.nodeReceiver = new NodeReceiver(
       owner,
@@ -75,15 +77,18 @@ export class NodeTransport implements Transport {
 
   multicast(batch: PacketBatch): void {
     const { pool } = this.network;
+    const packets: Packet[] = [];
     for (let i = 0; i < batch.count; i++) {
       const packet = pool.copy(batch.bytes, batch.offsets[i]!, batch.lengths[i]!);
       this.ringLog.mcastSent(packet.span);
-      this.#sendToOthers(packet);
+      packets.push(packet);
     }
+    if (this.order === "byHost") this.#sendToOthers(packets);
+    else for (const packet of packets) this.#sendToOthers([packet]);
   }
 
   multicastControl(bytes: Uint8Array): void {
-    this.#sendToOthers(this.network.pool.copy(bytes, 0, bytes.length));
+    this.#sendToOthers([this.network.pool.copy(bytes, 0, bytes.length)]);
   }
 
   sendToken(target: number, token: Uint8Array, length: number): boolean {
@@ -111,14 +116,16 @@ export class NodeTransport implements Transport {
     this.network.detach(this.nodeReceiver);
   }
 
-  /** Sends the packet to all other nodes and releases it. */
-  #sendToOthers(packet: Packet): void {
+  /** Sends the packets host by host, and releases them. */
+  #sendToOthers(packets: readonly Packet[]): void {
     const { sends } = this;
-    const others = this.#others;
-    const accepted = sends.accepts();
-    this.#sequences.sent(packet.span);
-    if (accepted) for (let i = 0; i < others.length; i++) sends.send(others[i]!, packet);
-    this.#receiver?.multicastSent(accepted);
-    this.network.pool.release(packet);
+    const accepted = packets.filter(({ span }) => {
+      const isAccepted = sends.accepts();
+      this.#sequences.sent(span);
+      this.#receiver?.multicastSent(isAccepted);
+      return isAccepted;
+    });
+    for (const nodeId of this.#others) for (const packet of accepted) sends.send(nodeId, packet);
+    for (const packet of packets) this.network.pool.release(packet);
   }
 }

@@ -334,10 +334,19 @@ export class SimulatedNode implements TransportOwner {
     const { sends, kind } = this.parts;
     const loop = this.#makeRingLoop();
     const log = (level: LogLevel, text: string): void => this.#log("KNET", level, text);
+    const order = kind === "ours" ? "byHost" : "byPacket";
     this.#transport =
       started.transport === "knet"
         ? new NodeKnet(this, started, envelope!, loop, network, sends, ringLog, log, kind === "ours")
-        : new NodeTransport(this, options.members, options.config.netMtuBytes, network, sends, ringLog);
+        : new NodeTransport(
+            this,
+            options.members,
+            options.config.netMtuBytes,
+            network,
+            sends,
+            ringLog,
+            order,
+          );
     this.#driver = new NodeDriver({ ...options, loop }, this.#transport, ringLog);
     this.totem = this.#driver.totem;
     ringLog.checks.incarnation.ringState = new TotemRingState(this.totem);
