@@ -1,11 +1,12 @@
 /** The window with which a slow start begins. It is the size of knet's largest packet. */
 const INITIAL_BYTES = 65_536;
-const LEAST_BYTES = 4096;
+/** The smallest window, and the least room that is worth a new packet. */
+export const LEAST_BYTES = 4096;
 /** The part of the timeout by which packets may prolong a rotation, in the network's queues and in the members. */
 const QUEUE_PART = 1 / 4;
 
 /**
- * Limits the new bytes of a visit, so that load does not make a rotation outlast the failure timeout or the token
+ * Limits the bytes of a visit, whether new, retransmitted or recovered, so that load does not make a rotation outlast the failure timeout or the token
  * timeout (spec totem 10.8). A visit may send a megabyte, which takes seconds on a slow line or a slow processor.
  *
  * It follows delay and not loss: a window that is halved for each loss carries less than C does on a long line with
@@ -28,6 +29,11 @@ export class CongestionWindow {
     return this.#bytes;
   }
 
+  /** What is left of the window in this visit. The last packet may exceed it, so it can be negative. */
+  get roomBytes(): number {
+    return this.#bytes - this.#sentBytes;
+  }
+
   sent(bytes: number, nowMs: number): void {
     this.#sentBytes += bytes;
     if (this.#isUsed) this.#usedMs = nowMs;
@@ -48,7 +54,7 @@ export class CongestionWindow {
     const queueMs = rotationMs - this.#baseMs;
     if (queueMs > limitMs) {
       // Backlogs grow while a rotation lasts, so even a node that has sent little would prolong the next one.
-      this.#bytes = Math.max(LEAST_BYTES, Math.floor(this.#sentBytes / 2));
+      this.#bytes = Math.max(LEAST_BYTES, Math.floor(Math.min(this.#sentBytes, this.#bytes) / 2));
       this.#usedMs = nowMs;
     } else if (2 * queueMs < limitMs && this.#isUsed) this.#bytes *= 2;
   }

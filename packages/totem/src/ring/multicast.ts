@@ -1,19 +1,16 @@
 import { Encapsulated, Mcast, writeMcastHeader } from "../wire/mcast.ts";
+import { LEAST_BYTES } from "./congestion-window.ts";
 import type { PacketStore } from "./packet-store.ts";
 import { encapsulateNext } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter } from "./sequence.ts";
-import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
 /** Gives mcasts their sequence numbers, which define the total order, and sends them (spec totem 10.4). */
 
 /** Packs, numbers and sends new packets (spec totem 10.4). */
 export function multicastNew(core: RingCore, store: PacketStore, tokenSeq: number, room: number): number {
-  const window = core.congestion.open(
-    core.detector.timeoutMs !== NO_FAILURE_TIMEOUT,
-    core.silenceLimitMs,
-    core.nowMs,
-  );
+  const window = core.congestion.roomBytes;
+  if (window < LEAST_BYTES) return 0;
   // A message of a synchronization should not be split, because the rest of it may be left in its queue.
   const limitBytes = core.waitingTransAck ? core.netMtuBytes : Math.min(window, core.netMtuBytes);
   const windowPackets = Math.max(1, Math.floor(window / limitBytes));
@@ -49,7 +46,7 @@ export function multicastRecovered(core: RingCore, tokenSeq: number, allowed: nu
   const { batch, messages } = core;
   const { recovery } = messages;
   let count = 0;
-  while (count < allowed) {
+  while (count < allowed && core.congestion.roomBytes > 0) {
     const seq = sequenceAfter(tokenSeq, count + 1);
     const isStored = encapsulateNext(core, seq);
     if (!isStored || !recovery.locate(seq)) break;
@@ -58,6 +55,7 @@ export function multicastRecovered(core: RingCore, tokenSeq: number, allowed: nu
     batch.count = 0;
     batch.add(recovery.packet.offset, recovery.packet.length);
     multicastBatch(core);
+    core.congestion.sent(recovery.packet.length, core.nowMs);
     count++;
   }
   return count;

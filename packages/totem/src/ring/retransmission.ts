@@ -26,7 +26,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
     const at = OrfToken.rtrListAt + i * RTR_ENTRY_BYTES;
     const seq = token.getUint32(at + RING_ID_BYTES, true);
     if (!isOpen(core, token, at, seq)) continue;
-    if (sent < allowed && store.locate(seq)) {
+    if (sent < allowed && core.congestion.roomBytes > 0 && store.locate(seq)) {
       if (sent === 0) copies = fragmentCopies(core, seq);
       sendStored(core, store, copies);
       sent++;
@@ -108,6 +108,7 @@ function sendStored(core: RingCore, store: PacketStore, copies: number): void {
   batch.fragmentCopies = copies;
   multicastBatch(core);
   batch.fragmentCopies = 1;
+  core.congestion.sent(store.packet.length, core.nowMs);
 }
 
 function moveEntry(token: DataView, from: number, to: number): void {

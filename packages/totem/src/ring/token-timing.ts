@@ -20,7 +20,9 @@ export function tokenReturned(core: RingCore): void {
   if (newMembers.length > 1) core.rtt.returned(rotationMs, newMembers.length);
   const sinceRequestMs = hold.state === "requested" ? nowMs - hold.requestedMs : null;
   const waitedMs = rotationMs ?? sinceRequestMs;
-  if (isRunning && waitedMs !== null && core.behaviour.repairEarly)
+  // Before recovery has sent anything, a rotation includes the members' writes of the ring id.
+  const carriesPackets = core.state === "recovery" && core.rotation.lastSentSeq !== core.messages.origin;
+  if ((isRunning || carriesPackets) && waitedMs !== null && core.behaviour.repairEarly)
     core.congestion.returned(waitedMs, rotationMs !== null, core.silenceLimitMs, nowMs);
   core.detector.tokenReturned(passedMs, nowMs);
 }

@@ -14,6 +14,7 @@ import { answerRequests, requestMissing, unansweredRequest } from "./retransmiss
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceAtMost, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { armRetransmit, awaitToken, requestToken, sendTokenAgain, tokenReturned } from "./token-timing.ts";
+import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
 /** The rotations for which the token's aru must not advance to indicate a loss. A packet that is merely late takes one. */
 const LOSS_ROTATIONS = 2;
@@ -148,6 +149,7 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
   const limit = allowedPackets(core, token, backlog);
   core.tokenTimes.received(core.nowMs, backlog);
   const tokenSeq = token.getUint32(OrfToken.seqAt, true);
+  core.congestion.open(core.detector.timeoutMs !== NO_FAILURE_TIMEOUT, core.silenceLimitMs, core.nowMs);
   sent.retransmitted = answerRequests(core, token, store, limit);
   requestMissing(core, token, store, tokenSeq);
   const allowed = guardWindow(core, tokenSeq, limit - sent.retransmitted);

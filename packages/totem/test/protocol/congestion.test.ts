@@ -1,0 +1,35 @@
+import { describe, expect, it } from "vitest";
+import { mcast, readToken } from "./scripted-packets.ts";
+import { ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
+
+const OLD_RING = { representative: 1, sequence: 5 };
+const SEQS = Array.from({ length: 40 }, (_, i) => i + 1);
+const LONG_ROTATION_MS = TOKEN_MS / 3;
+
+/** Returns node 2, which has forty packets of node 3. */
+function holder(): ScriptedRing {
+  const ring = ringIn("operational", { nodeId: 2 });
+  for (const seq of SEQS) ring.receive(mcast(3, OLD_RING, seq, "x".repeat(1400)));
+  return ring;
+}
+
+function packetsOfVisit(ring: ScriptedRing, fields: Parameters<ScriptedRing["token"]>[0] = {}): number {
+  return ring.forget().token(fields).mcasts.length;
+}
+
+describe("after a long rotation, the congestion window (spec totem 10.8)", () => {
+  it("limits retransmissions, and leaves the other requests in the token", () => {
+    const ring = holder();
+    const token = { seq: SEQS.length, aru: 0, aruAddr: 1, requests: SEQS.slice(0, 16) };
+    expect(packetsOfVisit(ring, token)).toBe(16);
+    expect(packetsOfVisit(ring.pass(LONG_ROTATION_MS), token)).toBe(8);
+    expect(readToken(ring.tokens.at(-1)!).requests).toEqual(SEQS.slice(8, 16));
+  });
+
+  it("limits recovery", () => {
+    const entry = (id: number) => ({ ringId: OLD_RING, aru: id === 3 ? 0 : SEQS.length, received: false });
+    const ring = holder().agree([1, 2, 3], [1]).commit(entry).recover(entry);
+    expect(packetsOfVisit(ring)).toBe(17);
+    expect(packetsOfVisit(ring.pass(LONG_ROTATION_MS))).toBe(9);
+  });
+});
