@@ -68,6 +68,7 @@ export function listSuites(root) {
     // C occasionally breaks virtual synchrony by itself: see docs/compatibility.md.
     inLab("stress", "stress", "--no-synchrony-with-c"),
     inLab("memory", "stress", "--churn"),
+    inLab("comparison", "comparison"),
     inLab("doctor", "doctor"),
     inLab("linearizability", "linearizability"),
     inLab("linearizability-embedded", "linearizability", "--embedded"),

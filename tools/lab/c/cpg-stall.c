@@ -1,10 +1,11 @@
 /*
- * cpg-stall INTERVAL_MS BYTES [random]
+ * cpg-stall INTERVAL_MS BYTES [random|trace]
  *
  * Prints "ready" when its first message has come back, and multicasts one in each interval until its input ends.
  * With "random", the interval is the mean. Then it prints the longest time in which none of its messages came back and
  * their median delay, in milliseconds, and how many messages of all senders it got in a second:
  *   stall 151.2 median 0.4 rate 200.0
+ * With "trace", it also prints "back" and the time of the monotonic clock whenever one of its messages comes back.
  */
 #include <poll.h>
 #include <stdio.h>
@@ -19,6 +20,7 @@
 #define MAX_BYTES 1000000
 
 static unsigned int self;
+static int is_tracing;
 static double delays[MAX_DELAYS];
 static size_t count;
 static size_t received;
@@ -55,6 +57,10 @@ static void deliver(cpg_handle_t handle, const struct cpg_name *name, uint32_t n
 		return;
 	}
 	note_gap();
+	if (is_tracing) {
+		printf("back %.1f\n", last_ms);
+		fflush(stdout);
+	}
 	if (count == 0) {
 		received = 0;
 		ready_ms = last_ms;
@@ -94,15 +100,22 @@ int main(int argc, char **argv)
 	double due_ms = 0;
 
 	if (interval_ms <= 0 || iovec.iov_len < sizeof(double) || iovec.iov_len > MAX_BYTES) {
-		fprintf(stderr, "usage: cpg-stall INTERVAL_MS BYTES [random]\n");
+		fprintf(stderr, "usage: cpg-stall INTERVAL_MS BYTES [random|trace]\n");
 		return 2;
 	}
-	check("cpg_initialize", cpg_initialize(&handle, &callbacks));
+	is_tracing = argc > 3 && strcmp(argv[3], "trace") == 0;
+	while ((error = cpg_initialize(&handle, &callbacks)) == CS_ERR_TRY_AGAIN) {
+		usleep(50000);
+	}
+	check("cpg_initialize", error);
 	while ((error = cpg_join(handle, &group)) == CS_ERR_TRY_AGAIN) {
 		usleep(50000);
 	}
 	check("cpg_join", error);
-	check("cpg_local_get", cpg_local_get(handle, &self));
+	while ((error = cpg_local_get(handle, &self)) == CS_ERR_TRY_AGAIN) {
+		usleep(50000);
+	}
+	check("cpg_local_get", error);
 	check("cpg_fd_get", cpg_fd_get(handle, &events[0].fd));
 	srand48(self * 7919L);
 	while (events[1].revents == 0) {

@@ -15,6 +15,7 @@ export { createLab, Lab } from "./lab.ts";
 export { integer, labProgram, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
 export { loggedAtMs, type RingView } from "./membership-log.ts";
 export { labPrerequisites, singleTestPrerequisites } from "./prerequisites.ts";
+export { buildSites } from "./sites.ts";
 export { type EndStallWatch, type Stall, stallOf, watchStall } from "./stall-watch.ts";
 export { runStress, type StressResult, type StressRunOptions } from "./stress/stress-run.ts";
 export {

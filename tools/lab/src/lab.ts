@@ -105,23 +105,6 @@ export class Lab implements AsyncDisposable {
     );
   }
 
-  /**
-   * Moves hosts to a second site, `delayMs` away in each direction. Call it at most once. It needs Debian's vde-switch
-   * and vde-wirefilter, because not every kernel has netem.
-   */
-  async moveAway(hosts: readonly number[], delayMs: number): Promise<void> {
-    const socket = join(labDirectory(this.name), "line");
-    const script = `
-      ip link add site up type bridge
-      for port in ${this.#ports([hosts]).flat().join(" ")}; do ip link set $port master site; done
-      ip tuntap add near mode tap; ip link set near master bridge txqueuelen 10000 up
-      ip tuntap add far mode tap; ip link set far master site txqueuelen 10000 up
-      vde_switch --daemon --hub --tap near --sock ${socket}
-      echo ready
-      exec wirefilter -v ${socket}:tap://far -d ${delayMs}`;
-    await this.spawnAtSwitch(["sh", "-ec", script], "the line to the second site").waitForLog(/^ready$/);
-  }
-
   /** Starts a program that sees the bridge and the ends of the hosts' cables (`identity.portName`). */
   spawnAtSwitch(command: readonly string[], title: string): LabProcess {
     return new LabProcess(["ip", "netns", "exec", this.identity.switchNamespace, ...command], { title });

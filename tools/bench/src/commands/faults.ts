@@ -1,6 +1,7 @@
 import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import {
+  buildSites,
   type ConfigOptions,
   createLab,
   type DaemonKind,
@@ -50,7 +51,10 @@ async function measureRing(
   await using lab = await createLab(nodeCount);
   const config = { ...ENCRYPTED_KNET, ...fault.config };
   if (config.links === 2) await lab.addLink(1);
-  if (fault.far !== undefined) await lab.moveAway(fault.far.hosts, fault.far.roundTripMs / 2);
+  if (fault.far !== undefined) {
+    const line = { between: [0, 1], delayMs: fault.far.roundTripMs / 2 } as const;
+    await buildSites(lab, { nodes: [[], fault.far.hosts], lines: [line] });
+  }
   lab.writeConfig(config);
   const numbers = lab.hosts.map(({ number }) => number);
   const nodes = lab.hosts.map((host) => host.start(kindOf(host.number)));

@@ -1,0 +1,185 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { compileCProgram } from "../c-programs.ts";
+import type { ConfigOptions } from "../corosync-conf.ts";
+import type { DaemonKind } from "../daemon-node.ts";
+import { createLab, type Lab } from "../lab.ts";
+import { buildSites } from "../sites.ts";
+import type { LabCase, LabFault } from "./lab-case.ts";
+import { breakNetwork } from "./network-faults.ts";
+import { PauseWatch } from "./pause-watch.ts";
+
+/** The daemons of a run. */
+export interface Contender {
+  readonly name: string;
+  readonly kind: DaemonKind;
+  readonly totem?: ConfigOptions["totem"];
+}
+
+/** What is compared, in milliseconds. */
+export interface Figures {
+  /** The longest time for which a program got none of its messages back, less the interval between them. */
+  readonly pauseMs: number;
+  /** From the end of the last fault until the ring of all nodes that lasted. Infinity if there was none. */
+  readonly mergeMs: number;
+}
+
+export interface RunResult extends Figures {
+  /** The faults and the daemons' logs, in the order of time. */
+  readonly log: readonly string[];
+}
+
+/** How long a run waits for its first ring, and for a lasting one after the last fault. */
+const RING_LIMIT_MS = 45_000;
+/** The time that knet needs to find the path MTU. */
+const WARM_UP_MS = 3000;
+/** The least time that a run continues after its last fault. A short fault may end the ring a token timeout later. */
+const AFTERMATH_MS = 7000;
+/** The least time that a run is measured. */
+const RUN_MS = 15_000;
+/** A ring has lasted when it is this old, and no program has waited for this long. */
+const STABLE_MS = 2000;
+const POLL_MS = 250;
+
+/** Runs a case in a lab of its own. */
+export async function runCase(labCase: LabCase, contender: Contender): Promise<RunResult> {
+  const programFile = await compileCProgram("cpg-stall");
+  await using lab = await createLab(labCase.nodeCount);
+  return await new CaseRun(lab, labCase, contender, programFile).run();
+}
+
+class CaseRun {
+  readonly #watches: { readonly node: number; readonly watch: PauseWatch }[] = [];
+  readonly #events: string[] = [];
+
+  constructor(
+    readonly lab: Lab,
+    readonly labCase: LabCase,
+    readonly contender: Contender,
+    readonly programFile: string,
+  ) {}
+
+  async run(): Promise<RunResult> {
+    await this.#build();
+    for (const host of this.lab.hosts) host.start(this.contender.kind);
+    if ((await this.#lastingRing(Date.now(), WARM_UP_MS)) === Infinity) {
+      // A broken lab would otherwise pass every case.
+      if (this.contender.kind === "c")
+        throw new Error(`C formed no first ring:\n${this.lab.node(1).log.tail()}`);
+      return this.#result(Infinity);
+    }
+    const startedMs = Date.now();
+    for (const node of this.lab.numbers) this.#startSender(node);
+    await Promise.all(this.labCase.faults.map((fault) => this.#inject(fault)));
+    const repairedMs = Date.now();
+    const formedMs = await this.#lastingRing(
+      repairedMs,
+      Math.max(AFTERMATH_MS, startedMs + RUN_MS - repairedMs),
+    );
+    return this.#result(Math.max(0, formedMs - repairedMs));
+  }
+
+  async #build(): Promise<void> {
+    const { lab } = this;
+    const { links, sites } = this.labCase;
+    for (let link = 1; link < links; link++) await lab.addLink(link);
+    // Queues and firewalls must see single datagrams, as on a wire.
+    for (const host of lab.hosts) await host.run(["ip", "link", "set", "eth0", "gso_max_segs", "1"]);
+    await buildSites(lab, sites);
+    lab.writeConfig({
+      ...(links > 0 && { transport: "knet", links, crypto: { cipher: "aes256", hash: "sha256" } }),
+      votequorum: true,
+      totem: { ...this.contender.totem },
+      // Other work on the machine should not count as a pause.
+      system: { priority: -10 },
+    });
+  }
+
+  /** Waits at least `leastMs`, and returns when the ring of all nodes that has lasted was complete, or Infinity. */
+  async #lastingRing(sinceMs: number, leastMs: number): Promise<number> {
+    await sleep(leastMs);
+    for (; ; await sleep(POLL_MS)) {
+      const formedMs = this.#wholeSinceMs();
+      const flows = this.#watches.every(({ watch }) => watch.currentMs < STABLE_MS);
+      const isStable = flows && Date.now() - formedMs >= STABLE_MS;
+      if (isStable || Date.now() - sinceMs >= RING_LIMIT_MS) return formedMs;
+    }
+  }
+
+  /** Since when all daemons have been running and synchronized in one ring, or Infinity if they are not. */
+  #wholeSinceMs(): number {
+    const nodes = this.lab.hosts.map(({ node }) => node);
+    const { ringId } = nodes[0]!.ring;
+    const isWhole = nodes.every(
+      ({ process, ring }) =>
+        process.running &&
+        ring.synchronised &&
+        ring.ringId === ringId &&
+        ring.members.length === nodes.length,
+    );
+    return isWhole ? Math.max(...nodes.map(({ ring }) => ring.completedAtMs)) : Infinity;
+  }
+
+  #startSender(node: number): void {
+    const sender = this.labCase.senders.find((one) => one.node === node);
+    if (sender !== undefined)
+      this.#watches.push({ node, watch: new PauseWatch(this.lab.host(node), this.programFile, sender) });
+  }
+
+  /** Resolves when the fault has been repaired. */
+  async #inject(fault: LabFault): Promise<void> {
+    await sleep(fault.atMs);
+    this.#note(`fault begins: ${JSON.stringify(fault)}`);
+    const repair = await breakNetwork(this.lab, this.labCase.links, fault);
+    const resume = "node" in fault ? await this.#stopDaemon(fault.kind, fault.node) : null;
+    await sleep(fault.forMs);
+    await repair();
+    await resume?.();
+    this.#note(`fault ends: ${JSON.stringify(fault)}`);
+  }
+
+  /** Stops a daemon and its sender, if the fault does that. Returns the function that brings both back. */
+  async #stopDaemon(kind: LabFault["kind"], node: number): Promise<(() => Promise<void>) | null> {
+    if (kind === "loss" || kind === "carrier") return null;
+    const host = this.lab.host(node);
+    for (const one of this.#watches) if (one.node === node) one.watch.end();
+    if (kind === "pause") host.node.process.signal("SIGSTOP");
+    else if (kind === "leave") await this.#leave(node);
+    else await host.node.kill();
+    return async () => {
+      if (kind === "pause") host.node.process.signal("SIGCONT");
+      else await host.start(this.contender.kind).waitForLog(/A new membership/, { timeoutMs: RING_LIMIT_MS });
+      this.#startSender(node);
+    };
+  }
+
+  /** Like a service manager, kills a daemon that does not stop. C cannot while it has no ring. */
+  async #leave(node: number): Promise<void> {
+    const daemon = this.lab.node(node);
+    daemon.process.signal("SIGTERM");
+    await Promise.race([daemon.process.exited, sleep(AFTERMATH_MS, null, { ref: false })]);
+    await daemon.kill();
+  }
+
+  #note(text: string): void {
+    const now = new Date();
+    this.#events.push(`${now.toTimeString().slice(0, 8)}${now.toISOString().slice(19, 23)} ${text}`);
+  }
+
+  #result(mergeMs: number): RunResult {
+    for (const { node, watch } of this.#watches) {
+      watch.end();
+      this.#note(`node ${node}: the longest pause was ${Math.round(watch.longestMs)} ms`);
+    }
+    const logs = this.lab.hosts.flatMap(({ number, nodes }) =>
+      nodes.flatMap(({ log }) =>
+        log.lines.map((line) => line.replace(/^(?:\w{3} \d\d (\S+) )?/, `$1 node ${number} `)),
+      ),
+    );
+    const time = (line: string) => line.slice(0, line.indexOf(" "));
+    return {
+      pauseMs: Math.max(0, ...this.#watches.map(({ watch }) => watch.longestMs)),
+      mergeMs,
+      log: [...this.#events, ...logs].sort((a, b) => time(a).localeCompare(time(b))),
+    };
+  }
+}

@@ -1,0 +1,20 @@
+import { expect, it } from "vitest";
+import type { Figures } from "./case-run.ts";
+import { compareWithC } from "./compare.ts";
+
+const C = { pauseMs: 1000, mergeMs: 3000 };
+const AT_LIMIT = { pauseMs: 4000, mergeMs: 8000 };
+const LONG_PAUSE = { ...C, pauseMs: 4001 };
+const LATE_MERGE = { ...C, mergeMs: 8001 };
+
+it.each<[string, Figures[], string[]]>([
+  ["are not worse at twice C's time plus 2 s", [AT_LIMIT], []],
+  ["are not worse if they lose one round of three", [LONG_PAUSE, C, C], []],
+  ["are worse if they lose the first two rounds", [LONG_PAUSE, LONG_PAUSE], ["ours"]],
+  ["are worse if they lose the first and the third", [LATE_MERGE, C, { ...C, mergeMs: Infinity }], ["ours"]],
+])("our daemons %s", async (_, figures, expected) => {
+  const { worse, rounds } = await compareWithC(async ({ name }, round) =>
+    name === "ours" ? figures[round - 1]! : C,
+  );
+  expect([worse, rounds.length]).toEqual([expected, figures.length]);
+});

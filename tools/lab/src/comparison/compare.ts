@@ -1,0 +1,53 @@
+import type { Contender, Figures } from "./case-run.ts";
+
+const C: Contender = { name: "C", kind: "c" };
+const OURS: readonly Contender[] = [
+  { name: "ours", kind: "ts" },
+  { name: "ours with failure_timeout", kind: "ts", totem: { failure_timeout: 1500 } },
+];
+
+/** A contender is worse if it loses this many rounds before it passes as many. */
+const DECIDING_ROUNDS = 2;
+const ALLOWANCE_MS = 2000;
+
+/** The figures of each round, by the contender's name, and the names of those that are worse than C. */
+export interface Comparison {
+  readonly rounds: readonly ReadonlyMap<string, Figures>[];
+  readonly worse: readonly string[];
+}
+
+/** Whether a pause or a merge takes more than twice as long as C's, plus 2 s. */
+function loses(ours: Figures, c: Figures): boolean {
+  return ours.pauseMs > 2 * c.pauseMs + ALLOWANCE_MS || ours.mergeMs > 2 * c.mergeMs + ALLOWANCE_MS;
+}
+
+/**
+ * Runs C and our daemons at the same time, so that both meet the same load of the machine. Ours are worse if they lose
+ * two of three rounds. If they pass the first round, the others are saved.
+ * @param run runs the case once; rounds count from 1
+ */
+export async function compareWithC(
+  run: (contender: Contender, round: number) => Promise<Figures>,
+): Promise<Comparison> {
+  const rounds: ReadonlyMap<string, Figures>[] = [];
+  const lost = ({ name }: Contender): number =>
+    rounds.filter((round) => round.has(name) && loses(round.get(name)!, round.get(C.name)!)).length;
+  const isUndecided = (one: Contender): boolean =>
+    lost(one) > 0 && lost(one) < DECIDING_ROUNDS && rounds.length - lost(one) < DECIDING_ROUNDS;
+  for (let open = OURS; open.length > 0; open = open.filter(isUndecided)) {
+    const runs = [C, ...open].map(async (one) => [one.name, await run(one, rounds.length + 1)] as const);
+    rounds.push(new Map(await Promise.all(runs)));
+  }
+  return { rounds, worse: OURS.filter((one) => lost(one) >= DECIDING_ROUNDS).map(({ name }) => name) };
+}
+
+/** Returns the verdict, and a line for each round. */
+export function describeComparison({ rounds, worse }: Comparison): string {
+  const seconds = (ms: number) => (ms === Infinity ? "never" : `${(ms / 1000).toFixed(1)} s`);
+  const lines = rounds.map((round) =>
+    [...round]
+      .map(([name, one]) => `${name}: pause ${seconds(one.pauseMs)}, merge ${seconds(one.mergeMs)}`)
+      .join("; "),
+  );
+  return [worse.length === 0 ? "not worse" : `WORSE: ${worse.join(", ")}`, ...lines].join("\n  ");
+}

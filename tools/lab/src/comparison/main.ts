@@ -1,0 +1,41 @@
+#!/usr/bin/env node
+import { mkdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { integer, labProgram, runProgram } from "../lab-program.ts";
+import { runCase } from "./case-run.ts";
+import { compareWithC, describeComparison } from "./compare.ts";
+import { labCase } from "./lab-case.ts";
+
+/** Compares one seed, saves the log of each run, and returns whether ours were not worse. */
+async function compareSeed(seed: number, folder: string): Promise<boolean> {
+  const drawn = labCase(seed);
+  mkdirSync(folder, { recursive: true });
+  writeFileSync(join(folder, "case.json"), `${JSON.stringify(drawn)}\n`);
+  const comparison = await compareWithC(async (contender, round) => {
+    const { log, ...figures } = await runCase(drawn, contender);
+    writeFileSync(join(folder, `${round}-${contender.name.replaceAll(" ", "-")}.log`), `${log.join("\n")}\n`);
+    return figures;
+  }).catch((error: Error) => error);
+  const failed = comparison instanceof Error;
+  console.log(`seed ${seed}: ${failed ? `FAILED: ${comparison.message}` : describeComparison(comparison)}`);
+  return !failed && comparison.worse.length === 0;
+}
+
+const program = labProgram("npm test -- comparison")
+  .description("Compares our daemons with C's on random networks, under random loads and faults.")
+  .option("--seed <number>", "the first seed", integer(1, 1000), 1)
+  .option("--seeds <count>", "number of consecutive seeds", integer(1, 1000), 40)
+  .option("--jobs <count>", "seeds that run at a time, each in three labs", integer(1, 100), 2)
+  .option("--keep <folder>", "save the cases and the daemons' logs there, by seed", "test-logs/comparison")
+  .action(async ({ seed: first, seeds: count, jobs, keep }) => {
+    // The jobs share this iterator.
+    const seeds = Array.from({ length: count }, (_, i) => first + i).values();
+    let passed = 0;
+    const job = async (): Promise<void> => {
+      for (const seed of seeds) if (await compareSeed(seed, join(keep, String(seed)))) passed++;
+    };
+    await Promise.all(Array.from({ length: jobs }, job));
+    console.log(`${passed} of ${count} seeds passed`);
+    if (passed < count) process.exitCode = 1;
+  });
+await runProgram(program);
