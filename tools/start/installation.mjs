@@ -11,7 +11,7 @@ import { join } from "node:path";
  * @param {string} root folder of the workspace's package.json
  */
 export function installPackages(root) {
-  requireNode(20, 19);
+  requireNode();
   const reason = whyInstall(root);
   if (reason === undefined) return;
   console.error(`installing packages (${reason}) …`);
@@ -39,15 +39,20 @@ export function runSilently(root, command, args) {
   process.exit(1);
 }
 
-/**
- * @param {number} major
- * @param {number} minor
- */
-function requireNode(major, minor) {
-  const [haveMajor = 0, haveMinor = 0] = process.versions.node.split(".").map(Number);
-  if (haveMajor > major || (haveMajor === major && haveMinor >= minor)) return;
-  console.error(`Node ${major}.${minor} or newer is required, but this is ${process.versions.node}`);
+function requireNode() {
+  if (isSupportedNode(process.versions.node)) return;
+  console.error(`Node 20.19, or 22.12 or newer, is required, but this is ${process.versions.node}`);
   process.exit(1);
+}
+
+/**
+ * Whether the build tools run on a version of Node. npm would leave out their binaries on the others.
+ *
+ * @param {string} version such as `22.12.0`
+ */
+export function isSupportedNode(version) {
+  const [major = 0, minor = 0] = version.split(".").map(Number);
+  return major > 22 || (major === 22 && minor >= 12) || (major === 20 && minor >= 19);
 }
 
 /**

@@ -2,7 +2,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { whyInstall } from "./installation.mjs";
+import { isSupportedNode, whyInstall } from "./installation.mjs";
 
 describe("whyInstall", () => {
   let root: string;
@@ -67,4 +67,9 @@ describe("whyInstall", () => {
     writeFileSync(join(root, "node_modules/.package-lock.json"), '{"packages": {"node');
     expect(whyInstall(root)).toBe("nothing is installed yet");
   });
+});
+
+it("accepts the versions of Node on which the build tools run", () => {
+  const versions = ["18.20.0", "20.18.3", "20.19.0", "21.7.3", "22.11.0", "22.12.0", "23.0.0", "26.1.0"];
+  expect(versions.filter(isSupportedNode)).toEqual(["20.19.0", "22.12.0", "23.0.0", "26.1.0"]);
 });

@@ -91,19 +91,21 @@ function nodeLayout(folder: string, number: number): NodeLayout {
 async function findFreePort(addresses: readonly string[]): Promise<number> {
   for (let attempt = 0; attempt < PORT_TRIES; attempt++) {
     const port = await bindable(addresses[0]!, 0);
-    if (port === null) throw new Error(`cannot bind a UDP socket to ${addresses[0]}`);
+    if (port === null) break;
     const others = await Promise.all(addresses.slice(1).map((address) => bindable(address, port)));
     if (others.every((other) => other !== null)) return port;
   }
   throw new Error(`no UDP port is free on all of ${addresses.join(" ")}`);
 }
 
+/** @returns the bound port, or null if it is in use @throws any other error of the system */
 function bindable(address: string, port: number): Promise<number | null> {
-  return new Promise((resolve) => {
+  return new Promise((resolve, reject) => {
     const socket = createSocket("udp4");
-    socket.once("error", () => {
+    socket.once("error", (error: NodeJS.ErrnoException) => {
       socket.close();
-      resolve(null);
+      if (error.code === "EADDRINUSE") resolve(null);
+      else reject(error);
     });
     socket.bind({ address, port, exclusive: true }, () => {
       const bound = socket.address().port;

@@ -1,9 +1,10 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { open, readdir, rm } from "node:fs/promises";
-import { connect, createServer } from "node:net";
+import { createServer } from "node:net";
 import { join } from "node:path";
 import { CsError } from "./protocol/cs-error.ts";
+import { isAddressServed } from "./transports/stream/open-socket.ts";
 
 const PREFIX = ".lock-";
 
@@ -30,7 +31,7 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
     await once(server, "listening");
     for (const name of await readdir(directory)) {
       if (!name.startsWith(PREFIX) || name === own) continue;
-      if (await isInUse(join(base, name))) {
+      if (await isAddressServed(join(base, name))) {
         const advice = "The directory is in use by another program, or by another store in this program.";
         throw new CsError("CS_ERR_BUSY", `storage ${directory}`, { advice });
       }
@@ -41,18 +42,4 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
     throw error;
   }
   return unlock;
-}
-
-async function isInUse(path: string): Promise<boolean> {
-  const socket = connect(path);
-  try {
-    await once(socket, "connect");
-    return true;
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    const isLeftOver = code === "ECONNREFUSED" || code === "ENOENT" || code === "ENOTSOCK";
-    return !isLeftOver;
-  } finally {
-    socket.destroy();
-  }
 }

@@ -11,4 +11,4 @@ export { ConnectionLimit } from "./server/limits.ts";
 export { startThread, threadFile } from "./start-thread.ts";
 export { ringLoop } from "./transports/node-loop.ts";
 export { connectPort, type PortServer, servePorts } from "./transports/port/port-transport.ts";
-export { isAddressServed } from "./transports/stream/address.ts";
+export { isAddressServed } from "./transports/stream/open-socket.ts";

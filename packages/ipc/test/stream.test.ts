@@ -9,7 +9,7 @@ import {
   statSync,
   writeFileSync,
 } from "node:fs";
-import { createServer, connect as dial, type Server } from "node:net";
+import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { inspect } from "node:util";
@@ -30,9 +30,9 @@ import {
   SHARED_MEMORY_CONNECTION_TYPE,
 } from "../src/protocol/handshake.ts";
 import { BacklogLimit } from "../src/server/backlog-limit.ts";
-import { isAddressServed } from "../src/transports/stream/address.ts";
 import { UNKNOWN_PID } from "../src/transports/stream/identity.ts";
 import { AddressInUseError } from "../src/transports/stream/listen.ts";
+import { connectSocket, isAddressServed, listenSocket } from "../src/transports/stream/open-socket.ts";
 import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
 import { Echo, POST, shortRequest } from "./echo.ts";
 import { EVENT_ID, fillReply, isReply, REPLY_NUMBER_AT, range, request } from "./messages.ts";
@@ -207,16 +207,16 @@ describe("stream transport", () => {
   ])("fails to connect to a daemon that %s", async (_, answer, code) => {
     const daemon = createServer((socket) => {
       socket.once("data", () => socket.end(answer));
-    }).listen({ path: abstract });
+    });
     servers.push(daemon);
-    await once(daemon, "listening");
+    await listenSocket(daemon, abstract);
     await expect(connectStream({ address: abstract })).rejects.toMatchObject({ name: "CsError", code });
   });
 
   it("stops connecting when the signal aborts", async () => {
-    const silent = createServer().listen({ path: abstract });
+    const silent = createServer();
     servers.push(silent);
-    await once(silent, "listening");
+    await listenSocket(silent, abstract);
     const abort = new AbortController();
     const connecting = connectStream({ address: abstract, signal: abort.signal });
     silent.once("connection", () => abort.abort(new Error("no longer needed")));
@@ -243,7 +243,7 @@ describe("stream transport", () => {
       asked.push(readlinkSync(`/proc/self/fd/${descriptor}`));
       return peer;
     });
-    const socket = dial({ path: abstract });
+    const socket = await connectSocket(abstract);
     socket.write(encodeHello(1_048_576, NO_FEATURES));
     await once(socket, "data");
     socket.destroy();
@@ -273,7 +273,7 @@ describe("stream transport", () => {
       deferred ||= !open;
       return open ? "done" : "later";
     };
-    const socket = dial({ path: abstract });
+    const socket = await connectSocket(abstract);
     socket.write(encodeHello(1_048_576, NO_FEATURES));
     await once(socket, "data");
     const count = 2000;

@@ -114,7 +114,7 @@ function manifestText(
       description: "Corosync, the cluster engine, in TypeScript: the daemon and the administrator's tools",
       license: "BSD-3-Clause",
       type: "module",
-      engines: { node: ">=20.19" },
+      engines: { node: "^20.19 || >=22" },
       bin: Object.fromEntries(programs),
       man,
       dependencies: Object.fromEntries(SERVICE_PACKAGES.map((name) => [name, version])),

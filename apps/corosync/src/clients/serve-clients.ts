@@ -42,26 +42,35 @@ export function clientListener(
       backlogLimit,
     }).catch((error: unknown) => {
       if (error instanceof AddressInUseError) throw alreadyRunning(error);
-      const where = socketDirectory === null ? service : address;
-      const reason = `Can't listen for clients at ${where}: ${listenFault(error, address)}`;
-      logs.subsystem("SERV")("error", `Service engine '${service}' failed to load for reason '${reason}'`);
-      throw new DaemonExit(EXIT.serviceStart, reason, { cause: error });
+      throw cannotListen(service, address, error, logs);
     });
   };
 }
 
 /**
  * Makes sure that no other daemon serves these names, before anything of the ring is touched.
- * @throws DaemonExit 18 when one does
+ * @throws DaemonExit 18 when one does, and 20 when a name cannot be probed
  */
 export async function refuseServedNames(
   services: readonly string[],
   socketDirectory: string | null,
+  logs: LogSystem,
 ): Promise<void> {
   for (const service of services) {
     const address = serviceAddress(service, socketDirectory ?? undefined);
-    if (await isAddressServed(address)) throw alreadyRunning(new AddressInUseError(address));
+    const isServed = await isAddressServed(address).catch((error: unknown) => {
+      throw cannotListen(service, address, error, logs);
+    });
+    if (isServed) throw alreadyRunning(new AddressInUseError(address));
   }
+}
+
+/** Logs why a service has no socket, and returns the error that ends the daemon. */
+function cannotListen(service: string, address: string, error: unknown, logs: LogSystem): DaemonExit {
+  const where = address.startsWith("\0") ? service : address;
+  const reason = `Can't listen for clients at ${where}: ${listenFault(error, address)}`;
+  logs.subsystem("SERV")("error", `Service engine '${service}' failed to load for reason '${reason}'`);
+  return new DaemonExit(EXIT.serviceStart, reason, { cause: error });
 }
 
 function listenFault(error: unknown, address: string): string {

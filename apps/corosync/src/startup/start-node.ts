@@ -146,7 +146,7 @@ async function loadMoreServices(
   if (engines === null) throw stop.requested.reason;
   // Check this first: a second daemon would also find the ring's port in use, but would treat that as temporary.
   const names = engines.flatMap(({ ipcName }) => ipcName ?? []);
-  await refuseServedNames(names, file.system.ipcSocketDirectory);
+  await refuseServedNames(names, file.system.ipcSocketDirectory, logs);
   return engines.slice(builtIn.length);
 }
 

@@ -63,9 +63,15 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
   });
 
   it("warns and fails with C's wording when it cannot be made", () => {
-    mkdirSync(join(folder, "ev_tracking"));
+    rmSync(folder, { recursive: true });
     expect(() => file().load()).toThrow();
     expect(warnings).toEqual([`Unable to create ${join(folder, "ev_tracking")} file`]);
+  });
+
+  it("is not taken for missing when it cannot be read", () => {
+    mkdirSync(join(folder, "ev_tracking"));
+    expect(() => file().load()).toThrow("EISDIR: illegal operation on a directory, read");
+    expect(warnings).toEqual([`Unable to read ${join(folder, "ev_tracking")} file`]);
   });
 
   it("warns when it cannot be written, and continues", async () => {

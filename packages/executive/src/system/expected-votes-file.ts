@@ -27,7 +27,7 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
     this.#warn = warn;
   }
 
-  /** Reads the file. A missing or short file is created with the value 0. @throws when it cannot be created */
+  /** Reads the file. A missing or short file is created with the value 0. @throws when it cannot be read or created */
   load(): number {
     const bytes = this.#read();
     if (bytes !== null) return new Uint32Array(bytes)[0]!;
@@ -56,9 +56,11 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
     try {
       const bytes = readFileSync(this.#path);
       return bytes.length < BYTES ? null : new Uint8Array(bytes.subarray(0, BYTES)).buffer;
-    } catch {
-      // The caller then creates the file, and reports the error if that fails too.
-      return null;
+    } catch (error) {
+      // Replacing a file that is merely unreadable would lower the barrier to 0.
+      if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+      this.#warn(`Unable to read ${this.#path} file`);
+      throw error;
     }
   }
 

@@ -1,4 +1,3 @@
-import { connect } from "node:net";
 import { join } from "node:path";
 
 /** The size of a Unix socket's name, in bytes. */
@@ -29,22 +28,4 @@ export function serviceAddress(service: string, directory?: string): string {
 /** Formats an address for display: `@cpg` for an abstract name, or the path. */
 export function describeAddress(address: string): string {
   return address.startsWith("\0") ? `@${address.replaceAll("\0", "")}` : address;
-}
-
-/** The errors of `connect` that mean that no process is listening. */
-const NOT_LISTENING = new Set(["ECONNREFUSED", "ENOENT", "ENOTDIR"]);
-
-/**
- * Whether a process listens on an address from `serviceAddress`. The result is also true when this user is denied
- * access, because the address is unavailable in that case too.
- */
-export function isAddressServed(address: string): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = connect({ path: address });
-    probe.once("connect", () => {
-      probe.destroy();
-      resolve(true);
-    });
-    probe.once("error", ({ code }: NodeJS.ErrnoException) => resolve(!NOT_LISTENING.has(code ?? "")));
-  });
 }

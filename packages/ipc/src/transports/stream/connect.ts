@@ -1,4 +1,4 @@
-import { connect, type Socket } from "node:net";
+import type { Socket } from "node:net";
 import { whenAborted } from "@corosync/codec/internal";
 import { ClientHandshake, type HandshakeResult } from "../../client/client-handshake.ts";
 import { type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
@@ -11,6 +11,7 @@ import { openRingBuffers } from "../libqb/client-files.ts";
 import { clientLoop } from "../node-loop.ts";
 import { describeAddress } from "./address.ts";
 import { canProveIdentity, shmIdentityProof } from "./identity.ts";
+import { AbstractNameError, connectSocket } from "./open-socket.ts";
 import { onCloseWhilePaused, SocketChannel } from "./socket-channel.ts";
 
 /** The address that a client connects to, and the limits of the connection. */
@@ -31,37 +32,35 @@ export interface ConnectStreamOptions {
  * @throws CsError by the table of spec ipc 7.6: CS_ERR_LIBRARY when nothing listens, CS_ERR_ACCESS,
  *   CS_ERR_TRY_AGAIN and so on when the executive refuses; the signal's reason when it aborts
  */
-export function connectStream(options: ConnectStreamOptions): Promise<ClientConnection> {
-  const operation = options.operation ?? `connect to ${describeAddress(options.address)}`;
+export async function connectStream(options: ConnectStreamOptions): Promise<ClientConnection> {
+  const { address, signal } = options;
+  const operation = options.operation ?? `connect to ${describeAddress(address)}`;
+  signal?.throwIfAborted();
+  // A unix socket connects or fails at once, so only the handshake needs to be abortable.
+  const socket = await connectSocket(address).catch((error: Error) => {
+    signal?.throwIfAborted();
+    throw connectError(error, operation, describeAddress(address));
+  });
+  if (signal?.aborted) socket.destroy();
+  signal?.throwIfAborted();
   return new Promise((resolve, reject) => {
-    options.signal?.throwIfAborted();
-    const socket = connect({ path: options.address, allowHalfOpen: true });
-    const forget = whenAborted(options.signal, () => {
-      reject(options.signal?.reason);
+    const forget = whenAborted(signal, () => {
+      reject(signal?.reason);
       socket.destroy();
     });
-    const done = (outcome: ClientConnection | Error): void => {
+    performHandshake(socket, operation, options, (outcome) => {
       forget();
       if (outcome instanceof Error) reject(outcome);
       else resolve(outcome);
-    };
-    const refused = (error: NodeJS.ErrnoException): void => {
-      done(connectError(error, operation, describeAddress(options.address)));
-    };
-    socket.once("error", refused);
-    socket.once("connect", () => {
-      socket.off("error", refused);
-      performHandshake(socket, operation, options, done);
     });
   });
 }
 
 /** Builds the error for a failed connect. It gives advice for the most common cause: no engine is running. */
-function connectError(
-  { code = "", errno }: NodeJS.ErrnoException,
-  operation: string,
-  address: string,
-): CsError {
+function connectError(error: NodeJS.ErrnoException, operation: string, address: string): CsError {
+  if (error instanceof AbstractNameError)
+    return new CsError("CS_ERR_NOT_SUPPORTED", operation, { cause: error, advice: error.message });
+  const { code = "", errno } = error;
   // Node's own error contains the padded socket name, which is mostly NUL bytes.
   const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
   const notListening = code === "ECONNREFUSED" || code === "ENOENT";

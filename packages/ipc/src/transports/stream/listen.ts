@@ -9,12 +9,10 @@ import type { TransportLog } from "../../server/transport-log.ts";
 import { libqbAcceptor } from "../libqb/acceptor.ts";
 import type { SharedMemory } from "../libqb/shared-memory.ts";
 import { nextConnectionId, nodeLoop } from "../node-loop.ts";
-import { describeAddress, isAddressServed } from "./address.ts";
+import { describeAddress } from "./address.ts";
 import { canProveIdentity, shmIdentityCheck } from "./identity.ts";
+import { isAddressServed, listenSocket } from "./open-socket.ts";
 import { type GetPeerCredentials, SocketChannel, socketPeer } from "./socket-channel.ts";
-
-/** The most connections that may wait to be accepted, as in libqb (spec ipc 2.2). */
-const BACKLOG = 128;
 
 /** The address of a service, and its handler. */
 export interface ListenStreamOptions {
@@ -115,7 +113,7 @@ class StreamServer implements TransportServer {
 async function listenOn(listener: Server, address: string): Promise<void> {
   const isFile = !address.startsWith("\0");
   try {
-    await tryListen(listener, address);
+    await listenSocket(listener, address);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
     const isSocketFile = isFile && lstatSync(address).isSocket();
@@ -123,18 +121,7 @@ async function listenOn(listener: Server, address: string): Promise<void> {
     if (!isStale) throw new AddressInUseError(address);
     // The file may have been removed in the meantime.
     rmSync(address, { force: true });
-    await tryListen(listener, address);
+    await listenSocket(listener, address);
   }
   if (isFile) chmodSync(address, 0o777);
-}
-
-function tryListen(listener: Server, address: string): Promise<void> {
-  return new Promise((resolve, reject) => {
-    listener.once("error", reject);
-    // Without `exclusive`, a worker of node:cluster would have the primary process listen for it.
-    listener.listen({ path: address, backlog: BACKLOG, exclusive: true }, () => {
-      listener.off("error", reject);
-      resolve();
-    });
-  });
 }

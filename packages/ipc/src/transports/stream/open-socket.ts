@@ -1,0 +1,92 @@
+/**
+ * Opens the sockets of services on every supported version of Node. libqb pads an abstract name with NUL bytes, which
+ * libuv 1.48 to 1.50 refuses with EINVAL. The socket is then opened through koffi, and Node gets its descriptor.
+ */
+import { once } from "node:events";
+import { connect, type Server, Socket } from "node:net";
+import { loadUnixSockets, type OpenUnixSocket } from "@corosync/native/unix-socket";
+import { describeAddress } from "./address.ts";
+
+/** The most connections that may wait to be accepted, as in libqb (spec ipc 2.2). */
+const BACKLOG = 128;
+
+/** Neither this version of Node nor koffi can open a socket with one of libqb's names. */
+export class AbstractNameError extends Error {
+  override readonly name = "AbstractNameError";
+
+  constructor(address: string, cause: unknown) {
+    // When a package is missing, Node adds where it was looked for.
+    const [reason] = (cause as Error).message.split("\n", 1);
+    super(
+      `Node ${process.versions.node} (libuv ${process.versions.uv}) can open ${describeAddress(address)} only with the optional package koffi, which is not usable (${reason}). Install koffi, or use a Node whose libuv is not 1.48 to 1.50, such as the releases 20.20, 22.17 and 24.4 of nodejs.org, or later ones. Without C programs, socket files work too: set system.ipc_socket_dir in corosync.conf, and COROSYNC_SOCKET_DIR for the clients.`,
+      { cause },
+    );
+  }
+}
+
+/**
+ * Connects to an address from `serviceAddress`. The socket allows half-open connections.
+ * @throws the system's error, or AbstractNameError
+ */
+export async function connectSocket(address: string): Promise<Socket> {
+  try {
+    const socket = connect({ path: address, allowHalfOpen: true });
+    await once(socket, "connect");
+    return socket;
+  } catch (error) {
+    if (!isNameRefused(error, address)) throw error;
+    return new Socket({ fd: openNatively("connect", address), allowHalfOpen: true });
+  }
+}
+
+/**
+ * Makes a server listen on an address from `serviceAddress`.
+ * @throws the system's error, or AbstractNameError
+ */
+export async function listenSocket(listener: Server, address: string): Promise<void> {
+  try {
+    // Without `exclusive`, a worker of node:cluster would have the primary process listen for it.
+    await once(listener.listen({ path: address, backlog: BACKLOG, exclusive: true }), "listening");
+  } catch (error) {
+    if (!isNameRefused(error, address)) throw error;
+    await once(listener.listen({ fd: openNatively("bind", address) }, BACKLOG), "listening");
+  }
+}
+
+/** The errors of `connect` that mean that no process is listening. */
+const NOT_LISTENING = new Set(["ECONNREFUSED", "ENOENT", "ENOTDIR", "ENOTSOCK"]);
+/** The listener's backlog is full, it has just closed the connection, or the socket belongs to another user. */
+const UNAVAILABLE = new Set(["EAGAIN", "ECONNRESET", "EACCES"]);
+
+/**
+ * Whether a process listens on an address from `serviceAddress`. The result is also true when this user is denied
+ * access, because the address is unavailable in that case too.
+ * @throws an error of `connectSocket` that does not answer the question
+ */
+export async function isAddressServed(address: string): Promise<boolean> {
+  try {
+    (await connectSocket(address)).destroy();
+    return true;
+  } catch (error) {
+    const { code = "" } = error as NodeJS.ErrnoException;
+    if (NOT_LISTENING.has(code)) return false;
+    if (UNAVAILABLE.has(code)) return true;
+    throw error;
+  }
+}
+
+function isNameRefused(error: unknown, address: string): boolean {
+  const isAbstract = process.platform === "linux" && address.startsWith("\0");
+  return isAbstract && (error as NodeJS.ErrnoException).code === "EINVAL";
+}
+
+let open: OpenUnixSocket | undefined;
+
+function openNatively(call: "bind" | "connect", address: string): number {
+  try {
+    open ??= loadUnixSockets();
+  } catch (error) {
+    throw new AbstractNameError(address, error);
+  }
+  return open(call, address);
+}
