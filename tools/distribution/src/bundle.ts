@@ -1,4 +1,6 @@
+import { readFileSync } from "node:fs";
 import { rolldown } from "rolldown";
+import { shellCommandOf } from "./launcher.ts";
 
 /**
  * Bundles programs and their imports into a few files, which Node starts in half the time that it needs for hundreds.
@@ -17,6 +19,13 @@ export async function bundle(entries: ReadonlyMap<string, string>, folder: strin
       throw new Error(message);
     },
   });
-  await bundled.write({ dir: folder, entryFileNames: "[name].js", chunkFileNames: "[name].js" });
+  await bundled.write({
+    dir: folder,
+    entryFileNames: "[name].js",
+    chunkFileNames: "[name].js",
+    // The bundler keeps an entry's shebang line, but not the comment that follows it.
+    postBanner: ({ isEntry, name }) =>
+      isEntry ? shellCommandOf(readFileSync(entries.get(name)!, "utf8")) : "",
+  });
   await bundled.close();
 }

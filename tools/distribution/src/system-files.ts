@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
+import { withInterpreter } from "./launcher.ts";
 import type { NodeRuntime } from "./node-runtime.ts";
 import type { NpmPackage } from "./npm-package.ts";
 import type { ClosurePackage } from "./package-closure.ts";
@@ -68,8 +69,7 @@ function layOutPrograms({ folder, programs }: NpmPackage, stage: string): void {
     cpSync(join(folder, part), join(stage, PROGRAM_FOLDER, part), { recursive: true });
   for (const [name, file] of programs) {
     const path = join(stage, PROGRAM_FOLDER, file);
-    // Without `env`, the shebang line also has room for an option.
-    writeFileSync(path, readFileSync(path, "utf8").replace(/^#!\/usr\/bin\/env (-S )?node/, `#!/${RUNTIME}`));
+    writeFileSync(path, withInterpreter(readFileSync(path, "utf8"), `/${RUNTIME}`));
     // The paths are those of C Corosync's packages.
     const linkFolder = join(stage, name === "corosync-blackbox" ? "usr/bin" : "usr/sbin");
     mkdirSync(linkFolder, { recursive: true });

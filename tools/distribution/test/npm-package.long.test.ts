@@ -79,6 +79,16 @@ describe("the npm tarball, installed offline into a bare prefix", () => {
     expect(statSync(key).mode & 0o777).toBe(0o400);
   });
 
+  it("starts the daemon with V8's option where env has no options, as in BusyBox", () => {
+    const daemon = join(prefix, "bin/corosync");
+    const [, program] = /^#!\/usr\/bin\/env (.*)/.exec(readFileSync(daemon, "utf8"))!;
+    const printOptions = "--import=data:text/javascript,console.log(process.execArgv.join())";
+    const env = { ...environment(), NODE_OPTIONS: printOptions };
+    expect(execFileSync("env", ["--", program!, daemon, "-v"], { env, encoding: "utf8" })).toMatch(
+      /^--single-threaded\nCorosync Cluster Engine/,
+    );
+  });
+
   it("serves the page of a cluster", async () => {
     const args = ["--ui", "--listen", "127.0.0.1:0"];
     const command = [join(prefix, "bin", "corosync-exporter"), ...args];
