@@ -38,7 +38,7 @@ export interface SharedWords {
 
 /** Memory that processes share by mapping a file. */
 export interface SharedMemory {
-  /** Length of a page of memory. */
+  /** The unit to which libqb rounds a ring buffer: a page of memory, but at least 16 KiB on PowerPC. */
   readonly pageBytes: number;
   /** Whether the C library keeps a semaphore's waiter count in the word after its value, as glibc does. */
   readonly directAccess: boolean;

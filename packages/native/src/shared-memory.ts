@@ -13,6 +13,12 @@ const SYS_FUTEX: Partial<Record<NodeJS.Architecture, number>> = {
   s390x: 238,
 };
 
+/**
+ * libqb treats a page as at least 16 KiB on PowerPC, 32-bit ARM, MIPS and SPARC (QB_FORCE_SHM_ALIGN), and as 4 MiB on
+ * PA-RISC. Of these, only the first is in the table above.
+ */
+const LEAST_PAGE_BYTES: Partial<Record<NodeJS.Architecture, number>> = { ppc64: 16 * 1024 };
+
 const PROT_READ_AND_WRITE = 3;
 const MAP_SHARED = 1;
 const FUTEX_WAKE_OP = 5;
@@ -64,7 +70,7 @@ export function linuxSharedMemory(
   };
 
   return {
-    pageBytes: pageSize(),
+    pageBytes: Math.max(pageSize(), LEAST_PAGE_BYTES[process.arch] ?? 0),
     directAccess: isGlibc && endianness() === "LE",
     semaphoreShared: isGlibc ? 0x80 : 0,
 

@@ -49,6 +49,15 @@ it.each(["platform", "arch"])("loadNative returns null on an unsupported %s", (f
   expect(run(pretend + again)).toBe(`unsupported platform: ${platform}\nnull\n`);
 });
 
+it("rounds ring buffers as libqb does: to at least 16 KiB on PowerPC, and to a page on arm64", () => {
+  const pageBytes = Number(spawnSync("getconf", ["PAGESIZE"], { encoding: "utf8" }).stdout);
+  const output = run(`for (const value of ["ppc64", "arm64"]) {
+    Object.defineProperty(process, "arch", { value });
+    console.log(native.shareMemory().pageBytes);
+  }`);
+  expect(output).toBe(`${Math.max(pageBytes, 16_384)}\n${pageBytes}\n`);
+});
+
 describe("setRealtimePriority", () => {
   const policies = `readdirSync("/proc/self/task").map((id) => {
     const fields = readFileSync("/proc/self/task/" + id + "/stat", "latin1").split(") ")[1].split(" ");

@@ -17,7 +17,7 @@ export interface SharedWords {
 
 /** Memory that processes share by mapping a file; Node itself has no such calls, `@corosync/native` has them. */
 export interface SharedMemory {
-  /** The size of a memory page. */
+  /** The unit to which libqb rounds a ring buffer: a memory page, or more on some processors (spec ipc 5.1). */
   readonly pageBytes: number;
   /** Whether `memory` can be used, and the C library counts a semaphore's waiters in the word after its value. */
   readonly directAccess: boolean;
