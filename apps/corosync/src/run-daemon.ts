@@ -216,7 +216,7 @@ class Daemon {
       }),
       applyLogging: (next) => this.#targets.reconfigure(next),
       reopenLogFiles: () => this.#targets.reopenFiles(),
-      dumpFlightData: () => void flightData.dump(),
+      dumpFlightData: () => flightData.dump(),
     });
     if (node === null) return this.#end(null, await stop.reason);
     control?.control(({ block, links }) => {

@@ -122,12 +122,13 @@ describe("the flight recorder", () => {
     expect(logFile()).not.toContain("entering OPERATIONAL state");
   });
 
-  it("is written when a client asks for it in the map", async () => {
+  it("is complete when a client's request in the map is answered", async () => {
     await start();
     await using cluster = await connect({ socketDirectory: sandbox.path });
-    await cluster.cmap.set("runtime.blackbox.dump_flight_data", "str", "yes");
-    await daemon.logged(`Flight data written to ${sandbox.stateDirectory}/fdata-`);
+    await cluster.cmap.set("runtime.blackbox.dump_flight_data", "str", "first");
     expect(flightLines().some((line) => line.endsWith(READY))).toBe(true);
+    await cluster.cmap.set("runtime.blackbox.dump_flight_data", "str", "second");
+    expect(flightLines().some((line) => line.includes("Flight data written to"))).toBe(true);
   });
 
   it("is written before ABRT ends the daemon", async () => {

@@ -277,3 +277,38 @@ describe("the maps of a connection (spec quorum 4.5)", () => {
     expect(node.timers).toEqual([]);
   });
 });
+
+describe("a write that triggers an action", () => {
+  const FAILED_OPERATION = 21;
+
+  function pendingWrite() {
+    let finish: (succeeded: boolean) => void = () => undefined;
+    const action = new Promise<boolean>((resolve) => {
+      finish = resolve;
+    });
+    const node = new CmapNode({ pendingAction: (key) => (key === "dump" ? action : null) });
+    const client = node.client();
+    expect(client.set("dump", one)).toBeNull();
+    const end = (succeeded: boolean) => {
+      finish(succeeded);
+      return action;
+    };
+    return { node, client, end };
+  }
+
+  it.each([
+    [true, OK],
+    [false, FAILED_OPERATION],
+  ])("is answered when the action has ended, with success %s", async (succeeded, code) => {
+    const { client, end } = pendingWrite();
+    await end(succeeded);
+    expect(client.error()).toBe(code);
+  });
+
+  it("holds back the next request of that client, and of no other", async () => {
+    const { node, client, end } = pendingWrite();
+    expect([client.get("dump"), node.client().get("dump")]).toEqual(["later", OK]);
+    await end(true);
+    expect(client.get("dump")).toBe(OK);
+  });
+});

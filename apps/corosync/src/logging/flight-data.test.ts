@@ -1,4 +1,5 @@
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, readlinkSync, rmSync, statSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FlightRecorder, flightDataText } from "@corosync/blackbox";
@@ -41,21 +42,38 @@ describe("FlightDataDump", () => {
     },
   );
 
-  it("leaves nothing behind when it fails, and works again when the cause is gone", async () => {
+  it("leaves no temporary file behind when it fails, and works again when the cause is gone", async () => {
     const dump = new FlightDataDump(directory(), 77, () => TIME);
     mkdirSync(join(folder, "fdata"));
     await expect(dump.write(recorder)).rejects.toThrow(/EISDIR|ENOTEMPTY|EEXIST/);
-    expect(readdirSync(folder).filter((name) => name.startsWith("fdata-"))).toEqual([]);
     expect(() => dump.writeNow(recorder)).toThrow();
+    expect(readdirSync(folder).filter((name) => name.startsWith("."))).toEqual([]);
     rmSync(join(folder, "fdata"), { recursive: true });
     await dump.write(recorder);
     expect(readlinkSync(join(folder, "fdata"))).toMatch(/-77$/);
   });
 
-  it("coalesces concurrent requests into one write", async () => {
+  it("answers requests that come during a write with one more dump, which has their messages", async () => {
     const dump = new FlightDataDump(directory(), 77, () => TIME);
-    const [one, two] = [dump.write(recorder), dump.write(recorder)];
-    expect(one).toBe(two);
-    await one;
+    const own = new FlightRecorder(1024);
+    const first = dump.write(own);
+    own.record({ timeMs: 0, level: 5, tag: 8, function: "MAIN", line: 0, text: "later" });
+    const [second, third] = [dump.write(own), dump.write(own)];
+    expect(second).toBe(third);
+    expect([...flightDataText(readFileSync(await second))].at(-1)).toMatch(/: later$/);
+    await first;
   });
+
+  it.each(["write", "writeNow"] as const)(
+    "%s: a second dump within a second leaves the file of a reader as it is",
+    async (way) => {
+      const dump = new FlightDataDump(directory(), 77, () => TIME);
+      const path = await dump[way](recorder);
+      const before = readFileSync(path);
+      await using reader = await open(path);
+      await dump[way](new FlightRecorder(1024));
+      expect((await reader.readFile()).equals(before)).toBe(true);
+      expect(readFileSync(path).equals(before)).toBe(false);
+    },
+  );
 });

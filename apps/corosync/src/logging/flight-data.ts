@@ -20,15 +20,20 @@ export class FlightData {
     this.#log = logs.subsystem("MAIN");
   }
 
-  async dump(): Promise<void> {
+  /** @returns whether a dump with all messages up to this call is in place; if not, the log says why */
+  async dump(): Promise<boolean> {
     const { recorder } = this.#logs;
-    if (recorder === null) return this.#off();
-    if (this.#directory.stalled) return this.#stalled();
     try {
-      this.#log("notice", `Flight data written to ${await this.#dump.write(recorder)}`);
+      if (recorder === null) this.#off();
+      else if (this.#directory.stalled) this.#stalled();
+      else {
+        this.#log("notice", `Flight data written to ${await this.#dump.write(recorder)}`);
+        return true;
+      }
     } catch (error) {
       this.#failed(error);
     }
+    return false;
   }
 
   /** Writes the dump synchronously, for a process that is exiting. */
@@ -67,9 +72,13 @@ export class FlightDataDump {
   readonly #pid: number;
   readonly #now: () => number;
   readonly #link: string;
-  /** The link is made under this name and then renamed, so that readers always find a complete dump. */
-  readonly #newLink: string;
+  /**
+   * The file and then the link are made under this name and renamed, so that readers always find a complete dump. Two
+   * dumps within a second have the same name.
+   */
+  readonly #temporary: string;
   #running: Promise<string> | null = null;
+  #next: Promise<string> | null = null;
 
   /** @param now milliseconds since 1970, for the files' names */
   constructor(directory: StateDirectory, pid: number, now: () => number) {
@@ -77,17 +86,25 @@ export class FlightDataDump {
     this.#pid = pid;
     this.#now = now;
     this.#link = join(directory.path, LINK_NAME);
-    this.#newLink = join(directory.path, `.${LINK_NAME}.${pid}`);
+    this.#temporary = join(directory.path, `.${LINK_NAME}.${pid}`);
   }
 
   /**
-   * Writes a dump asynchronously. A call made while a dump is being written returns that dump.
+   * Writes a dump asynchronously. Calls made while a dump is being written share the next one.
    * @returns the file's path
    * @throws the write error, after removing the partial file
    */
   write(recorder: FlightRecorder): Promise<string> {
+    if (this.#running !== null) {
+      const writeNext = () => {
+        this.#next = null;
+        return this.write(recorder);
+      };
+      this.#next ??= this.#running.then(writeNext, writeNext);
+      return this.#next;
+    }
     const path = this.#path();
-    this.#running ??= this.#directory.watch(path, this.#write(recorder, path)).finally(() => {
+    this.#running = this.#directory.watch(path, this.#write(recorder, path)).finally(() => {
       this.#running = null;
     });
     return this.#running;
@@ -96,27 +113,31 @@ export class FlightDataDump {
   /** Writes a dump synchronously, for a process that is exiting. @throws the write error */
   writeNow(recorder: FlightRecorder): string {
     const path = this.#path();
+    // An asynchronous dump may still be writing to the usual name.
+    const temporary = `${this.#temporary}.last`;
     try {
-      writeFileSync(path, encodeFlightData(recorder), { mode: FILE_MODE });
-      rmSync(this.#newLink, { force: true });
-      symlinkSync(path, this.#newLink);
-      renameSync(this.#newLink, this.#link);
-    } catch (error) {
-      rmSync(path, { force: true });
-      throw error;
+      rmSync(temporary, { force: true });
+      writeFileSync(temporary, encodeFlightData(recorder), { mode: FILE_MODE });
+      renameSync(temporary, path);
+      symlinkSync(path, temporary);
+      renameSync(temporary, this.#link);
+    } finally {
+      rmSync(temporary, { force: true });
     }
     return path;
   }
 
   async #write(recorder: FlightRecorder, path: string): Promise<string> {
+    const temporary = this.#temporary;
+    const bytes = encodeFlightData(recorder);
     try {
-      await writeFile(path, encodeFlightData(recorder), { mode: FILE_MODE });
-      await rm(this.#newLink, { force: true });
-      await symlink(path, this.#newLink);
-      await rename(this.#newLink, this.#link);
-    } catch (error) {
-      await rm(path, { force: true });
-      throw error;
+      await rm(temporary, { force: true });
+      await writeFile(temporary, bytes, { mode: FILE_MODE });
+      await rename(temporary, path);
+      await symlink(path, temporary);
+      await rename(temporary, this.#link);
+    } finally {
+      await rm(temporary, { force: true });
     }
     return path;
   }

@@ -60,7 +60,7 @@ export interface DaemonContext {
   /** @throws DaemonExit when a log file cannot be opened; the old settings stay in effect */
   applyLogging(settings: LogSettings): void;
   reopenLogFiles(): void;
-  dumpFlightData(): void;
+  dumpFlightData(): Promise<boolean>;
   readonly describeFiles?: NodePlatform["describeFiles"];
 }
 

@@ -21,17 +21,24 @@ import type { MapConnection } from "./map-connection.ts";
 /** Longest buffer that a get may ask for, in bytes: far more than any value has. */
 const MAX_BUFFER_BYTES = 65_536;
 
+type PendingAction = (key: string) => Promise<boolean> | null;
 type Handle<T> = (connection: MapConnection, fields: T, request: ByteSpan) => void;
 
-/** Handles the requests of clients (spec quorum 4.7). All are answered at once, even during a synchronization. */
+/** Handles the requests of clients (spec quorum 4.7). None waits for the ring, even during a synchronization. */
 export class ClientRequests {
   readonly #connections: ReadonlyMap<number, MapConnection>;
   readonly #maps: readonly ClientMap[];
+  readonly #pendingAction: PendingAction;
 
   /** @param maps the maps, indexed by map number */
-  constructor(connections: ReadonlyMap<number, MapConnection>, maps: readonly ClientMap[]) {
+  constructor(
+    connections: ReadonlyMap<number, MapConnection>,
+    maps: readonly ClientMap[],
+    pendingAction: PendingAction = () => null,
+  ) {
     this.#connections = connections;
     this.#maps = maps;
+    this.#pendingAction = pendingAction;
   }
 
   /** Handlers by request id. */
@@ -90,6 +97,7 @@ export class ClientRequests {
       handle: (server: ServerConnection, request: ByteSpan): RequestOutcome => {
         if (last?.server !== server) last = this.#connections.get(server.id) ?? null;
         if (last === null) return "done";
+        if (last.awaitsResponse) return "later";
         const fields = tryDecode(layout, request);
         if (fields === null) answer(server, id, "CS_ERR_INVALID_PARAM", size);
         else handle(last, fields, request);
@@ -112,7 +120,17 @@ export class ClientRequests {
             bytes: request.subarray(setRequest.size, setRequest.size + length),
           })
         : "CS_ERR_INVALID_PARAM";
-    answer(connection.server, RESPONSE_ID.set, error);
+    const action = error === null ? this.#pendingAction(key) : null;
+    if (action === null) answer(connection.server, RESPONSE_ID.set, error);
+    else void this.#answerAfter(connection, action);
+  }
+
+  async #answerAfter(connection: MapConnection, action: Promise<boolean>): Promise<void> {
+    connection.awaitsResponse = true;
+    const succeeded = await action;
+    connection.awaitsResponse = false;
+    if (this.#connections.has(connection.server.id))
+      answer(connection.server, RESPONSE_ID.set, succeeded ? null : "CS_ERR_FAILED_OPERATION");
   }
 
   #get(connection: MapConnection, { key, bufferLength }: { key: string; bufferLength: number }): void {

@@ -22,13 +22,18 @@ export interface CmapEngineOptions {
   readonly deferExit?: (exitIfOutdated: () => void) => void;
   /** Returns the time in ISO 8601 format. If it is given, the statistics include the membership history. */
   readonly time?: () => string;
+  /**
+   * Called after a client has set a key. It returns the result of the action that the key triggers, or null if there is
+   * none. The response waits for it, and is CS_ERR_FAILED_OPERATION if it is false. It must not reject.
+   */
+  readonly pendingAction?: (key: string) => Promise<boolean> | null;
 }
 
 /** The configuration map service (spec quorum 4). */
 export function createCmapEngine(options: CmapEngineOptions = {}): ServiceEngine {
   const { statistics = new StatisticsMap(), outdated = () => undefined, deferExit, time } = options;
   const history = time === undefined ? null : new MembershipHistory(statistics, time);
-  return new CmapEngine(statistics, history, outdated, deferExit);
+  return new CmapEngine(statistics, history, outdated, deferExit, options.pendingAction);
 }
 
 class CmapEngine implements ServiceEngine {
@@ -47,17 +52,20 @@ class CmapEngine implements ServiceEngine {
   readonly #history: MembershipHistory | null;
   readonly #outdated: (reason: string) => void;
   readonly #deferExit: CmapEngineOptions["deferExit"];
+  readonly #pendingAction: CmapEngineOptions["pendingAction"];
 
   constructor(
     statistics: StatisticsMap,
     history: MembershipHistory | null,
     outdated: (reason: string) => void,
     deferExit: CmapEngineOptions["deferExit"],
+    pendingAction: CmapEngineOptions["pendingAction"],
   ) {
     this.#statistics = statistics;
     this.#history = history;
     this.#outdated = outdated;
     this.#deferExit = deferExit;
+    this.#pendingAction = pendingAction;
   }
 
   start(host: ServiceHost): void {
@@ -66,7 +74,7 @@ class CmapEngine implements ServiceEngine {
     const maps = [new ConfigurationMap(host.map), this.#statistics];
     const version = new ConfigVersion(host, this.#outdated, this.#deferExit);
     this.sync = version;
-    this.requests = new ClientRequests(this.#connections, maps).handlers();
+    this.requests = new ClientRequests(this.#connections, maps, this.#pendingAction).handlers();
     this.messages = [(nodeId, message) => version.delivered(nodeId, message)];
     this.#open = (server) => new MapConnection(server, maps[FIRST_MAP]!, () => host.random());
   }

@@ -25,6 +25,8 @@ interface Tracker {
 /** The state that the service keeps for one client. */
 export class MapConnection {
   readonly iterations = new Map<bigint, Iteration>();
+  /** Whether the response to a write is outstanding. Further requests wait, to keep the responses in order. */
+  awaitsResponse = false;
   readonly #trackers = new Map<bigint, Tracker>();
   #handles = 0n;
   readonly #random: () => number;

@@ -37,7 +37,7 @@ import type { NodePlatform } from "./platform.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
 import { addRingStatistics } from "./ring-statistics.ts";
-import { followTotemKeys, watchTriggers } from "./runtime-keys.ts";
+import { DUMP_FLIGHT_DATA, followTotemKeys, watchTriggers } from "./runtime-keys.ts";
 
 /** The longest wait for the last messages of a leaving node to reach the others. */
 const LEAVE_TIMEOUT_MS = 2_000;
@@ -107,6 +107,8 @@ class RunningNode implements ClusterNode {
   readonly cpg: CpgServiceEngine;
   readonly votequorum: VotequorumServiceEngine;
   readonly #statistics = new StatisticsMap();
+  /** The result of the latest dump that was requested through the map. */
+  #flightDataWritten: Promise<boolean> | null = null;
   readonly scheduleMisses = new ScheduleMisses(this.#statistics);
   readonly #configuration: NodeConfiguration;
   readonly #platform: NodePlatform;
@@ -240,6 +242,8 @@ class RunningNode implements ClusterNode {
         ...(rollout && { deferExit: (exitIfOutdated) => rollout.deferExit(exitIfOutdated) }),
         outdated: (detail) => platform.stop("shutdown", detail),
         time: () => platform.time(),
+        // C's corosync-blackbox reads the file as soon as its write is answered.
+        pendingAction: (key) => (key === DUMP_FLIGHT_DATA ? this.#flightDataWritten : null),
       }),
       cfg,
       this.cpg,
@@ -377,7 +381,9 @@ class RunningNode implements ClusterNode {
     const platform = this.#platform;
     platform.stateDirectory?.publishIn(this.map);
     watchTriggers(this.map, {
-      dumpFlightData: () => platform.dumpFlightData?.(),
+      dumpFlightData: () => {
+        this.#flightDataWritten = platform.dumpFlightData?.() ?? null;
+      },
       forceGather: () => this.ring.totem.forceGather(),
       log: (level, text) => platform.log("MAIN", level, text),
     });

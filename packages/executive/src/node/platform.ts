@@ -136,8 +136,8 @@ export interface NodePlatform {
   describeFiles?(running: Configuration, keyFingerprint: number): Promise<Pick<NodeStatus, "file" | "exits">>;
   /** Reopens the log files after a rotation. */
   reopenLogFiles?(): void;
-  /** Writes the flight recorder to a file. */
-  dumpFlightData?(): void;
+  /** Writes the flight recorder to a file. It resolves with whether that succeeded, and must not reject. */
+  dumpFlightData?(): Promise<boolean>;
   /** Removes the file of a libcpg client's zero-copy buffer. */
   removeZeroCopyFile?(path: string, client: PeerCredentials): void;
   /** Wraps the process groups that the executive uses, so that a simulation can check what passes through them. */

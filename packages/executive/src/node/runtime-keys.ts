@@ -53,7 +53,7 @@ export interface MapTriggers {
   log(level: "error", text: string): void;
 }
 
-const DUMP_FLIGHT_DATA = "runtime.blackbox.dump_flight_data";
+export const DUMP_FLIGHT_DATA = "runtime.blackbox.dump_flight_data";
 /** No service of C has a state to dump, so there is nothing to do (spec config 9.7). */
 const DUMP_STATE = "runtime.blackbox.dump_state";
 const FORCE_GATHER = "runtime.force_gather";
