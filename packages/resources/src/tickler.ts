@@ -14,7 +14,7 @@ export interface Watchdog {
 export interface WdEnvironment {
   /** Opens a device. Returns `missing` if it is absent or not writable, and `refused` if opening fails otherwise. */
   openWatchdog(path: string): Watchdog | "missing" | "refused";
-  /** Reboots or powers off the machine at once, without an orderly shutdown. */
+  /** Reboots or powers off the machine at once, without an orderly shutdown. @throws when the system refuses */
   endMachine(how: "reboot" | "shutdown"): void;
   /** CLOCK_MONOTONIC in nanoseconds, which other programs write into the map. */
   monotonicNs(): bigint;
@@ -115,12 +115,12 @@ export class Tickler {
 
   #apply(wantedS: number): void {
     const { log } = this.host;
-    const before = this.#timeoutS;
     this.#timeoutS = this.#watchdog?.setTimeout(wantedS) ?? wantedS;
     if (this.#timeoutS === wantedS) {
       log("debug", `The Watchdog timeout is ${this.#timeoutS} seconds`);
       log("debug", `The tickle timeout is ${this.#timeoutS * 500} ms`);
-    } else log("warning", `Could not change the Watchdog timeout from ${before} to ${wantedS} seconds`);
+    } else
+      log("warning", `Could not change the Watchdog timeout from ${this.#timeoutS} to ${wantedS} seconds`);
     this.#wait();
   }
 

@@ -57,6 +57,18 @@ class WdEngine implements ServiceEngine {
 
   #recover(recovery: string): void {
     if (recovery === "watchdog" || recovery === "quit") this.#tickler?.giveUp();
-    else if (recovery === "reboot" || recovery === "shutdown") this.environment.endMachine(recovery);
+    else if (recovery === "reboot" || recovery === "shutdown") this.#endMachine(recovery);
+  }
+
+  /** As in C, the node continues to run if the system refuses. */
+  #endMachine(how: "reboot" | "shutdown"): void {
+    try {
+      this.environment.endMachine(how);
+    } catch (error) {
+      this.#host.log(
+        "error",
+        `Recovery "${how}" failed, and the machine is still running: ${(error as Error).message}`,
+      );
+    }
   }
 }

@@ -101,7 +101,9 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
     device = "untrained";
     node.map.setString("resources.watchdog_device", "/dev/w");
     start();
-    expect(node.log.splice(0)).toContain("warning Could not change the Watchdog timeout from 6 to 6 seconds");
+    expect(node.log.splice(0)).toContain(
+      "warning Could not change the Watchdog timeout from 60 to 6 seconds",
+    );
     done();
     node.pass(60_000);
     expect(done()).toEqual(["tickle 30000", "tickle 60000"]);
@@ -229,6 +231,22 @@ describe("watched resources (spec services-quorum-cmap-cfg 7.2)", () => {
     change();
     node.pass(12_000);
     expect(node.log.splice(0)).toContain('crit other resource "my" failed!');
+  });
+
+  it("log an error when the system refuses their reboot, and the node continues", () => {
+    const endMachine = () => {
+      throw new Error("EROFS: read-only file system");
+    };
+    resource(MY, "reboot");
+    node.start(
+      createWdEngine({ openWatchdog: () => "missing", endMachine, monotonicNs: () => node.monotonicNs() }),
+    );
+    node.map.setString(`${MY}state`, "failed");
+    node.map.setU64(`${MY}last_updated`, 1n);
+    node.pass(12_000);
+    expect(node.log).toContain(
+      'error Recovery "reboot" failed, and the machine is still running: EROFS: read-only file system',
+    );
   });
 
   it("are left alone when their recovery is deleted", () => {

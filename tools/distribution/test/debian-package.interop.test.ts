@@ -174,13 +174,39 @@ describe("the Debian package", () => {
     });
     expect(verified.stderr).toBe("");
     expect(verified.status).toBe(0);
+    // The score gives no credit for the ReadOnlyPaths that replace ProtectKernelTunables.
     const security = spawnSync(
       "systemd-analyze",
-      ["security", "--offline=true", "--threshold=56", "--no-pager", unit],
+      ["security", "--offline=true", "--threshold=57", "--no-pager", unit],
       { encoding: "utf8" },
     );
     expect(security.stdout).toMatch(/Overall exposure level for corosync\.service: \d/);
     expect(security.status, security.stdout.slice(-200)).toBe(0);
+  });
+
+  it("has a unit that can reload, and leaves /proc/sysrq-trigger writable for a recovery by reboot", () => {
+    const unit = readFileSync(join(system, "lib/systemd/system/corosync.service"), "utf8");
+    expect(unit).toMatch(/^ExecReload=\/usr\/sbin\/corosync-cfgtool -R$/m);
+    expect(unit).not.toMatch(
+      /^(ProtectKernelTunables|ProcSubset)=|^(ReadOnly|Inaccessible)Paths=.*\/proc(\s|\/sysrq)/m,
+    );
+  });
+
+  it("has a logrotate rule that asks for no executable memory, which logrotate.service would refuse", () => {
+    const rule = readFileSync(join(system, "etc/logrotate.d/corosync"), "utf8");
+    const script = /postrotate\n(.*)endscript/s
+      .exec(rule)![1]!
+      .replace(/\/usr\/sbin\/\S+/, (path) => unpackedProgram(system, path).join(" "));
+    const { stderr } = spawnSync(
+      "strace",
+      ["-f", "-e", "trace=mmap,mprotect,pkey_mprotect,connect", "sh", "-c", script],
+      {
+        encoding: "utf8",
+        env: { PATH: process.env["PATH"], COROSYNC_SOCKET_DIR: system },
+      },
+    );
+    expect(stderr).toContain(`sun_path="${system}/cfg"`);
+    expect(stderr.match(/mprotect\(.*PROT_EXEC.*|mmap\(.*PROT_WRITE\|PROT_EXEC.*/g)).toBeNull();
   });
 
   it("has a logrotate rule that logrotate accepts", () => {

@@ -2,7 +2,7 @@ import { execFileSync } from "node:child_process";
 import { readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
-import { expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
@@ -34,6 +34,66 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
 
   machine.run(["systemctl", "stop", "corosync"]);
   expect(machine.run(["systemctl", "show", "--property=Result", "corosync"])).toBe("Result=success\n");
+});
+
+describe("a daemon under its unit", { timeout: 120_000 }, () => {
+  const LOG = "/var/log/corosync/corosync.log";
+  let folder: string;
+  let machine: MachineCopy;
+  const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
+  const pid = () => sh("systemctl show -P MainPID corosync");
+  const configure = (totem: string) =>
+    machine.run(
+      ["tee", "/etc/corosync/corosync.conf"],
+      `totem {\n version: 2\n cluster_name: shop\n ${totem}\n}
+nodelist {\n node {\n  nodeid: 1\n  name: alpha\n  ring0_addr: 127.0.0.1\n }\n}
+logging {\n to_logfile: yes\n logfile: ${LOG}\n}\n`,
+    );
+
+  beforeAll(async () => {
+    const built = await buildDistribution(true);
+    folder = built.folder;
+    machine = await MachineCopy.startWithSystemd("alpha");
+    await waitFor(() => expect(sh("systemctl is-active multi-user.target")).toBe("active"));
+    install(machine, built.debianPackage!);
+    configure("");
+    sh("systemctl restart corosync");
+  }, 300_000);
+
+  afterAll(async () => {
+    await machine?.end();
+    rmSync(folder, { recursive: true, force: true });
+  });
+
+  it("reloads its file with systemctl, which fails if the file is refused", () => {
+    const before = pid();
+    configure("token: 4321");
+    sh("systemctl reload corosync");
+    configure("token: soon");
+    expect(() => sh("systemctl reload corosync")).toThrow("Job for corosync.service failed");
+    expect(sh("corosync-cmapctl -g runtime.config.totem.token")).toMatch(/= 4321$/);
+    expect(pid()).toBe(before);
+  });
+
+  it("writes to a new log file after logrotate.service has run", async () => {
+    expect(sh("systemctl show -P MemoryDenyWriteExecute logrotate")).toBe("yes");
+    sh(`find /etc/logrotate.d -type f ! -name corosync -delete; seq 1000 >>${LOG}`);
+    machine.run(
+      ["tee", "/var/lib/logrotate/status"],
+      `logrotate state -- version 2\n"${LOG}" 2020-1-1-0:0:0\n`,
+    );
+    sh("systemctl start logrotate; corosync-cmapctl -s runtime.force_gather str yes");
+    expect(sh(`zcat ${LOG}.1.gz`)).toContain("starting up");
+    await waitFor(() => expect(sh(`cat ${LOG}`)).toContain("Forcing into GATHER state"));
+  });
+
+  it("can write the files of its features, but not the kernel's settings", () => {
+    const mode = (path: string) =>
+      sh(`findmnt --task ${pid()} -n -o OPTIONS --target ${path} | tail -1 | cut -c1-2`);
+    const paths = ["/proc", "/sys/fs/cgroup", "/etc/corosync", "/dev/shm", "/proc/sys", "/proc/irq", "/etc"];
+    expect(paths.map(mode)).toEqual(["rw", "rw", "rw", "rw", "ro", "ro", "ro"]);
+    expect(sh(`cat /proc/${pid()}/mountinfo`)).not.toContain("sysrq-trigger");
+  });
 });
 
 it("the daemon runs after each change between Debian's corosync and this package, and after a purge of the other", {
