@@ -8,7 +8,7 @@ export const root = fileURLToPath(new URL("../..", import.meta.url));
 /**
  * The command that starts vitest on another version of Node, which npm fetches.
  *
- * @param {number} version
+ * @param {string} version a release such as `22.12.0`, or a line such as `24` for its newest release
  */
 export function vitestOnNode(version) {
   const node = `node-${process.platform}-${process.arch}@${version}`;

@@ -13,11 +13,14 @@ import { AREAS } from "./mutation-areas.mjs";
  * @property {boolean} [nightly] whether `npm test -- nightly` runs it
  */
 
+/** The first release of each line of Node that the packages' `engines` allow. */
+const OLDEST_NODES = ["20.19.0", "22.0.0", "23.0.0", "24.0.0", "25.0.0", "26.0.0"];
 const SCENARIOS = ".scenarios.ts";
 /** @type {Record<string, string[]>} */
 const PROGRAMS = {
   newest: ["debootstrap"],
   "debian-12": ["debootstrap"],
+  "debian-13-node": ["debootstrap"],
   "rpm-package": ["rpm", "rpmlint"],
   containers: ["debootstrap", "dockerd", "docker-compose"],
 };
@@ -53,7 +56,7 @@ export function listSuites(root) {
     { name: "differential-slow", command: [...differential, "--seed", "1002", "--seeds", "23"] },
     { name: "service-history", command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
-    ...[24, 26].map((version) => ({
+    ...[...OLDEST_NODES, "24", "26"].map((version) => ({
       name: `node-${version}`,
       command: [
         ...withoutLong,

@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { root, run } from "./commands.mjs";
+import { root, run, vitestOnNode } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { countRun, summary } from "./totals.mjs";
 
@@ -19,6 +19,14 @@ const INTEROP = "vitest.interop.ts";
 /** Files named `*.long.test.ts` take several seconds or more, and run with CI set. */
 const WITHOUT_LONG = { env: { TESTS_LEFT_OUT: "**/*.long.test.ts" } };
 const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
+/** The libuv of this release refuses libqb's socket names. These tests depend on sockets, threads and processes. */
+const OTHER_NODE = "22.12.0";
+const ON_OTHER_NODE = [
+  "packages/ipc/",
+  "packages/native/",
+  "transport-compliance",
+  "apps/corosync/test/daemon.long",
+];
 const WHEN_IDLE = { background: true, idle: true };
 
 /** @type {Totals[]} */
@@ -39,6 +47,7 @@ process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
 /** The interop tests mostly wait for timeouts, so the simulations run meanwhile, on one processor. */
 async function everything() {
   await unit();
+  await vitest(`tests on Node ${OTHER_NODE}`, [UNIT, ...ON_OTHER_NODE], {}, vitestOnNode(OTHER_NODE));
   const simulations = [UNIT, "--project=simulator", ".long.test.ts", "--maxWorkers=1"];
   await Promise.all([
     interop().then(fuzz),
@@ -94,13 +103,14 @@ async function step(title, command, options) {
  * @param {string} title
  * @param {string[]} args the configuration file, and further arguments
  * @param {RunOptions} [options]
+ * @param {string[]} [program] the command that starts vitest
  */
-async function vitest(title, args, options = {}) {
+async function vitest(title, args, options = {}, program = ["vitest"]) {
   const folder = mkdtempSync(join(tmpdir(), "test-run-"));
   const report = join(folder, "report.json");
   try {
     const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
-    const command = ["vitest", "run", "--config", ...args, ...reporters];
+    const command = [...program, "run", "--config", ...args, ...reporters];
     // Other tests may be running the built programs, so the build must not be touched again.
     const exitCode = await run(title, command, { ...options, env: { ...options.env, TESTS_BUILT: "1" } });
     const totals = countRun(readText(report), exitCode);
