@@ -1,9 +1,9 @@
 import type { TotemConfig } from "@corosync/totem";
 import { AvailabilityMonitor } from "./checkers/availability-monitor.ts";
 import { ClusterChecks } from "./checkers/cluster-checks.ts";
-import { settle } from "./checkers/convergence.ts";
+import { settle, settleRing } from "./checkers/convergence.ts";
 import { Cluster } from "./cluster.ts";
-import type { Fault } from "./faults/fault.ts";
+import { endOf, type Fault } from "./faults/fault.ts";
 import { FaultInjector } from "./faults/fault-injector.ts";
 import { drawFaults, FIRST_FAULT_MS, sparesALink } from "./faults/fault-schedule.ts";
 import { Network } from "./network/network.ts";
@@ -43,8 +43,11 @@ export interface SimulationOptions {
   readonly quorum?: QuorumSettings;
   /** Selects different random numbers for the network and the nodes, with the same faults and operations. */
   readonly noise?: number;
-  /** If false, the run ends after `durationMs` and the cluster need not converge. */
-  readonly settles?: boolean;
+  /**
+   * What has to recover after `durationMs`: by default the whole cluster, with its services and workloads. With "ring"
+   * the run ends as soon as all nodes have one ring.
+   */
+  readonly settles?: "cluster" | "ring" | "nothing";
   /** False if the workload may send for ever, as a service with a repeating timer does. */
   readonly becomesIdle?: boolean;
   /** An additional workload, whose services run on all nodes. */
@@ -74,7 +77,7 @@ export interface SimulationResult {
 
 /** Runs a cluster and checks it; the same options give the same result. */
 export async function runSimulation(options: SimulationOptions): Promise<SimulationResult> {
-  const { seed, nodeCount, durationMs, profile, noise = 0 } = options;
+  const { seed, nodeCount, durationMs, profile, noise = 0, settles = "cluster" } = options;
   const nodeIds = Array.from({ length: nodeCount }, (_, i) => i + 1);
   const counts = new Counts();
   const scheduler = new Scheduler(nodeCount);
@@ -152,10 +155,9 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     cpg.end();
     flow.end();
     for (const workload of workloads) workload.end();
-    if (options.settles !== false) {
-      await settle(cluster, options.becomesIdle);
-      for (const workload of workloads) await workload.settled(cluster);
-    }
+    if (settles === "cluster") await settle(cluster, options.becomesIdle);
+    if (settles === "ring") await settleRing(cluster, Math.max(0, ...faults.map(endOf)));
+    if (settles !== "nothing") for (const workload of workloads) await workload.settled(cluster);
   } catch (error) {
     violation = error as Error;
   }

@@ -147,7 +147,7 @@ it("never replaces a corosync.conf that something else wrote", async () => {
     committedBefore = workload.committed.length;
   });
   // The node with the old config_version keeps exiting, so the cluster does not settle.
-  expect((await runSimulation({ ...RUN, seed: 1, workload, settles: false })).violation).toBeNull();
+  expect((await runSimulation({ ...RUN, seed: 1, workload, settles: "nothing" })).violation).toBeNull();
   expect(workload.committed.length).toBeGreaterThan(committedBefore);
   expect(workload.disks.get(4)!.text).toBe(template);
 });

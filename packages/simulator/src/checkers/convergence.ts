@@ -2,7 +2,7 @@ import type { Cluster } from "../cluster.ts";
 import type { NetworkConditions } from "../network/network-conditions.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import { voteInPartitions } from "../workloads/quorum-workload.ts";
-import { formed, merging, staysIdle, wakesUp } from "./liveness-checker.ts";
+import { formed, merged, merging, staysIdle, wakesUp } from "./liveness-checker.ts";
 import { Violation } from "./violation.ts";
 
 const PERFECT: NetworkConditions = {
@@ -18,6 +18,8 @@ const PERFECT: NetworkConditions = {
 const DRAIN_MS = 1500;
 /** The time allowed for the last messages to arrive and the ring to become idle. */
 const QUIET_MS = 3000;
+/** The time between messages that keep a ring busy. It is shorter than the merge timeout, which each message restarts. */
+const BUSY_INTERVAL_MS = 100;
 
 /**
  * Ends all faults and checks that the cluster recovers. First the nodes are kept in one or two components, and one node
@@ -26,17 +28,13 @@ const QUIET_MS = 3000;
  * @param becomesIdle false leaves out the checks of the final ring, which assume that nothing sends any more
  */
 export async function settle(cluster: Cluster, becomesIdle = true): Promise<void> {
-  const { scheduler, network, profile, seed, checks } = cluster.context;
+  const { scheduler, profile, seed, checks } = cluster.context;
   const random = new SeededRandom(seed ^ 0x5e771e);
-  checks.rings.tokenCopiesMin = Number.POSITIVE_INFINITY;
-  network.separation.end();
-  network.healLinks();
-  network.conditions = { ...PERFECT, delayMs: profile.delayMs, jitterMs: profile.jitterMs };
-  for (const id of cluster.ids) await heal(cluster, id);
+  await endFaults(cluster);
   const wasCalm = cluster.isOneRing();
   if (!wasCalm || profile.crashes + profile.blackouts > 0) await settlePartitioned(cluster, random);
   if (profile.voting > 0) await voteInPartitions(cluster, random, profile.voting);
-  await formed(cluster, [cluster.ids]);
+  await formedUnderLoad(cluster, [cluster.ids]);
   await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
   if (!becomesIdle) return void (await scheduler.runUntil(scheduler.nowMs + 3 * QUIET_MS));
   await keepsOneRing(cluster, async () => {
@@ -50,6 +48,43 @@ export async function settle(cluster: Cluster, becomesIdle = true): Promise<void
   checks.checkQuiescent(cluster.nodes);
 }
 
+/**
+ * Ends all faults, and checks only that the nodes form one ring (L5). The caller's load continues meanwhile.
+ * @param faultsEndMs when the last fault has ended, or would end
+ */
+export async function settleRing(cluster: Cluster, faultsEndMs: number): Promise<void> {
+  const wholeSinceMs = Math.min(faultsEndMs, cluster.context.scheduler.nowMs);
+  await endFaults(cluster);
+  await merged(cluster, wholeSinceMs);
+}
+
+async function endFaults(cluster: Cluster): Promise<void> {
+  const { network, profile, checks } = cluster.context;
+  checks.rings.tokenCopiesMin = Number.POSITIVE_INFINITY;
+  network.separation.end();
+  network.healLinks();
+  network.conditions = { ...PERFECT, delayMs: profile.delayMs, jitterMs: profile.jitterMs };
+  for (const id of cluster.ids) await heal(cluster, id);
+}
+
+/** L1, while one client in each component keeps sending. A busy ring sends no merge detects. */
+async function formedUnderLoad(cluster: Cluster, components: readonly (readonly number[])[]): Promise<void> {
+  const { scheduler } = cluster.context;
+  let isForming = true;
+  const send = (): void => {
+    if (!isForming) return;
+    scheduler.settlePromises();
+    for (const ids of components) {
+      const clients = ids.flatMap((id) => (cluster.node(id).paused ? [] : cluster.node(id).clients));
+      clients.find(({ gone, group }) => !gone && group !== null)?.send(100, 1);
+    }
+    scheduler.queue.after(BUSY_INTERVAL_MS, send);
+  };
+  scheduler.queue.after(BUSY_INTERVAL_MS, send);
+  await formed(cluster, components);
+  isForming = false;
+}
+
 async function settlePartitioned(cluster: Cluster, random: SeededRandom): Promise<void> {
   const { scheduler, network, checks } = cluster.context;
   const dead = cluster.ids.length > 1 && random.chance(0.6) ? cluster.node(random.pick(cluster.ids)) : null;
@@ -60,7 +95,7 @@ async function settlePartitioned(cluster: Cluster, random: SeededRandom): Promis
   const side = living.filter(() => random.chance(0.5));
   const components = [side, living.filter((id) => !side.includes(id))].filter(({ length }) => length > 0);
   network.separation.split(components);
-  await formed(cluster, components);
+  await formedUnderLoad(cluster, components);
   for (const client of cluster.nodes.flatMap(({ clients }) => clients)) client.send(100, 2);
   await scheduler.runUntil(scheduler.nowMs + DRAIN_MS);
   checks.votes.settled(cluster.nodes, components);

@@ -73,6 +73,24 @@ function formationBoundMs({ ids, ringConfigs, nodes, linkUpMs, context }: Watche
   return protocolMs * (1 + 2 * context.profile.clockSkew) + sleepMs + linkUpMs + 2000;
 }
 
+/**
+ * L5: once the network is whole, all nodes form one ring within twice the sum of the token, consensus and merge
+ * timeouts, whatever their programs send meanwhile.
+ * @param wholeSinceMs when the last fault ended
+ */
+export async function merged(cluster: WatchedCluster, wholeSinceMs: number): Promise<void> {
+  const { scheduler, profile } = cluster.context;
+  const timeoutsMs = cluster.ringConfigs.map((one) => one.tokenTimeoutMs + one.consensusMs + one.mergeMs);
+  const boundMs = 2 * Math.max(...timeoutsMs) * (1 + 2 * profile.clockSkew);
+  const done = (): boolean => cluster.isOneRing(cluster.ids);
+  const endMs = Math.max(scheduler.nowMs, wholeSinceMs + boundMs);
+  if (done() || (await scheduler.runUntil(endMs, done))) return;
+  throw new Violation(
+    "L5",
+    `no ring of all nodes ${Math.round(endMs - wholeSinceMs)} ms after the last fault: ${cluster.describeStates()}`,
+  );
+}
+
 /** L2: idle rings that can hear each other begin to merge within the hold timeout plus the merge timeout. */
 export async function merging(cluster: WatchedCluster, ids: readonly number[]): Promise<void> {
   const { scheduler, profile } = cluster.context;

@@ -1,4 +1,4 @@
-import type { Fault } from "../faults/fault.ts";
+import { endOf, type Fault } from "../faults/fault.ts";
 import { FAULT_MS, type Scenario } from "../faults/scenario.ts";
 import type { Line, Sites } from "../network/sites.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
@@ -27,7 +27,7 @@ export function randomCase(seed: number): Scenario {
   const faults = Array.from({ length: random.pick([0, 1, 1, 1, 2, 3]) }, () =>
     drawFault(random, ids, sites, links),
   ).flat();
-  const endMs = Math.max(FAULT_MS, ...faults.map(({ atMs, forMs }) => atMs + forMs));
+  const endMs = Math.max(FAULT_MS, ...faults.map(endOf));
   const senders = random.shuffled(ids).slice(0, random.pick([1, 1, 2, ids.length]));
   const sendIntervalMs = random.pick([20, 20, 100, 500]);
   // Every message crosses a line once for each node behind it. A load that no ring can carry would show nothing.

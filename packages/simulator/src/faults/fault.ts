@@ -48,6 +48,11 @@ export type Fault = { readonly atMs: number } & (
 
 export type FaultKind = Fault["kind"];
 
+/** Returns the time at which a fault ends, in milliseconds. */
+export function endOf({ atMs, forMs }: Fault): number {
+  return atMs + forMs;
+}
+
 export function describeFault({ kind, atMs: _, ...rest }: Fault): string {
   const details = Object.entries(rest).map(([name, value]) => `${name} ${describe(value)}`);
   return [kind, ...details].join("  ");

@@ -59,10 +59,13 @@ export interface ScenarioOutcome {
   /** The tokens that nodes received, and those that they sent again. */
   readonly tokens: number;
   readonly tokenRetransmissions: number;
+  /** How long after the end of the scenario, which ends all faults, the nodes had one ring. */
+  readonly mergeMs: number;
 }
 
 /**
- * Runs a scenario under all checkers of the simulator.
+ * Runs a scenario under all checkers of the simulator. Then it ends all faults, and checks that the nodes form one ring
+ * while the programs continue to send.
  * @throws Violation when a checker finds one
  */
 export async function runScenario(scenario: Scenario, reader?: TraceReader): Promise<ScenarioOutcome> {
@@ -75,7 +78,8 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
     durationMs: FAULT_MS + seconds * 1000,
     profile: { ...PROFILES.calm, load: 0, ...scenario.profile },
     faults,
-    settles: false,
+    // A ring of C nodes alone is only a reference, and its merge is not ours to check.
+    settles: scenario.profile?.cTiming === nodeCount ? "nothing" : "ring",
     workload: observer,
     check: (event) => observer.record(event),
     ...(sites && { sites }),
@@ -116,6 +120,7 @@ class Observer implements Workload {
     log: [] as ScenarioOutcome["log"][number][],
     tokens: 0,
     tokenRetransmissions: 0,
+    mergeMs: 0,
   } satisfies ScenarioOutcome;
   /** The longest time for which one node was quorate after an exclusion, and that time so far for each such node. */
   longestExcluded = { nodeId: 0, ms: 0 };
@@ -126,6 +131,8 @@ class Observer implements Workload {
   readonly #aloneSinceMs = new Map<number, number>();
   #packetsBeforeFaults = 0;
   #pids = 0;
+  /** When the scenario ended. What happens later does not count for the outcome. */
+  #endedMs: number | null = null;
   #cluster!: Cluster;
   readonly #scenario: Scenario;
 
@@ -185,6 +192,7 @@ class Observer implements Workload {
   }
 
   #sampleQuorum(): void {
+    if (this.#endedMs !== null) return;
     const { nodes, context } = this.#cluster;
     const quorate = nodes.filter(
       ({ alive, paused, executive }) => alive && !paused && executive.quorum.quorate,
@@ -202,6 +210,7 @@ class Observer implements Workload {
   }
 
   record({ nowMs, nodeId, kind, text }: TraceEvent): void {
+    if (this.#endedMs !== null) return;
     const atMs = nowMs - FAULT_MS;
     const program = this.#programs.get(nodeId);
     if (kind === "send" && program !== undefined) {
@@ -232,6 +241,7 @@ class Observer implements Workload {
   end(): void {
     const { outcome } = this;
     const { nowMs } = this.#cluster.context.scheduler;
+    this.#endedMs = nowMs;
     for (const program of this.#programs.values()) {
       if (!program.node.alive || program.sentMs.length === 0) continue;
       this.#noteWait(program, nowMs);
@@ -246,5 +256,7 @@ class Observer implements Workload {
     }
   }
 
-  async settled(): Promise<void> {}
+  async settled({ context: { scheduler } }: Cluster): Promise<void> {
+    this.outcome.mergeMs = scheduler.nowMs - (this.#endedMs ?? scheduler.nowMs);
+  }
 }

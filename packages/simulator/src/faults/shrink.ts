@@ -67,7 +67,7 @@ export async function shrinkFailure(
   const property = propertyOf(failed.violation);
   let shortest: Shrunk = { faults: failed.faults, hours, noise: options.noise ?? 0, result: failed };
   // A failure that comes after the last fault shows only when the cluster may settle.
-  const settles = failed.virtualMs >= hours * HOUR_MS;
+  const settles = failed.virtualMs >= hours * HOUR_MS ? "cluster" : "nothing";
   let runsLeft = RUNS_MAX;
   const fails = async (faults: readonly Fault[], length: number, noise: number): Promise<boolean> => {
     runsLeft--;
