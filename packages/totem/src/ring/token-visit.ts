@@ -106,11 +106,16 @@ function visit(core: RingCore, token: DataView): void {
   if (installs) core.transitions.operational();
   if (core.state === "operational") deliverReceived(core);
   armAfterVisit(core, token, forward);
-  for (let i = core.tokenSent.length - 1; i >= 0; i--) core.tokenSent[i]!();
+  if (core.tokenSent.length > 0) runTokenCallbacks(core);
   // Callbacks that are still registered need further visits, so prevent an early hold until C would hold the token too.
   // The representative needs no request, because it checks its own callbacks before an early hold.
   const hasWork = core.tokenSent.length > 0 && rotation.seqUnchanged < core.config.seqnoUnchangedConst;
   if (hasWork && !core.isRepresentative) requestToken(core);
+}
+
+/** Runs the callbacks, newest first. Each may cancel any other, or add one, which waits for the next visit. */
+function runTokenCallbacks({ tokenSent }: RingCore): void {
+  for (const work of tokenSent.toReversed()) if (tokenSent.includes(work)) work();
 }
 
 /** Copies the token to the buffer in which it is updated, sent and kept for retransmission. */

@@ -44,6 +44,25 @@ describe("a token visit (spec totem 10)", () => {
     ring.token();
     expect(ran).toEqual(["second", "first", "second"]);
   });
+
+  it("lets a token callback cancel itself and others, and runs the rest once", () => {
+    const ring = ringIn("operational");
+    const ran: string[] = [];
+    ring.ring.onTokenSent(() => ran.push("first"));
+    const cancelSecond = ring.ring.onTokenSent(() => ran.push("second"));
+    const cancelThird = ring.ring.onTokenSent(() => {
+      ran.push("third");
+      cancelSecond();
+      cancelThird();
+    });
+    const cancelFourth = ring.ring.onTokenSent(() => ran.push("fourth"));
+    const cancelFifth = ring.ring.onTokenSent(() => {
+      cancelFourth();
+      cancelFifth();
+    });
+    ring.token();
+    expect(ran).toEqual(["third", "first"]);
+  });
 });
 
 describe("flow control (spec totem 10.1)", () => {
