@@ -7,7 +7,7 @@ export type { GroupCounters } from "./group/totem-groups.ts";
 export { subsystemLogs } from "./logger.ts";
 export type { RingCounters } from "./ring/counters.ts";
 export { USUAL_FAILURE_TIMEOUT_MS } from "./ring/totem-config.ts";
-export { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR, type TotemBehaviour } from "./totem-behaviour.ts";
+export { C_TOTEM_BEHAVIOUR, type TotemBehaviour } from "./totem-behaviour.ts";
 export type { TotemObservation, TotemSizes } from "./totem-observation.ts";
 export { KnetTransport } from "./transport/knet.ts";
 export { decodeOutOfBand } from "./wire/out-of-band.ts";

@@ -4,41 +4,22 @@
  * simulations and replays.
  *
  * These differences have no switch:
+ * - defects of C that no recorded vector shows are not reproduced (Q5, Q8 to Q10, Q12 to Q14);
  * - every field is checked before it is used, which makes no difference between correct nodes (Q4);
  * - member lists may have any size (Q15), and the delay of a join holds up nothing else (Q18);
  * - the handling of sockets, interfaces, files, log and statistics (Q1, Q17).
  */
 export interface TotemBehaviour {
-  /** Q5: the ring sequence is stored before the commit token that announces it leaves; C stores it after. */
-  readonly persistBeforeSend: boolean;
   /**
    * Q7: in recovery a member does not resend messages that another member has already sent on the new ring. In C every
    * member that comes from the old ring sends everything.
    */
   readonly skipRecoveredMessages: boolean;
-  /** Q8: each recovery counts its rotations from zero; C keeps the counts of an abandoned recovery. */
-  readonly resetRecoveryCounts: boolean;
   /**
-   * Q9: a normal mcast of a ring that is still being formed is dropped, and asked for later; C files it
-   * with the messages of the old ring.
+   * Q11: only tokens that are accepted count as idle rotations and free messages. In C any token does, which is a
+   * defect, but the recorded packets of C can be replayed only with it.
    */
-  readonly fileByRing: boolean;
-  /** Q10: messages left queued when the synchronization ends are sent next; in C they wait for the next change. */
-  readonly sendLeftoversAfterSync: boolean;
-  /** Q11: only tokens that are accepted count as idle rotations and free messages; in C any token does. */
   readonly judgeAcceptedTokensOnly: boolean;
-  /** Q12: nothing is sent when the window is exceeded; in C the remaining room wraps to a huge number. */
-  readonly clampWindow: boolean;
-  /**
-   * Q13: after a broken message, its sender is ignored up to the next packet that ends with a whole message. In C a
-   * packet that ends with fragment 1 may end the skipping early.
-   */
-  readonly skipToWholePacket: boolean;
-  /**
-   * Q14: a message that is partly sent when the configuration changes stays in its queue. In C its tail is sent among
-   * the messages of the synchronization, where nobody can assemble it.
-   */
-  readonly keepMessageInItsQueue: boolean;
   /**
    * A join that changes none of this node's lists is not answered, and the gather timers keep running (spec totem 6.3).
    * C restarts them and answers at once.
@@ -95,15 +76,8 @@ export interface TotemBehaviour {
 
 /** The choices of this implementation. */
 export const TOTEM_BEHAVIOUR: TotemBehaviour = {
-  persistBeforeSend: true,
   skipRecoveredMessages: true,
-  resetRecoveryCounts: true,
-  fileByRing: true,
-  sendLeftoversAfterSync: true,
   judgeAcceptedTokensOnly: true,
-  clampWindow: true,
-  skipToWholePacket: true,
-  keepMessageInItsQueue: true,
   answerOnlyNews: true,
   paceJoins: true,
   dropOvertakenJoins: true,
@@ -119,15 +93,8 @@ export const TOTEM_BEHAVIOUR: TotemBehaviour = {
 
 /** The choices of corosync 3.1.7. */
 export const C_TOTEM_BEHAVIOUR: TotemBehaviour = {
-  persistBeforeSend: false,
   skipRecoveredMessages: false,
-  resetRecoveryCounts: false,
-  fileByRing: false,
-  sendLeftoversAfterSync: false,
   judgeAcceptedTokensOnly: false,
-  clampWindow: false,
-  skipToWholePacket: false,
-  keepMessageInItsQueue: false,
   answerOnlyNews: false,
   paceJoins: false,
   dropOvertakenJoins: false,

@@ -33,7 +33,7 @@ export class Totem extends Ring {
     environment: RingEnvironment,
     { packetBytes, transitions = "synchronized", behaviour = TOTEM_BEHAVIOUR }: TotemOptions = {},
   ) {
-    const groups = new TotemGroups(nodeId, transitions, behaviour);
+    const groups = new TotemGroups(nodeId, transitions);
     super(nodeId, config, environment, groups, packetBytes, behaviour);
     groups.ring = this;
     this.groups = groups;

@@ -44,7 +44,7 @@ function describePacket(packet: ByteSpan) {
   return { fragmented, continuation, lengths };
 }
 
-function assemble(packets: readonly ByteSpan[], assembly = new Assembly(true)): Uint8Array[] {
+function assemble(packets: readonly ByteSpan[], assembly = new Assembly()): Uint8Array[] {
   const messages: Uint8Array[] = [];
   const span = new ByteSpan(NO_PREFIX);
   for (const packet of packets) {
@@ -97,7 +97,7 @@ describe("packing", () => {
     fc.assert(
       fc.property(messageLengths, fc.integer({ min: 200, max: 2000 }), fc.nat(5), (sizes, limit, burst) => {
         const packer = new Packer();
-        const assembly = new Assembly(true);
+        const assembly = new Assembly();
         const sent: Uint8Array[] = [];
         const got: Uint8Array[] = [];
         for (const [i, size] of sizes.entries()) {
@@ -168,7 +168,7 @@ describe("assembly", () => {
   });
 
   it("drops a message that exceeds the maximum size, and recovers with the next complete packet", () => {
-    const assembly = new Assembly(true);
+    const assembly = new Assembly();
     const piece = ({ fragmented = NO_FRAGMENT, continuation = NO_FRAGMENT, length = 0 }): ByteSpan => {
       const bytes = new Uint8Array(SOLE_MESSAGE_AT + length);
       bytes[TotempgHeader.fragmentedAt] = fragmented;

@@ -43,16 +43,7 @@ const BEHAVIOURS = {
   ours: null,
   c: { totem: C_TOTEM_BEHAVIOUR, cpg: C_CPG_BEHAVIOUR, votequorum: C_VOTEQUORUM_BEHAVIOUR },
   cTiming: {
-    totem: {
-      ...C_TOTEM_BEHAVIOUR,
-      persistBeforeSend: true,
-      fileByRing: true,
-      sendLeftoversAfterSync: true,
-      judgeAcceptedTokensOnly: true,
-      clampWindow: true,
-      skipToWholePacket: true,
-      keepMessageInItsQueue: true,
-    },
+    totem: { ...C_TOTEM_BEHAVIOUR, judgeAcceptedTokensOnly: true },
     cpg: CPG_BEHAVIOUR,
     votequorum: C_VOTEQUORUM_BEHAVIOUR,
   },

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { FIRST_FRAGMENT, LENGTH_BYTES, NO_FRAGMENT, TotempgHeader } from "./packer.ts";
+import { LENGTH_BYTES, NO_FRAGMENT, TotempgHeader } from "./packer.ts";
 
 /** Longest message that is assembled: the largest application message, its headers and group names. */
 const ASSEMBLY_BYTES_MAX = 1_048_576 + 65_536;
@@ -32,12 +32,6 @@ export class Assembly {
   #keptBytes = 0;
   #lastFragment = NO_FRAGMENT;
   #throwAway = false;
-  readonly #skipToWholePacket: boolean;
-
-  /** @param skipToWholePacket whether to avoid C's corner case, spec totem Q13 */
-  constructor(skipToWholePacket: boolean) {
-    this.#skipToWholePacket = skipToWholePacket;
-  }
 
   /** Bytes of the message that is not complete yet. */
   get unfinishedBytes(): number {
@@ -54,21 +48,10 @@ export class Assembly {
       this.#deliverWhole(packet, fragmented, message, deliver);
     } else if (fragmented === NO_FRAGMENT) {
       this.#release();
-    } else if (this.#skipToWholePacket) {
-      this.#throwAway = true;
     } else {
-      this.#skipAsC(packet, fragmented);
+      // C may resume in the middle of a message here (spec totem Q13).
+      this.#throwAway = true;
     }
-  }
-
-  /** Keeps the last piece although its beginning is unknown, and assumes that fragment 1 begins a message. */
-  #skipAsC({ bytes, view, offset, length }: ByteSpan, fragmented: number): void {
-    const resumes = this.#throwAway && fragmented === FIRST_FRAGMENT;
-    this.#throwAway = !resumes;
-    const count = view.getUint16(offset + TotempgHeader.countAt, true);
-    const lastBytes = view.getUint16(offset + TotempgHeader.lengthsAt + LENGTH_BYTES * (count - 1), true);
-    if (count > 1) this.#keptBytes = 0;
-    this.#keep(bytes, offset + length - lastBytes, lastBytes);
   }
 
   #deliverWhole(packet: ByteSpan, fragmented: number, message: ByteSpan, deliver: () => void): void {

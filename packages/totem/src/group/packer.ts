@@ -18,18 +18,12 @@ const TOTEMPG_TYPE = 0;
 
 /** The fragment number that says that no message continues. */
 export const NO_FRAGMENT = 0;
-export const FIRST_FRAGMENT = 1;
+const FIRST_FRAGMENT = 1;
 const FRAGMENT_MAX = 255;
 
 /** Returns the next fragment number. The numbers skip `NO_FRAGMENT` when they wrap. */
 function fragmentAfter(fragment: number): number {
   return (fragment % FRAGMENT_MAX) + FIRST_FRAGMENT;
-}
-
-/** The part of a message that is still to be sent, and the number of the fragment that it continues. */
-interface MessageRemainder {
-  readonly bytes: Uint8Array;
-  readonly continuation: number;
 }
 
 /** Decides whether a message may begin in this packet, given its length and the room that is left. */
@@ -65,23 +59,6 @@ export class Packer {
    */
   configurationChanged(): void {
     this.#continuesOldMessage = this.midMessage;
-  }
-
-  /** Removes and returns the rest of a partly sent message. */
-  takeRemainder(): MessageRemainder | null {
-    if (!this.midMessage) return null;
-    const bytes = new Uint8Array(this.fifo.lengthOf(0));
-    this.fifo.take(bytes, 0, bytes.length);
-    const remainder = { bytes, continuation: this.#continuation };
-    this.#continuation = NO_FRAGMENT;
-    this.#continuesOldMessage = false;
-    return remainder;
-  }
-
-  /** Sends the rest of a message next. Must not be called while a message of this queue is partly sent. */
-  sendRemainder({ bytes, continuation }: MessageRemainder): void {
-    this.fifo.insertAt(0, [{ bytes, whole: false }]);
-    this.#continuation = continuation;
   }
 
   /** Sends the partly sent message again from its beginning. */

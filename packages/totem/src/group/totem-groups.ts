@@ -8,7 +8,6 @@ import type {
 } from "@corosync/virtual-synchrony";
 import { nextQueueLevel } from "@corosync/virtual-synchrony/internal";
 import type { UpperLayer } from "../ring/environment.ts";
-import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { GroupSizes } from "../totem-observation.ts";
 import { NO_NODE } from "../wire/header.ts";
 import { Assembly, totempgFault } from "./assembly.ts";
@@ -91,15 +90,12 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   #sender = NO_NODE;
   readonly #deliverToSender = (): void => this.#deliverMessage(this.#sender);
   readonly #transitions: TransitionPolicy;
-  readonly #behaviour: TotemBehaviour;
 
   constructor(
     readonly nodeId: number,
     transitions: TransitionPolicy,
-    behaviour: TotemBehaviour,
   ) {
     this.#transitions = transitions;
-    this.#behaviour = behaviour;
   }
 
   /** Must be set before the groups are used. */
@@ -148,7 +144,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
   acknowledgeTransition(): void {
     this.ring.acknowledgeTransition();
     this.#assemblingTransitional = false;
-    if (this.#behaviour.sendLeftoversAfterSync) this.#sendLeftovers();
+    this.#sendLeftovers();
     this.#updateLevel();
     if (this.#normal.fifo.count > 0) this.ring.wakeHeldToken();
   }
@@ -272,7 +268,7 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     let assembly = family.get(nodeId);
     if (!assembly) {
       if (family.size >= SENDERS_MAX) return `totempg: more than ${SENDERS_MAX} senders`;
-      assembly = new Assembly(this.#behaviour.skipToWholePacket);
+      assembly = new Assembly();
       family.set(nodeId, assembly);
     }
     this.#sender = nodeId;
@@ -312,13 +308,6 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     }
   }
 
-  /** Moves the rest of a partly sent message to the wrong queue, as C does at a change (spec totem Q14). */
-  #misplaceRemainder(): void {
-    if (this.#transitional.midMessage) return;
-    const remainder = this.#normal.takeRemainder();
-    if (remainder !== null) this.#transitional.sendRemainder(remainder);
-  }
-
   configurationChanged(change: ConfigurationChange): void {
     this.#safeWaiters.ringEnded();
     for (const nodeId of change.left) {
@@ -328,7 +317,6 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     if (change.kind === "transitional") {
       this.#normal.configurationChanged();
       this.#transitional.configurationChanged();
-      if (!this.#behaviour.keepMessageInItsQueue) this.#misplaceRemainder();
     } else if (this.#transitions === "immediate") {
       this.#endTransition();
     } else {

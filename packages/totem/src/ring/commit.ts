@@ -60,7 +60,7 @@ export function enterCommit(core: RingCore, token: CommitToken): void {
   core.deadlines.cancel(Timer.sendJoin);
   core.deadlines.cancel(Timer.consensus);
   // Store the sequence before sending the token, so that it is not reused after a crash (spec totem Q5).
-  if (core.behaviour.persistBeforeSend) core.environment.persistRingSequence(token.ringId.sequence);
+  core.environment.persistRingSequence(token.ringId.sequence);
   if (!core.started) return;
   core.log("debug", "entering COMMIT state.");
   core.counters.commit_entered++;
@@ -69,7 +69,6 @@ export function enterCommit(core: RingCore, token: CommitToken): void {
   core.flow.previousBacklog = 0;
   core.flow.currentBacklog = 0;
   forwardCommitToken(core, token);
-  if (!core.behaviour.persistBeforeSend) core.environment.persistRingSequence(token.ringId.sequence);
   core.armTokenTimers();
 }
 

@@ -29,7 +29,7 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
     return core.state === "recovery" ? receiveRecovered(core, seq, packet) : null;
   }
   // Drop a mcast of a ring that is still forming. It is retransmitted once the ring is installed (spec totem Q9).
-  if (core.behaviour.fileByRing && !sameRing(messages.regularRingId, core.ringId)) return null;
+  if (!sameRing(messages.regularRingId, core.ringId)) return null;
   const isNew = messages.regular.add(seq, bytes, offset, length);
   if (isNew && sequenceLessThan(messages.highSeqReceived, seq)) {
     messages.highSeqReceived = seq;

@@ -27,7 +27,8 @@ export function allowedPackets(core: RingCore, token: DataView, backlog: number)
   const { flow } = core;
   const { maxMessagesPackets, windowSizePackets } = core.config;
   const fcc = token.getUint32(OrfToken.fccAt, true);
-  let allowed = Math.min(maxMessagesPackets, windowRoom(core, windowSizePackets - fcc));
+  // A member with a larger window may have overdrawn this node's (spec totem Q12).
+  let allowed = Math.min(maxMessagesPackets, Math.max(0, windowSizePackets - fcc));
   flow.currentBacklog = backlog;
   const ringBacklog = toUint32(token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog);
   if (ringBacklog > 0) {
@@ -35,12 +36,6 @@ export function allowedPackets(core: RingCore, token: DataView, backlog: number)
     if (share > 0 && allowed > share) allowed = share;
   }
   return allowed;
-}
-
-/** C computes the difference unsigned, so that it wraps when fcc exceeds the window (spec totem Q12). */
-function windowRoom(core: RingCore, difference: number): number {
-  if (difference >= 0) return difference;
-  return core.behaviour.clampWindow ? 0 : toUint32(difference);
 }
 
 /** Returns `allowed`, or 0 when too many packets are not yet freed for new ones to be stored (step 11). */

@@ -91,7 +91,6 @@ export class RingCore {
   #state: MembershipState = "operational";
   gather = new GatherState([]);
   #oldRing: OldRing | null = null;
-  /** After an abandoned recovery it stays until the next, which may take over its counts (spec totem Q8). */
   #recovery: RecoveryState | null = null;
 
   readonly messages: MessageState;
@@ -187,13 +186,6 @@ export class RingCore {
 
   becomeRecovery(recovery: RecoveryState): void {
     this.#become("recovery");
-    const abandoned = this.#recovery;
-    if (abandoned !== null && !this.behaviour.resetRecoveryCounts) {
-      // Starting from zero instead, as this implementation does by default, can only delay OPERATIONAL (spec totem Q8).
-      recovery.retransFlgCount = abandoned.retransFlgCount;
-      recovery.rotationCounter = abandoned.rotationCounter;
-      recovery.setRetransFlg = abandoned.setRetransFlg;
-    }
     this.#recovery = recovery;
     this.repair = new RepairState(this.messages.origin);
   }

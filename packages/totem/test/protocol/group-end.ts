@@ -1,6 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
 import { TotemGroups } from "../../src/group/totem-groups.ts";
-import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 
 /** Largest totempg packet with the default netmtu. */
 const NET_MTU_BYTES = 1410;
@@ -14,9 +13,9 @@ export class GroupEnd {
   #waitingTransAck = true;
   readonly #group;
 
-  constructor(nodeId: number, behaviour: TotemBehaviour = TOTEM_BEHAVIOUR, group = "a") {
+  constructor(nodeId: number, group = "a") {
     const end = this;
-    this.groups = new TotemGroups(nodeId, "synchronized", behaviour);
+    this.groups = new TotemGroups(nodeId, "synchronized");
     this.groups.ring = {
       deliveredSeq: null,
       safeSeq: 0,

@@ -68,7 +68,7 @@ describe("groups (spec totem 14.2)", () => {
       { name: "a", prefix: [1, 0, 1, 0, 0x61] },
       { name: "sync", prefix: [1, 0, 4, 0, 0x73, 0x79, 0x6e, 0x63] },
     ] as const) {
-      const end = new GroupEnd(1, undefined, name);
+      const end = new GroupEnd(1, name);
       end.send("payload");
       const bytes = end.visit()[0]!.copy();
       expect([...bytes.subarray(SOLE_MESSAGE_AT, SOLE_MESSAGE_AT + prefix.length)]).toEqual(prefix);
@@ -76,7 +76,7 @@ describe("groups (spec totem 14.2)", () => {
   });
 
   it("receive only the messages addressed to them, once", () => {
-    const end = new GroupEnd(1, undefined, "sync");
+    const end = new GroupEnd(1, "sync");
     receiveAll(
       [packetTo(["a"], "to a"), packetTo(["a", "sync"], "to both"), packetTo(["syn"], "to syn")],
       2,

@@ -38,17 +38,6 @@ describe("the switches", () => {
     expect(Object.keys(C_TOTEM_BEHAVIOUR)).toEqual(Object.keys(TOTEM_BEHAVIOUR));
   });
 
-  it("persistBeforeSend (spec totem Q5): the sequence is stored before the commit token leaves, in C after", () => {
-    const { ours, c } = bothSettings("persistBeforeSend");
-    const commits = (behaviour: TotemBehaviour) => {
-      const ring = ringIn("gather", { behaviour });
-      ring.agree([1, 2, 3]);
-      return ring.trace.slice(-2);
-    };
-    expect(commits(ours)).toEqual(["persist 5", "commit_token"]);
-    expect(commits(c)).toEqual(["commit_token", "persist 5"]);
-  });
-
   it("skipRecoveredMessages (spec totem Q7): what another member has recovered is not sent again", () => {
     const { ours, c } = bothSettings("skipRecoveredMessages");
     const recovered = (behaviour: TotemBehaviour) => {
@@ -75,40 +64,6 @@ describe("the switches", () => {
     ring.token({ seq: 1, retransFlg: 1 });
     expect(ring.mcasts).toEqual([]);
     expect(ring.tokens.map((token) => readToken(token).retransFlg)).toEqual([0]);
-  });
-
-  it("resetRecoveryCounts (spec totem Q8): an abandoned recovery does not shorten the next one", () => {
-    const { ours, c } = bothSettings("resetRecoveryCounts");
-    const visitsNeeded = (behaviour: TotemBehaviour) => {
-      const ring = ringIn("recovery", { behaviour }).token({ aru: INITIAL_ARU, aruAddr: 1 }).token();
-      ring.ring.forceGather();
-      ring.agree([1, 2, 3]).commit().recover();
-      let visits = 0;
-      while (ring.ring.state === "recovery" && visits < 10) {
-        ring.token();
-        visits++;
-      }
-      return visits;
-    };
-    expect(visitsNeeded(ours)).toBe(4);
-    expect(visitsNeeded(c)).toBe(2);
-  });
-
-  it("fileByRing (spec totem Q9): a message of the new ring is never mistaken for one of the old", () => {
-    const { ours, c } = bothSettings("fileByRing");
-    const delivered = (behaviour: TotemBehaviour) => {
-      const ring = ringIn("operational", { nodeId: 2, behaviour });
-      const oldRing = ring.ring.ringId;
-      for (const seq of [1, 3]) ring.receive(mcast(3, oldRing, seq, `m${seq}`));
-      const entry = () => ({ ringId: oldRing, received: false });
-      ring.forget().agree([1, 2, 3], [1]).commit(entry);
-      ring.receive(mcast(3, ring.ring.ringId, 2, "new"));
-      ring.recover(entry);
-      for (let i = 0; i < 10 && ring.ring.state === "recovery"; i++) ring.token();
-      return ring.trace.filter((line) => /deliver|regular|transitional/.test(line));
-    };
-    expect(delivered(ours)).toEqual(["transitional 2,3", "deliver m3 from 3", "regular 2,3"]);
-    expect(delivered(c)).toContain("deliver new from 3");
   });
 
   it("judgeAcceptedTokensOnly (spec totem Q11): duplicates and foreign tokens do not count as idle rotations", () => {
@@ -144,18 +99,6 @@ describe("the switches", () => {
     expect(first.token).toEqual({ ...later.token, seq: 1, aru: 1, fcc: 1, backlog: 1 });
     // Once the hold timer has sent the token, it can only be repeated unchanged, so no message is sent.
     expect(woken(ours, HOLD_MS).trace).toEqual(["orf_token"]);
-  });
-
-  it("clampWindow (spec totem Q12): an overdrawn window lets nothing through, in C everything", () => {
-    const { ours, c } = bothSettings("clampWindow");
-    const sent = (behaviour: TotemBehaviour) => {
-      const ring = ringIn("operational", { behaviour });
-      for (let i = 0; i < 20; i++) ring.waiting.push(`m${i}`);
-      ring.token({ fcc: 51 });
-      return ring.mcasts.length;
-    };
-    expect(sent(ours)).toBe(0);
-    expect(sent(c)).toBe(17);
   });
 
   it("answerOnlyNews (spec totem 6.3): a join that brings nothing new is not answered", () => {
@@ -247,6 +190,42 @@ describe("the switches", () => {
 });
 
 describe("quirks without a switch", () => {
+  it("the sequence is stored before the commit token leaves (spec totem Q5)", () => {
+    const ring = ringIn("gather").agree([1, 2, 3]);
+    expect(ring.trace.slice(-2)).toEqual(["persist 5", "commit_token"]);
+  });
+
+  it("an abandoned recovery does not shorten the next one (spec totem Q8)", () => {
+    const ring = ringIn("recovery").token({ aru: INITIAL_ARU, aruAddr: 1 }).token();
+    ring.ring.forceGather();
+    ring.agree([1, 2, 3]).commit().recover();
+    expect(ring.token().token().token().ring.state).toBe("recovery");
+    expect(ring.token().ring.state).toBe("operational");
+  });
+
+  it("a message of the new ring is never mistaken for one of the old (spec totem Q9)", () => {
+    const ring = ringIn("operational", { nodeId: 2 });
+    const oldRing = ring.ring.ringId;
+    for (const seq of [1, 3]) ring.receive(mcast(3, oldRing, seq, `m${seq}`));
+    const entry = () => ({ ringId: oldRing, received: false });
+    ring.forget().agree([1, 2, 3], [1]).commit(entry);
+    ring.receive(mcast(3, ring.ring.ringId, 2, "new"));
+    ring.recover(entry);
+    for (let i = 0; i < 10 && ring.ring.state === "recovery"; i++) ring.token();
+    expect(ring.trace.filter((line) => /deliver|regular|transitional/.test(line))).toEqual([
+      "transitional 2,3",
+      "deliver m3 from 3",
+      "regular 2,3",
+    ]);
+  });
+
+  it("an overdrawn window lets nothing through (spec totem Q12)", () => {
+    const ring = ringIn("operational");
+    ring.waiting.push("too much");
+    ring.token({ fcc: 51 });
+    expect(ring.mcasts).toEqual([]);
+  });
+
   it("encapsulated and target_nodeid may be garbage on receipt, and are written as 0 (spec totem Q2)", () => {
     const ring = ringIn("operational");
     const token = orfToken({ ringId: ring.ring.ringId, tokenSeq: 100 });

@@ -1,5 +1,4 @@
 import { ByteSpan } from "@corosync/codec";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "@corosync/totem/internal";
 import { TotemGroups } from "../internals.ts";
 import type { InputField, Target } from "../target.ts";
 import { check } from "../target.ts";
@@ -20,11 +19,7 @@ function groupLayer(
   transitions: "synchronized" | "immediate",
   outcome: Outcome,
 ): InstanceType<typeof TotemGroups> {
-  const layer = new TotemGroups(
-    OWN_ID,
-    transitions,
-    transitions === "immediate" ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR,
-  );
+  const layer = new TotemGroups(OWN_ID, transitions);
   layer.ring = {
     deliveredSeq: null,
     safeSeq: 0,
