@@ -54,6 +54,7 @@ export function listSuites(root) {
     { name: "differential", command: [...differential, "--seeds", "100"] },
     // Seed 1001 is known to be worse: see docs/compatibility-appendix.md.
     { name: "differential-slow", command: [...differential, "--seed", "1002", "--seeds", "23"] },
+    { name: "merge", command: ["env", "MERGE_SEEDS=1000", "vitest", ...unit, "merge.long"] },
     { name: "service-history", command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
     ...[...OLDEST_NODES, "24", "26"].map((version) => ({

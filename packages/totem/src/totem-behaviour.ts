@@ -34,11 +34,6 @@ export interface TotemBehaviour {
    */
   readonly dropOvertakenJoins: boolean;
   /**
-   * A node that counts as failed because its join listed this node as failed is taken back when its joins stop doing
-   * so, at most once per consensus timeout. In C it stays failed until the next ring.
-   */
-  readonly takeBackFailed: boolean;
-  /**
    * Nodes outside a new ring are ignored until its token has gone round once, so that all members have installed it
    * (spec totem 6.6). In C the first member that installs it may end it for the others.
    */
@@ -81,7 +76,6 @@ export const TOTEM_BEHAVIOUR: TotemBehaviour = {
   answerOnlyNews: true,
   paceJoins: true,
   dropOvertakenJoins: true,
-  takeBackFailed: true,
   awaitInstallation: true,
   handlePartialPartitions: true,
   sendFromHeldToken: true,
@@ -98,7 +92,6 @@ export const C_TOTEM_BEHAVIOUR: TotemBehaviour = {
   answerOnlyNews: false,
   paceJoins: false,
   dropOvertakenJoins: false,
-  takeBackFailed: false,
   awaitInstallation: false,
   handlePartialPartitions: false,
   sendFromHeldToken: false,

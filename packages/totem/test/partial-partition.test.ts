@@ -218,12 +218,15 @@ describe("a node that the others exclude (spec totem 6.7)", () => {
     return network;
   }
 
-  it("does not wait for the ring that ignores it, and renews its own ring once", () => {
+  it("does not wait for the ring that ignores it, forms no new ring, and logs why", () => {
     const network = afterExclusion();
     const nodes = [...network.nodes.values()];
     const before = nodes.map(rings);
     expect(shareOfRing(network, [2], 30_000)).toBeGreaterThan(0.999);
-    expect(nodes.map((node, i) => rings(node) - before[i]!)).toEqual([0, 1, 0]);
+    expect(nodes.map((node, i) => rings(node) - before[i]!)).toEqual([0, 0, 0]);
+    expect(warnings(network.nodes.get(2)!)).toEqual([
+      expect.stringContaining("Node 1 keeps this node out of its ring"),
+    ]);
   });
 
   it("merges with a node that it has itself excluded, once that is alone too", () => {

@@ -116,6 +116,17 @@ describe("captures of the C daemon", () => {
     }
   });
 
+  it("get a report after a recorded merge detect, whose unknown statuses are skipped (spec totem 2.5)", () => {
+    const { bytes } = ofType("memb_merge_detect")[0]!;
+    const entries = [2, 0, 0, 0, 1, 7, 1, 0, 0, 3];
+    const hello = decodeMergeDetect(new ByteSpan(Uint8Array.from([...bytes, ...entries, 9, 0, 0, 0, 200])));
+    expect([...hello.report]).toEqual([
+      [2, "refused"],
+      [263, "unheard"],
+    ]);
+    expect([...encodeMergeDetect(hello)]).toEqual([...withoutGarbage(bytes), ...entries]);
+  });
+
   it("decode to the recorded hold cancels, and encode back to the same bytes (spec totem 2.7)", () => {
     for (const { packet, bytes } of ofType("token_hold_cancel")) {
       const ringId = decodeHoldCancel(new ByteSpan(bytes));

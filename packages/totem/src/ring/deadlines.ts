@@ -12,10 +12,11 @@ export const Timer = {
   sendJoin: 9,
   statistics: 10,
   probe: 11,
+  hello: 12,
 } as const;
 
 export type TimerId = (typeof Timer)[keyof typeof Timer];
-const TIMER_COUNT = 12;
+const TIMER_COUNT = 13;
 /** The deadline of a timer that is not armed. */
 const NEVER = Number.POSITIVE_INFINITY;
 

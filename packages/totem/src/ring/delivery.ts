@@ -2,6 +2,7 @@ import { ByteSpan, invariantViolated } from "@corosync/codec";
 import { ENCAPSULATED_AT, NODE_ID_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast, mcastFault } from "../wire/mcast.ts";
 import { isRingIdAt, readRingId, sameRing } from "../wire/ring-id-field.ts";
+import { noteForeign } from "./admission.ts";
 import { foreignTraffic } from "./gather.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { noteRecovered } from "./recovery.ts";
@@ -43,6 +44,7 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
 function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const systemFrom = view.getUint32(offset + Mcast.systemFromAt, true);
   const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
+  noteForeign(core, systemFrom, sequence);
   foreignTraffic(core, systemFrom, sequence, false);
 }
 

@@ -2,31 +2,30 @@ import type { ByteSpan } from "@corosync/codec";
 import { invariantViolated } from "@corosync/codec";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
+import {
+  exclusions,
+  isFutile,
+  isRemoved,
+  joinReport,
+  mayAdmit,
+  noteJoin,
+  noteTimedOut,
+  refuse,
+} from "./admission.ts";
 import { Timer } from "./deadlines.ts";
 import { nextJoinMs, sendPacedJoin } from "./join-pacing.ts";
-import { GATHER_PART, watchNodes } from "./liveness.ts";
-import { addAll, ascending, isSubset, sameNodes, without } from "./node-set.ts";
-import {
-  candidatesToExclude,
-  excludeUnreachable,
-  isExcludedBy,
-  isFutile,
-  isKeptOut,
-  isRemoved,
-  noteHeard,
-  noteProposal,
-  noteSilent,
-  peerOf,
-  reportUnreachable,
-  unresponsive,
-} from "./partial-partition.ts";
+import { ignoresCommitToken, isOutdated, isOvertaken, noteRingOf } from "./late-joins.ts";
+import { watchNodes } from "./liveness.ts";
+import { addAll, ascending, sameNodes, without } from "./node-set.ts";
 import { causeOf, notePause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { UNHEARD_SEQUENCE } from "./ring-state.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
-import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
-/** GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6). */
+/**
+ * GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6). To
+ * Totem's rules it adds two questions: `mayAdmit` before a node becomes a candidate, and `exclusions` whenever there is
+ * new evidence about the candidates.
+ */
 
 /** By how much a new ring's sequence exceeds the highest that its representative has heard of. */
 const RING_SEQUENCE_STEP = 4;
@@ -42,7 +41,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   }
   gather.changedMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
-  excludeUnreachable(core);
+  addAll(gather.failed, exclusions(core));
   core.detector.tokenNeeded(nowMs);
   watchNodes(core, without(gather.processors, gather.failed));
   sendJoinSoon(core);
@@ -52,6 +51,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   deadlines.cancel(Timer.tokenWarning);
   deadlines.cancel(Timer.tokenRetransmit);
   deadlines.cancel(Timer.merge);
+  deadlines.cancel(Timer.hello);
   gather.consensus.clear();
   gather.consensus.add(core.nodeId);
   core.log("debug", `entering GATHER state from ${reason.number}(${reason.text}).`);
@@ -82,7 +82,7 @@ export function sendJoin(core: RingCore): void {
       processors,
       failed,
       ringSequence: core.ringId.sequence,
-      ...reportUnreachable(core),
+      ...joinReport(core),
     }),
   );
 }
@@ -115,7 +115,6 @@ export function consensusExpired(core: RingCore): void {
   core.counters.consensus_timeouts++;
   // A node that lost its ring sequence counts from the start again, and must not be ignored forever.
   gather.heardSequences.clear();
-  gather.takenBack.clear();
   if (agreed(core)) {
     // Another node has to create the commit token, so wait one token timeout for it.
     gather.consensus.clear();
@@ -125,7 +124,7 @@ export function consensusExpired(core: RingCore): void {
   }
   const silent = gather.processors.filter((id) => !gather.consensus.has(id));
   addAll(gather.failed, silent);
-  noteSilent(core, silent);
+  noteTimedOut(core, silent);
   core.transitions.gather(GatherReason.consensusTimeout);
 }
 
@@ -135,7 +134,8 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   if (wasPaused(core)) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
   const older = join.ringSequence < core.ringId.sequence;
-  noteHeard(core, join.systemFrom, join.ringSequence, join);
+  if (core.state === "gather" && isOvertaken(core, join)) return;
+  noteJoin(core, join);
   if (!join.leave) {
     core.detector.heard(join.systemFrom, core.nowMs);
   } else if (core.state !== "operational" && core.members.includes(join.systemFrom)) {
@@ -147,11 +147,8 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
       receiveJoinInRing(core, join, older);
       return;
     case "gather":
-      if (isOvertaken(core, join)) return;
-      if (!core.gather.processors.includes(join.systemFrom) && isKeptOut(core, join.systemFrom)) return;
-      takeBack(core, join);
-      noteProposal(core, join);
-      if (candidatesToExclude(core).length > 0) core.transitions.gather(GatherReason.mergeDuringJoin);
+      if (!isRelevant(core, join)) return;
+      excludeMore(core);
       processJoin(core, join);
       return;
     case "commit":
@@ -169,6 +166,18 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   }
 }
 
+/** Whether a join in GATHER is from a candidate, from a node that may become one, or excludes this node. */
+function isRelevant(core: RingCore, { systemFrom, failed }: Join): boolean {
+  return (
+    core.gather.processors.includes(systemFrom) || failed.includes(core.nodeId) || mayAdmit(core, systemFrom)
+  );
+}
+
+/** Enters GATHER again if new evidence excludes a candidate. */
+function excludeMore(core: RingCore): void {
+  if (addAll(core.gather.failed, exclusions(core))) core.transitions.gather(GatherReason.mergeDuringJoin);
+}
+
 /** Handles a join in OPERATIONAL, where only some are reason enough to end the ring. */
 function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean): void {
   const sender = join.systemFrom;
@@ -176,133 +185,9 @@ function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean)
   if (core.members.includes(sender)) {
     if (isFromOlderRing) return;
     noteJoinDuringHold(core, join);
-  } else {
-    if (isKeptOut(core, sender) || isBeingInstalled(core)) return;
-    if (isFutile(core, join)) {
-      refuse(core, sender);
-      return;
-    }
-    if (isExcludedBy(core, sender)) {
-      proposeMerge(core, sender);
-      return;
-    }
-  }
-  noteProposal(core, join);
-  processJoin(core, join);
-}
-
-/**
- * Whether a join shows that a member of the new ring is gathering for another, and will not pass the commit token on.
- * In C only the token timeout ends such a COMMIT.
- *
- * The join might merely be delayed. A failure timeout bounds that delay. Without one, a join may wait for seconds on a
- * busy node, so it must also name a node that is new here, which no join from before the agreement does.
- */
-function ignoresCommitToken(core: RingCore, join: Join): boolean {
-  if (sameNodes(without(join.processors, join.failed), core.newMembers)) return false;
-  const waitedMs = core.nowMs - core.savedToken.passedMs;
-  if (core.detector.timeoutMs !== NO_FAILURE_TIMEOUT)
-    return waitedMs >= GATHER_PART * core.detector.timeoutMs;
-  return (
-    core.behaviour.measureRotation && waitedMs >= core.config.tokenRetransmitMs && !isOutdated(core, join)
-  );
-}
-
-/** Whether a join names no node that this node's lists lack. */
-function isOutdated({ gather }: RingCore, { processors, failed }: Join): boolean {
-  return isSubset(processors, gather.processors) && isSubset(failed, gather.failed);
-}
-
-/**
- * Tells a node that this ring goes on without it, as a new GATHER would, but without ending the ring. The node may still
- * be quorate in its old ring, and would otherwise stay so until its consensus timeout.
- */
-function refuse(core: RingCore, nodeId: number): void {
-  sendJoinOutsideRing(core, nodeId, [nodeId]);
-}
-
-/**
- * Proposes a merge to a node that will probably ignore it, without ending the ring. If it agrees, its join starts GATHER
- * here. Without this, two nodes that have excluded each other would never merge.
- */
-function proposeMerge(core: RingCore, nodeId: number): void {
-  const peer = peerOf(core, nodeId);
-  if (core.nowMs - peer.proposedMs < core.config.mergeMs) return;
-  peer.proposedMs = core.nowMs;
-  sendJoinOutsideRing(core, nodeId, []);
-}
-
-/**
- * Replaces this node's ring of one, which takes no waiting, when another ring has ignored it for the consensus timeout.
- * A member there may have wrongly concluded that this node does not hear it, and tries again only when it hears a new
- * ring. Such conclusions are drawn when a ring forms, so once for each ring is enough.
- */
-function renewRingIfIgnored(core: RingCore, nodeId: number, ringSequence: number): void {
-  const { gather, reachability, nowMs } = core;
-  for (const peer of reachability.peers.values()) if (peer.renewedForSequence === ringSequence) return;
-  gather.ignoredSinceMs ??= nowMs;
-  if (nowMs - gather.ignoredSinceMs < core.consensusMs) return;
-  peerOf(core, nodeId).renewedForSequence = ringSequence;
-  core.transitions.gather(GatherReason.mergeInOperational, nodeId);
-}
-
-function sendJoinOutsideRing(core: RingCore, nodeId: number, failed: readonly number[]): void {
-  const join = encodeJoin({
-    systemFrom: core.nodeId,
-    leave: false,
-    processors: [...core.members, nodeId],
-    failed,
-    ringSequence: core.ringId.sequence,
-    ...reportUnreachable(core),
-  });
-  core.counters.memb_join_tx++;
-  core.environment.sendToken(nodeId, join, join.length);
-}
-
-/**
- * Whether other members may not have installed this node's ring yet. They would bring their failed lists into the next
- * GATHER. A node that was just excluded would then be excluded again, start over, and end that ring in the same way.
- * A node that is alone first lets its services synchronize, or it would keep its old quorum through the next GATHER.
- */
-function isBeingInstalled({
-  behaviour,
-  members,
-  rotation,
-  waitingTransAck,
-  nowMs,
-  config,
-}: RingCore): boolean {
-  if (!behaviour.awaitInstallation) return false;
-  if (members.length > 1) return rotation.tokenSeq === rotation.installedTokenSeq;
-  return waitingTransAck && nowMs - rotation.installedMs < config.mergeMs;
-}
-
-/** Whether the sender of a join has since been heard in a ring that it installed after sending it. */
-function isOvertaken(core: RingCore, { systemFrom, ringSequence, leave }: Join): boolean {
-  if (leave || !core.behaviour.dropOvertakenJoins) return false;
-  return ringSequence < (core.gather.heardSequences.get(systemFrom) ?? UNHEARD_SEQUENCE);
-}
-
-/**
- * Removes the sender of a join from the failed list when it no longer counts this node as failed. Otherwise failed
- * lists only grow, and one late join would separate two nodes that both want to rejoin. This happens only once per
- * node and consensus timeout: among three nodes, each may have a reason to exclude the one that was just taken back,
- * and they would exchange joins without end.
- */
-function takeBack(core: RingCore, { systemFrom, ringSequence, failed, leave }: Join): void {
-  const { gather } = core;
-  const excluded = gather.excluders.get(systemFrom);
-  if (leave || excluded === undefined || failed.includes(core.nodeId) || gather.takenBack.has(systemFrom))
-    return;
-  // Ignore a join that may have been sent before the excluding one.
-  const isRecent = core.nowMs - excluded.atMs < core.config.joinMs;
-  if (ringSequence < excluded.ringSequence) return;
-  if (ringSequence === excluded.ringSequence && isRecent) return;
-  gather.takenBack.add(systemFrom);
-  gather.excluders.delete(systemFrom);
-  gather.failed = without(gather.failed, [systemFrom]);
-  gather.consensus.delete(systemFrom);
-  core.transitions.gather(GatherReason.mergeDuringJoin);
+    processJoin(core, join);
+  } else if (isFutile(core, join)) refuse(core, sender);
+  else if (mayAdmit(core, sender)) processJoin(core, join);
 }
 
 function processJoin(core: RingCore, join: Join): void {
@@ -335,25 +220,13 @@ function processJoin(core: RingCore, join: Join): void {
  * re-enters GATHER even then, so two nodes of different rings, which do not adopt each other's failed lists, answer
  * each other's joins forever and the consensus timer never expires.
  */
-function learn(core: RingCore, { processors, failed, systemFrom, ringSequence }: Join): boolean {
+function learn(core: RingCore, { processors, failed, systemFrom }: Join): boolean {
   const { gather } = core;
   // A forged join with this node's id must not make the node count itself as failed.
   if (systemFrom === core.nodeId) return false;
   if (!fits(gather.processors, processors)) return false;
   const newProcessors = addAll(gather.processors, processors);
-  if (failed.includes(core.nodeId)) {
-    // The sender excludes this node, and so will the other members of the ring that it proposes. Those that do not
-    // answer count as failed at once, or this node would stay quorate for another consensus timeout.
-    const proposed = without(processors, [...failed, ...gather.failed, systemFrom]);
-    const unheard = unresponsive(core, proposed);
-    if (core.behaviour.takeBackFailed) {
-      gather.excluders.set(systemFrom, { ringSequence, atMs: core.nowMs });
-      for (const id of unheard)
-        gather.excluders.set(id, { ringSequence: UNHEARD_SEQUENCE, atMs: core.nowMs });
-    }
-    const newExcluders = addAll(gather.failed, [systemFrom, ...unheard]);
-    return newExcluders || newProcessors;
-  }
+  if (failed.includes(core.nodeId)) return addAll(gather.failed, [systemFrom]) || newProcessors;
   if (!core.members.includes(systemFrom) || !fits(gather.failed, failed)) return newProcessors;
   const newFailed = addAll(gather.failed, failed);
   return newFailed || newProcessors;
@@ -425,27 +298,16 @@ export function foreignTraffic(
   isMerge: boolean,
 ): void {
   const { gather } = core;
-  noteHeard(core, systemFrom, ringSequence, null);
-  if (gather.processors.length >= PROCESSOR_COUNT_MAX || isKeptOut(core, systemFrom)) return;
-  const heard = gather.heardSequences.get(systemFrom) ?? UNHEARD_SEQUENCE;
-  const hasRoom = gather.heardSequences.size < PROCESSOR_COUNT_MAX;
-  if (heard !== UNHEARD_SEQUENCE || hasRoom)
-    gather.heardSequences.set(systemFrom, Math.max(heard, ringSequence));
+  if (isMerge && core.state === "gather") excludeMore(core);
+  if (gather.processors.length >= PROCESSOR_COUNT_MAX || !mayAdmit(core, systemFrom)) return;
+  noteRingOf(core, systemFrom, ringSequence);
   if (core.state === "operational") {
-    if (isBeingInstalled(core) && !core.members.includes(systemFrom)) return;
-    if (isExcludedBy(core, systemFrom)) {
-      proposeMerge(core, systemFrom);
-      renewRingIfIgnored(core, systemFrom, ringSequence);
-      return;
-    }
     addAll(gather.processors, [systemFrom]);
     core.transitions.gather(
       isMerge ? GatherReason.mergeInOperational : GatherReason.foreignMessageInOperational,
       systemFrom,
     );
   } else if (core.state === "gather") {
-    // A node that renews its ring of one must not add a node that ignores it, or it would wait for consensus in vain.
-    if (gather.processors.length === 1 && isExcludedBy(core, systemFrom)) return;
     const isNew = addAll(gather.processors, [systemFrom]);
     if (!isNew) return;
     core.transitions.gather(isMerge ? GatherReason.mergeInGather : GatherReason.foreignMessageInGather);
@@ -463,7 +325,7 @@ export function sendLeave(core: RingCore): void {
       processors: without(core.gather.processors, [core.nodeId]),
       failed: core.gather.failed,
       ringSequence: core.ringId.sequence,
-      ...reportUnreachable(core),
+      ...joinReport(core),
     }),
   );
 }

@@ -1,10 +1,10 @@
 import type { ByteSpan } from "@corosync/codec";
 import { decodeLivenessProbe, encodeLivenessProbe, type LivenessProbe } from "../wire/liveness-probe.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
+import { noteTimedOut } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
 import type { Evidence, Failure } from "./failure-detector.ts";
 import { addAll, ascending, without } from "./node-set.ts";
-import { isOurNode, noteSilent } from "./partial-partition.ts";
 import { failureCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { expectReleasedToken, sendHoldCancel, sendTokenAgain, tokenMissed } from "./token-timing.ts";
@@ -20,6 +20,7 @@ export const GATHER_PART = 1 / 4;
 const SMALL_RING_NODES = 6;
 /** In a larger ring each probes this many of our nodes. They are its witnesses if it can send but not receive. */
 const PROBED_SUCCESSORS = 2;
+const ANSWERS_PROBES = { ours: true, c: false, unknown: null };
 
 /** Updates the detector with the nodes that this one is in a ring with, or wants to be. */
 export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
@@ -27,7 +28,7 @@ export function watchNodes(core: RingCore, nodeIds: readonly number[]): void {
   const first = probedFirst(core, ascending(nodeIds));
   const nodes = without(nodeIds, [core.nodeId]).map((nodeId) => ({
     nodeId,
-    answersProbes: isOurNode(core, nodeId),
+    answersProbes: ANSWERS_PROBES[core.reachability.observe(nodeId).kind],
     isMember: core.members.includes(nodeId),
     isProbedFirst: first.includes(nodeId),
   }));
@@ -42,7 +43,7 @@ function probedFirst(core: RingCore, ring: readonly number[]): readonly number[]
   const lower = ring.filter((id) => id < core.nodeId);
   const successors = [...higher, ...lower];
   // C nodes probe nobody, so this node covers all up to the next ones of ours.
-  const ours = successors.filter((id) => isOurNode(core, id) !== false);
+  const ours = successors.filter((id) => core.reachability.observe(id).kind !== "c");
   const last = ours[PROBED_SUCCESSORS - 1];
   if (last === undefined) return ring;
   const representative = ring[0]!;
@@ -68,7 +69,7 @@ export function probeTimerExpired(core: RingCore): void {
       core.environment.sendToken(nodeId, bytes, bytes.length);
       // A C representative ignores the probe, and may be holding the token.
       const isRepresentative = nodeId === core.ringId.representative;
-      const mayHoldToken = isRepresentative && !isOurNode(core, nodeId);
+      const mayHoldToken = isRepresentative && core.reachability.observe(nodeId).kind !== "ours";
       if (mayHoldToken && probe.tokenOverdue && !isRepeat) sendHoldCancel(core);
     }
   }
@@ -141,7 +142,7 @@ function exclude(core: RingCore, failures: readonly Failure[]): void {
   addAll(core.gather.failed, nodeIds);
   // The first join must name them as unheard, or a node that still hears this one would keep proposing a ring with it.
   if (core.state === "operational") core.gather.startedMs = core.nowMs;
-  noteSilent(core, nodeIds);
+  noteTimedOut(core, nodeIds);
   endRing(core, failures);
   // The first join only makes the others adopt the failed list. Agreement takes a second one.
   const agreeMs = Math.min(core.rtt.ptoMs(core.members.length), core.config.joinMs);

@@ -1,12 +1,11 @@
 import { ENCAPSULATED_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast } from "../wire/mcast.ts";
-import { encodeMergeDetect } from "../wire/merge-detect.ts";
 import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
+import { noteInstalled, noteTimedOut, scheduleHello } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
 import { deliverBehindHoles, deliverReceived } from "./delivery.ts";
 import { logFailureTimeout, watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
-import { forgetAbsent, hasNoCMember, isMissed, logOneWayLinks, noteSilent } from "./partial-partition.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
@@ -25,12 +24,12 @@ export function enterOperational(core: RingCore): void {
   messages.highSeqReceived = core.oldRing.highSeqReceived;
   deliverReceived(core);
 
-  noteSilent(core, without(core.gather.processors, core.newMembers));
+  noteTimedOut(core, without(core.gather.processors, core.newMembers));
   const left = without(core.members, core.recovery.transitionalMembers);
   const joined = without(core.newMembers, core.recovery.transitionalMembers);
   const transitional = core.recovery.transitionalMembers;
   const reason = membershipReason(core, left, joined);
-  forgetAbsent(core);
+  noteInstalled(core);
   core.members = [...core.newMembers];
   upper.configurationChanged({
     kind: "transitional",
@@ -61,15 +60,15 @@ export function enterOperational(core: RingCore): void {
   core.rotation.installedMs = core.nowMs;
   logMembership(core, joined, left);
   core.log("notice", reasonLine(reason));
-  logOneWayLinks(core);
   core.hold.isEarly =
     core.behaviour.holdEarly &&
     core.config.seqnoUnchangedConst === DEFAULT_SEQNO_UNCHANGED_CONST &&
-    hasNoCMember(core);
+    core.members.every((id) => core.reachability.observe(id).kind !== "c");
   core.becomeOperational();
   watchNodes(core, core.members);
   core.detector.installed(core.nowMs);
   logFailureTimeout(core);
+  scheduleHello(core);
   core.counters.operational_entered++;
   core.counters.continuous_gather = 0;
   core.pause.checkedMs = core.nowMs;
@@ -129,14 +128,4 @@ function logMembership(core: RingCore, joined: readonly number[], left: readonly
   );
   if (failed.length > 0)
     core.log("notice", `Failed to receive the leave message. failed: ${failed.join(" ")}`);
-}
-
-/**
- * Sends a merge detect, with which the representative of an idle ring announces it to other rings
- * (spec totem section 5). A member that another ring does not hear sends one too.
- */
-export function mergeTimerExpired(core: RingCore): void {
-  if (core.state !== "operational" || !(core.isRepresentative || isMissed(core))) return;
-  core.counters.memb_merge_detect_tx++;
-  core.environment.multicastControl(encodeMergeDetect({ systemFrom: core.nodeId, ringId: core.ringId }));
 }

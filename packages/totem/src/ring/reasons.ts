@@ -9,11 +9,11 @@ import type {
 } from "@corosync/virtual-synchrony";
 import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
 import { formatRingId } from "../wire/ring-id-field.ts";
+import { isListed } from "./admission.ts";
 import type { Failure } from "./failure-detector.ts";
 import { ascending } from "./node-set.ts";
-import { isListed } from "./partial-partition.ts";
+import { LONG_AGO } from "./reachability/peer.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { NOT_YET } from "./ring-state.ts";
 
 /**
  * Explains a membership change from this node's own observations: why it started to form a new ring, and why each
@@ -126,7 +126,6 @@ function groupByKind<Kind extends string>(
 
 function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   const { gather, config, nowMs, newMembers } = core;
-  const { peers, unreachable } = core.reachability;
   const because = (kind: LeftKind, by: readonly number[] = [], ms = 0) => ({ kind, by, ms });
   if (newMembers.includes(id)) return because("otherRing");
   if (gather.leavers.has(id)) return because("shutDown");
@@ -134,27 +133,19 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   const evidence = core.detector.evidenceAgainst(id);
   if (evidence !== null) return because(evidence);
   if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");
-  const peer = peers.get(id);
-  if (peer?.gaveUp === true) return because("failedToReceive");
+  const peer = core.reachability.observe(id);
+  if (peer.attempt.join?.failed.includes(id)) return because("failedToReceive");
   if (gather.cause?.kind === "failedToReceive") return because("leftBehind");
   // A token shows that all members were alive; a join or similar packet shows it for its sender only.
-  const heardMs = Math.max(gather.lastTokenMs, peer?.heardMs ?? NOT_YET);
+  const heardMs = Math.max(gather.lastTokenMs, peer.heardMs);
   // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.
   const missedMs = nowMs - Math.max(gather.enteredMs, heardMs);
   const isSilent = missedMs > config.consensusMs / 2 || core.detector.isSilent(id, nowMs);
-  if (peer === undefined || unreachable.get(id)?.cause === "unheard" || isSilent)
+  if (peer.heardMs === LONG_AGO || peer.state.name === "unheard" || isSilent)
     return because("silent", [], nowMs - heardMs);
-  if (peer.answeredMs === NOT_YET || unreachable.get(id)?.cause === "oneWay") return because("oneWayLink");
-  const separated = newMembers.filter(
-    (member) => cannotReach(core, member, id) || cannotReach(core, id, member),
-  );
+  if (peer.answeredMs === LONG_AGO || peer.state.name === "oneWay") return because("oneWayLink");
+  const separated = newMembers.filter((member) => core.reachability.areSeparated(member, id));
   return because("partialPartition", separated);
-}
-
-/** Whether a node has reported that it cannot share a ring with another. */
-function cannotReach({ reachability: { peers } }: RingCore, id: number, other: number): boolean {
-  const peer = peers.get(id);
-  return peer !== undefined && (peer.unheard.includes(other) || peer.unlisted?.includes(other) === true);
 }
 
 function howJoined(core: RingCore, id: number): Finding<JoinedKind> {

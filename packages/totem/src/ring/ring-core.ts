@@ -5,18 +5,19 @@ import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";
 import { Mcast } from "../wire/mcast.ts";
 import { formatRingId, NO_RING } from "../wire/ring-id-field.ts";
+import { AdmissionLog } from "./admission-log.ts";
 import { CongestionWindow } from "./congestion-window.ts";
 import { newRingCounters, TokenTimes } from "./counters.ts";
 import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
+import { Reachability } from "./reachability/reachability.ts";
 import {
   FlowState,
   GatherState,
   MessageState,
   type OldRing,
-  Reachability,
   type RecoveryState,
   RepairState,
   RotationState,
@@ -100,7 +101,8 @@ export class RingCore {
   readonly flow = new FlowState();
   repair: RepairState;
   readonly congestion = new CongestionWindow();
-  readonly reachability = new Reachability();
+  readonly reachability: Reachability;
+  readonly admissionLog: AdmissionLog;
   readonly rtt = new RttEstimator();
   readonly detector: FailureDetector;
   /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
@@ -137,6 +139,8 @@ export class RingCore {
     this.messages = new MessageState(alignedBytes, origin);
     this.rotation = new RotationState(origin);
     this.repair = new RepairState(origin);
+    this.reachability = new Reachability(nodeId);
+    this.admissionLog = new AdmissionLog(nodeId, this.reachability, environment);
     this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));

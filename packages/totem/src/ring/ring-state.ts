@@ -23,14 +23,8 @@ export class GatherState {
   failedToReceive = false;
   /** The highest ring sequence heard from each node of another ring. */
   readonly heardSequences = new Map<number, number>();
-  /** Nodes that count as failed because their joins listed this node as failed, with those joins' ring sequence and time. */
-  readonly excluders = new Map<number, { readonly ringSequence: number; readonly atMs: number }>();
-  /** The excluders that were taken back since the consensus timer last expired. */
-  readonly takenBack = new Set<number>();
   /** Nodes whose leave message was heard, for the log of the next membership. */
   readonly leavers = new Set<number>();
-  /** Since when this node, which is alone, has proposed a merge in vain. */
-  ignoredSinceMs: number | null = null;
   /** Why this node left its ring; null while it has one. */
   cause: Reason<CauseKind> | null = null;
   /** When this node left its ring, and when it last had that ring's token. */
@@ -220,52 +214,4 @@ export class FlowState {
   currentBacklog = 0;
   /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */
   wrongCounts = 0;
-}
-
-/** Which nodes can share a ring with this one (spec totem 6.7). */
-export class Reachability {
-  readonly peers = new Map<number, Peer>();
-  readonly unreachable = new Map<number, Unreachable>();
-  /** The nodes that this node's latest join named as unreachable. The other nodes still act on that list. */
-  reported: readonly number[] = [];
-  /** The nodes whose one-way link has been logged. */
-  readonly loggedOneWay = new Set<number>();
-}
-
-/** The time in a peer's record of something that has not happened. */
-export const NOT_YET = 0;
-/** Stands for the ring sequence of a node that has not been heard. No sequence is lower. */
-export const UNHEARD_SEQUENCE = 0;
-
-/** The state of another node, as learnt from its joins and from its packets in other rings. */
-export interface Peer {
-  heardMs: number;
-  ringSequence: number;
-  /** Whether a join of the peer has arrived. A ring can form without that, since only its representative needs all. */
-  hasSentJoin: boolean;
-  /** When a join last showed that the peer hears this node; `NOT_YET` if its latest join does not show that. */
-  answeredMs: number;
-  /** Whether the peer's latest join lists itself as failed, because it could not get a message. */
-  gaveUp: boolean;
-  /** The nodes that the peer's latest join names as unreachable. `unlisted` is null for a C node, which names none. */
-  unlisted: readonly number[] | null;
-  unheard: readonly number[];
-  /** The failed list of its latest join since this node installed its ring. */
-  failed: readonly number[];
-  /** When a join last showed that the peer goes on without this node; null once it proposes a ring with this node. */
-  excludedUsMs: number | null;
-  /** When this node last proposed a merge to the peer without entering GATHER. */
-  proposedMs: number;
-  /** The sequence of the peer's ring for which this node has last renewed its ring of one. */
-  renewedForSequence: number | null;
-  /** When this node began to wait for a C member to propose the peer, or `NOT_YET`. Infinite once logged. */
-  leftToOthersMs: number;
-}
-
-/** Why this node cannot share a ring with another. */
-export interface Unreachable {
-  /** The other node is not in this node's member list, is not heard, or is heard but does not answer. */
-  readonly cause: "unlisted" | "unheard" | "oneWay";
-  /** The sequence of the ring in which the other node was heard. */
-  readonly ringSequence: number;
 }

@@ -6,6 +6,7 @@ import { decodeHoldCancel } from "../wire/hold-cancel.ts";
 import { isLivenessProbe } from "../wire/liveness-probe.ts";
 import { decodeMergeDetect } from "../wire/merge-detect.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
+import { noteMergeDetect } from "./admission.ts";
 import { enterCommit, forwardCommitToken, receiveCommitToken } from "./commit.ts";
 import type { RingCounters } from "./counters.ts";
 import { Timer } from "./deadlines.ts";
@@ -26,7 +27,6 @@ import { FORCED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
 import { GatherReason, type MembershipState, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
-import type { Unreachable } from "./ring-state.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
 import { expectReleasedToken, pathChanged, requestToken, tokenMissed } from "./token-timing.ts";
@@ -72,9 +72,7 @@ export class Ring {
 
   /** The nodes with which this one does not form a ring: they are not listed, are not heard, or do not hear it. */
   get excluded(): ReadonlyMap<number, "unlisted" | "unheard" | "oneWay"> {
-    const causes = new Map<number, Unreachable["cause"]>();
-    for (const [nodeId, { cause }] of this.core.reachability.unreachable) causes.set(nodeId, cause);
-    return causes;
+    return this.core.reachability.verdicts;
   }
 
   get ringId(): RingId {
@@ -273,7 +271,9 @@ export class Ring {
         return receiveMcast(core, packet);
       case PacketType.mergeDetect: {
         core.counters.memb_merge_detect_rx++;
-        const { systemFrom, ringId } = decodeMergeDetect(packet);
+        const mergeDetect = decodeMergeDetect(packet);
+        const { systemFrom, ringId } = mergeDetect;
+        noteMergeDetect(core, mergeDetect);
         if (!sameRing(ringId, core.ringId)) foreignTraffic(core, systemFrom, ringId.sequence, true);
         return null;
       }

@@ -1,7 +1,7 @@
+import { helloTimerExpired, mergeTimerExpired } from "./admission.ts";
 import { Timer, type TimerId } from "./deadlines.ts";
 import { abandonRecovery, consensusExpired, joinTimerExpired, sendJoin } from "./gather.ts";
 import { probeTimerExpired } from "./liveness.ts";
-import { mergeTimerExpired } from "./operational.ts";
 import { notePause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { statisticsTimerExpired } from "./statistics.ts";
@@ -38,6 +38,9 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       break;
     case Timer.merge:
       mergeTimerExpired(core);
+      break;
+    case Timer.hello:
+      helloTimerExpired(core);
       break;
     case Timer.join:
       joinTimerExpired(core);

@@ -1,37 +1,80 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { NOT_MCAST, PacketType, writeHeader } from "./header.ts";
+import { PROCESSOR_COUNT_MAX } from "./join.ts";
 import { readRingId, writeRingId } from "./ring-id-field.ts";
 
 const SYSTEM_FROM_AT = 13;
 const RING_ID_AT = 17;
-const LENGTH = 29;
+const REPORT_AT = 29;
+/** An entry of the report is a node id and a status. */
+const STATUS_AT = 4;
+const ENTRY_BYTES = 5;
 
-/** Announces a ring to the nodes outside it (spec totem 2.5). */
+/** The statuses, in the order of their numbers on the wire. */
+const STATUSES = ["reachable", "refused", "oneWay", "unheard", "unlisted"] as const;
+
+/**
+ * What the sender of a hello says about another node (spec totem 6.7):
+ *
+ * - `reachable`: it hears the node, and would form a ring with it;
+ * - `refused`: it hears the node, but keeps it out for the sake of another member;
+ * - `oneWay`: it hears the node, which does not answer;
+ * - `unheard`: it does not hear the node;
+ * - `unlisted`: the node is not in its member list.
+ */
+export type PeerStatus = (typeof STATUSES)[number];
+
+/** The status of other nodes, by node id. */
+export type Report = ReadonlyMap<number, PeerStatus>;
+
+/** Announces a ring to the nodes outside it (spec totem 2.5). With a report, which C ignores, it is a hello. */
 export interface MergeDetect {
   readonly systemFrom: number;
   readonly ringId: RingId;
+  readonly report: Report;
 }
 
-/** @throws CodecError naming the field at fault */
+/**
+ * Entries with an unknown status are skipped, so that a later version can add some.
+ * @throws CodecError naming the field at fault
+ */
 export function decodeMergeDetect({ view, offset, length }: ByteSpan): MergeDetect {
-  if (length < LENGTH)
+  if (length < REPORT_AT)
     throw new CodecError(
       "memb_merge_detect",
       "length",
-      `${length} bytes is too short; expected at least ${LENGTH}`,
+      `${length} bytes is too short; expected at least ${REPORT_AT}`,
     );
+  const report = new Map<number, PeerStatus>();
+  const count = Math.min(Math.floor((length - REPORT_AT) / ENTRY_BYTES), PROCESSOR_COUNT_MAX);
+  for (let i = 0; i < count; i++) {
+    const at = offset + REPORT_AT + i * ENTRY_BYTES;
+    const status = STATUSES[view.getUint8(at + STATUS_AT)];
+    if (status !== undefined) report.set(view.getUint32(at, true), status);
+  }
   return {
     systemFrom: view.getUint32(offset + SYSTEM_FROM_AT, true),
     ringId: readRingId(view, offset + RING_ID_AT, "memb_merge_detect"),
+    report,
   };
 }
 
-export function encodeMergeDetect({ systemFrom, ringId }: MergeDetect): Uint8Array {
-  const bytes = new Uint8Array(LENGTH);
+export function encodeMergeDetect({
+  systemFrom,
+  ringId,
+  report = new Map(),
+}: Omit<MergeDetect, "report"> & Partial<MergeDetect>): Uint8Array {
+  const entries = [...report].slice(0, PROCESSOR_COUNT_MAX);
+  const bytes = new Uint8Array(REPORT_AT + entries.length * ENTRY_BYTES);
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.mergeDetect, NOT_MCAST, systemFrom);
   view.setUint32(SYSTEM_FROM_AT, systemFrom, true);
   writeRingId(view, RING_ID_AT, ringId);
+  for (const [i, [nodeId, status]] of entries.entries()) {
+    const at = REPORT_AT + i * ENTRY_BYTES;
+    view.setUint32(at, nodeId, true);
+    view.setUint8(at + STATUS_AT, STATUSES.indexOf(status));
+  }
   return bytes;
 }

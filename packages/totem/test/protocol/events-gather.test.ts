@@ -115,10 +115,11 @@ eventTable("12.2", "gather", [
     },
   },
   {
-    event: "join of a foreign node with failed nodes",
+    event: "join of a foreign C node with failed nodes",
     action: "its failed list is not adopted",
     enters: [{ state: "gather", reason: "mergeDuringJoin" }],
-    when: (ring) => ring.receive(join({ from: 2, processors: [1, 2, 9], failed: [9], ringSequence: 1 })),
+    when: (ring) =>
+      ring.receive(join({ from: 2, processors: [1, 2, 9], failed: [9], ringSequence: 1, isFromC: true })),
     expected: (ring) => {
       expect(Buffer.from(ring.sent.at(-1)!.bytes)).toEqual(
         Buffer.from(join({ from: 1, processors: [1, 2, 9], ringSequence: 1 })),

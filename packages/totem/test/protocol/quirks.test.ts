@@ -107,7 +107,7 @@ describe("the switches", () => {
       const ring = ringIn("gather", { behaviour });
       // A non-member's failed list is not adopted, so its second join adds nothing.
       for (let i = 0; i < 3; i++)
-        ring.receive(join({ from: 2, processors: [1, 2, 9], failed: [9], ringSequence: 1 }));
+        ring.receive(join({ from: 2, processors: [1, 2, 9], failed: [9], ringSequence: 1, isFromC: true }));
       return ring.gatherReasons;
     };
     expect(answers(ours)).toEqual(["mergeDuringJoin"]);
@@ -130,29 +130,6 @@ describe("the switches", () => {
     expect(later.gatherReasons).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
   });
 
-  it("takeBackFailed: a node that no longer lists this one as failed is removed from the failed list", () => {
-    const { ours, c } = bothSettings("takeBackFailed");
-    const joins = (behaviour: TotemBehaviour) => {
-      const ring = ringIn("operational", { nodeId: 2, behaviour });
-      ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
-      // First comes a late join from before node 9's current ring, then its current join, twice.
-      ring.receive(join({ from: 9, processors: [2, 9], failed: [2], ringSequence: 104 }));
-      ring.receive(join({ from: 9, processors: [2, 9], ringSequence: 108 }));
-      ring.receive(join({ from: 9, processors: [2, 9], ringSequence: 108 }));
-      return ring.gatherReasons;
-    };
-    expect(joins(ours)).toEqual(["foreignMessageInOperational", "mergeDuringJoin", "mergeDuringJoin"]);
-    expect(joins(c)).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
-  });
-
-  it("takeBackFailed: not for a join that the excluding one may have overtaken", () => {
-    const ring = ringIn("operational", { nodeId: 2 });
-    ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
-    ring.receive(join({ from: 9, processors: [2, 9], failed: [2], ringSequence: 104 }));
-    ring.receive(join({ from: 9, processors: [2, 9], ringSequence: 104 }));
-    expect(ring.gatherReasons).toEqual(["foreignMessageInOperational", "mergeDuringJoin"]);
-  });
-
   it("awaitInstallation: other rings are ignored until the token has come back (spec totem 6.6)", () => {
     const foreign = mcast(9, { representative: 9, sequence: 104 }, 1, "foreign");
     const afterForeignPackets = (awaitInstallation: boolean) => {
@@ -169,23 +146,6 @@ describe("the switches", () => {
     ours.receive(orfToken({ ringId: ours.ring.ringId, tokenSeq: 100 }));
     ours.receive(foreign);
     expect(ours.gatherReasons).toEqual(["foreignMessageInOperational"]);
-  });
-
-  it("takeBackFailed: at most once per consensus timeout, so that nodes cannot answer each other forever", () => {
-    const ring = ringIn("operational", { nodeId: 2 });
-    ring.receive(mcast(9, { representative: 9, sequence: 104 }, 1, "foreign"));
-    const changeOfMind = () => {
-      ring.receive(join({ from: 9, processors: [2, 9], failed: [2], ringSequence: 108 }));
-      ring.receive(join({ from: 9, processors: [2, 9], ringSequence: 112 }));
-    };
-    for (let i = 0; i < 20; i++) changeOfMind();
-    // Node 9 is marked as failed, taken back, and marked as failed again.
-    expect(ring.gatherReasons).toEqual([
-      "foreignMessageInOperational",
-      "mergeDuringJoin",
-      "mergeDuringJoin",
-      "mergeDuringJoin",
-    ]);
   });
 });
 

@@ -89,6 +89,8 @@ export interface JoinFields {
   readonly ringSequence: number;
   readonly leave?: boolean;
   readonly unheard?: readonly number[];
+  /** Whether the sender is a C node, whose joins end after the failed list. */
+  readonly isFromC?: boolean;
 }
 
 export function join(fields: JoinFields): Uint8Array {
@@ -99,7 +101,7 @@ export function join(fields: JoinFields): Uint8Array {
     processors,
     failed,
     ringSequence,
-    unlisted: [],
+    unlisted: fields.isFromC ? null : [],
     unheard,
   });
 }

@@ -1,0 +1,93 @@
+import type { Join } from "../wire/join.ts";
+import type { RingEnvironment } from "./environment.ts";
+import type { Reachability } from "./reachability/reachability.ts";
+import type { Situation } from "./reachability/situation.ts";
+
+/** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
+interface Warning {
+  readonly kind: "oneWay" | "leftToC" | "refused";
+  readonly text: string;
+  readonly delayMs: number;
+}
+
+/** Tells the administrator why a node stays out of the ring, and what to check (spec totem 6.7). */
+export class AdmissionLog {
+  readonly #nodeId: number;
+  readonly #reachability: Reachability;
+  readonly #environment: RingEnvironment;
+  /** The current warning about each node. */
+  readonly #warnings = new Map<number, { kind: Warning["kind"]; sinceMs: number; isLogged: boolean }>();
+
+  constructor(nodeId: number, reachability: Reachability, environment: RingEnvironment) {
+    this.#nodeId = nodeId;
+    this.#reachability = reachability;
+    this.#environment = environment;
+  }
+
+  notListed(nodeId: number): void {
+    this.#warn(`Node ${nodeId} cannot join: it is not in the nodelist of this node. Add it here and reload.`);
+  }
+
+  /** Logs the nodes that the sender of a join has newly found to be unlisted. Call it before the join is recorded. */
+  joinReceived({ systemFrom, unlisted }: Join, now: Situation): void {
+    const { report } = this.#reachability.observe(systemFrom);
+    for (const id of unlisted ?? [])
+      if (report.get(id) !== "unlisted" && now.isListed(id))
+        this.#warn(
+          `Node ${id} cannot join: it is not in the nodelist of node ${systemFrom}. Add it there and reload.`,
+        );
+  }
+
+  /** Logs the end of a one-way path, if the packet that was just recorded shows it. */
+  answered(nodeId: number, now: Situation): void {
+    const warning = this.#warnings.get(nodeId);
+    if (warning?.kind !== "oneWay" || this.#reachability.observe(nodeId).answeredMs < now.nowMs) return;
+    this.#warnings.delete(nodeId);
+    if (warning.isLogged) this.#environment.log("notice", `Node ${nodeId} receives our packets again.`);
+  }
+
+  /** Logs the warnings that have become due. Call it at each hello. */
+  review(now: Situation): void {
+    const nodeIds = new Set([...this.#reachability.hello(now).keys(), ...this.#warnings.keys()]);
+    for (const id of nodeIds) {
+      const warning = now.members.includes(id) ? null : this.#warningAbout(id, now);
+      if (warning === null) {
+        this.#warnings.delete(id);
+        continue;
+      }
+      const known = this.#warnings.get(id);
+      const current =
+        known?.kind === warning.kind ? known : { kind: warning.kind, sinceMs: now.nowMs, isLogged: false };
+      this.#warnings.set(id, current);
+      if (current.isLogged || now.nowMs - current.sinceMs < warning.delayMs) continue;
+      current.isLogged = true;
+      this.#warn(warning.text);
+    }
+  }
+
+  #warningAbout(id: number, now: Situation): Warning | null {
+    const peer = this.#reachability.observe(id);
+    const { state, report } = peer;
+    if (!peer.isHeard(now)) return null;
+    // A path that returns is one-way until the first answer.
+    const delayMs = now.lifetimeMs / 2;
+    if (state.name === "oneWay" || report.get(this.#nodeId) === "unheard") {
+      const number = this.#environment.portOf?.(id);
+      const port = number === undefined ? "its UDP port" : `UDP port ${number}`;
+      const text = `Node ${id} reaches this node but does not receive our packets. Check that ${port} is open there.`;
+      return { kind: "oneWay", text, delayMs };
+    }
+    if (this.#reachability.refusal(id, now) === "leftToC") {
+      const others = now.members.filter((member) => this.#reachability.observe(member).kind === "c");
+      const text = `Node ${id} reaches this node but not node ${others.join(" ")}. Check that it is in the nodelist there.`;
+      return { kind: "leftToC", text, delayMs: now.lifetimeMs };
+    }
+    if (report.get(this.#nodeId) !== "refused") return null;
+    const text = `Node ${id} keeps this node out of its ring, because another member cannot reach this node. Check the paths to all members, and that all of them list this node.`;
+    return { kind: "refused", text, delayMs: now.lifetimeMs };
+  }
+
+  #warn(text: string): void {
+    this.#environment.log("warning", text);
+  }
+}

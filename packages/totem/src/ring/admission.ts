@@ -1,0 +1,186 @@
+import { encodeJoin, type Join } from "../wire/join.ts";
+import { encodeMergeDetect, type MergeDetect, type Report } from "../wire/merge-detect.ts";
+import { sameRing } from "../wire/ring-id-field.ts";
+import { Timer } from "./deadlines.ts";
+import { joinSpacingMs } from "./join-pacing.ts";
+import type { Situation } from "./reachability/situation.ts";
+import type { RingCore } from "./ring-core.ts";
+
+/** Connects `Reachability` to the ring: passes on the evidence, sends the hellos, and logs (spec totem 6.7). */
+
+/** The number of a candidate's joins that may be lost before it counts as gone. */
+const JOINS_LOST_MAX = 4;
+/** What each member adds to the interval of hellos. A node then receives at most 50 a second from its ring. */
+const HELLO_SPACING_PER_NODE_MS = 20;
+/** The least number of hellos within a lifetime, so that random loss does not end a verdict. */
+const HELLOS_PER_LIFETIME = 6;
+
+function helloIntervalMs({ config, members }: RingCore): number {
+  return Math.max(config.mergeMs, HELLO_SPACING_PER_NODE_MS * members.length);
+}
+
+function situation(core: RingCore): Situation {
+  const { nowMs, config, gather } = core;
+  const lostJoinsMs = (spacingMs: number) => JOINS_LOST_MAX * (config.joinMs + spacingMs) + config.sendJoinMs;
+  // An idle C ring is heard only once in this time.
+  const mergeDetectIntervalMs = config.holdMs + config.mergeMs;
+  return {
+    nowMs,
+    state: core.state,
+    members: core.members,
+    ringSequence: core.ringId.sequence,
+    gather,
+    lifetimeMs: Math.max(
+      config.consensusMs,
+      2 * mergeDetectIntervalMs,
+      HELLOS_PER_LIFETIME * helloIntervalMs(core),
+    ),
+    joinsSinceMs: nowMs - lostJoinsMs(joinSpacingMs(core)),
+    // The first join of a GATHER goes to all without spacing.
+    isGatherNew: nowMs - gather.enteredMs < lostJoinsMs(0),
+    isListed: (nodeId) => isListed(core, nodeId),
+  };
+}
+
+/** Whether evidence about a node is recorded. Without any, every node is admitted and none is excluded, as in C. */
+function isRecorded({ behaviour, nodeId }: RingCore, id: number): boolean {
+  return behaviour.handlePartialPartitions && id !== nodeId;
+}
+
+/** Records a packet of another ring. */
+export function noteForeign(core: RingCore, nodeId: number, ringSequence: number): void {
+  if (!isRecorded(core, nodeId)) return;
+  core.reachability.heard(nodeId, ringSequence, situation(core));
+  scheduleHello(core);
+}
+
+export function noteJoin(core: RingCore, join: Join): void {
+  const { reachability } = core;
+  if (!isRecorded(core, join.systemFrom)) return;
+  const now = situation(core);
+  core.admissionLog.joinReceived(join, now);
+  reachability.joinReceived(join, now);
+  core.admissionLog.answered(join.systemFrom, now);
+  scheduleHello(core);
+}
+
+export function noteMergeDetect(core: RingCore, { systemFrom, ringId, report }: MergeDetect): void {
+  const { reachability } = core;
+  if (!isRecorded(core, systemFrom)) return;
+  const now = situation(core);
+  if (!sameRing(ringId, core.ringId)) reachability.heard(systemFrom, ringId.sequence, now);
+  reachability.helloReceived(systemFrom, report, now);
+  core.admissionLog.answered(systemFrom, now);
+  scheduleHello(core);
+}
+
+/** Records the candidates that had not agreed when a timeout expired, here or at another member. */
+export function noteTimedOut(core: RingCore, nodeIds: readonly number[]): void {
+  const recorded = nodeIds.filter((id) => isRecorded(core, id));
+  core.reachability.timedOut(recorded, situation(core));
+}
+
+/** Records that the new members are about to replace the old ones. */
+export function noteInstalled(core: RingCore): void {
+  if (core.behaviour.handlePartialPartitions) core.reachability.installed(core.newMembers, situation(core));
+}
+
+/** Whether a node that has been heard may become a candidate. */
+export function mayAdmit(core: RingCore, nodeId: number): boolean {
+  if (isBeingInstalled(core) && !core.members.includes(nodeId)) return false;
+  return core.reachability.mayAdmit(nodeId, situation(core));
+}
+
+/**
+ * Whether other members may not have installed this node's ring yet. They would bring their failed lists into the next
+ * GATHER. A node that was just excluded would then be excluded again, start over, and end that ring in the same way.
+ * A node that is alone first lets its services synchronize, or it would keep its old quorum through the next GATHER.
+ */
+function isBeingInstalled(core: RingCore): boolean {
+  const { rotation } = core;
+  if (core.state !== "operational" || !core.behaviour.awaitInstallation) return false;
+  if (core.members.length > 1) return rotation.tokenSeq === rotation.installedTokenSeq;
+  return core.waitingTransAck && core.nowMs - rotation.installedMs < core.config.mergeMs;
+}
+
+/** Whether a join from outside the ring excludes a member or its own sender. A GATHER would give the same ring again. */
+export function isFutile({ behaviour, members }: RingCore, { systemFrom, failed }: Join): boolean {
+  return behaviour.handlePartialPartitions && failed.some((id) => id === systemFrom || members.includes(id));
+}
+
+/**
+ * Tells a node that this ring continues without it, as a new GATHER would, but without ending the ring. The node may
+ * still be quorate in its old ring, and would otherwise stay so until its consensus timeout.
+ */
+export function refuse(core: RingCore, nodeId: number): void {
+  const join = encodeJoin({
+    systemFrom: core.nodeId,
+    leave: false,
+    processors: [...core.members, nodeId],
+    failed: [nodeId],
+    ringSequence: core.ringId.sequence,
+    ...joinReport(core),
+  });
+  core.counters.memb_join_tx++;
+  core.environment.sendToken(nodeId, join, join.length);
+}
+
+/** The candidates that have to be added to the failed list. */
+export function exclusions(core: RingCore): readonly number[] {
+  const now = situation(core);
+  for (const id of core.gather.processors.filter((one) => isRemoved(core, one))) {
+    const isNews = core.reachability.notListed(id, now);
+    if (isNews && !core.members.includes(id)) core.admissionLog.notListed(id);
+  }
+  return core.reachability.exclusions(now);
+}
+
+/** The lists that this node appends to its joins. */
+export function joinReport(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
+  if (!core.behaviour.handlePartialPartitions) return { unlisted: null, unheard: [] };
+  const now = situation(core);
+  core.reachability.failedListSent(now);
+  return core.reachability.joinReport(now);
+}
+
+/** Starts the hellos if a node is kept out. They are sent only in OPERATIONAL; in GATHER the joins serve instead. */
+export function scheduleHello(core: RingCore): void {
+  if (core.state !== "operational" || core.deadlines.isArmed(Timer.hello)) return;
+  if (core.reachability.needsHellos(situation(core))) core.deadlines.arm(Timer.hello, core.nowMs);
+}
+
+/** Sends a hello. The last one shows the others that this node no longer keeps anybody out. */
+export function helloTimerExpired(core: RingCore): void {
+  const { reachability } = core;
+  const now = situation(core);
+  reachability.expire(now);
+  sendMergeDetect(core, reachability.hello(now));
+  core.admissionLog.review(now);
+  if (reachability.needsHellos(now)) core.deadlines.arm(Timer.hello, core.nowMs + helloIntervalMs(core));
+}
+
+/** Lets the representative of an idle ring announce it to other rings (spec totem section 5), unless hellos do that. */
+export function mergeTimerExpired(core: RingCore): void {
+  if (core.state !== "operational" || !core.isRepresentative || core.deadlines.isArmed(Timer.hello)) return;
+  sendMergeDetect(core, new Map());
+}
+
+function sendMergeDetect(core: RingCore, report: Report): void {
+  core.counters.memb_merge_detect_tx++;
+  core.environment.multicastControl(
+    encodeMergeDetect({ systemFrom: core.nodeId, ringId: core.ringId, report }),
+  );
+}
+
+/**
+ * Whether a node is to be excluded because it is not in the member list. A member that a reload has removed sees only
+ * silence, and keeps its quorum until its timeouts expire, so by default the others wait as long.
+ */
+export function isRemoved(core: RingCore, id: number): boolean {
+  return !isListed(core, id) && (core.config.trustPortUnreachable || !core.members.includes(id));
+}
+
+/** Whether a node is in the member list. C does not look, and waits for an unlisted node as for any other. */
+export function isListed(core: RingCore, id: number): boolean {
+  return !isRecorded(core, id) || core.environment.isListed(id);
+}

@@ -1,0 +1,123 @@
+import { addAll, without } from "../node-set.ts";
+import { isPathFault, type Observation } from "./peer.ts";
+import type { Situation } from "./situation.ts";
+
+/**
+ * Chooses the candidates that cannot be in the next ring (spec totem 6.7). Totem would find each of them too, but only
+ * after a consensus timeout, during which no messages flow. A wrong choice costs one more ring, and is never unsafe:
+ * failed lists only grow, and a ring is formed only by nodes whose lists are equal.
+ */
+
+/** The part of the lifetime for which this node waits for a candidate that refuses it. */
+const REFUSAL_WAIT_PART = 1 / 4;
+
+/** What the choice is based on. */
+export interface Evidence extends Situation {
+  readonly nodeId: number;
+  observe(nodeId: number): Observation;
+}
+
+/** Two candidates that cannot be in one ring. */
+type Conflict = readonly [reporter: number, reported: number];
+
+/** Returns the candidates that are not on the failed list yet, but belong there. */
+export function chooseExclusions(evidence: Evidence): readonly number[] {
+  const candidates = without(evidence.gather.processors, evidence.gather.failed);
+  const excluded: number[] = [];
+  for (const rule of [separatedFromThisNode, refusingThisNode, inConflict, disputed])
+    addAll(excluded, rule(without(candidates, excluded), evidence));
+  return excluded;
+}
+
+/** The candidates on which this node has a verdict, and those that form a ring without it. */
+function separatedFromThisNode(candidates: readonly number[], { observe }: Evidence): readonly number[] {
+  return candidates.filter(
+    (id) => observe(id).state.name !== "reachable" || observe(id).attempt.excludesThisNode,
+  );
+}
+
+/** The candidates that stay in their ring and refuse this node, once their hellos cannot be merely late. */
+function refusingThisNode(candidates: readonly number[], evidence: Evidence): readonly number[] {
+  const { nodeId, observe, gather, lifetimeMs } = evidence;
+  const refusingSince = (sinceMs: number) =>
+    candidates.filter((id) => observe(id).refuses(nodeId) && observe(id).helloMs > sinceMs);
+  const hasWaited = refusingSince(gather.changedMs + REFUSAL_WAIT_PART * lifetimeMs).length > 0;
+  return hasWaited ? refusingSince(gather.changedMs) : [];
+}
+
+/**
+ * One side of each broken path between other candidates. Nothing is chosen until a reporter has put the other side on
+ * its failed list, because until then the path may have returned. Then all known paths are considered together, so that
+ * the choice does not depend on the order in which the joins arrive.
+ */
+function inConflict(candidates: readonly number[], evidence: Evidence): readonly number[] {
+  const { observe } = evidence;
+  const conflicts = candidates.flatMap((reporter) =>
+    [...observe(reporter).report]
+      .filter(([id, status]) => isPathFault(status) && candidates.includes(id) && !isAwaited(id, evidence))
+      .map(([id]): Conflict => [reporter, id]),
+  );
+  const isDue = conflicts.some(([reporter, id]) => observe(reporter).attempt.join?.failed.includes(id));
+  return isDue ? resolve(conflicts, candidates, evidence) : [];
+}
+
+/**
+ * Excludes candidates until no conflict is left: first those that have stopped sending joins, then those with the most
+ * conflicts, then those from the smaller ring, then those with the higher id. All nodes that hear the same joins make
+ * the same choice, except that none excludes itself.
+ */
+function resolve(
+  conflicts: readonly Conflict[],
+  candidates: readonly number[],
+  evidence: Evidence,
+): readonly number[] {
+  const { nodeId, observe, members, ringSequence } = evidence;
+  // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
+  const ringOf = (id: number) => Math.max(observe(id).ringSequence, members.includes(id) ? ringSequence : 0);
+  const ringSize = (id: number) => candidates.filter((other) => ringOf(other) === ringOf(id)).length;
+  const opponents = (id: number) => new Set(conflicts.filter((pair) => pair.includes(id)).flat()).size;
+  const [first] = without([...new Set(conflicts.flat())], [nodeId]).sort(
+    (a, b) =>
+      Number(isResponsive(a, evidence)) - Number(isResponsive(b, evidence)) ||
+      opponents(b) - opponents(a) ||
+      ringSize(a) - ringSize(b) ||
+      b - a,
+  );
+  if (first === undefined) return [];
+  const remaining = conflicts.filter((pair) => !pair.includes(first));
+  return [first, ...resolve(remaining, without(candidates, [first]), evidence)];
+}
+
+/**
+ * Settles the failed lists of our nodes from other rings. Totem does not adopt those, and their authors cannot take them
+ * back, so all would wait for the consensus timeout. This node adopts such a list, unless it has a member of this
+ * node's ring. Then its author is excluded instead.
+ */
+function disputed(candidates: readonly number[], evidence: Evidence): readonly number[] {
+  const { nodeId, observe, members } = evidence;
+  const excluded: number[] = [];
+  for (const author of without(candidates, members)) {
+    const { kind, attempt } = observe(author);
+    const failed = attempt.join?.failed ?? [];
+    if (kind !== "ours" || excluded.includes(author) || failed.includes(nodeId)) continue;
+    if (!isResponsive(author, evidence)) continue;
+    const named = without(candidates, excluded).filter(
+      (id) => failed.includes(id) && !isAwaited(id, evidence),
+    );
+    addAll(excluded, named.some((id) => members.includes(id)) ? [author] : named);
+  }
+  return excluded;
+}
+
+/**
+ * Whether a member sends no joins. It may be cut off and still quorate, so only a timeout may exclude it, and not another
+ * node's report.
+ */
+function isAwaited(id: number, { nodeId, members, observe, joinsSinceMs }: Evidence): boolean {
+  return id !== nodeId && members.includes(id) && observe(id).heardMs <= joinsSinceMs;
+}
+
+/** Whether a candidate still sends joins. Members get a grace period, because they send none outside GATHER. */
+export function isResponsive(id: number, { members, observe, joinsSinceMs, isGatherNew }: Evidence): boolean {
+  return observe(id).heardMs > joinsSinceMs || (isGatherNew && members.includes(id));
+}

@@ -1,0 +1,330 @@
+/**
+ * Decides which nodes can share a ring when some paths are broken and others work (spec totem 6.7). Totem forms a new
+ * ring for every node that any member hears, again and again if that cannot succeed. Here the first attempt leaves a
+ * *verdict* on the broken path. Nodes tell each other their verdicts in *reports*, which joins and *hellos* carry.
+ *
+ * | a node is kept out because         | that is renewed by                   | and ends when                        |
+ * |------------------------------------|--------------------------------------|--------------------------------------|
+ * | this node has a verdict on it      | hearing it, or a node that hears it  | it answers (see `PeerState`)         |
+ * | it or a member reports a verdict   | the reporter's hellos and joins      | the next of these omits the verdict  |
+ * | its ring's paths are coming back   | another path that comes back         | all of them are back                 |
+ * | it refuses this node               | its hellos and joins                 | one of these accepts this node       |
+ *
+ * Each of these also expires within one lifetime if it is not renewed. All nodes merge once the network is whole:
+ *
+ * 1. A node that knows of a verdict or a refusal sends hellos on a timer, and so does every node that receives one.
+ * 2. So every verdict gets its answer, and ends. Only a failed attempt to form a ring makes a new one.
+ * 3. Each further row depends only on the rows above it, so they end in turn. What remains is plain Totem.
+ */
+
+import { type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
+import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
+import { without } from "../node-set.ts";
+import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
+import {
+  Attempt,
+  isPathFault,
+  LONG_AGO,
+  type Observation,
+  type PathFault,
+  Peer,
+  REACHABLE,
+  showsHearing,
+} from "./peer.ts";
+import type { Situation } from "./situation.ts";
+
+/**
+ * Why this node keeps another out of its ring:
+ *
+ * - a `PathFault`: this node's own verdict;
+ * - `reported`: the node or a member has reported a verdict on the path between them;
+ * - `holdDown`: a path has just come back, but others to that node's ring have not. A merge now would split that ring;
+ * - `leftToC`: a C member has not proposed it. C reports nothing, but proposes every node as soon as it hears it.
+ */
+export type Refusal = PathFault | "reported" | "holdDown" | "leftToC";
+
+/** The part of the lifetime for which a path that has come back waits for the others. */
+const HOLD_DOWN_PART = 1 / 2;
+const STRANGER: Observation = new Peer();
+
+export class Reachability {
+  readonly #nodeId: number;
+  readonly #peers = new Map<number, Peer>();
+  #holdDownUntilMs = LONG_AGO;
+
+  constructor(nodeId: number) {
+    this.#nodeId = nodeId;
+  }
+
+  // ---- the two questions
+
+  /** Whether to propose a ring with a node that has been heard. If it refuses, GATHER would only stall this ring. */
+  mayAdmit(nodeId: number, now: Situation): boolean {
+    if (now.members.includes(nodeId)) return true;
+    return this.refusal(nodeId, now) === null && !this.observe(nodeId).refuses(this.#nodeId);
+  }
+
+  /** The candidates that are not on the failed list yet, but cannot be in the next ring. */
+  exclusions(now: Situation): readonly number[] {
+    return chooseExclusions(this.#evidence(now));
+  }
+
+  /** Why this node keeps a node of another ring out, or null if it does not. */
+  refusal(nodeId: number, now: Situation): Refusal | null {
+    const fault = this.#faultOf(nodeId, now);
+    if (fault !== null) return fault;
+    const companions = [...this.observe(nodeId).report].filter(([, status]) => status === "reachable");
+    const isSeparated = ([id]: [number, PeerStatus]) =>
+      !now.members.includes(id) && this.#faultOf(id, now) !== null;
+    if (now.nowMs < this.#holdDownUntilMs && companions.some(isSeparated)) return "holdDown";
+    if (now.state === "operational" && now.members.some((id) => this.observe(id).kind === "c"))
+      return "leftToC";
+    return null;
+  }
+
+  #faultOf(nodeId: number, now: Situation): PathFault | "reported" | null {
+    const { state } = this.observe(nodeId);
+    if (!now.isListed(nodeId)) return "unlisted";
+    if (state.name !== "reachable") return state.name;
+    const members = without(now.members, now.gather.failed);
+    return members.some((member) => this.areSeparated(member, nodeId)) ? "reported" : null;
+  }
+
+  // ---- evidence
+
+  /** Records a packet of another ring. */
+  heard(nodeId: number, ringSequence: number, now: Situation): void {
+    const peer = this.#record(nodeId, now);
+    peer.heardMs = now.nowMs;
+    peer.ringSequence = ringSequence;
+    if (peer.state.name !== "reachable") peer.judge(now.isListed(nodeId) ? "oneWay" : "unlisted", now);
+  }
+
+  /** Records a hello, or a merge detect, whose report is empty. If it is from another ring, call `heard` first. */
+  helloReceived(nodeId: number, report: Report, now: Situation): void {
+    const peer = this.#record(nodeId, now);
+    for (const [id, status] of report) {
+      // While the sender hears a node it might propose that node, so a verdict on it is still needed.
+      if (showsHearing(status)) this.#peers.get(id)?.renew(now);
+      if (!isPathFault(status) && isPathFault(peer.report.get(id))) this.#holdDown(now);
+    }
+    peer.believe(report, now);
+    peer.helloMs = now.nowMs;
+    if (showsHearing(report.get(this.#nodeId))) this.#answered(peer, now);
+    else if (report.size > 0) peer.answeredMs = LONG_AGO;
+  }
+
+  joinReceived(join: Join, now: Situation): void {
+    const { systemFrom, processors, failed, unlisted, unheard } = join;
+    const peer = this.#record(systemFrom, now);
+    // The sender is in GATHER and answers no hellos, so the attempt itself has to show whether it hears this node.
+    if (peer.state.name === "unheard" && !unheard.includes(this.#nodeId)) this.#endVerdict(peer, now);
+    this.heard(systemFrom, join.ringSequence, now);
+    peer.kind = unlisted === null ? "c" : "ours";
+    peer.attempt.join = join;
+    peer.believe(this.#reportOf(join, now), now);
+    if (unheard.includes(this.#nodeId) || this.#mayHaveTimedOut(join, now)) peer.answeredMs = LONG_AGO;
+    else if (processors.includes(this.#nodeId) && !(peer.kind === "c" && failed.includes(this.#nodeId)))
+      this.#answered(peer, now);
+    if (failed.includes(this.#nodeId)) this.#excludedBy(join, now);
+  }
+
+  /** Records the candidates with which no agreement was reached, and judges those that have not answered. */
+  timedOut(nodeIds: readonly number[], now: Situation): void {
+    const sinceMs = listeningSinceMs(now);
+    for (const id of nodeIds) {
+      const peer = this.#record(id, now);
+      // A member has had no reason to send a join before this GATHER, but another node's answer must be a new one.
+      const hasAnswered = peer.answeredMs >= (now.members.includes(id) ? sinceMs : now.gather.startedMs);
+      if (peer.state.name !== "reachable" || now.gather.leavers.has(id) || hasAnswered) continue;
+      peer.judge(peer.heardMs >= sinceMs ? "oneWay" : "unheard", now);
+    }
+  }
+
+  /** Records a candidate that is not in this node's member list. Returns whether that is news. */
+  notListed(nodeId: number, now: Situation): boolean {
+    const peer = this.#record(nodeId, now);
+    const isNews = peer.state.name !== "unlisted";
+    peer.judge("unlisted", now);
+    return isNews;
+  }
+
+  /** Records the present failed list, which is about to be sent in a join. */
+  failedListSent(now: Situation): void {
+    for (const id of without(now.gather.failed, [this.#nodeId, ...now.gather.leavers])) {
+      const peer = this.#record(id, now);
+      // A node that has adopted a failed list says whether it hears those nodes, which `#isAbsent` needs to know.
+      if (peer.state.name !== "reachable" || peer.heardMs < listeningSinceMs(now))
+        peer.attempt.hasFailedUnreachable = true;
+    }
+  }
+
+  /** Records that a ring with these members is being installed. `now` still describes the old ring. */
+  installed(members: readonly number[], now: Situation): void {
+    const absent = without(now.gather.processors, members).filter((id) => this.#isAbsent(id, members, now));
+    for (const id of absent) this.#peers.set(id, new Peer(this.observe(id).kind));
+    for (const [id, peer] of this.#peers) {
+      const settled = members.includes(id) ? [...absent, ...members] : absent;
+      if (members.includes(id)) peer.state = REACHABLE;
+      // No hellos are sent while a ring forms, so what remains starts a new lifetime.
+      peer.renew(now);
+      peer.believe(new Map([...peer.report].filter(([other]) => !settled.includes(other))), now);
+      peer.attempt = new Attempt();
+    }
+  }
+
+  /** Ends what has not been renewed. Call it before each hello. */
+  expire(now: Situation): void {
+    for (const [id, peer] of this.#peers) {
+      if (peer.reportUntilMs <= now.nowMs) peer.report = STRANGER.report;
+      if (peer.state.name === "reachable") continue;
+      const { name, untilMs } = peer.state;
+      const isUnheard = name === "unlisted" ? now.isListed(id) : !peer.isHeard(now);
+      if (untilMs <= now.nowMs) peer.state = REACHABLE;
+      else if (isUnheard) peer.state = { name: "unheard", untilMs };
+    }
+  }
+
+  // ---- what this node tells the others
+
+  /** Whether to send hellos, because this node or another one keeps a node out. */
+  needsHellos(now: Situation): boolean {
+    const reports = [this.hello(now), ...[...this.#peers.values()].map(({ report }) => report)];
+    return reports.some((report) => [...report.values()].some((status) => status !== "reachable"));
+  }
+
+  /** The report of the next hello. It omits the nodes that are simply gone. */
+  hello(now: Situation): Report {
+    const report = new Map<number, PeerStatus>();
+    for (const id of without(now.members, [this.#nodeId])) report.set(id, "reachable");
+    for (const [id, peer] of this.#peers) {
+      if (peer.state.name !== "reachable") report.set(id, peer.state.name);
+      else if (!report.has(id) && peer.isHeard(now))
+        report.set(id, this.refusal(id, now) === null ? "reachable" : "refused");
+    }
+    return report;
+  }
+
+  /** The report of the next join. It has only two lists, so one-way paths count as unheard. */
+  joinReport(now: Situation): Pick<Join, "unlisted" | "unheard"> {
+    const named = [...this.#peers]
+      .filter(([, { state, attempt }]) => state.name !== "reachable" || attempt.hasFailedUnreachable)
+      .map(([id]) => id);
+    const unlisted = named.filter((id) => this.observe(id).state.name === "unlisted" && !now.isListed(id));
+    return { unlisted, unheard: without(named, unlisted) };
+  }
+
+  // ---- explanations
+
+  /** This node's own verdicts, by node id. */
+  get verdicts(): ReadonlyMap<number, PathFault> {
+    const verdicts = new Map<number, PathFault>();
+    for (const [id, { state }] of this.#peers) if (state.name !== "reachable") verdicts.set(id, state.name);
+    return verdicts;
+  }
+
+  observe(nodeId: number): Observation {
+    return this.#peers.get(nodeId) ?? STRANGER;
+  }
+
+  /** Whether one of two other nodes has reported a verdict on the path between them. */
+  areSeparated(one: number, other: number): boolean {
+    return (
+      isPathFault(this.observe(one).report.get(other)) || isPathFault(this.observe(other).report.get(one))
+    );
+  }
+
+  // ---- details
+
+  #record(nodeId: number, { members }: Situation): Peer {
+    const known = this.#peers.get(nodeId);
+    if (known !== undefined) return known;
+    // Limit the map, because packets can carry any number of different node ids.
+    if (this.#peers.size >= 2 * PROCESSOR_COUNT_MAX)
+      for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);
+    const peer = new Peer();
+    this.#peers.set(nodeId, peer);
+    return peer;
+  }
+
+  #evidence(now: Situation): Evidence {
+    return { ...now, nodeId: this.#nodeId, observe: (id) => this.observe(id) };
+  }
+
+  #answered(peer: Peer, now: Situation): void {
+    peer.answeredMs = now.nowMs;
+    if (peer.state.name === "oneWay") this.#endVerdict(peer, now);
+  }
+
+  #endVerdict(peer: Peer, now: Situation): void {
+    peer.state = REACHABLE;
+    this.#holdDown(now);
+  }
+
+  #holdDown({ nowMs, lifetimeMs }: Situation): void {
+    this.#holdDownUntilMs = nowMs + HOLD_DOWN_PART * lifetimeMs;
+  }
+
+  /**
+   * Whether a C node may have given up on this one because it does not hear it. C gives no reasons, but that takes a
+   * consensus timeout. An earlier exclusion is the answer to this node's own, and a verdict on it would cause the next.
+   */
+  #mayHaveTimedOut({ unlisted, failed }: Join, { nowMs, gather, lifetimeMs }: Situation): boolean {
+    return unlisted === null && failed.includes(this.#nodeId) && nowMs - gather.startedMs >= lifetimeMs / 2;
+  }
+
+  /** The report that a join implies. */
+  #reportOf({ systemFrom, processors, failed, unlisted, unheard }: Join, now: Situation): Report {
+    const peer = this.observe(systemFrom);
+    const report = new Map<number, PeerStatus>();
+    // A join cannot express a refusal, so one continues until the sender proposes this node.
+    const stillRefuses = peer.refuses(this.#nodeId) && !processors.includes(this.#nodeId);
+    if (stillRefuses || failed.includes(this.#nodeId)) report.set(this.#nodeId, "refused");
+    // Keep the entries that have led to an exclusion, because this join may be older than the one that made them.
+    for (const id of without(now.gather.failed, failed))
+      if (peer.report.get(id) === "unheard") report.set(id, "unheard");
+    for (const id of unheard) report.set(id, "unheard");
+    for (const id of unlisted ?? []) report.set(id, "unlisted");
+    return report;
+  }
+
+  /**
+   * Records that the nodes which a join proposes will form a ring without this node. Those that send no joins cannot say
+   * so themselves, and this node would keep its quorum for another consensus timeout if it waited for them.
+   */
+  #excludedBy({ systemFrom, processors, failed }: Join, now: Situation): void {
+    const isNews = now.state !== "operational" && !now.gather.failed.includes(systemFrom);
+    const evidence = this.#evidence(now);
+    for (const id of without(processors, failed)) {
+      const peer = this.#record(id, now);
+      if (!peer.refuses(this.#nodeId)) peer.believe(new Map(peer.report).set(this.#nodeId, "refused"), now);
+      // In GATHER, Totem itself counts the sender as failed. In later states it may ignore the join.
+      const isSure = id === systemFrom ? now.state !== "gather" : !isResponsive(id, evidence);
+      if (isNews && isSure) peer.attempt.excludesThisNode = true;
+    }
+  }
+
+  /**
+   * Whether a failed candidate has left, or none of the nodes within reach hears it. Such a node is forgotten: nobody
+   * would propose it, and when it returns it should join without delay. A C member reports nothing, but a candidate from
+   * outside the old ring may be one that it hears.
+   */
+  #isAbsent(nodeId: number, newMembers: readonly number[], now: Situation): boolean {
+    if (now.gather.leavers.has(nodeId)) return true;
+    if (this.observe(nodeId).state.name !== "unheard") return false;
+    return without(now.gather.processors, [this.#nodeId]).every((id) => {
+      const { kind, state, attempt, report } = this.observe(id);
+      const isAudibleExcluder = state.name === "reachable" && attempt.join?.failed.includes(this.#nodeId);
+      if (!newMembers.includes(id) && !isAudibleExcluder) return true;
+      return kind === "c" ? now.members.includes(nodeId) : report.get(nodeId) === "unheard";
+    });
+  }
+}
+
+/**
+ * The time since which a candidate must have been heard to count as audible. It is no later than the start of this
+ * GATHER, because other rings are heard only occasionally, and such a packet may have started it.
+ */
+function listeningSinceMs({ gather, nowMs, lifetimeMs }: Situation): number {
+  return Math.min(gather.startedMs, nowMs - lifetimeMs);
+}
