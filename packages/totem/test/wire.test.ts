@@ -118,7 +118,7 @@ describe("captures of the C daemon", () => {
 
   it("get a report after a recorded merge detect, whose unknown statuses are skipped (spec totem 2.5)", () => {
     const { bytes } = ofType("memb_merge_detect")[0]!;
-    const entries = [2, 0, 0, 0, 1, 7, 1, 0, 0, 3];
+    const entries = [2, 0, 0, 0, 2, 7, 1, 0, 0, 4];
     const hello = decodeMergeDetect(new ByteSpan(Uint8Array.from([...bytes, ...entries, 9, 0, 0, 0, 200])));
     expect([...hello.report]).toEqual([
       [2, "refused"],

@@ -12,6 +12,8 @@ import type { RingCore } from "./ring-core.ts";
 const JOINS_LOST_MAX = 4;
 /** What each member adds to the interval of hellos. A node then receives at most 50 a second from its ring. */
 const HELLO_SPACING_PER_NODE_MS = 20;
+/** The part of the interval after which a hello with news may follow the last one. */
+const NEWS_PART = 1 / 20;
 /** The least number of hellos within a lifetime, so that random loss does not end a verdict. */
 const HELLOS_PER_LIFETIME = 6;
 
@@ -83,6 +85,7 @@ export function noteTimedOut(core: RingCore, nodeIds: readonly number[]): void {
 /** Records that the new members are about to replace the old ones. */
 export function noteInstalled(core: RingCore): void {
   if (core.behaviour.handlePartialPartitions) core.reachability.installed(core.newMembers, situation(core));
+  core.hello.dueMs = core.nowMs;
 }
 
 /** Whether a node that has been heard may become a candidate. */
@@ -143,20 +146,33 @@ export function joinReport(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
   return core.reachability.joinReport(now);
 }
 
-/** Starts the hellos if a node is kept out. They are sent only in OPERATIONAL; in GATHER the joins serve instead. */
+/**
+ * Brings the hello timer forward after new evidence, or starts it if a node is kept out. Hellos are sent only in
+ * OPERATIONAL; in GATHER the joins serve instead.
+ */
 export function scheduleHello(core: RingCore): void {
-  if (core.state !== "operational" || core.deadlines.isArmed(Timer.hello)) return;
-  if (core.reachability.needsHellos(situation(core))) core.deadlines.arm(Timer.hello, core.nowMs);
+  const { deadlines, hello } = core;
+  if (core.state !== "operational") return;
+  if (!deadlines.isArmed(Timer.hello) && !core.reachability.needsHellos(situation(core))) return;
+  deadlines.arm(Timer.hello, Math.max(core.nowMs, hello.checkedMs + NEWS_PART * helloIntervalMs(core)));
 }
 
-/** Sends a hello. The last one shows the others that this node no longer keeps anybody out. */
+/** Sends a hello if it is due or has news, so that a path that has come back is known within a few round trips. */
 export function helloTimerExpired(core: RingCore): void {
-  const { reachability } = core;
+  const { reachability, hello, nowMs } = core;
   const now = situation(core);
   reachability.expire(now);
-  sendMergeDetect(core, reachability.hello(now));
+  const report = reachability.hello(now);
+  const hasNews =
+    report.size !== hello.report.size || [...report].some(([id, status]) => hello.report.get(id) !== status);
+  hello.checkedMs = nowMs;
+  if (hasNews || nowMs >= hello.dueMs) {
+    sendMergeDetect(core, report);
+    hello.report = report;
+    hello.dueMs = nowMs + helloIntervalMs(core);
+  }
   core.admissionLog.review(now);
-  if (reachability.needsHellos(now)) core.deadlines.arm(Timer.hello, core.nowMs + helloIntervalMs(core));
+  if (reachability.needsHellos(now)) core.deadlines.arm(Timer.hello, hello.dueMs);
 }
 
 /** Lets the representative of an idle ring announce it to other rings (spec totem section 5), unless hellos do that. */

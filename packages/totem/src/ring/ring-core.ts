@@ -16,6 +16,7 @@ import { Reachability } from "./reachability/reachability.ts";
 import {
   FlowState,
   GatherState,
+  HelloState,
   MessageState,
   type OldRing,
   type RecoveryState,
@@ -103,6 +104,7 @@ export class RingCore {
   readonly congestion = new CongestionWindow();
   readonly reachability: Reachability;
   readonly admissionLog: AdmissionLog;
+  readonly hello = new HelloState();
   readonly rtt = new RttEstimator();
   readonly detector: FailureDetector;
   /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */

@@ -1,6 +1,7 @@
 import { invariantViolated } from "@corosync/codec";
 import type { CauseKind, Reason, RingId } from "@corosync/virtual-synchrony";
 import { NO_NODE } from "../wire/header.ts";
+import type { Report } from "../wire/merge-detect.ts";
 import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
 import { NO_RING } from "../wire/ring-id-field.ts";
 import { PacketStore } from "./packet-store.ts";
@@ -214,4 +215,13 @@ export class FlowState {
   currentBacklog = 0;
   /** Consecutive visits at which `fcc` was not 0, although nothing was new, missing or requested. */
   wrongCounts = 0;
+}
+
+/** The hellos that this node sends while a node is kept out (spec totem 6.7). */
+export class HelloState {
+  /** The report of the last one, and when the next is due even if it says the same. */
+  report: Report = new Map();
+  dueMs = 0;
+  /** When the report was last checked for news. */
+  checkedMs = 0;
 }

@@ -12,11 +12,12 @@ const STATUS_AT = 4;
 const ENTRY_BYTES = 5;
 
 /** The statuses, in the order of their numbers on the wire. */
-const STATUSES = ["reachable", "refused", "oneWay", "unheard", "unlisted"] as const;
+const STATUSES = ["member", "reachable", "refused", "oneWay", "unheard", "unlisted"] as const;
 
 /**
  * What the sender of a hello says about another node (spec totem 6.7):
  *
+ * - `member`: the node is in its ring;
  * - `reachable`: it hears the node, and would form a ring with it;
  * - `refused`: it hears the node, but keeps it out for the sake of another member;
  * - `oneWay`: it hears the node, which does not answer;

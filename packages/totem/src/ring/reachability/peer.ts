@@ -12,9 +12,14 @@ export function isPathFault(status: PeerStatus | undefined): status is PathFault
   return status === "unlisted" || status === "unheard" || status === "oneWay";
 }
 
+/** Whether the author of a status would not form a ring with the node that it is about. */
+export function keepsOut(status: PeerStatus | undefined): boolean {
+  return status === "refused" || isPathFault(status);
+}
+
 /** Whether the author of a status receives the packets of the node that it is about. */
 export function showsHearing(status: PeerStatus | undefined): boolean {
-  return status === "reachable" || status === "refused" || status === "oneWay";
+  return status !== undefined && status !== "unheard" && status !== "unlisted";
 }
 
 /**
@@ -84,7 +89,7 @@ export class Peer {
 
   /** Whether it has said that it would not form a ring with a node, for whatever reason. */
   refuses(nodeId: number): boolean {
-    return (this.report.get(nodeId) ?? "reachable") !== "reachable";
+    return keepsOut(this.report.get(nodeId));
   }
 
   isHeard({ nowMs, lifetimeMs }: Situation): boolean {

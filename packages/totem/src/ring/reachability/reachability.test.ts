@@ -195,7 +195,7 @@ describe("a report (spec totem 6.7)", () => {
 });
 
 describe("a path that comes back (spec totem 6.7)", () => {
-  const afterFirstPath = () => new Node().missNodes([3, 4]).hello(3, { 1: "reachable", 4: "reachable" });
+  const afterFirstPath = () => new Node().missNodes([3, 4]).hello(3, { 1: "reachable", 4: "member" });
 
   it("waits for the other paths to the same ring", () => {
     const node = afterFirstPath();

@@ -24,6 +24,7 @@ import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
 import {
   Attempt,
   isPathFault,
+  keepsOut,
   LONG_AGO,
   type Observation,
   type PathFault,
@@ -73,10 +74,10 @@ export class Reachability {
   refusal(nodeId: number, now: Situation): Refusal | null {
     const fault = this.#faultOf(nodeId, now);
     if (fault !== null) return fault;
-    const companions = [...this.observe(nodeId).report].filter(([, status]) => status === "reachable");
-    const isSeparated = ([id]: [number, PeerStatus]) =>
-      !now.members.includes(id) && this.#faultOf(id, now) !== null;
-    if (now.nowMs < this.#holdDownUntilMs && companions.some(isSeparated)) return "holdDown";
+    const isRingSeparated = [...this.observe(nodeId).report].some(
+      ([id, status]) => status === "member" && !now.members.includes(id) && this.#faultOf(id, now) !== null,
+    );
+    if (now.nowMs < this.#holdDownUntilMs && isRingSeparated) return "holdDown";
     if (now.state === "operational" && now.members.some((id) => this.observe(id).kind === "c"))
       return "leftToC";
     return null;
@@ -190,13 +191,13 @@ export class Reachability {
   /** Whether to send hellos, because this node or another one keeps a node out. */
   needsHellos(now: Situation): boolean {
     const reports = [this.hello(now), ...[...this.#peers.values()].map(({ report }) => report)];
-    return reports.some((report) => [...report.values()].some((status) => status !== "reachable"));
+    return reports.some((report) => [...report.values()].some(keepsOut));
   }
 
   /** The report of the next hello. It omits the nodes that are simply gone. */
   hello(now: Situation): Report {
     const report = new Map<number, PeerStatus>();
-    for (const id of without(now.members, [this.#nodeId])) report.set(id, "reachable");
+    for (const id of without(now.members, [this.#nodeId])) report.set(id, "member");
     for (const [id, peer] of this.#peers) {
       if (peer.state.name !== "reachable") report.set(id, peer.state.name);
       else if (!report.has(id) && peer.isHeard(now))
