@@ -3,7 +3,9 @@ import { defineService, soleConnection } from "@corosync/service";
 import { LOSS_NOTICE, type Machine, type Task } from "@corosync/service/internal";
 import { QuorumDevice } from "@corosync/votequorum/internal";
 import { afterAll, expect, it } from "vitest";
+import { formed } from "../src/checkers/liveness-checker.ts";
 import type { Cluster } from "../src/cluster.ts";
+import { configurationText } from "../src/node/configuration-text.ts";
 import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
 import type { SimulatedNode } from "../src/node/simulated-node.ts";
 import type { Profile } from "../src/profile.ts";
@@ -123,6 +125,20 @@ class SequenceWorkload extends ServiceWorkload<Sequence, Client, Told> {
     this.faults.end();
     this.#smallestRingWithVote = 2;
     for (const poll of this.#polls.values()) poll();
+  }
+
+  /** Random files may leave the nodes expecting more votes than they have. They then get their first file back. */
+  override async settled(cluster: Cluster): Promise<void> {
+    const { profile, settings } = cluster.context;
+    if (profile.reloads > 0 && !cluster.nodes.every(({ executive }) => executive.quorum.quorate)) {
+      for (const node of cluster.nodes) {
+        node.disk.configuration = configurationText(settings);
+        node.crash();
+      }
+      for (const nodeId of cluster.ids) await cluster.start(nodeId);
+      await formed(cluster, [cluster.ids]);
+    }
+    await super.settled(cluster);
   }
 
   #startDevices(cluster: Cluster): void {
