@@ -5,7 +5,7 @@ import { findLocalAddress, isTentative, localAddresses } from "./addresses.ts";
 import { hasStrictReversePath, listInterfaces } from "./interfaces.ts";
 import { lookUpRoute } from "./iproute.ts";
 import type { Kernel } from "./kernel.ts";
-import { routeMtuBytes } from "./routes.ts";
+import { isArpUnanswered, routeMtuBytes } from "./routes.ts";
 
 const DEVICES = {
   lo: { flags: "0x9", operstate: "unknown", mtu: 65_536, ifindex: 1 },
@@ -68,6 +68,11 @@ Local:
     `fd000000000000000000000000000000 40 ${ZERO} 00 ${ZERO} 00000100 00000001 00000000 00000001     eth0`,
     `fd000000000000000000000000000007 80 ${ZERO} 00 ${ZERO} 00000400 00000001 00000000 00000001      wg0`,
     `${ZERO} 00 ${ZERO} 00 ${ZERO} ffffffff 00000001 00000000 00200200       lo`,
+  ].join("\n"),
+  "/proc/net/arp": [
+    "IP address       HW type     Flags       HW address            Mask     Device",
+    "10.0.0.2         0x1         0x2         02:00:00:00:01:02     *        eth1",
+    "10.0.0.2         0x1         0x0         00:00:00:00:00:00     *        eth0",
   ].join("\n"),
   "/proc/sys/net/ipv4/conf/all/rp_filter": "1\n",
   "/proc/sys/net/ipv4/conf/eth0/rp_filter": "0\n",
@@ -157,6 +162,12 @@ describe("the MTU of a route", () => {
   ])("%s", (_title, from, to, mtuBytes) => {
     expect(routeMtuBytes(from, to, LINUX)).toBe(mtuBytes);
   });
+});
+
+it("finds a neighbor that does not answer on one interface, although it is known on another", () => {
+  expect(["eth0", "eth1", "eth2"].filter((name) => isArpUnanswered("10.0.0.2", name, LINUX))).toEqual([
+    "eth0",
+  ]);
 });
 
 it("does not take a missing source address for a missing route", async () => {

@@ -27,8 +27,14 @@ export function routeMtuBytes(from: string, to: string, kernel: Kernel = SYSTEM_
   return mtus.length === 0 ? null : Math.min(...mtus);
 }
 
-/** Whether the kernel has asked for the hardware address of an IPv4 neighbor, and has had no answer. */
-export function isArpUnanswered(address: string, kernel: Kernel = SYSTEM_KERNEL): boolean {
-  const entries = readTable(kernel, "arp").filter(([neighbor]) => neighbor === address);
-  return entries.length > 0 && entries.every(([, , flags]) => (Number(flags) & ATF_COM) === 0);
+/** Whether the kernel has asked on an interface for the hardware address of an IPv4 neighbor, and has had no answer. */
+export function isArpUnanswered(
+  address: string,
+  interfaceName: string,
+  kernel: Kernel = SYSTEM_KERNEL,
+): boolean {
+  return readTable(kernel, "arp").some(
+    ([neighbor, , flags, , , name]) =>
+      neighbor === address && name === interfaceName && (Number(flags) & ATF_COM) === 0,
+  );
 }

@@ -136,7 +136,7 @@ export async function gatherEvidence(
       probes[`${peer.nodeId}.${peer.link}`] = {
         largePackets: sizes[index] ?? null,
         isPortClosed,
-        isArpUnanswered: isArpUnanswered(peer.address),
+        isArpUnanswered: peer.device !== undefined && isArpUnanswered(peer.address, peer.device.name),
       };
     }),
   );
