@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
-import { type ConfigOptions, createLab, type Host, type Lab } from "../src/index.ts";
+import { type ConfigOptions, createLab, type DaemonOptions, type Host, type Lab } from "../src/index.ts";
 import { toolCommand, WITHOUT_KOFFI } from "./node-tools.ts";
 
 const INSTANCE = resolve(import.meta.dirname, "../dist/named-instance.js");
@@ -40,21 +40,22 @@ async function fragmentsCreated(host: Host): Promise<number> {
 }
 
 describe.concurrent("a node whose cable is out at the start forms a ring alone, and joins later", () => {
-  it.for<readonly [string, ConfigOptions, "kept" | "removed"]>([
+  it.for<readonly [string, ConfigOptions, "kept" | "removed", DaemonOptions?]>([
     ["udpu", {}, "kept"],
+    ["udpu over IPv6 without koffi", { family: "ipv6" }, "kept", { nodeArgs: WITHOUT_KOFFI }],
     ["udp", { transport: "udp" }, "kept"],
     ["udpu over IPv6, whose address is tentative", { family: "ipv6" }, "kept"],
     ["udp over IPv6, whose address is tentative", { transport: "udp", family: "ipv6" }, "kept"],
     ["udpu, whose address is missing", {}, "removed"],
     ["udp, whose address is missing", { transport: "udp" }, "removed"],
-  ])("%s", async ([, config, address]) => {
+  ])("%s", async ([, config, address, options]) => {
     await using lab = await createLab(2);
     lab.writeConfig({ ...FAST, ...config });
     const host = lab.host(1);
     await pullCable(host);
     if (address === "removed") await ip(host, `address del ${host.address}/24 dev eth0`);
     lab.host(2).start("c");
-    host.start("ts", { hostName: `${lab.name}1` });
+    host.start("ts", { ...options, hostName: `${lab.name}1` });
     await lab.waitForRing([1]);
 
     await host.setCarrier("on");
@@ -118,9 +119,7 @@ describe.concurrent.for([
       }
       await waitFor(() => linkUps() >= ups);
       await ip(lab.host(1), "link delete direct");
-      await waitFor(
-        () => log.lines.filter((line) => line.includes("host: 2 link: 0 is down")).length >= ups,
-      );
+      await waitFor(() => log.lines.filter((line) => line.includes("host: 2 link: 0 is down")).length >= ups);
     }
   });
 });
