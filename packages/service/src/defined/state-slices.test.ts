@@ -26,7 +26,7 @@ it("gives back any value", () => {
 
 /** A state of many slices, with references between them. */
 function largeState() {
-  const users = Array.from({ length: 20_000 }, (_, id) => ({ id, name: `user ${id}`, key: Buffer.of(id) }));
+  const users = Array.from({ length: 2000 }, (_, id) => ({ id, name: `user ${id}`, key: Buffer.of(id) }));
   const state = {
     users,
     byName: new Map(users.map((user) => [user.name, user])),
@@ -39,12 +39,33 @@ function largeState() {
 
 it("keeps slices short", () => {
   const lengths = Array.from(writeSlices(largeState()), (slice) => slice.length);
-  expect(Math.max(...lengths)).toBeLessThan(200_000);
+  expect(Math.max(...lengths)).toBeLessThan(100_000);
+  expect(lengths.length).toBeLessThan(20);
+});
+
+it.each([
+  ["strings", "x".repeat(40_000)],
+  ["bytes", Buffer.alloc(40_000)],
+])("counts the length of %s in a slice", (_, value) => {
+  const values = Array.from({ length: 8 }, () => value.slice(0));
+  for (const slice of writeSlices(values)) expect(slice.length).toBeLessThan(120_000);
+});
+
+it("writes each container as it was when the walk reached it", () => {
+  const state = { queue: ["a", "b", "c"].map((text) => text.repeat(70_000)), later: new Set(["old"]) };
+  const reader = new SliceReader();
+  for (const slice of writeSlices(state)) {
+    reader.read(slice);
+    state.queue.push(state.queue.shift()!);
+    state.later.add("new");
+  }
+  const { queue, later } = reader.finish() as typeof state;
+  expect([queue.map((text) => text[0]), [...later]]).toEqual([["a", "b", "c"], ["old", "new"]]);
 });
 
 it("keeps references between slices shared", () => {
   const copied = copy(largeState());
-  expect(copied.byName.get("user 19999")).toBe(copied.users[19_999]);
+  expect(copied.byName.get("user 1999")).toBe(copied.users[1999]);
   expect(copied.keys[7]).toBe(copied.users[7]!.key);
   expect(copied.self).toBe(copied);
 });
@@ -67,6 +88,13 @@ it.each<[string, unknown]>([
   ["an object with the key __proto__", JSON.parse('{"__proto__":{"a":1}}')],
 ])("keeps %s", (_, value) => {
   expect(inspect(copy(value), { showHidden: true })).toBe(inspect(value, { showHidden: true }));
+});
+
+it("keeps a key named __proto__ as an ordinary property", () => {
+  const value = JSON.parse('{"__proto__":1}');
+  expect(Object.getOwnPropertyDescriptor(copy(value), "__proto__")).toEqual(
+    Object.getOwnPropertyDescriptor(value, "__proto__"),
+  );
 });
 
 it.each(["freeze", "seal", "preventExtensions"] as const)("keeps the effect of Object.%s", (name) => {
@@ -95,6 +123,8 @@ it.each<[string, unknown, string]>([
   ["a date with a symbol", Object.assign(new Date(0), { [Symbol("s")]: 1 }), "of an instance of Date"],
   ["a buffer with a property", Object.assign(Buffer.of(1), { total: 1 }), "Buffer has named properties"],
   ["bytes that are not extensible", Object.preventExtensions(Uint8Array.of(1)), "is not extensible"],
+  ["a URL with a property", Object.assign(new URL("https://example.org"), { total: 1 }), '"total"'],
+  ["a regular expression with a property", Object.assign(/a/, { total: 1 }), '"total"'],
   ["a regular expression amid a search", Object.assign(/a/g, { lastIndex: 1 }), '"lastIndex"'],
 ])("refuses %s", (_, value, reason) => {
   expect(() => serialize({ list: [value] })).toThrow(TypeError);

@@ -1,0 +1,354 @@
+import { describe, expect, it } from "vitest";
+import { type CommandContext, outlineOf, type ServiceDefinition } from "./definition.ts";
+import type { Piece } from "./messages.ts";
+import { MAX_BYTES } from "./protocol.ts";
+import { LAST_PIECE } from "./snapshot.ts";
+import { StateMachine } from "./state-machine.ts";
+import { deserialize, serialize } from "./state-slices.ts";
+import type { Effects, Prepare, Task, TaskResult } from "./tasks.ts";
+
+type Lines = unknown[];
+type Context = CommandContext<{ type: string; text?: unknown }>;
+type Work = (lines: Lines, context: Context) => unknown;
+
+/** The callers of the nodes 1, 2 and 3. Node 3 is no member. */
+const [ONE, TWO, ABSENT] = ["1.7.1", "2.7.1", "3.7.1"];
+
+/** A state machine in a round, whose state is a list. */
+class Machine {
+  readonly inner: StateMachine;
+  readonly view: Prepare["view"];
+  #work: Work = () => undefined;
+
+  constructor(options: Partial<ServiceDefinition<Lines>> = {}, guard?: StateMachine["guard"]) {
+    const definition: ServiceDefinition<Lines> = {
+      name: "lines",
+      id: 20,
+      initial: () => [],
+      commands: {
+        add: (lines, line: unknown) => lines.push(line),
+        work: (lines, _argument, context) => this.#work(lines, context),
+      },
+      ...options,
+    };
+    const erased = definition as unknown as ServiceDefinition;
+    this.inner = new StateMachine(erased, new Map(), guard);
+    const members = [1, 2].map((nodeId) => ({ nodeId, incarnation: 7 }));
+    this.view = { epochId: "epoch", members, operations: outlineOf(erased).operations };
+    this.start();
+  }
+
+  get lines(): object {
+    return this.inner.snapshot.state;
+  }
+
+  run<T extends Task>(task: T): TaskResult<T> {
+    return this.inner.run(task) as TaskResult<T>;
+  }
+
+  start(operations = this.view.operations): Effects {
+    return this.run({ type: "start", view: { ...this.view, operations }, nowMs: 0 });
+  }
+
+  call(text: string, caller = ONE, needsReply = true): Effects {
+    return this.run({ type: "command", text, caller, nowMs: 0, needsReply });
+  }
+
+  /** Runs a function as a command. */
+  do(work: Work, caller = ONE): Effects {
+    this.#work = work;
+    return this.call(`work ${serialize(undefined)}`, caller);
+  }
+
+  tick(nowMs: number): Effects {
+    return this.run({ type: "tick", nowMs });
+  }
+
+  pieces(initialAtMs?: number): Piece[] {
+    const pieces: Piece[] = [];
+    const task = { type: "write", ...(initialAtMs !== undefined && { initialAtMs }) } as const;
+    for (let piece = this.run(task); piece !== LAST_PIECE; piece = this.run(task)) pieces.push(piece as Piece);
+    this.run({ type: "reset" });
+    return pieces;
+  }
+
+  /** Prepares a state from these pieces of each part, or without any from its own. */
+  prepare(parts: Piece[][], version = 1, startMs = 0) {
+    for (const [sender, pieces] of parts.entries())
+      for (const piece of pieces) this.run({ type: "read", sender, piece });
+    const sources = parts.length === 0 ? [{ sender: null, members: [] }] : parts.map((_, sender) => ({ sender, members: [sender] }));
+    return this.run({ type: "prepare", parts: sources, version, view: this.view, startMs });
+  }
+
+  accept(parts: Piece[][], version?: number, startMs?: number): void {
+    expect(this.prepare(parts, version, startMs)).toEqual({ upgradeFailure: null });
+    this.run({ type: "accept" });
+  }
+}
+
+const thrownBy = ({ reply }: Effects) => (reply?.kind === "thrown" ? deserialize(reply.text) : reply);
+const refuse = () => {
+  throw new Error("refused");
+};
+
+describe("a command", () => {
+  it("has a reply only on its caller's node, and no other effects by itself", () => {
+    const machine = new Machine();
+    expect(machine.call(`add ${serialize("a")}`)).toStrictEqual({ reply: { kind: "result", text: serialize(1) } });
+    expect(machine.call(`add ${serialize("b")}`, TWO, false)).toStrictEqual({});
+    expect(machine.lines).toEqual(["a", "b"]);
+  });
+
+  it("gets its caller, the members, the version and a time that never goes back", () => {
+    const machine = new Machine();
+    machine.tick(9);
+    machine.do((lines, { caller, nodeId, members, version, now }) => lines.push(caller, nodeId, members, version, now), TWO);
+    expect(machine.lines).toEqual([TWO, 2, [1, 2], 1, 9]);
+  });
+
+  it.each<[string, Work, object]>([
+    ["a string", () => { throw "text"; }, { message: "text", code: undefined }],
+    ["another value", () => { throw 1; }, { message: "a value was thrown" }],
+    ["an error with other types", () => { throw Object.assign(new Error(), { message: 1, code: 1 }); }, { message: "", code: undefined }],
+    ["a long message", () => { throw new Error("x".repeat(20_000)); }, { message: "x".repeat(10_000) }],
+    ["a promise", () => Promise.reject(new Error("later")), { message: expect.stringContaining("synchronous") }],
+  ])("tells its caller of %s that it throws", (_, work, thrown) => {
+    expect(thrownBy(new Machine().do(work))).toMatchObject(thrown);
+  });
+
+  it("fails if it is interrupted", () => {
+    expect(thrownBy(new Machine({}, () => undefined).do(refuse))).toMatchObject({ message: "it was interrupted" });
+  });
+
+  it("has a result of at most 1 MiB", () => {
+    const overhead = serialize("x".repeat(MAX_BYTES)).length - MAX_BYTES;
+    const longest = "x".repeat(MAX_BYTES - overhead);
+    const machine = new Machine();
+    expect(machine.do(() => longest).reply?.kind).toBe("result");
+    expect(machine.do(() => `${longest}x`).reply?.kind).toBe("unsendable");
+  });
+
+  it.each(["remove [[0,1]]", "add", " add", "toString [[0,1]]"])('"%s" is not supported', (text) => {
+    expect(new Machine().call(text).reply).toEqual({ kind: "unsupported", text: expect.stringContaining("Not all nodes") });
+  });
+
+  it("is not supported while a node lacks it", () => {
+    const machine = new Machine();
+    machine.start(["add"]);
+    expect(machine.do(refuse).reply?.kind).toBe("unsupported");
+  });
+
+  it("of a timer is refused for a caller", () => {
+    const machine = new Machine({ timerCommands: { sweep: refuse } });
+    expect(machine.call(`sweep ${serialize(1)}`).reply).toEqual({ kind: "unsupported", text: expect.stringContaining("Only a timer") });
+  });
+
+  it("emits its events in their order", () => {
+    const { events } = new Machine().do((_, { emit }) => ["a", "b"].map((type) => emit({ type })));
+    expect(events?.map(deserialize)).toEqual([{ type: "a" }, { type: "b" }]);
+  });
+
+  it.each([[null], [{ type: 1 }]])("continues after emitting %j, which is lost", (event) => {
+    const effects = new Machine().do((_, { emit }) => emit(event as never));
+    expect(effects).toMatchObject({ reply: { kind: "result" }, lostEvent: expect.stringContaining("must be an object") });
+  });
+});
+
+it("a query gets its argument and the version", () => {
+  const machine = new Machine({ queries: { echo: (_lines, value: number, { version }) => [value, version] } });
+  expect(machine.run({ type: "query", text: `echo ${serialize(5)}` }).reply?.text).toBe(serialize([5, 1]));
+});
+
+describe("timers", () => {
+  it("run by their times and then by their keys, no earlier than asked for", () => {
+    const machine = new Machine();
+    const delaysMs = { c: 5, b: 5, e: 7, d: 5, a: 5.5, f: -1, g: 5 };
+    const effects = machine.do((_, { timers }) => {
+      for (const [key, delayMs] of Object.entries(delaysMs)) timers.set(key, delayMs, "add", key);
+      timers.set("e", 2, "add", "e");
+      return [timers.cancel("d"), timers.cancel("x")];
+    });
+    expect(effects).toMatchObject({ nextTimerMs: 1, reply: { text: serialize([true, false]) } });
+    expect(machine.tick(5)).toEqual({ nextTimerMs: 6 });
+    expect(machine.lines).toEqual(["f", "e", "b", "c", "g"]);
+  });
+
+  it("run at most a thousand in one entry", () => {
+    const machine = new Machine();
+    machine.do((_, { timers }) => Array.from({ length: 1001 }, (_, key) => timers.set(`${key}`, 1, "add")));
+    expect(machine.tick(1)).toEqual({ nextTimerMs: 1 });
+    expect(machine.lines).toHaveLength(1000);
+  });
+
+  it.each<[string, Parameters<Context["timers"]["set"]>]>([
+    ["must be a string", [1 as never, 1, "add"]],
+    ["must be finite", ["key", Number.NaN, "add"]],
+    ['cannot run "size"', ["key", 1, "size"]],
+    ['cannot run "sweep"', ["key", 1, "sweep"]],
+  ])('are refused with "%s"', (message, parameters) => {
+    const machine = new Machine({ queries: { size: refuse }, timerCommands: { sweep: refuse } });
+    machine.start(["add", "work", "size"]);
+    const effects = machine.do((_, { timers }) => timers.set(...parameters));
+    expect(thrownBy(effects)).toMatchObject({ message: expect.stringContaining(message) });
+  });
+
+  it("report each command that fails, or that a node has lost", () => {
+    const machine = new Machine({ timerCommands: { fail: refuse, sweep: refuse } });
+    machine.do((_, { timers }) => ["fail", "sweep"].map((name) => timers.set(name, 1, name)));
+    machine.start(["fail"]);
+    expect(machine.tick(1).mistakes).toEqual([
+      "The command fail of a timer failed: refused",
+      expect.stringContaining("sweep of a timer failed: Not all nodes"),
+    ]);
+  });
+
+  it("of initial count from the time at which the state is made", () => {
+    const initial: ServiceDefinition<Lines>["initial"] = (_, { now, timers }) => [now, timers.set("key", 5, "add")];
+    const machine = new Machine({ initial });
+    machine.accept([machine.pieces(100)]);
+    expect(machine.start().nextTimerMs).toBe(105);
+    expect(machine.lines).toEqual([100, undefined]);
+  });
+});
+
+describe("callerLeft", () => {
+  const noting = { callerLeft: (lines: Lines, caller: string) => void lines.push(caller) };
+  const leave = (machine: Machine) => machine.run({ type: "callerLeft", caller: ONE, nowMs: 0 });
+
+  it("runs once for a caller of commands", () => {
+    const machine = new Machine(noting);
+    leave(machine);
+    machine.do(() => undefined);
+    for (let count = 0; count < 2; count++) expect(leave(machine)).toEqual({});
+    expect(machine.lines).toEqual([ONE]);
+  });
+
+  it("runs at the start of a round for the callers of absent nodes and earlier runs", () => {
+    const machine = new Machine(noting);
+    for (const caller of [ONE, ABSENT, TWO, "1.77.1"]) machine.do(() => undefined, caller);
+    machine.tick(1);
+    expect(machine.lines).toEqual([]);
+    const { callers, events } = machine.start();
+    expect(machine.lines).toEqual([ABSENT, "1.77.1"]);
+    expect(callers).toEqual([ONE, TWO]);
+    expect(events?.map(deserialize)).toEqual([{ type: "synchronized", members: [1, 2] }]);
+  });
+
+  it.each([
+    [{ callerLeft: refuse }, { mistakes: ["callerLeft failed: refused"] }],
+    [{}, {}],
+  ])("is reported only if it throws (%#)", (options, effects) => {
+    const machine = new Machine(options);
+    machine.do(() => undefined);
+    expect(leave(machine)).toEqual(effects);
+  });
+});
+
+describe("a prepared state", () => {
+  function holding(...lines: unknown[]): Machine {
+    const machine = new Machine();
+    machine.do((state) => state.push(...lines));
+    return machine;
+  }
+
+  it("replaces the present one only when it is accepted", () => {
+    const machine = holding("own");
+    machine.prepare([holding("other").pieces()]);
+    expect(machine.lines).toEqual(["own"]);
+    machine.run({ type: "accept" });
+    expect(machine.lines).toEqual(["other"]);
+  });
+
+  it("has nothing of the pieces of an earlier round", () => {
+    const machine = new Machine();
+    machine.prepare([holding("earlier").pieces()]);
+    machine.run({ type: "reset" });
+    expect(() => machine.run({ type: "accept" })).toThrow("none is prepared");
+    machine.accept([holding("later").pieces()]);
+    expect(machine.lines).toEqual(["later"]);
+  });
+
+  it("cannot be made of no parts", () => {
+    const { inner, view } = new Machine();
+    const result = inner.run({ type: "prepare", parts: [], version: 1, view, startMs: 0 });
+    expect(result).toEqual({ failure: expect.stringContaining("no parts") });
+  });
+
+  it("passes once through each upgrade up to the round's version, at the round's time", () => {
+    const step = (lines: Lines, { now }: { now: number }) => [...lines, now];
+    const machine = new Machine({ version: 5, upgrades: { 2: step, 3: step, 5: step } });
+    machine.accept([holding().pieces()], 2, 20);
+    machine.accept([], 3, 10);
+    machine.accept([], 4, 40);
+    expect(machine.inner.snapshot).toMatchObject({ state: [20, 20], version: 4 });
+  });
+
+  it("is the node's own state, without a copy, if nothing is converted", () => {
+    const machine = holding(refuse);
+    machine.accept([]);
+    expect(machine.lines).toEqual([refuse]);
+  });
+
+  it.each<[string, (lines: Lines) => unknown]>([
+    ["refused", (lines) => lines.pop() && refuse()],
+    ["must return an object", () => null],
+    ["must return an object", () => "text"],
+    ["synchronous", () => Promise.resolve([])],
+    ["cannot be replicated", () => [refuse]],
+  ])('is the old one if an upgrade fails with "%s"', (text, upgrade) => {
+    const upgrades = { 2: (lines: Lines) => (lines.length === 0 ? lines : (upgrade(lines) as Lines)) };
+    const machine = new Machine({ version: 2, upgrades });
+    expect(machine.prepare([holding("line").pieces()], 2)).toEqual({ upgradeFailure: expect.stringContaining(text) });
+    machine.run({ type: "accept" });
+    expect(machine.inner.snapshot).toMatchObject({ state: ["line"], version: 1 });
+  });
+
+  it("of several parts has their present callers, their timers, and the latest time", () => {
+    const parts = [ONE, TWO, ABSENT].map((caller, at) => {
+      const part = new Machine();
+      part.do((_, { timers }) => ["shared", caller].map((key) => timers.set(key, 100, "add", `${key} of ${at}`)), caller);
+      part.tick([10, 30, 20][at]!);
+      return part.pieces();
+    });
+    const machine = new Machine({
+      merge: (all) => all.map(({ state, members }) => [...members, ...state]),
+      callerLeft: (lines) => void lines.push("left"),
+    });
+    machine.accept(parts);
+    expect(machine.inner.snapshot).toMatchObject({ state: [[0], [1], [2, "left"]], nowMs: 30, callers: new Set([ONE, TWO]) });
+    machine.tick(100);
+    expect((machine.lines as Lines).slice(3)).toEqual([`${ONE} of 0`, `${TWO} of 1`, `${ABSENT} of 2`, "shared of 0"]);
+  });
+
+  it("of several parts needs merge", () => {
+    const pieces = holding().pieces();
+    expect(new Machine().prepare([pieces, pieces])).toEqual({ failure: expect.stringContaining("merge must return") });
+  });
+});
+
+it("no entry may change a state that is being written", () => {
+  const machine = new Machine();
+  machine.run({ type: "write" });
+  expect(() => machine.tick(1)).toThrow("invariant violated");
+});
+
+describe("a walk over the state", () => {
+  const step = (machine: Machine) => machine.run({ type: "digest" });
+  const large = () => new Machine({ initial: () => ["x".repeat(300_000), "end"] });
+
+  it("begins anew after its last step, and in each round", () => {
+    const machine = large();
+    const first = step(machine);
+    expect([first, step(machine), step(machine)]).toMatchObject([{ isLast: false }, { isLast: true }, first]);
+    machine.run({ type: "reset" });
+    expect(step(machine)).toEqual(first);
+  });
+
+  it("begins anew after a failure", () => {
+    const machine = new Machine();
+    machine.do((lines) => lines.push(refuse));
+    expect(step(machine)).toHaveProperty("failure");
+    machine.do((lines) => lines.pop());
+    expect(step(machine)).toMatchObject({ isLast: true });
+  });
+});
