@@ -1,7 +1,9 @@
+import { ByteSpan } from "@corosync/codec";
 import { nodeKey } from "@corosync/icmap";
 import { waitFor } from "@corosync/lab-process";
 import * as v from "valibot";
 import { onTestFinished } from "vitest";
+import { decodeMessage, encodeMessage, type Message, type ProtocolMessage } from "../src/defined/messages.ts";
 import { defineService, type ServiceDefinition } from "../src/index.ts";
 import {
   createDefinedClient,
@@ -89,6 +91,7 @@ export function journal(options: JournalOptions = {}) {
     queries: {
       all: ({ lines }) => lines,
       count: ({ lines }) => lines.length,
+      spoil: ({ lines }) => lines.push(Symbol("unsendable")),
       sortInPlace: ({ lines }) => lines.sort(),
     },
     callerLeft(state, caller, { emit, nodeId }) {
@@ -269,6 +272,33 @@ export class JournalRing extends TestRing<TestNode> {
 
   status(nodeId: number, key: "state" | "reason" | "problem"): string | undefined {
     return this.node(nodeId).map.string(`runtime.defined_services.journal.${key}`) ?? undefined;
+  }
+
+  /** The messages of this type in a node's ring so far, with their senders and rounds. */
+  messages(nodeId: number, type: Message["type"]) {
+    return this.ringOf(nodeId).log.flatMap(({ sender, message: { fn, bytes } }) => {
+      const decoded = decodeMessage(fn, new ByteSpan(bytes));
+      return decoded?.message.type === type ? [{ sender, ...decoded }] : [];
+    });
+  }
+
+  /** Multicasts a message that the node's service would not send, by default in the present round. */
+  forge(sender: number, message: ProtocolMessage, tag: { ring?: number; round?: number } = {}): void {
+    const { ring, round } = this.messages(sender, "announcement").at(-1)!;
+    const { fn, bytes } = encodeMessage({ ring, round, ...tag }, message);
+    this.node(sender).sent.push({ fn, bytes: bytes.subarray() });
+    this.settle();
+  }
+
+  /** Restarts a node whose records are written only when the test calls the functions in the returned list. */
+  startWithSlowDisk(nodeId: number): ((error?: Error) => void)[] {
+    const real = this.node(nodeId).storage("journal");
+    const writes: ((error?: Error) => void)[] = [];
+    const save: typeof real.save = (text, done) =>
+      writes.push((error) => (error === undefined ? real.save(text, done) : done(error)));
+    this.node(nodeId).storage = () => ({ ...real, save });
+    this.start(nodeId);
+    return writes;
   }
 
   /** The state of the service on each node. */

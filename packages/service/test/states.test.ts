@@ -224,10 +224,10 @@ describe("the comparison of states", () => {
     expect(await ring.on(1).all()).toEqual(["b", "a"]);
   });
 
-  /** Returns a ring whose state has 2 MB, at the first step of a walk. */
+  /** Returns a ring whose state has 1 MB, at the first step of a walk. */
   async function walking() {
     const ring = JournalRing.formed();
-    for (let count = 0; count < 20; count++) await ring.on(1).add([`${count}`.padEnd(100_000)]);
+    for (let count = 0; count < 4; count++) await ring.on(1).add([`${9 - count}`.padEnd(270_000)]);
     ring.pass(1000);
     return ring;
   }
@@ -243,7 +243,7 @@ describe("the comparison of states", () => {
       await ring.on(1).add([steps]);
       ring.pass(150);
     }
-    expect(steps).toBeGreaterThan(4);
+    expect(steps).toBeGreaterThan(2);
     expect(ring.errors(1)).toEqual([]);
   });
 

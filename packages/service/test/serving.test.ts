@@ -1,0 +1,196 @@
+import { waitFor } from "@corosync/lab-process";
+import { describe, expect, it } from "vitest";
+import { OutcomeUnknownError } from "../src/index.ts";
+import { eventsOf, JournalRing } from "./journal-ring.ts";
+
+const sendersOf = (ring: JournalRing, type: "tick" | "compare" | "callerLeft") =>
+  ring.messages(1, type).map(({ sender }) => sender);
+
+describe("ticks", () => {
+  it("are sent by the lowest member, one for each time that a timer is due", async () => {
+    const ring = JournalRing.formed();
+    for (const ms of [300, 100, 100, 200]) await ring.on(2).later({ line: `${ms}`, ms });
+    for (let step = 0; step < 8; step++) ring.pass(50);
+    expect(ring.messages(1, "tick")).toMatchObject([100, 200, 300].map((nowMs) => ({ sender: 1, message: { nowMs } })));
+  });
+
+  it("are not repeated while one is under way", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(2).later({ line: "due", ms: 100 });
+    ring.stall(1, "command");
+    await ring.on(2).add("line");
+    ring.stall(1, "tick");
+    ring.node(1).pass(100);
+    ring.resume(1);
+    ring.pass(100);
+    expect(sendersOf(ring, "tick")).toEqual([1]);
+  });
+
+  it("leave no timer behind when the round ends", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(2).later({ line: "due", ms: 100 });
+    ring.form(1);
+    expect(ring.node(1).timers.filter(({ ms }) => ms === 100)).toEqual([]);
+  });
+});
+
+describe("a command whose node is replaced by one with a newer state", () => {
+  /** Node 1 multicasts a command that only it receives. The others continue without it. */
+  async function outcomeOfMissed(ring: JournalRing): Promise<unknown> {
+    ring.flows = false;
+    const outcome = ring.on(1).add("missed").catch((error) => error);
+    await ring.requests(1);
+    ring.node(1).confirmsSafe = false;
+    ring.node(1).flush();
+    ring.flows = true;
+    ring.form(2, 3);
+    await ring.on(2).add("meanwhile");
+    ring.form(1, 2, 3);
+    return await outcome;
+  }
+
+  it("is sent again although the state has earlier commands of that node, and later ones of others", async () => {
+    const ring = JournalRing.formed();
+    for (const nodeId of [2, 2, 2, 1]) await ring.on(nodeId).context();
+    expect(await outcomeOfMissed(ring)).toBe(2);
+  });
+
+  it("is sent again although the state has a later number of that node's former run", async () => {
+    const ring = JournalRing.formed();
+    for (let count = 0; count < 2; count++) await ring.on(1).context();
+    ring.start(1);
+    ring.form(1, 2, 3);
+    expect(await outcomeOfMissed(ring)).toBe(2);
+  });
+
+  it("is not sent again if it is that node's latest command in the state", async () => {
+    const ring = JournalRing.formed();
+    for (const nodeId of [1, 2]) await ring.on(nodeId).context();
+    ring.flows = false;
+    const outcome = ring.on(1).add("once").catch((error) => error);
+    await ring.requests(1);
+    ring.node(1).confirmsSafe = false;
+    ring.settle();
+    ring.flows = true;
+    ring.form(2, 3);
+    await ring.on(2).add("meanwhile");
+    ring.form(1, 2, 3);
+    expect(await outcome).toBeInstanceOf(OutcomeUnknownError);
+    expect(await ring.on(1).all()).toEqual(["once", "meanwhile"]);
+  });
+});
+
+it("a command is not answered by another node's command with the same number", async () => {
+  const ring = JournalRing.formed();
+  ring.flows = false;
+  const answers = Promise.all([ring.on(1).add("first"), ring.on(2).add("second")]);
+  await ring.requests(2);
+  ring.settle();
+  expect(await answers).toEqual([1, 2]);
+});
+
+it("a query waits for the last of its caller's commands", async () => {
+  const ring = JournalRing.formed();
+  ring.flows = false;
+  const added = Promise.all([ring.on(1).add("first"), ring.on(1).add("second")]);
+  await ring.requests(2);
+  const [first, second] = ring.node(1).sent.splice(0);
+  ring.node(1).sent.push(first!);
+  ring.settle();
+  const count = ring.on(1).count();
+  await ring.requests(1);
+  ring.settle();
+  ring.node(1).sent.push(second!);
+  ring.settle();
+  expect([await added, await count]).toEqual([[1, 2], 2]);
+});
+
+it("withheld events wait for a round whose start is safe", async () => {
+  const ring = JournalRing.formed();
+  const events = await eventsOf(ring.on(1));
+  ring.node(1).confirmsSafe = false;
+  await ring.on(2).add("unconfirmed");
+  const writes = ring.startWithSlowDisk(3);
+  ring.form(1, 2, 3);
+  ring.node(1).confirmsSafe = false;
+  writes[0]!();
+  ring.settle();
+  ring.form(1);
+  await ring.on(1).subscribe();
+  expect(events).toEqual([]);
+  ring.form(1, 2);
+  await waitFor(() => expect(events).toEqual([{ type: "added", line: "unconfirmed" }]));
+});
+
+it("a caller's node alone reports that it has left, and only if it has sent a command", async () => {
+  const ring = JournalRing.formed();
+  await ring.on(2).add("line");
+  await ring.on(3).count();
+  ring.form(1, 2, 3);
+  await ring.disconnect(3);
+  expect(sendersOf(ring, "callerLeft")).toEqual([]);
+  await ring.disconnect(2);
+  expect(sendersOf(ring, "callerLeft")).toEqual([2]);
+});
+
+describe("when the states differ", () => {
+  async function differing(nodeIds: number[], change: (ring: JournalRing) => Promise<unknown>) {
+    const ring = JournalRing.formed(undefined, nodeIds);
+    for (const line of ["b", "a"]) await ring.on(1).add(line);
+    await change(ring);
+    ring.pass(1000);
+    return ring;
+  }
+
+  it("that of the lowest node stays among equals", async () => {
+    const ring = await differing([1, 2], (each) => each.on(2).sortInPlace());
+    expect(ring.status(1, "problem")).toContain("node 2 differed from that on node 1");
+    expect(await ring.on(2).all()).toEqual(["b", "a"]);
+  });
+
+  it("one that can be sent stays, even against a majority", async () => {
+    const ring = await differing([1, 2, 3], (each) => Promise.all([1, 2].map((id) => each.on(id).spoil())));
+    expect(await ring.on(1).all()).toEqual(["b", "a"]);
+  });
+});
+
+describe("a comparison", () => {
+  it("is made once, although every member asks for it, and then no more", async () => {
+    const ring = JournalRing.formed();
+    for (const line of ["a", "b"]) await ring.on(1).add(line);
+    for (let second = 0; second < 3; second++) ring.pass(1000);
+    expect([sendersOf(ring, "compare"), ring.messages(1, "digest").length]).toEqual([[1, 2, 3], 3]);
+  });
+
+  it("is not asked for by a member that has seen it begin", () => {
+    const ring = JournalRing.formed();
+    ring.node(2).pass(1000);
+    ring.settle();
+    ring.pass(1000);
+    expect(sendersOf(ring, "compare")).toEqual([2]);
+  });
+
+  it("waits for the slowest member, and is followed by another if the state was used meanwhile", async () => {
+    const ring = JournalRing.formed();
+    ring.stall(3, "digest");
+    ring.pass(1000);
+    await ring.on(1).count();
+    ring.pass(1000);
+    expect(sendersOf(ring, "compare")).toEqual([1, 2, 3]);
+    ring.resume(3);
+    ring.pass(1000);
+    expect(sendersOf(ring, "compare")).toEqual([1, 2, 3, 1]);
+  });
+
+  it("takes no digest that was not asked for", () => {
+    const ring = JournalRing.formed();
+    for (const sender of ring.nodeIds) ring.forge(sender, { type: "digest", digest: sender });
+    expect(ring.errors(1)).toEqual([]);
+  });
+
+  it("leaves no timer behind when the round ends", () => {
+    const ring = JournalRing.formed();
+    ring.form(1);
+    expect(ring.node(1).timers).toEqual([]);
+  });
+});
