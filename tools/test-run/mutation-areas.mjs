@@ -4,8 +4,9 @@
  * The areas of mutation testing: patterns of the files to mutate, and of the tests that must notice. The tests run once
  * for each mutant, so they must be fast and start no process. The packages that the patterns name are loaded from their
  * sources, and all others from the build. `mutation/survivors/AREA.json` has the reasons why mutants may survive.
+ * With `maxTurns`, a test fails when it has waited for that many turns of the event loop.
  *
- * @type {Record<string, { files: string[], tests: string[] }>}
+ * @type {Record<string, { files: string[], tests: string[], maxTurns?: number }>}
  */
 export const AREAS = {
   leases: {
@@ -59,6 +60,31 @@ export const AREAS = {
   peers: {
     files: ["packages/embedded/src/peer-service.ts"],
     tests: ["packages/embedded/test/peer-service.test.ts"],
+  },
+  "service-plan": {
+    files: ["packages/service/src/defined/{plan,history,voters,agreed-time}.ts"],
+    tests: ["packages/service/src/defined/{plan,history,voters,agreed-time}.test.ts"],
+  },
+  "service-machine": {
+    files: ["packages/service/src/defined/{state-machine,timer-queue,snapshot}.ts"],
+    tests: ["packages/service/src/defined/{state-machine,snapshot,messages}.test.ts"],
+  },
+  "service-formats": {
+    files: ["packages/service/src/defined/{state-slices,value-kinds,messages,protocol}.ts"],
+    tests: ["packages/service/src/defined/{state-slices,state-machine,messages,subscribers}.test.ts"],
+  },
+  "service-parts": {
+    files: ["packages/service/src/defined/{local-replica,calls,subscribers,back-off,service-status}.ts"],
+    tests: ["packages/service/src/defined/{local-replica,calls,subscribers,back-off,service-status}.test.ts"],
+    maxTurns: 1000,
+  },
+  "service-rounds": {
+    files: [
+      "packages/service/src/defined/{state-exchange,serving,state-comparison,service-member,ring-view,saved-copy}.ts",
+      "packages/service/src/defined/{defined-engine,tasks,definition,caller}.ts",
+    ],
+    tests: ["packages/service/test/!(*.long).test.ts"],
+    maxTurns: 1000,
   },
   "failure-detector": {
     files: ["packages/totem/src/ring/failure-detector.ts"],

@@ -34,7 +34,7 @@ const options = {
     "/*/*/**",
     "!/{packages,apps,tools}/*/tsconfig.json",
     ...packages.map((folder) => `!/${folder}/{src/**,test/**,package.json}`),
-    `!/${TOOLS}/vitest.config.mjs`,
+    `!/${TOOLS}/*.mjs`,
     "!/tools/test-run/setup.ts",
   ],
   plugins: [join(root, TOOLS, "node_modules/@stryker-mutator/vitest-runner/dist/src/index.js")],
@@ -57,7 +57,7 @@ installPackages(join(root, TOOLS));
 mkdirSync(output, { recursive: true });
 writeFileSync(join(output, "options.json"), JSON.stringify(options));
 const command = [join(root, TOOLS, "node_modules/.bin/stryker"), "run", join(output, "options.json")];
-const env = { MUTATION_AREA: JSON.stringify({ packages, tests: area.tests }) };
+const env = { MUTATION_AREA: JSON.stringify({ packages, tests: area.tests, maxTurns: area.maxTurns }) };
 if ((await run(`mutants of ${name}`, command, { env })) !== 0) process.exit(1);
 
 const { total, survivors, unexplained, unused } = judge(readJson(reportFile), reasons);

@@ -26,12 +26,15 @@ describe("while a member has not accepted the state", () => {
     for (const nodeId of ring.nodeIds) expect(recordOf(ring, nodeId)).not.toBe(before[nodeId - 1]);
   });
 
-  it.each(["accepted", "recorded"] as const)("a repeated %s does not stand in for its message", async (type) => {
-    const { ring, before } = await joining();
-    for (const sender of [1, 1, 2, 2]) ring.forge(sender, { type });
-    expect(recordOf(ring, 1)).toBe(before[0]);
-    expect(ring.states).not.toContain("serving");
-  });
+  it.each(["accepted", "recorded"] as const)(
+    "a repeated %s does not stand in for its message",
+    async (type) => {
+      const { ring, before } = await joining();
+      for (const sender of [1, 1, 2, 2]) ring.forge(sender, { type });
+      expect(recordOf(ring, 1)).toBe(before[0]);
+      expect(ring.states).not.toContain("serving");
+    },
+  );
 
   it.each(["accepted", "recorded"] as const)("it does nothing if all claim to have %s", async (type) => {
     const { ring, before } = await joining();
@@ -167,7 +170,9 @@ describe("a state transfer", () => {
     ring.node(1).confirmsSafe = true;
     ring.settle();
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
-    expect(ring.messages(1, "piece").filter(({ message }) => "text" in message && !message.text)).toHaveLength(1);
+    expect(
+      ring.messages(1, "piece").filter(({ message }) => "text" in message && !message.text),
+    ).toHaveLength(1);
   });
 
   it("takes no piece from a node that is not its sender", () => {
@@ -195,7 +200,9 @@ describe("a state transfer", () => {
   });
 
   it("gives merge the members of each part", async () => {
-    const ring = JournalRing.formed(journal({ merge: (parts) => ({ lines: parts.map(({ members }) => members) }) }));
+    const ring = JournalRing.formed(
+      journal({ merge: (parts) => ({ lines: parts.map(({ members }) => members) }) }),
+    );
     ring.form(1);
     ring.form(2, 3);
     for (const nodeId of [1, 2]) await ring.on(nodeId).add("line");
@@ -242,7 +249,14 @@ describe("a message is ignored", () => {
     ],
     [
       "if it is a late hello",
-      (ring) => ring.forge(2, { type: "hello", name: "other", requireQuorum: true, incarnation: 1, hasStopped: false }),
+      (ring) =>
+        ring.forge(2, {
+          type: "hello",
+          name: "other",
+          requireQuorum: true,
+          incarnation: 1,
+          hasStopped: false,
+        }),
     ],
   ])("%s", async (_, send) => {
     const ring = JournalRing.formed();
@@ -254,7 +268,10 @@ describe("a message is ignored", () => {
     const ring = JournalRing.formed(journal({ merge: concatenate }));
     await ring.on(1).add("line");
     ring.flows = false;
-    const added = ring.on(1).add("late").catch((error) => error);
+    const added = ring
+      .on(1)
+      .add("late")
+      .catch((error) => error);
     await ring.requests(1);
     for (const message of ring.node(1).sent.splice(0)) ring.ringOf(1).log.push({ sender: 1, message });
     ring.flows = true;
@@ -279,7 +296,10 @@ it("a node that loses quorum in its ring stops serving at once", async () => {
   ring.flows = false;
   ring.node(1).quorum.report([1, 2, 3], false, ring.ringOf(1).id);
   expect(ring.states).toEqual(["waiting", "serving", "serving"]);
-  ring.on(1).add("line").catch(() => undefined);
+  ring
+    .on(1)
+    .add("line")
+    .catch(() => undefined);
   await ring.requests(1);
   ring.settle();
   expect(ring.messages(1, "command")).toEqual([]);

@@ -11,7 +11,9 @@ describe("ticks", () => {
     const ring = JournalRing.formed();
     for (const ms of [300, 100, 100, 200]) await ring.on(2).later({ line: `${ms}`, ms });
     for (let step = 0; step < 8; step++) ring.pass(50);
-    expect(ring.messages(1, "tick")).toMatchObject([100, 200, 300].map((nowMs) => ({ sender: 1, message: { nowMs } })));
+    expect(ring.messages(1, "tick")).toMatchObject(
+      [100, 200, 300].map((nowMs) => ({ sender: 1, message: { nowMs } })),
+    );
   });
 
   it("are not repeated while one is under way", async () => {
@@ -38,7 +40,10 @@ describe("a command whose node is replaced by one with a newer state", () => {
   /** Node 1 multicasts a command that only it receives. The others continue without it. */
   async function outcomeOfMissed(ring: JournalRing): Promise<unknown> {
     ring.flows = false;
-    const outcome = ring.on(1).add("missed").catch((error) => error);
+    const outcome = ring
+      .on(1)
+      .add("missed")
+      .catch((error) => error);
     await ring.requests(1);
     ring.node(1).confirmsSafe = false;
     ring.node(1).flush();
@@ -67,7 +72,10 @@ describe("a command whose node is replaced by one with a newer state", () => {
     const ring = JournalRing.formed();
     for (const nodeId of [1, 2]) await ring.on(nodeId).context();
     ring.flows = false;
-    const outcome = ring.on(1).add("once").catch((error) => error);
+    const outcome = ring
+      .on(1)
+      .add("once")
+      .catch((error) => error);
     await ring.requests(1);
     ring.node(1).confirmsSafe = false;
     ring.settle();

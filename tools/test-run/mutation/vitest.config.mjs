@@ -2,7 +2,7 @@
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 
-const { packages, tests } = JSON.parse(process.env.MUTATION_AREA);
+const { packages, tests, maxTurns } = JSON.parse(process.env.MUTATION_AREA);
 
 const alias = packages.flatMap((folder) => {
   const { name, exports = {} } = JSON.parse(readFileSync(`${folder}/package.json`, "utf8"));
@@ -16,7 +16,7 @@ export default {
   resolve: { alias },
   test: {
     include: tests,
-    setupFiles: "tools/test-run/setup.ts",
+    setupFiles: ["tools/test-run/setup.ts", ...(maxTurns ? ["tools/test-run/mutation/turn-limit.mjs"] : [])],
     // A test that a busy machine delays would count as having noticed its mutant. StrykerJS has its own limit.
     testTimeout: 0,
     hookTimeout: 0,

@@ -22,7 +22,11 @@ it("nodes that accept a state may hold it from then on", () => {
 
 it("a merge contains the most commands of each round, and is a state of its own", () => {
   const parts = [[entry("a", 3, 1), entry("b", 1, 1)], [entry("a", 2, 2)]];
-  expect(joinHistories(parts, "c", [1, 2])).toEqual([entry("a", 3, 1, 2), entry("b", 1, 1), entry("c", 0, 1, 2)]);
+  expect(joinHistories(parts, "c", [1, 2])).toEqual([
+    entry("a", 3, 1, 2),
+    entry("b", 1, 1),
+    entry("c", 0, 1, 2),
+  ]);
 });
 
 it("an earlier state is kept only for absent nodes", () => {

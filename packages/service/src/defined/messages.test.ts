@@ -1,4 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
+import * as v from "valibot";
 import { expect, it } from "vitest";
 import {
   type CommandHeader,
@@ -7,8 +8,10 @@ import {
   encodeMessage,
   MESSAGE,
   type ProtocolMessage,
+  savedHeaderSchema,
 } from "./messages.ts";
 import { decodeText, encodeText, MAX_BYTES } from "./protocol.ts";
+import { LAST_PIECE } from "./snapshot.ts";
 
 const tag = { ring: 4, round: 2 };
 const epoch = { sequence: 4, round: 1, id: "id" };
@@ -64,7 +67,7 @@ it.each<ProtocolMessage>([
   { type: "tick", nowMs: 1 },
   { type: "compare", number: 1 },
   { type: "digest", digest: 1 },
-  { type: "piece", text: "", endsSlice: true },
+  LAST_PIECE,
   { type: "piece", text: "text", endsSlice: false },
 ])("the message $type arrives as it was sent", (message) => {
   expect(roundTrip(message)).toEqual({ ...tag, message });
@@ -75,9 +78,12 @@ it.each(["", "add é"])('the command "%s" arrives as it was sent', (text) => {
   expect(decodeMessage(MESSAGE.command, command({}, text))).toEqual({ ...tag, message });
 });
 
-it.each([{ number: -1 }, { number: 0.5 }, { nowMs: Number.NaN }])("a command with %o is malformed", (header) => {
-  expect(decodeMessage(MESSAGE.command, command(header, ""))).toBeNull();
-});
+it.each([{ number: -1 }, { number: 0.5 }, { nowMs: Number.NaN }])(
+  "a command with %o is malformed",
+  (header) => {
+    expect(decodeMessage(MESSAGE.command, command(header, ""))).toBeNull();
+  },
+);
 
 it.each([{ type: "other" }, { type: "tick", nowMs: -1 }, { type: "digest", digest: 2 ** 32 }])(
   "%o is malformed",
@@ -91,6 +97,17 @@ it.each([
   [MESSAGE.slice, 23],
 ])("a message of kind %i with %i bytes is too short", (fn, length) => {
   expect(decodeMessage(fn, new ByteSpan(new Uint8Array(length)))).toBeNull();
+});
+
+it("the numbers of a command are little-endian", () => {
+  const bytes = Buffer.from(command({ number: 5 }, "").subarray());
+  expect([bytes.readDoubleLE(24), bytes.readDoubleLE(32)]).toEqual([5, 6]);
+  bytes.writeDoubleLE(9, 24);
+  expect(decodeMessage(MESSAGE.command, new ByteSpan(bytes))?.message).toMatchObject({ number: 9 });
+});
+
+it("the header of a saved copy has to describe one", () => {
+  expect(v.is(savedHeaderSchema, { nowMs: 1, timeOfDayMs: 1 })).toBe(false);
 });
 
 it("the text of a call follows a header of zeros, and keeps a byte order mark", () => {

@@ -1,17 +1,8 @@
 import { assert, describe, expect, it } from "vitest";
-import type { ServiceOutline } from "./definition.ts";
+import { OUTLINE as outline } from "../../test/idle-host.ts";
 import type { Copy, EpochRecord } from "./messages.ts";
 import { type Announced, decide, LOSS_NOTICE, NO_QUORUM, type Plan, type RoundFacts } from "./plan.ts";
 
-const outline: ServiceOutline = {
-  name: "jobs",
-  id: 20,
-  requireQuorum: true,
-  waitsAfterLoss: false,
-  hasCallerLeft: false,
-  version: 1,
-  operations: [],
-};
 const MERGING = { outline: { ...outline, requireQuorum: false } };
 
 const epochOf = (sequence: number, round = 1) => ({ sequence, round, id: `${sequence}.${round}` });
@@ -61,7 +52,8 @@ function member(nodeId: number, copy: Partial<Copy> | null = {}, fields: Partial
   };
 }
 
-const blank = (nodeId: number, fields: Partial<Announced> = {}) => member(nodeId, null, { record: null, ...fields });
+const blank = (nodeId: number, fields: Partial<Announced> = {}) =>
+  member(nodeId, null, { record: null, ...fields });
 
 function decision(members: Announced[], facts: Partial<RoundFacts> = {}) {
   return decide({ outline, epoch: epochOf(100), members, withoutService: [], ...facts });
@@ -75,7 +67,10 @@ function plan(members: Announced[], facts?: Partial<RoundFacts>): Plan {
 
 const sendersOf = ({ parts }: Plan) => parts.map(({ sender }) => sender);
 const waiting = (text: string) => ({ type: "wait", reason: expect.stringContaining(text) });
-const interruptedAt = (at: number, nodeId: number, applied = 9) => ({ applied, interruption: { at, nodeId } });
+const interruptedAt = (at: number, nodeId: number, applied = 9) => ({
+  applied,
+  interruption: { at, nodeId },
+});
 
 describe("with requireQuorum, the state that continues", () => {
   it.each<[string, Partial<Copy>, Partial<Copy>]>([
@@ -107,19 +102,34 @@ describe("with requireQuorum, the state that continues", () => {
 
   it("is sent to nodes that were interrupted at the same entry", () => {
     const members = [1, 2, 3].map((nodeId) => member(nodeId, interruptedAt(3, nodeId)));
-    expect(plan(members)).toMatchObject({ parts: [{ holders: [1] }], copy: { loss: null, interruption: null } });
+    expect(plan(members)).toMatchObject({
+      parts: [{ holders: [1] }],
+      copy: { loss: null, interruption: null },
+    });
   });
 
   it("is made by the lowest node at the first start", () => {
     const { parts, copy } = plan([blank(1), blank(2), blank(3)]);
     expect(parts).toEqual([{ copy: null, holders: [], sender: 1 }]);
-    expect(copy).toMatchObject({ baseId: "100.1", lastCommands: [], history: [], loss: null, hasTimers: false });
+    expect(copy).toMatchObject({
+      baseId: "100.1",
+      lastCommands: [],
+      history: [],
+      loss: null,
+      hasTimers: false,
+    });
   });
 
   it("keeps its name, its last commands and its loss", () => {
     const loss = { epoch: epochOf(2), text: "earlier" };
     const { copy } = plan([member(1, { loss }), member(2, null)]);
-    expect(copy).toMatchObject({ baseId: "4.1/5", applied: 0, members: [1, 2], lastCommands: [{ number: 1 }], loss });
+    expect(copy).toMatchObject({
+      baseId: "4.1/5",
+      applied: 0,
+      members: [1, 2],
+      lastCommands: [{ number: 1 }],
+      loss,
+    });
   });
 
   it("sets the time, whatever an outdated copy says", () => {
@@ -143,7 +153,11 @@ describe("the epoch", () => {
 describe("with requireQuorum, a round waits", () => {
   it("unless one member is quorate", () => {
     const without = (nodeId: number) => member(nodeId, {}, { isQuorate: false });
-    expect(decision([without(1), without(2)])).toEqual({ type: "wait", reason: NO_QUORUM, isInactive: false });
+    expect(decision([without(1), without(2)])).toEqual({
+      type: "wait",
+      reason: NO_QUORUM,
+      isInactive: false,
+    });
     expect(plan([without(1), member(2)]).copy.quorateSequence).toBe(100);
   });
 
@@ -152,7 +166,10 @@ describe("with requireQuorum, a round waits", () => {
   });
 
   it.each<[string, Announced[]]>([
-    ["a member has recorded a later epoch", [member(1), member(2, null, { record: recordOf({ epoch: epochOf(4, 2) }) })]],
+    [
+      "a member has recorded a later epoch",
+      [member(1), member(2, null, { record: recordOf({ epoch: epochOf(4, 2) }) })],
+    ],
     ["no member has a copy", [member(1, null), member(2, null)]],
     ["a member has lost its disk", [member(1), blank(2)]],
     ["a member has a copy but no record", [member(1), member(2, {}, { record: null })]],
@@ -163,7 +180,9 @@ describe("with requireQuorum, a round waits", () => {
   });
 
   it("for the absent members of a former nodelist", () => {
-    expect(decision([member(3, {}, { voters: votersOf(3) })])).toMatchObject(waiting("It waits for nodes 1, 2,"));
+    expect(decision([member(3, {}, { voters: votersOf(3) })])).toMatchObject(
+      waiting("It waits for nodes 1, 2,"),
+    );
   });
 
   it("for an administrator after a loss, if one member's code says so", () => {
@@ -173,16 +192,29 @@ describe("with requireQuorum, a round waits", () => {
   });
 
   it("and is inactive while most nodes run without the service", () => {
-    expect(decision([member(1)], { withoutService: [2, 3] })).toMatchObject({ ...waiting("majority"), isInactive: true });
-    const members = [1, 2].map((nodeId) => blank(nodeId, { isQuorate: nodeId === 1, voters: votersOf(1, 2, 3, 4, 5) }));
+    expect(decision([member(1)], { withoutService: [2, 3] })).toMatchObject({
+      ...waiting("majority"),
+      isInactive: true,
+    });
+    const members = [1, 2].map((nodeId) =>
+      blank(nodeId, { isQuorate: nodeId === 1, voters: votersOf(1, 2, 3, 4, 5) }),
+    );
     expect(decision(members, { withoutService: [3] })).toMatchObject({ isInactive: true });
   });
 
   it.each<[string, Announced[], number[]]>([
     ["the others are absent", [member(1)], []],
     ["the ring is not quorate", [member(1, {}, { isQuorate: false })], [2]],
-    ["the node without it has no vote", [member(1, {}, { voters: [...votersOf(1, 2, 3), { nodeId: 4, votes: 0 }] })], [4]],
-    ["a majority runs it", [1, 2, 3].map((nodeId) => blank(nodeId, { voters: votersOf(1, 2, 3, 4, 5) })), [4]],
+    [
+      "the node without it has no vote",
+      [member(1, {}, { voters: [...votersOf(1, 2, 3), { nodeId: 4, votes: 0 }] })],
+      [4],
+    ],
+    [
+      "a majority runs it",
+      [1, 2, 3].map((nodeId) => blank(nodeId, { voters: votersOf(1, 2, 3, 4, 5) })),
+      [4],
+    ],
   ])("and is not inactive if %s", (_, members, withoutService) => {
     expect(decision(members, { withoutService })).toMatchObject({ type: "wait", isInactive: false });
   });
@@ -192,12 +224,25 @@ describe("a loss", () => {
   const later = { record: recordOf({ epoch: epochOf(8) }) };
 
   it.each<[string, Announced[], Partial<RoundFacts>?]>([
-    ["stopped without saving it. It continues with its initial state", [1, 2, 3].map((nodeId) => member(nodeId, null))],
-    ["It continues with the newest state that is left", [member(1), member(2, null, later), member(3, null, later)]],
+    [
+      "stopped without saving it. It continues with its initial state",
+      [1, 2, 3].map((nodeId) => member(nodeId, null)),
+    ],
+    [
+      "It continues with the newest state that is left",
+      [member(1), member(2, null, later), member(3, null, later)],
+    ],
     ["not to wait for node 3", [member(1), blank(2, { isForced: true })]],
     ["state directory of nodes 2, 3", [member(1), blank(2), blank(3)]],
-    ["nodes 2, 3 may have completed it", [member(1, interruptedAt(3, 1)), member(2, null), member(3, { epoch: epochOf(2) })]],
-    ["a majority of the former nodelist", [member(3, {}, { voters: votersOf(3) })], { withoutService: [1, 2] }],
+    [
+      "nodes 2, 3 may have completed it",
+      [member(1, interruptedAt(3, 1)), member(2, null), member(3, { epoch: epochOf(2) })],
+    ],
+    [
+      "a majority of the former nodelist",
+      [member(3, {}, { voters: votersOf(3) })],
+      { withoutService: [1, 2] },
+    ],
     ["stopped without saving it", [member(1, null), blank(2), blank(3)], MERGING],
   ])('is reported with "%s"', (text, members, facts) => {
     const { loss } = plan(members, facts).copy;
@@ -216,8 +261,18 @@ describe("a loss", () => {
   it.each<[string, Announced[], Partial<RoundFacts>?]>([
     ["a majority has its records", [member(1), member(2, null), blank(3)]],
     ["the nodes without records are new", [member(1, { members: [1] }), blank(2), blank(3)]],
-    ["the nodes without records have copies", [member(1), ...[2, 3].map((id) => member(id, {}, { record: null }))]],
-    ["new nodes outnumber the others", [member(1, { members: [1, 2] }, five), member(2, null, five), ...[3, 4, 5].map((id) => blank(id, five))]],
+    [
+      "the nodes without records have copies",
+      [member(1), ...[2, 3].map((id) => member(id, {}, { record: null }))],
+    ],
+    [
+      "new nodes outnumber the others",
+      [
+        member(1, { members: [1, 2] }, five),
+        member(2, null, five),
+        ...[3, 4, 5].map((id) => blank(id, five)),
+      ],
+    ],
     ["a merging service starts", [blank(1), blank(2), blank(3)], MERGING],
     ["an absent node may have the state of a merging service", [member(1, null), member(2, null)], MERGING],
     ["a member has the state of a merging service", [member(1, null), member(2, null), member(3)], MERGING],
@@ -255,22 +310,36 @@ describe("the parts of a merge", () => {
     ["has more members", { applied: 1 }, { members: [1, 2] }],
     ["has more entries", { applied: 6 }, {}],
   ])("begin with the one that %s", (_, better, worse) => {
-    expect(sendersOf(plan([member(1, inRing(8, better)), member(2, inRing(12, worse))], MERGING))).toEqual([1, 2]);
-    expect(sendersOf(plan([member(1, inRing(12, worse)), member(2, inRing(8, better))], MERGING))).toEqual([2, 1]);
+    expect(sendersOf(plan([member(1, inRing(8, better)), member(2, inRing(12, worse))], MERGING))).toEqual([
+      1, 2,
+    ]);
+    expect(sendersOf(plan([member(1, inRing(12, worse)), member(2, inRing(8, better))], MERGING))).toEqual([
+      2, 1,
+    ]);
   });
 
   it("make a state with a new name, which contains them all", () => {
     const members = [member(1, inRing(8)), member(2, inRing(12, { hasTimers: true }))];
-    const { copy } = plan(members.map((each) => ({ ...each, isQuorate: false })), MERGING);
+    const { copy } = plan(
+      members.map((each) => ({ ...each, isQuorate: false })),
+      MERGING,
+    );
     expect(copy).toMatchObject({ baseId: "100.1", quorateSequence: 4, hasTimers: true });
     expect(copy.history.map(({ epochId }) => epochId)).toEqual(["8.1", "12.1", "100.1"]);
   });
 
   it.each<[string, Partial<Copy>]>([
     ["an earlier copy of the same round", { applied: 4 }],
-    ["the same state of a later round", inRing(8, { applied: 0, baseId: "4.1/5", history: historyOf([4, 1]) })],
+    [
+      "the same state of a later round",
+      inRing(8, { applied: 0, baseId: "4.1/5", history: historyOf([4, 1]) }),
+    ],
   ])("have neither %s, whatever its callers", (_, copy) => {
-    const members = [member(1), member(2, copy, { hasCallers: true }), member(3, inRing(12, { members: [3] }))];
+    const members = [
+      member(1),
+      member(2, copy, { hasCallers: true }),
+      member(3, inRing(12, { members: [3] })),
+    ];
     expect(sendersOf(plan(members, MERGING))).toEqual([1, 3]);
   });
 
@@ -281,7 +350,11 @@ describe("the parts of a merge", () => {
     ["a later part that is idle", [member(1, active), member(2, idle)], [1]],
     ["a first part that is idle", [member(1, idle), member(2, active)], [2]],
     ["the second of two idle parts", [member(1), member(2, idle)], [1]],
-    ["an idle part if only another has callers", [member(1, active, { hasCallers: true }), member(2, idle)], [1]],
+    [
+      "an idle part if only another has callers",
+      [member(1, active, { hasCallers: true }), member(2, idle)],
+      [1],
+    ],
     ["an initial state", [member(1, inRing(12, { lastCommands: [], hasTimers: true })), member(2)], [2]],
   ])("leave out %s", (_, members, senders) => {
     expect(sendersOf(plan(members, MERGING))).toEqual(senders);
@@ -301,7 +374,8 @@ describe("the parts of a merge", () => {
   });
 
   it("are one state with timers if no command has run, and otherwise a new one", () => {
-    const unused = (nodeId: number, hasTimers: boolean) => member(nodeId, inRing(nodeId, { lastCommands: [], hasTimers }));
+    const unused = (nodeId: number, hasTimers: boolean) =>
+      member(nodeId, inRing(nodeId, { lastCommands: [], hasTimers }));
     expect(sendersOf(plan([unused(1, false), unused(2, true), unused(3, true)], MERGING))).toEqual([2]);
     expect(plan([unused(1, false), unused(2, false)], MERGING).parts).toMatchObject([{ copy: null }]);
   });
@@ -313,11 +387,15 @@ describe("the parts of a merge", () => {
 });
 
 describe("the release", () => {
-  const declaring = (version: number, ...operations: string[]) => ({ release: releaseOf(version, ...operations) });
+  const declaring = (version: number, ...operations: string[]) => ({
+    release: releaseOf(version, ...operations),
+  });
 
   it("is what all nodes have", () => {
     const members = [declaring(3, "a", "b"), declaring(2, "b", "c"), declaring(4, "a", "b", "c")];
-    expect(plan(members.map((fields, at) => member(at + 1, {}, fields))).copy.release).toEqual(releaseOf(2, "b"));
+    expect(plan(members.map((fields, at) => member(at + 1, {}, fields))).copy.release).toEqual(
+      releaseOf(2, "b"),
+    );
   });
 
   it("does not rise above that of the state while a node is absent", () => {

@@ -43,7 +43,11 @@ it.each<[string, Piece[], string]>([
   ["nothing", [], "it is incomplete"],
   ["another value", [pieceOf(compress(`${serialize({})}\n`))], "it is incomplete"],
   ["a damaged piece, and then a state", [pieceOf(compress("{\n")), ...writePieces(snapshotOf([]))], "JSON"],
-  ["a state, and then a damaged piece", [...writePieces(snapshotOf([])), pieceOf(compress("[[99]]\n"))], "not defined"],
+  [
+    "a state, and then a damaged piece",
+    [...writePieces(snapshotOf([])), pieceOf(compress("[[99]]\n"))],
+    "not defined",
+  ],
 ])("no state is read from %s", (_, pieces, reason) => {
   expect(() => read(pieces)).toThrow(new RegExp(`a state cannot be read: .*${reason}`));
 });

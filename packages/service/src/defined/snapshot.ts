@@ -51,9 +51,10 @@ function* blocksOf(snapshot: Snapshot): Generator<{ text: string; isLast: boolea
 export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, undefined> {
   for (const block of blocksOf(snapshot)) {
     const text = compress(block.text);
-    for (let start = 0; start < text.length; start += PIECE_CHARACTERS) {
-      const end = start + PIECE_CHARACTERS;
-      yield { type: "piece", text: text.slice(start, end), endsSlice: end >= text.length };
+    const count = Math.ceil(text.length / PIECE_CHARACTERS);
+    for (let index = 0; index < count; index++) {
+      const piece = text.slice(index * PIECE_CHARACTERS, (index + 1) * PIECE_CHARACTERS);
+      yield { type: "piece", text: piece, endsSlice: index === count - 1 };
     }
   }
 }

@@ -67,7 +67,8 @@ class Machine {
   pieces(initialAtMs?: number): Piece[] {
     const pieces: Piece[] = [];
     const task = { type: "write", ...(initialAtMs !== undefined && { initialAtMs }) } as const;
-    for (let piece = this.run(task); piece !== LAST_PIECE; piece = this.run(task)) pieces.push(piece as Piece);
+    for (let piece = this.run(task); piece !== LAST_PIECE; piece = this.run(task))
+      pieces.push(piece as Piece);
     this.run({ type: "reset" });
     return pieces;
   }
@@ -76,7 +77,10 @@ class Machine {
   prepare(parts: Piece[][], version = 1, startMs = 0) {
     for (const [sender, pieces] of parts.entries())
       for (const piece of pieces) this.run({ type: "read", sender, piece });
-    const sources = parts.length === 0 ? [{ sender: null, members: [] }] : parts.map((_, sender) => ({ sender, members: [sender] }));
+    const sources =
+      parts.length === 0
+        ? [{ sender: null, members: [] }]
+        : parts.map((_, sender) => ({ sender, members: [sender] }));
     return this.run({ type: "prepare", parts: sources, version, view: this.view, startMs });
   }
 
@@ -94,7 +98,9 @@ const refuse = () => {
 describe("a command", () => {
   it("has a reply only on its caller's node, and no other effects by itself", () => {
     const machine = new Machine();
-    expect(machine.call(`add ${serialize("a")}`)).toStrictEqual({ reply: { kind: "result", text: serialize(1) } });
+    expect(machine.call(`add ${serialize("a")}`)).toStrictEqual({
+      reply: { kind: "result", text: serialize(1) },
+    });
     expect(machine.call(`add ${serialize("b")}`, TWO, false)).toStrictEqual({});
     expect(machine.lines).toEqual(["a", "b"]);
   });
@@ -102,22 +108,55 @@ describe("a command", () => {
   it("gets its caller, the members, the version and a time that never goes back", () => {
     const machine = new Machine();
     machine.tick(9);
-    machine.do((lines, { caller, nodeId, members, version, now }) => lines.push(caller, nodeId, members, version, now), TWO);
+    machine.do(
+      (lines, { caller, nodeId, members, version, now }) => lines.push(caller, nodeId, members, version, now),
+      TWO,
+    );
     expect(machine.lines).toEqual([TWO, 2, [1, 2], 1, 9]);
   });
 
   it.each<[string, Work, object]>([
-    ["a string", () => { throw "text"; }, { message: "text", code: undefined }],
-    ["another value", () => { throw 1; }, { message: "a value was thrown" }],
-    ["an error with other types", () => { throw Object.assign(new Error(), { message: 1, code: 1 }); }, { message: "", code: undefined }],
-    ["a long message", () => { throw new Error("x".repeat(20_000)); }, { message: "x".repeat(10_000) }],
-    ["a promise", () => Promise.reject(new Error("later")), { message: expect.stringContaining("synchronous") }],
+    [
+      "a string",
+      () => {
+        throw "text";
+      },
+      { message: "text", code: undefined },
+    ],
+    [
+      "another value",
+      () => {
+        throw 1;
+      },
+      { message: "a value was thrown" },
+    ],
+    [
+      "an error with other types",
+      () => {
+        throw Object.assign(new Error(), { message: 1, code: 1 });
+      },
+      { message: "", code: undefined },
+    ],
+    [
+      "a long message",
+      () => {
+        throw new Error("x".repeat(20_000));
+      },
+      { message: "x".repeat(10_000) },
+    ],
+    [
+      "a promise",
+      () => Promise.reject(new Error("later")),
+      { message: expect.stringContaining("synchronous") },
+    ],
   ])("tells its caller of %s that it throws", (_, work, thrown) => {
     expect(thrownBy(new Machine().do(work))).toMatchObject(thrown);
   });
 
   it("fails if it is interrupted", () => {
-    expect(thrownBy(new Machine({}, () => undefined).do(refuse))).toMatchObject({ message: "it was interrupted" });
+    expect(thrownBy(new Machine({}, () => undefined).do(refuse))).toMatchObject({
+      message: "it was interrupted",
+    });
   });
 
   it("has a result of at most 1 MiB", () => {
@@ -129,7 +168,10 @@ describe("a command", () => {
   });
 
   it.each(["remove [[0,1]]", "add", " add", "toString [[0,1]]"])('"%s" is not supported', (text) => {
-    expect(new Machine().call(text).reply).toEqual({ kind: "unsupported", text: expect.stringContaining("Not all nodes") });
+    expect(new Machine().call(text).reply).toEqual({
+      kind: "unsupported",
+      text: expect.stringContaining("Not all nodes"),
+    });
   });
 
   it("is not supported while a node lacks it", () => {
@@ -140,7 +182,10 @@ describe("a command", () => {
 
   it("of a timer is refused for a caller", () => {
     const machine = new Machine({ timerCommands: { sweep: refuse } });
-    expect(machine.call(`sweep ${serialize(1)}`).reply).toEqual({ kind: "unsupported", text: expect.stringContaining("Only a timer") });
+    expect(machine.call(`sweep ${serialize(1)}`).reply).toEqual({
+      kind: "unsupported",
+      text: expect.stringContaining("Only a timer"),
+    });
   });
 
   it("emits its events in their order", () => {
@@ -150,12 +195,17 @@ describe("a command", () => {
 
   it.each([[null], [{ type: 1 }]])("continues after emitting %j, which is lost", (event) => {
     const effects = new Machine().do((_, { emit }) => emit(event as never));
-    expect(effects).toMatchObject({ reply: { kind: "result" }, lostEvent: expect.stringContaining("must be an object") });
+    expect(effects).toMatchObject({
+      reply: { kind: "result" },
+      lostEvent: expect.stringContaining("must be an object"),
+    });
   });
 });
 
 it("a query gets its argument and the version", () => {
-  const machine = new Machine({ queries: { echo: (_lines, value: number, { version }) => [value, version] } });
+  const machine = new Machine({
+    queries: { echo: (_lines, value: number, { version }) => [value, version] },
+  });
   expect(machine.run({ type: "query", text: `echo ${serialize(5)}` }).reply?.text).toBe(serialize([5, 1]));
 });
 
@@ -203,7 +253,10 @@ describe("timers", () => {
   });
 
   it("of initial count from the time at which the state is made", () => {
-    const initial: ServiceDefinition<Lines>["initial"] = (_, { now, timers }) => [now, timers.set("key", 5, "add")];
+    const initial: ServiceDefinition<Lines>["initial"] = (_, { now, timers }) => [
+      now,
+      timers.set("key", 5, "add"),
+    ];
     const machine = new Machine({ initial });
     machine.accept([machine.pieces(100)]);
     expect(machine.start().nextTimerMs).toBe(105);
@@ -298,7 +351,9 @@ describe("a prepared state", () => {
   ])('is the old one if an upgrade fails with "%s"', (text, upgrade) => {
     const upgrades = { 2: (lines: Lines) => (lines.length === 0 ? lines : (upgrade(lines) as Lines)) };
     const machine = new Machine({ version: 2, upgrades });
-    expect(machine.prepare([holding("line").pieces()], 2)).toEqual({ upgradeFailure: expect.stringContaining(text) });
+    expect(machine.prepare([holding("line").pieces()], 2)).toEqual({
+      upgradeFailure: expect.stringContaining(text),
+    });
     machine.run({ type: "accept" });
     expect(machine.inner.snapshot).toMatchObject({ state: ["line"], version: 1 });
   });
@@ -306,7 +361,10 @@ describe("a prepared state", () => {
   it("of several parts has their present callers, their timers, and the latest time", () => {
     const parts = [ONE, TWO, ABSENT].map((caller, at) => {
       const part = new Machine();
-      part.do((_, { timers }) => ["shared", caller].map((key) => timers.set(key, 100, "add", `${key} of ${at}`)), caller);
+      part.do(
+        (_, { timers }) => ["shared", caller].map((key) => timers.set(key, 100, "add", `${key} of ${at}`)),
+        caller,
+      );
       part.tick([10, 30, 20][at]!);
       return part.pieces();
     });
@@ -315,14 +373,25 @@ describe("a prepared state", () => {
       callerLeft: (lines) => void lines.push("left"),
     });
     machine.accept(parts);
-    expect(machine.inner.snapshot).toMatchObject({ state: [[0], [1], [2, "left"]], nowMs: 30, callers: new Set([ONE, TWO]) });
+    expect(machine.inner.snapshot).toMatchObject({
+      state: [[0], [1], [2, "left"]],
+      nowMs: 30,
+      callers: new Set([ONE, TWO]),
+    });
     machine.tick(100);
-    expect((machine.lines as Lines).slice(3)).toEqual([`${ONE} of 0`, `${TWO} of 1`, `${ABSENT} of 2`, "shared of 0"]);
+    expect((machine.lines as Lines).slice(3)).toEqual([
+      `${ONE} of 0`,
+      `${TWO} of 1`,
+      `${ABSENT} of 2`,
+      "shared of 0",
+    ]);
   });
 
   it("of several parts needs merge", () => {
     const pieces = holding().pieces();
-    expect(new Machine().prepare([pieces, pieces])).toEqual({ failure: expect.stringContaining("merge must return") });
+    expect(new Machine().prepare([pieces, pieces])).toEqual({
+      failure: expect.stringContaining("merge must return"),
+    });
   });
 });
 

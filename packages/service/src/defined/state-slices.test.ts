@@ -60,7 +60,10 @@ it("writes each container as it was when the walk reached it", () => {
     state.later.add("new");
   }
   const { queue, later } = reader.finish() as typeof state;
-  expect([queue.map((text) => text[0]), [...later]]).toEqual([["a", "b", "c"], ["old", "new"]]);
+  expect([queue.map((text) => text[0]), [...later]]).toEqual([
+    ["a", "b", "c"],
+    ["old", "new"],
+  ]);
 });
 
 it("keeps references between slices shared", () => {

@@ -10,3 +10,9 @@ it("calls wait in a burst that exceeds the limits of the connection", async () =
   await Promise.all(calls);
   expect(await client.count()).toBe(700);
 });
+
+it("a state of more than 256 MiB is refused", () => {
+  const line = "x".repeat(2 ** 20);
+  const service = journal({ initial: () => ({ lines: Array.from({ length: 257 }, () => line) }) });
+  expect(() => new JournalRing(service, [1])).toThrow("It is larger than 256 MiB");
+});

@@ -1,0 +1,193 @@
+import { FORMATS } from "@corosync/codec/internal";
+import { describe, expect, it } from "vitest";
+import { idleHost } from "../../test/idle-host.ts";
+import { LocalReplica } from "./local-replica.ts";
+import type { Copy } from "./messages.ts";
+import type { Runner, Task } from "./tasks.ts";
+
+const MIB = 2 ** 20;
+const ignore = () => undefined;
+const voters = [{ nodeId: 1, votes: 1 }];
+const epoch = { sequence: 4, round: 1, id: "epoch" };
+const release = { version: 1, operations: [] };
+const record = { format: FORMATS.oldest, epoch, release, voterLists: [voters] };
+const copyOf = (baseId: string) => ({ epoch, release, applied: 0, baseId, interruption: null }) as Copy;
+
+function setUp(recordText?: string) {
+  const { node, host } = idleHost();
+  if (recordText !== undefined) host.storage.save(recordText, ignore);
+  const tasks: Task[] = [];
+  const backlog: boolean[] = [];
+  const runner = { run: (task: Task) => void tasks.push(task) } as Runner;
+  const replica: LocalReplica = new LocalReplica(host, runner, () => backlog.push(replica.isBacklogFull));
+  return {
+    node,
+    storage: host.storage,
+    replica,
+    tasks,
+    backlog,
+    saved: () => JSON.parse(host.storage.load()!),
+  };
+}
+
+describe("the record", () => {
+  it("is read at the start", () => {
+    expect(setUp(JSON.stringify(record)).replica.record).toEqual(record);
+  });
+
+  it.each([undefined, "{", '{"format":1}'])("%s counts as none", (text) => {
+    expect(setUp(text).replica.record).toBeNull();
+  });
+
+  it("of a newer release is refused", () => {
+    expect(() => setUp(JSON.stringify({ ...record, format: 99 }))).toThrow("has format 99");
+  });
+
+  it("has the epoch of the accepted copy, and only nodelists with all ids", () => {
+    const { replica, saved } = setUp();
+    const copy = copyOf("a");
+    const results: unknown[] = [];
+    expect(() => replica.saveRecord(copy, [], ignore)).toThrow("recorded without its state");
+    replica.accept(copy, 0);
+    replica.saveRecord(copy, [voters, [{ nodeId: 0, votes: 1 }]], (error) => results.push(error));
+    expect([saved(), results]).toEqual([record, [null]]);
+  });
+
+  it.each([
+    [undefined, []],
+    [JSON.stringify(record), [JSON.stringify(record)]],
+  ])("is written again only if there is one (%#)", (text, expected) => {
+    const { replica, storage } = setUp(text);
+    const written: string[] = [];
+    const results: unknown[] = [];
+    storage.save = (again, done) => {
+      written.push(again);
+      done(null);
+    };
+    replica.rewriteRecord((error) => results.push(error));
+    expect([written, results]).toEqual([expected, [null]]);
+  });
+});
+
+describe("a snapshot", () => {
+  const withSnapshot = JSON.stringify({ ...record, snapshotId: "id" });
+
+  it.each([
+    ["is removed once a record no longer names it", withSnapshot, null, 1],
+    ["stays if that record cannot be written", withSnapshot, new Error("EIO"), 0],
+    ["is not looked for if no record has named it", JSON.stringify(record), null, 0],
+  ])("%s", (_, text, error, expectedRemovals) => {
+    const { replica, storage } = setUp(text);
+    let removals = 0;
+    storage.save = (_text, done) => done(error);
+    storage.removeSnapshot = async () => void removals++;
+    replica.accept(copyOf("a"), 0);
+    replica.saveRecord(replica.copy!, [], ignore);
+    expect(removals).toBe(expectedRemovals);
+  });
+
+  it("is current until another copy is accepted", () => {
+    expect(setUp().replica.isSnapshotCurrent).toBe(false);
+    const { replica } = setUp(withSnapshot);
+    expect(replica.isSnapshotCurrent).toBe(true);
+    replica.acceptSaved(copyOf("a"), 0);
+    expect(replica).toMatchObject({ isSnapshotCurrent: true, copy: { baseId: "a" } });
+    replica.accept(copyOf("a"), 0);
+    expect(replica.isSnapshotCurrent).toBe(false);
+    replica.loseMachine("killed");
+    expect(replica.isSnapshotCurrent).toBe(true);
+  });
+
+  it("is added to the record", async () => {
+    const { replica, storage, saved } = setUp(JSON.stringify(record));
+    await replica.recordSnapshot("id");
+    expect(saved()).toEqual(JSON.parse(withSnapshot));
+    storage.save = (_text, done) => done(new Error("EIO"));
+    await expect(replica.recordSnapshot("next")).rejects.toThrow("EIO");
+  });
+
+  it("is not recorded after the node has stopped", async () => {
+    const { replica, saved } = setUp(JSON.stringify(record));
+    replica.loseMachine("stopped");
+    await expect(replica.recordSnapshot("id")).rejects.toThrow("stopped");
+    expect(saved()).toEqual(record);
+  });
+});
+
+it("the time is that of the day until there is a copy, and then only moves forward", () => {
+  const { replica, node } = setUp();
+  node.startedAtMs = 7000.5;
+  node.pass(10);
+  const times = [replica.nowMs];
+  replica.accept(copyOf("a"), 100);
+  for (const observedMs of [50, 200]) {
+    replica.observeTime(observedMs);
+    times.push(replica.nowMs);
+  }
+  for (const baseId of ["a", "b"]) {
+    replica.accept(copyOf(baseId), 500);
+    times.push(replica.nowMs);
+  }
+  expect(times).toEqual([7010, 110, 200, 200, 510]);
+});
+
+it.each<[string, (replica: LocalReplica) => void, string[]]>([
+  ["are released once with the same state", (replica) => replica.accept(copyOf("a"), 0), ["output"]],
+  ["are dropped with another state", (replica) => replica.accept(copyOf("b"), 0), []],
+  ["are dropped with the state machine", (replica) => replica.loseMachine("killed"), []],
+])("withheld outputs %s", (_, change, expected) => {
+  const { replica } = setUp();
+  const outputs: string[] = [];
+  replica.releaseWithheld();
+  replica.accept(copyOf("a"), 0);
+  replica.withhold(() => outputs.push("output"));
+  change(replica);
+  for (let count = 0; count < 2; count++) replica.releaseWithheld();
+  expect(outputs).toEqual(expected);
+});
+
+describe("tasks", () => {
+  it("get their results in order", () => {
+    const { replica, tasks } = setUp();
+    const results: string[] = [];
+    expect(() => replica.completed(null)).toThrow("belongs to no task");
+    for (const text of "abcde")
+      replica.run({ type: "query", text }, ({ lostEvent }) => results.push(text + lostEvent));
+    for (const lostEvent of "12345") replica.completed({ lostEvent });
+    expect([tasks.length, results]).toEqual([5, ["a1", "b2", "c3", "d4", "e5"]]);
+  });
+
+  it("end with the state machine, and leave no backlog", async () => {
+    const { replica, backlog } = setUp();
+    const asked = [1, 6, 6, 6].map((size) => replica.ask({ type: "query", text: "x".repeat(size * MIB) }));
+    replica.completed({});
+    replica.loseMachine("killed");
+    expect((await Promise.allSettled(asked)).at(-1)).toMatchObject({ reason: { message: "killed" } });
+    expect(backlog).toEqual([true, false]);
+    replica.machineRestarted();
+    const later = replica.ask({ type: "reset" });
+    replica.completed(null);
+    expect(await later).toBeNull();
+  });
+
+  it("leave the backlog when they are done", () => {
+    const { replica, backlog, tasks } = setUp();
+    replica.run({ type: "query", text: "x".repeat(17 * MIB) });
+    replica.accept(copyOf("a"), 0);
+    replica.completed({});
+    expect([backlog, tasks[1]]).toEqual([[true, false], { type: "accept" }]);
+  });
+
+  it("fill the backlog above 16 MiB, until half of it is done", () => {
+    const { replica, backlog } = setUp();
+    const states = [16 * MIB, 1, -8 * MIB, -1, -8 * MIB].map((bytes) => {
+      replica.addBacklog(bytes);
+      return replica.isBacklogFull;
+    });
+    expect([states, backlog]).toEqual([
+      [false, true, true, false, false],
+      [true, false],
+    ]);
+    expect(() => replica.addBacklog(-1)).toThrow("invariant violated");
+  });
+});

@@ -1,0 +1,49 @@
+import { expect, it } from "vitest";
+import { idleHost, OUTLINE } from "../../test/idle-host.ts";
+import { ServiceStatus } from "./service-status.ts";
+
+const PREFIX = "runtime.defined_services.jobs.";
+const HOUR_MS = 3_600_000;
+
+function setUp() {
+  const { node, host } = idleHost();
+  const text = (key: string) => node.map.string(PREFIX + key) ?? null;
+  return { node, status: new ServiceStatus(OUTLINE, host), text };
+}
+
+it("has its numbers from the start", () => {
+  const { map } = setUp().node;
+  expect(["declared_version", "version", "bytes"].map((key) => map.number(PREFIX + key, "u32"))).toEqual([
+    3, 0, 0,
+  ]);
+});
+
+it("has a short and printable reason, unless the service serves", () => {
+  const { status, text } = setUp();
+  status.setAvailability({ state: "waiting", reason: `a\0${"b".repeat(900)}` });
+  expect([text("state"), text("reason")]).toEqual(["waiting", `a ${"b".repeat(798)}`]);
+  status.setAvailability({ state: "serving" });
+  expect([text("state"), text("reason")]).toEqual(["serving", null]);
+});
+
+it("lists the newest problem first, and logs each once", () => {
+  const { node, status, text } = setUp();
+  for (const kind of ["conflict", "upgrade", "conflict"] as const) status.setProblem(kind, kind);
+  expect([text("problem"), node.log.length]).toEqual(["upgrade conflict", 2]);
+  for (const kind of ["conflict", "upgrade"] as const) status.setProblem(kind, null);
+  expect(text("problem")).toBeNull();
+});
+
+it.each([
+  ["restart", HOUR_MS],
+  ["loss", 24 * HOUR_MS],
+] as const)("logs each %s, and lists it for %i ms after the last one", (kind, listedMs) => {
+  const { node, status, text } = setUp();
+  for (let count = 0; count < 2; count++) {
+    status.reportIncident(kind, "text");
+    node.pass(listedMs - 1);
+  }
+  expect([text("problem"), node.log.length]).toEqual(["text", 2]);
+  node.pass(1);
+  expect(text("problem")).toBeNull();
+});

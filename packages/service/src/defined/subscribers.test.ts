@@ -1,0 +1,90 @@
+import { expect, it } from "vitest";
+import { idleHost, OUTLINE } from "../../test/idle-host.ts";
+import { responseHeader } from "../message-header.ts";
+import type { TestClient } from "../testing/index.ts";
+import { decodeText } from "./protocol.ts";
+import { ServiceStatus } from "./service-status.ts";
+import { Subscribers } from "./subscribers.ts";
+
+/** Three of these are more than one turn writes. */
+const LARGE = "x".repeat(800_000);
+
+function setUp(count: number) {
+  const { node, host, connect } = idleHost();
+  const queue = { bytes: 0 };
+  const subscribers = new Subscribers(new ServiceStatus(OUTLINE, host), (bytes) => {
+    queue.bytes += bytes;
+  });
+  const clients = Array.from({ length: count }, connect);
+  for (const client of clients) subscribers.add(client);
+  return { node, subscribers, clients, queue, connect };
+}
+
+const textsOf = (client: TestClient) =>
+  client
+    .takeEvents()
+    .map((bytes) => decodeText(bytes.subarray(responseHeader.size, responseHeader.size + 1)));
+
+it("each open subscriber gets each event once, at once", () => {
+  const { node, subscribers, clients, queue } = setUp(4);
+  subscribers.add(clients[0]!);
+  subscribers.remove(clients[1]!);
+  clients[2]!.close();
+  for (const events of [["a", "b"], [], ["c"]]) subscribers.emit(events);
+  expect(clients.map(textsOf)).toEqual([["a", "b", "c"], [], [], ["a", "b", "c"]]);
+  expect([queue.bytes, node.timers]).toEqual([0, []]);
+});
+
+it("nothing is kept without subscribers", () => {
+  const { subscribers, queue } = setUp(0);
+  subscribers.emit(["a"]);
+  expect(queue.bytes).toBe(0);
+});
+
+it("events wait for the next turn after 2 MiB, and do not reach a later subscriber", () => {
+  const { node, subscribers, clients, queue, connect } = setUp(4);
+  for (const text of [LARGE, "b", "c"]) subscribers.emit([text]);
+  clients.push(connect());
+  subscribers.add(clients[4]!);
+  expect([clients.map(textsOf), node.timers.length]).toEqual([[["x"], ["x"], ["x"], [], []], 1]);
+  expect(queue.bytes).toBeGreaterThan(LARGE.length);
+  node.expireTimers();
+  expect([clients.map(textsOf), queue.bytes]).toEqual([
+    [["b", "c"], ["b", "c"], ["b", "c"], ["x", "b", "c"], []],
+    0,
+  ]);
+});
+
+it("an event that is emitted between turns follows those that wait", () => {
+  const { node, subscribers, clients } = setUp(1);
+  subscribers.emit([LARGE, LARGE, LARGE, "a"]);
+  subscribers.emit([LARGE, LARGE, LARGE, "b"]);
+  node.expireTimers();
+  subscribers.emit(["c"]);
+  node.expireTimers();
+  expect(textsOf(clients[0]!).join("")).toBe("xxxaxxxbc");
+});
+
+it("small events count towards a turn too", () => {
+  const { subscribers, clients } = setUp(1);
+  subscribers.emit(Array.from({ length: 5000 }, () => ""));
+  expect(clients[0]!.events.length).toBeLessThan(5000);
+});
+
+it.each([
+  ["larger than 1 MiB", [["x".repeat(2 ** 20), "b"]]],
+  ["faster than they can be written", [Array.from({ length: 340 }, () => LARGE), ["b"]]],
+])("all are disconnected when events are %s", (reason, batches) => {
+  const { node, subscribers, clients, queue } = setUp(2);
+  for (const events of batches) subscribers.emit(events);
+  expect([clients.map(({ open }) => open), queue.bytes]).toEqual([[false, false], 0]);
+  subscribers.emit(batches[0]!);
+  expect([node.log, queue.bytes]).toEqual([[expect.stringContaining(reason)], 0]);
+});
+
+it("the queue holds the most that one entry may emit", () => {
+  const { subscribers, node } = setUp(1);
+  subscribers.emit(Array.from({ length: 170 }, () => LARGE));
+  subscribers.emit(["b"]);
+  expect(node.log).toEqual([]);
+});
