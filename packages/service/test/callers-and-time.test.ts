@@ -102,8 +102,8 @@ describe("the agreed time", () => {
 
   it("does not jump when a node with a wrong time of day joins", async () => {
     const ring = JournalRing.formed();
-    ring.pass(500);
     ring.start(1, { timeOfDayMs: 900 * HOUR_MS });
+    ring.pass(500);
     ring.form(1, 2, 3);
     expect((await ring.on(1).context()).now).toBe(500);
   });

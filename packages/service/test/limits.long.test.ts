@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { writePieces } from "../src/defined/snapshot.ts";
 import { JournalRing, journal } from "./journal-ring.ts";
 
 it("calls wait in a burst that exceeds the limits of the connection", async () => {
@@ -13,6 +14,8 @@ it("calls wait in a burst that exceeds the limits of the connection", async () =
 
 it("a state of more than 256 MiB is refused", () => {
   const line = "x".repeat(2 ** 20);
-  const service = journal({ initial: () => ({ lines: Array.from({ length: 257 }, () => line) }) });
-  expect(() => new JournalRing(service, [1])).toThrow("It is larger than 256 MiB");
+  const state = Array.from({ length: 257 }, () => line);
+  const timers = { byKey: new Map(), inOrder: [] };
+  const pieces = writePieces({ state, version: 1, nowMs: 0, callers: new Set(), timers });
+  expect(() => [...pieces]).toThrow("It is larger than 256 MiB");
 });

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
 import { describe, expect, it } from "vitest";
-import { OutcomeUnknownError } from "../src/index.ts";
-import { concatenate, ignoringCallers, JournalRing, journal } from "./journal-ring.ts";
+import { OutcomeUnknownError, type SetupContext } from "../src/index.ts";
+import { concatenate, ignoringCallers, type Journal, JournalRing, journal } from "./journal-ring.ts";
 
 const recordOf = (ring: JournalRing, nodeId: number) => ring.node(nodeId).storage("journal").load();
 
@@ -175,17 +175,13 @@ describe("a state transfer", () => {
     ).toHaveLength(1);
   });
 
-  it("takes no piece from a node that is not its sender", () => {
+  it("is ended once, and takes no piece after its end", () => {
     const ring = JournalRing.formed();
-    ring.start(3);
-    ring.stall(1, "write");
+    ring.startWithSlowDisk(3);
     ring.form(1, 2, 3);
-    ring.stall(3, "read");
-    ring.forge(2, { type: "piece", text: "", endsSlice: true });
-    ring.resume(3);
-    ring.resume(1);
+    expect(ring.messages(1, "piece")).toHaveLength(2);
     ring.forge(1, { type: "piece", text: "", endsSlice: true });
-    expect([ring.states, ring.errors(3)]).toEqual([["serving", "serving", "serving"], []]);
+    expect(ring.errors(3)).toEqual([]);
   });
 
   it("that is damaged stops only the node that reads it", () => {
@@ -222,7 +218,30 @@ it("the log and the status tell of a new state and of each new version", () => {
     if (nodeId === 2) expect([numberOf("declared_version"), numberOf("version")]).toEqual([2, 1]);
     ring.form(1, 2, 3);
   }
+  ring.form(1, 2, 3);
   expect([notices(), numberOf("version")]).toEqual([[expect.stringContaining("version 2")], 2]);
+});
+
+it("a new state whose upgrade fails stays at the first version", async () => {
+  const upgrade = (state: Journal, { now }: SetupContext) => (now === 0 ? state : (null as never));
+  const ring = new JournalRing(journal({ version: 2, upgrades: { 2: upgrade } }));
+  ring.pass(1);
+  ring.form(1, 2, 3);
+  expect(ring.status(1, "problem")).toContain("It stays at version 1.");
+});
+
+it.each([
+  ["is reported to a node that has restarted while it was away", false, 1],
+  ["is not reported to a new node", true, 0],
+])("an earlier loss %s", (_, hasLostDisk, count) => {
+  const ring = JournalRing.formed();
+  for (const nodeId of [2, 3]) ring.start(nodeId);
+  ring.form(2, 3);
+  ring.node(2).map.setString("runtime.force_service.journal", "yes");
+  ring.settle();
+  ring.start(1, { hasLostDisk });
+  ring.form(1, 2, 3);
+  expect(ring.errors(1)).toHaveLength(count);
 });
 
 describe("a message is ignored", () => {

@@ -9,7 +9,7 @@ const MIB = 2 ** 20;
 const ignore = () => undefined;
 const voters = [{ nodeId: 1, votes: 1 }];
 const epoch = { sequence: 4, round: 1, id: "epoch" };
-const release = { version: 1, operations: [] };
+const release = { version: 1, operations: ["add"] };
 const record = { format: FORMATS.oldest, epoch, release, voterLists: [voters] };
 const copyOf = (baseId: string) => ({ epoch, release, applied: 0, baseId, interruption: null }) as Copy;
 
