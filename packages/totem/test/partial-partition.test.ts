@@ -1,6 +1,7 @@
 import { assert, describe, expect, it } from "vitest";
 import { VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
 import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
+import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 
 /** Starts a node for each key of `lists`, with the value as its member list. */
 function cluster(lists: Readonly<Record<number, readonly number[]>>, seed = 1): VirtualNetwork {
@@ -178,6 +179,13 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
       network.runUntil(() => network.isRing([1, 2, 3, 4]), 2000, "a ring of all");
       expect(other.logs).toContain(`notice Node ${oneWay} receives our packets again.`);
     }
+  });
+
+  it("rejoins if it answers only joins, as earlier releases do", () => {
+    const network = filteredNetwork(3, (id) => id !== 3);
+    network.run(30_000);
+    network.filter = ({ to, bytes }) => to !== 3 || bytes[TYPE_AT] !== PacketType.mergeDetect;
+    network.runUntil(() => network.isRing([1, 2, 3]), 2000, "a ring of all");
   });
 
   it("does not delay other nodes that leave and join", () => {

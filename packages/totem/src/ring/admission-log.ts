@@ -75,9 +75,10 @@ export class AdmissionLog {
       const number = this.#environment.portOf?.(id);
       const port = number === undefined ? "its UDP port" : `UDP port ${number}`;
       const text = `Node ${id} reaches this node but does not receive our packets. Check that ${port} is open there.`;
-      return { kind: "oneWay", text, delayMs };
+      const doubt = " It is a C node and gives no reason, so it may instead be cut off from another member.";
+      return { kind: "oneWay", text: peer.kind === "c" ? text + doubt : text, delayMs };
     }
-    if (this.#reachability.refusal(id, now) === "leftToC") {
+    if (this.#reachability.whyKeptOut(id, now) === "leftToC") {
       const others = now.members.filter((member) => this.#reachability.observe(member).kind === "c");
       const text = `Node ${id} reaches this node but not node ${others.join(" ")}. Check that it is in the nodelist there.`;
       return { kind: "leftToC", text, delayMs: now.lifetimeMs };

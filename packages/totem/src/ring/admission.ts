@@ -3,6 +3,7 @@ import { encodeMergeDetect, type MergeDetect, type Report } from "../wire/merge-
 import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { joinSpacingMs } from "./join-pacing.ts";
+import { without } from "./node-set.ts";
 import type { Situation } from "./reachability/situation.ts";
 import type { RingCore } from "./ring-core.ts";
 
@@ -95,8 +96,8 @@ export function mayAdmit(core: RingCore, nodeId: number): boolean {
 }
 
 /**
- * Whether other members may not have installed this node's ring yet. They would bring their failed lists into the next
- * GATHER. A node that was just excluded would then be excluded again, start over, and end that ring in the same way.
+ * Whether other members may still be in RECOVERY, which lasts until the token has come back. A GATHER now would start
+ * with their old failed lists, and so exclude the same nodes again, without end.
  * A node that is alone first lets its services synchronize, or it would keep its old quorum through the next GATHER.
  */
 function isBeingInstalled(core: RingCore): boolean {
@@ -115,14 +116,22 @@ export function isFutile({ behaviour, members }: RingCore, { systemFrom, failed 
  * Tells a node that this ring continues without it, as a new GATHER would, but without ending the ring. The node may
  * still be quorate in its old ring, and would otherwise stay so until its consensus timeout.
  */
-export function refuse(core: RingCore, nodeId: number): void {
+export function tellExcluded(core: RingCore, nodeId: number): void {
+  sendJoinOutsideRing(core, nodeId, [nodeId]);
+}
+
+/** Sends one node a join that names it and the members, without entering GATHER. */
+function sendJoinOutsideRing(core: RingCore, nodeId: number, failed: readonly number[]): void {
+  const { unlisted, unheard } = joinReport(core);
   const join = encodeJoin({
     systemFrom: core.nodeId,
     leave: false,
     processors: [...core.members, nodeId],
-    failed: [nodeId],
+    failed,
     ringSequence: core.ringId.sequence,
-    ...joinReport(core),
+    unlisted,
+    // The node is heard, whatever the verdict on it.
+    unheard: without(unheard, [nodeId]),
   });
   core.counters.memb_join_tx++;
   core.environment.sendToken(nodeId, join, join.length);
@@ -138,7 +147,7 @@ export function exclusions(core: RingCore): readonly number[] {
   return core.reachability.exclusions(now);
 }
 
-/** The lists that this node appends to its joins. */
+/** Returns the lists to append to a join that is being sent, and records them as the reasons of its failed list. */
 export function joinReport(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
   if (!core.behaviour.handlePartialPartitions) return { unlisted: null, unheard: [] };
   const now = situation(core);
@@ -168,6 +177,7 @@ export function helloTimerExpired(core: RingCore): void {
   hello.checkedMs = nowMs;
   if (hasNews || nowMs >= hello.dueMs) {
     sendMergeDetect(core, report);
+    if (!hasNews) for (const id of reachability.needProposal) sendJoinOutsideRing(core, id, []);
     hello.report = report;
     hello.dueMs = nowMs + helloIntervalMs(core);
   }

@@ -10,7 +10,7 @@ import {
   mayAdmit,
   noteJoin,
   noteTimedOut,
-  refuse,
+  tellExcluded,
 } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
 import { nextJoinMs, sendPacedJoin } from "./join-pacing.ts";
@@ -24,7 +24,7 @@ import { noteJoinDuringHold } from "./token-timing.ts";
 /**
  * GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6). To
  * Totem's rules it adds two questions: `mayAdmit` before a node becomes a candidate, and `exclusions` whenever there is
- * new evidence about the candidates.
+ * new evidence about the candidates. The `note` functions pass that evidence on.
  */
 
 /** By how much a new ring's sequence exceeds the highest that its representative has heard of. */
@@ -186,7 +186,7 @@ function receiveJoinInRing(core: RingCore, join: Join, isFromOlderRing: boolean)
     if (isFromOlderRing) return;
     noteJoinDuringHold(core, join);
     processJoin(core, join);
-  } else if (isFutile(core, join)) refuse(core, sender);
+  } else if (isFutile(core, join)) tellExcluded(core, sender);
   else if (mayAdmit(core, sender)) processJoin(core, join);
 }
 

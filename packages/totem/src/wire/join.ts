@@ -32,6 +32,11 @@ export interface Join {
   readonly unheard: readonly number[];
 }
 
+/** Whether the sender of a join is a C node, which appends nothing to the standard lists. */
+export function isFromC({ unlisted }: Join): boolean {
+  return unlisted === null;
+}
+
 function readNodeIds(view: DataView, offset: number, count: number): number[] {
   const ids = new Array<number>(count);
   for (let i = 0; i < count; i++) ids[i] = view.getUint32(offset + WORD_BYTES * i, true);

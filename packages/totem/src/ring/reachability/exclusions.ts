@@ -54,7 +54,9 @@ function inConflict(candidates: readonly number[], evidence: Evidence): readonly
   const { observe } = evidence;
   const conflicts = candidates.flatMap((reporter) =>
     [...observe(reporter).report]
-      .filter(([id, status]) => isPathFault(status) && candidates.includes(id) && !isAwaited(id, evidence))
+      .filter(
+        ([id, status]) => isPathFault(status) && candidates.includes(id) && !isSilentMember(id, evidence),
+      )
       .map(([id]): Conflict => [reporter, id]),
   );
   const isDue = conflicts.some(([reporter, id]) => observe(reporter).attempt.join?.failed.includes(id));
@@ -74,18 +76,34 @@ function resolve(
   const { nodeId, observe, members, ringSequence } = evidence;
   // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
   const ringOf = (id: number) => Math.max(observe(id).ringSequence, members.includes(id) ? ringSequence : 0);
-  const ringSize = (id: number) => candidates.filter((other) => ringOf(other) === ringOf(id)).length;
-  const opponents = (id: number) => new Set(conflicts.filter((pair) => pair.includes(id)).flat()).size;
-  const [first] = without([...new Set(conflicts.flat())], [nodeId]).sort(
-    (a, b) =>
-      Number(isResponsive(a, evidence)) - Number(isResponsive(b, evidence)) ||
-      opponents(b) - opponents(a) ||
-      ringSize(a) - ringSize(b) ||
-      b - a,
+  const ranks = new Map(
+    candidates.map((id) => [
+      id,
+      { id, opponents: new Set<number>(), ring: ringOf(id), isResponsive: isResponsive(id, evidence) },
+    ]),
   );
-  if (first === undefined) return [];
-  const remaining = conflicts.filter((pair) => !pair.includes(first));
-  return [first, ...resolve(remaining, without(candidates, [first]), evidence)];
+  for (const [one, other] of conflicts) {
+    ranks.get(one)?.opponents.add(other);
+    ranks.get(other)?.opponents.add(one);
+  }
+  const excluded: number[] = [];
+  for (;;) {
+    const ringSizes = new Map<number, number>();
+    for (const { ring } of ranks.values()) ringSizes.set(ring, (ringSizes.get(ring) ?? 0) + 1);
+    const [first] = [...ranks.values()]
+      .filter(({ id, opponents }) => id !== nodeId && opponents.size > 0)
+      .sort(
+        (a, b) =>
+          Number(a.isResponsive) - Number(b.isResponsive) ||
+          b.opponents.size - a.opponents.size ||
+          ringSizes.get(a.ring)! - ringSizes.get(b.ring)! ||
+          b.id - a.id,
+      );
+    if (first === undefined) return excluded;
+    excluded.push(first.id);
+    ranks.delete(first.id);
+    for (const { opponents } of ranks.values()) opponents.delete(first.id);
+  }
 }
 
 /**
@@ -102,7 +120,7 @@ function disputed(candidates: readonly number[], evidence: Evidence): readonly n
     if (kind !== "ours" || excluded.includes(author) || failed.includes(nodeId)) continue;
     if (!isResponsive(author, evidence)) continue;
     const named = without(candidates, excluded).filter(
-      (id) => failed.includes(id) && !isAwaited(id, evidence),
+      (id) => failed.includes(id) && !isSilentMember(id, evidence),
     );
     addAll(excluded, named.some((id) => members.includes(id)) ? [author] : named);
   }
@@ -113,7 +131,7 @@ function disputed(candidates: readonly number[], evidence: Evidence): readonly n
  * Whether a member sends no joins. It may be cut off and still quorate, so only a timeout may exclude it, and not another
  * node's report.
  */
-function isAwaited(id: number, { nodeId, members, observe, joinsSinceMs }: Evidence): boolean {
+function isSilentMember(id: number, { nodeId, members, observe, joinsSinceMs }: Evidence): boolean {
   return id !== nodeId && members.includes(id) && observe(id).heardMs <= joinsSinceMs;
 }
 

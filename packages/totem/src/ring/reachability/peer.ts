@@ -49,8 +49,8 @@ export class Attempt {
   join: Join | null = null;
   /** Whether it is known to form a ring without this node. */
   excludesThisNode = false;
-  /** Whether it is on the failed list for a broken path. The joins say so even if the verdict ends meanwhile. */
-  hasFailedUnreachable = false;
+  /** Whether this node's joins give a broken path as the reason for its failure. They do so even if the verdict ends. */
+  isReportedUnheard = false;
 }
 
 /** What `Reachability` knows about another node. */

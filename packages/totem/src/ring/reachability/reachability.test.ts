@@ -79,8 +79,8 @@ class Node {
     return this;
   }
 
-  refusal(id: number) {
-    return this.reachability.refusal(id, this.now);
+  whyKeptOut(id: number) {
+    return this.reachability.whyKeptOut(id, this.now);
   }
 
   mayAdmit(id: number): boolean {
@@ -99,9 +99,9 @@ class Node {
 describe("a verdict (spec totem 6.7)", () => {
   it("ends only when the node is heard and answers", () => {
     const node = new Node().missNodes([3]);
-    expect(node.refusal(3)).toBe("unheard");
-    expect(node.hello(3).refusal(3)).toBe("oneWay");
-    expect(node.hello(3, { 1: "unheard" }).refusal(3)).toBe("oneWay");
+    expect(node.whyKeptOut(3)).toBe("unheard");
+    expect(node.hello(3).whyKeptOut(3)).toBe("oneWay");
+    expect(node.hello(3, { 1: "unheard" }).whyKeptOut(3)).toBe("oneWay");
     expect(node.hello(3, { 1: "reachable" }).mayAdmit(3)).toBe(true);
   });
 
@@ -114,9 +114,9 @@ describe("a verdict (spec totem 6.7)", () => {
   it("lasts while another node hears the node, and then expires", () => {
     const node = new Node().missNodes([3]);
     for (let i = 0; i < 3; i++) node.pass(LIFETIME_MS - 1).hello(2, { 3: "refused" });
-    expect(node.pass(LIFETIME_MS - 1).refusal(3)).toBe("unheard");
+    expect(node.pass(LIFETIME_MS - 1).whyKeptOut(3)).toBe("unheard");
     expect(node.needsHellos).toBe(true);
-    expect(node.pass(1).refusal(3)).toBeNull();
+    expect(node.pass(1).whyKeptOut(3)).toBeNull();
     expect(node.needsHellos).toBe(false);
   });
 
@@ -135,9 +135,9 @@ describe("a verdict (spec totem 6.7)", () => {
     const node = new Node();
     node.unlisted = [3];
     node.reachability.notListed(3, node.now);
-    expect(node.hello(3, { 1: "reachable" }).refusal(3)).toBe("unlisted");
+    expect(node.hello(3, { 1: "reachable" }).whyKeptOut(3)).toBe("unlisted");
     node.unlisted = [];
-    expect(node.pass(1).refusal(3)).toBe("unheard");
+    expect(node.pass(1).whyKeptOut(3)).toBe("unheard");
     expect(node.hello(3, { 1: "reachable" }).mayAdmit(3)).toBe(true);
   });
 
@@ -158,7 +158,7 @@ describe("a verdict (spec totem 6.7)", () => {
     const node = new Node().missNodes([3]).enterGather([1, 2, 3]);
     node.gather = { ...node.gather, failed: node.exclusions };
     node.reachability.failedListSent(node.now);
-    expect(node.join(3).refusal(3)).toBeNull();
+    expect(node.join(3).whyKeptOut(3)).toBeNull();
     expect(node.reachability.joinReport(node.now).unheard).toEqual([3]);
     expect(node.install().reachability.joinReport(node.now).unheard).toEqual([]);
   });
@@ -170,14 +170,14 @@ describe("a report (spec totem 6.7)", () => {
     { from: 3, about: 2 },
   ])("of node $from keeps node 3 out until it is withdrawn or expires", ({ from, about }) => {
     const reported = () => new Node().hello(from, { [about]: "unheard" });
-    expect([reported().refusal(3), reported().needsHellos]).toEqual(["reported", true]);
-    expect(reported().hello(from).refusal(3)).toBeNull();
+    expect([reported().whyKeptOut(3), reported().needsHellos]).toEqual(["reported", true]);
+    expect(reported().hello(from).whyKeptOut(3)).toBeNull();
     expect(
       reported()
         .pass(LIFETIME_MS - 1)
-        .refusal(3),
+        .whyKeptOut(3),
     ).toBe("reported");
-    expect(reported().pass(LIFETIME_MS).refusal(3)).toBeNull();
+    expect(reported().pass(LIFETIME_MS).whyKeptOut(3)).toBeNull();
   });
 
   it("of a refusal keeps its author out, but is not returned as a refusal, which would never end", () => {
@@ -199,20 +199,20 @@ describe("a path that comes back (spec totem 6.7)", () => {
 
   it("waits for the other paths to the same ring", () => {
     const node = afterFirstPath();
-    expect(node.refusal(3)).toBe("holdDown");
-    expect(node.hello(4, { 1: "reachable" }).refusal(3)).toBeNull();
+    expect(node.whyKeptOut(3)).toBe("holdDown");
+    expect(node.hello(4, { 1: "reachable" }).whyKeptOut(3)).toBeNull();
   });
 
   it("waits for half a lifetime at most", () => {
     expect(
       afterFirstPath()
         .pass(LIFETIME_MS / 2)
-        .refusal(3),
+        .whyKeptOut(3),
     ).toBeNull();
   });
 
   it("does not wait for a node of a third ring", () => {
-    expect(new Node().missNodes([3, 4]).hello(3, { 1: "reachable" }).refusal(3)).toBeNull();
+    expect(new Node().missNodes([3, 4]).hello(3, { 1: "reachable" }).whyKeptOut(3)).toBeNull();
   });
 });
 

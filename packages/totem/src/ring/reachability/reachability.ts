@@ -3,21 +3,24 @@
  * ring for every node that any member hears, again and again if that cannot succeed. Here the first attempt leaves a
  * *verdict* on the broken path. Nodes tell each other their verdicts in *reports*, which joins and *hellos* carry.
  *
- * | a node is kept out because         | that is renewed by                   | and ends when                        |
- * |------------------------------------|--------------------------------------|--------------------------------------|
- * | this node has a verdict on it      | hearing it, or a node that hears it  | it answers (see `PeerState`)         |
- * | it or a member reports a verdict   | the reporter's hellos and joins      | the next of these omits the verdict  |
- * | its ring's paths are coming back   | another path that comes back         | all of them are back                 |
- * | it refuses this node               | its hellos and joins                 | one of these accepts this node       |
+ * | `whyKeptOut`  | meaning                                      | is renewed by                 | ends when                 |
+ * |---------------|----------------------------------------------|-------------------------------|---------------------------|
+ * | a `PathFault` | this node has a verdict on the node          | hearing it, here or elsewhere | it answers (`PeerState`)  |
+ * | `reported`    | it or a member reports a verdict on the path | the reporter's hellos, joins  | one omits the verdict     |
+ * | `holdDown`    | a path to its ring is back, others are not   | another path that comes back  | all are back              |
+ * | `leftToC`     | a C member, which reports nothing, decides   | (lasts while one is a member) | that member hears it      |
+ * | `refuses`     | it keeps this node out, for one of the above | its hellos and joins          | one accepts this node     |
  *
- * Each of these also expires within one lifetime if it is not renewed. All nodes merge once the network is whole:
+ * What is not renewed expires after one lifetime in OPERATIONAL. All nodes merge once the network is whole:
  *
- * 1. A node that knows of a verdict or a refusal sends hellos on a timer, and so does every node that receives one.
+ * 1. A node sends hellos on a timer while it keeps a node out, or hears that another one does.
  * 2. So every verdict gets its answer, and ends. Only a failed attempt to form a ring makes a new one.
  * 3. Each further row depends only on the rows above it, so they end in turn. What remains is plain Totem.
+ *
+ * C nodes answer a hello with a join, as they do any merge detect. So do our earlier releases once they get a proposal.
  */
 
-import { type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
+import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
 import { without } from "../node-set.ts";
 import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
@@ -34,15 +37,8 @@ import {
 } from "./peer.ts";
 import type { Situation } from "./situation.ts";
 
-/**
- * Why this node keeps another out of its ring:
- *
- * - a `PathFault`: this node's own verdict;
- * - `reported`: the node or a member has reported a verdict on the path between them;
- * - `holdDown`: a path has just come back, but others to that node's ring have not. A merge now would split that ring;
- * - `leftToC`: a C member has not proposed it. C reports nothing, but proposes every node as soon as it hears it.
- */
-export type Refusal = PathFault | "reported" | "holdDown" | "leftToC";
+/** Why a node of another ring is not proposed. The table above explains each reason. */
+export type KeptOutReason = PathFault | "reported" | "holdDown" | "leftToC" | "refuses";
 
 /** The part of the lifetime for which a path that has come back waits for the others. */
 const HOLD_DOWN_PART = 1 / 2;
@@ -59,10 +55,9 @@ export class Reachability {
 
   // ---- the two questions
 
-  /** Whether to propose a ring with a node that has been heard. If it refuses, GATHER would only stall this ring. */
+  /** Whether to propose a ring with a node that has been heard. */
   mayAdmit(nodeId: number, now: Situation): boolean {
-    if (now.members.includes(nodeId)) return true;
-    return this.refusal(nodeId, now) === null && !this.observe(nodeId).refuses(this.#nodeId);
+    return now.members.includes(nodeId) || this.whyKeptOut(nodeId, now) === null;
   }
 
   /** The candidates that are not on the failed list yet, but cannot be in the next ring. */
@@ -71,16 +66,17 @@ export class Reachability {
   }
 
   /** Why this node keeps a node of another ring out, or null if it does not. */
-  refusal(nodeId: number, now: Situation): Refusal | null {
+  whyKeptOut(nodeId: number, now: Situation): KeptOutReason | null {
     const fault = this.#faultOf(nodeId, now);
     if (fault !== null) return fault;
-    const isRingSeparated = [...this.observe(nodeId).report].some(
-      ([id, status]) => status === "member" && !now.members.includes(id) && this.#faultOf(id, now) !== null,
-    );
-    if (now.nowMs < this.#holdDownUntilMs && isRingSeparated) return "holdDown";
+    const isSeparatedMember = ([id, status]: [number, PeerStatus]) =>
+      status === "member" && !now.members.includes(id) && this.#faultOf(id, now) !== null;
+    if (now.nowMs < this.#holdDownUntilMs && [...this.observe(nodeId).report].some(isSeparatedMember))
+      return "holdDown";
     if (now.state === "operational" && now.members.some((id) => this.observe(id).kind === "c"))
       return "leftToC";
-    return null;
+    // GATHER would only stall this ring.
+    return this.observe(nodeId).refuses(this.#nodeId) ? "refuses" : null;
   }
 
   #faultOf(nodeId: number, now: Situation): PathFault | "reported" | null {
@@ -116,12 +112,12 @@ export class Reachability {
   }
 
   joinReceived(join: Join, now: Situation): void {
-    const { systemFrom, processors, failed, unlisted, unheard } = join;
+    const { systemFrom, processors, failed, unheard } = join;
     const peer = this.#record(systemFrom, now);
     // The sender is in GATHER and answers no hellos, so the attempt itself has to show whether it hears this node.
     if (peer.state.name === "unheard" && !unheard.includes(this.#nodeId)) this.#endVerdict(peer, now);
     this.heard(systemFrom, join.ringSequence, now);
-    peer.kind = unlisted === null ? "c" : "ours";
+    peer.kind = isFromC(join) ? "c" : "ours";
     peer.attempt.join = join;
     peer.believe(this.#reportOf(join, now), now);
     if (unheard.includes(this.#nodeId) || this.#mayHaveTimedOut(join, now)) peer.answeredMs = LONG_AGO;
@@ -154,9 +150,9 @@ export class Reachability {
   failedListSent(now: Situation): void {
     for (const id of without(now.gather.failed, [this.#nodeId, ...now.gather.leavers])) {
       const peer = this.#record(id, now);
-      // A node that has adopted a failed list says whether it hears those nodes, which `#isAbsent` needs to know.
+      // This includes entries that were adopted from a member, so that the others learn whether anyone hears the node.
       if (peer.state.name !== "reachable" || peer.heardMs < listeningSinceMs(now))
-        peer.attempt.hasFailedUnreachable = true;
+        peer.attempt.isReportedUnheard = true;
     }
   }
 
@@ -180,9 +176,9 @@ export class Reachability {
       if (peer.reportUntilMs <= now.nowMs) peer.report = STRANGER.report;
       if (peer.state.name === "reachable") continue;
       const { name, untilMs } = peer.state;
-      const isUnheard = name === "unlisted" ? now.isListed(id) : !peer.isHeard(now);
+      const becomesUnheard = name === "unlisted" ? now.isListed(id) : !peer.isHeard(now);
       if (untilMs <= now.nowMs) peer.state = REACHABLE;
-      else if (isUnheard) peer.state = { name: "unheard", untilMs };
+      else if (becomesUnheard) peer.state = { name: "unheard", untilMs };
     }
   }
 
@@ -200,8 +196,11 @@ export class Reachability {
     for (const id of without(now.members, [this.#nodeId])) report.set(id, "member");
     for (const [id, peer] of this.#peers) {
       if (peer.state.name !== "reachable") report.set(id, peer.state.name);
-      else if (!report.has(id) && peer.isHeard(now))
-        report.set(id, this.refusal(id, now) === null ? "reachable" : "refused");
+      else if (!report.has(id) && peer.isHeard(now)) {
+        // A refusal is not returned, or two nodes would refuse each other for ever.
+        const reason = this.whyKeptOut(id, now);
+        report.set(id, reason === null || reason === "refuses" ? "reachable" : "refused");
+      }
     }
     return report;
   }
@@ -209,10 +208,19 @@ export class Reachability {
   /** The report of the next join. It has only two lists, so one-way paths count as unheard. */
   joinReport(now: Situation): Pick<Join, "unlisted" | "unheard"> {
     const named = [...this.#peers]
-      .filter(([, { state, attempt }]) => state.name !== "reachable" || attempt.hasFailedUnreachable)
+      .filter(([, { state, attempt }]) => state.name !== "reachable" || attempt.isReportedUnheard)
       .map(([id]) => id);
     const unlisted = named.filter((id) => this.observe(id).state.name === "unlisted" && !now.isListed(id));
     return { unlisted, unheard: without(named, unlisted) };
+  }
+
+  /** The nodes of ours that do not answer and send no hellos. An earlier release answers only a join that proposes it. */
+  get needProposal(): readonly number[] {
+    return [...this.#peers]
+      .filter(
+        ([, { kind, state, report }]) => kind === "ours" && state.name === "oneWay" && report.size === 0,
+      )
+      .map(([id]) => id);
   }
 
   // ---- explanations
@@ -267,11 +275,12 @@ export class Reachability {
   }
 
   /**
-   * Whether a C node may have given up on this one because it does not hear it. C gives no reasons, but that takes a
-   * consensus timeout. An earlier exclusion is the answer to this node's own, and a verdict on it would cause the next.
+   * Whether a C node has put this one on its failed list because it does not hear it. C gives no reasons, but it needs a
+   * consensus timeout to conclude that. If it does so sooner, it only follows another node's failed list, perhaps this
+   * node's own. A verdict would then exclude it from the next attempt too, and so on without end.
    */
-  #mayHaveTimedOut({ unlisted, failed }: Join, { nowMs, gather, lifetimeMs }: Situation): boolean {
-    return unlisted === null && failed.includes(this.#nodeId) && nowMs - gather.startedMs >= lifetimeMs / 2;
+  #mayHaveTimedOut(join: Join, { nowMs, gather, lifetimeMs }: Situation): boolean {
+    return isFromC(join) && join.failed.includes(this.#nodeId) && nowMs - gather.startedMs >= lifetimeMs / 2;
   }
 
   /** The report that a join implies. */
@@ -300,8 +309,8 @@ export class Reachability {
       const peer = this.#record(id, now);
       if (!peer.refuses(this.#nodeId)) peer.believe(new Map(peer.report).set(this.#nodeId, "refused"), now);
       // In GATHER, Totem itself counts the sender as failed. In later states it may ignore the join.
-      const isSure = id === systemFrom ? now.state !== "gather" : !isResponsive(id, evidence);
-      if (isNews && isSure) peer.attempt.excludesThisNode = true;
+      const isGone = id === systemFrom ? now.state !== "gather" : !isResponsive(id, evidence);
+      if (isNews && isGone) peer.attempt.excludesThisNode = true;
     }
   }
 
@@ -315,8 +324,8 @@ export class Reachability {
     if (this.observe(nodeId).state.name !== "unheard") return false;
     return without(now.gather.processors, [this.#nodeId]).every((id) => {
       const { kind, state, attempt, report } = this.observe(id);
-      const isAudibleExcluder = state.name === "reachable" && attempt.join?.failed.includes(this.#nodeId);
-      if (!newMembers.includes(id) && !isAudibleExcluder) return true;
+      const hasExcludedThisNode = state.name === "reachable" && attempt.join?.failed.includes(this.#nodeId);
+      if (!newMembers.includes(id) && !hasExcludedThisNode) return true;
       return kind === "c" ? now.members.includes(nodeId) : report.get(nodeId) === "unheard";
     });
   }
