@@ -35,7 +35,6 @@ beforeAll(async () => {
   await debootstrap(system, "trixie", PACKAGES);
   execFileSync("git", ["clone", "--quiet", root, join(system, "clone")]);
   cpSync("/etc/hosts", join(system, "etc/hosts"));
-  // debootstrap cannot resolve the virtual packages that npm depends on.
   await expectSuccess("DEBIAN_FRONTEND=noninteractive apt-get install --yes --no-install-recommends npm");
   cpSync(CERTIFICATES, join(system, CERTIFICATES));
 }, 1_800_000);
