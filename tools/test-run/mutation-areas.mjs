@@ -79,9 +79,13 @@ export const AREAS = {
     maxTurns: 1000,
   },
   "service-rounds": {
+    files: ["packages/service/src/defined/{state-exchange,serving,state-comparison}.ts"],
+    tests: ["packages/service/test/!(*.long).test.ts"],
+    maxTurns: 1000,
+  },
+  "service-member": {
     files: [
-      "packages/service/src/defined/{state-exchange,serving,state-comparison,service-member,ring-view,saved-copy}.ts",
-      "packages/service/src/defined/{defined-engine,tasks,definition,caller}.ts",
+      "packages/service/src/defined/{service-member,ring-view,saved-copy,defined-engine,tasks,definition,caller}.ts",
     ],
     tests: ["packages/service/test/!(*.long).test.ts"],
     maxTurns: 1000,

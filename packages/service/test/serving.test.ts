@@ -1,6 +1,10 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
+import { encodeCall } from "../src/client/call-queue.ts";
+import { REQUEST } from "../src/defined/protocol.ts";
+import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
+import { TestClient } from "../src/testing/index.ts";
 import { eventsOf, JournalRing } from "./journal-ring.ts";
 
 const sendersOf = (ring: JournalRing, type: "tick" | "compare" | "callerLeft") =>
@@ -26,6 +30,11 @@ describe("ticks", () => {
     ring.resume(1);
     ring.pass(100);
     expect(sendersOf(ring, "tick")).toEqual([1]);
+  });
+
+  it("are not awaited without a timer", () => {
+    const comparisonMs = 1000;
+    expect(JournalRing.formed().node(1).timers).toMatchObject([{ ms: comparisonMs }]);
   });
 
   it("leave no timer behind when the round ends", async () => {
@@ -70,7 +79,7 @@ describe("a command whose node is replaced by one with a newer state", () => {
 
   it("is not sent again if it is that node's latest command in the state", async () => {
     const ring = JournalRing.formed();
-    for (const nodeId of [1, 2]) await ring.on(nodeId).context();
+    for (const nodeId of [2, 1]) await ring.on(nodeId).context();
     ring.flows = false;
     const outcome = ring
       .on(1)
@@ -95,6 +104,26 @@ it("a command is not answered by another node's command with the same number", a
   await ring.requests(2);
   ring.settle();
   expect(await answers).toEqual([1, 2]);
+});
+
+it("a command waits in its connection while the ring has no room", () => {
+  const node = JournalRing.formed().node(1);
+  const request = encodeCall(REQUEST.command, `add ${serialize("line")}`, "add");
+  node.room = 0;
+  expect(new TestClient(node.engines[0]!).ask(request)).toBe("later");
+});
+
+it("a copy counts only up to its first interruption, whose caller is told the cause", async () => {
+  const ring = JournalRing.formed();
+  for (const nodeId of ring.nodeIds) ring.interruptsAt.set(nodeId, nodeId === 1 ? "slow" : "slower");
+  ring.flows = false;
+  const outcomes = Promise.allSettled([ring.on(3).add("slow"), ring.on(3).add("slower")]);
+  await ring.requests(2);
+  ring.flows = true;
+  ring.settle();
+  const message = expect.stringContaining("It was interrupted.");
+  expect(await outcomes).toMatchObject([{ value: 1 }, { reason: { message } }]);
+  expect(await ring.on(1).all()).toEqual(["slow"]);
 });
 
 it("a query waits for the last of its caller's commands", async () => {
