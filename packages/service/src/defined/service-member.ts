@@ -135,8 +135,6 @@ export class ServiceMember {
 
   ringFormed({ ringId, members }: SyncStart): void {
     this.#ring = new RingView(ringId.sequence, members);
-    // A `rejoin` for the old ring is ignored, and `hello` takes its place.
-    if (this.#phase.name === "rejoining") this.#enter({ name: "betweenRings" });
   }
 
   /** This short message is all that the service adds to the synchronization. Returns false if the ring has no room. */

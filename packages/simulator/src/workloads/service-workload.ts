@@ -113,6 +113,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     return [new DefinedEngine(outlineOf(definition), this.runner(createMachine, delayMs))];
   }
 
+  /** Creates the runner of a node that starts. */
   protected runner(createMachine: () => Machine, delayMs: () => number): InlineRunner {
     return new InlineRunner(createMachine, delayMs);
   }
