@@ -78,9 +78,8 @@ describe.concurrent("two nodes that do not hear each other, while a third hears 
         // These calls outlast a token timeout and a consensus timeout, after which an unstable ring would have formed
         // anew.
         await waitForCalls(lab.host(excluded), CALLS);
-        // The excluded node tries once to join the new ring, which takes no notice of it.
         const formed = formedCounts().map((count, at) => count - before[at]!);
-        expect(formed).toEqual(numbers.map((number) => (number === excluded ? 2 : 1)));
+        expect(formed).toEqual([1, 1, 1]);
         await lab.heal();
         await cluster.waitForRing(numbers);
 
