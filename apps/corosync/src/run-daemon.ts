@@ -3,6 +3,7 @@ import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
 import { strerror } from "@corosync/codec/internal";
 import { type ConfigError, type LoadConfigOptions, loadConfig } from "@corosync/config";
+import { unencryptedRing } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { loadNative, type Native } from "@corosync/native";
 import { KnetTransport } from "@corosync/totem/internal";
@@ -119,6 +120,8 @@ class Daemon {
       for (const text of [...configuration.unusedKeyWarnings, ...configuration.riskWarnings]) warn(text);
       const loopback = loopbackFault(configuration);
       if (loopback !== null) warn(`${loopback.text} ${loopback.reason}`);
+      const unencrypted = unencryptedRing(configuration);
+      if (unencrypted !== null) warn(`${unencrypted.text}. ${unencrypted.reason}`);
       const settings = nodeSettings(configuration, warn);
       const calls = {
         setNice,

@@ -13,6 +13,7 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Cluster, connect } from "@corosync/client";
+import { authkeyFromBytes, createEnvelope, fillSystemRandom } from "@corosync/crypto";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { apply } from "../src/cluster/apply.ts";
@@ -201,6 +202,33 @@ describe("corosync-cluster with a daemon", () => {
     expect(statSync(join(folder, "authkey")).mode & 0o777).toBe(0o400);
     await rotateKey({ ...FLAGS, dryRun: true, json: true }, context);
     checkLine("corosync-cluster", output.at(-1)!);
+  });
+
+  it("leaves no file after a new key that opens an earlier packet, or holds the old key", async () => {
+    const { folder, context } = await start();
+    const old = readFileSync(join(folder, "authkey"));
+    const envelopeOf = (bytes: Uint8Array) => {
+      const key = authkeyFromBytes(bytes, "a file");
+      return createEnvelope({ cipher: "aes256", hash: "sha256", key, fillRandom: fillSystemRandom })!;
+    };
+    const packet = new Uint8Array(100);
+    const length = envelopeOf(old).seal(Uint8Array.of(1), 0, 1, packet, 0);
+    const revealing = () =>
+      readdirSync(folder, { recursive: true, withFileTypes: true }).flatMap((entry) => {
+        if (!entry.isFile()) return [];
+        const bytes = readFileSync(join(entry.parentPath, entry.name));
+        const opens =
+          bytes.length >= 128 && envelopeOf(bytes).open(packet, 0, length, new Uint8Array(100), 0) > 0;
+        const start = old.subarray(0, 30);
+        const forms = [
+          start,
+          ...(["hex", "base64", "base64url"] as const).map((form) => start.toString(form)),
+        ];
+        return opens || forms.some((form) => bytes.includes(form)) ? [entry.name] : [];
+      });
+    expect(revealing()).toEqual(["authkey"]);
+    await rotateKey(FLAGS, context);
+    expect(revealing()).toEqual([]);
   });
 
   it("refuses a new key while the key file is not the one that the daemon runs with", async () => {

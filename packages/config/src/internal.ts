@@ -24,3 +24,4 @@ export {
   type ReloadTarget,
 } from "./reload/node-reload.ts";
 export { timerConflicts, timerConflictsInFile } from "./warnings/timer-conflicts.ts";
+export { unencryptedRing } from "./warnings/unencrypted-ring.ts";

@@ -3,7 +3,7 @@ export { type CipherName, CipherSuiteError, type HashName } from "./envelope/cip
 export type { CryptoLibrary } from "./envelope/crypto-library.ts";
 export type { EnvelopeOptions, PacketFormat } from "./envelope/envelope-options.ts";
 export { createEnvelope } from "./envelope/openssl-envelope.ts";
-export type { PacketEnvelope } from "./envelope/packet-envelope.ts";
+export type { PacketEnvelope, PacketLabel } from "./envelope/packet-envelope.ts";
 export { OpenFailure } from "./envelope/packet-envelope.ts";
 export { createPortableEnvelope } from "./envelope/portable-envelope.ts";
 export { fillSystemRandom } from "./system-random.ts";

@@ -13,5 +13,8 @@ export { CRYPTO_LIBRARIES } from "./envelope/crypto-library.ts";
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
 export { isOpenFailure } from "./envelope/packet-envelope.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
+export { withoutLabels } from "./envelope/without-labels.ts";
 export { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";
+export { MESSAGE_LANE, NONCE_BYTES, RECEIPT_BYTES, SHORT_NONCE_BYTES } from "./replay/guarded-peer.ts";
+export { ALL_RECEIVERS, ReplayGuard, type Verdict } from "./replay/replay-guard.ts";
 export { checkSecrets, secretEnvelope } from "./secret.ts";

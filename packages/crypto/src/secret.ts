@@ -16,14 +16,9 @@ const PUBLIC_SECRET = "insecure";
 /**
  * Returns the secrets that keys are derived from, the newest first. Surrounding white space, such as a file's line end,
  * does not count.
- * @param withoutSecret how the caller's options say that no secret is wanted
  * @throws TypeError when there is none, or one together with `insecure`; RangeError when one is too short
  */
-export function checkSecrets(
-  secret: unknown,
-  insecure: boolean | undefined,
-  withoutSecret = "pass insecure: true",
-): readonly string[] {
+export function checkSecrets(secret: unknown, insecure: boolean | undefined): readonly string[] {
   const isList = Array.isArray(secret);
   const isMissing =
     secret === undefined || secret === null || secret === "" || (isList && secret.length === 0);
@@ -33,7 +28,7 @@ export function checkSecrets(
   }
   if (isMissing) {
     throw new TypeError(
-      `secret: is missing; is its environment variable set? ${ADVICE} To run without one, ${withoutSecret}.`,
+      `secret: is missing; is its environment variable set? ${ADVICE} To run without one, pass insecure: true.`,
     );
   }
   return isList
@@ -68,15 +63,17 @@ export function secretEnvelope(
   let sealing = oldest;
   return {
     overheadBytes: sealing.overheadBytes,
+    carriesLabels: true,
     sealedLength: (plainLength) => sealing.sealedLength(plainLength),
     plainLimit: (sealedBytes) => sealing.plainLimit(sealedBytes),
-    seal: (plain, offset, length, out, outOffset) => sealing.seal(plain, offset, length, out, outOffset),
-    open(packet, offset, length, out, outOffset) {
-      const result = sealing.open(packet, offset, length, out, outOffset);
+    seal: (plain, offset, length, out, outOffset, label) =>
+      sealing.seal(plain, offset, length, out, outOffset, label),
+    open(packet, offset, length, out, outOffset, label) {
+      const result = sealing.open(packet, offset, length, out, outOffset, label);
       if (!isOpenFailure(result)) return result;
       for (const envelope of envelopes) {
         if (envelope === sealing) continue;
-        const plainLength = envelope.open(packet, offset, length, out, outOffset);
+        const plainLength = envelope.open(packet, offset, length, out, outOffset, label);
         if (isOpenFailure(plainLength)) continue;
         const isNewer = envelopes.indexOf(envelope) < envelopes.indexOf(sealing);
         if (isNewer) sealing = envelope;

@@ -1,6 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { LogLimiter, type PeerError } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
+import { MESSAGE_LANE, type ReplayGuard } from "@corosync/crypto/internal";
 import {
   DATA_HEADER_BYTES,
   FRAME_BYTES_MIN,
@@ -15,15 +16,18 @@ import { type Host, LINKS_MAX } from "./host.ts";
 import type { HostTable } from "./host-table.ts";
 import type { KnetCounters } from "./knet-counters.ts";
 import type { KnetEnvironment } from "./knet-environment.ts";
-import { count } from "./link.ts";
+import { count, type Link } from "./link.ts";
 import type { LinkMonitor } from "./link-monitor.ts";
 import type { MessageCompression } from "./message-compression.ts";
+import type { ReplayReport } from "./replay-report.ts";
 
 /** Opens and checks datagrams (spec knet 4.4). It delivers messages, and passes other frames to the link monitor. */
 export class FrameReceiver {
   compression: MessageCompression;
   readonly #environment: KnetEnvironment;
   readonly #envelope: PacketEnvelope;
+  readonly #guard: ReplayGuard;
+  readonly #replays: ReplayReport;
   readonly #table: HostTable;
   readonly #counters: KnetCounters;
   readonly #monitor: LinkMonitor;
@@ -34,6 +38,8 @@ export class FrameReceiver {
   constructor(parts: KnetParts, compression: MessageCompression, monitor: LinkMonitor) {
     this.#environment = parts.environment;
     this.#envelope = parts.envelope;
+    this.#guard = parts.guard;
+    this.#replays = parts.replays;
     this.#table = parts.table;
     this.#counters = parts.counters;
     this.compression = compression;
@@ -55,9 +61,10 @@ export class FrameReceiver {
     }
     const startMs = this.#environment.now();
     const frame = this.#received;
-    frame.length = this.#envelope.open(bytes, offset, length, frame.bytes, 0);
+    frame.length = this.#guard.open(bytes, offset, length, frame.bytes, 0);
     const openedMs = this.#environment.now();
     if (frame.length < 0) {
+      this.#environment.undecryptable?.(from);
       this.#refuse(from, "Unable to decrypt packet: check authkey, crypto_cipher and crypto_hash");
       return;
     }
@@ -103,6 +110,7 @@ export class FrameReceiver {
       return;
     }
     count(link.counters.rx.data, frame.length);
+    if (!this.#admits(link, nowMs)) return;
     // A host that sends messages hears us, so the link is up before all pings are answered, as with libknet 1.27.
     if (!host.reachable && link.answers) this.#monitor.linkUp(host, link);
     if (!host.reachable) {
@@ -127,6 +135,19 @@ export class FrameReceiver {
     if (message === null) return;
     if (frame.compression === 0) this.#environment.deliver(new ByteSpan(message), host.id);
     else this.#decompress(message, host.id, from);
+  }
+
+  /** Whether replay protection lets a data frame pass. All links share one window, since any of them may carry it. */
+  #admits(link: Link, nowMs: number): boolean {
+    const verdict = this.#guard.judge(link.hostId, MESSAGE_LANE);
+    if (verdict === "fresh") return true;
+    if (verdict === "unproven") this.#monitor.challenge(link, nowMs);
+    if (!this.#guard.isEnforced) return true;
+    this.#counters.rxNotFreshPackets++;
+    const mayBeCopy = this.#table.topology.policy === "active" || this.#received.fragments > 1;
+    const isByDesign = mayBeCopy && (verdict === "repeated" || verdict === "overtaken");
+    if (!isByDesign) this.#replays.refused(link.hostId, verdict, link.address, nowMs);
+    return false;
   }
 
   #decompress(compressed: Uint8Array, hostId: number, from: string): void {

@@ -1,4 +1,5 @@
 import type { PacketEnvelope } from "@corosync/crypto";
+import { ALL_RECEIVERS, type ReplayGuard } from "@corosync/crypto/internal";
 import { DATA_HEADER_BYTES, FRAGMENTS_MAX, MESSAGE_BYTES_MAX, writeDataHeader } from "./frame.ts";
 import type { Host } from "./host.ts";
 import type { HostTable } from "./host-table.ts";
@@ -6,6 +7,7 @@ import type { KnetCounters } from "./knet-counters.ts";
 import type { Datagrams, KnetEnvironment } from "./knet-environment.ts";
 import { count, type Link, type Route } from "./link.ts";
 import { type MessageCompression, ZSTD } from "./message-compression.ts";
+import type { ReplayReport } from "./replay-report.ts";
 
 /** At each multiple of this message number all hosts are pinged, so that idle ones keep up (spec knet 5.1). */
 const FORCED_PING_SEQUENCES = 8191;
@@ -14,6 +16,9 @@ const FORCED_PING_SEQUENCES = 8191;
 export interface KnetParts {
   readonly environment: KnetEnvironment;
   readonly envelope: PacketEnvelope;
+  /** Seals and opens with the envelope. */
+  readonly guard: ReplayGuard;
+  readonly replays: ReplayReport;
   readonly table: HostTable;
   readonly counters: KnetCounters;
 }
@@ -23,6 +28,7 @@ export class FrameSender {
   compression: MessageCompression;
   readonly #environment: KnetEnvironment;
   readonly #envelope: PacketEnvelope;
+  readonly #guard: ReplayGuard;
   readonly #table: HostTable;
   readonly #counters: KnetCounters;
   readonly #forcePings: () => void;
@@ -41,6 +47,7 @@ export class FrameSender {
   constructor(parts: KnetParts, compression: MessageCompression, forcePings: () => void) {
     this.#environment = parts.environment;
     this.#envelope = parts.envelope;
+    this.#guard = parts.guard;
     this.#table = parts.table;
     this.#counters = parts.counters;
     this.compression = compression;
@@ -56,7 +63,7 @@ export class FrameSender {
     checkLength(length);
     count(this.#counters.toSelf, length);
     if (this.#table.routes.length === 0) return;
-    this.#seal(message, offset, length, true);
+    this.#seal(message, offset, length, ALL_RECEIVERS);
     for (let copies = this.#datagrams.count > 1 ? fragmentCopies : 1; copies > 0; copies--) {
       if (this.#table.topology.policy === "rr") {
         for (const host of this.#table.hosts.values()) if (host.reachable) this.#sendTo(host);
@@ -68,7 +75,7 @@ export class FrameSender {
     checkLength(length);
     const host = this.#table.hosts.get(hostId);
     if (!host?.reachable) return false;
-    this.#seal(message, offset, length, false);
+    this.#seal(message, offset, length, hostId);
     this.#sendTo(host);
     return true;
   }
@@ -94,7 +101,7 @@ export class FrameSender {
   }
 
   /** Cuts a message into frames and seals each once, whatever the number of receivers. */
-  #seal(message: Uint8Array, offset: number, length: number, broadcast: boolean): void {
+  #seal(message: Uint8Array, offset: number, length: number, receiver: number): void {
     const { hostId } = this.#table.topology;
     const shorter = this.#compress(message, offset, length);
     const source = shorter ?? message;
@@ -117,22 +124,23 @@ export class FrameSender {
         hostId,
         sequence,
         shorter === null ? 0 : this.compression.kind,
-        broadcast,
+        receiver === ALL_RECEIVERS,
         fragments,
         i + 1,
       );
       this.#frame.set(source.subarray(at, next), DATA_HEADER_BYTES);
       datagrams.offsets[i] = i * slotBytes;
-      datagrams.lengths[i] = this.#sealFrame(this.#frame, frameBytes, datagrams.bytes, i * slotBytes);
+      datagrams.lengths[i] = this.#sealFrame(frameBytes, datagrams.bytes, i * slotBytes, receiver);
     }
     datagrams.count = fragments;
   }
 
-  #sealFrame(frame: Uint8Array, length: number, out: Uint8Array, outOffset: number): number {
+  #sealFrame(length: number, out: Uint8Array, outOffset: number, receiver: number): number {
+    const frame = this.#frame;
     if (this.#envelope.overheadBytes === 0) return this.#envelope.seal(frame, 0, length, out, outOffset);
     const { txCrypt } = this.#counters;
     const startMs = this.#environment.now();
-    const sealedLength = this.#envelope.seal(frame, 0, length, out, outOffset);
+    const sealedLength = this.#guard.seal(frame, 0, length, out, outOffset, receiver);
     txCrypt.times.add(this.#environment.now() - startMs);
     txCrypt.packets++;
     this.#counters.txCryptOverheadBytes += sealedLength - length;
@@ -173,7 +181,7 @@ export class FrameSender {
 
   /** @param kind the counter for this frame; answers to probes are not counted, as in C */
   sendControl(link: Link, kind: "ping" | "pong" | "pmtu" | null, frame: Uint8Array): void {
-    const bytes = this.sealControl(frame);
+    const bytes = this.sealControl(link.hostId, frame);
     if (kind !== null) count(link.counters.tx[kind], bytes.length);
     const lengths = Uint32Array.of(bytes.length);
     this.#environment.send(link.number, [link.hostId], {
@@ -185,9 +193,9 @@ export class FrameSender {
   }
 
   /** Returns a sealed ping, probe or answer. */
-  sealControl(frame: Uint8Array): Uint8Array {
+  sealControl(hostId: number, frame: Uint8Array): Uint8Array {
     const bytes = new Uint8Array(this.#envelope.sealedLength(frame.length));
-    this.#envelope.seal(frame, 0, frame.length, bytes, 0);
+    this.#guard.seal(frame, 0, frame.length, bytes, 0, hostId);
     if (this.#envelope.overheadBytes > 0) this.#counters.txCrypt.packets++;
     return bytes;
   }

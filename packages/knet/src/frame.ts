@@ -4,10 +4,11 @@
  * ```
  * all     version 1 | type | sender's host id (2) | pad (2)
  * data    … | sequence (2) | compression | pad | broadcast | fragments | fragment | channel | payload
- * ping    … | link | time (16) | sequence (2) | timed
+ * ping    … | link | time (8) | nonce (8) | sequence (2) | timed | optional receipt (12)
  * probe   … | link | size (2) | filler
  * ```
- * A pong is the ping with another type and sender, and so is the answer to a probe, without the filler.
+ * A pong is the ping with another type and sender, without the receipt, and so is the answer to a probe, without the
+ * filler. Nonce and receipt belong to replay protection (spec replay 4); C has 16 bytes of time and no receipt.
  */
 export const FrameType = { Data: 0x00, Ping: 0x81, Pong: 0x82, Probe: 0x83, ProbeAnswer: 0x84 } as const;
 
@@ -36,6 +37,7 @@ const CHANNEL_AT = 13;
 const PING_COMPRESSION_AT = 5;
 const LINK_AT = 6;
 const TIME_AT = 7;
+const NONCE_AT = 15;
 const PING_SEQUENCE_AT = 23;
 const TIMED_AT = 25;
 const SIZE_AT = 7;
@@ -85,6 +87,9 @@ export class ReceivedFrame {
   /** When the ping left, in milliseconds of its sender's clock. */
   get timeMs(): number {
     return this.view.getFloat64(TIME_AT);
+  }
+  get nonce(): Uint8Array {
+    return this.bytes.subarray(NONCE_AT, PING_SEQUENCE_AT);
   }
   get pingSequence(): number {
     return this.view.getUint16(PING_SEQUENCE_AT);
@@ -147,13 +152,17 @@ export function pingFrame(
   sequence: number,
   timed: boolean,
   compression = 0,
+  nonce: ArrayLike<number> = [],
+  receipt: ArrayLike<number> = [],
 ): Uint8Array {
-  const frame = new Uint8Array(PING_BYTES);
+  const frame = new Uint8Array(PING_BYTES + receipt.length);
   const view = new DataView(frame.buffer);
   writeHeader(frame, FrameType.Ping, hostId);
   frame[LINK_AT] = link;
   frame[PING_COMPRESSION_AT] = compression;
   view.setFloat64(TIME_AT, timeMs);
+  frame.set(nonce, NONCE_AT);
+  frame.set(receipt, PING_BYTES);
   view.setUint16(PING_SEQUENCE_AT, sequence);
   frame[TIMED_AT] = timed ? 1 : 0;
   return frame;

@@ -151,20 +151,34 @@ export class Host {
   }
 
   /**
-   * Handles the sequence number in a ping (spec knet 6.3). The number 0 means that the host has sent no message since
-   * it started, unless its first message has just overtaken the ping. That ping may be lost, or never sent. So a number
-   * below that of a message shows a restart too, unless the message can have overtaken the ping, perhaps on a faster
-   * link. An untimed ping arrives on every link but counts only once. It keeps the window in step while no messages
-   * arrive.
+   * Handles the sequence number in a timed ping, from which a restart has to be guessed (spec knet 6.3). The number 0
+   * means that the host has sent no message since it started, unless its first message has just overtaken the ping.
+   * That ping may be lost, or never sent, so a number that has gone back shows a restart too.
    */
-  pinged({ times }: Link, sequence: number, timed: boolean, nowMs: number): void {
-    if (timed) {
-      const isLate = this.#timedSequence === 0 && nowMs - this.#heardMs <= OVERTAKEN_MS;
-      const hasGoneBack = this.window.isBehind(sequence) && nowMs - this.#advancedMs >= times.pongTimeoutMs;
-      if (sequence === 0 ? !isLate : hasGoneBack) this.#restarted();
-      this.#timedSequence = sequence;
-      return;
-    }
+  pinged(link: Link, sequence: number, nowMs: number): void {
+    const isLate = this.#timedSequence === 0 && nowMs - this.#heardMs <= OVERTAKEN_MS;
+    if (sequence === 0 ? !isLate : this.#hasGoneBack(link, sequence, nowMs)) this.restarted();
+    this.#timedSequence = sequence;
+  }
+
+  /**
+   * Handles the number in a timed ping of a host whose restarts are proven by replay protection. It goes back only on a
+   * machine that is restored from a snapshot, which may overtake its old counters before it learns of them.
+   */
+  provenPinged(link: Link, sequence: number, nowMs: number): void {
+    if (sequence !== 0 && this.#hasGoneBack(link, sequence, nowMs)) this.window.clear();
+  }
+
+  /** Whether a ping's number is below that of a message which cannot have overtaken it, even on a faster link. */
+  #hasGoneBack({ times }: Link, sequence: number, nowMs: number): boolean {
+    return this.window.isBehind(sequence) && nowMs - this.#advancedMs >= times.pongTimeoutMs;
+  }
+
+  /**
+   * Handles the number in an untimed ping, which keeps the window in step while no messages arrive. It arrives on every
+   * link but counts only once.
+   */
+  forcePinged(sequence: number, nowMs: number): void {
     const isNew = sequence !== this.#untimedSequence;
     const silent = isNew && !this.#heard;
     if (isNew) this.#heard = false;
@@ -178,7 +192,7 @@ export class Host {
   }
 
   /** Forgets what was known about the host's previous process. */
-  #restarted(): void {
+  restarted(): void {
     this.window.clear();
     this.compression = 0;
     this.hasRestarted = this.#heardMs > Number.NEGATIVE_INFINITY;

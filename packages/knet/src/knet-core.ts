@@ -1,5 +1,6 @@
 import type { PeerError } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
+import { ReplayGuard } from "@corosync/crypto/internal";
 import { FrameReceiver } from "./frame-receiver.ts";
 import { FrameSender } from "./frame-sender.ts";
 import type { Host } from "./host.ts";
@@ -9,6 +10,7 @@ import type { KnetEnvironment, KnetTopology } from "./knet-environment.ts";
 import type { Link } from "./link.ts";
 import { LinkMonitor } from "./link-monitor.ts";
 import type { MessageCompression } from "./message-compression.ts";
+import { ReplayReport } from "./replay-report.ts";
 
 /**
  * Carries messages of up to 64 KiB between known hosts, over up to eight links each, as libknet 1.25 does (spec knet).
@@ -17,6 +19,9 @@ import type { MessageCompression } from "./message-compression.ts";
  */
 export class KnetCore {
   readonly counters = new KnetCounters();
+  /** Counts the packets that replay protection has refused. */
+  readonly replays: ReplayReport;
+  readonly #guard: ReplayGuard;
   readonly #environment: KnetEnvironment;
   readonly #table: HostTable;
   readonly #sender: FrameSender;
@@ -32,7 +37,15 @@ export class KnetCore {
   ) {
     this.#environment = environment;
     this.#table = new HostTable(topology, envelope, environment);
-    const parts = { environment, envelope, table: this.#table, counters: this.counters };
+    this.replays = new ReplayReport((level, text) => environment.log(level, text));
+    this.#guard = new ReplayGuard({
+      nodeId: topology.hostId,
+      envelope,
+      fillRandom: environment.fillRandom,
+      isPeer: (hostId) => this.hosts.has(hostId),
+    });
+    const { counters, replays } = this;
+    const parts = { environment, envelope, guard: this.#guard, table: this.#table, counters, replays };
     this.#sender = new FrameSender(parts, compression, () => this.#monitor.forcePings());
     this.#monitor = new LinkMonitor(parts, this.#sender);
     this.#receiver = new FrameReceiver(parts, compression, this.#monitor);
@@ -93,6 +106,19 @@ export class KnetCore {
   /** Handles a datagram from the numeric address `from`. The bytes need to stay valid only during the call. */
   receive(bytes: Uint8Array, offset: number, length: number, from: string): void {
     this.#receiver.receive(bytes, offset, length, from);
+  }
+
+  /**
+   * Refuses from now on the encrypted messages that have not arrived although a later packet of their sender has. Call
+   * it when those can only do harm.
+   */
+  dropOvertaken(): void {
+    this.#guard.dropOvertaken();
+  }
+
+  /** Whether replay protection knows the process of a host, so that `suspect` reports its restart for certain. */
+  isProven(hostId: number): boolean {
+    return this.#guard.isProven(hostId);
   }
 
   /** Handles an ICMP "port unreachable" for a datagram that was sent to this numeric address on a link. */

@@ -70,6 +70,8 @@ export class KnetCounters {
   txCryptOverheadBytes = 0;
   readonly txCrypt = new CryptCounters();
   readonly rxCrypt = new CryptCounters();
+  /** Data frames that were not fresh, including the duplicates that the links make by design. */
+  rxNotFreshPackets = 0;
 
   /** Sets all counters to zero. */
   clear(): void {
@@ -77,6 +79,7 @@ export class KnetCounters {
     this.toSelf.bytes = 0;
     this.txUncompressedPackets = 0;
     this.txCryptOverheadBytes = 0;
+    this.rxNotFreshPackets = 0;
     for (const part of [this.txCompressed, this.rxCompressed, this.txCrypt, this.rxCrypt]) part.clear();
   }
 }

@@ -1,5 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/codec/internal";
+import type { FillRandom } from "@corosync/crypto";
 import type { LinkPolicy } from "./host.ts";
 import type { LinkTimes } from "./link.ts";
 
@@ -47,12 +48,16 @@ export interface HostEvents {
   pathChanged?(hostId: number): void;
   /** Called for each datagram, which is dropped unread, from a numeric address that no host has. */
   unlisted?(address: string): void;
+  /** Called for each datagram from the address of a host that the envelope cannot open. */
+  undecryptable?(address: string): void;
 }
 
 /** The core's interface to the outside world. Its methods may send messages, but must not call `receive`. */
 export interface KnetEnvironment extends HostEvents {
   /** Monotonic time in ms, with fractions. */
   now(): number;
+  /** The source of the index and the nonces of replay protection. */
+  readonly fillRandom: FillRandom;
   /**
    * Sends every datagram to each of these hosts on a link, and drops those that cannot be sent. Returns whether the
    * buffer is still in use after the call. `hostIds` remains the same array until the set of hosts changes.

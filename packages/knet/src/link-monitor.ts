@@ -1,4 +1,5 @@
 import type { PacketEnvelope } from "@corosync/crypto";
+import { RECEIPT_BYTES, type ReplayGuard } from "@corosync/crypto/internal";
 import {
   FrameType,
   PING_BYTES,
@@ -13,6 +14,7 @@ import type { HostTable } from "./host-table.ts";
 import type { KnetEnvironment } from "./knet-environment.ts";
 import { count, type Link, TICK_MS } from "./link.ts";
 import { PROOF_INTERVAL_MS } from "./path-mtu.ts";
+import type { ReplayReport } from "./replay-report.ts";
 
 /** The time in a ping from a connected socket. It marks the answer, which says nothing about the link's own socket. */
 const CONNECTED_PING_MS = Number.POSITIVE_INFINITY;
@@ -27,6 +29,8 @@ const REPEAT_PER_HOST_MS = 20;
 export class LinkMonitor {
   readonly #environment: KnetEnvironment;
   readonly #envelope: PacketEnvelope;
+  readonly #guard: ReplayGuard;
+  readonly #replays: ReplayReport;
   readonly #table: HostTable;
   readonly #sender: FrameSender;
   /** The hosts that have answered a ping of this process, and so know that its message numbers have begun anew. */
@@ -35,9 +39,11 @@ export class LinkMonitor {
   /** The host whose turn it is to have its path MTU confirmed. */
   #hostInTurn: Host | undefined;
 
-  constructor({ environment, envelope, table }: KnetParts, sender: FrameSender) {
+  constructor({ environment, envelope, guard, replays, table }: KnetParts, sender: FrameSender) {
     this.#environment = environment;
     this.#envelope = envelope;
+    this.#guard = guard;
+    this.#replays = replays;
     this.#table = table;
     this.#sender = sender;
     this.#tickedMs = environment.now();
@@ -49,14 +55,17 @@ export class LinkMonitor {
     const nowMs = this.#environment.now();
     const isPing = frame.type === FrameType.Ping || frame.type === FrameType.Pong;
     if (frame.length < (isPing ? PING_BYTES : PROBE_HEADER_BYTES)) return;
+    if (!this.#admits(frame, host, link, nowMs)) return;
+    const isProven = this.#guard.isLabelled && this.#guard.labels(host.id);
     switch (frame.type) {
       case FrameType.Ping:
-        count(rx.ping, frame.length);
-        this.#sender.sendControl(link, "pong", frame.answer(FrameType.Pong, this.#table.topology.hostId));
-        host.pinged(link, frame.pingSequence, frame.timed, nowMs);
-        if (link.pingReceived(nowMs)) this.#environment.oneWay(host.id, link.number, true);
+        this.#answerPing(frame, link, nowMs);
+        if (!frame.timed) host.forcePinged(frame.pingSequence, nowMs);
+        else if (isProven) host.provenPinged(link, frame.pingSequence, nowMs);
+        else host.pinged(link, frame.pingSequence, nowMs);
         if (frame.pingCompression !== 0) host.compression = frame.pingCompression;
-        if (host.hasRestarted) this.#environment.suspect?.(host.id, "restarted");
+        // A proven restart was reported once, and may since have been followed by a new ring.
+        if (host.hasRestarted && !isProven) this.#environment.suspect?.(host.id, "restarted");
         break;
       case FrameType.Pong:
         count(rx.pong, frame.length);
@@ -87,6 +96,50 @@ export class LinkMonitor {
         break;
     }
     if (!host.hasRestarted) this.#environment.heard?.(host.id);
+  }
+
+  /**
+   * Whether replay protection lets a frame pass (spec replay 4). A ping is the challenge, and its pong the answer. Each
+   * link has a window of its own, or the messages on a fast link would push the pings of a slow one out of it.
+   */
+  #admits(frame: ReceivedFrame, host: Host, link: Link, nowMs: number): boolean {
+    const guard = this.#guard;
+    const lane = 1 + link.number;
+    const isPong = frame.type === FrameType.Pong;
+    if (isPong) this.#takeProof(frame, host, nowMs);
+    const hasReceipt = frame.type === FrameType.Ping && frame.length >= PING_BYTES + RECEIPT_BYTES;
+    if (hasReceipt && guard.takeReceipt(frame.view, PING_BYTES) === "restored")
+      this.#replays.restored(host.id);
+    const verdict = guard.judge(host.id, lane);
+    // The challenge goes before the pong, so that its answer arrives before the MTU probe that the pong causes.
+    if (verdict === "unproven") this.challenge(link, nowMs);
+    if (verdict === "fresh" || !guard.isEnforced)
+      return !isPong || guard.isAnswer(host.id, frame.nonce, nowMs);
+    // Otherwise two new processes would each wait for the other's answer.
+    if (frame.type === FrameType.Ping && verdict === "unproven" && guard.mayAnswer(host.id, lane, nowMs))
+      this.#answerPing(frame, link, nowMs);
+    this.#replays.refused(host.id, verdict, link.address, nowMs);
+    return false;
+  }
+
+  #takeProof(pong: ReceivedFrame, host: Host, nowMs: number): void {
+    const proof = this.#guard.prove(host.id, pong.nonce, nowMs);
+    if (proof !== null) this.#replays.proven(host.id);
+    if (proof !== "replaced") return;
+    host.restarted();
+    if (host.hasRestarted) this.#environment.suspect?.(host.id, "restarted");
+  }
+
+  /** Pings a host now, at a limited rate, because a packet came from a process that has not answered a ping. */
+  challenge(link: Link, nowMs: number): void {
+    if (this.#guard.mayChallenge(link.hostId, nowMs)) this.#ping(link, true, "checked");
+  }
+
+  #answerPing(frame: ReceivedFrame, link: Link, nowMs: number): void {
+    const { hostId } = this.#table.topology;
+    count(link.counters.rx.ping, frame.length);
+    this.#sender.sendControl(link, "pong", frame.answer(FrameType.Pong, hostId));
+    if (link.pingReceived(nowMs)) this.#environment.oneWay(link.hostId, link.number, true);
   }
 
   portUnreachable(number: number, address: string): void {
@@ -154,8 +207,9 @@ export class LinkMonitor {
       this.#sender.sequence,
       true,
       this.#sender.compression.kind,
+      this.#guard.nonce(hostId, this.#environment.now()),
     );
-    sendConnected(number, hostId, this.#sender.sealControl(frame));
+    sendConnected(number, hostId, this.#sender.sealControl(hostId, frame));
   }
 
   #judgeLoss(host: Host, nowMs: number): void {
@@ -181,14 +235,11 @@ export class LinkMonitor {
     // Only the number 0 tells a host about a restart. If it missed that, it would drop new messages as duplicates.
     const isNew = !this.#answered.has(link.hostId);
     const sequence = isNew ? 0 : this.#sender.sequence;
-    const frame = pingFrame(
-      hostId,
-      link.number,
-      nowMs,
-      sequence,
-      timed || isNew,
-      this.#sender.compression.kind,
-    );
+    // An additional ping has no receipt, so that C gets one of the usual length when it has replaced this project.
+    const receipt = timed && record === "pinged" ? this.#guard.receipt(link.hostId) : null;
+    const nonce = this.#guard.nonce(link.hostId, nowMs);
+    const { kind } = this.#sender.compression;
+    const frame = pingFrame(hostId, link.number, nowMs, sequence, timed || isNew, kind, nonce, receipt ?? []);
     this.#sender.sendControl(link, "ping", frame);
   }
 

@@ -1,7 +1,7 @@
 import { isIPv4, SocketAddress } from "node:net";
 import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/codec/internal";
-import type { PacketEnvelope } from "@corosync/crypto";
+import { fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE } from "@corosync/crypto/internal";
 import type { LinkPolicy } from "./host.ts";
 import { KnetCore } from "./knet-core.ts";
@@ -124,6 +124,7 @@ export class Knet implements AsyncDisposable {
     const envelope = options.envelope ?? BARE_ENVELOPE;
     this.core = new KnetCore(this.#topology(), envelope, compression, {
       now: () => performance.now(),
+      fillRandom: fillSystemRandom,
       send: (link, hostIds, datagrams) =>
         this.#socket(link)?.multicast(this.#unblocked(link, hostIds), datagrams) ?? false,
       sendConnected: options.openDatagramSocket
@@ -139,6 +140,7 @@ export class Knet implements AsyncDisposable {
       heard: (hostId) => options.heard?.(hostId),
       pathChanged: (hostId) => options.pathChanged?.(hostId),
       unlisted: (address) => options.unlisted?.(address),
+      undecryptable: (address) => options.undecryptable?.(address),
       log: this.#log,
     });
     this.#ticks = setInterval(() => this.core.tick(), TICK_MS);

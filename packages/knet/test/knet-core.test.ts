@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { authkeyFromBytes, type CipherName, createEnvelope, type HashName } from "@corosync/crypto";
-import { BARE_ENVELOPE, ChangingEnvelope } from "@corosync/crypto/internal";
+import { BARE_ENVELOPE, ChangingEnvelope, withoutLabels } from "@corosync/crypto/internal";
 import { describe, expect, it } from "vitest";
 import { FrameType, pingFrame, writeDataHeader } from "../src/frame.ts";
 import type { MessageCompression } from "../src/message-compression.ts";
@@ -502,7 +502,7 @@ describe("incoming packets", () => {
       })!;
     };
     for (const { reassembled, fragments } of sets as { reassembled: string; fragments: string[] }[]) {
-      const network = connected(2, 1, {}, create);
+      const network = connected(2, 1, {}, (hostId) => (hostId === 1 ? withoutLabels(create()) : create()));
       const { core, received } = network.host(2);
       for (const fragment of fragments.toReversed()) {
         const bytes = Buffer.from(fragment, "hex");

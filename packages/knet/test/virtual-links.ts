@@ -49,6 +49,7 @@ export class VirtualLinks {
   readonly hosts = new Map<number, VirtualHost>();
   /** Datagrams in flight, by when they arrive. */
   readonly #events: { readonly atMs: number; readonly happen: () => void }[] = [];
+  #starts = 0;
   readonly topology: Omit<KnetTopology, "hostId">;
 
   constructor(
@@ -90,13 +91,25 @@ export class VirtualLinks {
     return this.hosts.get(hostId)!;
   }
 
-  /** Starts a host, or restarts one with empty state. */
-  start(hostId: number, sealedBy: PacketEnvelope = BARE_ENVELOPE, compression = PLAIN): VirtualHost {
+  /** Starts a host, or restarts one with empty state. @param seed decides its random numbers */
+  start(
+    hostId: number,
+    sealedBy: PacketEnvelope = BARE_ENVELOPE,
+    compression = PLAIN,
+    seed = ++this.#starts,
+  ): VirtualHost {
+    let random = seed * 7919;
     const received: VirtualHost["received"] = [];
     const log: string[] = [];
     const reachable = new Set<number>();
     const core = new KnetCore({ ...this.topology, hostId }, sealedBy, compression, {
       now: () => this.nowMs,
+      fillRandom: (bytes) => {
+        for (let i = 0; i < bytes.length; i++) {
+          random = (random * 48_271) % 0x7fffffff;
+          bytes[i] = random >> 8;
+        }
+      },
       send: (link, hostIds, datagrams) => this.#send(hostId, link, hostIds, datagrams),
       routeMtuBytes: (link) => this.links[link]!.routeMtuBytes,
       deliver: (message, from) => received.push({ from, message: message.copy() }),

@@ -5,7 +5,7 @@ const HOUR_MS = 3_600_000;
 /** The options that set the faults and load of a run. The seed, node count and duration are set separately. */
 const OPTIONS = {
   links: option("links", "COUNT", 8, 0, "number of knet links; 0 for udpu"),
-  encryption: option("encryption", "P", 1, 0, "the knet links are encrypted"),
+  encryption: option("encryption", "P", 1, 0, "the packets are encrypted"),
   linkFaults: option("link-faults", "RATE", 100, 0, "one link is cut, lossy or slow, or has a small MTU"),
   delayMs: option("delay", "MS", HOUR_MS, 0.2, "packet delay"),
   jitterMs: option("jitter", "MS", HOUR_MS, 0.1, "maximum random extra delay"),

@@ -199,13 +199,13 @@ function drawQuorum(random: SeededRandom, profile: Profile, nodeIds: readonly nu
   return profile.voting > 0 && profile.reloads === 0 ? drawQuorumSettings(random, nodeIds) : PLAIN_QUORUM;
 }
 
-/** The links of knet, if there are any: which of them are used, and whether they are encrypted. */
+/** The links of knet, if there are any, and which of them are used; and whether packets are encrypted. */
 function drawLinks(
   random: SeededRandom,
   { links, encryption }: Profile,
 ): Pick<ClusterSettings, "links" | "linkMode" | "encrypted"> {
   const linkMode = random.pick(["passive", "passive", "passive", "active", "rr"] as const);
-  return { links, linkMode, encrypted: links > 0 && random.chance(encryption) };
+  return { links, linkMode, encrypted: random.chance(encryption) };
 }
 
 /** Returns the initial sequence numbers of all nodes: 0, or values so close to 2^32 that they all pass it. */

@@ -17,7 +17,8 @@ import type { TotemConfig } from "./ring/totem-config.ts";
 import { Totem } from "./totem.ts";
 import type { TotemBehaviour } from "./totem-behaviour.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport/transport.ts";
-import { introduces, PacketType, TYPE_AT } from "./wire/header.ts";
+import { senderInEarlierRing } from "./wire/earlier-ring.ts";
+import { introduces, NO_NODE, PacketType, TYPE_AT } from "./wire/header.ts";
 import { decodeOutOfBand, encodeOutOfBand, OUT_OF_BAND_BYTES } from "./wire/out-of-band.ts";
 
 /** The most tokens that are queued. Any more would be duplicates. */
@@ -168,6 +169,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   #storing: Promise<void> | undefined;
   /** The packets that arrived during the last such write, while they are handed to the ring. */
   #backlog: WaitingPacket[] = [];
+  /** The nodes that have restarted since this node last installed a ring. */
+  readonly #restarted = new Set<number>();
+  /** Whether this node has committed to a ring and not installed one since. */
+  #isInstalling = false;
   #closed = false;
   readonly #options: TotemDriverOptions;
 
@@ -269,8 +274,20 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       else this.channel.receive(outOfBand.sender, outOfBand.payload.subarray(STAMP_BYTES), from);
       return;
     }
+    if (this.#isOutdated(packet)) return;
     if (this.#options.discoverMembers) this.#discover(packet, from);
     this.#take(packet, from);
+  }
+
+  /**
+   * Whether a member has sent the packet before it joined this ring. The ring would take it for a sign of a restart,
+   * and end. With replay protection a restart is proven, so this one is merely late (spec replay 2).
+   */
+  #isOutdated(packet: ByteSpan): boolean {
+    const { totem } = this;
+    const sender = senderInEarlierRing(packet, totem.ringId);
+    if (sender === NO_NODE || totem.state !== "operational" || !totem.members.includes(sender)) return false;
+    return this.transport.isProven?.(sender) === true && !this.#restarted.has(sender);
   }
 
   refused(from: string, reason: string): void {
@@ -282,6 +299,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   suspect(nodeId: number, evidence: Evidence): void {
+    if (evidence === "restarted") this.#restarted.add(nodeId);
     this.totem.suspect(nodeId, evidence);
   }
 
@@ -352,6 +370,9 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   persistRingSequence(sequence: number): void {
+    // A packet that this node has missed could end the new ring, if someone delivered it later.
+    this.transport.dropOvertaken?.();
+    this.#isInstalling = true;
     try {
       const write = this.#options.ringIds.store(sequence);
       if (write instanceof Promise) this.#storing = this.#pauseFor(write, sequence);
@@ -499,6 +520,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   /** Passes a packet to the ring. Simulations override this to observe the packet's effects. */
   protected handOver(packet: ByteSpan, from: string): void {
     this.totem.receive(packet, from);
+    if (!this.#isInstalling || this.totem.state !== "operational") return;
+    this.#isInstalling = false;
+    this.#restarted.clear();
+    this.transport.doubtOthers?.(this.totem.members);
   }
 
   #discover(packet: ByteSpan, from: string): void {

@@ -10,4 +10,6 @@ export { USUAL_FAILURE_TIMEOUT_MS } from "./ring/totem-config.ts";
 export { C_TOTEM_BEHAVIOUR, type TotemBehaviour } from "./totem-behaviour.ts";
 export type { TotemObservation, TotemSizes } from "./totem-observation.ts";
 export { KnetTransport } from "./transport/knet.ts";
+export { PacketReceiver } from "./transport/packet-receiver.ts";
+export { ReplayFilter } from "./transport/replay-filter.ts";
 export { decodeOutOfBand } from "./wire/out-of-band.ts";

@@ -28,23 +28,24 @@ type Arrival =
 
 /** A node on the network, and the packets that it received. */
 interface End {
+  readonly nodeId: number;
   readonly transport: Transport;
   readonly heard: Arrival[];
 }
 
-const CONTROL = PacketType.join;
+const CONTROL = PacketType.mergeDetect;
 const TOKEN = PacketType.orfToken;
 const MCAST = PacketType.mcast;
 /** Separates the text of a packet from its padding. */
 const TEXT_END = ".";
-/** The sender in the header of every packet. */
+/** The sender in the header of a packet, unless it is the first that its node sends. */
 const HEADER_NODE_ID = 1;
 
 /** Builds a packet from a Totem header and a text, padded to `length` bytes. */
-function packet(type: number, text: string, length = 0): Uint8Array {
+function packet(type: number, text: string, length = 0, nodeId = HEADER_NODE_ID): Uint8Array {
   const body = new TextEncoder().encode(text + TEXT_END);
   const bytes = new Uint8Array(Math.max(length, HEADER_BYTES + body.length));
-  writeHeader(new DataView(bytes.buffer), 0, type, Encapsulated.normal, HEADER_NODE_ID);
+  writeHeader(new DataView(bytes.buffer), 0, type, Encapsulated.normal, nodeId);
   bytes.set(body, HEADER_BYTES);
   return bytes;
 }
@@ -88,7 +89,7 @@ async function openEnd({ open }: TransportNetwork, nodeId: number, members: read
     heard: () => undefined,
     pathChanged: () => undefined,
   });
-  return { transport, heard };
+  return { nodeId, transport, heard };
 }
 
 /** Opens nodes and waits until each hears the others. */
@@ -106,7 +107,7 @@ async function reach(network: TransportNetwork, from: readonly End[], to: readon
     const others = to.filter((end) => end !== sender);
     const name = `hello ${from.indexOf(sender)}`;
     await network.until(() => {
-      sender.transport.multicastControl(packet(CONTROL, name));
+      sender.transport.multicastControl(packet(CONTROL, name, 0, sender.nodeId));
       return others.every((end) => hasReceived(end, name));
     });
   }

@@ -52,11 +52,27 @@ describe("createRing with a secret", () => {
     expect(noble).toHaveBeenCalledOnce();
   });
 
+  it.each(Object.entries(TRANSPORTS))(
+    "warns of a member with another, over %s",
+    async (_name, transportOn) => {
+      const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+      onTestFinished(() => warn.mockRestore());
+      const options = { members, settings, transport: transportOn(await freePort("127.0.0.1")) };
+      await using _first = await createRing({ ...options, nodeId: 1, secret: SECRET });
+      await using _second = await createRing({ ...options, nodeId: 2, secret: OTHER });
+      await waitFor(() => warn.mock.calls.length === 2);
+      expect(warn.mock.calls.map(([text]) => `${text}`.split(" has a different secret")[0]).sort()).toEqual([
+        "secret: the member at 127.0.0.1",
+        "secret: the member at 127.0.0.2",
+      ]);
+    },
+  );
+
   it("refuses one that is missing or short", async () => {
     const port = await freePort("127.0.0.1");
     const open = (secret: string | undefined, transport = udpu({ port })) =>
       createRing({ nodeId: 1, members, transport, secret });
-    await expect(open(undefined)).rejects.toThrow(/^secret: is missing.* leave the option out/);
+    await expect(open(undefined)).rejects.toThrow(/^secret: is missing.* pass insecure: true/);
     await expect(open("short")).rejects.toThrow("secret: has 5 characters");
   });
 
@@ -68,5 +84,30 @@ describe("createRing with a secret", () => {
     await expect(open(SECRET, udpu({ port, envelope: envelope(1) }))).rejects.toThrow(unused);
     const unaware: OpenTransport = ({ envelope: _, ...input }) => udpu({ port })(input);
     await expect(open(SECRET, unaware)).rejects.toThrow(unused);
+  });
+});
+
+describe("createRing without a secret", () => {
+  /** No machine has this address, so a transport that gets as far as its sockets fails in another way, or waits. */
+  const exposed = [{ nodeId: 1, addresses: ["192.0.2.1"] }];
+
+  it.each(Object.entries(TRANSPORTS))(
+    "refuses an address other than loopback, over %s",
+    async (_name, transportOn) => {
+      const opening = createRing({ nodeId: 1, members: exposed, transport: transportOn(5405) });
+      await expect(opening).rejects.toThrow(/^secret: is missing.* 192\.0\.2\.1 .* pass insecure: true/);
+    },
+  );
+
+  it.each([
+    ["insecure", { insecure: true, transport: udpu({ port: 5405 }) }],
+    ["an envelope", { transport: udpu({ port: 5405, envelope: envelope(1) }) }],
+  ])("accepts that address with %s", async (_name, options) => {
+    await expect(createRing({ nodeId: 1, members: exposed, ...options })).rejects.toThrow("EADDRNOTAVAIL");
+  });
+
+  it("refuses insecure together with a secret", async () => {
+    const options = { nodeId: 1, members, transport: udpu({ port: 5405 }), secret: SECRET, insecure: true };
+    await expect(createRing(options)).rejects.toThrow("insecure: cannot be combined with secret");
   });
 });

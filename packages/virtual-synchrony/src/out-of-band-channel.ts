@@ -2,6 +2,8 @@
  * Every kind of message beside the ring, with the byte that begins it (spec totem 2.11).
  * - `isAnswered`: a datagram of this kind makes its receiver send another, so their rate is limited
  * - `isFromAnyone`: it is accepted from nodes that are not listed
+ *
+ * The codes 16 and 17 belong to replay protection, which the transport handles (spec replay 5).
  */
 const DATAGRAM_KINDS = {
   echo: { code: 1, isAnswered: true, isFromAnyone: false },

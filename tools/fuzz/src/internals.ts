@@ -41,6 +41,9 @@ export const { TotemGroups } = await part<
 export const { PacketReceiver } = await part<
   typeof import("../../../packages/totem/dist/transport/packet-receiver.js")
 >("totem", "transport/packet-receiver");
+export const { ReplayFilter } = await part<
+  typeof import("../../../packages/totem/dist/transport/replay-filter.js")
+>("totem", "transport/replay-filter");
 export const embedded = {
   ...(await part<typeof import("../../../packages/embedded/dist/peer-discovery.js")>(
     "embedded",

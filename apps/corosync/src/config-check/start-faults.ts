@@ -1,5 +1,5 @@
 import { type Configuration, KEY_CATALOGUE, type ReadonlyConfigMap } from "@corosync/config";
-import type { StartFault } from "@corosync/config/internal";
+import { type StartFault, unencryptedRing } from "@corosync/config/internal";
 import { createExecutive, LocalRing, ServiceLoadError } from "@corosync/executive";
 import { machineLoad, nodeMap } from "@corosync/executive/internal";
 import { createQuorumEngine } from "@corosync/quorum";
@@ -26,6 +26,7 @@ export function startFaults(
     ...ofServiceStart(map, configuration),
     ...ofLoopback(map, configuration),
     ...ofEncryption(map, configuration),
+    ...ofMissingEncryption(map, configuration),
   ];
 }
 
@@ -49,6 +50,13 @@ function ofEncryption(map: ReadonlyConfigMap, { crypto, transport }: Configurati
       suggestion: null,
     },
   ];
+}
+
+function ofMissingEncryption(map: ReadonlyConfigMap, configuration: Configuration): readonly StartFault[] {
+  const risk = unencryptedRing(configuration);
+  return risk === null
+    ? []
+    : [{ severity: "note", ...risk, position: map.position(risk.key), suggestion: null }];
 }
 
 function ofServiceStart(map: ReadonlyConfigMap, configuration: Configuration): readonly StartFault[] {

@@ -45,6 +45,8 @@ export interface FileEvidence {
   readonly isRemoved: boolean;
   /** A warning about the key file, or null. */
   readonly keyWarning: string | null;
+  /** What it means that the file has no cipher. Absent if it has one. */
+  readonly unencrypted?: string;
   /** Keys whose value in the file is not the one that the daemon runs with. */
   readonly notLoaded: readonly string[];
 }

@@ -4,7 +4,7 @@ import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
 import { parseExits } from "@corosync/cmap/internal";
 import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
-import { changedKeys, inlineKey, isLoopback } from "@corosync/config/internal";
+import { changedKeys, inlineKey, isLoopback, unencryptedRing } from "@corosync/config/internal";
 import type { Authkey } from "@corosync/crypto";
 import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
@@ -79,12 +79,14 @@ export async function gatherEvidence(
   const isRoot = geteuid?.() === 0;
   if (!isRoot && findings.some(({ text }) => text.includes(DENIED)))
     unknown.push("whether the configuration is valid: this user cannot read all the files that it refers to");
+  const unencrypted = configuration && unencryptedRing(configuration);
   const file: FileEvidence = {
     path: filePath,
     findings: findings.map(fileFinding).filter(({ text }) => isRoot || !text.includes(DENIED)),
     configVersion: Number(configuration?.configVersion ?? 0),
     isRemoved: asked.state === "absent" && findings.some(isAboutLocalNode) && (await wasRemoved(filePath)),
     keyWarning: warning,
+    ...(unencrypted && { unencrypted: `${unencrypted.text}. ${unencrypted.reason}` }),
     notLoaded: configuration === null || keys === null ? [] : notLoaded(configuration, keys),
   };
 

@@ -37,6 +37,8 @@ export function reportText(
         others.map(({ text }) => text),
       ),
     );
+  // This is a choice and no fault, so it does not change the verdict.
+  if (evidence.file?.unencrypted !== undefined) blocks.push(`Note: ${evidence.file.unencrypted}`);
   const services = serviceLines(evidence);
   if (services.length > 0) blocks.push(list("Services", services));
   if (unknown.length > 0) blocks.push(list("Could not determine", unknown));

@@ -236,6 +236,12 @@ const METRICS: readonly Metric[] = [
   },
   {
     type: "counter",
+    name: "corosync_replay_refused_packets_total",
+    help: "Packets refused by replay protection",
+    read: statistic("replay.rx_refused"),
+  },
+  {
+    type: "counter",
     name: "corosync_tokens_received_total",
     help: "Tokens received",
     read: statistic("srp.orf_token_rx"),

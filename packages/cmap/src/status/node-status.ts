@@ -17,6 +17,7 @@ export const STATISTICS = [
   "srp.continuous_gather",
   "srp.consensus_timeouts",
   "srp.firewall_enabled_or_nic_failure",
+  "replay.rx_refused",
   "pg.msg_queue_avail",
   "pg.msg_reserved",
   "ipcs.global.active",

@@ -2,7 +2,8 @@ import { AuthkeyError, type FillRandom } from "../authkey.ts";
 import { FORMAT_MARK, HEADER_BYTES, Header, MAX_PACKET_BYTES, SALT_BYTES } from "./cipher-suite.ts";
 import type { PacketFormat } from "./envelope-options.ts";
 import { IvPool } from "./iv-pool.ts";
-import { OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import type { LabelCipher } from "./label-cipher.ts";
+import { OpenFailure, type PacketEnvelope, type PacketLabel } from "./packet-envelope.ts";
 import {
   DATA_AT,
   type PacketAuthenticator,
@@ -24,9 +25,11 @@ const NO_HEADER = 0;
  */
 export class CbcEnvelope implements PacketEnvelope {
   readonly overheadBytes: number;
+  readonly carriesLabels: boolean;
   readonly #scratch: PacketScratch;
   readonly #authenticator: PacketAuthenticator;
   readonly #cipher: PacketCipher | null;
+  readonly #labels: LabelCipher | null;
   readonly #ivPool: IvPool;
   readonly #digest: Uint8Array;
   /** The offset of a packet in the scratch buffer. */
@@ -39,17 +42,23 @@ export class CbcEnvelope implements PacketEnvelope {
   readonly #blockBytes: number;
   #wiped = false;
 
-  /** @param scratch the buffer that the authenticator and the cipher work on */
+  /**
+   * @param scratch the buffer that the authenticator and the cipher work on
+   * @param labels null if there is no cipher
+   */
   constructor(
     scratch: PacketScratch,
     authenticator: PacketAuthenticator,
     cipher: PacketCipher | null,
+    labels: LabelCipher | null,
     fillRandom: FillRandom,
     format: PacketFormat,
   ) {
     this.#scratch = scratch;
     this.#authenticator = authenticator;
     this.#cipher = cipher;
+    this.#labels = labels;
+    this.carriesLabels = labels !== null;
     this.#ivPool = new IvPool(fillRandom);
     this.#packetAt = packetStart(format);
     this.#headerBytes = format === "knet" ? NO_HEADER : HEADER_BYTES;
@@ -72,7 +81,14 @@ export class CbcEnvelope implements PacketEnvelope {
     return wholeBlocksLength - 1;
   }
 
-  seal(plain: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
+  seal(
+    plain: Uint8Array,
+    offset: number,
+    length: number,
+    out: Uint8Array,
+    outOffset: number,
+    label?: PacketLabel,
+  ): number {
     const sealedLength = this.sealedLength(length);
     if (this.#wiped) throw new AuthkeyError("the authkey has been wiped");
     if (offset < 0 || length < 0 || offset + length > plain.length)
@@ -97,7 +113,8 @@ export class CbcEnvelope implements PacketEnvelope {
       const paddedLength = this.#paddedLength(length);
       const padding = paddedLength - length;
       scratch.fill(padding, DATA_AT + length, DATA_AT + paddedLength);
-      this.#ivPool.take(scratch, SALT_AT);
+      if (label === undefined) this.#ivPool.take(scratch, SALT_AT);
+      else this.#labels?.encrypt(label, scratch, SALT_AT);
       this.#cipher.encrypt(paddedLength);
     }
     const authenticLength = sealedLength - this.#digestBytes;
@@ -108,7 +125,14 @@ export class CbcEnvelope implements PacketEnvelope {
     return sealedLength;
   }
 
-  open(packet: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
+  open(
+    packet: Uint8Array,
+    offset: number,
+    length: number,
+    out: Uint8Array,
+    outOffset: number,
+    label?: PacketLabel,
+  ): number {
     // As in C, the marks are checked before the exact length, so a short packet of another format is reported as such.
     const marked = this.#headerBytes !== NO_HEADER;
     if (length <= this.#headerBytes || offset < 0 || offset + length > packet.length)
@@ -139,6 +163,7 @@ export class CbcEnvelope implements PacketEnvelope {
       plainLength -= padding;
     }
     if (plainLength > room) return OpenFailure.TooLong;
+    if (label !== undefined) this.#labels?.decrypt(packet, offset + this.#headerBytes, label);
     const plainAt = this.#packetAt + this.#dataOffset;
     out.set(scratch.subarray(plainAt, plainAt + plainLength), outOffset);
     return plainLength;
@@ -148,6 +173,7 @@ export class CbcEnvelope implements PacketEnvelope {
     this.#wiped = true;
     this.#authenticator.wipe();
     this.#cipher?.wipe();
+    this.#labels?.wipe();
     // The scratch buffer holds a key block as well as the last packet.
     this.#scratch.fill(0);
     this.#digest.fill(0);

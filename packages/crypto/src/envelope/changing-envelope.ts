@@ -1,5 +1,5 @@
 import { BARE_ENVELOPE } from "./bare-envelope.ts";
-import { isOpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { isOpenFailure, type PacketEnvelope, type PacketLabel } from "./packet-envelope.ts";
 
 /**
  * An envelope whose key, cipher or hash can be replaced while it is in use. A cluster changes in three phases. First,
@@ -42,6 +42,12 @@ export class ChangingEnvelope implements PacketEnvelope {
     return this.#other !== null;
   }
 
+  get carriesLabels(): boolean {
+    return (
+      this.#sealing.carriesLabels === true && (this.#other === null || this.#other.carriesLabels === true)
+    );
+  }
+
   get overheadBytes(): number {
     return this.#sealing.overheadBytes;
   }
@@ -50,24 +56,38 @@ export class ChangingEnvelope implements PacketEnvelope {
     return this.#sealing.sealedLength(plainLength);
   }
 
-  seal(plain: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
-    return this.#sealing.seal(plain, offset, length, out, outOffset);
+  seal(
+    plain: Uint8Array,
+    offset: number,
+    length: number,
+    out: Uint8Array,
+    outOffset: number,
+    label?: PacketLabel,
+  ): number {
+    return this.#sealing.seal(plain, offset, length, out, outOffset, label);
   }
 
   plainLimit(sealedBytes: number): number {
     return this.#sealing.plainLimit(sealedBytes);
   }
 
-  open(packet: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
+  open(
+    packet: Uint8Array,
+    offset: number,
+    length: number,
+    out: Uint8Array,
+    outOffset: number,
+    label?: PacketLabel,
+  ): number {
     const other = this.#other;
-    if (other === null) return this.#sealing.open(packet, offset, length, out, outOffset);
+    if (other === null) return this.#sealing.open(packet, offset, length, out, outOffset, label);
     // A packet counts as bare only when it does not authenticate, so the bare envelope is asked last.
     const isSealingBare = this.#sealing === BARE_ENVELOPE;
     const first = isSealingBare ? other : this.#sealing;
     const second = isSealingBare ? this.#sealing : other;
-    const opened = first.open(packet, offset, length, out, outOffset);
+    const opened = first.open(packet, offset, length, out, outOffset, label);
     if (!isOpenFailure(opened)) return opened;
-    const openedSecond = second.open(packet, offset, length, out, outOffset);
+    const openedSecond = second.open(packet, offset, length, out, outOffset, label);
     // When no suite opens a packet, the error is that of the suite in use.
     return isOpenFailure(openedSecond) ? opened : openedSecond;
   }

@@ -1,4 +1,4 @@
-import { createCipheriv, createDecipheriv } from "node:crypto";
+import { createCipheriv } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { authkeyFromBytes, type FillRandom } from "../authkey.ts";
@@ -92,20 +92,9 @@ describe("sealing the same bytes", () => {
   });
 
   it.each(vectors)("openssl, $cipher/$hash $packet", (vector) => {
-    const { cipher, packet } = vector;
-    if (cipher === "none") {
-      expect(sealed(createEnvelope, vector, nothingRandom)).toBe(packet);
-      return;
-    }
-    // The OpenSSL envelope sends the encrypted random block as IV: the random bytes that give the vector's IV
-    // are found by decrypting it. With 3DES the second half of the salt is unused and sent as it is.
-    const salt = Buffer.from(packet, "hex").subarray(SALT_AT, CIPHERTEXT_AT);
-    const block = CIPHER_BLOCK_BYTES[cipher];
-    const algorithm = cipher === "3des" ? "des-ede3-ecb" : `aes-${CIPHER_KEY_BYTES[cipher] * 8}-ecb`;
-    const decipher = createDecipheriv(algorithm, keyBytes.subarray(0, CIPHER_KEY_BYTES[cipher]), null);
-    const random = decipher.setAutoPadding(false).update(salt.subarray(0, block));
-    const pool = block === SALT_BYTES ? random : Buffer.concat([salt.subarray(block), random]);
-    expect(sealed(createEnvelope, vector, startingWith(pool))).toBe(packet);
+    const salt = Buffer.from(vector.packet, "hex").subarray(SALT_AT, CIPHERTEXT_AT);
+    const fillRandom = vector.cipher === "none" ? nothingRandom : startingWith(salt);
+    expect(sealed(createEnvelope, vector, fillRandom)).toBe(vector.packet);
   });
 });
 
@@ -121,13 +110,12 @@ it("produces packets that an independent cipher decrypts with the sent IV", () =
   for (let round = 0; round < 300; round++) {
     const plain = Buffer.from(`message ${round} ${"x".repeat(round % 40)}`);
     const packet = Buffer.alloc(envelope.sealedLength(plain.length));
-    envelope.seal(plain, 0, plain.length, packet, 0);
+    envelope.seal(plain, 0, plain.length, packet, 0, { receiver: 0, index: 1, counter: round });
     const iv = packet.subarray(SALT_AT, SALT_AT + CIPHER_BLOCK_BYTES["3des"]);
     salts.add(iv.toString("hex"));
     const cipher = createCipheriv("des-ede3-cbc", keyBytes.subarray(0, CIPHER_KEY_BYTES["3des"]), iv);
     const expected = Buffer.concat([cipher.update(plain), cipher.final()]);
     expect(packet.subarray(CIPHERTEXT_AT, packet.length - DIGEST_BYTES.md5)).toEqual(expected);
   }
-  // The random source repeats after 256 packets, but each IV also depends on the previous packet, so all differ.
   expect(salts.size).toBe(300);
 });

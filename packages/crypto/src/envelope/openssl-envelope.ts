@@ -12,6 +12,7 @@ import {
 } from "./cipher-suite.ts";
 import type { EnvelopeOptions } from "./envelope-options.ts";
 import { hmacKeyOf, suiteOf } from "./envelope-options.ts";
+import { LabelCipher } from "./label-cipher.ts";
 import type { OpensslCalls, OpensslCipher, OpensslHmac } from "./openssl-calls.ts";
 import type { PacketEnvelope } from "./packet-envelope.ts";
 import {
@@ -55,7 +56,8 @@ export function createEnvelope(options: EnvelopeOptions): PacketEnvelope | null 
       return new DirectHmac(openssl, suite.hash, hmacKey, scratch, packetAt);
     });
     const cipher = suite.cipher === null ? null : createCipher(suite.cipher, key, scratch, openssl);
-    return new CbcEnvelope(scratch, authenticator, cipher, options.fillRandom, suite.format);
+    const labels = cipher && new LabelCipher(key, (...parts) => createCipher("aes256", ...parts, openssl));
+    return new CbcEnvelope(scratch, authenticator, cipher, labels, options.fillRandom, suite.format);
   });
 }
 
@@ -137,24 +139,48 @@ class NodeCryptoHmac implements PacketAuthenticator {
 }
 
 /**
- * CBC with one cipher object for all packets, because creating one costs three times as much as encrypting a packet. In
- * CBC, the block encrypted last is the IV of the next. Each packet is therefore preceded by a random block, whose
- * ciphertext is equally random and unpredictable and is sent as the IV. For decryption, the IV is fed in as a block of
- * ciphertext, and its plaintext is discarded.
+ * One cipher object serves all packets, because creating one costs three times as much as encrypting a packet. It takes
+ * the block that it encrypted last as the next IV. XOR with both that block and the packet's IV replaces the one by the
+ * other. For decryption, the IV is fed in as a block of ciphertext, and its plaintext is discarded.
  */
+class CbcChain {
+  readonly #scratch: PacketScratch;
+  readonly #last: Uint8Array;
+
+  constructor(scratch: PacketScratch, blockBytes: number) {
+    this.#scratch = scratch;
+    this.#last = new Uint8Array(blockBytes);
+  }
+
+  beforeEncryption(): void {
+    const scratch = this.#scratch;
+    const last = this.#last;
+    for (let i = 0; i < last.length; i++) scratch[DATA_AT + i]! ^= scratch[SALT_AT + i]! ^ last[i]!;
+  }
+
+  afterEncryption(length: number): void {
+    const last = this.#last;
+    const at = DATA_AT + length - last.length;
+    for (let i = 0; i < last.length; i++) last[i] = this.#scratch[at + i]!;
+  }
+}
+
+/** Runs CBC with node:crypto. */
 class NodeCryptoCbc implements PacketCipher {
   readonly blockBytes: number;
   readonly #scratch: PacketScratch;
+  readonly #chain: CbcChain;
   #cipher: Cipher;
   #decipher: Decipher;
   readonly #name: string;
   readonly #keyBytes: number;
-  /** The IV block is fed from right before the data. */
+  /** For decryption, the IV is fed from right before the data. */
   readonly #ivAt: number;
 
   constructor(name: RealCipherName, key: Uint8Array, scratch: PacketScratch) {
     this.blockBytes = CIPHER_BLOCK_BYTES[name];
     this.#scratch = scratch;
+    this.#chain = new CbcChain(scratch, this.blockBytes);
     this.#ivAt = DATA_AT - this.blockBytes;
     const cipherKey = key.subarray(0, CIPHER_KEY_BYTES[name]);
     const zeroIv = new Uint8Array(this.blockBytes);
@@ -166,15 +192,14 @@ class NodeCryptoCbc implements PacketCipher {
 
   encrypt(length: number): void {
     const scratch = this.#scratch;
-    const chained = this.#cipher.update(scratch.subarray(this.#ivAt, DATA_AT + length));
-    // A block of 3DES is half of the salt: the IV is the first half, unused random bytes the second.
-    if (this.blockBytes < SALT_BYTES) scratch.copyWithin(this.#ivAt, SALT_AT, this.#ivAt);
-    scratch.set(chained.subarray(this.blockBytes), DATA_AT);
-    for (let i = 0; i < this.blockBytes; i++) scratch[SALT_AT + i] = chained[i]!;
+    this.#chain.beforeEncryption();
+    scratch.set(this.#cipher.update(scratch.subarray(DATA_AT, DATA_AT + length)), DATA_AT);
+    this.#chain.afterEncryption(length);
   }
 
   decrypt(length: number): void {
     const scratch = this.#scratch;
+    // A block of 3DES is half of the salt: the IV is the first half, unused random bytes the second.
     if (this.blockBytes < SALT_BYTES) scratch.copyWithin(this.#ivAt, SALT_AT, this.#ivAt);
     const decrypted = this.#decipher.update(scratch.subarray(this.#ivAt, DATA_AT + length));
     scratch.set(decrypted, this.#ivAt);
@@ -216,22 +241,23 @@ class DirectHmac implements PacketAuthenticator {
   }
 }
 
-/**
- * Runs AES-CBC directly on the scratch buffer. The salt, a block of random bytes, is encrypted with the data and so
- * becomes an unpredictable IV. After decryption it is discarded.
- */
+/** Runs AES-CBC directly on the scratch buffer. */
 class DirectCbc implements PacketCipher {
   readonly blockBytes = SALT_BYTES;
+  readonly #chain: CbcChain;
   readonly #encryption: OpensslCipher;
   readonly #decryption: OpensslCipher;
 
   constructor(openssl: OpensslCalls, name: string, key: Uint8Array, scratch: PacketScratch) {
+    this.#chain = new CbcChain(scratch, SALT_BYTES);
     this.#encryption = openssl.cbc(name, key, true, scratch);
     this.#decryption = openssl.cbc(name, key, false, scratch);
   }
 
   encrypt(length: number): void {
-    this.#encryption.update(SALT_AT, SALT_BYTES + length);
+    this.#chain.beforeEncryption();
+    this.#encryption.update(DATA_AT, length);
+    this.#chain.afterEncryption(length);
   }
 
   decrypt(length: number): void {

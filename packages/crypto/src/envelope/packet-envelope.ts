@@ -1,3 +1,13 @@
+/** What replay protection knows a packet by. An envelope with a cipher carries it in the IV (spec replay 1). */
+export interface PacketLabel {
+  /** The id of the node that the packet is for, or 0 for all. */
+  receiver: number;
+  /** 48 random bits that identify the sending process. */
+  index: number;
+  /** Counts the packets that were sealed with this index, below 2^48. */
+  counter: number;
+}
+
 /**
  * Protects packets: call `seal` before sending one and `open` after receiving one. Both work on ranges of larger
  * buffers. They are synchronous and keep no reference to their arguments.
@@ -5,6 +15,9 @@
 export interface PacketEnvelope {
   /** The maximum number of bytes that sealing adds, called "sec" in the MTU formula (spec totem 16). */
   readonly overheadBytes: number;
+
+  /** Whether every packet that opens has room for a label. Without that, replayed packets are not recognized. */
+  readonly carriesLabels?: boolean;
 
   /** Bytes of the sealed packet for a plaintext of `plainLength` bytes. */
   sealedLength(plainLength: number): number;
@@ -15,17 +28,34 @@ export interface PacketEnvelope {
   /**
    * Writes the sealed packet into `out` at `outOffset` and returns its length. The two ranges may
    * overlap.
+   * @param label must differ from all earlier ones under this key; without it the IV is random
    * @throws RangeError when the plaintext range or the sealed packet exceeds its buffer, or the
    *   sealed packet a UDP datagram
    */
-  seal(plain: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number;
+  seal(
+    plain: Uint8Array,
+    offset: number,
+    length: number,
+    out: Uint8Array,
+    outOffset: number,
+    label?: PacketLabel,
+  ): number;
 
   /**
    * Writes the plaintext of a received packet into `out` at `outOffset` and returns its length, or an
    * {@link OpenFailure} (all negative). Never throws, whatever the packet holds. The two ranges may
    * overlap; after a failure `out` is as before.
+   * @param label receives the label of an encrypted packet that opens, which is random if the sender gave none; it is
+   *   left unchanged for any other packet
    */
-  open(packet: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number;
+  open(
+    packet: Uint8Array,
+    offset: number,
+    length: number,
+    out: Uint8Array,
+    outOffset: number,
+    label?: PacketLabel,
+  ): number;
 
   /**
    * Overwrites the envelope's key material. Call it when the key is replaced or no longer needed. Afterwards no packet

@@ -40,11 +40,11 @@ export interface PacketAuthenticator {
 export interface PacketCipher {
   readonly blockBytes: number;
   /**
-   * Encrypts the `length` bytes at `DATA_AT` in place; they must be whole blocks. The caller puts 16 random bytes at
-   * `SALT_AT`. On return, that range holds the salt to send, which is equally random but may be different.
+   * Encrypts the `length` bytes at `DATA_AT` in place; they must be whole blocks. The IV is the first block of the salt
+   * at `SALT_AT`, which is left unchanged.
    */
   encrypt(length: number): void;
-  /** Decrypts the `length` bytes at `DATA_AT` in place; they must be whole blocks. The salt is at `SALT_AT`. */
+  /** Decrypts the `length` bytes at `DATA_AT` in place; they must be whole blocks. The salt at `SALT_AT` may be overwritten. */
   decrypt(length: number): void;
   /** Overwrites the key. */
   wipe(): void;

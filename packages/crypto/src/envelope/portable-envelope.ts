@@ -13,6 +13,7 @@ import {
   SALT_BYTES,
 } from "./cipher-suite.ts";
 import { type EnvelopeOptions, hmacKeyOf, suiteOf } from "./envelope-options.ts";
+import { LabelCipher } from "./label-cipher.ts";
 import type { PacketEnvelope } from "./packet-envelope.ts";
 import {
   createPacketScratch,
@@ -44,7 +45,8 @@ export function createPortableEnvelope(options: EnvelopeOptions): PacketEnvelope
       packetStart(suite.format),
     );
     const cipher = suite.cipher === null ? null : new PortableCbc(suite.cipher, key, scratch);
-    return new CbcEnvelope(scratch, authenticator, cipher, options.fillRandom, suite.format);
+    const labels = cipher && new LabelCipher(key, (...parts) => new PortableCbc("aes256", ...parts));
+    return new CbcEnvelope(scratch, authenticator, cipher, labels, options.fillRandom, suite.format);
   });
 }
 

@@ -36,7 +36,7 @@ import { parseTime } from "./own-status.ts";
 import type { NodePlatform } from "./platform.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
-import { addRingStatistics } from "./ring-statistics.ts";
+import { addReplayStatistics, addRingStatistics } from "./ring-statistics.ts";
 import { DUMP_FLIGHT_DATA, followTotemKeys, watchTriggers } from "./runtime-keys.ts";
 
 /** The longest wait for the last messages of a leaving node to reach the others. */
@@ -372,6 +372,7 @@ class RunningNode implements ClusterNode {
       groupCounters: () => totem.groupCounters,
       clear: () => totem.clearCounters(),
     });
+    if (transport.replays !== undefined) addReplayStatistics(this.#statistics, transport.replays);
     if (!isKnet(transport)) return;
     const links = new KnetStatistics(this.#statistics, transport.knet.core, this.#configuration.nodeId);
     transport.changed = () => links.update();

@@ -40,6 +40,7 @@ function open() {
   const compression = createCompression({ model: "none", level: 0, thresholdBytes: 0 });
   const core = new KnetCore(topology([1, 2]), BARE_ENVELOPE, compression, {
     now: () => 0,
+    fillRandom: () => undefined,
     send: () => false,
     deliver: () => undefined,
     reachable: () => undefined,

@@ -57,11 +57,15 @@ export function ownStatus(
     const failuresMs = host?.links[one.link]?.failuresMs ?? [];
     one.failuresAgoMs = failuresMs.map(agoMs);
   }
+  // With a cipher, the ring does not hear a node that cannot answer its challenge, so only the transport knows of it.
+  const unproven = ring.members.flatMap(({ nodeId }) =>
+    knet === null && ring.isOneWay(nodeId) ? [[nodeId, "oneWay"] as const] : [],
+  );
   const refusals = [...ring.refusals, ...(knet?.refusals ?? [])];
   return {
     ...status,
     rings: latestRings(statistics).map((record) => ringChange(record, now)),
-    excluded: Object.fromEntries(totem.excluded),
+    excluded: Object.fromEntries([...totem.excluded, ...unproven]),
     refusals: refusals.map(({ peer, reason, atMs }) => ({ from: peer, reason, agoMs: agoMs(atMs) })),
   };
 }

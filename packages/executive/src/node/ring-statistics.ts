@@ -60,3 +60,14 @@ export function addRingStatistics(statistics: StatisticsMap, source: RingStatist
     );
   statistics.onClear("totem", () => source.clear());
 }
+
+/** Shows how many packets replay protection has refused (spec replay 6). C has no such key. */
+export function addReplayStatistics(statistics: StatisticsMap, replays: { packets: number }): void {
+  statistics.add(
+    "stats.replay.rx_refused",
+    count("u64", () => replays.packets),
+  );
+  statistics.onClear("totem", () => {
+    replays.packets = 0;
+  });
+}

@@ -40,7 +40,8 @@ interface LinkActivity {
 
 /**
  * Checks knet during one incarnation of a node. K1: it delivers only messages that were sent to it, unchanged and once.
- * K2: it delivers every message that arrived completely. K3: a link comes up only after the configured number of pongs,
+ * K2: it delivers every message that arrived completely, unless replay protection refuses it.
+ * K3: a link comes up only after the configured number of pongs,
  * and stays up only while packets arrive. K4: messages take the best link that is up and has no known fault.
  */
 export class KnetChecks {
@@ -83,9 +84,11 @@ export class KnetChecks {
     const link = core.hosts.get(from)?.links[packet.link];
     this.#reading = message;
     this.#delivered = false;
+    const { rxNotFreshPackets } = core.counters;
     read();
     this.#reading = null;
     if (link !== undefined) this.#hears(link, packet, nowMs);
+    if (core.counters.rxNotFreshPackets > rxNotFreshPackets) return;
     if (message !== null && core.hosts.get(from)?.reachable === true && this.#isUndelivered(message, packet))
       throw new Violation(
         "K2",

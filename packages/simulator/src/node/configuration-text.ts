@@ -49,9 +49,11 @@ export const NO_HEARTBEAT: HeartbeatSettings = { failuresAllowed: 0, networkDela
 /** Returns the corosync.conf that all nodes use. */
 export function configurationText(settings: ClusterSettings): string {
   const { version, nodeIds, links, quorum, tokenTimeoutMs, sendJoinMs, heartbeat, resources } = settings;
+  const { encrypted, keyVersion = 0 } = settings;
   const totem = [
     "version: 2",
     ...(links === 0 ? ["transport: udpu"] : knetLines(settings)),
+    ...(encrypted ? ["crypto_cipher: aes128", "crypto_hash: sha1", `key: ${KEY}${keyVersion}`] : []),
     "cluster_name: simulation",
     `config_version: ${version}`,
     "token_warning: 0",
@@ -81,12 +83,11 @@ export function addressOf(nodeId: number, link = 0): string {
 }
 
 /** Returns the knet settings. Each link has a higher priority than the one before. */
-function knetLines({ links, linkMode, encrypted, keyVersion = 0 }: ClusterSettings): readonly string[] {
+function knetLines({ links, linkMode }: ClusterSettings): readonly string[] {
   const interfaces = Array.from({ length: links }, (_, link) =>
     section("interface", [`linknumber: ${link}`, `knet_link_priority: ${link + 1}`]),
   );
-  const crypto = encrypted ? ["crypto_cipher: aes128", "crypto_hash: sha1", `key: ${KEY}${keyVersion}`] : [];
-  return ["transport: knet", `link_mode: ${linkMode}`, ...crypto, ...interfaces.flat()];
+  return ["transport: knet", `link_mode: ${linkMode}`, ...interfaces.flat()];
 }
 
 function section(name: string, lines: readonly string[]): readonly string[] {

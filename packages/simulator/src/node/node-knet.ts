@@ -13,6 +13,7 @@ import type { Network } from "../network/network.ts";
 import type { KnetMessage, Packet } from "../network/packet.ts";
 import type { SendQueue } from "../network/send-queue.ts";
 import { addressOf } from "./configuration-text.ts";
+import { replayRandom } from "./node-random.ts";
 import { NodeReceiver, type TransportOwner } from "./node-receiver.ts";
 
 /** The length of an unencrypted ping. Ring messages are longer, which identifies a ping sent along with one. */
@@ -66,6 +67,7 @@ export class NodeKnet implements Transport, KnetControl {
     const compression = createCompression(knetCompression(configuration));
     this.core = new KnetCore(this.#topology(), envelope, compression, {
       now: () => loop.now(),
+      fillRandom: replayRandom(nodeId, network.queue.nowMs),
       send: (link, hostIds, datagrams) => this.#send(link, hostIds, datagrams),
       deliver: (message, from) => this.#deliver(message, from),
       reachable: (hostId, reachable) => {
@@ -160,6 +162,18 @@ export class NodeKnet implements Transport, KnetControl {
 
   checkLinks(nodeId: number): void {
     this.core.checkLinks(nodeId);
+  }
+
+  get replays(): { packets: number } {
+    return this.core.replays;
+  }
+
+  isProven(nodeId: number): boolean {
+    return this.core.isProven(nodeId);
+  }
+
+  dropOvertaken(): void {
+    this.core.dropOvertaken();
   }
 
   /** Puts datagrams on the simulated network, host by host, as `PeerSocket.multicast` does. */

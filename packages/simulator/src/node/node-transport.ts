@@ -1,11 +1,22 @@
 import { ByteSpan } from "@corosync/codec";
-import type { Member, PacketBatch, Transport, TransportReceiver } from "@corosync/totem";
+import type { PacketEnvelope } from "@corosync/crypto";
+import { ALL_RECEIVERS } from "@corosync/crypto/internal";
+import type { LogLevel, Member, PacketBatch, Transport, TransportReceiver } from "@corosync/totem";
+import { PacketReceiver, ReplayFilter } from "@corosync/totem/internal";
 import type { RingLog } from "../checkers/ring-log.ts";
 import { SequenceWatch } from "../checkers/sequence-watch.ts";
 import type { Network } from "../network/network.ts";
 import type { Packet } from "../network/packet.ts";
 import type { SendQueue } from "../network/send-queue.ts";
+import { replayRandom } from "./node-random.ts";
 import { NodeReceiver, type TransportOwner } from "./node-receiver.ts";
+
+/** What a transport needs in order to encrypt. */
+interface Encryption {
+  readonly envelope: PacketEnvelope;
+  now(): number;
+  log(level: LogLevel, text: string): void;
+}
 
 /** Connects one incarnation of a node directly to the simulated network, without knet. */
 export class NodeTransport implements Transport {
@@ -21,6 +32,9 @@ export class NodeTransport implements Transport {
   /** The target of the last token, which is usually also the target of the next. */
   #successor = 0;
   #token = new ByteSpan(new Uint8Array(0));
+  /** Both are null without encryption. */
+  readonly #filter: ReplayFilter | null;
+  readonly #opener: PacketReceiver | null;
 
   constructor(
     owner: TransportOwner,
@@ -31,13 +45,30 @@ export class NodeTransport implements Transport {
     readonly ringLog: Pick<RingLog, "mcastSent" | "tokenSent">,
     /** Our udpu sends a visit's packets host by host, as `PeerSocket.multicast` does. C's sends packet by packet. */
     readonly order: "byHost" | "byPacket" = "byHost",
+    encryption: Encryption | null = null,
   ) {
+    this.#filter =
+      encryption &&
+      new ReplayFilter({
+        ...encryption,
+        nodeId: owner.nodeId,
+        fillRandom: replayRandom(owner.nodeId, network.queue.nowMs),
+        peers: () => this.#members.map(({ nodeId }) => ({ nodeId, address: `node ${nodeId}`, port: 5405 })),
+        send: (nodeId, sealed) => {
+          if (this.#others.includes(nodeId)) this.#send(nodeId, network.pool.copy(sealed, 0, sealed.length));
+        },
+        sendsToAll: false,
+        restarted: (nodeId) => this.#receiver?.suspect(nodeId, "restarted"),
+      });
+    this.#opener = this.#filter && new PacketReceiver([], this.#filter);
     this.nodeReceiver = new NodeReceiver(
       owner,
       network,
       (packet, from) => {
         const name = this.#names[from];
-        if (name !== undefined) this.#receiver?.receive(packet.span, name);
+        if (name === undefined) return;
+        if (this.#opener === null) this.#receiver?.receive(packet.span, name);
+        else this.#opener.take(packet.buffer, 0, packet.span.length, name);
       },
       (from) => this.#receiver?.suspect(from, "refused"),
     );
@@ -52,6 +83,7 @@ export class NodeTransport implements Transport {
 
   start(receiver: TransportReceiver): void {
     this.#receiver = receiver;
+    if (this.#opener !== null) this.#opener.receiver = receiver;
     this.network.attach(this.nodeReceiver);
   }
 
@@ -88,6 +120,7 @@ export class NodeTransport implements Transport {
   }
 
   multicastControl(bytes: Uint8Array): void {
+    this.#filter?.multicasts(bytes);
     this.#sendToOthers([this.network.pool.copy(bytes, 0, bytes.length)]);
   }
 
@@ -100,9 +133,44 @@ export class NodeTransport implements Transport {
     const packet = this.network.pool.copyShort(this.#token, length);
     this.ringLog.tokenSent(target, packet.span);
     this.#sequences.sent(packet.span);
+    this.#send(target, this.#sealed(packet, target));
+    return true;
+  }
+
+  /** Sends the packet to one node and releases it. */
+  #send(target: number, packet: Packet): void {
     if (this.sends.accepts()) this.sends.send(target, packet);
     this.network.pool.release(packet);
-    return true;
+  }
+
+  /** Returns the packet as it is on the wire. If that is another, it releases the first. */
+  #sealed(packet: Packet, receiver: number): Packet {
+    if (this.#filter === null) return packet;
+    const { guard } = this.#filter;
+    const bytes = new Uint8Array(guard.sealedLength(packet.span.length));
+    guard.seal(packet.buffer, 0, packet.span.length, bytes, 0, receiver);
+    this.network.pool.release(packet);
+    return this.network.pool.copy(bytes, 0, bytes.length);
+  }
+
+  get replays(): Transport["replays"] {
+    return this.#filter?.report;
+  }
+
+  isOneWay(nodeId: number): boolean {
+    return this.#filter?.isOneWay(nodeId) ?? false;
+  }
+
+  isProven(nodeId: number): boolean {
+    return this.#filter?.guard.isProven(nodeId) ?? false;
+  }
+
+  doubtOthers(members: readonly number[]): void {
+    this.#filter?.guard.doubtOthers(members);
+  }
+
+  dropOvertaken(): void {
+    this.#filter?.guard.dropOvertaken();
   }
 
   discardPending(): void {
@@ -111,17 +179,19 @@ export class NodeTransport implements Transport {
 
   async close(): Promise<void> {
     this.#receiver = null;
+    this.#opener?.close();
     this.nodeReceiver.clear();
     this.sends.discard();
     this.network.detach(this.nodeReceiver);
   }
 
   /** Sends the packets host by host, and releases them. */
-  #sendToOthers(packets: readonly Packet[]): void {
+  #sendToOthers(plain: readonly Packet[]): void {
     const { sends } = this;
-    const accepted = packets.filter(({ span }) => {
+    for (const { span } of plain) this.#sequences.sent(span);
+    const packets = plain.map((packet) => this.#sealed(packet, ALL_RECEIVERS));
+    const accepted = packets.filter(() => {
       const isAccepted = sends.accepts();
-      this.#sequences.sent(span);
       this.#receiver?.multicastSent(isAccepted);
       return isAccepted;
     });

@@ -1,6 +1,7 @@
 import type { Configuration } from "@corosync/config";
 import { C_CPG_BEHAVIOUR, CPG_BEHAVIOUR } from "@corosync/cpg/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
+import { withoutLabels } from "@corosync/crypto/internal";
 import type { Executive } from "@corosync/executive";
 import {
   type ClusterNode,
@@ -326,9 +327,11 @@ export class SimulatedNode implements TransportOwner {
     const loop = this.#makeRingLoop();
     const log = (level: LogLevel, text: string): void => this.#log("KNET", level, text);
     const order = kind === "ours" ? "byHost" : "byPacket";
+    const sealing = envelope && (kind === "ours" ? envelope : withoutLabels(envelope));
+    const encryption = sealing && { envelope: sealing, now: () => loop.now(), log: options.log };
     this.#transport =
       started.transport === "knet"
-        ? new NodeKnet(this, started, envelope!, loop, network, sends, ringLog, log, kind === "ours")
+        ? new NodeKnet(this, started, sealing!, loop, network, sends, ringLog, log, kind === "ours")
         : new NodeTransport(
             this,
             options.members,
@@ -337,6 +340,7 @@ export class SimulatedNode implements TransportOwner {
             sends,
             ringLog,
             order,
+            encryption,
           );
     this.#driver = new NodeDriver({ ...options, loop }, this.#transport, ringLog);
     this.totem = this.#driver.totem;

@@ -1,6 +1,5 @@
 import { abortable } from "@corosync/codec/internal";
 import type { CryptoLibrary } from "@corosync/crypto";
-import { CRYPTO_LIBRARIES, checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
 import { openTotem, type TotemDriver } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
@@ -9,6 +8,7 @@ import { RingIdFile } from "../ring-id-file.ts";
 import type { Member, OpenTransport } from "../transport/transport.ts";
 import { checkQueuedBytes } from "./event-queue.ts";
 import { JoinedRing } from "./joined-ring.ts";
+import { protectedTransport } from "./protected-transport.ts";
 import { RingError } from "./ring-error.ts";
 import { ringConfig } from "./ring-settings.ts";
 
@@ -35,10 +35,15 @@ export interface CreateRingOptions {
   /**
    * At least 32 random characters, the same for all members; `openssl rand -hex 32` makes one. Packets are encrypted and
    * authenticated with a key that is derived from it. To change it, restart the members one by one with `[new, old]`,
-   * and then again with `new` alone. Without this option packets are not protected. The value undefined, as from an
-   * environment variable that is not set, is refused.
+   * and then again with `new` alone. The value undefined, as from an environment variable that is not set, is refused.
+   * A member with another secret causes a process warning of the type "ClusterWarning".
    */
   readonly secret?: string | readonly string[] | undefined;
+  /**
+   * Allows a ring on addresses other than loopback that has neither a `secret` nor an `envelope`. Anyone who can reach
+   * its port can then read and forge its messages. Default false.
+   */
+  readonly insecure?: boolean;
   /** The library that encrypts with `secret`. Members may differ in it. Default "openssl". */
   readonly cryptoLibrary?: CryptoLibrary;
   /**
@@ -78,7 +83,8 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   signal?.throwIfAborted();
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
   requireDistinctAddresses(members);
-  const transport = "secret" in options ? encrypted(options) : options.transport;
+  let listed = () => members;
+  const transport = protectedTransport(options, () => listed());
   const log = subsystemLogs(options.logger);
   // A service may derive fencing tokens from the ring sequence, which must then survive a power cut.
   const durable = forExecutive;
@@ -94,6 +100,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
     onStalled: () => handover.onStalled(),
   });
+  listed = () => driver.members;
   const ring = new JoinedRing(driver, { settings, maxQueuedBytes: options.maxQueuedBytes, forExecutive });
   const handover: UnstartedRing = {
     driver,
@@ -127,26 +134,4 @@ export function takeUnstartedRing(ring: JoinedRing): UnstartedRing {
   }
   UNSTARTED_RINGS.delete(ring);
   return unstarted;
-}
-
-/** Gives the transport an envelope for the secret, and refuses a transport that does not take it. */
-function encrypted({ transport: open, secret, cryptoLibrary = "openssl" }: CreateRingOptions): OpenTransport {
-  if (!Object.hasOwn(CRYPTO_LIBRARIES, cryptoLibrary))
-    throw new RangeError(`cryptoLibrary must be "openssl" or "noble", but is "${cryptoLibrary}"`);
-  const secrets = checkSecrets(secret, false, "leave the option out");
-  return async (input) => {
-    let isTaken = false;
-    const transport = await open({
-      ...input,
-      envelope: (format) => {
-        isTaken = true;
-        return secretEnvelope(secrets, format, cryptoLibrary);
-      },
-    });
-    if (isTaken) return transport;
-    await transport.close();
-    throw new TypeError(
-      "secret: the transport does not use it. Remove the transport's own envelope; a transport of your own must call input.envelope.",
-    );
-  };
 }

@@ -81,10 +81,13 @@ export class KnetTransport implements Transport {
   static async open(settings: KnetSettings, input: TransportInput): Promise<KnetTransport> {
     let transport: KnetTransport | null = null;
     const receiver = () => (transport === null ? null : transport.#receiver);
+    const envelope = settings.envelope ?? input.envelope?.("knet") ?? null;
+    if (envelope === null)
+      input.checkUnprotected?.(input.members.find(({ nodeId }) => nodeId === input.nodeId)?.addresses ?? []);
     const opened = await openKnet({
       log: input.log,
       ...settings,
-      envelope: settings.envelope ?? input.envelope?.("knet") ?? null,
+      envelope,
       hostId: input.nodeId,
       hosts: hostsOf(input.members),
       received: (message, from) => {
@@ -97,6 +100,7 @@ export class KnetTransport implements Transport {
       heard: (nodeId) => receiver()?.heard(nodeId),
       pathChanged: (nodeId) => receiver()?.pathChanged(nodeId),
       unlisted: (address) => receiver()?.unlisted?.(address),
+      undecryptable: (address) => input.undecryptable?.(address),
     });
     transport = new KnetTransport(settings, input, opened);
     return transport;
@@ -104,6 +108,10 @@ export class KnetTransport implements Transport {
 
   get congested(): boolean {
     return this.knet.congested;
+  }
+
+  get replays(): { packets: number } {
+    return this.knet.core.replays;
   }
 
   start(receiver: TransportReceiver): void {
@@ -166,6 +174,14 @@ export class KnetTransport implements Transport {
 
   checkLinks(nodeId: number): void {
     this.knet.core.checkLinks(nodeId);
+  }
+
+  isProven(nodeId: number): boolean {
+    return this.knet.core.isProven(nodeId);
+  }
+
+  dropOvertaken(): void {
+    this.knet.core.dropOvertaken();
   }
 
   #nameOf(nodeId: number): string {

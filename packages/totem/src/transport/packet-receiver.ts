@@ -1,9 +1,9 @@
 import { ByteSpan } from "@corosync/codec";
-import type { PacketEnvelope } from "@corosync/crypto";
 import { isOpenFailure, openFailureReason } from "@corosync/crypto/internal";
 import { HEADER_BYTES, NODE_ID_AT } from "../wire/header.ts";
 import { FRAME_BYTES_MAX } from "../wire/mcast.ts";
 import { decodeOutOfBand } from "../wire/out-of-band.ts";
+import type { ReplayFilter } from "./replay-filter.ts";
 import type { TransportReceiver } from "./transport.ts";
 import type { Peer } from "./udp-options.ts";
 
@@ -30,21 +30,22 @@ export class PacketReceiver {
   /** The receiver of the packets. Packets that arrive before it is set are lost. */
   receiver: TransportReceiver | null = null;
   #peers: readonly Peer[];
-  readonly #envelope: PacketEnvelope | null;
+  readonly #filter: ReplayFilter | null;
   readonly #blocksRemoved;
   readonly #onRefused: ((from: string, reason: string) => void) | undefined;
 
+  /** @param filter null if packets are not sealed */
   constructor(
     peers: readonly Peer[],
-    envelope: PacketEnvelope | null,
+    filter: ReplayFilter | null,
     blocksRemoved = true,
     onRefused?: (from: string, reason: string) => void,
   ) {
     this.#peers = peers;
-    this.#envelope = envelope;
+    this.#filter = filter;
     this.#blocksRemoved = blocksRemoved;
     this.#onRefused = onRefused;
-    this.#opened = envelope ? new ByteSpan(new Uint8Array(FRAME_BYTES_MAX)) : null;
+    this.#opened = filter ? new ByteSpan(new Uint8Array(FRAME_BYTES_MAX)) : null;
   }
 
   /** Drops packets from these nodes. Each call replaces the previous list. */
@@ -105,7 +106,7 @@ export class PacketReceiver {
     const { receiver } = this;
     if (receiver === null || this.#closed) return;
     if (this.#unheard.size > 0 && this.#unheard.has(from)) return;
-    if (this.#envelope === null || this.#opened === null) {
+    if (this.#filter === null || this.#opened === null) {
       const isSameBuffer = bytes === this.#span.bytes;
       const view = isSameBuffer
         ? this.#span.view
@@ -114,7 +115,7 @@ export class PacketReceiver {
       this.#pass(receiver, this.#span, from, reachesRing);
       return;
     }
-    const openedLength = this.#envelope.open(bytes, offset, length, this.#opened.bytes, 0);
+    const openedLength = this.#filter.guard.open(bytes, offset, length, this.#opened.bytes, 0);
     if (isOpenFailure(openedLength)) {
       const reason = openFailureReason(openedLength, bytes, offset, length);
       this.#onRefused?.(from, reason);
@@ -128,6 +129,7 @@ export class PacketReceiver {
   #pass(receiver: TransportReceiver, packet: ByteSpan, from: string, reachesRing: boolean): void {
     const mayBeUnheard = this.#unheardNodes.size > 0 && packet.length >= HEADER_BYTES;
     if (mayBeUnheard && this.#unheardNodes.get(packet.u32(NODE_ID_AT)) === from) return;
+    if (this.#filter?.admits(packet, from) === false) return;
     if (reachesRing || decodeOutOfBand(packet) !== null) receiver.receive(packet, from);
   }
 }

@@ -1,5 +1,5 @@
 import { Authkey, createEnvelope, type HashName } from "@corosync/crypto";
-import { ChangingEnvelope, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
+import { ChangingEnvelope, MIN_AUTHKEY_BYTES, ReplayGuard } from "@corosync/crypto/internal";
 import { describe, expect, it } from "vitest";
 import { PacketBatch } from "../ring/environment.ts";
 import { packetSeal } from "./sealed-sender.ts";
@@ -27,7 +27,13 @@ function batchOf(...packets: Uint8Array[]): PacketBatch {
 describe("sealing a batch", () => {
   it("grows its buffer when a new hash makes packets longer", () => {
     const changing = new ChangingEnvelope(envelope("md5"));
-    const seal = packetSeal(changing, 2, PACKET_BYTES);
+    const guard = new ReplayGuard({
+      nodeId: 1,
+      envelope: changing,
+      fillRandom: () => {},
+      isPeer: () => true,
+    });
+    const seal = packetSeal(guard, 2, PACKET_BYTES);
     const plain = [1, 2].map((byte) => new Uint8Array(PACKET_BYTES).fill(byte));
     const check = (hash: HashName) => {
       // There are more rounds than buffers, so that every buffer is used.

@@ -1,12 +1,12 @@
-import type { PacketEnvelope } from "@corosync/crypto";
+import { ALL_RECEIVERS, type ReplayGuard } from "@corosync/crypto/internal";
 import { PacketBatch } from "../ring/environment.ts";
 
 /** Converts a ring's packets to their form on the wire. */
 export interface PacketSeal {
   /** Returns the sealed batch, which is valid until three more have been sealed. */
   sealBatch(plain: PacketBatch): PacketBatch;
-  /** Returns one sealed packet in a new buffer. */
-  seal(packet: Uint8Array, length: number): Uint8Array;
+  /** Returns one sealed packet in a new buffer. @param receiver a node id, or by default all nodes */
+  seal(packet: Uint8Array, length: number, receiver?: number): Uint8Array;
 }
 
 /** Without encryption packets travel as they are. */
@@ -22,12 +22,8 @@ const BUFFER_COUNT = 4;
  * @param capacity the number of packets in the largest batch
  * @param packetBytes the length of the longest packet that this node makes
  */
-export function packetSeal(
-  envelope: PacketEnvelope | null,
-  capacity: number,
-  packetBytes: number,
-): PacketSeal {
-  return envelope === null ? BARE : new SealedSender(envelope, capacity, packetBytes);
+export function packetSeal(guard: ReplayGuard | null, capacity: number, packetBytes: number): PacketSeal {
+  return guard === null ? BARE : new SealedSender(guard, capacity, packetBytes);
 }
 
 /**
@@ -39,17 +35,17 @@ class SealedSender implements PacketSeal {
   #next = 0;
   /** The room for one sealed packet. It changes with the cipher or hash. */
   #slotBytes: number;
-  readonly #envelope: PacketEnvelope;
+  readonly #guard: ReplayGuard;
   readonly #packetBytes: number;
 
   /**
    * @param capacity packets of the largest batch
    * @param packetBytes longest plaintext that goes through the slots; longer ones get memory of their own
    */
-  constructor(envelope: PacketEnvelope, capacity: number, packetBytes: number) {
-    this.#envelope = envelope;
+  constructor(guard: ReplayGuard, capacity: number, packetBytes: number) {
+    this.#guard = guard;
     this.#packetBytes = packetBytes;
-    this.#slotBytes = envelope.sealedLength(packetBytes);
+    this.#slotBytes = guard.sealedLength(packetBytes);
     this.#buffers = Array.from({ length: BUFFER_COUNT }, () => this.#newBuffer(capacity));
   }
 
@@ -60,7 +56,7 @@ class SealedSender implements PacketSeal {
   }
 
   sealBatch(plain: PacketBatch): PacketBatch {
-    this.#slotBytes = this.#envelope.sealedLength(this.#packetBytes);
+    this.#slotBytes = this.#guard.sealedLength(this.#packetBytes);
     let sealed = this.#buffers[this.#next]!;
     const capacity = sealed.offsets.length;
     if (plain.count > capacity || sealed.bytes.length < capacity * this.#slotBytes) {
@@ -73,7 +69,14 @@ class SealedSender implements PacketSeal {
     slots.count = 0;
     for (let i = 0; i < plain.count; i++) {
       const at = i * this.#slotBytes;
-      const length = this.#envelope.seal(plain.bytes, plain.offsets[i]!, plain.lengths[i]!, slots.bytes, at);
+      const length = this.#guard.seal(
+        plain.bytes,
+        plain.offsets[i]!,
+        plain.lengths[i]!,
+        slots.bytes,
+        at,
+        ALL_RECEIVERS,
+      );
       slots.add(at, length);
     }
     return slots;
@@ -81,16 +84,16 @@ class SealedSender implements PacketSeal {
 
   /** Makes room for a packet from a peer with a larger netmtu. Retransmission and recovery send those singly. */
   #roomFor(plainLength: number, sealed: PacketBatch): PacketBatch {
-    const length = this.#envelope.sealedLength(plainLength);
+    const length = this.#guard.sealedLength(plainLength);
     if (length <= this.#slotBytes) return sealed;
     const batch = new PacketBatch(1);
     batch.bytes = new Uint8Array(length);
     return batch;
   }
 
-  seal(packet: Uint8Array, length: number): Uint8Array {
-    const sealed = new Uint8Array(this.#envelope.sealedLength(length));
-    const sealedLength = this.#envelope.seal(packet, 0, length, sealed, 0);
+  seal(packet: Uint8Array, length: number, receiver = ALL_RECEIVERS): Uint8Array {
+    const sealed = new Uint8Array(this.#guard.sealedLength(length));
+    const sealedLength = this.#guard.seal(packet, 0, length, sealed, 0, receiver);
     return sealed.subarray(0, sealedLength);
   }
 }

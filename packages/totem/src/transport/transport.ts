@@ -37,6 +37,13 @@ export interface TransportInput {
    * envelope that it returns.
    */
   readonly envelope?: (format: PacketFormat) => PacketEnvelope;
+  /**
+   * A transport that has no envelope calls it before it opens its sockets, with their addresses. It throws if packets
+   * must be protected there.
+   */
+  readonly checkUnprotected?: (addresses: readonly (string | null)[]) => void;
+  /** The transport calls it with the source address of each packet that its envelope cannot open. */
+  readonly undecryptable?: (address: string) => void;
 }
 
 /**
@@ -90,6 +97,8 @@ export interface Transport {
   readonly packetBytes: number;
   /** Whether sent packets are still waiting for the kernel to accept them. */
   readonly congested: boolean;
+  /** Counts the packets that replay protection has refused. A transport without that protection omits it. */
+  readonly replays?: { packets: number } | undefined;
   /** Starts passing packets to `receiver`. Packets that arrived earlier are lost. */
   start(receiver: TransportReceiver): void;
   /**
@@ -119,6 +128,18 @@ export interface Transport {
    * with a single, unmonitored link omits this method.
    */
   checkLinks?(nodeId: number): void;
+  /**
+   * Refuses from now on the packets that have not arrived although a later one of their sender has, because a new ring
+   * has been agreed on. A transport without replay protection omits this method.
+   */
+  dropOvertaken?(): void;
+  /**
+   * Makes all nodes but the members of a new ring prove again that their packets are fresh. A transport omits this
+   * method if it has no replay protection, or drops the packets of a node whose links are down.
+   */
+  doubtOthers?(members: readonly number[]): void;
+  /** Whether replay protection knows the process of a node, so that `suspect` reports its restart for certain. */
+  isProven?(nodeId: number): boolean;
   /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void;
   /** Discards the packets in the receive buffers (spec totem 13.3). */

@@ -58,6 +58,8 @@ export interface UdpOptions {
   /** Longest packet before it is sealed. */
   readonly packetBytes: number;
   readonly log: (level: LogLevel, text: string) => void;
+  /** Called for each packet that the envelope refuses. */
+  readonly onRefused: ((address: string, reason: string) => void) | undefined;
 }
 
 /**
@@ -130,6 +132,7 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
   const self = members.find((member) => member.nodeId === nodeId);
   const own = bindAddress ?? self?.addresses[0] ?? "";
   const peers = peersOf(own, port, members);
+  if (envelope === null) input.checkUnprotected?.([own]);
   const outerBytes = isIPv6(own) ? IP_UDP_BYTES.ipv6 : IP_UDP_BYTES.ipv4;
   // Without encryption, C leaves room only for IPv4 headers, so full IPv6 packets would be fragmented.
   const lostBytes = envelope ? envelope.overheadBytes + outerBytes : outerBytes - IP_UDP_BYTES.ipv4;
@@ -145,6 +148,7 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
     batchPackets: config.maxMessagesPackets,
     packetBytes: config.netMtuBytes - lostBytes,
     log,
+    onRefused: input.undecryptable,
   };
 }
 

@@ -13,6 +13,7 @@ import { type GroupOptions, GroupSockets, SENDER_PORT_BELOW } from "./group-sock
 import { InterfaceWatch } from "./interface-watch.ts";
 import { MulticastFirst } from "./multicast-first.ts";
 import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
+import { type ReplayFilter, replayFilter } from "./replay-filter.ts";
 import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
@@ -92,6 +93,8 @@ function isMulticastAddress(address: string): boolean {
 class UdpTransport implements Transport {
   readonly port: number;
   readonly packetBytes: number;
+  readonly replays: Transport["replays"];
+  readonly #filter: ReplayFilter | null;
   readonly #packets: PacketReceiver;
   readonly #seal: PacketSeal;
   readonly #interfaceWatch: InterfaceWatch;
@@ -106,11 +109,19 @@ class UdpTransport implements Transport {
   private constructor(options: GroupOptions) {
     this.#peers = options.peers;
     this.#options = options;
-    const { envelope, bindAddress, log } = options;
+    const { bindAddress, log } = options;
     this.port = options.port;
     this.packetBytes = options.packetBytes;
-    this.#packets = new PacketReceiver(options.peers, envelope);
-    this.#seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
+    this.#filter = replayFilter(options, {
+      peers: () => this.#peers,
+      // The group also reaches a node that is not listed, and the address that a packet came from may be forged.
+      send: (_nodeId, sealed) => this.#sockets?.sender.send(sealed, this.port, this.#sockets.groupAddress),
+      sendsToAll: true,
+      restarted: (nodeId) => this.#packets.receiver?.suspect(nodeId, "restarted"),
+    });
+    this.replays = this.#filter?.report;
+    this.#packets = new PacketReceiver(options.peers, this.#filter, true, options.onRefused);
+    this.#seal = packetSeal(this.#filter?.guard ?? null, options.batchPackets, options.packetBytes);
     const sent = (ok: boolean) => this.#packets.receiver?.multicastSent(ok);
     this.#interfaceWatch = new InterfaceWatch(bindAddress, log, sent, () => this.#sockets?.refresh());
     this.#multicastFirst = new MulticastFirst((token, from) =>
@@ -170,6 +181,7 @@ class UdpTransport implements Transport {
 
   multicastControl(packet: Uint8Array): void {
     if (this.#sockets === null) return;
+    this.#filter?.multicasts(packet);
     const bytes = this.#seal.seal(packet, packet.length);
     this.#sockets.sender.send(bytes, this.port, this.#sockets.groupAddress, this.#interfaceWatch.round(1));
   }
@@ -179,7 +191,7 @@ class UdpTransport implements Transport {
     if (peer === undefined || nodeId === this.#options.nodeId) return false;
     if (this.#sockets === null || this.#blocked.includes(nodeId)) return true;
     // The caller patches the token next, and the socket may still hold it: send a copy.
-    const bytes = this.#seal.seal(token, length);
+    const bytes = this.#seal.seal(token, length, nodeId);
     this.#sockets.sender.send(bytes, this.port, this.#sockets.local.zoned(peer.address));
     return true;
   }
@@ -202,6 +214,22 @@ class UdpTransport implements Transport {
   /** Discards multicasts only, not tokens (spec totem 13.3). */
   discardPending(): void {
     this.#discard.start();
+  }
+
+  isOneWay(nodeId: number): boolean {
+    return this.#filter?.isOneWay(nodeId) ?? false;
+  }
+
+  isProven(nodeId: number): boolean {
+    return this.#filter?.guard.isProven(nodeId) ?? false;
+  }
+
+  doubtOthers(members: readonly number[]): void {
+    this.#filter?.guard.doubtOthers(members);
+  }
+
+  dropOvertaken(): void {
+    this.#filter?.guard.dropOvertaken();
   }
 
   async close(): Promise<void> {

@@ -9,6 +9,7 @@ import type { PacketBatch } from "../ring/environment.ts";
 import { bindWhenPossible } from "./bind-when-possible.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
 import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
+import { type ReplayFilter, replayFilter } from "./replay-filter.ts";
 import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
@@ -59,7 +60,10 @@ export function udpu(settings: UdpuSettings): OpenTransport {
       members: input.members,
       blockUnlistedIps: input.config.blockUnlistedIps,
       hearsAll: settings.hearsAll ?? false,
-      onRefused: settings.onRefused,
+      onRefused: (address, reason) => {
+        settings.onRefused?.(address, reason);
+        input.undecryptable?.(address);
+      },
       openDatagramSocket: settings.openDatagramSocket ?? null,
     });
 }
@@ -70,7 +74,6 @@ interface UdpuOptions extends UdpOptions {
   readonly blockUnlistedIps: boolean;
   readonly trafficClass: number;
   readonly hearsAll: boolean;
-  readonly onRefused: UdpuSettings["onRefused"];
   readonly openDatagramSocket: OpenDatagramSocket | null;
 }
 
@@ -78,6 +81,8 @@ interface UdpuOptions extends UdpOptions {
 class UdpuTransport implements Transport {
   readonly port: number;
   readonly packetBytes: number;
+  readonly replays: Transport["replays"];
+  readonly #filter: ReplayFilter | null;
   readonly #packets: PacketReceiver;
   readonly #seal: PacketSeal;
   readonly #interfaceWatch: InterfaceWatch;
@@ -94,14 +99,23 @@ class UdpuTransport implements Transport {
 
   private constructor(options: UdpuOptions) {
     this.#options = options;
-    const { peers, bindAddress, envelope, log } = options;
+    const { peers, bindAddress, log } = options;
     this.port = options.defaultPort;
     this.packetBytes = options.packetBytes;
     this.#members = options.members;
     this.#peers = peers;
     this.#listedAddresses = addressesOf(peers);
-    this.#packets = new PacketReceiver(peers, envelope, !options.hearsAll, options.onRefused);
-    this.#seal = packetSeal(envelope, options.batchPackets, options.packetBytes);
+    this.#filter = replayFilter(options, {
+      peers: () => this.#peers,
+      send: (nodeId, sealed) => {
+        if (!this.#blocked.includes(nodeId)) this.#socket?.send(nodeId, sealed);
+      },
+      sendsToAll: false,
+      restarted: (nodeId) => this.#packets.receiver?.suspect(nodeId, "restarted"),
+    });
+    this.replays = this.#filter?.report;
+    this.#packets = new PacketReceiver(peers, this.#filter, !options.hearsAll, options.onRefused);
+    this.#seal = packetSeal(this.#filter?.guard ?? null, options.batchPackets, options.packetBytes);
     this.#interfaceWatch = new InterfaceWatch(bindAddress, log, (ok) =>
       this.#packets.receiver?.multicastSent(ok),
     );
@@ -165,6 +179,7 @@ class UdpuTransport implements Transport {
 
   multicastControl(packet: Uint8Array): void {
     if (this.#socket === null) return;
+    this.#filter?.multicasts(packet);
     const bytes = this.#seal.seal(packet, packet.length);
     const outcome = this.#interfaceWatch.round(this.#recipients.length);
     for (const nodeId of this.#recipients) this.#socket?.send(nodeId, bytes, outcome);
@@ -173,7 +188,7 @@ class UdpuTransport implements Transport {
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
     if (this.#socket === null) return true;
     // The caller patches the token next, and the socket may still hold it: send a copy.
-    if (!this.#blocked.includes(nodeId)) this.#socket.send(nodeId, this.#seal.seal(token, length));
+    if (!this.#blocked.includes(nodeId)) this.#socket.send(nodeId, this.#seal.seal(token, length, nodeId));
     return this.#members.some((member) => member.nodeId === nodeId);
   }
 
@@ -211,6 +226,22 @@ class UdpuTransport implements Transport {
 
   discardPending(): void {
     this.#discard.start();
+  }
+
+  isOneWay(nodeId: number): boolean {
+    return this.#filter?.isOneWay(nodeId) ?? false;
+  }
+
+  isProven(nodeId: number): boolean {
+    return this.#filter?.guard.isProven(nodeId) ?? false;
+  }
+
+  doubtOthers(members: readonly number[]): void {
+    this.#filter?.guard.doubtOthers(members);
+  }
+
+  dropOvertaken(): void {
+    this.#filter?.guard.dropOvertaken();
   }
 
   async close(): Promise<void> {

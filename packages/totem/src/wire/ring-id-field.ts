@@ -55,6 +55,11 @@ export function isRingIdAt(view: DataView, offset: number, ringId: RingId): bool
   );
 }
 
+/** Whether the ring id at `offset` has a lower sequence than `ringId`; nothing is allocated. */
+export function isEarlierRingAt(view: DataView, offset: number, ringId: RingId): boolean {
+  return sequenceAt(view, offset + SEQUENCE_AT) < ringId.sequence;
+}
+
 /** Whether two ids name the same ring. */
 export function sameRing(a: RingId, b: RingId): boolean {
   return a.sequence === b.sequence && a.representative === b.representative;

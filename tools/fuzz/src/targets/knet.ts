@@ -43,6 +43,8 @@ class Receiver {
       compression,
       {
         now: () => this.nowMs,
+        // Every nonce is zero, so that an input can answer a challenge.
+        fillRandom: () => undefined,
         send: (link, hostIds, datagrams) => this.#sent(link, hostIds, datagrams),
         deliver: ({ offset, length, bytes }, hostId) => {
           check(hostId === 2 || hostId === 3, `delivers a message of host ${hostId}`);

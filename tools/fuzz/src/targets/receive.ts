@@ -1,5 +1,5 @@
 import { type Authkey, authkeyFromBytes, createEnvelope } from "@corosync/crypto";
-import { PacketReceiver } from "../internals.ts";
+import { PacketReceiver, ReplayFilter } from "../internals.ts";
 import { encapsulated, MEMBERSHIP_STATES, nodeIn, recordedPackets, type StateName } from "../ring-states.ts";
 import {
   decodeSteps,
@@ -51,7 +51,19 @@ const sealedBytes = new Uint8Array(65_536);
 /** A packet mutated before sealing imitates a faulty member; one mutated afterwards imitates an outsider. */
 const sealed: Entry = (node, packet, flags) => {
   let refusals = 0;
-  const packets = new PacketReceiver([], envelope);
+  const filter = new ReplayFilter({
+    nodeId: node.nodeId,
+    envelope,
+    // Every nonce is zero, so that an input can answer a challenge.
+    fillRandom: () => undefined,
+    now: () => 0,
+    peers: () => [],
+    send: () => undefined,
+    sendsToAll: false,
+    restarted: () => undefined,
+    log: () => undefined,
+  });
+  const packets = new PacketReceiver([], filter);
   packets.receiver = {
     receive: (opened, from) => {
       check((flags & PacketFlag.unsealed) === 0, "accepts an unsealed packet");

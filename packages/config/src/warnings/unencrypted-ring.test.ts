@@ -1,0 +1,39 @@
+import { expect, it } from "vitest";
+import { ConfigMap } from "../config-map.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
+import { unencryptedRing } from "./unencrypted-ring.ts";
+
+function riskOf(
+  crypto: Partial<Configuration["crypto"]>,
+  localAddress = "192.0.2.1",
+  cmap = new ConfigMap(),
+) {
+  return unencryptedRing({
+    crypto: { model: "nss", cipher: "none", hash: "none", keySource: { from: "none" }, ...crypto },
+    links: [{ localAddress } as Configuration["links"][number]],
+    transport: "knet",
+    cmap,
+  });
+}
+
+it("says that a file without a cipher trusts the network, and how the next release of C will read it", () => {
+  expect(riskOf({})).toMatchObject({
+    text: expect.stringContaining(
+      "trusts its whole network: any host that reaches its ports can read, forge and",
+    ),
+    reason: expect.stringContaining("will read this file as encrypted"),
+  });
+});
+
+it("says what a hash alone leaves open", () => {
+  const cmap = new ConfigMap();
+  cmap.setString("totem.crypto_hash", "sha256");
+  expect(riskOf({ hash: "sha256" }, undefined, cmap)).toMatchObject({
+    key: "totem.crypto_hash",
+    text: expect.stringContaining("can read and replay"),
+  });
+});
+
+it("says nothing with a cipher, or on loopback", () => {
+  expect([riskOf({ cipher: "aes256", hash: "sha256" }), riskOf({}, "127.0.0.1")]).toEqual([null, null]);
+});

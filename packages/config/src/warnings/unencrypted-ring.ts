@@ -1,0 +1,31 @@
+import { isLoopback } from "../evaluation/addresses/ip-address.ts";
+import type { Configuration } from "../evaluation/configuration.ts";
+import type { RiskySetting } from "./risky-settings.ts";
+
+const CRYPTO_KEYS = ["totem.crypto_cipher", "totem.crypto_hash", "totem.secauth"];
+
+/** Describes the risk of a ring without a cipher. Returns null if it has one, or if all its addresses are loopback. */
+export function unencryptedRing({
+  crypto,
+  links,
+  transport,
+  cmap,
+}: Pick<Configuration, "crypto" | "links" | "transport" | "cmap">): RiskySetting | null {
+  if (crypto.cipher !== "none" || links.every(({ localAddress }) => isLoopback(localAddress))) return null;
+  const key = CRYPTO_KEYS.find((one) => cmap.string(one) !== undefined);
+  const risk = crypto.hash === "none" ? "read, forge and replay" : "read and replay";
+  const advice = `Set crypto_cipher: aes256 and crypto_hash: sha256 on all nodes, with one key from corosync-keygen${
+    transport === "knet"
+      ? ", and reload"
+      : `; with ${transport} that takes a restart of all nodes, and excludes C nodes`
+  }.`;
+  const upstream =
+    key === undefined
+      ? "The next release of C Corosync will read this file as encrypted, and will not form a ring with this node."
+      : "The next release of C Corosync will refuse this file, unless it is built to allow that.";
+  return {
+    key: key ?? "totem.crypto_cipher",
+    text: `the cluster is not encrypted, so it trusts its whole network: any host that reaches its ports can ${risk} its packets`,
+    reason: `${advice} ${upstream}`,
+  };
+}

@@ -1,0 +1,221 @@
+import type { FillRandom } from "../authkey.ts";
+import { getUint48, setUint48 } from "../envelope/label-cipher.ts";
+import type { PacketEnvelope, PacketLabel } from "../envelope/packet-envelope.ts";
+import { GuardedPeer, type Proof, RECEIPT_BYTES, UNLABELLED } from "./guarded-peer.ts";
+
+/** The receiver in the label of a multicast. */
+export const ALL_RECEIVERS = 0;
+
+const INDEX_BYTES = 6;
+const COUNTER_LIMIT = 2 ** 48;
+/** Stands for the receiver of a packet that was not encrypted. */
+const NO_CIPHER = -1;
+/** The most peers that are remembered. Only holders of the key can name one. */
+const PEERS_MAX = 1024;
+
+/**
+ * Whether to accept a packet. Only a "fresh" one may have any effect, apart from challenges and their answers.
+ * - "unproven": its process has not answered a challenge, has been replaced, or has to answer again
+ * - "repeated": its counter was seen, or is too old to tell
+ * - "overtaken": it was sealed before the proof of its process, or before the last `dropOvertaken`
+ * - "misdirected": it was sealed for another node
+ */
+export type Verdict = "fresh" | "unproven" | "repeated" | "overtaken" | "misdirected";
+
+/** What a guard needs of its node. */
+export interface GuardHost {
+  readonly nodeId: number;
+  readonly envelope: PacketEnvelope;
+  readonly fillRandom: FillRandom;
+  /** Whether another node with this id is configured. */
+  isPeer(nodeId: number): boolean;
+}
+
+/**
+ * Replay protection after RFC 8967 and RFC 9467 (spec replay). It seals and opens the packets of one node, and judges
+ * the packet that it opened last. The transport carries the challenges and answers.
+ *
+ * A packet is accepted at most once. Its index is accepted only after an answer that repeats a nonce, which this process
+ * has drawn since it last accepted an index of that peer. So that answer was sealed later than every packet that was
+ * accepted from the peer's earlier processes, or by this node's. Only higher counters than the answer's pass, each once.
+ *
+ * No honest node is kept out, because every refusal ends with one round trip: challenges are answered without proof, an
+ * answer replaces whatever was known, and a challenge tells a process that it has repeated its counters.
+ */
+export class ReplayGuard {
+  readonly #host: GuardHost;
+  readonly #peers = new Map<number, GuardedPeer>();
+  readonly #own: PacketLabel = { receiver: ALL_RECEIVERS, index: 0, counter: 0 };
+  readonly #opened: PacketLabel = { receiver: NO_CIPHER, index: UNLABELLED, counter: 0 };
+
+  constructor(host: GuardHost) {
+    this.#host = host;
+    this.#drawIndex();
+  }
+
+  #drawIndex(): void {
+    const bytes = new Uint8Array(INDEX_BYTES);
+    this.#host.fillRandom(bytes);
+    this.#own.index = getUint48(new DataView(bytes.buffer), 0);
+    this.#own.counter = 0;
+  }
+
+  sealedLength(plainLength: number): number {
+    return this.#host.envelope.sealedLength(plainLength);
+  }
+
+  /** Seals as `PacketEnvelope.seal` does, for one node or for `ALL_RECEIVERS`. */
+  seal(
+    plain: Uint8Array,
+    offset: number,
+    length: number,
+    out: Uint8Array,
+    outOffset: number,
+    receiver: number,
+  ): number {
+    const label = this.#own;
+    if (label.counter === COUNTER_LIMIT - 1) this.#drawIndex();
+    label.receiver = receiver;
+    label.counter++;
+    return this.#host.envelope.seal(plain, offset, length, out, outOffset, label);
+  }
+
+  /** Opens as `PacketEnvelope.open` does. */
+  open(packet: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
+    const label = this.#opened;
+    label.receiver = NO_CIPHER;
+    const opened = this.#host.envelope.open(packet, offset, length, out, outOffset, label);
+    const { receiver } = label;
+    // A random IV names one of these receivers about once in 2^32 packets for each. That packet is lost.
+    if (receiver !== ALL_RECEIVERS && receiver !== this.#host.nodeId && !this.#host.isPeer(receiver)) {
+      label.index = UNLABELLED;
+      label.counter = 0;
+    }
+    return opened;
+  }
+
+  /** Whether packets are being refused. They are not while the envelope also opens unencrypted ones. */
+  get isEnforced(): boolean {
+    return this.#host.envelope.carriesLabels === true;
+  }
+
+  /** Whether the opened packet has a label. */
+  get isLabelled(): boolean {
+    return this.#opened.index !== UNLABELLED;
+  }
+
+  /** Whether this process has sealed the opened packet. */
+  get isOwn(): boolean {
+    return this.#opened.index === this.#own.index;
+  }
+
+  /** Whether the opened packet was sealed for another node. */
+  get isMisdirected(): boolean {
+    const { receiver } = this.#opened;
+    return this.isLabelled && receiver !== ALL_RECEIVERS && receiver !== this.#host.nodeId;
+  }
+
+  /** The node whose proven process has sealed the opened packet, or `likelyId` if there is none. */
+  senderOr(likelyId: number): number {
+    const { index } = this.#opened;
+    if (index === UNLABELLED || this.#peers.get(likelyId)?.proven?.index === index) return likelyId;
+    for (const [nodeId, peer] of this.#peers) if (peer.proven?.index === index) return nodeId;
+    return likelyId;
+  }
+
+  /** Whether a node has proven that it labels its packets. */
+  labels(nodeId: number): boolean {
+    return (this.#peers.get(nodeId)?.proven ?? null) !== null;
+  }
+
+  /** Whether only packets of the proven process of a node are accepted. */
+  isProven(nodeId: number): boolean {
+    return this.isEnforced && this.labels(nodeId);
+  }
+
+  /**
+   * Judges and records the opened packet. Call it once for each.
+   * @param lane packets of different lanes may overtake each other by any number
+   */
+  judge(sender: number, lane: number): Verdict {
+    const { receiver, index, counter } = this.#opened;
+    if (receiver === NO_CIPHER) return "fresh";
+    return this.isMisdirected ? "misdirected" : this.#peer(sender).take(index, counter, lane);
+  }
+
+  /** Refuses from now on the messages that have not arrived although a later packet of their sender has. */
+  dropOvertaken(): void {
+    for (const peer of this.#peers.values()) peer.dropOvertaken();
+  }
+
+  /** Makes all nodes but these answer a new challenge, because their packets may have been withheld. */
+  doubtOthers(nodeIds: readonly number[]): void {
+    for (const [nodeId, peer] of this.#peers) if (!nodeIds.includes(nodeId)) peer.doubt();
+  }
+
+  /** Whether the opened packet, which was judged "unproven", is later than all of its process on this lane so far. */
+  isLatest(sender: number, lane: number): boolean {
+    return this.#peer(sender).isLatest(this.#opened.index, this.#opened.counter, lane);
+  }
+
+  /** Whether a refused packet may cause a challenge now. */
+  mayChallenge(nodeId: number, nowMs: number): boolean {
+    return this.#peer(nodeId).mayChallenge(nowMs);
+  }
+
+  /** The `NONCE_BYTES` that a challenge carries and its answer repeats. Do not modify them. */
+  nonce(nodeId: number, nowMs: number): Uint8Array {
+    return this.#peer(nodeId).nonce(nowMs);
+  }
+
+  /** Whether to answer the opened challenge, which was judged "unproven". */
+  mayAnswer(sender: number, lane: number, nowMs: number): boolean {
+    return this.#peer(sender).mayAnswer(this.#opened.index, this.#opened.counter, lane, nowMs);
+  }
+
+  /** Takes the opened answer as proof of its process, if it is one. Call it before `judge`. */
+  prove(sender: number, nonce: Uint8Array, nowMs: number): Proof | null {
+    const { receiver, index, counter } = this.#opened;
+    if (receiver === NO_CIPHER || this.isMisdirected) return null;
+    return this.#peer(sender).prove(index, counter, nonce, nowMs);
+  }
+
+  /** Whether the opened answer belongs to a recent challenge of this process. Without a cipher, every answer does. */
+  isAnswer(sender: number, nonce: Uint8Array, nowMs: number): boolean {
+    return this.#opened.receiver === NO_CIPHER || this.#peer(sender).isAnswer(nonce, nowMs);
+  }
+
+  /** The `RECEIPT_BYTES` that tell a node the highest counter that came from it, or null unless it labels its packets. */
+  receipt(nodeId: number): Uint8Array | null {
+    const proven = this.#peers.get(nodeId)?.proven ?? null;
+    if (proven === null) return null;
+    const view = new DataView(new ArrayBuffer(RECEIPT_BYTES));
+    setUint48(view, 0, proven.index);
+    setUint48(view, INDEX_BYTES, proven.highestCounter);
+    return new Uint8Array(view.buffer);
+  }
+
+  /**
+   * Takes the receipt in the opened challenge, whatever its verdict: an old receipt is as true as a new one. If it names
+   * a packet that this process has not sealed yet, the machine was restored from a snapshot, and a new index is drawn.
+   * @returns whether the receipt is about this process, and if so, whether it showed that
+   */
+  takeReceipt(view: DataView, at: number): "other" | "current" | "restored" {
+    if (!this.isLabelled || getUint48(view, at) !== this.#own.index) return "other";
+    if (getUint48(view, at + INDEX_BYTES) <= this.#own.counter) return "current";
+    this.#drawIndex();
+    // The windows and nonces are those of the snapshot, too.
+    this.doubtOthers([]);
+    return "restored";
+  }
+
+  #peer(nodeId: number): GuardedPeer {
+    const known = this.#peers.get(nodeId);
+    if (known !== undefined) return known;
+    if (this.#peers.size >= PEERS_MAX)
+      for (const id of this.#peers.keys()) if (!this.#host.isPeer(id)) this.#peers.delete(id);
+    const peer = new GuardedPeer(this.#host.fillRandom);
+    this.#peers.set(nodeId, peer);
+    return peer;
+  }
+}

@@ -1,0 +1,52 @@
+import { type LogLevel, LogLimiter } from "@corosync/codec/internal";
+import type { Verdict } from "@corosync/crypto/internal";
+
+const LOG_INTERVAL_MS = 60_000;
+/** A process that has just started is unproven for a round trip, which is not worth a warning. */
+const PROOF_GRACE_MS = 1000;
+
+const REASONS = {
+  unproven: "its sender has not answered a challenge. It is replayed, or our packets do not reach that node",
+  repeated: "it has arrived before, or is too old. It is replayed, or the network duplicates packets",
+  misdirected: "it was sent to another node. It is replayed, or the nodes disagree about their addresses",
+} as const;
+
+/** Counts and logs the packets that replay protection refuses, on any transport (spec replay 6). */
+export class ReplayReport {
+  /** The number of refused packets. */
+  packets = 0;
+  readonly #log: (level: LogLevel, text: string) => void;
+  readonly #limiter = new LogLimiter({ intervalMs: LOG_INTERVAL_MS });
+  /** When each node's first unproven packet since its last proof arrived. */
+  readonly #unprovenMs = new Map<number, number>();
+
+  constructor(log: (level: LogLevel, text: string) => void) {
+    this.#log = log;
+  }
+
+  refused(nodeId: number, verdict: Exclude<Verdict, "fresh">, from: string, nowMs: number): void {
+    this.packets++;
+    if (verdict === "overtaken") return;
+    if (verdict === "unproven") {
+      const sinceMs = this.#unprovenMs.get(nodeId) ?? nowMs;
+      this.#unprovenMs.set(nodeId, sinceMs);
+      if (nowMs - sinceMs < PROOF_GRACE_MS) return;
+    }
+    const text = `Refused a packet of node ${nodeId} (from ${from}): ${REASONS[verdict]}.`;
+    const line = this.#limiter.admit(`${nodeId}`, text, nowMs, verdict);
+    if (line !== null) this.#log("warning", line);
+  }
+
+  /** Records that a node has proven a new process. */
+  proven(nodeId: number): void {
+    this.#unprovenMs.delete(nodeId);
+  }
+
+  /** Logs that a node has received packets which this process has no record of sending. */
+  restored(nodeId: number): void {
+    this.#log(
+      "warning",
+      `Node ${nodeId} has received later packets than this process has sent. This machine was probably restored from a snapshot; it continues as if it had restarted.`,
+    );
+  }
+}

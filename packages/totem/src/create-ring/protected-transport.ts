@@ -1,0 +1,85 @@
+import { isIP } from "node:net";
+import type { CryptoLibrary } from "@corosync/crypto";
+import { CRYPTO_LIBRARIES, checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
+import type { Member, OpenTransport } from "../transport/transport.ts";
+
+/** Briefer refusals are not reported: during a change of the secret, a member uses the old one until it hears this one. */
+const WARN_AFTER_MS = 500;
+/** Refusals that are further apart than this have separate causes. */
+const FORGET_MS = 5000;
+
+/** The options of `createRing` that decide how packets are protected. */
+interface ProtectionOptions {
+  readonly transport: OpenTransport;
+  readonly secret?: string | readonly string[] | undefined;
+  readonly insecure?: boolean;
+  readonly cryptoLibrary?: CryptoLibrary;
+}
+
+/**
+ * Gives the transport an envelope for the secret. Opening fails if the transport does not take it, or if it would send
+ * unprotected packets to other machines without `insecure`.
+ * @param members returns the present member list
+ * @throws TypeError or RangeError for an invalid option
+ */
+export function protectedTransport(
+  options: ProtectionOptions,
+  members: () => readonly Member[],
+): OpenTransport {
+  const { transport: open, secret, insecure, cryptoLibrary = "openssl" } = options;
+  const undecryptable = wrongSecretWarner(members);
+  if (insecure === true) {
+    checkSecrets(secret, insecure);
+    return (input) => open({ ...input, undecryptable });
+  }
+  if (!("secret" in options)) return (input) => open({ ...input, undecryptable, checkUnprotected });
+  if (!Object.hasOwn(CRYPTO_LIBRARIES, cryptoLibrary))
+    throw new RangeError(`cryptoLibrary must be "openssl" or "noble", but is "${cryptoLibrary}"`);
+  const secrets = checkSecrets(secret, false);
+  return async (input) => {
+    let isTaken = false;
+    const transport = await open({
+      ...input,
+      undecryptable,
+      envelope: (format) => {
+        isTaken = true;
+        return secretEnvelope(secrets, format, cryptoLibrary);
+      },
+    });
+    if (isTaken) return transport;
+    await transport.close();
+    throw new TypeError(
+      "secret: the transport does not use it. Remove the transport's own envelope; a transport of your own must call input.envelope.",
+    );
+  };
+}
+
+/** Text that is no address is left to the transport, whose error says so. */
+function checkUnprotected(addresses: readonly (string | null)[]): void {
+  const exposed = addresses.find(
+    (one) => one !== null && isIP(one) !== 0 && !one.startsWith("127.") && one !== "::1",
+  );
+  if (exposed === undefined) return;
+  throw new TypeError(
+    `secret: is missing, so anyone who can reach ${exposed} could read and forge messages. Make one with "openssl rand -hex 32", and give all members the same. To run without one, pass insecure: true.`,
+  );
+}
+
+/** Returns a function that takes the addresses of packets that cannot be opened, and warns once about each member. */
+function wrongSecretWarner(members: () => readonly Member[]): (address: string) => void {
+  const refusals = new Map<string, { readonly firstMs: number; lastMs: number; hasWarned: boolean }>();
+  return (address) => {
+    if (!members().some(({ addresses }) => addresses.includes(address))) return;
+    const nowMs = performance.now();
+    for (const [other, { lastMs }] of refusals) if (nowMs - lastMs >= FORGET_MS) refusals.delete(other);
+    const refusal = refusals.get(address) ?? { firstMs: nowMs, lastMs: nowMs, hasWarned: false };
+    refusals.set(address, refusal);
+    refusal.lastMs = nowMs;
+    if (refusal.hasWarned || nowMs - refusal.firstMs < WARN_AFTER_MS) return;
+    refusal.hasWarned = true;
+    process.emitWarning(
+      `secret: the member at ${address} has a different secret from this one, or none, so its packets are ignored. Give all members the same.`,
+      "ClusterWarning",
+    );
+  };
+}

@@ -1,0 +1,221 @@
+import type { ByteSpan } from "@corosync/codec";
+import type { LogLevel } from "@corosync/codec/internal";
+import { type FillRandom, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
+import { ALL_RECEIVERS, MESSAGE_LANE, ReplayGuard, type Verdict } from "@corosync/crypto/internal";
+import { ReplayReport } from "@corosync/knet/internal";
+import {
+  type ChallengeKind,
+  decodeChallenge,
+  encodeChallenge,
+  isAnnouncement,
+  RECEIPT_AT,
+} from "../wire/challenge.ts";
+import {
+  checkHeader,
+  HEADER_BYTES,
+  introduces,
+  isHeaderFault,
+  NODE_ID_AT,
+  PacketType,
+  TYPE_AT,
+} from "../wire/header.ts";
+import type { Peer, UdpOptions } from "./udp-options.ts";
+
+/** For how long a join is sent again to a node that has refused it for lack of proof. */
+const JOIN_REPEAT_MS = 500;
+/** A link is one-way after this many unanswered challenges in a row, which takes at least a second. */
+const ONE_WAY_CHALLENGES = 10;
+/** A node whose packets have caused no challenge for this long is silent, and no longer behind a one-way link. */
+const SILENT_MS = 5000;
+
+/** The lane in which unproven packets that introduce a node are counted. */
+const INTRODUCTION_LANE = 1;
+
+/** What the filter needs of its transport. */
+interface FilterHost {
+  readonly nodeId: number;
+  readonly envelope: PacketEnvelope;
+  readonly fillRandom: FillRandom;
+  /** Milliseconds of a monotonic clock. */
+  now(): number;
+  /** The members that have an address. */
+  peers(): readonly Peer[];
+  /** Sends a sealed packet to a node, if that is possible. */
+  send(nodeId: number, sealed: Uint8Array): void;
+  /** Whether `send` reaches all nodes. */
+  readonly sendsToAll: boolean;
+  /** Called when a new process has replaced that of a node. */
+  restarted(nodeId: number): void;
+  log(level: LogLevel, text: string): void;
+}
+
+/** Returns the filter for a transport on real sockets, or null if it has no envelope. */
+export function replayFilter(
+  { nodeId, envelope, log }: UdpOptions,
+  transport: Pick<FilterHost, "peers" | "send" | "sendsToAll" | "restarted">,
+): ReplayFilter | null {
+  if (envelope === null) return null;
+  return new ReplayFilter({
+    ...transport,
+    nodeId,
+    envelope,
+    log,
+    fillRandom: fillSystemRandom,
+    now: () => performance.now(),
+  });
+}
+
+/** Replay protection on udpu and udp, which have no pings: it sends and answers the challenges (spec replay 5). */
+export class ReplayFilter {
+  /** Seals and opens all packets. */
+  readonly guard: ReplayGuard;
+  readonly report: ReplayReport;
+  readonly #host: FilterHost;
+  /** The challenges that each node has left unanswered since its last fresh packet. */
+  readonly #unanswered = new Map<number, { count: number; lastMs: number }>();
+  #lastJoin: { readonly packet: Uint8Array; readonly sentMs: number } | null = null;
+
+  constructor(host: FilterHost) {
+    const { nodeId, envelope, fillRandom } = host;
+    this.#host = host;
+    this.report = new ReplayReport(host.log);
+    const isPeer = (id: number) => host.peers().some((peer) => peer.nodeId === id);
+    this.guard = new ReplayGuard({ nodeId, envelope, fillRandom, isPeer });
+  }
+
+  /** Records a control packet that goes to all members. It must not be modified afterwards. */
+  multicasts(packet: Uint8Array): void {
+    if (packet[TYPE_AT] === PacketType.join) this.#lastJoin = { packet, sentMs: this.#host.now() };
+  }
+
+  /** Whether a node's packets arrive while it answers no challenge. */
+  isOneWay(nodeId: number): boolean {
+    const { count = 0, lastMs = 0 } = this.#unanswered.get(nodeId) ?? {};
+    return count >= ONE_WAY_CHALLENGES && this.#host.now() - lastMs < SILENT_MS;
+  }
+
+  /** Whether the packet that the guard has just opened is to be passed on. */
+  admits(packet: ByteSpan, from: string): boolean {
+    const { guard } = this;
+    const type = checkHeader(packet.view, packet.offset, packet.length);
+    // The ring only reports these.
+    if (isHeaderFault(type)) return true;
+    const sender = this.#senderOf(packet, type, from);
+    if (sender === this.#host.nodeId) return !guard.isOwn && introduces(packet, sender);
+    const control = type === PacketType.holdCancel ? decodeChallenge(packet) : null;
+    const isForFilter = control?.kind === "challenge" || control?.kind === "answer";
+    // These are what the filters of other nodes send to each other.
+    if (control !== null && guard.isMisdirected && this.#host.sendsToAll) return false;
+    const isProof = guard.isLabelled ? control?.kind === "answer" : control?.kind === "echoReply";
+    if (control !== null && isProof) this.#takeProof(sender, control.nonce);
+    const verdict = guard.judge(sender, MESSAGE_LANE);
+    if (control?.kind === "challenge" && verdict !== "misdirected")
+      this.#answer(sender, from, packet, control.nonce, verdict);
+    if (verdict === "fresh") {
+      if (this.#unanswered.size > 0) this.#heard(sender);
+      return !isForFilter;
+    }
+    if (verdict !== "misdirected") this.#challenge(sender, from);
+    if (!guard.isEnforced) return !isForFilter;
+    if (verdict === "unproven" && this.#introduces(packet, type, sender, from)) return true;
+    this.report.refused(sender, verdict, from, this.#host.now());
+    return false;
+  }
+
+  /**
+   * Whether to accept an unproven packet, once, because it tells where to send the challenge: an announcement of an
+   * embedded node, or a join from an unlisted node and address, which udpu lets in only without `block_unlisted_ips`.
+   */
+  #introduces(packet: ByteSpan, type: number, sender: number, from: string): boolean {
+    const isStranger =
+      type === PacketType.join &&
+      !this.#host.sendsToAll &&
+      !this.#host.peers().some(({ nodeId, address }) => nodeId === sender || address === from);
+    return (isStranger || isAnnouncement(packet)) && this.guard.isLatest(sender, INTRODUCTION_LANE);
+  }
+
+  /** The member to send to in order to reach a node. Without a nodelist, ids are guessed until a join is accepted. */
+  #memberFor(nodeId: number, from: string): number {
+    const peers = this.#host.peers();
+    if (peers.some((peer) => peer.nodeId === nodeId)) return nodeId;
+    const [only, ...others] = peers.filter(({ address }) => address === from);
+    const isGuess = only !== undefined && others.length === 0 && only.nodeId !== this.#host.nodeId;
+    return isGuess && !this.guard.labels(only.nodeId) ? only.nodeId : nodeId;
+  }
+
+  /** The node that has sealed a packet. A leave message has no id in its header, and a mcast that of its originator. */
+  #senderOf(packet: ByteSpan, type: number, from: string): number {
+    const { guard } = this;
+    const hasSystemFrom = type === PacketType.join && packet.length >= HEADER_BYTES + 4;
+    const named = packet.u32(hasSystemFrom ? HEADER_BYTES : NODE_ID_AT);
+    if (guard.isLabelled) return guard.senderOr(named);
+    if (type !== PacketType.mcast) return named;
+    for (const { nodeId, address } of this.#host.peers())
+      if (address === from && nodeId !== this.#host.nodeId && !guard.labels(nodeId)) return nodeId;
+    return named;
+  }
+
+  #takeProof(sender: number, nonce: Uint8Array): void {
+    const proof = this.guard.prove(sender, nonce, this.#host.now());
+    if (proof !== null) this.report.proven(sender);
+    if (proof === "replaced") this.#host.restarted(sender);
+  }
+
+  #answer(sender: number, from: string, challenge: ByteSpan, nonce: Uint8Array, verdict: Verdict): void {
+    const nowMs = this.#host.now();
+    const receipt = this.guard.takeReceipt(challenge.view, challenge.offset + RECEIPT_AT);
+    if (receipt === "restored") this.report.restored(sender);
+    if (verdict !== "fresh" && !this.guard.mayAnswer(sender, MESSAGE_LANE, nowMs)) return;
+    this.#sendControl(sender, from, "answer", nonce);
+    // The challenger has refused the join, and a node that is alone would send its next packet only after `merge`.
+    const join = this.#lastJoin;
+    const isUnknownThere = receipt !== "current" && (verdict === "fresh" || verdict === "unproven");
+    if (isUnknownThere && join !== null && nowMs - join.sentMs < JOIN_REPEAT_MS)
+      this.#send(this.#memberFor(sender, from), join.packet, ALL_RECEIVERS);
+  }
+
+  #challenge(nodeId: number, from: string): void {
+    const { guard } = this;
+    const nowMs = this.#host.now();
+    if (!guard.mayChallenge(nodeId, nowMs)) return;
+    const nonce = guard.nonce(nodeId, nowMs);
+    this.#sendControl(nodeId, from, "challenge", nonce, guard.receipt(nodeId));
+    // An earlier version of this project may have replaced the process, and answers only this.
+    if (guard.labels(nodeId)) this.#sendControl(nodeId, from, "echo", nonce);
+    const port = this.#host.peers().find((peer) => peer.nodeId === nodeId)?.port;
+    if (port === undefined) return;
+    const before = this.#unanswered.get(nodeId);
+    const count = before !== undefined && nowMs - before.lastMs < SILENT_MS ? before.count + 1 : 1;
+    this.#unanswered.set(nodeId, { count, lastMs: nowMs });
+    if (count !== ONE_WAY_CHALLENGES) return;
+    this.#host.log(
+      "warning",
+      `Node ${nodeId} reaches this node but does not receive our packets. Check that UDP port ${port} is open there, and that it lists this node.`,
+    );
+  }
+
+  #heard(nodeId: number): void {
+    if (this.isOneWay(nodeId)) this.#host.log("notice", `Node ${nodeId} receives our packets again.`);
+    this.#unanswered.delete(nodeId);
+  }
+
+  #sendControl(
+    nodeId: number,
+    from: string,
+    kind: ChallengeKind,
+    nonce: Uint8Array,
+    receipt?: Uint8Array | null,
+  ): void {
+    this.#send(
+      this.#memberFor(nodeId, from),
+      encodeChallenge(this.#host.nodeId, kind, nonce, receipt),
+      nodeId,
+    );
+  }
+
+  #send(nodeId: number, packet: Uint8Array, receiver: number): void {
+    const sealed = new Uint8Array(this.guard.sealedLength(packet.length));
+    this.guard.seal(packet, 0, packet.length, sealed, 0, receiver);
+    this.#host.send(nodeId, sealed);
+  }
+}
