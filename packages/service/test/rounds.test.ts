@@ -331,3 +331,21 @@ it("an administrator's request is ignored while the service serves", () => {
   expect(ring.node(1).log.at(-1)).toContain("is ignored");
   expect(ring.node(1).map.has("runtime.force_service.journal")).toBe(false);
 });
+
+describe("a clean stop", () => {
+  it("ends without a ring", async () => {
+    const engine = new JournalRing().node(1).engines[0]!;
+    await expect(engine.prepareStop?.()).resolves.toBeUndefined();
+  });
+
+  it("saves the copy if the ring ends before the withdrawal is delivered", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(1).add("line");
+    const stopped = ring.node(1).engines[0]!.prepareStop?.();
+    ring.node(1).sent.length = 0;
+    ring.form(1, 2, 3);
+    await ring.settleUntil(() => recordOf(ring, 1)?.includes("snapshotId") === true);
+    await stopped;
+    expect(await ring.on(2).context()).toMatchObject({ members: [2, 3] });
+  });
+});
