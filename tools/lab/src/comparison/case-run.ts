@@ -1,3 +1,4 @@
+import { getPriority, setPriority } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { compileCProgram } from "../c-programs.ts";
 import type { ConfigOptions } from "../corosync-conf.ts";
@@ -39,6 +40,18 @@ const RUN_MS = 15_000;
 /** A ring has lasted when it is this old, and no program has waited for this long. */
 const STABLE_MS = 2000;
 const POLL_MS = 250;
+const NICE = -10;
+
+/**
+ * Lets this thread and all programs that it starts precede other work on the machine, which should not count as a pause.
+ * A priority in corosync.conf would let running daemons starve the senders and the daemons that are starting.
+ * @returns a function that undoes it
+ */
+export function raisePriority(): () => void {
+  const original = getPriority();
+  setPriority(Math.min(original, NICE));
+  return () => setPriority(original);
+}
 
 /** Runs a case in a lab of its own. */
 export async function runCase(labCase: LabCase, contender: Contender): Promise<RunResult> {
@@ -89,8 +102,6 @@ class CaseRun {
       ...(links > 0 && { transport: "knet", links, crypto: { cipher: "aes256", hash: "sha256" } }),
       votequorum: true,
       totem: { ...this.contender.totem },
-      // Other work on the machine should not count as a pause.
-      system: { priority: -10 },
     });
   }
 

@@ -3,7 +3,8 @@ import type { Contender, Figures } from "./case-run.ts";
 const C: Contender = { name: "C", kind: "c" };
 const OURS: readonly Contender[] = [
   { name: "ours", kind: "ts" },
-  { name: "ours with failure_timeout", kind: "ts", totem: { failure_timeout: 1500 } },
+  // The faults of 2 s must be shorter, or a node would be excluded as requested, whereas C waits for it.
+  { name: "ours with failure_timeout", kind: "ts", totem: { failure_timeout: 2500 } },
 ];
 
 /** A contender is worse if it loses this many rounds before it passes as many. */

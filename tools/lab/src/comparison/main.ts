@@ -2,7 +2,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { integer, labProgram, runProgram } from "../lab-program.ts";
-import { runCase } from "./case-run.ts";
+import { raisePriority, runCase } from "./case-run.ts";
 import { compareWithC, describeComparison } from "./compare.ts";
 import { labCase } from "./lab-case.ts";
 
@@ -28,6 +28,7 @@ const program = labProgram("npm test -- comparison")
   .option("--jobs <count>", "seeds that run at a time, each in three labs", integer(1, 100), 2)
   .option("--keep <folder>", "save the cases and the daemons' logs there, by seed", "test-logs/comparison")
   .action(async ({ seed: first, seeds: count, jobs, keep }) => {
+    raisePriority();
     // The jobs share this iterator.
     const seeds = Array.from({ length: count }, (_, i) => first + i).values();
     let passed = 0;
