@@ -145,7 +145,10 @@ describe("a program that sends before it continues reading", { timeout: 120_000 
       cluster.cpg.join("asleep", { pid: 9 }),
     ]);
     for (let sent = 0; sent < 200; sent++) await sender.multicast(new Uint8Array(MEBIBYTE / 2));
-    expect(await sleeper.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
+    expect(await sleeper.closed).toMatchObject({
+      code: "CS_ERR_LIBRARY",
+      message: expect.stringContaining("backlog"),
+    });
     await sender.close();
   });
 });

@@ -11,6 +11,7 @@ import { Cpg } from "./cpg.ts";
 import { Membership, type MembershipOptions } from "./membership/membership.ts";
 import { type MembershipRecord, readMembershipHistory } from "./membership/membership-history.ts";
 import { type Health, HealthMonitor, type HealthOptions, type ReadinessCheck } from "./monitoring/health.ts";
+import { isAbsent, OptionalServices } from "./monitoring/optional-services.ts";
 
 /** Services that every executive has: the first answer from one of them proves that it runs. */
 const SERVICES = ["cpg", "cmap", "cfg", "quorum"] as const;
@@ -107,12 +108,14 @@ export interface Cluster extends AsyncDisposable {
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   const { reconnect = false, waitUntilReady = true, signal } = options;
   const socketDirectory = options.socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
+  const open = options.open ?? streams(socketDirectory);
+  const serviceNames = options.services ?? SERVICES;
   const connections = new Connections({
-    open: options.open ?? streams(socketDirectory),
+    open,
     waitUntilReady,
     reconnect: reconnectOptions(reconnect),
   });
-  const find = () => findExecutive(connections, options.services ?? SERVICES, signal);
+  const find = () => findExecutive(connections, serviceNames, signal);
   try {
     if (connections.reconnect === null || !waitUntilReady) await find();
     else await waitForExecutive(find, new BackOff(connections.reconnect), signal);
@@ -133,7 +136,8 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     votequorum: new Votequorum(connections.of("votequorum")),
   };
   const cpg = new Cpg(connections.of("cpg"));
-  const monitor = new HealthMonitor({ cpg, cmap, quorum: services.quorum }, reconnect !== false);
+  const optional = new OptionalServices((signal) => isRunning(open, serviceNames, signal));
+  const monitor = new HealthMonitor({ cpg, cmap, quorum: services.quorum, optional }, reconnect !== false);
   const socketOptions = socketDirectory === undefined ? { reconnect } : { reconnect, socketDirectory };
   return {
     cpg,
@@ -207,8 +211,19 @@ async function waitForExecutive(
   }
 }
 
-function isAbsent(error: unknown): error is CsError {
-  return error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
+/** Whether one of the services accepts a new connection. An existing one may be lost without having noticed yet. */
+async function isRunning(
+  open: OpenConnection,
+  services: readonly string[],
+  signal: AbortSignal,
+): Promise<boolean> {
+  for (const service of services) {
+    const connection = await open(service, signal).catch(() => null);
+    if (connection === null) continue;
+    void connection.close();
+    return true;
+  }
+  return false;
 }
 
 function streams(directory: string | undefined): OpenConnection {

@@ -80,6 +80,8 @@ const INITIAL_RING_SEQUENCE = 0;
 const LEASE_MIN_MS = 100;
 const LEASE_MAX_MS = 9_999_999;
 
+type CommonOptions = Pick<OpenClusterOptions, keyof typeof OF_ANY_NODE>;
+
 const OF_ANY_NODE = {
   services: CHECKED_LATER,
   settings: CHECKED_LATER,
@@ -117,20 +119,24 @@ const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
  * leaves the cluster. The argument is one of:
  *
  * - `PeerOptions`: the node runs in its own thread, with encryption and the lock service.
- * - nothing, or `{ services }` alone: a cluster of one for development, with the lock service. It uses no port and no file.
+ * - nothing, or only options that every node has (`services`, `settings`, `logger`, `socketDirectory`, `signal`): a
+ *   cluster of one for development, with the lock service. It uses no port and stores nothing.
  * - `OpenClusterOptions`: the node shares the program's thread. When the program blocks it for longer than the failure
  *   timeout (0.8 s by default), the other nodes consider it dead, and a process warning is emitted.
  * @throws TypeError or RangeError naming an invalid option; RingIdFileError; the transport's error when it cannot be
  *   opened; the signal's reason
  */
 export async function openCluster(
-  options?: PeerOptions | OpenClusterOptions | Required<Pick<NodeOptions, "services">>,
+  options:
+    | PeerOptions
+    | OpenClusterOptions
+    | Pick<OpenClusterOptions, "services" | "settings" | "logger" | "socketDirectory" | "signal"> = {},
 ): Promise<EmbeddedCluster> {
   checkOptions(options, "members" in Object(options) ? WITH_MEMBERS : WITH_PEERS);
-  if (options === undefined) return await openAlone([]);
-  const hasOnlyServices = Object.keys(options).length === 1 && Object.hasOwn(options, "services");
-  if (hasOnlyServices) return await openAlone(options.services ?? []);
-  return "members" in options ? await openInThisThread(options) : await openPeer(options as PeerOptions);
+  if ("members" in options) return await openInThisThread(options);
+  // An option that is present but undefined counts, so that an unset variable never starts a separate cluster of one.
+  const hasPeerOption = Object.keys(WITH_PEERS).some((name) => name in options && !(name in OF_ANY_NODE));
+  return hasPeerOption ? await openPeer(options as PeerOptions) : await openAlone(options as CommonOptions);
 }
 
 async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
@@ -172,15 +178,15 @@ function checkLease(leaseMs: number): void {
   );
 }
 
-async function openAlone(services: readonly ServiceOption[]): Promise<EmbeddedCluster> {
+async function openAlone(common: CommonOptions): Promise<EmbeddedCluster> {
   const { createMemoryNetwork } = await import("@corosync/totem");
   const { service: lockService } = await import("@corosync/lock");
   const options = {
+    ...common,
     nodeId: 1,
     members: [{ nodeId: 1, addresses: ["127.0.0.1"] }],
     transport: createMemoryNetwork().transport,
     ringIdDirectory: NO_DIRECTORY,
-    services,
   };
   const ringIds = () => ({ load: () => INITIAL_RING_SEQUENCE, store: () => undefined });
   return await openInThisThread(options, {

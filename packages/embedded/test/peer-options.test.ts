@@ -6,6 +6,7 @@ import { leader } from "@corosync/lock";
 import { startStoreThread, storeDirectory, storeSettings } from "@corosync/replica/internal";
 import { StoreLink } from "@corosync/replica/internal/link";
 import { CsError } from "@corosync/service";
+import { pino } from "pino";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { openCluster, type PeerOptions } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
@@ -21,6 +22,18 @@ it("opens a cluster of one, with locks, when there are no options", async () => 
   await using cluster = await openCluster();
   expect((await leader(cluster, "job")).held).toBe(true);
   expect(cluster.stateDirectory).toBeUndefined();
+});
+
+it("opens a cluster of one with options that every node has, and applies them", async () => {
+  const lines: string[] = [];
+  const logger = pino({}, { write: (line) => void lines.push(line) });
+  await using cluster = await openCluster({ services: [], logger });
+  expect((await leader(cluster, "job")).held).toBe(true);
+  expect(lines.join()).toContain("TOTEM");
+});
+
+it("does not open a cluster of one when self is undefined", async () => {
+  await expect(openCluster({ self: undefined } as never)).rejects.toThrow(/^self: /);
 });
 
 it("refuses setPeers in a cluster that was opened without peers", async () => {

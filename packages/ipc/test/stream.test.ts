@@ -128,6 +128,26 @@ describe("stream transport", () => {
     expect(backlogLimit.readers.size).toBe(0);
   });
 
+  it.for([
+    { reader: "has paused", isPaused: true },
+    { reader: "is too slow", isPaused: false },
+  ])("mentions the backlog to a client that $reader and is disconnected for it", async ({ isPaused }) => {
+    const echo = new Echo();
+    const backlogLimit = new BacklogLimit(2_000_000);
+    servers.push(await listenStream({ service: "test", address: path, handler: echo, backlogLimit }));
+    const [client, other] = [await connectStream({ address: path }), await connectStream({ address: path })];
+    for (const one of [client, other]) await one.request(shortRequest(0));
+    if (isPaused) client.pause();
+    const sendEvent = () => fillReply(echo.opened[0]!.event(900_000), EVENT_ID, 0);
+    sendEvent();
+    // The server fills the socket in its next turn.
+    await new Promise(setImmediate);
+    while (echo.opened[0]!.open) sendEvent();
+    expect((await client.closed)?.message).toMatch(/^connection lost.*backlog.*ipc_backlog_limit/);
+    await servers.pop()!.close();
+    expect((await other.closed)?.message).toBe("connection lost: CS_ERR_LIBRARY");
+  });
+
   it("detects whether an address has a listener", async () => {
     for (const address of [abstract, path]) {
       expect(await isAddressServed(address)).toBe(false);

@@ -118,7 +118,7 @@ describe("a node that leaves a ring", () => {
     const leaving = one.leave();
     await expect(waiting).rejects.toThrow("CS_ERR_BAD_HANDLE");
     await expect(one.multicast(text("late"))).rejects.toThrow("CS_ERR_BAD_HANDLE");
-    expect(() => one.tryMulticast(text("late"))).toThrow("CS_ERR_BAD_HANDLE");
+    expect(one.tryMulticast(text("late"))).toBe(false);
     await leaving;
     await waitFor(() => expect(seen.at(-1)).toEqual({ members: [2] }));
     expect(seen).toContainEqual({ text: "queued" });

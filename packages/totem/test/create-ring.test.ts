@@ -256,6 +256,6 @@ describe("createRing", () => {
       ended = ring;
     }
     expect(await ended.closed).toBe(null);
-    expect(() => ended.tryMulticast(text("x"))).toThrow("CS_ERR_BAD_HANDLE");
+    expect(ended.tryMulticast(text("x"))).toBe(false);
   });
 });

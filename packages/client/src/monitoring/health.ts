@@ -2,6 +2,7 @@ import type { ServiceStatus } from "@corosync/cmap/internal";
 import { abortable, whenAborted } from "@corosync/service";
 import { deferred } from "@corosync/service/internal";
 import type { Cpg } from "../cpg.ts";
+import type { OptionalServices } from "./optional-services.ts";
 import { readDefinedServices, readNodes, type StatusServices } from "./read-status.ts";
 
 /** The result of `health`. */
@@ -13,7 +14,8 @@ export interface Health {
   readonly live: boolean;
   /**
    * Whether writes can be made: the node has quorum, the ring delivers, every replicated state is writable, and no
-   * service is joining, waiting or stopped.
+   * service is joining, waiting or stopped. The quorum and the ring are checked only if the node has the quorum service
+   * and the cpg service respectively, which one made with `startExecutive` may lack.
    */
   readonly ready: boolean;
   /** Why the program is not ready. It is empty exactly when `ready` is true. */
@@ -42,7 +44,10 @@ export type Unready =
  */
 export type ReadinessCheck = (signal: AbortSignal) => Unready | null | Promise<Unready | null>;
 
-type Services = Pick<StatusServices, "cmap" | "quorum"> & { readonly cpg: Cpg };
+type Services = Pick<StatusServices, "cmap" | "quorum"> & {
+  readonly cpg: Cpg;
+  readonly optional: OptionalServices;
+};
 
 const TIMEOUT_MS = 800;
 /** How long a node may fail to answer and still count as live, since it may merely be short of processor time. */
@@ -95,7 +100,7 @@ export class HealthMonitor {
     const signal = AbortSignal.timeout(timeoutMs);
     let quorate: boolean;
     try {
-      quorate = await abortable(this.#services.quorum.isQuorate(signal), signal);
+      quorate = await abortable(isQuorate(this.#services, signal), signal);
       this.#silentSinceMs = null;
     } catch (error) {
       if (!signal.aborted) return notReady(this.#reconnects, `this node has stopped: ${messageOf(error)}`);
@@ -106,9 +111,10 @@ export class HealthMonitor {
     const node: ReadinessCheck = () =>
       quorate ? ringReason(this.#services, signal, timeoutMs) : noQuorumReason(this.#services, signal);
     const checking = [node, ...this.#checks].map((check) => runCheck(check, signal));
-    const reading = readDefinedServices(this.#services.cmap, signal);
+    const { cmap, optional } = this.#services;
+    const reading = optional.ask("cmap", readDefinedServices(cmap, signal), signal);
     const defined = await abortable(reading, signal).then(
-      (services) => ({ services, error: null }),
+      (services) => ({ services: services ?? [], error: null }),
       (error) => ({ services: [], error: messageOf(error) }),
     );
     const { live, reasons, warnings } = summarize(await Promise.all(checking));
@@ -127,6 +133,11 @@ export class HealthMonitor {
       ...(warnings.length > 0 && { warnings }),
     };
   }
+}
+
+/** A node without the quorum service counts as quorate, as a daemon without a quorum provider does. */
+async function isQuorate({ quorum, optional }: Services, signal: AbortSignal): Promise<boolean> {
+  return (await optional.ask("quorum", quorum.isQuorate(signal), signal)) ?? true;
 }
 
 function summarize(
@@ -172,15 +183,17 @@ async function ringReason(
   signal: AbortSignal,
   timeoutMs: number,
 ): Promise<string | null> {
-  const { cpg, quorum } = services;
+  const { cpg, optional } = services;
   const pid = FIRST_PID + Math.floor(Math.random() * PID_COUNT);
   const delivery = deferred();
   const probe = async () => {
-    const group = await cpg.join(`health:${pid}`, {
+    const joining = cpg.join(`health:${pid}`, {
       pid,
       signal,
       receiver: { message: () => delivery.resolve() },
     });
+    const group = await optional.ask("cpg", joining, signal);
+    if (group === null) return null;
     try {
       await group.multicast(new Uint8Array(1), { signal });
       await abortable(delivery.promise, signal);
@@ -188,7 +201,7 @@ async function ringReason(
       void group.close();
     }
     // The messages may have been delivered by a new ring, without the majority.
-    const isStillQuorate = await quorum.isQuorate(signal);
+    const isStillQuorate = await isQuorate(services, signal);
     return isStillQuorate ? null : await noQuorumReason(services, signal);
   };
   try {

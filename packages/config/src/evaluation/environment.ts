@@ -25,6 +25,8 @@ export interface LogFileFailure {
 export interface ConfigEnvironment {
   /** The kernel's node name. */
   readonly hostName: string;
+  /** Takes the first node of the nodelist as this machine, instead of searching for it. */
+  readonly isFirstNode?: boolean;
   /** The addresses of this machine's interfaces, in the kernel's order. */
   readonly interfaces: readonly InterfaceAddress[];
   /** Used when the configuration names no key and no key file. */

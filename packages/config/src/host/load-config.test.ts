@@ -1,10 +1,10 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished } from "vitest";
 import { address } from "../../test/ip-literal.ts";
 import { EXIT_CODES } from "../config-error.ts";
-import { type LoadConfigOptions, loadConfig } from "./load-config.ts";
+import { checkFile, type LoadConfigOptions, loadConfig } from "./load-config.ts";
 import type { NameService } from "./name-service.ts";
 
 const MIB = 2 ** 20;
@@ -132,4 +132,24 @@ describe("loadConfig", () => {
     const { error } = await load(`a: ${"x".repeat(MIB)}`);
     expect(error?.message).toMatch(/:1: Line too long$/);
   });
+});
+
+it("checks a file for another host with anyHost, and creates no log file", async () => {
+  const directory = mkdtempSync(join(tmpdir(), "config-"));
+  onTestFinished(() => rmSync(directory, { recursive: true }));
+  const logFile = join(directory, "corosync.log");
+  const errors = async (token: string, anyHost: boolean) => {
+    const content = Buffer.from(
+      `totem {\nversion: 2\ntoken: ${token}\ncrypto_cipher: aes256\ncrypto_hash: sha256\nkeyfile: /missing/key\n}\n` +
+        `system {\nstate_dir: /missing\n}\nlogging {\nto_logfile: yes\nlogfile: ${logFile}\n}\n` +
+        "nodelist {\nnode {\nname: elsewhere\nnodeid: 1\nring0_addr: 192.0.2.1\n}\n}\n",
+    );
+    const findings = await checkFile(join(directory, "corosync.conf"), { content, anyHost });
+    return findings.filter(({ severity }) => severity === "error");
+  };
+  expect(await errors("3000", true)).toEqual([]);
+  expect(await errors("soon", true)).toMatchObject([{ line: 3 }]);
+  expect(existsSync(logFile)).toBe(false);
+  expect(await errors("3000", false)).not.toEqual([]);
+  expect(existsSync(logFile)).toBe(true);
 });

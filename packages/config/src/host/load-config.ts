@@ -69,22 +69,35 @@ export interface CheckFileOptions extends LoadConfigOptions {
   ) => readonly StartFault[];
   /** The directory in whose `etc` and `proc` to look for sbd. The default is `/`. */
   readonly hostRoot?: string;
+  /**
+   * Checks a file that may be meant for another host, and creates nothing. The file is evaluated for its first node.
+   * Log files, the key file, the state directory and sbd are not checked. Host names are still resolved here.
+   */
+  readonly anyHost?: boolean;
 }
 
+/** A host that has every file that the configuration names. Its key is as long as one from `corosync-keygen`. */
+const ANY_HOST: Partial<ConfigEnvironment> = {
+  isFirstNode: true,
+  openLogFile: () => null,
+  enterDirectory: () => null,
+  readKeyFile: () => ({ lengthBytes: 256 }),
+};
+
 /**
- * Returns all findings about a configuration file on this machine. As with `loadConfig`, log files are opened and names
- * are resolved.
+ * Returns all findings about a configuration file on this machine. As with `loadConfig`, names are resolved and log
+ * files are opened (and so created), unless `anyHost` is set.
  */
 export async function checkFile(path: string, options: CheckFileOptions = {}): Promise<readonly Finding[]> {
   try {
     const files = readConfigurationFiles(path, options.content);
     const errors: ConfigError[] = [];
     const map = parseConfiguration(files, options.accounts ?? localAccounts(), (error) => errors.push(error));
-    const environment = await hostEnvironment(map, options);
+    const environment = { ...(await hostEnvironment(map, options)), ...(options.anyHost && ANY_HOST) };
     const { configuration } = evaluate(map.copy(), environment);
     const validConfiguration = errors.length === 0 ? configuration : null;
     const startFaults = options.startFaults?.(map, validConfiguration) ?? [];
-    const sbdFaults = await sbdWarnings(map, options.hostRoot);
+    const sbdFaults = options.anyHost ? [] : await sbdWarnings(map, options.hostRoot);
     return findAll(files, map, errors, environment, [...startFaults, ...sbdFaults]);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;

@@ -46,6 +46,10 @@ const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   stallTimeoutMs: 30_000,
 };
 
+const BACKLOG_ADVICE =
+  "This program had a backlog of unread events, which may be why it was disconnected; the daemon's log gives the " +
+  "reason. If so, read events faster, or raise system.ipc_backlog_limit.";
+
 interface DrainWaiter {
   readonly resolve: () => void;
   readonly reject: (error: Error) => void;
@@ -221,13 +225,13 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   ended(error: Error | null): void {
-    if (this.#state === "open") this.#break(error ?? new Error("the server closed the connection"));
+    if (this.#state === "open") this.#lost(error ?? new Error("the server closed the connection"));
     else this.#channel.destroy();
   }
 
   gone(): void {
     this.#clearTimer();
-    if (this.#state === "open") this.#break(new Error("the connection broke"));
+    if (this.#state === "open") this.#lost(new Error("the connection broke"));
     this.#state = "closed";
     this.#output.drop();
     this.#whenClosed.resolve(this.#error);
@@ -346,6 +350,16 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#channelPaused = paused;
     if (paused) this.#channel.pause();
     else this.#channel.resume();
+  }
+
+  /**
+   * The server has ended the connection. It cannot send its reason to a client whose socket is full, so the client
+   * reports what it can see: it had paused its events, or the stream ends in the middle of a frame.
+   */
+  #lost(cause: Error): void {
+    const hadBacklog = this.#paused || this.#reader.bufferedBytes > 0;
+    if (!hadBacklog || cause instanceof CsError || cause instanceof ProtocolError) this.#break(cause);
+    else this.#break(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: BACKLOG_ADVICE }));
   }
 
   /** The connection failed; `closed` resolves when the channel is gone. */

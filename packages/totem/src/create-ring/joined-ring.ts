@@ -104,8 +104,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   /**
    * Queues the message at once if there is room and no other call waits.
-   * @returns false when it was not queued
-   * @throws RingError when it is too long or this node has left the ring
+   * @returns false when it was not queued, which is always the case once `leave` or `close` has been called
+   * @throws RingError when it is too long, or the ring has ended with an error
    */
   tryMulticast(bytes: Uint8Array): boolean {
     return this.#multicasts.trySend(bytes);

@@ -27,8 +27,10 @@ export class MulticastQueue {
     });
   }
 
-  /** Queues at once, or not at all. @throws RingError when this node has left the ring, or the message is too long */
+  /** Queues at once, or not at all. @throws RingError when the message is too long, or the ring has failed */
   trySend(bytes: Uint8Array): boolean {
+    // A program's timers may still send while it shuts down, which is not an error.
+    if (this.#closed?.code === "CS_ERR_BAD_HANDLE") return false;
     if (this.#closed !== null) throw this.#closed;
     if (!(bytes instanceof Uint8Array)) throw new TypeError("multicast: the message must be a Uint8Array");
     if (bytes.length > this.groups.maxMessageBytes) {
@@ -41,6 +43,7 @@ export class MulticastQueue {
 
   async send(bytes: Uint8Array, signal: AbortSignal | undefined): Promise<void> {
     signal?.throwIfAborted();
+    if (this.#closed !== null) throw this.#closed;
     const isQueued = this.trySend(bytes);
     if (isQueued) return;
     if (this.#waiting.size >= WAITING_MAX) {

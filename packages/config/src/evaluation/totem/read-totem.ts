@@ -123,8 +123,10 @@ function readTransport(map: ConfigMap, withoutNodelist: boolean): TransportName 
  * so errors in that node are reported before validation notices that this one is missing.
  */
 function publishLocalNode({ map, environment, allowUnresolved }: TotemDraft): number | null {
-  const position =
-    findLocalNode(map, environment) ?? (allowUnresolved ? findLocalNodeOnAnyLink(map, environment) : null);
+  const position = environment.isFirstNode
+    ? (nodePositions(map)[0] ?? null)
+    : (findLocalNode(map, environment) ??
+      (allowUnresolved ? findLocalNodeOnAnyLink(map, environment) : null));
   if (position === null) return nodePositions(map).at(-1) ?? null;
   map.setNumber("nodelist.local_node_pos", "u32", position);
   return position;

@@ -1,0 +1,31 @@
+import { CsError } from "@corosync/service";
+
+/** Whether an error can mean that nothing listens on the socket of a service. */
+export function isAbsent(error: unknown): error is CsError {
+  return error instanceof CsError && (error.code === "CS_ERR_LIBRARY" || error.code === "CS_ERR_NOT_EXIST");
+}
+
+/** Distinguishes a service that the executive was started without from an executive that has stopped. */
+export class OptionalServices {
+  readonly #isRunning: (signal: AbortSignal) => Promise<boolean>;
+  /** The services that have answered before. If one of them disappears, the executive is shutting down. */
+  readonly #present = new Set<string>();
+
+  /** @param isRunning whether any service of the executive accepts a new connection */
+  constructor(isRunning: (signal: AbortSignal) => Promise<boolean>) {
+    this.#isRunning = isRunning;
+  }
+
+  /** Returns the answer to a request, or null if the executive runs without that service. */
+  async ask<T>(service: string, request: Promise<T>, signal: AbortSignal): Promise<T | null> {
+    try {
+      const answer = await request;
+      this.#present.add(service);
+      return answer;
+    } catch (error) {
+      const mayBeOmitted = isAbsent(error) && !this.#present.has(service);
+      if (mayBeOmitted && (await this.#isRunning(signal))) return null;
+      throw error;
+    }
+  }
+}
