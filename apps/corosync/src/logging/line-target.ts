@@ -33,6 +33,12 @@ interface TargetLimits {
   readonly retryMs?: number;
 }
 
+/** `failing`: a failure has been reported, and the recovery has not. */
+type TargetState = "working" | "failing" | "closed";
+
+/** `stale`: the path must be reopened, but cannot be opened yet. `reopening`: the stream is opening it. */
+type FileState = "current" | "stale" | "reopening";
+
 /** A file or stream written asynchronously through a bounded queue. */
 export class FileTarget implements LineTarget {
   readonly #stream: ReturnType<typeof pino.destination>;
@@ -40,13 +46,9 @@ export class FileTarget implements LineTarget {
   readonly #reports: TargetReports;
   readonly #retryMs: number;
   #dropped = 0;
-  #failing = false;
-  /** Whether the file must be reopened as soon as possible. */
-  #reopenWanted = false;
-  /** Whether the stream is in the middle of reopening the file. */
-  #reopening = false;
+  #state: TargetState = "working";
+  #file: FileState = "current";
   #retry: NodeJS.Timeout | null = null;
-  #closed = false;
 
   /** @param file an open descriptor, or a path to append to. @throws when the path cannot be opened */
   constructor(file: number | string, reports: TargetReports, limits: TargetLimits = {}) {
@@ -65,7 +67,7 @@ export class FileTarget implements LineTarget {
     this.#stream.on("drop", () => this.#dropped++);
     this.#stream.on("drain", () => this.#reportDropped());
     this.#stream.on("write", (lengthBytes: number) => {
-      if (lengthBytes > 0 && !this.#reopenWanted) this.#succeeded();
+      if (lengthBytes > 0 && this.#file === "current") this.#succeeded();
     });
     // A full disk or a closed pipe must not end the daemon.
     this.#stream.on("error", (error: Error) => this.#failed(error));
@@ -73,13 +75,13 @@ export class FileTarget implements LineTarget {
 
   /** Queues a line. Lines that arrive after `close`, such as another target's status reports, are discarded. */
   write(line: string): void {
-    if (!this.#closed) this.#stream.write(`${line}\n`);
+    if (this.#state !== "closed") this.#stream.write(`${line}\n`);
   }
 
   /** Reopens the path, since the file may have been renamed. Until that succeeds, lines go to the old file. */
   reopen(): void {
-    if (this.#path === null || this.#closed) return;
-    this.#reopenWanted = true;
+    if (this.#path === null || this.#state === "closed") return;
+    if (this.#file === "current") this.#file = "stale";
     try {
       // Test the path first, because the stream does not survive repeated failures to open it.
       tryOpening(this.#path);
@@ -87,10 +89,9 @@ export class FileTarget implements LineTarget {
       this.#failed(error);
       return;
     }
-    this.#reopening = true;
+    this.#file = "reopening";
     this.#stream.once("ready", () => {
-      this.#reopening = false;
-      this.#reopenWanted = false;
+      this.#file = "current";
       this.#succeeded();
     });
     this.#stream.reopen(this.#path);
@@ -98,7 +99,7 @@ export class FileTarget implements LineTarget {
 
   async close(deadlineMs: number): Promise<void> {
     if (this.#dropped > 0) this.#reportDropped();
-    this.#closed = true;
+    this.#state = "closed";
     if (this.#retry !== null) clearTimeout(this.#retry);
     await new Promise<void>((resolve) => {
       const timer = setTimeout(() => {
@@ -110,21 +111,21 @@ export class FileTarget implements LineTarget {
         resolve();
       });
       // A stream that is ended before it has reopened its file never writes its queued lines.
-      if (this.#reopening) this.#stream.once("ready", () => this.#stream.end());
+      if (this.#file === "reopening") this.#stream.once("ready", () => this.#stream.end());
       else this.#stream.end();
     });
   }
 
   #failed(error: unknown): void {
-    if (this.#closed) return;
-    if (!this.#failing) {
-      this.#failing = true;
+    if (this.#state === "closed") return;
+    if (this.#state === "working") {
+      this.#state = "failing";
       this.#reports.failed(strerrorWithNumber(error));
     }
     if (this.#retry !== null) return;
     this.#retry = setTimeout(() => {
       this.#retry = null;
-      if (this.#reopenWanted) this.reopen();
+      if (this.#file !== "current") this.reopen();
       // An empty write makes the stream retry its queue. A real line would be refused if the queue is full.
       else this.#stream.write("");
     }, this.#retryMs);
@@ -132,8 +133,8 @@ export class FileTarget implements LineTarget {
   }
 
   #succeeded(): void {
-    if (!this.#failing || this.#closed) return;
-    this.#failing = false;
+    if (this.#state !== "failing") return;
+    this.#state = "working";
     this.#reports.recovered();
   }
 
