@@ -31,5 +31,5 @@ it.for([
 ])("%s: each failure gives one error, and leaves nothing open or running", async (call, { signal }) => {
   const args = [PROGRAM, call, mkdtempSync(join(sandbox.path, "f-")), sandbox.path];
   const { stdout } = await promisify(execFile)(process.execPath, args, { signal });
-  expect(stdout).toMatch(/^\d+ failures\n$/);
+  expect(stdout).toMatch(/^[1-9]\d* cases passed\n$/);
 });

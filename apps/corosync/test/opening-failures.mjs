@@ -1,5 +1,6 @@
-// Makes opening calls fail, and prints what is wrong with each failure. The process must then end by itself.
+// Makes opening calls fail, and asserts the outcome of each. The process must then end by itself.
 // Arguments: the name of the call, an empty folder, and the socket directory of a daemon without the lock service.
+import assert from "node:assert/strict";
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readlinkSync, writeFileSync } from "node:fs";
@@ -232,16 +233,17 @@ function descriptors() {
 }
 
 const failures = await CALLS[call]();
+assert.notEqual(failures.length, 0, `${call} has no cases`);
 for (const [name, expected, open] of failures) {
   const before = descriptors();
   const outcome = await open().then(
     () => "it succeeded",
     ({ message }) => message,
   );
-  if (!expected.test(outcome)) console.log(`${name}: expected ${expected}, but: ${outcome}`);
+  assert.match(outcome, expected, `${name}: expected ${expected}, but: ${outcome}`);
   const leaked = () => descriptors().filter((one) => !before.includes(one));
   for (let waitedMs = 0; waitedMs < 2000 && leaked().length > 0; waitedMs += 10) await sleep(10);
-  if (leaked().length > 0) console.log(`${name}: leaves ${leaked()} open`);
+  assert.deepEqual(leaked(), [], `${name}: leaves ${leaked()} open`);
 }
 for (const cluster of toClose) await cluster.close();
-console.log(`${failures.length} failures`);
+console.log(`${failures.length} cases passed`);
