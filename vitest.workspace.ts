@@ -23,7 +23,7 @@ function project(name: string, include: string, exclude: string[] = []): TestPro
       server: { deps: { external: simulates ? [/\/dist\//] : [] } },
       include: [include],
       exclude: ["**/*.interop.test.ts", "**/{dist,node_modules,template}/**", leftOut, ...exclude],
-      // Loading all modules anew for each file took more than half of the time. A test leaves nothing behind in one.
+      // Loading all modules anew for each file took more than half of the time. A test leaves no state in one.
       isolate: include === MOCKING,
       setupFiles: ["tools/test-run/setup.ts", "tools/test-run/failure-report.ts"],
       // Generous, because the only thing that a slow machine should change is how long it takes. Simulations may

@@ -1,4 +1,4 @@
-// Runs three instances on this machine behind a load balancer, and restarts one that ends, as an orchestrator would.
+// Runs three instances on this machine with a load balancer, and restarts one that ends, as an orchestrator would.
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";

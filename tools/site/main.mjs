@@ -1,5 +1,5 @@
 // @ts-check
-// The script behind `npm run docs`: it installs the generator, and builds the API reference and then the site.
+// The script for `npm run docs`: it installs the generator, and builds the API reference and then the site.
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { installPackages, runSilently } from "../start/installation.mjs";

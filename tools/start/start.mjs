@@ -1,5 +1,5 @@
 // @ts-check
-// The script behind `npm start`. It is plain JavaScript, because nothing is installed or built yet.
+// The script for `npm start`. It is plain JavaScript, because nothing is installed or built yet.
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,5 +1,5 @@
 // @ts-check
-// The script behind `npm test -- mutation-AREA`: StrykerJS generates the mutants of an area, and runs its tests on each.
+// The script for `npm test -- mutation-AREA`: StrykerJS generates the mutants of an area, and runs its tests on each.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";

@@ -6,7 +6,7 @@ export interface LocalClusterArguments {
   readonly nodes: number;
   /** How long the automatic demonstration runs, or null for interactive use. */
   readonly seconds: number | null;
-  /** Leave the folder with configurations and logs behind. */
+  /** Keep the folder with configurations and logs. */
   readonly keep: boolean;
   /** A program to run beside each daemon, or null. */
   readonly run: string | null;

@@ -23,7 +23,7 @@ const finding = (severity: FileFinding["severity"], text: string): FileFinding =
 };
 const BANK = { otherClusterName: "bank" };
 const FULL_QUEUE = { "pg.msg_reserved": 900, "pg.msg_queue_avail": 100 };
-const BEHIND_NAT = { 3: { nodes: [node(1), node(2), node(3, {}, ["10.0.0.3"])] } };
+const WITH_NAT = { 3: { nodes: [node(1), node(2), node(3, {}, ["10.0.0.3"])] } };
 const left = (nodeId: number, kind: string) => ({ left: [{ nodeId, kind, text: kind }] });
 /** The evidence of a ring that was formed again and again. */
 const CHURN = { 1: { rings: Array.from({ length: 21 }, (_, index) => ring(50 - 2 * index)) } };
@@ -183,7 +183,7 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   [
     "nodelist-mismatch",
     "another address on a link that is down",
-    { reports: BEHIND_NAT, links: { "1-3": { connected: false } } },
+    { reports: WITH_NAT, links: { "1-3": { connected: false } } },
   ],
   ["unknown", "links that went down while the daemons ran", { links: { "1-2": CUTS, "3-2": CUTS } }],
   [
@@ -482,7 +482,7 @@ describe("a diagnosis", () => {
   });
 
   it("finds nothing when a node behind NAT has its private address in its own file", () => {
-    expect(diagnose(evidence({ reports: BEHIND_NAT }))).toMatchObject({ verdict: "healthy", causes: [] });
+    expect(diagnose(evidence({ reports: WITH_NAT }))).toMatchObject({ verdict: "healthy", causes: [] });
   });
 
   it.each([

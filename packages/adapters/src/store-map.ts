@@ -1,5 +1,5 @@
 /**
- * The replicated map behind a store. It differs from a plain one in three ways. It opens in the background, so that an
+ * The replicated map that backs a store. It differs from a plain one in three ways. It opens in the background, so that an
  * instance can start alone and instances can open their stores in any order. Every request has a time limit. And the
  * stores of one program that have the same name share one map.
  */

@@ -27,7 +27,7 @@ describe("a file of C Corosync", () => {
     try {
       const lines = [...flightDataText(vector("corosync-3.1.7-fdata"))];
       const printed = vector("corosync-3.1.7-fdata.txt").toString("latin1").trimEnd().split("\n");
-      // libqb's reader leaves pieces of earlier messages behind a `%%`.
+      // libqb's reader leaves pieces of earlier messages after a `%%`.
       const mended = printed.map((line) => line.replace("75%it timeout (714 ms) of", "75% of"));
       expect(lines).toEqual(mended);
       expect(lines.length).toBeGreaterThan(300);

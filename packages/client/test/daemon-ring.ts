@@ -7,7 +7,7 @@ import { TestNode, TestRing } from "@corosync/service/testing";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { OpenConnection } from "../src/connections.ts";
 
-/** One daemon: the engines of cpg, quorum, votequorum and what the test adds, behind transports in memory. */
+/** One daemon: the engines of cpg, quorum, votequorum and what the test adds, with transports in memory. */
 class DaemonNode extends TestNode {
   readonly #transports = new Map<string, MemoryTransport>();
 

@@ -7,7 +7,7 @@ export class InvariantError extends Error {
 }
 
 /**
- * Throws an `InvariantError`. Call it behind the check, so that the message is built only on failure:
+ * Throws an `InvariantError`. Call it after the check, so that the message is built only on failure:
  *
  * ```ts
  * if (next < this.aru) invariantViolated(`aru moves back from ${this.aru} to ${next}`);

@@ -76,7 +76,7 @@ describe("a receiver's reassembly buffers", () => {
       connection.change({ members: [5], left: [101], joined: [] });
       expect(await next()).toHaveProperty("left.length", 1);
     };
-    // Each round needs the whole limit, so it fails if the previous round has left a buffer behind.
+    // Each round needs the whole limit, so it fails if the previous round has left a buffer allocated.
     for (const abandonMessage of [startEmptyMessage, leave, leave]) {
       connection.fragment(100, PARTIAL_TYPE.first, 1000, part);
       connection.fragment(100, PARTIAL_TYPE.first, 1000, part);

@@ -38,7 +38,7 @@ function requestHandlers(bus: TotalOrderBus): RequestHandler[] {
   return handlers.map((handle) => ({ flowControl: false, handle }));
 }
 
-/** The counters behind `stats.ipcs` of a client that made this one request. */
+/** The counters of `stats.ipcs` of a client that made this one request. */
 async function countersAfter(request: number) {
   const cluster = new BusCluster();
   const connections: ServerConnection[] = [];

@@ -20,7 +20,7 @@ export interface PathMtuLimits {
 /**
  * Finds the longest datagram that passes on a link, and notices when it no longer does.
  *
- * A probe is a datagram of the length in question, which the other side answers. A ping follows right behind
+ * A probe is a datagram of the length in question, which the other side answers. A ping follows right after
  * it. If the ping is answered and the probe is not, the probe is lost, however slow the path is. After three
  * failed attempts in a row the length counts as too long.
  *
@@ -56,7 +56,7 @@ export class PathMtu {
   }
 
   /**
-   * The length of the probe to send now, or 0. Send a ping right behind it.
+   * The length of the probe to send now, or 0. Send a ping right after it.
    * @param mayConfirm false postpones the test of the length in use, but not a search
    */
   nextProbe(nowMs: number, mayConfirm = true): number {

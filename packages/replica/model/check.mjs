@@ -1,5 +1,5 @@
 // @ts-check
-// The script behind `npm test -- model`: it has Spin search replica.pml once for each check, and compares the verdicts.
+// The script for `npm test -- model`: it has Spin search replica.pml once for each check, and compares the verdicts.
 import { spawnSync } from "node:child_process";
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

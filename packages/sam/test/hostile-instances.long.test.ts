@@ -146,7 +146,7 @@ describe("the supervisor survives an instance that", () => {
   });
 
   it("leaves behind a process that keeps the channel open", async () => {
-    // The instance sends "start", and then stores the pid of the process that it leaves behind.
+    // The instance sends "start", and then stores the pid of the process that it leaves running.
     const header = encodeCommand.storeData(Uint32Array.BYTES_PER_ELEMENT);
     const { outcome, supervisor } = await underSupervision(
       `const { spawn } = await import("node:child_process");

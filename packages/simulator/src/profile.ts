@@ -143,7 +143,7 @@ export const PROFILES = {
   idle: { ...calm, load: 0.1 },
   /** A moderate load, nothing goes wrong: about 12 messages a second in 5 bursts. */
   calm,
-  /** One node can send but not receive, as behind a firewall. */
+  /** One node can send but not receive, as with a firewall. */
   "one-way": { ...calm, oneWayNodes: 1 },
   /** Two nodes cannot reach each other, while all others reach both. */
   "partial-partition": { ...calm, cutPairs: 1 },

@@ -9,7 +9,7 @@ const EXAMPLE_NAME = "addresses";
 /**
  * Makes a project with a service that is named after its folder, installs its packages, and builds it.
  * @param root the root folder of the built workspace
- * @throws Error if the folder exists or its name is invalid, or if a step fails; nothing is left behind
+ * @throws Error if the folder exists or its name is invalid, or if a step fails; no files remain
  */
 export async function createService(root: string, folder: string): Promise<void> {
   const name = basename(folder);

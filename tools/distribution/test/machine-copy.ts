@@ -33,7 +33,7 @@ const NAMESPACES = ["--mount", "--pid", "--net", "--ipc", "--uts"];
 
 /**
  * A disposable copy of this machine, for tests that install and remove packages. It has its own files, processes and
- * network, and leaves nothing behind when it ends.
+ * network, and leaves no files when it ends.
  */
 export class MachineCopy {
   readonly #process: ChildProcess;

@@ -40,7 +40,7 @@ export async function removeLab(name: string): Promise<void> {
   rmSync(labDirectory(name), { recursive: true, force: true });
 }
 
-/** Removes the labs that crashed or killed processes have left behind. */
+/** Removes the labs that crashed or killed processes have left. */
 export async function removeDeadLabs(): Promise<void> {
   const names = existsSync(labsDirectory()) ? readdirSync(labsDirectory()) : [];
   for (const name of names.filter(isLeftOver)) await removeLab(name);

@@ -5,7 +5,7 @@ import { withCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
 const RULE = ["INPUT", "-p", "udp", "-j", "DROP"];
-/** How many times the node behind the one-way link announces itself to a ring that ignores it. */
+/** How many times the node beyond the one-way link announces itself to a ring that ignores it. */
 const CALLS = 8;
 
 /** Waits until the daemon of a host has announced its ring so many more times, which it does about every 0.4 s. */

@@ -145,7 +145,7 @@ function release(path: string, descriptor: number): void {
   try {
     if (names(path, descriptor)) unlinkSync(path);
   } catch {
-    // The folder has become unwritable: an unlocked file left behind harms nobody.
+    // The folder has become unwritable: an unlocked leftover file harms nobody.
   }
   closeSync(descriptor);
 }

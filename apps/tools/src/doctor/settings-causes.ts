@@ -85,7 +85,7 @@ function nodelistMismatch(evidence: Evidence, daemon: DaemonAnswers): readonly C
       if (one === undefined) return addresses && "not set";
       return one.used === null ? undefined : `${one.used} port ${one.port}`;
     };
-    // A node behind NAT has another address for itself than the others have for it. That is right if they reach it.
+    // A node that uses NAT has another address for itself than the others have for it. That is right if they reach it.
     const isReached = (link: number) => (report: NodeReport) =>
       hasMember(report, id) &&
       address(link)(report) !== "not set" &&

@@ -77,8 +77,8 @@ export function membershipText(report: QuorumReport, options: QuorumtoolOptions)
   if (someDevice && device !== undefined) {
     const casts = own?.device.castsVote === true;
     const cells = [nodeIdText(0, options), String(casts ? device.votes : 0)];
-    const behind = casts ? device.name : `${device.name} (votes ${device.votes})`;
-    lines.push(row(cells, `           ${behind}`));
+    const label = casts ? device.name : `${device.name} (votes ${device.votes})`;
+    lines.push(row(cells, `           ${label}`));
   }
   return `${lines.join("\n")}\n`;
 }

@@ -16,7 +16,7 @@ export interface CpgEngineOptions {
   /** Which choices to make where C has defects. Default: `CPG_BEHAVIOUR`, which avoids all of them. */
   readonly behaviour?: CpgBehaviour;
   /**
-   * Removes the file of a refused zero-copy buffer, which libcpg leaves behind. The path comes from the client and must
+   * Removes the file of a refused zero-copy buffer, which libcpg does not remove. The path comes from the client and must
    * not be trusted.
    */
   readonly removeBuffer?: (path: string, client: PeerCredentials) => void;

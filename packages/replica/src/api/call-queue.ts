@@ -38,7 +38,7 @@ const WITHDRAW_MS = 200;
 const CALL_BYTES = 256;
 /**
  * The most of a program's commands that are sent and not yet applied. Renewals of leases, health checks and the writes
- * of other programs wait only behind these.
+ * of other programs wait only for these.
  */
 const [WINDOW_BYTES, WINDOW_CALLS] = [256 * 1024, 1000];
 

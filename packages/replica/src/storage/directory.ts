@@ -120,7 +120,7 @@ export class StoreDirectory implements Directory {
     return new StoreDirectory(path, true, false, async () => undefined);
   }
 
-  /** Open files outlast their names, so even a program that is killed leaves nothing behind. */
+  /** Open files outlast their names, so even a program that is killed leaves no files. */
   unlink(): void {
     if (this.isTemporary) fs.rmSync(this.path, { recursive: true, force: true });
   }

@@ -19,7 +19,7 @@ const CS_ERR_TOO_BIG = 26;
 /** The minimum pause in ms after a spawn failed for lack of resources. It prevents a busy loop of retries. */
 const SPAWN_RETRY_MS = 1_000;
 /**
- * The limit on replies queued behind a pending start or stop. An instance that exceeds it has broken the protocol,
+ * The limit on replies queued after a pending start or stop. An instance that exceeds it has broken the protocol,
  * because it should wait for each reply.
  */
 const MAX_HELD_REPLIES = 64;

@@ -61,7 +61,7 @@ export class EventStream<E extends TypedEvent> implements Events<E> {
   readonly #listeners = new Listeners<E>();
   #iteration: Iteration = { name: "notBegun" };
   #idleTimer: NodeJS.Timeout | null = null;
-  /** Whether the queued events are about to be passed to the first listeners. New events queue behind them. */
+  /** Whether the queued events are about to be passed to the first listeners. New events are queued after them. */
   #isReplayScheduled = false;
 
   constructor(options: EventStreamOptions<E> = {}) {

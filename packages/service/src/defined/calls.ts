@@ -22,7 +22,7 @@ export interface Client {
   /** Its unanswered calls are a list from `first` to `last`, because responses keep the order of the requests. */
   first: Call | null;
   last: Call | null;
-  /** Its last command, until that has come back from the ring. Queries wait behind it. */
+  /** Its last command, until that has come back from the ring. Queries wait for it. */
   awaited: SentCommand | null;
   /** Whether a call was deferred. So are all that follow until the client sends `wait`, or they would overtake it. */
   isDeferred: boolean;

@@ -13,7 +13,7 @@ import type { Runner } from "./tasks.ts";
 /** The width of a subsystem's name in the log. */
 const SUBSYSTEM_CHARACTERS = 6;
 
-/** Connects a service of `defineService` to the executive. The author's code and state are behind the runner. */
+/** Connects a service of `defineService` to the executive. The author's code and state are reached through the runner. */
 export class DefinedEngine implements ServiceEngine {
   readonly id: number;
   readonly name: string;

@@ -69,7 +69,7 @@ const decoder = new TextDecoder("utf-8", { ignoreBOM: true });
 let scratch: ByteSpan | undefined;
 
 /**
- * Encodes `text` behind a header of zeros, in memory that the next call overwrites.
+ * Encodes `text` after a header of zeros, in memory that the next call overwrites.
  * @returns null if that takes more than `MAX_BYTES`
  */
 export function encodeText(headerBytes: number, text: string): ByteSpan | null {

@@ -350,7 +350,7 @@ export class ServiceMember {
     this.#enter({ name: "exchanging", round, exchange });
   }
 
-  /** Ends the open calls. This waits behind a `reset` task, so that the results of earlier tasks still answer theirs. */
+  /** Ends the open calls. This waits for a `reset` task, so that the results of earlier tasks still answer theirs. */
   #abandonCalls(reason: string): void {
     const { replica, calls } = this.#parts;
     replica.run({ type: "reset" }, () => calls.abandon(({ isOrdered }) => isOrdered, reason));

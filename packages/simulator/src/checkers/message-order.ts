@@ -8,7 +8,7 @@ import {
 import { Violation } from "./violation.ts";
 import { MCAST, readTrailer, TRAILER_BYTES } from "./wire-format.ts";
 
-/** Offsets of a process-group packet behind the mcast's header (spec totem 14.1). */
+/** Offsets of a process-group packet after the mcast's header (spec totem 14.1). */
 const FRAGMENTED_AT = MCAST.payloadAt + 4;
 const CONTINUATION_AT = MCAST.payloadAt + 5;
 const COUNT_AT = MCAST.payloadAt + 6;

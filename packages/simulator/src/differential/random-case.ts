@@ -30,7 +30,7 @@ export function randomCase(seed: number): Scenario {
   const endMs = Math.max(FAULT_MS, ...faults.map(endOf));
   const senders = random.shuffled(ids).slice(0, random.pick([1, 1, 2, ids.length]));
   const sendIntervalMs = random.pick([20, 20, 100, 500]);
-  // Every message crosses a line once for each node behind it. A load that no ring can carry would show nothing.
+  // Every message crosses a line once for each node beyond it. A load that no ring can carry would show nothing.
   const megabits = Math.min(...sites.lines.map((line) => line.megabitsPerSecond ?? Infinity));
   const bytesPerSecond = Math.min(
     LOAD_MAX,

@@ -221,8 +221,8 @@ export class MessageFifo {
 
   /** Puts messages in front of the `index`-th. */
   insertAt(index: number, messages: readonly WaitingMessage[]): void {
-    const behind = this.removeFrom(index);
-    for (const message of [...messages, ...behind]) this.#putBack(message);
+    const later = this.removeFrom(index);
+    for (const message of [...messages, ...later]) this.#putBack(message);
   }
 
   #takeMessages(count: number): WaitingMessage[] {

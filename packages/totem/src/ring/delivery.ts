@@ -96,7 +96,7 @@ function deliver(core: RingCore, { bytes, view, offset, length }: ByteSpan): voi
  * Delivers the old ring's messages after its first hole, in order and skipping holes, but only from senders that have
  * moved on to the new ring with this node (spec totem section 9 step 7).
  */
-export function deliverBehindHoles(core: RingCore): void {
+export function deliverAfterHoles(core: RingCore): void {
   const { messages } = core;
   const { regular } = messages;
   const range = sequenceDistance(messages.highDelivered, core.oldRing.highSeqReceived);

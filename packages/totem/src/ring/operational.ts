@@ -3,7 +3,7 @@ import { Encapsulated, Mcast } from "../wire/mcast.ts";
 import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
 import { noteInstalled, noteTimedOut, scheduleHello } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
-import { deliverBehindHoles, deliverReceived } from "./delivery.ts";
+import { deliverAfterHoles, deliverReceived } from "./delivery.ts";
 import { logFailureTimeout, watchNodes } from "./liveness.ts";
 import { without } from "./node-set.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
@@ -40,7 +40,7 @@ export function enterOperational(core: RingCore): void {
     reason,
   });
   core.waitingTransAck = true;
-  deliverBehindHoles(core);
+  deliverAfterHoles(core);
   upper.configurationChanged({
     kind: "regular",
     members: core.members,
@@ -110,7 +110,7 @@ function recoveryBecomesRegular(core: RingCore): void {
   messages.recovery = old;
   old.reset();
   messages.regularRingId = core.ringId;
-  messages.regular.forgetBehind(messages.aru);
+  messages.regular.forgetAfter(messages.aru);
   messages.highSeqReceived = messages.aru;
   messages.highDelivered = messages.aru;
   messages.release(messages.aru);

@@ -105,10 +105,10 @@ describe("PacketStore", () => {
     const store = new PacketStore(16);
     for (const seq of [1, 2, 3, 300]) store.add(seq, packet(seq, 3), 0, 3);
     store.add(4, packet(4, 100), 0, 100);
-    store.forgetBehind(2);
+    store.forgetAfter(2);
     expect([1, 2, 3, 4, 300].filter((seq) => store.has(seq))).toEqual([1, 2]);
     expect(store.add(4, packet(4, 3), 0, 3)).toBe(true);
-    store.forgetBehind(0);
+    store.forgetAfter(0);
     expect([1, 2, 3, 4, 300].filter((seq) => store.has(seq))).toEqual([]);
   });
 });

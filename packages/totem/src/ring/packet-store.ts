@@ -163,18 +163,18 @@ export class PacketStore {
   }
 
   /** Removes every packet after `seq`. */
-  forgetBehind(seq: number): void {
+  forgetAfter(seq: number): void {
     const kept = this.#distance(seq);
     // A sequence before the window has a huge distance. That includes `seq` itself, if it was just released.
-    const isBehind = (other: number): boolean => {
+    const isAfter = (other: number): boolean => {
       const distance = this.#distance(other);
       if (distance >= SORT_QUEUE_SLOTS) return false;
       const keepsNothing = kept >= SORT_QUEUE_SLOTS;
       return keepsNothing || distance > kept;
     };
     for (let slot = 0; slot < this.#slots; slot++)
-      if (isBehind(this.#seqColumn[slot]!)) this.#lengthColumn[slot] = EMPTY;
-    for (const large of this.#oversize.keys()) if (isBehind(large)) this.#oversize.delete(large);
+      if (isAfter(this.#seqColumn[slot]!)) this.#lengthColumn[slot] = EMPTY;
+    for (const large of this.#oversize.keys()) if (isAfter(large)) this.#oversize.delete(large);
   }
 
   /** Counts one more token visit that missed `seq`, and returns the count. */

@@ -4,7 +4,7 @@ import { NO_NODE, PacketType, TYPE_AT } from "./header.ts";
 import { Mcast } from "./mcast.ts";
 import { isEarlierRingAt, RING_ID_BYTES } from "./ring-id-field.ts";
 
-/** A merge detect has its ring id right behind `system_from`, which is where a mcast has it (spec totem 2.5). */
+/** A merge detect has its ring id right after `system_from`, which is where a mcast has it (spec totem 2.5). */
 const MERGE_DETECT_RING_ID_AT = Mcast.systemFromAt + 4;
 
 /** The sender of a mcast or merge detect of a ring before `ringId`, or `NO_NODE` for any other packet. */

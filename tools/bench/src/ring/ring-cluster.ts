@@ -132,7 +132,7 @@ export class RingCluster implements AsyncDisposable {
     await pause(500 + Math.random() * 300);
   }
 
-  /** Kills the daemons and removes what killed daemons leave behind. */
+  /** Kills the daemons and removes what killed daemons leave. */
   async [Symbol.asyncDispose](): Promise<void> {
     const nodes = this.#lab.hosts.flatMap((host) => host.nodes).filter((node) => node.process.running);
     await Promise.all(nodes.map((node) => node.kill("SIGKILL")));

@@ -40,7 +40,7 @@ const OTHERS = [2, 3, 4, 0x8000_0005];
 const VALUES = [0, 1, 2, 3, 4, 5, 8, 12, 16, 9, 20, 255, 256, 2 ** 32 - 1];
 const HEADER_BYTES = 16;
 
-/** Requests and messages have most of their numbers right behind the header or a name. */
+/** Requests and messages have most of their numbers right after the header or a name. */
 function messageFields(message: Uint8Array): readonly InputField[] {
   const fields: InputField[] = [
     { at: 0, bytes: 1 },

@@ -34,7 +34,7 @@ const SHORT_QUEUE = { megabitsPerSecond: 10, queueMs: 80 };
 /** The nodes that carry no load send this much, so that their pauses show too. */
 const PROBE = { intervalMs: 500, messageBytes: 8 };
 
-/** Node 1 sends 70 kB every 2 s to two nodes behind a short queue. */
+/** Node 1 sends 70 kB every 2 s to two nodes through a short queue. */
 export const SHORT_QUEUE_CASE: LabCase = {
   nodeCount: 3,
   links: 1,
@@ -48,7 +48,7 @@ export const SHORT_QUEUE_CASE: LabCase = {
 
 /**
  * Adapts the simulator's random case of this seed, from 1 to 1000, to a lab. It adds what the simulator seldom or never
- * draws: idle rings, long messages behind short queues, and lost carriers.
+ * draws: idle rings, long messages through short queues, and lost carriers.
  */
 export function labCase(seed: number): LabCase {
   const scenario = randomCase(seed);

@@ -104,7 +104,7 @@ class SharedEvents {
   readonly #departed: (sender: string) => boolean;
   readonly #onC: ReadonlySet<string>;
   /** Whether this client lost a message of a departed node. All later ones of departed nodes are then lost too. */
-  #behindLoss = false;
+  #afterLoss = false;
   /** Nodes that the client's daemon knows to have processes in the group; C drops what others send. */
   readonly #knownNodes: ReadonlySet<string>;
   /** Senders that the client has heard since the two daemons came together. */
@@ -149,14 +149,14 @@ class SharedEvents {
     if (!other.#heard.has(sender) || (other.#isC && !other.#knownNodes.has(nodeOf(sender)))) return true;
     if (!this.#isC) return false;
     if (!this.#departed(sender)) return this.#onC.has(sender);
-    other.#behindLoss = true;
+    other.#afterLoss = true;
     return true;
   }
 
   /** Whether this client may deliver a message. After a loss, it may deliver none from a departed sender. */
   mayHave(line: string | undefined): boolean {
     const sender = seenMessage(line ?? "")?.sender;
-    return !this.#behindLoss || sender === undefined || !this.#departed(sender);
+    return !this.#afterLoss || sender === undefined || !this.#departed(sender);
   }
 }
 

@@ -47,7 +47,7 @@ export class AddressInUseError extends Error {
 }
 
 /**
- * Serves one service on a Unix stream socket. A socket file left behind by a dead process is removed first.
+ * Serves one service on a Unix stream socket. A socket file left by a dead process is removed first.
  *
  * @throws AddressInUseError when another process already listens on the address
  */
