@@ -49,7 +49,7 @@ export function forecastText({ members, quorate, withDevice, votes, needed }: Ri
 export function criticalText(nodes: readonly PageNode[], { nodeIds, device }: CriticalVoters): string {
   const members = nodes.filter(({ isMember }) => isMember);
   const names = members.filter(({ nodeId }) => nodeIds.includes(nodeId)).map(({ name }) => name);
-  const voters = names.length > 1 && names.length === members.length ? ["any member"] : names;
+  const voters = names.length > 1 && names.length === members.length ? ["any other node"] : names;
   if (device) voters.push("the quorum device");
-  return `One more failure would cost the quorum: that of ${voters.join(" or ")}.`;
+  return `Quorum will be lost if ${voters.join(" or ")} fails.`;
 }

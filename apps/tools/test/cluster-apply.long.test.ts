@@ -185,14 +185,14 @@ describe("corosync-cluster with a daemon", () => {
     ]);
   });
 
-  it("refuses a new key while a node is away, and offers one when that node is removed", async () => {
+  it("refuses a new key while a node is unreachable, and offers one when that node is removed", async () => {
     const { folder, network, cluster, context, output } = await start();
     const key = () => readFileSync(join(folder, "authkey"));
     const old = key();
     await changeConfiguration(cluster, {
       edit: (text) => addNode(text, { name: "absent", addresses: [`${network}.2`] }),
     });
-    await expect(rotateKey({ ...FLAGS, force: true }, context)).rejects.toThrow("absent is away");
+    await expect(rotateKey({ ...FLAGS, force: true }, context)).rejects.toThrow("absent is unreachable");
     const questions: string[] = [];
     const confirm = async (question: string) => questions.push(question) > 0;
     await remove("absent", { ...FLAGS, yes: false, force: true }, { ...context, confirm });

@@ -9,8 +9,8 @@ const HELP = `
 Commands:
   list         prints the voters, the other instances, and a change that is requested but not yet made
   set NAME...  makes these instances the voters; a majority and all new ones must run. When it succeeds, the others may be stopped
-  init         founds an empty cluster of the instances that run. Use it once, and only if no absent instance has data
-  recover      goes on without a lost majority, and without the writes that only it had. The voters that run stay
+  init         creates an empty cluster from the running instances. Use it once, and only if no absent instance has data
+  recover      continues after the majority is lost, without the writes that only it had. The running voters remain
 
 Each command prints the list. COROSYNC_SOCKET_DIR must name the option socketDirectory of a running instance.`;
 

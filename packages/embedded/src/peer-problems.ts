@@ -47,7 +47,7 @@ export function listProblems(
   if (isQuorate && lacksCopies && emptyCount >= voters.length / 2)
     add(
       "lost",
-      'most voters have lost their directories. To go on without them, run "corosync-peers recover".',
+      'most voters have lost their directories. To continue without them, run "corosync-peers recover".',
       { isQuiet: true },
     );
   return problems;

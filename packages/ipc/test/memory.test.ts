@@ -150,7 +150,7 @@ describe("memory transport on an injected loop", () => {
       code: "CS_ERR_LIBRARY",
       cause: {
         message:
-          "timed out waiting for a response: it is queued behind events that the program does not read",
+          "timed out waiting for a response: it is queued after events that the program does not read",
       },
     });
   });

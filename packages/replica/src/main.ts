@@ -103,7 +103,7 @@ async function main(): Promise<number> {
     .option("--json", "set reads VALUE as JSON")
     .option("--ttl <ms>", "set gives the key a time to live")
     .option("--store <name>", "the store that has the map", "default")
-    .option("--recover", "goes on with the newest copy if the majority is lost", false)
+    .option("--recover", "continues with the newest copy if the majority is lost", false)
     .option("--wait <ms>", "gives up after this time without an answer", "5000")
     .addHelpText("after", HELP)
     .showHelpAfterError()

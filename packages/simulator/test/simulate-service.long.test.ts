@@ -170,7 +170,7 @@ describe("simulateService fails with the seed", () => {
     [
       "merge uses a variable of its module",
       { merge: () => ({ value: outside++ }) },
-      "differ after a change of the members",
+      "differ after a membership change",
     ],
   ])("when %s", async (_, mistake, text) => {
     const run = simulateService(counter(mistake), {

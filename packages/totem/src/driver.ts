@@ -270,7 +270,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     if (outOfBand !== null) {
       const format = outOfBand.payload[0];
       const unreadable = unreadableFormat(format);
-      if (unreadable !== null) this.refused(from, `a message beside the ring ${unreadable}`);
+      if (unreadable !== null) this.refused(from, `an out-of-band message ${unreadable}`);
       else this.channel.receive(outOfBand.sender, outOfBand.payload.subarray(STAMP_BYTES), from);
       return;
     }

@@ -83,7 +83,7 @@ describe.each(["knet", "udpu"] as const)(
         .start(3)
         .waitForLog(/Unable to decrypt|invalid digest/);
       await cluster().waitForRing([1, 2]);
-      await expect(rotate("--force")).rejects.toThrow(`${name(3)} is away, and could not return`);
+      await expect(rotate("--force")).rejects.toThrow(`${name(3)} is unreachable, and could not return`);
       host(3).writeEtc("authkey", Buffer.from(current!, "latin1"), 0o400);
       await restartThird();
     });

@@ -174,7 +174,7 @@ describe("the plan of a change", () => {
     expect(plan(cluster(3), grow, { vote: { diskDigest } }).hazards).toEqual([]);
   });
 
-  it("warns that a node that is away keeps a file that was written by hand", () => {
+  it("warns that a node that is unreachable keeps a file that was written by hand", () => {
     const { warnings } = plan(cluster(3), setting("totem", "token: 5000"), {
       members: [1, 2],
       isByHand: true,
@@ -252,7 +252,7 @@ describe("the plan of a change", () => {
   totem.netmtu: not set -> 1400, needs a restart
 
 Nodes:
-  alpha is away and is removed; it keeps its old file
+  alpha is unreachable and is removed; it keeps its old file
   beta accepts the file
   gamma accepts the file
   delta runs a daemon that cannot take the file, such as C Corosync; copy it there by hand
@@ -282,14 +282,14 @@ describe("the plan of a new key", () => {
       expect.stringContaining("Without a nodelist"),
     ]);
     const withoutIds = cluster(3).replace(/.*nodeid.*\n/g, "");
-    expect(obstacles(withoutIds, [1, 2])).toEqual([expect.stringContaining("is away")]);
+    expect(obstacles(withoutIds, [1, 2])).toEqual([expect.stringContaining("is unreachable")]);
     expect(obstacles(withoutIds, [1, 2, 3])).toEqual([]);
   });
 
   it("names the nodes that would be left with the old key, and a key that is not in a file", () => {
     expect(obstaclesToNewKey(rotation(cluster(4), { members: [1, 2, 3], cMembers: [2] }))).toEqual([
       expect.stringMatching(/^beta runs C Corosync/),
-      expect.stringMatching(/^delta is away/),
+      expect.stringMatching(/^delta is unreachable/),
     ]);
     const inline = setting("totem", `key: ${"k".repeat(127)}`)(cluster(3));
     expect(obstaclesToNewKey(rotation(inline))).toEqual([expect.stringContaining("Change totem.key")]);
@@ -338,13 +338,13 @@ describe("the plan of a change of links", () => {
   });
 });
 
-describe("the plan of a change while a node is away", () => {
+describe("the plan of a change while a node is unreachable", () => {
   const totem = (line: string, text = cluster(3)) => setting("totem", line)(text);
   const SECURE = totem("secauth: on");
   const withLink = (text: string) =>
     text.replace(/ring0_addr: 192.0.2.(\d)/g, "$&\nring1_addr: 198.51.100.$1");
   const withKey = (letter: string) => totem(`key: ${letter.repeat(127)}`, SECURE);
-  const CRYPTO = "gamma is away, and cannot return with another cipher, hash or key.";
+  const CRYPTO = "gamma is unreachable, and cannot return with another cipher, hash or key.";
 
   it.each([
     ["changes the hash", SECURE, totem("crypto_hash: sha512", SECURE), CRYPTO],
@@ -355,7 +355,7 @@ describe("the plan of a change while a node is away", () => {
       "removes a link",
       withLink(SECURE),
       withLink(SECURE).replace(/.*ring0_addr.*\n/g, ""),
-      "gamma is away, and cannot return unless its own file has link 1 and that works.",
+      "gamma is unreachable, and cannot return unless its own file has link 1 and that works.",
     ],
   ])("has a hazard, and does not promise the file, if it %s", (_, old, text, hazard) => {
     const planned = plan(old, () => text, { members: [1, 2] });

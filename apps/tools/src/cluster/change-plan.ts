@@ -143,11 +143,11 @@ export function planChange(input: PlanInput): ChangePlan {
   const away = nodes.filter((node) => node.state === "away").map(({ nodeId }) => nodeId);
   if (away.length > 0 && state.stamp.sequence === 0)
     warnings.push(
-      `The present file was not written by this command, so a node that is away keeps it. Copy the new one to ${names(away)}.`,
+      `The present file was not written by this command, so a node that is unreachable keeps it. Copy the new one to ${names(away)}.`,
     );
   for (const { name } of nodes.filter((node) => node.state === "cut-off"))
     hazards.push(
-      `${name} is away, and cannot return ${barrier}. Start it first, or copy the new file to it afterwards.`,
+      `${name} is unreachable, and cannot return ${barrier}. Start it first, or copy the new file to it afterwards.`,
     );
   for (const { nodeId, nodeIds, dependents } of votes) {
     if (nodeIds !== null || dependents.length === 0) continue;
@@ -168,18 +168,18 @@ export function planChange(input: PlanInput): ChangePlan {
 export function obstaclesToNewKey({ nodes, text }: ChangePlan): readonly string[] {
   const obstacles = nodes.flatMap(({ name, state }) => {
     if (state === "away" || state === "cut-off")
-      return `${name} is away, and could not return with the old key. Start it or remove it first.`;
+      return `${name} is unreachable, and could not return with the old key. Start it or remove it first.`;
     if (state !== "by-hand") return [];
     return `${name} runs C Corosync, which cannot receive a key. Copy a new key to all nodes by hand; see corosync-cluster(8).`;
   });
   const listed = listNodes(text).length;
   if (listed === 0)
     obstacles.push(
-      "Without a nodelist, a node may be away unnoticed. Copy a new key to all nodes by hand; see corosync-cluster(8).",
+      "Without a nodelist, a node may be unreachable without being noticed. Copy a new key to all nodes by hand; see corosync-cluster(8).",
     );
   // The plan has a node without a nodeid only while it is a member.
   else if (listed > nodes.length)
-    obstacles.push("A node is away, and could not return with the old key. Start it or remove it first.");
+    obstacles.push("A node is unreachable, and could not return with the old key. Start it or remove it first.");
   const settings = parseText(text);
   if (settings.get("totem.key") !== undefined && settings.get("totem.keyfile") === undefined)
     obstacles.push('The key is in corosync.conf. Change totem.key with "corosync-cluster apply".');
@@ -270,7 +270,7 @@ function voteOf(vote: NodeVote, input: PlanInput): Pick<NodePlan, "state" | "err
   const { error, nodeIds } = vote;
   const { path } = input.state;
   const kept = hasOtherFile(vote, input)
-    ? [`its file differs from the one shown, and is kept beside ${path}`]
+    ? [`its file differs from the one shown, and is kept in the same directory as ${path}`]
     : [];
   const accepts = nodeIds === null ? "stops" : "accepts";
   return { state: error === null ? accepts : "refuses", error, warnings: [...kept, ...vote.warnings] };

@@ -166,7 +166,7 @@ export class Invitation {
       const { changed, copyTo, plan } = await daemon.change({ edit, dryRun: true, force: true });
       const isAnyAway = status?.nodes.some(({ isMember }) => !isMember);
       const advice = isAnyAway
-        ? "Start or remove the nodes that are away, then join again."
+        ? "Start or remove the nodes that are unreachable, then join again."
         : "Then join again.";
       if (changed && plan.hazards.length > 0) throw refused([...plan.hazards, advice].join("\n"));
       if (copyTo.length > 0)

@@ -9,7 +9,7 @@ export interface LinkPlan {
   /** The reasons for which the change is made only by force. */
   readonly hazards: readonly string[];
   readonly warnings: readonly string[];
-  /** How the sentence "A node that is away cannot return" goes on, or null if no link is removed. */
+  /** How the sentence "A node that is unreachable cannot return" goes on, or null if no link is removed. */
   readonly barrier: string | null;
 }
 
@@ -60,7 +60,7 @@ export function planLinks(
         `The links between ${names(silent)} are not known. Check ${linkNames(kept)} there with "corosync-cfgtool -s".`,
       );
   }
-  // The file of a node that is away may be from before the remaining links were added.
+  // The file of a node that is unreachable may be from before the remaining links were added.
   const barrier =
     kept.length === 0 ? "over its old links" : `unless its own file has ${linkNames(kept)} and that works`;
   return { hazards, warnings, barrier };

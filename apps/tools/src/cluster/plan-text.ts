@@ -7,9 +7,9 @@ const STATES: Readonly<Record<NodePlan["state"], string>> = {
   refuses: "cannot use the file",
   stops: "is removed, and its daemon stops",
   "by-hand": "runs a daemon that cannot take the file, such as C Corosync; copy it there by hand",
-  away: "is away, and gets the file when it returns, unless something else has written its own",
-  "cut-off": "is away, and may be unable to return with its old file",
-  removed: "is away and is removed; it keeps its old file",
+  away: "is unreachable, and gets the file when it returns, unless something else has written its own",
+  "cut-off": "is unreachable, and may be unable to return with its old file",
+  removed: "is unreachable and is removed; it keeps its old file",
 };
 
 /** Formats a plan for a terminal. @param isForced whether to list the hazards, which an error names otherwise */

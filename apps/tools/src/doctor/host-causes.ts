@@ -94,7 +94,7 @@ function writeFaults(faults: readonly DirectoryFault[]): readonly Cause[] {
       return problem(
         "state-directory",
         `The daemon cannot write to its state directory ${path}: ${fault}.`,
-        ["It stores the number of each new ring there, and cannot go on if that fails."],
+        ["It stores the number of each new ring there, and cannot continue if that fails."],
         command,
       );
     const effect =

@@ -27,7 +27,7 @@ describe("trust_port_unreachable beside sbd", () => {
     { name: "proc/77/comm", sign: "it is running" },
   ])("is a warning on a host with $name", async ({ name, sign }) => {
     expect(await findings("trust_port_unreachable: yes", { [name]: "sbd\n" })).toEqual([
-      expect.stringContaining(`warning 2: trust_port_unreachable is on beside sbd (${sign})`),
+      expect.stringContaining(`warning 2: trust_port_unreachable is enabled on a host with sbd (${sign})`),
     ]);
   });
 

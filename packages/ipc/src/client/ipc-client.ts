@@ -334,7 +334,7 @@ export class IpcClient implements ClientConnection, ByteSink {
       if (this.#responses.length > 0)
         this.#break(
           new Error(
-            "timed out waiting for a response: it is queued behind events that the program does not read",
+            "timed out waiting for a response: it is queued after events that the program does not read",
           ),
         );
     });

@@ -772,6 +772,6 @@ function conflict(): CsError {
   const advice =
     "This copy holds writes that the other members do not have, so it was left unchanged. " +
     "Keep it, because it may be the only copy of them. Save both sides with dumpLocal() or by copying their directories, " +
-    "and decide which side goes on.";
+    "and decide which side to keep.";
   return new CsError("CS_ERR_EXIST", "replica", { advice });
 }

@@ -186,7 +186,7 @@ function describeTask(task: Task): string {
   if ("text" in task) return `the ${task.type} ${task.text.split(" ", 1)}`;
   if (task.type === "prepare") return "merge or an upgrade";
   if (task.type === "tick") return "a timer";
-  return task.type === "callerLeft" ? "callerLeft" : "a change of the members";
+  return task.type === "callerLeft" ? "callerLeft" : "a membership change";
 }
 
 function mapValues<Value>(
