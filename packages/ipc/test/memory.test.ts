@@ -149,8 +149,7 @@ describe("memory transport on an injected loop", () => {
     await expect(ask({ readsEvents: false })).rejects.toMatchObject({
       code: "CS_ERR_LIBRARY",
       cause: {
-        message:
-          "timed out waiting for a response: it is queued after events that the program does not read",
+        message: "timed out waiting for a response: it is queued after events that the program does not read",
       },
     });
   });

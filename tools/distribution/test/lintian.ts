@@ -4,7 +4,7 @@ import { expect } from "vitest";
 
 /** Checks that lintian finds no errors and no warnings. @param file in a folder that the caller removes */
 export function expectLintianAccepts(file: string): void {
-  // Lintian leaves files behind in its temporary folder.
+  // Lintian leaves files in its temporary folder.
   const { stdout, status } = spawnSync("lintian", ["--allow-root", "--fail-on", "warning", file], {
     encoding: "utf8",
     env: { ...process.env, TMPDIR: dirname(file) },

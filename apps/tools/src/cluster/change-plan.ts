@@ -179,7 +179,9 @@ export function obstaclesToNewKey({ nodes, text }: ChangePlan): readonly string[
     );
   // The plan has a node without a nodeid only while it is a member.
   else if (listed > nodes.length)
-    obstacles.push("A node is unreachable, and could not return with the old key. Start it or remove it first.");
+    obstacles.push(
+      "A node is unreachable, and could not return with the old key. Start it or remove it first.",
+    );
   const settings = parseText(text);
   if (settings.get("totem.key") !== undefined && settings.get("totem.keyfile") === undefined)
     obstacles.push('The key is in corosync.conf. Change totem.key with "corosync-cluster apply".');

@@ -9,7 +9,7 @@ export interface LinkPlan {
   /** The reasons for which the change is made only by force. */
   readonly hazards: readonly string[];
   readonly warnings: readonly string[];
-  /** How the sentence "A node that is unreachable cannot return" goes on, or null if no link is removed. */
+  /** How the sentence "A node that is unreachable cannot return" continues, or null if no link is removed. */
   readonly barrier: string | null;
 }
 

@@ -81,8 +81,11 @@ function loadLibsql(): typeof Libsql {
     return require("libsql");
   } catch (cause) {
     const [reason] = (cause as Error).message.split("\n");
-    throw new Error(`The package libsql cannot be loaded (${reason}). Install it in the directory of the bundled program`, {
-      cause,
-    });
+    throw new Error(
+      `The package libsql cannot be loaded (${reason}). Install it in the directory of the bundled program`,
+      {
+        cause,
+      },
+    );
   }
 }

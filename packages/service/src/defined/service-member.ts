@@ -257,7 +257,10 @@ export class ServiceMember {
   force(): void {
     const { host, status } = this.#parts;
     if (this.#phase.name !== "waiting" || !host.quorum.quorate) {
-      status.log("warning", "The request to continue is ignored, because the service is not waiting in a quorate ring.");
+      status.log(
+        "warning",
+        "The request to continue is ignored, because the service is not waiting in a quorate ring.",
+      );
       return;
     }
     this.#ring.isForced = true;
@@ -287,7 +290,8 @@ export class ServiceMember {
   #beginRound(): void {
     const { replica, outline, host, calls } = this.#parts;
     const ring = this.#ring;
-    if (!ring.members.has(host.nodeId)) invariantViolated("a node begins a round of which it is not a member");
+    if (!ring.members.has(host.nodeId))
+      invariantViolated("a node begins a round of which it is not a member");
     ring.beginRound();
     const round: Round = {
       ...this.#parts,

@@ -25,7 +25,7 @@ import type { Peer, UdpOptions } from "./udp-options.ts";
 const JOIN_REPEAT_MS = 500;
 /** A link is one-way after this many unanswered challenges in a row, which takes at least a second. */
 const ONE_WAY_CHALLENGES = 10;
-/** A node whose packets have caused no challenge for this long is silent, and no longer behind a one-way link. */
+/** A node whose packets have caused no challenge for this long is silent, and no longer has a one-way link. */
 const SILENT_MS = 5000;
 
 /** The lane in which unproven packets that introduce a node are counted. */
