@@ -66,7 +66,7 @@ export class FrameSender {
     this.#seal(message, offset, length, ALL_RECEIVERS);
     for (let copies = this.#datagrams.count > 1 ? fragmentCopies : 1; copies > 0; copies--) {
       if (this.#table.topology.policy === "rr") {
-        for (const host of this.#table.hosts.values()) if (host.reachable) this.#sendTo(host);
+        for (const host of this.#table.recipients) this.#sendTo(host);
       } else for (const route of this.#table.routes) this.#send(route);
     }
   }

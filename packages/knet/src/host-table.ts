@@ -19,6 +19,7 @@ export class HostTable {
   #topology: KnetTopology;
   #hosts: ReadonlyMap<number, Host> = new Map();
   #addresses: ReadonlySet<string> = new Set();
+  #recipients: readonly Host[] = [];
   #routes: readonly Route[] = [];
   #reached: ReadonlySet<number> = new Set();
   /** Longest datagram that passes on all active links, and the data MTU that was logged last. */
@@ -41,7 +42,16 @@ export class HostTable {
     return this.#hosts;
   }
 
-  /** The hosts that a multicast reaches, grouped by link. */
+  /**
+   * The hosts that a multicast reaches, in the order of sending: the next lower id first, and then on around the ring
+   * against the token. If a queue holds a message for only one host, the others ask for it in the token, which then
+   * passes that host before it returns here. In another order, the sender would repeat it into the same queue for ever.
+   */
+  get recipients(): readonly Host[] {
+    return this.#recipients;
+  }
+
+  /** The same hosts, grouped by link. */
   get routes(): readonly Route[] {
     return this.#routes;
   }
@@ -134,7 +144,11 @@ export class HostTable {
 
   /** Groups the reachable hosts by link, and determines the maximum length of a datagram. */
   #findRoutes(): void {
-    const active = [...this.#hosts.values()].flatMap((host) => host.active);
+    const stepsBack = ({ id }: Host): number => (this.#topology.hostId - id) >>> 0;
+    this.#recipients = [...this.#hosts.values()]
+      .filter(({ reachable }) => reachable)
+      .sort((a, b) => stepsBack(a) - stepsBack(b));
+    const active = this.#recipients.flatMap((host) => host.active);
     const numbers = [...new Set(active.map(({ number }) => number))];
     this.#routes = numbers.map((number) => {
       const links = active.filter((link) => link.number === number);

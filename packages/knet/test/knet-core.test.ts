@@ -54,6 +54,18 @@ describe("messages", () => {
     expect(network.host(1).core.dataMtuBytes).toBe(1397);
   });
 
+  it.each(["passive", "rr"] as const)(
+    "go to the hosts against the order of the ring, in mode %s",
+    (policy) => {
+      const network = connected(5, 1, { policy });
+      const order: number[] = [];
+      for (const [hostId, { received }] of network.hosts) received.push = () => order.push(hostId);
+      network.host(3).core.multicast(pattern(5000));
+      network.run(10);
+      expect(order).toEqual([2, 1, 5, 4]);
+    },
+  );
+
   it("reach only the host they are addressed to", () => {
     const network = connected(3, 1);
     expect(network.host(1).core.send(3, pattern(5000))).toBe(true);

@@ -91,7 +91,7 @@ export class NativePeerSocket implements PeerSocket {
   /** Reorders the destinations, because one system call reaches only adjacent ones. */
   #putFirst(peerIds: readonly number[]): void {
     const peers = [...this.#peers].map(([id, endpoint]) => ({ id, ...endpoint }));
-    const group = peers.filter(({ id }) => peerIds.includes(id));
+    const group = peerIds.flatMap((peerId) => peers.filter(({ id }) => id === peerId));
     const ordered = [...group, ...peers.filter(({ id }) => !peerIds.includes(id))];
     this.#socket.setDestinations(
       ordered.map(({ address }) => this.#local.zoned(address)),

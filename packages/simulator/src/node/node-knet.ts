@@ -49,7 +49,8 @@ export class NodeKnet implements Transport, KnetControl {
     readonly sends: SendQueue,
     readonly ringLog: RingLog,
     log: (level: LogLevel, text: string) => void,
-    readonly avoidsLossyLinks: boolean,
+    /** False for a node that stands for C. */
+    readonly isOurs: boolean,
   ) {
     const { nodeId } = owner;
     this.packetBytes = configuration.totem.netMtuBytes;
@@ -92,7 +93,7 @@ export class NodeKnet implements Transport, KnetControl {
     return {
       ...this.#links,
       hostId: this.owner.nodeId,
-      avoidsLossyLinks: this.avoidsLossyLinks,
+      avoidsLossyLinks: this.isOurs,
       hosts: this.#members.map(({ nodeId, addresses }) => ({ hostId: nodeId, addresses })),
     };
   }
@@ -180,6 +181,8 @@ export class NodeKnet implements Transport, KnetControl {
   #send(link: number, hostIds: readonly number[], { bytes, offsets, lengths, count }: Datagrams): boolean {
     const { pool } = this.network;
     const receivers = hostIds.filter((hostId) => !this.#blocked.includes(hostId));
+    // libknet begins with the host that was added last.
+    if (!this.isOurs) receivers.sort((a, b) => b - a);
     const message = lengths[0]! > this.envelope.sealedLength(PING_BYTES) ? this.#sending : null;
     if (message !== null && this.#links.policy === "passive")
       for (const hostId of hostIds) this.checks.leaves(this.core, hostId, link);
