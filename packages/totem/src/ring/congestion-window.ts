@@ -13,13 +13,22 @@ const QUEUE_PART = 1 / 4;
  * random loss. A failure timeout is so short that the window has to begin with a slow start (RFC 9002, section 7.3).
  */
 export class CongestionWindow {
-  #bytes = 0;
+  #bytes = INITIAL_BYTES;
   /** The bytes of the last visit. */
   #sentBytes = 0;
   /** When the window was last used up or reduced. */
   #usedMs = Number.NEGATIVE_INFINITY;
   /** The time of a rotation that a smaller window would not shorten. */
   #baseMs = 0;
+
+  /**
+   * Begins a slow start for a new ring. Messages have piled up while it was formed. Sent at once, they would overflow a
+   * short queue, and the next ring would have to wait for the recovery of all that was lost.
+   */
+  restart(nowMs: number): void {
+    this.#bytes = Math.min(this.#bytes, INITIAL_BYTES);
+    this.#usedMs = nowMs;
+  }
 
   /** Begins a visit, and returns the window in bytes. */
   open(startsSlowly: boolean, timeoutMs: number, nowMs: number): number {

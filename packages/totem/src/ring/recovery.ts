@@ -48,6 +48,7 @@ export function enterRecovery(
   rotation.aruCount = 0;
   rotation.seqUnchanged = 0;
   core.flow.wrongCounts = 0;
+  if (core.behaviour.repairEarly) core.congestion.restart(core.nowMs);
   core.armTokenTimers();
   core.counters.recovery_entered++;
   core.counters.continuous_gather = 0;

@@ -7,10 +7,16 @@ const SEQS = Array.from({ length: 40 }, (_, i) => i + 1);
 const LONG_ROTATION_MS = TOKEN_MS / 3;
 
 /** Returns node 2, which has forty packets of node 3. */
-function holder(): ScriptedRing {
+function holder(bytes = 1400): ScriptedRing {
   const ring = ringIn("operational", { nodeId: 2 });
-  for (const seq of SEQS) ring.receive(mcast(3, OLD_RING, seq, "x".repeat(1400)));
+  for (const seq of SEQS) ring.receive(mcast(3, OLD_RING, seq, "x".repeat(bytes)));
   return ring;
+}
+
+/** Returns the same node in RECOVERY with node 3, which has none of the packets. */
+function recovering(bytes?: number): ScriptedRing {
+  const entry = (id: number) => ({ ringId: OLD_RING, aru: id === 3 ? 0 : SEQS.length, received: false });
+  return holder(bytes).agree([1, 2, 3], [1]).commit(entry).recover(entry);
 }
 
 function packetsOfVisit(ring: ScriptedRing, fields: Parameters<ScriptedRing["token"]>[0] = {}): number {
@@ -27,9 +33,13 @@ describe("after a long rotation, the congestion window (spec totem 10.8)", () =>
   });
 
   it("limits recovery", () => {
-    const entry = (id: number) => ({ ringId: OLD_RING, aru: id === 3 ? 0 : SEQS.length, received: false });
-    const ring = holder().agree([1, 2, 3], [1]).commit(entry).recover(entry);
+    const ring = recovering();
     expect(packetsOfVisit(ring)).toBe(17);
     expect(packetsOfVisit(ring.pass(LONG_ROTATION_MS))).toBe(9);
   });
+});
+
+it("a new ring begins with a slow start (spec totem 10.8)", () => {
+  const ring = recovering(32_768);
+  expect([packetsOfVisit(ring), packetsOfVisit(ring), packetsOfVisit(ring)]).toEqual([2, 4, 8]);
 });
