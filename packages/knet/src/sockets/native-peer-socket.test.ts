@@ -5,7 +5,14 @@ it("multicasts to the peers in the order in which they are given", async () => {
   let destinations: readonly string[] = [];
   const reached: string[] = [];
   const ignore = (): void => undefined;
-  const local = { address: "192.0.2.1", port: 5405, bufferBytes: 1, trafficClass: 0, fixedSourcePort: true };
+  const local = {
+    address: "192.0.2.1",
+    port: 5405,
+    bufferBytes: 1,
+    trafficClass: 0,
+    fixedSourcePort: true,
+    dontFragment: false,
+  };
   const socket = new NativePeerSocket(
     { ...local, received: ignore, portUnreachable: ignore, log: ignore },
     () => ({
@@ -15,6 +22,7 @@ it("multicasts to the peers in the order in which they are given", async () => {
       },
       multicast: (_, first, count) => reached.push(...destinations.slice(first, first + count)),
       send: () => null,
+      routeMtuBytes: () => 1500,
       close: ignore,
     }),
   );
