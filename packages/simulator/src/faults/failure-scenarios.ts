@@ -357,6 +357,8 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
     },
     {
       title: "the only link to a node loses 10 %",
+      // In about one timing of 70, the same token is lost so often in a row that the back-off exceeds the limit.
+      noise: 1,
       faults: [lose(0, [3], 0.1)],
       profile: { links: Math.min(links, 1) },
       seconds: 20,
@@ -377,6 +379,8 @@ const ON_LINKS: readonly FailureScenario[] = [
   {
     title: "knet: 16 slow nodes are offered far more than they can carry",
     nodeCount: 16,
+    // This load is at the limit: in about half of the timings, a rotation outlasts the token timeout.
+    noise: 1,
     profile: { links: 1, tokenTimeoutMs: 1000, packetMs: 1 },
     faults: [],
     seconds: 2,
