@@ -72,8 +72,14 @@ function runningAddresses(kernel: Kernel): readonly LocalAddress[] {
   );
 }
 
+/**
+ * In the order of the interfaces' indexes, as from getifaddrs(3). A VLAN has the link-local address of its parent, and
+ * the file lists the newest copy first, which would move the sockets of a running node to every new VLAN.
+ */
 function ipv6Addresses(kernel: Kernel) {
-  return readTable(kernel, "if_inet6").map(([hex, , bits, , flags, interfaceName = ""]) => {
+  const indexOf = (row: readonly string[]) => Number.parseInt(row[1]!, 16);
+  const rows = readTable(kernel, "if_inet6").toSorted((a, b) => indexOf(a) - indexOf(b));
+  return rows.map(([hex, , bits, , flags, interfaceName = ""]) => {
     const address = addressOfHex(hex!);
     const prefixBits = Number.parseInt(bits!, 16);
     const local: LocalAddress = { address, prefixBits, interfaceName, isOnLoopback: interfaceName === "lo" };

@@ -121,6 +121,12 @@ describe("addresses", () => {
     expect(findLocalAddress(address, LINUX)?.interfaceName).toBe(name);
   });
 
+  it("belong to the oldest interface that has them, also after a VLAN with the same link-local address is added", () => {
+    const vlan = "fe800000000000000000000000000001 10 40 20 80   eth1.7\n";
+    const read = (path: string) => (path === "/proc/net/if_inet6" ? vlan + FILES[path] : LINUX.read(path));
+    expect(findLocalAddress("fe80::1", { ...LINUX, read })?.interfaceName).toBe("eth1");
+  });
+
   it("are tentative only while they cannot be bound", () => {
     expect(["fd00::1", "fe80::1", "fd01::1", "fd02::1"].filter((one) => isTentative(one, LINUX))).toEqual([
       "fe80::1",
