@@ -338,6 +338,19 @@ describe("after a clean stop of all nodes", () => {
     expect(await ring.on(1).all()).toEqual(["due"]);
   });
 
+  it("a clock that was corrected meanwhile does not move the agreed time", async () => {
+    const timeOfDayMs = 1_000_000_000;
+    const ring = new JournalRing(journal({ merge: concatenate }));
+    for (const nodeId of [2, 3]) ring.start(nodeId, { timeOfDayMs });
+    ring.form(1, 2, 3);
+    expect((await ring.on(2).context()).now).toBe(timeOfDayMs);
+    await ring.stop(1, 2, 3);
+    for (const nodeId of ring.nodeIds) ring.start(nodeId, { timeOfDayMs: timeOfDayMs + 1000 });
+    await restored(ring, ring.nodeIds);
+    ring.form(1, 2, 3);
+    expect((await ring.on(2).context()).now).toBe(timeOfDayMs + 1000);
+  });
+
   it("a node that stops before its withdrawal is delivered saves nothing, and says so", async () => {
     const ring = JournalRing.formed();
     const engine = ring.node(1).engines[0];

@@ -60,7 +60,8 @@ export async function restoreCopy({ replica, host, self }: ServiceParts, snapsho
   });
   if ("failure" in result) throw new Error(result.failure);
   machineLost.throwIfAborted();
-  // As in a pause, the agreed time has continued.
-  const stoppedMs = Math.max(0, host.timeOfDayMs() - header.timeOfDayMs);
+  // As in a pause, the agreed time has continued. A clock that was behind it at the stop may have been corrected since,
+  // and that step must not count, because the agreed time of all nodes would follow it and never go back.
+  const stoppedMs = Math.max(0, host.timeOfDayMs() - Math.max(header.timeOfDayMs, header.nowMs));
   replica.acceptSaved(copy, header.nowMs + stoppedMs - host.nowMs());
 }
