@@ -132,6 +132,10 @@ class StallingRunner extends InlineRunner {
     else super.run(task);
   }
 
+  get isStalled(): boolean {
+    return this.#held.length > 0;
+  }
+
   resume(): void {
     this.stallsAt = null;
     for (const task of this.#held.splice(0)) super.run(task);
@@ -207,6 +211,10 @@ export class JournalRing extends TestRing<TestNode> {
   /** Makes a node's state machine pause before its next task of this type. */
   stall(nodeId: number, type: Task["type"]): void {
     this.#runners.get(nodeId)!.stallsAt = type;
+  }
+
+  isStalled(nodeId: number): boolean {
+    return this.#runners.get(nodeId)!.isStalled;
   }
 
   resume(nodeId: number): void {

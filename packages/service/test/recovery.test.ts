@@ -295,6 +295,19 @@ describe("after a clean stop of all nodes", () => {
     expect(await ring.on(1).all()).toEqual(["first", "second"]);
   });
 
+  it("a second stop while the saved copy is being read loses nothing", async () => {
+    const ring = await stoppedInTurn();
+    ring.start(2);
+    ring.stall(2, "prepare");
+    await ring.settleUntil(() => ring.isStalled(2));
+    await ring.node(2).engines[0]?.prepareStop?.();
+    ring.resume(2);
+    await new Promise(setImmediate);
+    ring.settle();
+    await startAgain(ring, [1, 2]);
+    expect(await ring.on(1).all()).toEqual(["first", "second"]);
+  });
+
   it("a process that is killed before the service has served reads the saved copy again", async () => {
     const ring = await stoppedInTurn();
     await startAgain(ring, [2], "waiting");

@@ -110,8 +110,10 @@ export class ServiceMember {
   }
 
   #finishLeaving(): void {
+    // A node that is restoring has no open calls, and a `reset` would drop the state that it is about to accept.
+    const isRestoring = this.#phase.name === "restoring";
     this.#enter({ name: "left" });
-    this.#abandonCalls(SHUTTING_DOWN);
+    if (!isRestoring) this.#abandonCalls(SHUTTING_DOWN);
     this.#hasLeft?.();
   }
 
