@@ -164,10 +164,13 @@ describe("a part that has run no command since the split", () => {
 
   it.each([
     ["is merged while it has a caller for whom the others have run callerLeft", false, ["old"]],
-    ["is not merged once that caller has gone", true, []],
+    ["is not merged if that caller has gone before the split", true, []],
   ])("%s", async (_, hasGone, lines) => {
-    const ring = await split(journal({ merge: concatenate }));
+    const ring = mergingRing();
+    await ring.on(3).add("old");
     if (hasGone) await ring.disconnect(3);
+    ring.form(3);
+    ring.form(1, 2);
     await ring.on(3).count();
     await ring.on(1).removeLast();
     expect(await healed(ring)).toEqual(lines);
@@ -179,6 +182,43 @@ describe("a part that has run no command since the split", () => {
     ring.node(3).pass(500);
     ring.form(1, 2, 3);
     expect((await ring.on(1).context()).now).toBe(500);
+  });
+});
+
+describe("a part without commands since the split is merged", () => {
+  /** Node 3 is cut off, and runs one command. Time passes only for the others. */
+  async function linesAfterSplit(ring: JournalRing): Promise<unknown[]> {
+    ring.form(3);
+    ring.form(1, 2);
+    for (const nodeId of [1, 2]) ring.node(nodeId).pass(100);
+    ring.settle();
+    await ring.on(3).add("alone");
+    ring.form(1, 2, 3);
+    return await ring.on(3).all();
+  }
+
+  it("if it has run a timer", async () => {
+    const ring = JournalRing.formed(ignoringCallers(journal({ merge: concatenate })));
+    await ring.on(1).later({ line: "due", ms: 100 });
+    // The timer of node 3's part is still set, and runs after the merge.
+    expect(await linesAfterSplit(ring)).toEqual(["due", "alone", "due"]);
+  });
+
+  it("if it has run a timer of the initial state, and never a command", async () => {
+    const service = journal({
+      merge: concatenate,
+      initial(_settings, { timers }) {
+        timers.set("first", 100, "add", "due");
+        return { lines: [] };
+      },
+    });
+    expect(await linesAfterSplit(JournalRing.formed(service))).toEqual(["due", "alone", "due"]);
+  });
+
+  it("if it has run callerLeft", async () => {
+    const ring = mergingRing();
+    await ring.on(3).add("old");
+    expect(await linesAfterSplit(ring)).toEqual(["old", "old", "alone"]);
   });
 });
 

@@ -141,8 +141,8 @@ export interface ServiceDefinition<
   readonly schemas?: S;
   /**
    * Returns one state for those of rings that meet. The part that was quorate last comes first; among equals, the one
-   * with more nodes. A part whose commands are all in another part is left out, unless `callerLeft` has removed
-   * its callers there. This function is not called if one part remains.
+   * with more nodes. A part that has run no command, timer or `callerLeft` since the split is left out, unless
+   * `callerLeft` has removed its callers from another part. This function is not called if one part remains.
    */
   merge?(parts: readonly [StatePart<State>, ...StatePart<State>[]]): NoInfer<State>;
   /**

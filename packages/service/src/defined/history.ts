@@ -1,6 +1,7 @@
 /**
  * Tells whether one state contains all commands of another, as a version vector does. Such a state has nothing to add
- * to a merge, and could only bring back what the other has changed since.
+ * to a merge, and could only bring back what the other has changed since. An entry that runs a timer or `callerLeft`
+ * counts as a command.
  *
  * A history lists rounds in which commands were applied or states were merged. Its last entry describes the state
  * itself. An earlier one is kept only while an absent node may still hold a state that it describes.

@@ -355,7 +355,7 @@ describe("the parts of a merge", () => {
       [member(1, active, { hasCallers: true }), member(2, idle)],
       [1],
     ],
-    ["an initial state", [member(1, inRing(12, { lastCommands: [], hasTimers: true })), member(2)], [2]],
+    ["an initial state", [member(1, inRing(12, { history: [], hasTimers: true })), member(2)], [2]],
   ])("leave out %s", (_, members, senders) => {
     expect(sendersOf(plan(members, MERGING))).toEqual(senders);
   });
@@ -375,13 +375,13 @@ describe("the parts of a merge", () => {
 
   it("are one state with timers if no command has run, and otherwise a new one", () => {
     const unused = (nodeId: number, hasTimers: boolean) =>
-      member(nodeId, inRing(nodeId, { lastCommands: [], hasTimers }));
+      member(nodeId, inRing(nodeId, { history: [], hasTimers }));
     expect(sendersOf(plan([unused(1, false), unused(2, true), unused(3, true)], MERGING))).toEqual([2]);
     expect(plan([unused(1, false), unused(2, false)], MERGING).parts).toMatchObject([{ copy: null }]);
   });
 
   it("start at the latest time at which a command may have been answered", () => {
-    const unused = member(3, inRing(16, { lastCommands: [] }), { nowMs: 900 });
+    const unused = member(3, inRing(16, { history: [] }), { nowMs: 900 });
     expect(plan([member(1, active), member(2, idle, { nowMs: 7 }), unused], MERGING).nowMs).toBe(7);
   });
 });

@@ -180,8 +180,9 @@ function historyOf(copy: Copy): History {
   ];
 }
 
+/** Timers and `callerLeft` count too; see history.ts. */
 function hasCommands({ copy }: Holder): boolean {
-  return copy.lastCommands.length > 0;
+  return copy.history.length > 0;
 }
 
 /** Returns one holder of each state that `merge` has to see. */

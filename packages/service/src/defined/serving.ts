@@ -130,7 +130,6 @@ export class Serving {
   #applyCommand(sender: Member, { number, nowMs, connection, text }: CommandMessage, isSafe: boolean): void {
     const { self, calls } = this.round;
     this.#noteLastCommand(sender, number);
-    noteCommand(this.copy.history, this.copy.epoch.id, this.copy.members);
 
     const own = sender.nodeId === self.nodeId ? calls.commands.get(number) : undefined;
     const caller = callerOf(sender, connection);
@@ -163,6 +162,8 @@ export class Serving {
     this.#comparison.stateUsed();
     replica.observeTime(entry.nowMs);
     replica.run(entry, (effects) => {
+      if (entry.type === "command" || effects.hasRunCallback)
+        noteCommand(this.copy.history, this.copy.epoch.id, this.copy.members);
       if (effects.interrupted !== undefined) this.#interrupted(position, effects.interrupted, own);
       const isFinal = this.#isFinal(isSafe);
       if (own !== undefined && isFinal) calls.commands.delete(own.number);

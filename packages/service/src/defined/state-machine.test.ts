@@ -219,14 +219,14 @@ describe("timers", () => {
       return [timers.cancel("d"), timers.cancel("x")];
     });
     expect(effects).toMatchObject({ nextTimerMs: 1, reply: { text: serialize([true, false]) } });
-    expect(machine.tick(5)).toEqual({ nextTimerMs: 6 });
+    expect(machine.tick(5)).toEqual({ nextTimerMs: 6, hasRunCallback: true });
     expect(machine.lines).toEqual(["f", "e", "b", "c", "g"]);
   });
 
   it("run at most a thousand in one entry", () => {
     const machine = new Machine();
     machine.do((_, { timers }) => Array.from({ length: 1001 }, (_, key) => timers.set(`${key}`, 1, "add")));
-    expect(machine.tick(1)).toEqual({ nextTimerMs: 1 });
+    expect(machine.tick(1)).toEqual({ nextTimerMs: 1, hasRunCallback: true });
     expect(machine.lines).toHaveLength(1000);
   });
 
@@ -272,7 +272,7 @@ describe("callerLeft", () => {
     const machine = new Machine(noting);
     leave(machine);
     machine.do(() => undefined);
-    for (let count = 0; count < 2; count++) expect(leave(machine)).toEqual({});
+    expect([leave(machine), leave(machine)]).toEqual([{ hasRunCallback: true }, {}]);
     expect(machine.lines).toEqual([ONE]);
   });
 
@@ -288,7 +288,7 @@ describe("callerLeft", () => {
   });
 
   it.each([
-    [{ callerLeft: refuse }, { mistakes: ["callerLeft failed: refused"] }],
+    [{ callerLeft: refuse }, { mistakes: ["callerLeft failed: refused"], hasRunCallback: true }],
     [{}, {}],
   ])("is reported only if it throws (%#)", (options, effects) => {
     const machine = new Machine(options);

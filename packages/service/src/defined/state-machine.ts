@@ -213,6 +213,7 @@ export class StateMachine {
     for (let count = 0; count < TIMERS_PER_ENTRY; count++) {
       const timer = takeDueTimer(this.snapshot.timers, this.snapshot.nowMs);
       if (timer === null) return;
+      effects.hasRunCallback = true;
       const outcome = this.#command(this.#allCommands, timer, effects);
       if ("result" in outcome) continue;
       const cause = "thrown" in outcome ? outcome.thrown : outcome.text;
@@ -230,6 +231,7 @@ export class StateMachine {
   #removeCaller(snapshot: Snapshot, caller: Caller, effects: Effects): void {
     const wasKnown = snapshot.callers.delete(caller);
     if (!wasKnown) return;
+    if (this.definition.callerLeft !== undefined) effects.hasRunCallback = true;
     const context = this.#context(snapshot, caller, effects);
     this.guard("callerLeft", () => {
       try {

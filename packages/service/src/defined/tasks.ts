@@ -33,6 +33,8 @@ export interface Effects {
   mistakes?: string[];
   /** When the first timer is due, in the agreed time. */
   nextTimerMs?: number;
+  /** Set if a timer or `callerLeft` has run, and so may have changed the state. */
+  hasRunCallback?: true;
   /** After `start`: the callers that the state knows. */
   callers?: Caller[];
   /** A sentence about a function of this entry that was interrupted. Other nodes may have got further with it, or less far. */
