@@ -62,7 +62,7 @@ export const AREAS = {
     tests: ["packages/embedded/test/peer-service.test.ts"],
   },
   "service-plan": {
-    files: ["packages/service/src/defined/{plan,history,voters,agreed-time}.ts"],
+    files: ["packages/service/src/defined/{plan,history,lost-copies,voters,agreed-time}.ts"],
     tests: ["packages/service/src/defined/{plan,history,voters,agreed-time}.test.ts"],
   },
   "service-machine": {

@@ -440,6 +440,59 @@ describe("a loss", () => {
   });
 });
 
+describe("without requireQuorum, an outdated saved copy", () => {
+  /** Node 1 stops cleanly, and misses the second line. */
+  async function outdated(): Promise<JournalRing> {
+    const ring = JournalRing.formed(journal({ merge: concatenate }));
+    await ring.on(1).add("first");
+    await ring.stop(1);
+    ring.form(2, 3);
+    await ring.on(2).add("second");
+    return ring;
+  }
+
+  async function restart(ring: JournalRing, nodeIds: number[], rings: number[][]): Promise<void> {
+    for (const nodeId of nodeIds) ring.start(nodeId);
+    await restored(ring, nodeIds);
+    for (const members of [...rings, [1, 2, 3], [1, 2, 3]]) ring.form(...members);
+  }
+
+  const lossCounts = (ring: JournalRing) => ring.nodeIds.map((nodeId) => losses(ring, nodeId).length);
+
+  it.each([[[]], [[[1], [2], [3]]], [[[1, 2], [3]]]])(
+    "is a loss if the others have crashed, and first form the rings %j",
+    async (rings) => {
+      const ring = await outdated();
+      await restart(ring, [1, 2, 3], rings);
+      expect(await ring.on(2).all()).toEqual(["first"]);
+      expect(lossCounts(ring)).toEqual([1, 1, 1]);
+      expect(ring.status(1, "problem")).toContain("It continues with the newest state that is left.");
+    },
+  );
+
+  it.each([[[]], [[[1], [2], [3]]], [[[1, 2], [3]]]])(
+    "is no loss if one of the others has kept the state, and they first form the rings %j",
+    async (rings) => {
+      const ring = await outdated();
+      await restart(ring, [1, 2], rings);
+      expect(await ring.on(1).all()).toContain("second");
+      expect(lossCounts(ring)).toEqual([0, 0, 0]);
+    },
+  );
+
+  it("is no loss if the others crash in turn, and pass the state on", async () => {
+    const ring = await outdated();
+    for (const nodeId of [2, 3]) {
+      ring.start(nodeId);
+      ring.form(nodeId);
+      ring.form(2, 3);
+    }
+    await restart(ring, [1], [[1]]);
+    expect(await ring.on(1).all()).toContain("second");
+    expect(lossCounts(ring)).toEqual([0, 0, 0]);
+  });
+});
+
 it("the events of one command are written over several turns, in their order", async () => {
   const count = 5000;
   const ring = JournalRing.formed(journal(), [1]);

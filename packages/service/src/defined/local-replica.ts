@@ -134,11 +134,17 @@ export class LocalReplica {
 
   /** The new record names no snapshot, because the copy is about to change. */
   saveRecord(copy: Copy, lists: readonly Voters[], done: (error: Error | null) => void): void {
-    const { epoch, release } = copy;
+    const { epoch, release, members } = copy;
     if (copy !== this.copy) invariantViolated(`the epoch ${epoch.id} is recorded without its state`);
     const { storage } = this.host;
     const hasSnapshot = this.record?.snapshotId !== undefined;
-    this.record = { format: FORMATS.oldest, epoch, release, voterLists: lists.filter(namesAllNodes) };
+    this.record = {
+      format: FORMATS.oldest,
+      epoch,
+      release,
+      members,
+      voterLists: lists.filter(namesAllNodes),
+    };
     storage.save(JSON.stringify(this.record), (error) => {
       // A snapshot that stays only takes space.
       if (error === null && hasSnapshot) storage.removeSnapshot().catch(() => undefined);

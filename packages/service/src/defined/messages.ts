@@ -27,12 +27,17 @@ export const recordSchema = v.object({
   release,
   /** The next round needs a majority of each. There are several only while a change of the nodelist takes effect. */
   voterLists: v.array(voters),
+  /** The nodes of that round. A record of an earlier release lacks them. */
+  members: v.optional(v.array(u32)),
   /** Names the copy that the node saved when it stopped. A node that serves has a record without it. */
   snapshotId: v.optional(v.string()),
 });
 
 /** See history.ts. `nodeIds` are the nodes that may hold a state of that round. */
 const history = v.array(v.object({ epochId: v.string(), commands: count, nodeIds: v.array(u32) }));
+
+/** See lost-copies.ts. `otherNodeIds` are the members of that round that are not known to have lost their copies. */
+const lostCopies = v.array(v.object({ epochId: v.string(), otherNodeIds: v.array(u32) }));
 
 const copy = v.object({
   /** The last round in which the node accepted this state. */
@@ -49,6 +54,7 @@ const copy = v.object({
   /** The sequence of the last quorate ring that had this state, or `NEVER_QUORATE`. */
   quorateSequence: count,
   history,
+  lostCopies,
   /** Whether a timer has ever been set. The state then has a past even if no command has run on it. */
   hasTimers: v.boolean(),
   /** The first entry that was interrupted, counted as in `applied`. From there on the state is that node's own. */
@@ -114,6 +120,8 @@ export type Voters = v.InferOutput<typeof voters>;
 export type EpochRecord = v.InferOutput<typeof recordSchema>;
 /** The rounds whose commands a state contains. */
 export type History = v.InferOutput<typeof history>;
+/** The rounds of which some members have lost their copies. */
+export type LostCopies = v.InferOutput<typeof lostCopies>;
 /** Describes a node's copy of the state. */
 export type Copy = v.InferOutput<typeof copy>;
 /** The first message of each member in a round. */

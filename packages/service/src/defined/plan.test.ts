@@ -31,6 +31,7 @@ function member(nodeId: number, copy: Partial<Copy> | null = {}, fields: Partial
     lastCommands: [{ nodeId: 1, incarnation: 1, number: 1 }],
     quorateSequence: 4,
     history: [{ epochId: epoch.id, commands: 1, nodeIds: [1, 2, 3] }],
+    lostCopies: [],
     hasTimers: false,
     interruption: null,
     loss: null,
@@ -115,6 +116,7 @@ describe("with requireQuorum, the state that continues", () => {
       baseId: "100.1",
       lastCommands: [],
       history: [],
+      lostCopies: [],
       loss: null,
       hasTimers: false,
     });
@@ -278,6 +280,40 @@ describe("a loss", () => {
     ["a member has the state of a merging service", [member(1, null), member(2, null), member(3)], MERGING],
   ])("is not reported if %s", (_, members, facts) => {
     expect(plan(members, facts).copy.loss).toBeNull();
+  });
+});
+
+describe("without requireQuorum, a round whose members have lost their copies", () => {
+  const crashed = (nodeId: number, ...members: number[]) =>
+    member(nodeId, null, { record: recordOf({ epoch: epochOf(8), members }) });
+  const lacking = (...otherNodeIds: number[]) => [{ epochId: "8.1", otherNodeIds }];
+
+  it.each<[string, Announced[], string]>([
+    ["their records", [member(1), crashed(2, 2, 3), crashed(3, 2, 3)], "the newest state that is left"],
+    [
+      "a later copy",
+      [member(2, { lostCopies: lacking(3) }), crashed(3, 2, 3)],
+      "the newest state that is left",
+    ],
+    [
+      "one of several records",
+      [crashed(2, 2), member(3, null, { record: recordOf({ members: [1, 3] }) })],
+      "its initial state",
+    ],
+  ])("is a loss by %s", (_, members, remainder) => {
+    const { loss, lostCopies } = plan(members, MERGING).copy;
+    expect(loss?.text).toContain(`without saving it. It continues with ${remainder}.`);
+    expect(lostCopies).not.toContainEqual(lacking()[0]);
+  });
+
+  it("is remembered while all its other members are absent", () => {
+    const members = [crashed(1, 1, 2, 3), crashed(2, 1, 2, 3)];
+    expect(plan(members, MERGING).copy).toMatchObject({ loss: null, lostCopies: lacking(3) });
+  });
+
+  it("is forgotten when one of them has kept its copy", () => {
+    const members = [member(1), crashed(2, 1, 2, 3)];
+    expect(plan(members, MERGING).copy).toMatchObject({ loss: null, lostCopies: [] });
   });
 });
 

@@ -22,11 +22,13 @@ import { invariantViolated } from "@corosync/codec";
 import { startTimeMs } from "./agreed-time.ts";
 import { FIRST_VERSION, type ServiceOutline } from "./definition.ts";
 import { contains, joinHistories } from "./history.ts";
+import { judgeLostCopies } from "./lost-copies.ts";
 import {
   type Announcement,
   type Copy,
   type Epoch,
   type History,
+  type LostCopies,
   NEVER_QUORATE,
   type Release,
   type Voters,
@@ -103,13 +105,19 @@ export function decide(facts: RoundFacts): Decision {
   const isComplete = absentOf(facts, voters).length === 0;
 
   let loss: string | null = null;
+  let lostCopies: LostCopies = [];
   if (outline.requireQuorum) {
     const verdict = judgeHistory(facts, chosen[0]?.copy ?? null, voters, formerVoters);
     if ("reason" in verdict)
       return { type: "wait", reason: verdict.reason, isInactive: isInactive(facts, voters) };
     loss = verdict.loss;
-  } else if (isComplete && holders.length === 0 && members.some(({ record }) => record !== null))
-    loss = `${LOSS_NOTICE}: ${ALL_STOPPED}. It continues with its initial state.`;
+  } else {
+    const { isLoss, undecided } = judgeLostCopies(members);
+    const isNoneLeft = isComplete && holders.length === 0 && members.some(({ record }) => record !== null);
+    if (isLoss || isNoneLeft)
+      loss = `${LOSS_NOTICE}: ${ALL_STOPPED}. It continues with ${describeRemainder(chosen.length > 0)}.`;
+    lostCopies = undecided;
+  }
   const [first = initialPart(members), ...others] = chosen.map((holder) => partOf(holder, holders));
   const conflict = versionConflict(members, first, others);
   if (conflict !== null) return conflict;
@@ -118,7 +126,7 @@ export function decide(facts: RoundFacts): Decision {
   return {
     type: "serve",
     parts: [first, ...others],
-    copy: resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss),
+    copy: { ...resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss), lostCopies },
     nowMs: startTimeMs(members, served, voters),
     voters,
     formerVoters,
@@ -228,7 +236,7 @@ function judgeHistory(
 
   const absent = absentOf(facts, [...listsInDoubt.flat(), ...uncompared.map((nodeId) => ({ nodeId }))]);
   const isForced = members.some((member) => member.isForced);
-  const remainder = newest === null ? "its initial state" : "the newest state that is left";
+  const remainder = describeRemainder(newest !== null);
   const command = `corosync-cmapctl -s ${FORCE_PREFIX}${outline.name} str yes`;
   const lost = (cause: string) => {
     if (isForced || !members.some(({ waitsAfterLoss }) => waitsAfterLoss))
@@ -255,6 +263,10 @@ function judgeHistory(
   const forgetful = idsOf(empty).filter((nodeId) => newest?.members.includes(nodeId));
   if (forgetful.length === 0) return { loss: null };
   return lost(`its file is missing from the state directory of ${describeNodes(forgetful)}`);
+}
+
+function describeRemainder(hasState: boolean): string {
+  return hasState ? "the newest state that is left" : "its initial state";
 }
 
 /** Returns the nodes that may have completed and answered an entry at which this copy was interrupted. */
@@ -325,7 +337,7 @@ function resultOf(
   chosen: readonly Holder[],
   release: Release,
   loss: string | null,
-): Copy {
+): Omit<Copy, "lostCopies"> {
   let epoch = ofRing;
   // The epoch must be above all known ones, even if the members have lost their ring id files and the sequence is lower.
   const copiesOrRecords = members.flatMap(({ copy, record }) => copy ?? record ?? []);
