@@ -4,7 +4,10 @@ import { defineService } from "@corosync/service";
 export const service = defineService({
   name: "ledger",
   id: 20,
-  initial: (settings) => ({ title: settings.get("title") ?? process.env["LEDGER_TITLE"], accounts: new Map() }),
+  initial: (settings) => ({
+    title: settings.get("title") ?? process.env["LEDGER_TITLE"],
+    accounts: new Map(),
+  }),
   commands: {
     open({ accounts }, /** @type {number} */ count) {
       for (let i = 0; i < count; i++)
