@@ -79,8 +79,9 @@ describe("FileTarget", () => {
     target.write("three");
     await target.close(10_000);
     await Promise.all(work);
-    expect(readFileSync(`${path}.1`, "utf8")).toBe("one\ntwo\n");
-    expect(readFileSync(path, "utf8")).toBe("three\n");
+    // The slow write is that of "two", or still that of "one" if its end had not been reported. "two" then follows the reopening.
+    const [before, after] = [`${path}.1`, path].map((file) => readFileSync(file, "utf8"));
+    expect(`${before}|${after}`).toMatch(/^one\n(two\n\||\|two\n)three\n$/);
   });
 
   it("ignores a line after close, because another target may fail during shutdown", async () => {
