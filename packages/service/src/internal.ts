@@ -24,7 +24,7 @@ export { DefinedEngine } from "./defined/defined-engine.ts";
 export { outlineOf } from "./defined/definition.ts";
 export { LOSS_NOTICE } from "./defined/plan.ts";
 export { StateMachine } from "./defined/state-machine.ts";
-export { writeSlices } from "./defined/state-slices.ts";
+export { serialize } from "./defined/state-slices.ts";
 export { InlineRunner, type Machine, type Task, type TaskResult } from "./defined/tasks.ts";
 export { functionOf, responseError, STAMP_AT, serviceOf, writeRequestHeader } from "./message-header.ts";
 export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader } from "./responses.ts";

@@ -2,7 +2,7 @@ import { compress, decompress } from "../compression.ts";
 import type { Caller } from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import { describeThrown } from "./protocol.ts";
-import { SliceReader, writeSlices } from "./state-slices.ts";
+import { SliceReader, SliceWriter } from "./state-slices.ts";
 import type { TimerQueue } from "./timer-queue.ts";
 
 /** Everything that is replicated: the author's state, and what the state machine keeps beside it. */
@@ -31,7 +31,8 @@ export const LAST_PIECE: Piece = { type: "piece", text: "", endsSlice: true };
 function* blocksOf(snapshot: Snapshot): Generator<{ text: string; isLast: boolean }, undefined, undefined> {
   let characters = 0;
   let text = "";
-  for (const slice of writeSlices(snapshot)) {
+  for (const writer = new SliceWriter(snapshot); !writer.isFinished; ) {
+    const slice = writer.write();
     characters += slice.length;
     if (characters > MAX_CHARACTERS)
       throw new RangeError(`It is larger than ${MAX_CHARACTERS / 2 ** 20} MiB`);

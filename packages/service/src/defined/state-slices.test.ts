@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { deserialize, SliceReader, serialize, writeSlices } from "./state-slices.ts";
+import { deserialize, SliceReader, SliceWriter, serialize } from "./state-slices.ts";
 
 function copy<Value>(value: Value): Value {
   return deserialize(`${Buffer.from(serialize(value))}`) as Value;
@@ -38,7 +38,9 @@ function largeState() {
 }
 
 it("keeps slices short", () => {
-  const lengths = Array.from(writeSlices(largeState()), (slice) => slice.length);
+  const lengths = serialize(largeState())
+    .split("\n")
+    .map((slice) => slice.length);
   expect(Math.max(...lengths)).toBeLessThan(100_000);
   expect(lengths.length).toBeLessThan(20);
 });
@@ -48,14 +50,14 @@ it.each([
   ["bytes", Buffer.alloc(40_000)],
 ])("counts the length of %s in a slice", (_, value) => {
   const values = Array.from({ length: 8 }, () => value.slice(0));
-  for (const slice of writeSlices(values)) expect(slice.length).toBeLessThan(120_000);
+  for (const slice of serialize(values).split("\n")) expect(slice.length).toBeLessThan(120_000);
 });
 
 it("writes each container as it was when the walk reached it", () => {
   const state = { queue: ["a", "b", "c"].map((text) => text.repeat(70_000)), later: new Set(["old"]) };
   const reader = new SliceReader();
-  for (const slice of writeSlices(state)) {
-    reader.read(slice);
+  for (const writer = new SliceWriter(state); !writer.isFinished; ) {
+    reader.read(writer.write());
     state.queue.push(state.queue.shift()!);
     state.later.add("new");
   }
@@ -75,7 +77,7 @@ it("keeps references between slices shared", () => {
 
 it("keeps the holes of an array, which take no room", () => {
   const byId = Object.assign([], { 1000000: "last", length: 1_000_002 });
-  const serialized = [...writeSlices({ byId })].join("");
+  const serialized = serialize({ byId });
   expect(serialized.length).toBeLessThan(100);
   const { byId: copied } = copy({ byId });
   expect(Object.entries(copied)).toEqual([["1000000", "last"]]);

@@ -56,7 +56,10 @@ const RESTRICT = new Map<unknown, (value: object) => object>([
 
 /** Returns well-formed Unicode. @throws TypeError for a value that `deserialize` would not give back as it is */
 export function serialize(value: unknown): string {
-  return [...writeSlices(value)].join("\n");
+  const writer = new SliceWriter(value);
+  let text = writer.write();
+  while (!writer.isFinished) text += `\n${writer.write()}`;
+  return text;
 }
 
 /** @throws Error if the text is malformed */
@@ -67,59 +70,81 @@ export function deserialize(text: string): unknown {
 }
 
 /**
- * Yields the slices of a value. If the value changes meanwhile, each container is written as it was when the walk
+ * Writes the slices of a value. If the value changes meanwhile, each container is written as it was when the walk
  * reached it. Such slices are no copy of the value, but are the same wherever the same changes happen between them.
- * @throws as `serialize` does
  */
-export function* writeSlices(value: unknown): Generator<string, void, undefined> {
-  const root = [value];
-  const numbers = new Map<object, number>([[root, ROOT_NUMBER]]);
-  const containers: FoundContainer[] = [{ container: root, kind: "array", number: ROOT_NUMBER }];
-  let runs: Item[][] = [];
-  let characters = 0;
+export class SliceWriter {
+  /** The objects that were met, from number 1 on. Created with the first, since many arguments and results have none. */
+  #numbers: Map<object, number> | null = null;
+  readonly #containers: FoundContainer[];
+  /** The position of the walk: an index into `#containers`, that container's contents, and an index into them. */
+  #current = 0;
+  #contents: unknown[];
+  #at = 0;
+  #characters = 0;
 
-  const asText = (value: unknown): string => {
-    const text = VALUES.stringify(value);
-    characters += text.length;
-    return text;
-  };
+  constructor(value: unknown) {
+    this.#contents = [value];
+    this.#containers = [{ container: this.#contents, kind: "array", number: ROOT_NUMBER }];
+  }
 
-  const item = (value: unknown): Item => {
-    characters += ITEM_CHARACTERS + (typeof value === "string" ? value.length : 0);
+  get isFinished(): boolean {
+    return this.#current === this.#containers.length;
+  }
+
+  /** Returns the next slice. @throws as `serialize` does */
+  write(): string {
+    const runs: Item[][] = [];
+    this.#characters = 0;
+    do {
+      const { kind, number } = this.#containers[this.#current]!;
+      const contents = this.#contents;
+      const isKeyed = hasKeys(kind);
+      const run: Item[] = [number];
+      runs.push(run);
+      while (this.#at < contents.length) {
+        if (isKeyed) run.push(this.#item(contents[this.#at++]));
+        run.push(this.#item(contents[this.#at++]));
+        if (this.#characters >= SLICE_CHARACTERS) return JSON.stringify(runs);
+      }
+    } while (this.#enterNextContainer());
+    return JSON.stringify(runs);
+  }
+
+  #enterNextContainer(): boolean {
+    const next = this.#containers[++this.#current];
+    if (next === undefined) return false;
+    this.#contents = contentsOf(next.container, next.kind);
+    this.#at = 0;
+    return true;
+  }
+
+  #item(value: unknown): Item {
+    this.#characters += ITEM_CHARACTERS + (typeof value === "string" ? value.length : 0);
     if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
     if (typeof value === "number" && Number.isFinite(value) && !Object.is(value, -0)) return value;
-    if (typeof value !== "object") return { value: asText(value) };
-    const known = numbers.get(value);
+    if (typeof value !== "object") return { value: this.#asText(value) };
+    this.#numbers ??= new Map();
+    const known = this.#numbers.get(value);
     if (known !== undefined) return [known];
-    const number = numbers.size;
-    numbers.set(value, number);
+    const number = this.#numbers.size + 1;
+    this.#numbers.set(value, number);
     const kind = containerKindOf(value);
     const integrity = integrityOf(value);
     if (kind === undefined) {
-      const text = asText(value);
+      const text = this.#asText(value);
       assertOnlyValue(value);
       return { value: text, integrity };
     }
-    containers.push({ container: value, kind, number });
+    this.#containers.push({ container: value, kind, number });
     return integrity === undefined ? [kind] : [kind, integrity];
-  };
-
-  for (const { container, kind, number } of containers) {
-    const contents = contentsOf(container, kind);
-    const isKeyed = hasKeys(kind);
-    let run: Item[] = [number];
-    runs.push(run);
-    for (let at = 0; at < contents.length; ) {
-      if (isKeyed) run.push(item(contents[at++]));
-      run.push(item(contents[at++]));
-      if (characters < SLICE_CHARACTERS) continue;
-      yield JSON.stringify(runs);
-      run = [number];
-      runs = [run];
-      characters = 0;
-    }
   }
-  yield JSON.stringify(runs);
+
+  #asText(value: unknown): string {
+    const text = VALUES.stringify(value);
+    this.#characters += text.length;
+    return text;
+  }
 }
 
 /** Builds a value from its slices. */

@@ -40,9 +40,13 @@ export function contentsOf(container: object, kind: ContainerKind): unknown[] {
   if (kind !== "map" && kind !== "set") return propertiesOf(container);
   refuseProperties(container, Reflect.ownKeys(container));
   if (kind === "set") return [...(container as Set<unknown>)];
-  const contents: unknown[] = [];
-  (container as Map<unknown, unknown>).forEach((value, key) => {
-    contents.push(key, value);
+  const map = container as Map<unknown, unknown>;
+  // Calls wait for this copy, and growing a long list takes longer than filling it.
+  const contents = new Array<unknown>(2 * map.size);
+  let at = 0;
+  map.forEach((value, key) => {
+    contents[at++] = key;
+    contents[at++] = value;
   });
   return contents;
 }

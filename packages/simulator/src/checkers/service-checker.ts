@@ -1,5 +1,5 @@
 import type { ServiceDefinition, ServiceSettings } from "@corosync/service";
-import { StateMachine, type Task, type TaskResult, writeSlices } from "@corosync/service/internal";
+import { StateMachine, serialize, type Task, type TaskResult } from "@corosync/service/internal";
 import { Violation } from "./violation.ts";
 
 /** The language throws these for mistakes in the code. A service refuses a call with an error of any other class. */
@@ -83,7 +83,7 @@ export class ServiceChecker {
   }
 
   #compare({ snapshot }: StateMachine, position: string, task: Task): void {
-    const text = [...writeSlices(snapshot)].join("");
+    const text = serialize(snapshot);
     const known = this.#states.get(position);
     if (known === text) return;
     if (known === undefined) {
