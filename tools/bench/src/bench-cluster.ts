@@ -25,6 +25,8 @@ export interface BenchClusterOptions {
   readonly cClient?: boolean;
   /** Default: udpu, without encryption. */
   readonly network?: Pick<ConfigOptions, "transport" | "crypto">;
+  /** Another built checkout, whose daemons run instead of this one's. */
+  readonly checkout?: string;
   /** Options of the sending node's daemon, for example to profile it. */
   readonly sender?: DaemonOptions;
 }
@@ -66,7 +68,10 @@ export class BenchCluster implements AsyncDisposable {
     try {
       // Each daemon runs at its default real-time priority: C is much slower without it (docs/performance.md).
       lab.writeConfig({ ...options.network, realTime: true, totem: options.totem ?? {} });
-      const everywhere = options.realTime === true && kind === "ts" ? REAL_TIME : {};
+      const everywhere: DaemonOptions = {
+        ...(options.realTime === true && kind === "ts" && REAL_TIME),
+        ...(options.checkout !== undefined && { checkout: options.checkout }),
+      };
       for (const host of lab.hosts) {
         host.start(kind, { ...everywhere, ...(host.number === SENDER_HOST ? options.sender : {}) });
       }

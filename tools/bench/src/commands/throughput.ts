@@ -1,5 +1,6 @@
 import { cpus } from "node:os";
-import { integer, list, number, oneOf, pair } from "@corosync/lab";
+import { resolve } from "node:path";
+import { type DaemonKind, integer, list, number, oneOf, pair } from "@corosync/lab";
 import { BenchCluster, type BenchClusterOptions } from "../bench-cluster.ts";
 import { benchCommand, kindsOption, secondsOption } from "../bench-command.ts";
 import { KIND_NAMES } from "../client-command.ts";
@@ -27,6 +28,7 @@ export const throughputCommand = benchCommand(
     [],
   )
   .option("--vary <key=value,value...>", "compare our daemons across values of a totem key", pair("="))
+  .option("--beside <checkout>", "also measure the daemons of this built checkout")
   .option("--senders <count>", "nodes that send, 1 to 3", integer(1, 3), 1)
   .option("--profile", "profile our sending daemon at every size and show where the time goes", false)
   .option("--profile-dir <folder>", "where to keep the .cpuprofile files")
@@ -39,21 +41,34 @@ export const throughputCommand = benchCommand(
   });
 type Options = ReturnType<typeof throughputCommand.opts>;
 
+interface Contender extends Pick<BenchClusterOptions, "totem" | "checkout"> {
+  readonly column: string;
+  readonly kind: DaemonKind;
+}
+
 /** Keeps all clusters up and measures them in turn, so that changes in the machine's speed affect all alike. */
 async function compare(common: BenchClusterOptions, options: Options): Promise<void> {
-  const { kinds, vary, markdown } = options;
+  const { kinds, vary, beside, markdown } = options;
   const [key = "", values = ""] = vary ?? [];
-  const contenders =
+  const contenders: Contender[] =
     vary === undefined
       ? kinds.map((kind) => ({ column: KIND_NAMES[kind], kind, totem: {} }))
       : values
           .split(",")
           .map((value) => ({ column: `${key} ${value}`, kind: "ts" as const, totem: { [key]: value } }));
+  if (beside !== undefined) {
+    const checkout = resolve(process.env["INIT_CWD"] ?? ".", beside);
+    contenders.push({ column: "other checkout", kind: "ts", totem: {}, checkout });
+  }
   console.log(describeRun(common, options));
   const running: { readonly column: string; readonly cluster: BenchCluster }[] = [];
   try {
-    for (const { column, kind, totem } of contenders) {
-      const cluster = await BenchCluster.start(kind, { ...common, totem: { ...common.totem, ...totem } });
+    for (const { column, kind, totem, ...own } of contenders) {
+      const cluster = await BenchCluster.start(kind, {
+        ...common,
+        ...own,
+        totem: { ...common.totem, ...totem },
+      });
       running.push({ column, cluster });
     }
     console.log(formatTable(sampleCells("", await measureInTurn(running, options)), markdown));

@@ -10,9 +10,10 @@ const INSTANCE = resolve(import.meta.dirname, "../../dist/defined-service/jobs-i
 const LIMIT = { timeoutMs: 120_000 };
 /** About 40 MB. */
 const JOBS = 300_000;
-/** Long enough for the members to compare the whole state. */
-const HEALTHY_MS = 35_000;
-const RATE_SECONDS = 3;
+/** Long enough for the members to compare the whole state, which costs both the longest call and the rate. */
+const HEALTHY_SECONDS = 35;
+/** V8 is still compiling in the first seconds. */
+const WARM_UP_SECONDS = 5;
 
 async function ask(instance: LabProcess, name: InstanceCommand, argument = 0): Promise<number> {
   return Number((await instance.ask(`${name} ${argument}`, /^done /, LIMIT)).slice("done ".length));
@@ -40,8 +41,9 @@ export async function measureLargeState(checkout: string, column: string): Promi
   };
 
   await ask(caller, "fill", JOBS);
-  const rate = await ask(caller, "rate", RATE_SECONDS);
-  const healthyMs = await longestDuring(() => pause(HEALTHY_MS));
+  await ask(caller, "rate", WARM_UP_SECONDS);
+  const rate = await ask(caller, "rate", HEALTHY_SECONDS);
+  const healthyMs = await longestDuring(() => pause(HEALTHY_SECONDS * 1000));
   joiner.endInput();
   await joiner.waitForExit("the end of its input");
   const joinMs = await longestDuring(() => start(3));
