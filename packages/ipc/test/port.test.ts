@@ -4,10 +4,14 @@ import { expect, it } from "vitest";
 import type { ConnectionHandler } from "../src/index.ts";
 import { Errno } from "../src/protocol/errno.ts";
 import { connectPort, servePorts } from "../src/transports/port/port-transport.ts";
+import { Echo, shortRequest } from "./echo.ts";
+import { EVENT_ID, fillReply } from "./messages.ts";
 
 /** A port that delivers its queued messages within `close`, as Bun's does. */
 class FlushingPort extends EventEmitter {
   readonly other: FlushingPort;
+  /** Whether the thread of this end is busy, so that messages wait. */
+  isBlocked = false;
   readonly #queue: unknown[] = [];
 
   /** Without an argument, it creates the other end too. */
@@ -30,7 +34,7 @@ class FlushingPort extends EventEmitter {
   }
 
   #flush(): void {
-    while (this.#queue.length > 0) this.emit("message", this.#queue.shift());
+    while (!this.isBlocked && this.#queue.length > 0) this.emit("message", this.#queue.shift());
   }
 }
 
@@ -48,5 +52,23 @@ it("reports a refusal when the port delivers the end of the stream within close"
   await expect(connectPort(client as unknown as MessagePort, "test")).rejects.toMatchObject({
     code: "CS_ERR_TRY_AGAIN",
   });
+  await server.close();
+});
+
+it("mentions the backlog to a client whose thread was blocked while short events arrived", async () => {
+  const port = new FlushingPort();
+  const echo = new Echo();
+  const { server, accept } = servePorts({ service: "test", handler: echo, limits: { queuedBytes: 20_000 } });
+  accept(port.other as unknown as MessagePort);
+  const client = await connectPort(port as unknown as MessagePort, "test");
+  await client.request(shortRequest(0));
+  const served = echo.opened[0]!;
+  port.isBlocked = true;
+  while (served.open) {
+    fillReply(served.event(100), EVENT_ID, 0);
+    await new Promise(setImmediate);
+  }
+  port.isBlocked = false;
+  expect((await client.closed)?.message).toMatch(/^connection lost.*backlog/);
   await server.close();
 });

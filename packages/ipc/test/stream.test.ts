@@ -148,6 +148,51 @@ describe("stream transport", () => {
     expect((await other.closed)?.message).toBe("connection lost: CS_ERR_LIBRARY");
   });
 
+  describe("a stream that ends between two frames", () => {
+    const LIMIT_BYTES = 100_000;
+
+    async function subscribe() {
+      const echo = new Echo();
+      const backlogLimit = new BacklogLimit(LIMIT_BYTES);
+      servers.push(await listenStream({ service: "test", address: path, handler: echo, backlogLimit }));
+      const client = await connectStream({ address: path });
+      await client.request(shortRequest(0));
+      const served = echo.opened[0]!;
+      const send = (count: number) => {
+        for (const number of range(0, count)) fillReply(served.event(100), EVENT_ID, number);
+      };
+      const exceedLimit = () => {
+        while (served.open) send(1);
+      };
+      return { client, send, exceedLimit };
+    }
+
+    it("is attributed to the backlog if the client was still catching up", async () => {
+      const { client, send, exceedLimit } = await subscribe();
+      client.onEvent = exceedLimit;
+      send(100);
+      expect((await client.closed)?.message).toMatch(/^connection lost.*backlog/);
+    });
+
+    it("is attributed to the backlog if the client has just resumed", async () => {
+      const { client, send, exceedLimit } = await subscribe();
+      client.pause();
+      send(1);
+      await new Promise(setImmediate);
+      exceedLimit();
+      client.resume();
+      expect((await client.closed)?.message).toMatch(/^connection lost.*backlog/);
+    });
+
+    it("is not attributed to a backlog that the client had worked off", async () => {
+      const { client, send } = await subscribe();
+      send(100);
+      for (const number of range(1, 4)) await client.request(shortRequest(number));
+      await servers.pop()!.close();
+      expect((await client.closed)?.message).toBe("connection lost: CS_ERR_LIBRARY");
+    });
+  });
+
   it("detects whether an address has a listener", async () => {
     for (const address of [abstract, path]) {
       expect(await isAddressServed(address)).toBe(false);

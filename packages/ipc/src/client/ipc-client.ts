@@ -14,6 +14,7 @@ import {
 } from "../protocol/frame.ts";
 import type { FrameReader } from "../protocol/frame-reader.ts";
 import { ChunkPool, OutputBuffer } from "../protocol/output-buffer.ts";
+import { BacklogSigns } from "./backlog-signs.ts";
 import type { HandshakeResult } from "./client-handshake.ts";
 import { HeldEvents, ResponseQueue } from "./queues.ts";
 
@@ -70,6 +71,7 @@ export class IpcClient implements ClientConnection, ByteSink {
   readonly #reader: FrameReader;
   readonly #output: OutputBuffer;
   readonly #held: HeldEvents;
+  readonly #backlogSigns: BacklogSigns;
   readonly #responses = new ResponseQueue();
   #drains: DrainWaiter[] = [];
   #state: State = "open";
@@ -104,6 +106,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#reader = handshake.reader;
     this.#output = new OutputBuffer(new ChunkPool(), (bytes) => channel.write(bytes));
     this.#held = new HeldEvents(this.#limits.heldBytes);
+    this.#backlogSigns = new BacklogSigns(loop);
     this.closed = this.#whenClosed.promise;
     if (handshake.reader.bufferedBytes > 0) this.#wake();
   }
@@ -209,6 +212,7 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   received(bytes: Uint8Array): void {
     if (this.#state !== "open") return;
+    this.#backlogSigns.received(bytes.length);
     this.#reader.push(bytes);
     this.#takeFrames();
   }
@@ -349,15 +353,23 @@ export class IpcClient implements ClientConnection, ByteSink {
     if (this.#channelPaused === paused) return;
     this.#channelPaused = paused;
     if (paused) this.#channel.pause();
-    else this.#channel.resume();
+    else {
+      this.#backlogSigns.note();
+      this.#channel.resume();
+    }
   }
 
   /**
    * The server has ended the connection. It cannot send its reason to a client whose socket is full, so the client
-   * reports what it can see: it had paused its events, or the stream ends in the middle of a frame.
+   * reports what it can see: it had paused its events, the stream ends in the middle of a frame, or it was still
+   * catching up.
    */
   #lost(cause: Error): void {
-    const hadBacklog = this.#paused || this.#reader.bufferedBytes > 0;
+    const hadBacklog =
+      this.#paused ||
+      this.#reader.bufferedBytes > 0 ||
+      this.#backlogSigns.areRecent ||
+      this.#channel.hasBacklog === true;
     if (!hadBacklog || cause instanceof CsError || cause instanceof ProtocolError) this.#break(cause);
     else this.#break(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: BACKLOG_ADVICE }));
   }
