@@ -8,7 +8,7 @@ import { createRequire } from "node:module";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
-import { callRate, callSteadily } from "../store/write-load.ts";
+import { callRate, probeCommands } from "../store/write-load.ts";
 
 const JOBS_PER_CALL = 10_000;
 const CALLERS = 64;
@@ -25,7 +25,6 @@ await using cluster = await openCluster({ ...JSON.parse(options), services: [url
 const jobs = cluster.service(service);
 const retry = () => jobs.retry(Math.floor(Math.random() * JOBS_PER_CALL));
 const load = { set: retry, read: retry };
-let stopProbe = async () => 0;
 
 const COMMANDS = {
   fill: async (count: number) => {
@@ -33,17 +32,7 @@ const COMMANDS = {
     return count;
   },
   rate: (seconds: number) => callRate(load, "set", CALLERS, 0, seconds),
-  startProbe: async () => {
-    const stop = new AbortController();
-    const probing = callSteadily(load, "set", stop.signal);
-    stopProbe = async () => {
-      stop.abort();
-      return (await probing).longestMs;
-    };
-    return 0;
-  },
-  /** @returns the longest call since `startProbe`, in milliseconds */
-  stopProbe: () => stopProbe(),
+  ...probeCommands(load),
 };
 export type InstanceCommand = keyof typeof COMMANDS;
 

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { pathToFileURL } from "node:url";
 import { EtcdStore } from "./etcd-store.ts";
-import { callRate, callSteadily, fill, readFilled, type SharedStore } from "./write-load.ts";
+import { callRate, callSteadily, fill, probeCommands, readFilled, type SharedStore } from "./write-load.ts";
 
 async function openMap(checkout: string, options: string): Promise<SharedStore> {
   const { resolve } = createRequire(join(checkout, "package.json"));
@@ -21,7 +21,6 @@ async function openMap(checkout: string, options: string): Promise<SharedStore> 
 
 const [source = "", options = ""] = process.argv.slice(2);
 const store = source === "etcd" ? new EtcdStore() : await openMap(source, options);
-let stopProbe = async () => 0;
 
 const medianMs = async (call: "set" | "read", seconds: number) =>
   (await callSteadily(store, call, AbortSignal.timeout(seconds * 1000))).medianMs;
@@ -34,17 +33,7 @@ const COMMANDS = {
   fill: (count: number, bytes: number) => fill(store, count, bytes),
   readFilled: (count: number) => readFilled(store, count),
   deleteTwoThirds: () => store.clear({ prefix: "old" }).then(() => 0),
-  startProbe: async () => {
-    const stop = new AbortController();
-    const probing = callSteadily(store, "set", stop.signal);
-    stopProbe = async () => {
-      stop.abort();
-      return (await probing).longestMs;
-    };
-    return 0;
-  },
-  /** @returns the longest write since `startProbe`, in milliseconds */
-  stopProbe: () => stopProbe(),
+  ...probeCommands(store),
 };
 export type CallerCommands = typeof COMMANDS;
 

@@ -56,6 +56,24 @@ export async function callSteadily(store: Calls, call: "set" | "read", until: Ab
   return { medianMs: median(tookMs), longestMs: Math.max(...tookMs) };
 }
 
+/** The commands that start and stop steady writes in the background. */
+export function probeCommands(store: Calls) {
+  let stopProbe = async () => 0;
+  return {
+    startProbe: async () => {
+      const stop = new AbortController();
+      const probing = callSteadily(store, "set", stop.signal);
+      stopProbe = async () => {
+        stop.abort();
+        return (await probing).longestMs;
+      };
+      return 0;
+    },
+    /** @returns the longest write since `startProbe`, in milliseconds */
+    stopProbe: () => stopProbe(),
+  };
+}
+
 /** Adds values until there are `count` or one is refused, whose reason it prints. @returns how many were added */
 export async function fill(store: SharedStore, count: number, bytes: number): Promise<number> {
   const value = textOf(bytes);
