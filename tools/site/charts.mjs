@@ -16,15 +16,9 @@ const FAILURES = [
   { row: "the preferred of two links loses 20 %, all nodes send", label: "one of two links loses 20 %" },
   { row: "the only link to one node loses 10 %", label: "a node's only link loses 10 %" },
 ];
-/** The figures of the table "all nodes send" that are drawn, each for every size of cluster. */
-const LOADS = [
-  { figure: "everyday: processor time of a daemon, %", label: "everyday CPU time", unit: "%" },
-  { figure: "overload: median delay, ms", label: "delay under overload", unit: "ms" },
-];
 const WIDTH = 680;
 const LEFT = 220;
 const PIXELS_A_SECOND = 21;
-const LONGEST_BAR = 340;
 const LINE = 20;
 const GREY = "#8a8f98";
 const BLUE = "#3451b2";
@@ -41,7 +35,7 @@ function cellsOf(markdown, title, later = 0) {
   const table = markdown.split("\n").map((line) => line.split("|").map((cell) => cell.trim()));
   const index = table.findIndex((cells) => cells[1] === title);
   if (index < 0) throw new Error(`no table has a row "${title}"`);
-  return table[index + later]?.slice(2).map((cell) => Number.parseFloat(cell.replace(/\s/g, ""))) ?? [];
+  return table[index + later]?.slice(2).map((cell) => Number.parseFloat(cell.replace(/[\s,]/g, ""))) ?? [];
 }
 
 /**
@@ -62,31 +56,6 @@ export function stallChart(markdown) {
     return { label, bars };
   });
   return barChart("Stall after a failure", "in a ring of three nodes", groups);
-}
-
-/**
- * Draws the cost of the everyday load and the delay under overload. Each figure has its own scale.
- *
- * @param {string} markdown the text of docs/performance-appendix.md
- * @returns {string} an SVG image
- */
-export function loadChart(markdown) {
-  const counts = [...new Set(markdown.match(/(?<=^\| )\d+(?= nodes, everyday)/gm))];
-  const groups = LOADS.flatMap(({ figure, label, unit }) => {
-    const rows = counts.map((count) => cellsOf(markdown, `${count} nodes, ${figure}`).slice(0, 2));
-    const scale = LONGEST_BAR / Math.max(...rows.flat());
-    const bar = (name = "", colour = "", value = 0) => ({
-      name,
-      colour,
-      figure: `${value} ${unit}`,
-      width: value * scale,
-    });
-    return rows.map(([ours, c], i) => ({
-      label: `${label}, ${counts[i]} nodes`,
-      bars: [bar("C", GREY, c), bar("ours", BLUE, ours)],
-    }));
-  });
-  return barChart("Cost and delay", "when all nodes send", groups);
 }
 
 /**

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { loadChart, stallChart } from "./charts.mjs";
+import { stallChart } from "./charts.mjs";
 import { deadLinks } from "./dead-links.mjs";
 import { type Item, sidebar } from "./navigation.mjs";
 import { listDocuments, pageOf, stagePages } from "./pages.mjs";
@@ -70,11 +70,9 @@ it("finds dead files and anchors, also on pages to which nothing links", () => {
   expect(deadLinks(folder)).toEqual([...dead, "gone.png"].map((link) => ({ page: "/api/page.html", link })));
 });
 
-it.each([
-  ["docs/stalls.svg", stallChart],
-  ["docs/load.svg", loadChart],
-])("%s shows the measured table; vitest -u draws it again", async (path, chart) => {
-  await expect(chart(read("docs/performance-appendix.md"))).toMatchFileSnapshot(join(root, path));
+it("docs/stalls.svg shows the measured table; vitest -u draws it again", async () => {
+  const chart = stallChart(read("docs/performance-appendix.md"));
+  await expect(chart).toMatchFileSnapshot(join(root, "docs/stalls.svg"));
 });
 
 it.each([
