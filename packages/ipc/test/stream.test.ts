@@ -145,7 +145,7 @@ describe("stream transport", () => {
     while (echo.opened[0]!.open) sendEvent();
     expect((await client.closed)?.message).toMatch(/^connection lost.*backlog.*ipc_backlog_limit/);
     await servers.pop()!.close();
-    expect((await other.closed)?.message).toBe("connection lost: CS_ERR_LIBRARY");
+    expect((await other.closed)?.message).toMatch(/^connection lost.*the node has stopped/);
   });
 
   describe("a stream that ends between two frames", () => {
@@ -167,14 +167,14 @@ describe("stream transport", () => {
       return { client, send, exceedLimit };
     }
 
-    it("is attributed to the backlog if the client was still catching up", async () => {
+    it("names the backlog as a cause if the client was still catching up", async () => {
       const { client, send, exceedLimit } = await subscribe();
       client.onEvent = exceedLimit;
       send(100);
       expect((await client.closed)?.message).toMatch(/^connection lost.*backlog/);
     });
 
-    it("is attributed to the backlog if the client has just resumed", async () => {
+    it("names the backlog as a cause if the client has just resumed", async () => {
       const { client, send, exceedLimit } = await subscribe();
       client.pause();
       send(1);
@@ -182,14 +182,6 @@ describe("stream transport", () => {
       exceedLimit();
       client.resume();
       expect((await client.closed)?.message).toMatch(/^connection lost.*backlog/);
-    });
-
-    it("is not attributed to a backlog that the client had worked off", async () => {
-      const { client, send } = await subscribe();
-      send(100);
-      for (const number of range(1, 4)) await client.request(shortRequest(number));
-      await servers.pop()!.close();
-      expect((await client.closed)?.message).toBe("connection lost: CS_ERR_LIBRARY");
     });
   });
 

@@ -14,7 +14,6 @@ import {
 } from "../protocol/frame.ts";
 import type { FrameReader } from "../protocol/frame-reader.ts";
 import { ChunkPool, OutputBuffer } from "../protocol/output-buffer.ts";
-import { BacklogSigns } from "./backlog-signs.ts";
 import type { HandshakeResult } from "./client-handshake.ts";
 import { HeldEvents, ResponseQueue } from "./queues.ts";
 
@@ -47,9 +46,10 @@ const DEFAULT_CLIENT_LIMITS: ClientLimits = {
   stallTimeoutMs: 30_000,
 };
 
-const BACKLOG_ADVICE =
-  "This program had a backlog of unread events, which may be why it was disconnected; the daemon's log gives the " +
-  "reason. If so, read events faster, or raise system.ipc_backlog_limit.";
+/** A server cannot send its reason to a client whose socket is full, and the client cannot tell that from a stop. */
+const LOST_ADVICE =
+  "Either the node has stopped, or it has disconnected this program, for example for its backlog of unread events. " +
+  "The node's log tells which. After a backlog, read events faster, or raise system.ipc_backlog_limit.";
 
 interface DrainWaiter {
   readonly resolve: () => void;
@@ -71,7 +71,6 @@ export class IpcClient implements ClientConnection, ByteSink {
   readonly #reader: FrameReader;
   readonly #output: OutputBuffer;
   readonly #held: HeldEvents;
-  readonly #backlogSigns: BacklogSigns;
   readonly #responses = new ResponseQueue();
   #drains: DrainWaiter[] = [];
   #state: State = "open";
@@ -106,7 +105,6 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#reader = handshake.reader;
     this.#output = new OutputBuffer(new ChunkPool(), (bytes) => channel.write(bytes));
     this.#held = new HeldEvents(this.#limits.heldBytes);
-    this.#backlogSigns = new BacklogSigns(loop);
     this.closed = this.#whenClosed.promise;
     if (handshake.reader.bufferedBytes > 0) this.#wake();
   }
@@ -212,7 +210,6 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   received(bytes: Uint8Array): void {
     if (this.#state !== "open") return;
-    this.#backlogSigns.received(bytes.length);
     this.#reader.push(bytes);
     this.#takeFrames();
   }
@@ -353,25 +350,13 @@ export class IpcClient implements ClientConnection, ByteSink {
     if (this.#channelPaused === paused) return;
     this.#channelPaused = paused;
     if (paused) this.#channel.pause();
-    else {
-      this.#backlogSigns.note();
-      this.#channel.resume();
-    }
+    else this.#channel.resume();
   }
 
-  /**
-   * The server has ended the connection. It cannot send its reason to a client whose socket is full, so the client
-   * reports what it can see: it had paused its events, the stream ends in the middle of a frame, or it was still
-   * catching up.
-   */
+  /** The server has ended the connection. */
   #lost(cause: Error): void {
-    const hadBacklog =
-      this.#paused ||
-      this.#reader.bufferedBytes > 0 ||
-      this.#backlogSigns.areRecent ||
-      this.#channel.hasBacklog === true;
-    if (!hadBacklog || cause instanceof CsError || cause instanceof ProtocolError) this.#break(cause);
-    else this.#break(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: BACKLOG_ADVICE }));
+    if (cause instanceof CsError || cause instanceof ProtocolError) this.#break(cause);
+    else this.#break(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: LOST_ADVICE }));
   }
 
   /** The connection failed; `closed` resolves when the channel is gone. */

@@ -27,8 +27,6 @@ export interface ByteChannel {
   writeResponses?(bytes: Uint8Array): void;
   /** The server's flow-control word, if the channel can read it directly. Otherwise it arrives in frames. */
   readonly flowControl?: number;
-  /** Whether many writes were waiting in this turn, for channels that pass on each write separately. */
-  readonly hasBacklog?: boolean;
   /** Announces that a response is expected, for channels that have to poll for it. */
   expectResponse?(): void;
   /** Stops the calls of `received`. Data that is already in flight may still arrive. */

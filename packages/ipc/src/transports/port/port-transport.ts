@@ -57,9 +57,6 @@ export function connectPort(
 /** Data, the end of the stream, or the number of writes that the other end has received. */
 type PortMessage = Uint8Array | "end" | number;
 
-/** This many writes in one turn show that the receiver has a backlog. */
-const BACKLOG_WRITES = 64;
-
 /** A message port as a byte channel, for two threads of one program. */
 class PortChannel implements ByteChannel {
   sink: ByteSink = NO_SINK;
@@ -84,10 +81,6 @@ class PortChannel implements ByteChannel {
       this.#deliver();
       this.sink.gone();
     });
-  }
-
-  get hasBacklog(): boolean {
-    return this.#unacknowledged >= BACKLOG_WRITES;
   }
 
   write(bytes: Uint8Array): void {
