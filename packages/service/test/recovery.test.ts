@@ -364,6 +364,24 @@ describe("after a clean stop of all nodes", () => {
     expect((await ring.on(2).context()).now).toBe(timeOfDayMs + 1000);
   });
 
+  it.each([journal(), journal({ merge: concatenate })])(
+    "one clock that is ahead does not move the agreed time (%#)",
+    async (service) => {
+      for (const aheadId of [1, 2, 3]) {
+        const ring = JournalRing.formed(service);
+        await ring.on(1).later({ line: "not due", ms: 60_000 });
+        await ring.stop(1, 2, 3);
+        for (const nodeId of ring.nodeIds)
+          ring.start(nodeId, { timeOfDayMs: nodeId === aheadId ? 86_400_000 : 1000 });
+        await restored(ring, ring.nodeIds);
+        ring.form(aheadId);
+        ring.form(1, 2, 3);
+        expect((await ring.on(aheadId).context()).now).toBe(1000);
+        expect(await ring.on(1).all()).toEqual([]);
+      }
+    },
+  );
+
   it("a node that stops before its withdrawal is delivered saves nothing, and says so", async () => {
     const ring = JournalRing.formed();
     const engine = ring.node(1).engines[0];

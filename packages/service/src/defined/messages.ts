@@ -63,8 +63,8 @@ const copy = v.object({
   loss: v.nullable(v.object({ epoch, text: v.string() })),
 });
 
-/** The first text of a saved copy: its description, and the agreed time and the time of day when it was saved. */
-export const savedHeaderSchema = v.object({ copy, nowMs: count, timeOfDayMs: v.number() });
+/** The first text of a saved copy: its description, and the agreed time when it was saved. */
+export const savedHeaderSchema = v.object({ copy, nowMs: count });
 
 const announcement = v.object({
   type: v.literal("announcement"),

@@ -24,8 +24,8 @@ export async function saveCopy(parts: ServiceParts): Promise<void> {
   await replica.recordSnapshot(snapshotId);
 }
 
-async function* textsOf({ replica, host }: ServiceParts, copy: Copy): AsyncGenerator<string> {
-  yield JSON.stringify({ copy, nowMs: replica.nowMs, timeOfDayMs: Math.floor(host.timeOfDayMs()) });
+async function* textsOf({ replica }: ServiceParts, copy: Copy): AsyncGenerator<string> {
+  yield JSON.stringify({ copy, nowMs: replica.nowMs });
   for (;;) {
     const piece = await replica.ask({ type: "write" });
     if ("failure" in piece) throw new Error(piece.failure);
@@ -60,8 +60,7 @@ export async function restoreCopy({ replica, host, self }: ServiceParts, snapsho
   });
   if ("failure" in result) throw new Error(result.failure);
   machineLost.throwIfAborted();
-  // As in a pause, the agreed time has continued. A clock that was behind it at the stop may have been corrected since,
-  // and that step must not count, because the agreed time of all nodes would follow it and never go back.
-  const stoppedMs = Math.max(0, host.timeOfDayMs() - Math.max(header.timeOfDayMs, header.nowMs));
-  replica.acceptSaved(copy, header.nowMs + stoppedMs - host.nowMs());
+  // This node's clock must not measure the downtime: if it is ahead, the agreed time of all nodes would follow it and
+  // never go back. The next round catches up with the clocks of the majority.
+  replica.acceptSaved(copy, header.nowMs - host.nowMs());
 }
