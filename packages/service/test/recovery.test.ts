@@ -237,6 +237,25 @@ describe("an interrupted command", () => {
     expect(await ring.on(1).all()).toEqual(["slow"]);
   });
 
+  it("is no loss if the process of a node is killed before it completes the command", async () => {
+    const ring = interrupting([1, 2]);
+    await ring.on(3).add("before");
+    ring.stall(3, "command");
+    await expect(ring.on(1).add("slow")).rejects.toThrow(OutcomeUnknownError);
+    ring.killProcess(3);
+    ring.pass(FIRST_DELAY_MS);
+    expect(await ring.on(3).all()).toEqual(["before"]);
+    expect(ring.nodeIds.flatMap((nodeId) => losses(ring, nodeId))).toEqual([]);
+  });
+
+  it("is reported as a loss if the process of the node that has acknowledged it is killed", async () => {
+    const ring = await acknowledgedByNode3();
+    ring.killProcess(3);
+    ring.pass(FIRST_DELAY_MS);
+    ring.form(1, 2, 3);
+    expect(losses(ring, 1)).toEqual([expect.stringContaining("node 3 may have completed it")]);
+  });
+
   it("is reported as a loss if that node has crashed", async () => {
     const ring = await acknowledgedByNode3();
     ring.start(3);

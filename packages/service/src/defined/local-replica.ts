@@ -2,7 +2,7 @@ import { invariantViolated } from "@corosync/codec";
 import { abortable, FORMATS, unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
 import type { ServiceHost } from "../engine.ts";
-import { type Copy, type EpochRecord, recordSchema, type Voters } from "./messages.ts";
+import { type Announcement, type Copy, type EpochRecord, recordSchema, type Voters } from "./messages.ts";
 import { stateIdOf } from "./plan.ts";
 import type { Runner, Task, TaskResult } from "./tasks.ts";
 import { namesAllNodes } from "./voters.ts";
@@ -22,6 +22,9 @@ export class LocalReplica {
   /** Describes the state as it will be when all pending tasks are done. Null if this node has none. */
   copy: Copy | null = null;
   record: EpochRecord | null;
+  /** The entries of the copy's round that the state machine has completed before any interruption. */
+  completedEntries = 0;
+  lostProgress: Announcement["lostProgress"];
   isBacklogFull = false;
   /** The answers and events of entries that were not safe when their ring ended. */
   #withheld: (() => void)[] = [];
@@ -81,6 +84,9 @@ export class LocalReplica {
   /** The state machine is gone, and the copy and the pending tasks with it. The record stays. */
   loseMachine(reason: string): void {
     const tasks = this.#pending.slice(this.#first);
+    // How far a restored copy had got before the node's restart is not known.
+    if (this.copy !== null && this.copy !== this.#savedCopy)
+      this.lostProgress = { epochId: this.copy.epoch.id, completed: this.completedEntries };
     this.copy = null;
     this.#withheld = [];
     this.#pending = [];
@@ -123,6 +129,7 @@ export class LocalReplica {
       this.#clockOffsetMs = clockOffsetMs;
     }
     this.copy = copy;
+    this.completedEntries = 0;
     this.run({ type: "accept" });
   }
 

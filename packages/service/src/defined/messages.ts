@@ -72,6 +72,8 @@ const announcement = v.object({
   release,
   copy: v.nullable(copy),
   record: v.nullable(recordSchema),
+  /** Set if the node has lost a copy with its state machine: the most entries of that round that it may have answered. */
+  lostProgress: v.optional(v.object({ epochId: v.string(), completed: count })),
   /** The agreed time by this node's clock, or its time of day if it has no copy. */
   nowMs: count,
   timeOfDayMs: count,

@@ -13,7 +13,8 @@
  *    both until all members of one such round have recorded the new list.
  * 5. A copy is saved only after its node has left the copy's round at a point of the order, so 2 holds for it too.
  * 6. A node answers nothing from its first interrupted entry on. The copy that got furthest before that has every
- *    answered command, but only if it has been compared with the copies of all members of its round.
+ *    answered command, but only if it has been compared with the copies of all members of its round. A member
+ *    that has lost only its state machine still knows how far it got.
  *
  * Epochs grow with the ring's sequence, which a node saves before it joins a ring. So a round that was given up cannot
  * outrank a later one.
@@ -275,7 +276,10 @@ function uncomparedMembers(
   { interruption, epoch, members }: Copy,
 ): number[] {
   if (interruption === null) return [];
-  const compared = idsOf(announced.filter(({ copy }) => copy?.epoch.id === epoch.id));
+  const isCompared = ({ copy, lostProgress }: Announced) =>
+    copy?.epoch.id === epoch.id ||
+    (lostProgress?.epochId === epoch.id && lostProgress.completed < interruption.at);
+  const compared = idsOf(announced.filter(isCompared));
   return members.filter((nodeId) => !compared.includes(nodeId));
 }
 

@@ -314,6 +314,7 @@ export class ServiceMember {
         release: { version: outline.version, operations: [...outline.operations] },
         copy: replica.copy,
         record: replica.record,
+        ...(replica.lostProgress && { lostProgress: replica.lostProgress }),
         nowMs: replica.nowMs,
         timeOfDayMs: Math.max(0, Math.floor(host.timeOfDayMs())),
         hasCallers: outline.hasCallerLeft && [...calls.clients.values()].some((each) => each.hasSentCommands),

@@ -165,6 +165,7 @@ export class Serving {
       if (entry.type === "command" || effects.hasRunCallback)
         noteCommand(this.copy.history, this.copy.epoch.id, this.copy.members);
       if (effects.interrupted !== undefined) this.#interrupted(position, effects.interrupted, own);
+      if (this.copy.interruption === null) replica.completedEntries = position;
       const isFinal = this.#isFinal(isSafe);
       if (own !== undefined && isFinal) calls.commands.delete(own.number);
       if (entry.type === "tick" && this.#ticker.state === "sent") this.#ticker = { state: "idle" };
