@@ -87,14 +87,16 @@ export async function connectThread(
     });
     void exited.then(() => reject(ended("openCluster")));
   });
+  const post = (message: ToThread) => worker.postMessage(message, "port" in message ? [message.port] : []);
   try {
     await abortable(ready, signal);
   } catch (error) {
+    // The thread is not terminated, because its services may have resumed already, and must save their states again.
+    post({ type: "end" });
     // The store's thread closes its database and ends by itself, once its port has closed with the node's thread.
-    await Promise.all([worker.terminate(), storeExited]);
+    await Promise.all([exited, storeExited]);
     throw error;
   }
-  const post = (message: ToThread) => worker.postMessage(message, "port" in message ? [message.port] : []);
   const open = (service: string) => {
     if (!runs) return Promise.reject(ended(`connect to ${service}`));
     if (!services?.includes(service)) return Promise.reject(notLoaded(service));

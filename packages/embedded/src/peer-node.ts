@@ -45,6 +45,8 @@ export interface PeerNodeHost {
   readonly logger: Logger | undefined;
   /** @param name the type of the process warning; by default "ClusterWarning" */
   warn(text: string, name?: string): void;
+  /** Called when the node begins to start. From then on it must be stopped with `leave`. */
+  starting(node: Promise<StartedNode>): void;
 }
 
 /** A node that is given by `self` and `peers`. */
@@ -128,6 +130,7 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
       platform: { isQuorate: () => service.isQuorate, warn: (text) => host.warn(`peers: ${text}`) },
     },
   );
+  host.starting(starting);
   const started = await starting.catch(async (error) => {
     await closeStore();
     throw error;

@@ -4,6 +4,7 @@ import type { Listen } from "@corosync/executive";
 import { type PortServer, servePorts } from "@corosync/ipc/internal";
 import type { Logger } from "@corosync/totem";
 import { type PeerNode, startPeerNode } from "./peer-node.ts";
+import type { StartedNode } from "./start-node.ts";
 import {
   type FromThread,
   LINE_COUNT_INDEX,
@@ -45,14 +46,23 @@ function programLogger(queuedLines: Int32Array, subsys = "MAIN"): Logger {
   };
 }
 
+/** Null while the node waits for its address, its port or its store. */
+let startingNode: Promise<StartedNode> | null = null;
+let isEnding = false;
+
+// The program may end the node before it is ready.
+program.on("message", async (message: ToThread) => {
+  if (message.type !== "end") return;
+  isEnding = true;
+  const node = await startingNode?.catch(() => null);
+  await node?.leave();
+  process.exit();
+});
+
 function serve(node: PeerNode): void {
-  program.on("message", async (message: ToThread) => {
+  program.on("message", (message: ToThread) => {
     if (message.type === "connect") servers.get(message.service)?.accept(message.port);
     else if (message.type === "store") node.serveStore(message.port);
-    else {
-      await node.leave();
-      process.exit();
-    }
   });
   // When the ring has failed there is nothing left to do here, and the thread ends.
   program.unref();
@@ -61,10 +71,13 @@ function serve(node: PeerNode): void {
 
 const { options, queuedLines, store } = workerData as ThreadData;
 const logger = queuedLines === null ? undefined : programLogger(queuedLines);
+const starting = (node: Promise<StartedNode>) => {
+  startingNode = node;
+};
 // There is no top-level await here, because a CommonJS bundle cannot have one.
 // An exception, unlike a rejection, ends the thread and reaches the program whatever options Node has.
-startPeerNode(options, { listen, logger, warn, store }).then(serve, (error) =>
+startPeerNode(options, { listen, logger, warn, store, starting }).then(serve, (error) =>
   setImmediate(() => {
-    throw error;
+    if (!isEnding) throw error;
   }),
 );

@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
@@ -94,6 +94,31 @@ describe("the option services", () => {
     nodes = await openAll([faulty]);
     expect(await nodes[1]!.service(faulty).next()).toBe(2);
     await rollOut([]);
+  });
+
+  it("keeps its state if openCluster is aborted after the saved copy has been used", async () => {
+    const peers = await freePeers(1);
+    const self = peers[0]!;
+    const stateDirectory = directory();
+    const options = { self, peers, insecure: true, stateDirectory, services: [MODULE] };
+    const snapshot = join(stateDirectory, `service_ledger_${parsePeer(self, "self").nodeId}.snapshot`);
+    const first = await openCluster(options);
+    await first.service(service).open(3);
+    await first.close();
+    expect(existsSync(snapshot)).toBe(true);
+
+    const abort = new AbortController();
+    const opening = openCluster({ ...options, signal: abort.signal });
+    // This thread is blocked, so that it cannot hear that the node is ready.
+    const neverChanged = new Int32Array(new SharedArrayBuffer(4));
+    for (let polls = 0; polls < 3000 && existsSync(snapshot); polls++) Atomics.wait(neverChanged, 0, 0, 10);
+    const wasUsed = !existsSync(snapshot);
+    abort.abort(new Error("aborted"));
+    await expect(opening).rejects.toThrow("aborted");
+    expect(wasUsed).toBe(true);
+
+    await using again = await openCluster(options);
+    expect(await again.service(service).summary()).toMatchObject({ size: 3 });
   });
 
   it("takes the service itself in a cluster of one", async () => {
