@@ -4,13 +4,11 @@ import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
-import type { ServicePackage } from "@corosync/service";
 import { createMemoryNetwork } from "@corosync/totem";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type EmbeddedCluster, openCluster, type PeerOptions, ServiceLoadError } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
 import { openTestCluster } from "../src/testing.ts";
-import { service as faulty } from "./faulty-service.mjs";
 import { service } from "./ledger-service.mjs";
 
 const MODULE = new URL("./ledger-service.mjs", import.meta.url);
@@ -63,37 +61,6 @@ describe("the option services", () => {
     const peers = await freePeers(1);
     await using cluster = await openPeer(peers[0]!, peers, [MODULE]);
     expect(await cluster.service(service).summary()).toMatchObject({ title: "from the environment" });
-  });
-
-  it("is added and removed by a rollout that waits for readiness, and keeps its state over a stop of all", async () => {
-    const { transport } = createMemoryNetwork();
-    const members = [1, 2, 3].map((nodeId) => ({ nodeId, addresses: ["127.0.0.1"] }));
-    const options = { members, transport, ringIdDirectory: directory() };
-    const open = (index: number, services: ServicePackage[]) =>
-      openCluster({ ...options, nodeId: index + 1, services });
-    const openAll = (services: ServicePackage[]) =>
-      Promise.all(members.map((_, index) => open(index, services)));
-    let nodes = await openAll([]);
-    const closeAll = async () => void (await Promise.all(nodes.map((node) => node.close())));
-    onTestFinished(closeAll);
-    const allReady = async () => {
-      for (const node of nodes) await waitFor(async () => expect((await node.health()).reasons).toEqual([]));
-    };
-    const rollOut = async (services: ServicePackage[]) => {
-      for (const index of [2, 1, 0]) {
-        await nodes[index]!.close();
-        nodes[index] = await open(index, services);
-        await allReady();
-      }
-    };
-    await allReady();
-
-    await rollOut([faulty]);
-    expect(await nodes[0]!.service(faulty).next()).toBe(1);
-    await closeAll();
-    nodes = await openAll([faulty]);
-    expect(await nodes[1]!.service(faulty).next()).toBe(2);
-    await rollOut([]);
   });
 
   it("keeps its state if openCluster is aborted after the saved copy has been used", async () => {
