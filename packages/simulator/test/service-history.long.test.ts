@@ -17,6 +17,7 @@ import { ServiceFaults } from "./service-faults.ts";
 
 /** The nightly suite `service-history` raises it. */
 const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 15);
+const FIRST_SEED = Number(process.env["SERVICE_FIRST_SEED"] ?? 1);
 const DURATION_MS = 10_000;
 
 interface Sequence {
@@ -163,7 +164,7 @@ class SequenceWorkload extends ServiceWorkload<Sequence, Client, Told> {
   }
 }
 
-const runs = Array.from({ length: SEED_COUNT }, (_, index) => ({
+const runs = Array.from({ length: SEED_COUNT }, (_, offset) => FIRST_SEED - 1 + offset).map((index) => ({
   seed: index + 1,
   load: LOADS[index % LOADS.length]!,
   cluster: CLUSTERS[index % CLUSTERS.length]!,
