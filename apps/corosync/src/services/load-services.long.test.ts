@@ -3,6 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createCpgEngine } from "@corosync/cpg";
+import type { ServiceEngine } from "@corosync/service";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { loadServices } from "./load-services.ts";
 
@@ -17,13 +18,16 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Loads packages by name, with the line of each. */
 async function load(...names: string[]) {
-  return (await loadUntil(new AbortController().signal, ...names))!;
+  return (await loadUntil(new AbortController().signal, ...names)) as readonly ServiceEngine[];
 }
 
 function loadUntil(stopped: AbortSignal, ...names: string[]) {
   const sections = names.map((name, index) => ({
     name,
-    settings: new Map([["size", "7"]]),
+    settings: new Map([
+      ["size", "7"],
+      ["start_wait", "60000"],
+    ]),
     position: { file: "corosync.conf", line: index + 3 },
   }));
   const log = (level: string, text: string) => void lines.push(`${level} ${text}`);

@@ -76,13 +76,16 @@ export class ServiceStatus {
     this.setProblem(kind, text);
   }
 
-  /** Shortens the text and replaces its control characters, because it may quote an error that the map would refuse. */
   #setText(key: string, text: string | null): void {
     if (!text) {
       this.host.map.delete(this.#prefix + key);
       return;
     }
-    const printable = text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " ");
-    this.host.map.setString(this.#prefix + key, printable);
+    this.host.map.setString(this.#prefix + key, statusText(text));
   }
+}
+
+/** Shortens a text and replaces its control characters, because it may quote an error that the map would refuse. */
+export function statusText(text: string): string {
+  return text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " ");
 }

@@ -46,13 +46,14 @@ export class ProcessRunner implements Runner {
     this.#heapMb = limitOf(settings, "max_heap_mb", DEFAULT_HEAP_MB);
   }
 
-  /**
-   * Imports the module in a process. Resolves with null if it exports no service of `defineService`.
-   * @throws Error with the reason why the module, or its initial state, cannot be loaded
-   */
-  async load(): Promise<ServiceOutline | null> {
-    this.#outline = await this.#startProcess().loaded;
-    return this.#outline;
+  /** Imports the module in a new process. */
+  load(): Pick<ServiceProcess, "importing" | "loaded"> {
+    const { importing, loaded } = this.#startProcess();
+    const keep = (outline: ServiceOutline | null) => {
+      this.#outline = outline;
+      return outline;
+    };
+    return { importing, loaded: loaded.then(keep) };
   }
 
   start(listener: RunnerListener, host: ServiceHost): void {
@@ -166,7 +167,8 @@ export class ProcessRunner implements Runner {
   }
 }
 
-function limitOf(settings: ServiceSettings, key: string, byDefault: number): number {
+/** @throws RangeError unless the setting is absent or a positive integer */
+export function limitOf(settings: ServiceSettings, key: string, byDefault: number): number {
   const text = settings.get(key) ?? `${byDefault}`;
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
   throw new RangeError(`${key} must be a positive integer, but is "${text}"`);
