@@ -66,16 +66,20 @@ export const AREAS = {
     tests: ["packages/service/src/defined/{plan,history,voters,agreed-time}.test.ts"],
   },
   "service-machine": {
-    files: ["packages/service/src/defined/{state-machine,timer-queue,snapshot}.ts"],
-    tests: ["packages/service/src/defined/{state-machine,snapshot,messages}.test.ts"],
+    files: ["packages/service/src/defined/{state-machine,timer-queue,snapshot,definition,caller}.ts"],
+    tests: ["packages/service/src/defined/{state-machine,snapshot,messages,definition,caller}.test.ts"],
   },
   "service-formats": {
     files: ["packages/service/src/defined/{state-slices,value-kinds,messages,protocol}.ts"],
-    tests: ["packages/service/src/defined/{state-slices,state-machine,messages,subscribers}.test.ts"],
+    tests: ["packages/service/src/defined/{state-slices,messages,protocol}.test.ts"],
   },
   "service-parts": {
-    files: ["packages/service/src/defined/{local-replica,calls,subscribers,back-off,service-status}.ts"],
-    tests: ["packages/service/src/defined/{local-replica,calls,subscribers,back-off,service-status}.test.ts"],
+    files: [
+      "packages/service/src/defined/{local-replica,calls,subscribers,back-off,service-status,tasks}.ts",
+    ],
+    tests: [
+      "packages/service/src/defined/{local-replica,calls,subscribers,back-off,service-status,tasks}.test.ts",
+    ],
     maxTurns: 1000,
   },
   "service-rounds": {
@@ -84,9 +88,7 @@ export const AREAS = {
     maxTurns: 1000,
   },
   "service-member": {
-    files: [
-      "packages/service/src/defined/{service-member,ring-view,saved-copy,defined-engine,tasks,definition,caller}.ts",
-    ],
+    files: ["packages/service/src/defined/{service-member,ring-view,saved-copy,defined-engine}.ts"],
     tests: ["packages/service/test/!(*.long).test.ts"],
     maxTurns: 1000,
   },

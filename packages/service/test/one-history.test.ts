@@ -3,13 +3,9 @@ import { assert, describe, expect, it } from "vitest";
 import { OutcomeUnknownError } from "../src/index.ts";
 import { memoryStorage } from "../src/internal.ts";
 import { eventsOf, JournalRing, journal } from "./journal-ring.ts";
+import { force } from "./recovery-steps.ts";
 
 const LOSS = expect.stringContaining("The newest state may be lost");
-
-function force(ring: JournalRing, nodeId: number): void {
-  ring.node(nodeId).map.setString("runtime.force_service.journal", "yes");
-  ring.settle();
-}
 
 describe("a command that is not safe when its ring ends", () => {
   /** Node 1 multicasts a command that only these nodes receive, and no token confirms it. */

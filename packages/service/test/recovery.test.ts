@@ -1,49 +1,15 @@
 import { waitFor } from "@corosync/lab-process";
 import { assert, describe, expect, it } from "vitest";
-import { defineService, OutcomeUnknownError, type ServiceStorage } from "../src/index.ts";
+import { defineService, OutcomeUnknownError } from "../src/index.ts";
 import { TestRing } from "../src/testing/index.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
+import { changeStorage, force, restored, startAgain } from "./recovery-steps.ts";
 
 const LOSS = "The newest state may be lost";
 const FIRST_DELAY_MS = 250;
 
 const losses = (ring: JournalRing, nodeId: number) =>
   ring.errors(nodeId).filter((line) => line.includes(LOSS));
-
-function force(ring: JournalRing, nodeId: number): void {
-  ring.node(nodeId).map.setString("runtime.force_service.journal", "yes");
-  ring.settle();
-}
-
-/** Starts nodes again, and waits until their ring has decided. */
-async function startAgain(ring: JournalRing, nodeIds: number[], state = "serving"): Promise<void> {
-  for (const nodeId of nodeIds) ring.start(nodeId);
-  await restored(ring, nodeIds);
-  ring.form(...nodeIds);
-  expect(nodeIds.map((nodeId) => ring.status(nodeId, "state"))).toEqual(nodeIds.map(() => state));
-}
-
-/** A node that has read its saved copy sends `rejoin`. */
-async function restored(ring: JournalRing, nodeIds: number[]): Promise<void> {
-  const isDone = (nodeId: number) => {
-    const node = ring.node(nodeId);
-    node.pass(0);
-    return node.sent.length > 0 || !node.storage("journal").load()?.includes("snapshotId");
-  };
-  while (!nodeIds.every(isDone)) await new Promise(setImmediate);
-}
-
-/** Restarts a node with some methods of its storage replaced. */
-function changeStorage(
-  ring: JournalRing,
-  nodeId: number,
-  change: (real: ServiceStorage) => Partial<ServiceStorage>,
-) {
-  const real = ring.node(nodeId).storage("journal");
-  ring.node(nodeId).storage = () => ({ ...real, ...change(real) });
-  ring.start(nodeId);
-  ring.form(...ring.nodeIds);
-}
 
 describe("a service whose process is killed", () => {
   it("is restarted in the same ring, and fetches the state", async () => {

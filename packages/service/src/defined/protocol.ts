@@ -37,9 +37,7 @@ export function eventBytesOf(text: string): number {
 
 /** Returns the name in the text of a call, which is the name, a space, and the serialized argument. */
 export function operationOf(text: string): string {
-  const spaceAt = text.indexOf(" ");
-  const hasName = spaceAt > 0;
-  return hasName ? text.slice(0, spaceAt) : "";
+  return text.slice(0, Math.max(0, text.indexOf(" ")));
 }
 
 const ERROR_CHARACTERS_MAX = 10_000;

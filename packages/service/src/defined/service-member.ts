@@ -216,9 +216,10 @@ export class ServiceMember {
     if (message.type === "rejoin") {
       members.set(nodeId, sender);
       this.#membersChanged();
-    } else if (!members.has(nodeId)) {
       return;
-    } else if (message.type === "withdrawal") {
+    }
+    if (!members.has(nodeId)) return;
+    if (message.type === "withdrawal") {
       members.delete(nodeId);
       congested.delete(nodeId);
       // The administrator has not accepted the loss of a copy that may have gone with this member.
@@ -434,6 +435,8 @@ export class ServiceMember {
   }
 
   #enter(phase: Phase): void {
+    if (this.#phase.name === "left" && phase.name !== "left")
+      invariantViolated(`a node that has left is ${phase.name}`);
     this.#endPhase();
     this.#phase = phase;
     this.#publish();

@@ -142,3 +142,14 @@ it.each(['[["__proto__", 1]]', '[[0, ["length"]]]', "[[7, 1]]", "{}"])(
     expect(() => new SliceReader().read(slice)).toThrow();
   },
 );
+
+it("never ends a slice between a key and its value", () => {
+  const map = new Map([["x".repeat(70_000), 1]]);
+  expect(copy(map)).toEqual(map);
+});
+
+it("writes the values of JSON as they are, so that a small argument stays small", () => {
+  expect(serialize({ a: [1.5, "b", true, null] })).toBe(
+    '[[0,["object"]],[1,"a",["array"]],[2,1.5,"b",true,null]]',
+  );
+});

@@ -1,0 +1,36 @@
+import { expect, it } from "vitest";
+import { outlineOf, type ServiceDefinition } from "./definition.ts";
+
+const nothing = () => undefined;
+const least: ServiceDefinition = { name: "jobs", id: 20, initial: () => ({}), commands: { add: nothing } };
+
+it("an outline has the defaults of a definition", () => {
+  expect(outlineOf(least)).toEqual({
+    name: "jobs",
+    id: 20,
+    version: 1,
+    requireQuorum: false,
+    waitsAfterLoss: false,
+    hasCallerLeft: false,
+    operations: ["add"],
+  });
+});
+
+it("an outline has the options of a definition, and the names of all its operations", () => {
+  const outline = outlineOf({
+    ...least,
+    version: 2,
+    requireQuorum: true,
+    onLoss: "wait",
+    callerLeft: nothing,
+    timerCommands: { sweep: nothing },
+    queries: { count: nothing },
+  });
+  expect(outline).toMatchObject({
+    version: 2,
+    requireQuorum: true,
+    waitsAfterLoss: true,
+    hasCallerLeft: true,
+    operations: ["add", "sweep", "count"],
+  });
+});

@@ -1,0 +1,54 @@
+import { expect, it } from "vitest";
+import {
+  describeThrown,
+  ENTRY_EVENT_BYTES_MAX,
+  eventBytesOf,
+  MAX_BYTES,
+  operationOf,
+  REPLY_CODES,
+  REQUEST,
+} from "./protocol.ts";
+
+it.each([
+  ['add [[0,"a b"]]', "add"],
+  ["add", ""],
+  [" add", ""],
+])('the call "%s" names the operation "%s"', (text, name) => {
+  expect(operationOf(text)).toBe(name);
+});
+
+it("each kind of request has the number of its position, by which a node finds its handler", () => {
+  expect(Object.values(REQUEST)).toEqual([0, 1, 2, 3]);
+});
+
+it("a client can tell the kinds of replies apart by their codes, and a result has none", () => {
+  const codes = Object.values(REPLY_CODES);
+  expect([new Set(codes).size, REPLY_CODES.result]).toEqual([codes.length, null]);
+});
+
+it("an event takes more memory than its text", () => {
+  expect(eventBytesOf("x".repeat(1000))).toBeGreaterThan(1000);
+});
+
+it("one entry may emit a hundred events of the largest size", () => {
+  expect(100 * eventBytesOf("x".repeat(MAX_BYTES))).toBeLessThan(ENTRY_EVENT_BYTES_MAX);
+});
+
+it.each<[string, unknown, object]>([
+  ["a string", "closed", { message: "closed" }],
+  ["another value", { message: "closed", code: "CLOSED" }, { message: "a value was thrown" }],
+  [
+    "an error",
+    Object.assign(new Error("closed"), { code: "CLOSED" }),
+    { message: "closed", code: "CLOSED", stack: expect.stringContaining("at ") },
+  ],
+  ["an error without texts", Object.assign(new Error(), { message: 1, code: 2, stack: 3 }), { message: "" }],
+])("a caller is told about %s that was thrown", (_, thrown, description) => {
+  expect(describeThrown(thrown)).toEqual(description);
+});
+
+it("the description of a huge error fits in a reply", () => {
+  const text = "x".repeat(MAX_BYTES);
+  const description = describeThrown(Object.assign(new Error(text), { code: text }));
+  expect(JSON.stringify(description).length).toBeLessThan(MAX_BYTES);
+});

@@ -1,0 +1,72 @@
+import { describe, expect, it } from "vitest";
+import { idleHost } from "../../test/idle-host.ts";
+import { type Effects, InlineRunner } from "./tasks.ts";
+
+/** A started runner. Each of its machines answers a query with its own number and the query's text. */
+function setUp(delayMs?: () => number) {
+  const { node, host } = idleHost();
+  const heard: unknown[] = [];
+  let machines = 0;
+  const runner = new InlineRunner(() => {
+    const number = ++machines;
+    return {
+      run: (task) => ({ reply: { kind: "result", text: `${number} ${"text" in task && task.text}` } }),
+    };
+  }, delayMs);
+  runner.start(
+    {
+      completed: (result) => heard.push((result as Effects).reply?.text),
+      uncaught: (text) => heard.push(text),
+      failed: (reason) => heard.push(reason),
+      restarted: () => heard.push("restarted"),
+    },
+    host,
+  );
+  const run = (text: string) => runner.run({ type: "query", text });
+  return { node, runner, heard, run };
+}
+
+describe("a runner in the ring's thread", () => {
+  it("reports results in order, and never within run", () => {
+    const { node, heard, run } = setUp();
+    run("a");
+    run("b");
+    expect(heard).toEqual([]);
+    node.pass(0);
+    expect(heard).toEqual(["1 a", "1 b"]);
+  });
+
+  it("delays each batch of tasks once", () => {
+    const { node, heard, run } = setUp(() => 10);
+    run("a");
+    node.pass(5);
+    run("b");
+    node.pass(5);
+    run("c");
+    node.pass(9);
+    expect(heard).toEqual(["1 a", "1 b"]);
+  });
+
+  it("fails once, and then runs only the tasks that follow its restart", () => {
+    const { node, runner, heard, run } = setUp();
+    run("pending");
+    runner.fail("killed");
+    runner.fail("killed again");
+    run("meanwhile");
+    runner.restart();
+    run("new");
+    node.pass(0);
+    expect(heard).toEqual(["killed", "restarted", "2 new"]);
+  });
+
+  it("reports nothing after its stop", () => {
+    const { node, runner, heard, run } = setUp();
+    run("pending");
+    runner.stop();
+    run("late");
+    node.pass(0);
+    runner.fail("killed");
+    runner.restart();
+    expect(heard).toEqual([]);
+  });
+});

@@ -1,0 +1,109 @@
+import { csErrorCode } from "@corosync/ipc/internal";
+import { describe, expect, it } from "vitest";
+import { encodeCall, responseText } from "../src/client/call-queue.ts";
+import { encodeCommandHeader, MESSAGE } from "../src/defined/messages.ts";
+import { MAX_BYTES, REQUEST } from "../src/defined/protocol.ts";
+import { deserialize, serialize } from "../src/defined/state-slices.ts";
+import { requestHeader } from "../src/index.ts";
+import { TestClient } from "../src/testing/index.ts";
+import { JournalRing, journal } from "./journal-ring.ts";
+
+const TRY_AGAIN = csErrorCode("CS_ERR_TRY_AGAIN");
+const add = () => encodeCall(REQUEST.command, `add ${serialize("line")}`, "add");
+const count = () => encodeCall(REQUEST.query, `count ${serialize(undefined)}`, "count");
+const wait = (reason: string) => encodeCall(REQUEST.wait, reason, "wait");
+const connect = (ring: JournalRing, nodeId: number) => new TestClient(ring.node(nodeId).engines[0]!);
+const backlogReports = (ring: JournalRing) => ring.messages(1, "backlog").map(({ message }) => message);
+
+describe("while a member is far behind", () => {
+  function congested(): JournalRing {
+    const ring = JournalRing.formed();
+    ring.forge(3, { type: "backlog", isFull: true });
+    return ring;
+  }
+
+  it("commands wait in their connections, and queries are answered", () => {
+    const ring = congested();
+    const client = connect(ring, 1);
+    expect(client.ask(add())).toBe("later");
+    client.ask(count());
+    ring.settle();
+    expect(deserialize(responseText(client.responses[0]!.copy(), "count"))).toBe(0);
+  });
+
+  it.each<[string, (ring: JournalRing) => void]>([
+    ["has caught up", (ring) => ring.forge(3, { type: "backlog", isFull: false })],
+    ["has withdrawn", (ring) => ring.killProcess(3)],
+  ])("commands are sent again once it %s", (_, end) => {
+    const ring = congested();
+    end(ring);
+    expect(connect(ring, 1).ask(add())).toBeNull();
+  });
+});
+
+describe("a node reports its backlog", () => {
+  it("again in a new ring, and only if it is full", () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    expect(backlogReports(ring)).toEqual([]);
+    const header = encodeCommandHeader(ring.messages(1, "announcement")[0]!, {
+      number: 1,
+      nowMs: 0,
+      connection: 1,
+    });
+    ring.stall(1, "command");
+    ring.node(1).receive(1, MESSAGE.command, Buffer.concat([header.subarray()], 17 * 2 ** 20));
+    ring.settle();
+    ring.form(1);
+    expect(backlogReports(ring)).toEqual([{ type: "backlog", isFull: true }]);
+  });
+
+  it("of events that wait to be written", async () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    connect(ring, 1).ask(encodeCall(REQUEST.subscribe, "", "subscribe"));
+    await ring.on(1).announce(new Array(17).fill(["x".repeat(1_000_000)]));
+    expect(backlogReports(ring)).toMatchObject([{ isFull: true }, { isFull: false }]);
+  });
+});
+
+it("an idle ring passes the token once when there is room for postponed calls", () => {
+  const ring = JournalRing.formed(journal(), [1]);
+  const [node, client] = [ring.node(1), connect(ring, 1)];
+  const acceptedQueries = 64;
+  for (let sent = 0; sent < acceptedQueries; sent++) client.ask(count());
+  expect(client.ask(count())).toBe("later");
+  node.pass(0);
+  expect(node.works).toHaveLength(1);
+  node.token();
+  expect(node.works).toEqual([]);
+});
+
+it("a request that is longer than a client sends is refused", () => {
+  const client = connect(JournalRing.formed(journal(), [1]), 1);
+  const longest = encodeCall(REQUEST.command, "x".repeat(MAX_BYTES - requestHeader.size), "x");
+  expect(() => client.ask(Buffer.concat([longest], MAX_BYTES + 1))).toThrow("too long");
+  expect(client.ask(longest)).toBeNull();
+});
+
+describe("a client whose call was deferred", () => {
+  function deferred() {
+    const ring = JournalRing.formed();
+    ring.form(1);
+    const client = connect(ring, 1);
+    expect(client.request(add())).toBe(TRY_AGAIN);
+    return { ring, client };
+  }
+
+  it("has its later calls deferred too until it waits, so that they keep their order", () => {
+    const { ring, client } = deferred();
+    ring.form(1, 2, 3);
+    expect(client.request(add())).toBe(TRY_AGAIN);
+    client.ask(wait(""));
+    expect(client.ask(add())).toBeNull();
+  });
+
+  it("has no request read while it waits", () => {
+    const { ring, client } = deferred();
+    expect(client.ask(wait(ring.status(1, "reason")!))).toBeNull();
+    expect(client.ask(add())).toBe("later");
+  });
+});
