@@ -2,7 +2,7 @@ import { hostname } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
 import { strerror } from "@corosync/codec/internal";
-import { type ConfigError, type LoadConfigOptions, loadConfig } from "@corosync/config";
+import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
 import { unencryptedRing } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { loadNative, type Native } from "@corosync/native";
@@ -31,6 +31,7 @@ import { loopbackFault } from "./startup/loopback-address.ts";
 import { type NodeSettings, nodeSettings } from "./startup/node-settings.ts";
 import { type DefaultPaths, defaultPaths } from "./startup/paths.ts";
 import { startNode } from "./startup/start-node.ts";
+import { waitForNetwork } from "./startup/wait-for-network.ts";
 import { FEATURES, VERSION_TEXT } from "./version.ts";
 
 type RunCommand = Extract<CommandLine, { kind: "run" }>;
@@ -103,19 +104,9 @@ class Daemon {
     const path = configPath ?? paths.config;
     // By the time the file is read again, the daemon has changed into its state directory.
     const absolutePath = resolve(path);
-    const { configuration, error, logging, warnings } = await this.#load(path, paths);
-    // Without log settings there is no log: the error goes to stderr as it is.
-    if (logging === null) throw configurationExit(error);
-    // A configuration test should not warn that the machine has no syslog.
-    const toSyslog = logging.toSyslog && (!testOnly || SyslogTarget.available());
-    this.#targets.configure({ ...logging, toSyslog });
-    if (!testOnly) {
-      this.#log("notice", `Corosync Cluster Engine ${VERSION_TEXT} starting up`);
-      this.#log("info", `Corosync built-in features: ${FEATURES}`);
-    }
-    for (const warning of warnings) this.#log("warning", warning);
-    if (configuration === null) throw configurationExit(error);
-    if (!testOnly) {
+    const configuration = await this.#configure(path, paths);
+    if (configuration === null) await this.#end(null, await this.#stop.reason);
+    else if (!testOnly) {
       const warn = (text: string) => this.#log("warning", text);
       for (const text of [...configuration.unusedKeyWarnings, ...configuration.riskWarnings]) warn(text);
       const loopback = loopbackFault(configuration);
@@ -143,6 +134,36 @@ class Daemon {
       await this.#serveLocked(settings, file, lockPath ?? paths.pidFile, native);
     }
     this.#log("notice", "Corosync Cluster Engine exiting normally");
+  }
+
+  /**
+   * Loads the configuration and sets up the log.
+   * @returns null if the daemon is told to stop while it waits for its network
+   * @throws DaemonExit for an error in the configuration
+   */
+  async #configure(path: string, paths: DefaultPaths): Promise<Configuration | null> {
+    const { testOnly } = this.#command;
+    const load = async () => {
+      const loaded = await this.#load(path, paths);
+      const { logging, error } = loaded;
+      // Without log settings there is no log: the error goes to stderr as it is.
+      if (logging === null) throw configurationExit(error);
+      // A configuration test should not warn that the machine has no syslog.
+      const toSyslog = logging.toSyslog && (!testOnly || SyslogTarget.available());
+      this.#targets.reconfigure({ ...logging, toSyslog });
+      return loaded;
+    };
+    const warn = (text: string) => this.#log("warning", text);
+    const first = await load();
+    if (!testOnly) {
+      this.#log("notice", `Corosync Cluster Engine ${VERSION_TEXT} starting up`);
+      this.#log("info", `Corosync built-in features: ${FEATURES}`);
+    }
+    const loaded = testOnly ? first : await waitForNetwork(first, load, warn, this.#stop.requested);
+    if (loaded === null) return null;
+    for (const warning of loaded.warnings) warn(warning);
+    if (loaded.configuration === null) throw configurationExit(loaded.error);
+    return loaded.configuration;
   }
 
   async #serveLocked(

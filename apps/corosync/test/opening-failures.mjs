@@ -122,7 +122,7 @@ async function peerFailures() {
   await (await peer({ stateDirectory: mkdtempSync(join(folder, "first-")) })).close();
   return [
     ["port in use", /^self: UDP port/, () => peer({}, `${address}:${TAKEN}`)],
-    ["address of another host", /^self: /, () => peer({}, FOREIGN_ADDRESS)],
+    ["missing address", /timeout/, () => peer({ signal: AbortSignal.timeout(500) }, FOREIGN_ADDRESS)],
     ["not an address", /^self: /, () => peer({}, "x y")],
     ["missing directory", /^stateDirectory: /, () => peer({ stateDirectory: MISSING })],
     ["unwritable directory", /^stateDirectory: /, () => peer({ stateDirectory: UNWRITABLE })],

@@ -1,5 +1,13 @@
 import { spawnSync } from "node:child_process";
-import { mkdirSync, readdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  readlinkSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { flightDataText } from "@corosync/blackbox";
@@ -34,6 +42,23 @@ it("TERM stops a daemon cleanly during startup", async () => {
   const { code, stderr } = await daemon.outcome;
   expect(stderr).toContain("Node was shut down by a signal");
   expect(stderr).toContain("Corosync Cluster Engine exiting normally");
+  expect(code).toBe(0);
+});
+
+it("a daemon that waits for the network of bindnetaddr survives HUP, reads its file again, and stops on TERM", async () => {
+  const totem = "secauth: off\ninterface {\nbindnetaddr: 198.51.100.0\nmcastaddr: 239.255.1.1\n}";
+  sandbox.configure({ totem, nodes: "" });
+  daemon = new DaemonProcess(["-f", ...sandbox.args]);
+  await daemon.logged("Waiting for an address in the network of bindnetaddr 198.51.100.0");
+  daemon.signal("SIGHUP");
+  // The file is renamed, so that the daemon cannot read half of it.
+  const next = `${sandbox.configPath}.next`;
+  writeFileSync(next, readFileSync(sandbox.configPath, "utf8").replace("198.51.100.0", "203.0.113.0"));
+  renameSync(next, sandbox.configPath);
+  await daemon.logged("Waiting for an address in the network of bindnetaddr 203.0.113.0");
+  daemon.signal("SIGTERM");
+  const { code, stderr } = await daemon.outcome;
+  expect(stderr).toContain("Node was shut down by a signal");
   expect(code).toBe(0);
 });
 

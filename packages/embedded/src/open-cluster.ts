@@ -65,7 +65,7 @@ export interface PeerOptions {
    * 30 s in a worker of node:cluster or pm2's cluster mode, and otherwise 0.
    */
   readonly waitForPortMs?: number;
-  /** Aborts the wait for the node, which may last until the name of `self` resolves. */
+  /** Aborts the wait for the node, which may last until this host has the address of `self`. */
   readonly signal?: AbortSignal;
 }
 

@@ -3,7 +3,13 @@ import { isIP } from "node:net";
 import { hostname } from "node:os";
 import { setTimeout as delay } from "node:timers/promises";
 import { isLoopback } from "@corosync/config/internal";
-import { isLinkLocal, type LocalAddress, localAddresses, readInterface } from "@corosync/host-network";
+import {
+  isLinkLocal,
+  isTentative,
+  type LocalAddress,
+  localAddresses,
+  readInterface,
+} from "@corosync/host-network";
 import { isNumeric, type Peer } from "./peer-list.ts";
 import { bindError } from "./wait-for-port.ts";
 
@@ -11,7 +17,7 @@ import { bindError } from "./wait-for-port.ts";
 const IPV4 = 4;
 const ANY_PORT = 0;
 const LOOKUP_INTERVAL_MS = 250;
-/** How long the name may fail to resolve before a warning. Shorter delays are usual when a container starts. */
+/** How long the address may be missing before a warning. Shorter delays are usual when a container starts. */
 const LOOKUP_WARNING_MS = 2000;
 /** How long a lookup may take when the host's own address can be used instead. */
 const LOOKUP_TIMEOUT_MS = 1000;
@@ -23,6 +29,9 @@ type AddressOrder = (a: string, b: string) => number;
  * Returns the address to listen on. After a container has moved, its name has no address for a while, or still the old
  * one. If the name begins with the host's own, and the host has one address, that is taken. Otherwise the name might be
  * another instance's, so this waits until it resolves to an address of this host.
+ *
+ * A missing numeric address is waited for, too. It may be mistyped or another instance's, and a node that started
+ * without it would mark the state directory as belonging to that address.
  */
 export async function ownAddress(
   { host }: Peer,
@@ -30,10 +39,9 @@ export async function ownAddress(
   warn: (text: string) => void,
   system = { lookup: systemLookup, hostname, localAddresses: runningAddresses },
 ): Promise<string> {
-  if (isNumeric(host)) return host;
   const bestFirst = addressOrder(peers);
   const hostName = system.hostname().toLowerCase();
-  const isOwnName = host === hostName || host.startsWith(`${hostName}.`);
+  const isOwnName = !isNumeric(host) && (host === hostName || host.startsWith(`${hostName}.`));
   const fallback = isOwnName ? soleBestAddress(system.localAddresses(), bestFirst) : null;
 
   let answers: readonly string[] = [];
@@ -45,6 +53,10 @@ export async function ownAddress(
     lastWarning = text;
   }, LOOKUP_WARNING_MS);
   try {
+    if (isNumeric(host)) {
+      while (await isMissing(host)) await delay(LOOKUP_INTERVAL_MS);
+      return host;
+    }
     for (;;) {
       const lookingUp = system.lookup(host).catch(() => []);
       if (fallback === null) answers = await lookingUp;
@@ -124,6 +136,8 @@ export function watchOwnAddress(
 }
 
 function waitingText(host: string, answers: readonly string[]): string {
+  if (isNumeric(host))
+    return `self: waiting for the address ${host}, which this machine does not have. Check that self names this instance.`;
   if (answers.length === 0) return `self: waiting for the name ${host} to resolve.`;
   return `self: waiting for the name ${host} to resolve to an address of this machine, instead of ${answers.toSorted().join(", ")}. Check that self names this instance.`;
 }
@@ -135,4 +149,9 @@ export async function systemLookup(name: string): Promise<readonly string[]> {
 /** Tests an address by binding it. The list of interfaces lacks 127.0.0.2, and has IPv6 addresses that are not usable yet. */
 async function canBind(address: string): Promise<boolean> {
   return (await bindError(address, ANY_PORT)) === null;
+}
+
+/** A tentative address is this machine's, and the transport binds it later. Other errors are reported with the port. */
+async function isMissing(address: string): Promise<boolean> {
+  return (await bindError(address, ANY_PORT))?.code === "EADDRNOTAVAIL" && !isTentative(address);
 }

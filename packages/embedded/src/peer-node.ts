@@ -94,6 +94,7 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
   const open = udpu({
     port: self.port,
     envelope: secretEnvelope(secret),
+    waitForAddress: true,
     hearsAll: true,
     onRefused: (from, reason) => discovery.refused(from, reason),
   });
@@ -151,7 +152,6 @@ function ignore(): void {}
 function bindError({ port }: Peer, address: string, cause: NodeJS.ErrnoException): Error {
   const problems: Record<string, string> = {
     EADDRINUSE: `UDP port ${port} of ${address} is in use. Stop the program that has it, or give each instance on this host its own port, as in "host:${port + 1}".`,
-    EADDRNOTAVAIL: `${address} is not an address of this host. Use the entry of peers that is.`,
     EACCES: `this user may not use UDP port ${port}. Choose one above 1023.`,
   };
   const problem = cause.code === undefined ? undefined : problems[cause.code];

@@ -14,6 +14,10 @@ it("waits until the port is free, but no longer than the limit", async () => {
   await long;
 });
 
+it("leaves an address that has disappeared to the transport", async () => {
+  await expect(waitForPort("198.51.100.77", 5405, 0, () => undefined)).resolves.toBeUndefined();
+});
+
 it("does not wait outside a worker, unless it is asked to", () => {
   expect(portWaitMs(undefined)).toBe(0);
   expect(portWaitMs(500)).toBe(500);

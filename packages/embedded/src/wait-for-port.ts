@@ -3,7 +3,6 @@ import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { isIPv6 } from "node:net";
 import { setTimeout as delay } from "node:timers/promises";
-import { isTentative } from "@corosync/host-network";
 
 /**
  * The default wait for the port in a worker. It gives a process manager time to stop the old worker, and that worker
@@ -41,8 +40,8 @@ export async function waitForPort(
   try {
     for (;;) {
       const error = await bindError(address, port);
-      // The transport binds a tentative address as soon as its interface has a carrier.
-      if (error === null || isTentative(address)) return;
+      // The transport waits for an address that is tentative, or that has disappeared in the meantime.
+      if (error === null || error.code === "EADDRNOTAVAIL") return;
       if (error.code !== "EADDRINUSE" || performance.now() >= endMs) throw error;
       await delay(RETRY_MS);
     }

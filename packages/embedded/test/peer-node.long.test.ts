@@ -312,13 +312,6 @@ describe.concurrent("nodes that are given by self and peers", { timeout: 120_000
       .rejects.toThrow(`self: UDP port ${port} of 127.0.0.1 is in use`);
   });
 
-  it("name an address of another host", async (context) => {
-    const { start } = network(context);
-    await context
-      .expect(start(3, parsePeers(["198.51.100.7"]), { self: "198.51.100.7" }))
-      .rejects.toThrow("self: 198.51.100.7 is not an address of this host");
-  });
-
   it("stop when their directory is emptied, although they have nothing to write", async (context) => {
     const a = await network(context).start(1);
     await a.reaches({ members: 1, quorate: true });

@@ -187,6 +187,6 @@ describe("openTotem", () => {
         log: () => {},
         onFatal: () => {},
       }),
-    ).rejects.toThrow(/EADDRNOTAVAIL.*192\.0\.2\.1/);
+    ).rejects.toThrow(/EADDRNOTAVAIL.*192\.0\.2\.1.*waitForAddress/);
   });
 });

@@ -74,6 +74,41 @@ describe.concurrent("a node whose cable is out at the start forms a ring alone, 
   });
 });
 
+describe.concurrent("a node that cannot start without its address waits for it, and says so", () => {
+  const ADDRESS = "192.0.2.1";
+
+  it("an embedded node, whose directory is not spoilt by a mistyped address", async () => {
+    await using lab = await createLab(1);
+    const host = lab.host(1);
+    const start = async (self: string) => {
+      const instance = host.spawn([process.execPath, INSTANCE, "/var/lib/corosync", self, self]);
+      await waitFor(() =>
+        expect(instance.errors.text).toContain(`self: waiting for the address ${self}, which this machine`),
+      );
+      return instance;
+    };
+    const [mistyped, instance] = await Promise.all([start("192.0.2.11"), start(ADDRESS)]);
+    await mistyped.kill();
+    await ip(host, `address add ${ADDRESS}/24 dev eth0`);
+    await instance.waitForLog(/^ready$/);
+  });
+
+  it("a daemon without a nodelist, whose node id comes from the address", async () => {
+    await using lab = await createLab(1);
+    const host = lab.host(1);
+    lab.writeConfig();
+    host.writeEtc(
+      "corosync.conf",
+      `totem {\nversion: 2\nsecauth: off\ninterface {\nbindnetaddr: 192.0.2.0\nmcastaddr: 239.255.1.1\n}\n}
+logging {\nto_syslog: no\nto_stderr: yes\n}\nsystem {\nsched_rr: no\n}\n`,
+    );
+    const node = host.start("ts");
+    await node.waitForLog(/Waiting for an address in the network of bindnetaddr 192\.0\.2\.0/);
+    await ip(host, `address add ${ADDRESS}/24 dev eth0`);
+    await node.waitForMembers([0xc000_0201]);
+  });
+});
+
 describe.concurrent.for([
   { title: "with koffi", options: {} },
   { title: "without koffi", options: { nodeArgs: WITHOUT_KOFFI } },

@@ -19,6 +19,10 @@ export async function bindWhenPossible<Sockets extends { close(): Promise<void> 
       sockets.opened?.(late);
     },
     failed: (error) => log("error", `Unable to create sockets on ${address}: ${error.message}`),
+  }).catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== "EADDRNOTAVAIL") throw error;
+    const advice = `Check that ${address} is an address of this machine. If it appears later, set waitForAddress.`;
+    throw Object.assign(new Error(`${error.message}. ${advice}`, { cause: error }), error);
   });
   if (binding.sockets === null)
     log("warning", `This node is alone while it waits for ${address}, which ${whyUnbound(address)}.`);
