@@ -4,8 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { FlightRecorder, flightDataText } from "@corosync/blackbox";
 import { StateDirectory } from "@corosync/executive/internal";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
-import { FlightDataDump } from "./flight-data.ts";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
+import { FlightData, FlightDataDump } from "./flight-data.ts";
+import type { LogSystem } from "./log-system.ts";
 
 let folder = "";
 beforeEach(() => {
@@ -76,4 +77,21 @@ describe("FlightDataDump", () => {
       expect(readFileSync(path).equals(before)).toBe(false);
     },
   );
+});
+
+it("a request waits for a slow disk, but fails if the write does not end", async () => {
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers());
+  const stalling = directory();
+  const watch = vi.spyOn(stalling, "watch").mockReturnValue(new Promise(() => undefined));
+  const log = vi.fn();
+  const logs = { recorder, subsystem: () => log } as unknown as LogSystem;
+  const answered = vi.fn();
+  void new FlightData(logs, stalling).dump().then(answered);
+  await watch.mock.calls[0]![1];
+  await vi.advanceTimersByTimeAsync(9000);
+  expect(answered).not.toHaveBeenCalled();
+  await vi.advanceTimersByTimeAsync(1000);
+  expect(answered).toHaveBeenCalledWith(false);
+  expect(log).toHaveBeenCalledWith("error", expect.stringContaining(`${folder} is stalled`));
 });

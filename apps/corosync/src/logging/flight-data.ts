@@ -4,7 +4,11 @@ import { join } from "node:path";
 import { encodeFlightData, type FlightRecorder } from "@corosync/blackbox";
 import { strerror } from "@corosync/codec/internal";
 import type { StateDirectory } from "@corosync/executive/internal";
+import { setRunningTimeout } from "@corosync/ipc/internal";
 import type { LogSystem, SubsystemLog } from "./log-system.ts";
+
+/** How long a request waits for its dump. A slow disk may take several seconds for the 8 MiB. */
+const DUMP_TIMEOUT_MS = 10_000;
 
 /** Writes the daemon's flight data on request, and logs the file's path or the error. */
 export class FlightData {
@@ -20,8 +24,21 @@ export class FlightData {
     this.#log = logs.subsystem("MAIN");
   }
 
-  /** @returns whether a dump with all messages up to this call is in place; if not, the log says why */
-  async dump(): Promise<boolean> {
+  /**
+   * Writes a dump. If the disk stalls, the call gives up, but the write continues.
+   * @returns whether a dump with all messages up to this call is in place; if not, the log says why
+   */
+  dump(): Promise<boolean> {
+    return new Promise((resolve) => {
+      const cancel = setRunningTimeout(() => {
+        this.#stalled();
+        resolve(false);
+      }, DUMP_TIMEOUT_MS);
+      void this.#write().then(resolve).finally(cancel);
+    });
+  }
+
+  async #write(): Promise<boolean> {
     const { recorder } = this.#logs;
     try {
       if (recorder === null) this.#off();
