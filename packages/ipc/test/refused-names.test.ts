@@ -1,8 +1,9 @@
 import { execFileSync } from "node:child_process";
+import cluster from "node:cluster";
 import { randomUUID } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { Server, Socket } from "node:net";
-import { describe, expect, it, onTestFinished } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { AddressInUseError, connectStream, listenStream, serviceAddress } from "../src/index.ts";
 import { isAddressServed } from "../src/internal.ts";
 import { Echo, shortRequest } from "./echo.ts";
@@ -75,6 +76,16 @@ describe("where Node refuses the padded names of libqb", () => {
     await expect(listen(address)).rejects.toBeInstanceOf(AddressInUseError);
     await server.close();
     expect(await isAddressServed(address)).toBe(false);
+  });
+
+  it("a worker of node:cluster is told where it can listen, and leaves the name free", async () => {
+    const address = serviceAddress(randomUUID());
+    refuse();
+    const isWorker = vi.spyOn(cluster, "isWorker", "get").mockReturnValue(true);
+    onTestFinished(() => isWorker.mockRestore());
+    await expect(listen(address)).rejects.toThrow(/only outside the workers of node:cluster.* 22\.17/);
+    isWorker.mockRestore();
+    await listen(address);
   });
 
   it("and koffi is missing, server and client say which versions work and what to set", () => {

@@ -2,6 +2,7 @@
  * Opens the sockets of services on every supported version of Node. libqb pads an abstract name with NUL bytes, which
  * libuv 1.48 to 1.50 refuses with EINVAL. The socket is then opened through koffi, and Node gets its descriptor.
  */
+import cluster from "node:cluster";
 import { once } from "node:events";
 import { connect, type Server, Socket } from "node:net";
 import { loadUnixSockets, type OpenUnixSocket } from "@corosync/native/unix-socket";
@@ -10,15 +11,14 @@ import { describeAddress } from "./address.ts";
 /** The most connections that may wait to be accepted, as in libqb (spec ipc 2.2). */
 const BACKLOG = 128;
 
-/** Neither this version of Node nor koffi can open a socket with one of libqb's names. */
+/** This version of Node cannot open a socket with one of libqb's names, and koffi cannot do it instead. */
 export class AbstractNameError extends Error {
   override readonly name = "AbstractNameError";
 
-  constructor(address: string, cause: unknown) {
-    // When a package is missing, Node adds where it was looked for.
-    const [reason] = (cause as Error).message.split("\n", 1);
+  /** @param obstacle completes "Node can open NAME only …", and begins the advice */
+  constructor(address: string, obstacle: string, cause: unknown) {
     super(
-      `Node ${process.versions.node} (libuv ${process.versions.uv}) can open ${describeAddress(address)} only with the optional package koffi, which is not usable (${reason}). Install koffi, or use a Node whose libuv is not 1.48 to 1.50, such as the releases 20.20, 22.17 and 24.4 of nodejs.org, or later ones. Without C programs, socket files work too: set system.ipc_socket_dir in corosync.conf, and COROSYNC_SOCKET_DIR for the clients.`,
+      `Node ${process.versions.node} (libuv ${process.versions.uv}) can open ${describeAddress(address)} only ${obstacle}, or use a Node whose libuv is not 1.48 to 1.50, such as the releases 20.20, 22.17 and 24.4 of nodejs.org, or later ones. Without C programs, socket files work too: set system.ipc_socket_dir in corosync.conf, and COROSYNC_SOCKET_DIR for the clients.`,
       { cause },
     );
   }
@@ -49,6 +49,11 @@ export async function listenSocket(listener: Server, address: string): Promise<v
     await once(listener.listen({ path: address, backlog: BACKLOG, exclusive: true }), "listening");
   } catch (error) {
     if (!isNameRefused(error, address)) throw error;
+    // A worker cannot listen on a descriptor of its own: the primary process would use the one that has this number there.
+    if (cluster.isWorker) {
+      const obstacle = "outside the workers of node:cluster. Listen in the primary process";
+      throw new AbstractNameError(address, obstacle, error);
+    }
     await once(listener.listen({ fd: openNatively("bind", address) }, BACKLOG), "listening");
   }
 }
@@ -86,7 +91,10 @@ function openNatively(call: "bind" | "connect", address: string): number {
   try {
     open ??= loadUnixSockets();
   } catch (error) {
-    throw new AbstractNameError(address, error);
+    // When a package is missing, Node adds where it was looked for.
+    const [reason] = (error as Error).message.split("\n", 1);
+    const obstacle = `with the optional package koffi, which is not usable (${reason}). Install koffi`;
+    throw new AbstractNameError(address, obstacle, error);
   }
   return open(call, address);
 }
