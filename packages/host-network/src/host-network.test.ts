@@ -1,11 +1,14 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import type { NetworkInterfaceInfo } from "node:os";
-import { endianness } from "node:os";
-import { describe, expect, it } from "vitest";
+import { endianness, tmpdir } from "node:os";
+import { join } from "node:path";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { findLocalAddress, isTentative, localAddresses } from "./addresses.ts";
 import { hasStrictReversePath, listInterfaces } from "./interfaces.ts";
 import { lookUpRoute } from "./iproute.ts";
 import type { Kernel } from "./kernel.ts";
 import { isArpUnanswered, routeMtuBytes } from "./routes.ts";
+import { boundUdpSockets } from "./sockets.ts";
 
 const DEVICES = {
   lo: { flags: "0x9", operstate: "unknown", mtu: 65_536, ifindex: 1 },
@@ -178,4 +181,44 @@ it("finds a neighbor that does not answer on one interface, although it is known
 
 it("does not take a missing source address for a missing route", async () => {
   expect(await lookUpRoute("192.0.2.77", "192.0.2.78", 5405)).toMatchObject({ kind: "unknown" });
+});
+
+it.each([
+  ["a member of a VRF", { ifname: "eth1", master: "red", linkinfo: { info_slave_kind: "vrf" } }, "vrf"],
+  ["a VRF device", { ifname: "red", linkinfo: { info_kind: "vrf" } }, "vrf"],
+  [
+    "a port of a bridge",
+    { ifname: "eth1", master: "br0", linkinfo: { info_slave_kind: "bridge" } },
+    "unreachable",
+  ],
+])("the main table has no route from an address on %s", async (_title, device, kind) => {
+  // Many kernels lack VRFs, so a script replaces the program.
+  const folder = mkdtempSync(join(tmpdir(), "iproute-"));
+  onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  const script = `#!/bin/sh
+case "$*" in *"-d address"*) echo '${JSON.stringify([{}, device])}'; exit; esac
+echo "RTNETLINK answers: Network is unreachable" >&2; exit 2`;
+  writeFileSync(join(folder, "ip"), script, { mode: 0o755 });
+  vi.stubEnv("PATH", folder);
+  expect(await lookUpRoute("127.0.0.1", "192.0.2.78", 5405)).toEqual({
+    kind,
+    ...(kind === "vrf" && { name: "red" }),
+  });
+});
+
+it("reads the addresses of UDP sockets as numbers in the machine's byte order", () => {
+  const [loopback, first, last] =
+    endianness() === "LE" ? ["0700007F", "000000FD", "01000000"] : ["7F000007", "FD000000", "00000001"];
+  const tables: Record<string, string> = {
+    "/proc/net/udp": `sl local_address\n 3: ${loopback}:007B 00000000:0000 07\n`,
+    "/proc/net/udp6": `sl local_address\n 7: ${first}${"0".repeat(16)}${last}:151D ${ZERO}:0000 07\n`,
+  };
+  expect(boundUdpSockets({ ...LINUX, read: (path) => tables[path] ?? null })).toEqual([
+    { address: "127.0.0.7", port: 123 },
+    { address: "fd00::1", port: 5405 },
+  ]);
+  expect(boundUdpSockets(WITHOUT_PROC)).toEqual([]);
 });

@@ -4,3 +4,4 @@ export { localAddressesWithInterfaces, lookUpRoute, type Route } from "./iproute
 export type { Kernel } from "./kernel.ts";
 export type { Prefix } from "./prefix.ts";
 export { isArpUnanswered, isLinkLocal, routeMtuBytes } from "./routes.ts";
+export { type BoundSocket, boundUdpSockets } from "./sockets.ts";

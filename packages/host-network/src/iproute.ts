@@ -1,5 +1,5 @@
 /**
- * The two things that only netlink reveals, and so only the program `ip` can tell. These functions are for tools: to
+ * The things that only netlink reveals, and so only the program `ip` can tell. These functions are for tools: to
  * start a program would block the ring's thread.
  */
 import { execFile } from "node:child_process";
@@ -25,6 +25,8 @@ export type Route =
   | { readonly kind: "local" }
   /** There is no route, or one that discards packets. */
   | { readonly kind: "unreachable" }
+  /** The source address is in a VRF, so the route depends on whether the sending process runs in that VRF. */
+  | { readonly kind: "vrf"; readonly name: string }
   | { readonly kind: "unknown"; readonly reason: string };
 
 /** Looks up the route of UDP packets between two numeric addresses without zones, from one port to the same. */
@@ -34,6 +36,8 @@ export async function lookUpRoute(from: string, to: string, port: number): Promi
   const zone = isLinkLocal(to) ? ["oif", `${own.interfaceName}`] : [];
   const flow = ["ipproto", "udp", "sport", `${port}`, "dport", `${port}`];
   try {
+    const vrf = await vrfOf(from);
+    if (vrf !== null) return { kind: "vrf", name: vrf };
     const [route] = await ip<{ type?: string; dev: string; gateway?: string; table?: string }>([
       ...["route", "get", to, "from", from, ...zone, ...flow],
     ]);
@@ -43,6 +47,23 @@ export async function lookUpRoute(from: string, to: string, port: number): Promi
     const { message } = error as Error;
     return NO_ROUTE.test(message) ? { kind: "unreachable" } : { kind: "unknown", reason: message };
   }
+}
+
+/** The fields of `ip -details address` that show a VRF device and its members. */
+interface DeviceDetails {
+  readonly ifname?: string;
+  readonly master?: string;
+  readonly linkinfo?: { readonly info_kind?: string; readonly info_slave_kind?: string };
+}
+
+/** The name of the VRF that an address of this machine is in, or null. */
+async function vrfOf(address: string): Promise<string | null> {
+  const devices = await ip<DeviceDetails>(["address", "show", "to", address]);
+  for (const { ifname, master, linkinfo } of devices) {
+    if (linkinfo?.info_slave_kind === "vrf") return master!;
+    if (linkinfo?.info_kind === "vrf") return ifname!;
+  }
+  return null;
 }
 
 /** Returns `localAddresses`, with the interfaces that it cannot name filled in if `ip` is installed. */
@@ -59,7 +80,7 @@ export async function localAddressesWithInterfaces(): Promise<readonly LocalAddr
 async function ip<Entry>(args: readonly string[]): Promise<readonly Entry[]> {
   const env = { ...process.env, LC_ALL: "C", PATH: `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin` };
   const json = await new Promise<string>((resolve, reject) => {
-    execFile("ip", ["-j", ...args], { timeout: LIMIT_MS, env }, (error, stdout, stderr) => {
+    execFile("ip", ["-j", "-d", ...args], { timeout: LIMIT_MS, env }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);
       else if (error.code === "ENOENT") reject(new Error('the program "ip" of iproute2 is not installed'));
       else reject(new Error(`"ip ${args[0]}" failed: ${(stderr || error.message).split("\n")[0]}`));

@@ -42,3 +42,18 @@ it.concurrent.for(["knet", "udpu"] as const)(
     expect(logged.filter((line) => !/pmtud:|Resetting MTU|best link:|link: \d is up/.test(line))).toEqual([]);
   },
 );
+
+it.concurrent("a changed port is not loaded, although C has it in its map after a reload", async ({
+  expect,
+}) => {
+  await using cluster = await FaultCluster.open("pair", "c");
+  const section = "interface {\nlinknumber: 0\nmcastport: 5500\n}\n";
+  for (const number of cluster.numbers)
+    cluster.edit(number, (text) => text.replace("totem {\n", `totem {\n${section}`));
+  await cluster.run(1, "corosync-cfgtool", "-R");
+  expect(await cluster.run(1, "corosync-cmapctl", "-g", "totem.interface.0.mcastport")).toContain("5500");
+
+  const { output } = await cluster.diagnose(1, performance.now());
+
+  expect(output).toContain("These keys differ: totem.interface.0.mcastport.");
+});

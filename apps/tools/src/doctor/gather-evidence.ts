@@ -8,7 +8,7 @@ import { changedKeys, inlineKey, isLoopback, unencryptedRing } from "@corosync/c
 import type { Authkey } from "@corosync/crypto";
 import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
-import { isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
+import { boundUdpSockets, isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
 import { type Asked, askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
@@ -19,6 +19,7 @@ import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
 import { arrivesWhole, isRefused } from "./probe.ts";
 import { wasRemoved } from "./removed-node.ts";
 import { fileSettings, runningSettings } from "./settings.ts";
+import { unboundPortKeys } from "./unbound-ports.ts";
 
 const DEFAULT_FILE = "/etc/corosync/corosync.conf";
 const USUAL_MTU_BYTES = 1500;
@@ -105,9 +106,19 @@ export async function gatherEvidence(
     asked.state === "absent" && hasFile
       ? { ...asked, exits: await readExits(stateDirectory) }
       : withLogEvents(asked, log, process, windowMs);
+  // The table is read twice, because a socket that closes during a read can hide another.
+  const readSockets = () => [...boundUdpSockets(), ...boundUdpSockets()];
+  const unbound =
+    answers?.isC && configuration !== null && settings !== null
+      ? unboundPortKeys(configuration.links, settings, host.interfaces, readSockets())
+      : [];
   const local: Evidence = {
     ...{ windowMs, settings, host, daemon, log, unknown },
-    ...{ file: hasFile ? file : null, traffic: null, probes: {} },
+    ...{
+      file: hasFile ? { ...file, notLoaded: [...file.notLoaded, ...unbound] } : null,
+      traffic: null,
+      probes: {},
+    },
   };
   // Without a responding daemon, traffic and probes would show nothing useful.
   if (settings === null || daemon.state !== "answers") return local;
@@ -125,7 +136,7 @@ export async function gatherEvidence(
     configuration === null ? null : listen(settings, key, listenMs, unknown),
     Promise.all(
       peers.map((peer) =>
-        isSuspect(peer) || !peer.device
+        isSuspect(peer) || !peer.device || !canProbe(peer)
           ? null
           : arrivesWhole(peer.address, peer.device.mtuBytes ?? USUAL_MTU_BYTES, listenMs),
       ),
@@ -156,6 +167,9 @@ async function lookUpRoutes(peers: readonly PeerLink[], unknown: string[]): Prom
       break;
     }
     routes[`${nodeId}.${link}`] = route;
+    if (route.kind !== "vrf") continue;
+    const text = `the routes, ports and packet sizes of link ${link}: ${localAddress} is in the VRF ${route.name}, in which the daemon may or may not run. "ip vrf pids ${route.name}" shows that`;
+    if (!unknown.includes(text)) unknown.push(text);
   }
   return routes;
 }
@@ -263,5 +277,11 @@ async function hasClosedPort(peer: PeerLink): Promise<boolean> {
   const { address, port, traffic, report } = peer;
   if (!isSuspect(peer)) return false;
   if (traffic?.closedPorts.includes(port)) return true;
-  return report === null && !traffic?.received.total && isRefused(address, port, 0, PORT_PROBE_MS);
+  const isSilent = report === null && !traffic?.received.total;
+  return isSilent && canProbe(peer) && isRefused(address, port, 0, PORT_PROBE_MS);
+}
+
+/** Outside a link's VRF, the doctor's packets would take another path, perhaps to another machine. */
+function canProbe({ route }: PeerLink): boolean {
+  return route?.kind !== "vrf";
 }
