@@ -59,7 +59,10 @@ it("logs the address of another node with this node's id, and ignores its packet
   for (const one of packets) driver.receive(one, "192.0.2.9");
   expect(passed).toHaveLength(1);
   expect(malformed.mock.calls).toEqual([
-    ["192.0.2.9", "the sender has the same node id as this node (1); node ids must be unique"],
+    [
+      "192.0.2.9",
+      "the sender has the same node id as this node (1), or replays its packets; node ids must be unique",
+    ],
   ]);
 });
 

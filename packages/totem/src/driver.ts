@@ -263,7 +263,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     const { nodeId } = this.#options;
     if (introduces(packet, nodeId)) {
       // Two nodes with the same id ignore each other. Without this warning each would silently run alone.
-      this.refused(from, `the sender has the same node id as this node (${nodeId}); node ids must be unique`);
+      this.refused(
+        from,
+        `the sender has the same node id as this node (${nodeId}), or replays its packets; node ids must be unique`,
+      );
       return;
     }
     const outOfBand = decodeOutOfBand(packet);

@@ -60,9 +60,10 @@ export class GuardedPeer {
   take(index: number, counter: number, lane: number): "fresh" | "repeated" | "overtaken" | "unproven" {
     const process = this.#process;
     if (process.kind !== "labelled") return index === UNLABELLED ? "fresh" : "unproven";
-    if (index !== process.index || process.isDoubted) return "unproven";
+    if (index !== process.index) return "unproven";
     if (counter > process.highestCounter) process.highestCounter = counter;
-    return windowOf(process, lane).take(counter);
+    const verdict = windowOf(process, lane).take(counter);
+    return process.isDoubted && verdict === "fresh" ? "unproven" : verdict;
   }
 
   /** Refuses the messages that have not arrived although a later packet has. */

@@ -31,7 +31,7 @@ class Network {
   inTransit: { readonly from: number; readonly to: number; readonly sealed: Uint8Array }[] = [];
   readonly filters = new Map<number, ReplayFilter>();
   readonly events: string[] = [];
-  /** A guessed id is the real one plus 100. */
+  /** The members that all nodes list. Node n runs at the n-th address, whichever id is listed there. */
   peers = PEERS;
   readonly addressed: number[] = [];
   readonly deaf = new Set<number>();
@@ -48,7 +48,8 @@ class Network {
       },
       send: (to, sealed) => {
         this.addressed.push(to);
-        this.inTransit.push({ from: nodeId, to: to % 100, sealed });
+        const at = this.peers.findIndex((peer) => peer.nodeId === to) + 1;
+        if (this.filters.has(at)) this.inTransit.push({ from: nodeId, to: at, sealed });
       },
       restarted: (other) => this.events.push(`${other} has restarted`),
       log: (_level, text) => this.events.push(text),
@@ -56,14 +57,14 @@ class Network {
     this.filters.set(nodeId, filter);
   }
 
-  /** Sends a packet of node 1 to node 2, and returns it as it is on the wire. */
-  send(type: number, receiver = ALL_RECEIVERS): Uint8Array {
-    const filter = this.filters.get(1)!;
-    const packet = packetOf(type, 1);
+  /** Sends a packet to node 2, and returns it as it is on the wire. */
+  send(type: number, receiver = ALL_RECEIVERS, from = 1): Uint8Array {
+    const filter = this.filters.get(from)!;
+    const packet = packetOf(type, from);
     filter.multicasts(packet);
     const sealed = new Uint8Array(filter.guard.sealedLength(packet.length));
     filter.guard.seal(packet, 0, packet.length, sealed, 0, receiver);
-    this.inTransit.push({ from: 1, to: 2, sealed });
+    this.inTransit.push({ from, to: 2, sealed });
     return sealed;
   }
 
@@ -124,14 +125,14 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
 
   it("refuses the withheld packets of a node outside the ring, and admits it after one challenge", () => {
     const network = proven();
-    const withheld = network.send(PacketType.join);
+    const [withheld, later] = [network.send(PacketType.join), network.send(PacketType.join)];
     network.inTransit = [];
     network.nowMs += 1000;
     network.filters.get(2)!.guard.doubtOthers([2, 3]);
     expect(network.admits(2, withheld)).toBe(false);
     network.run();
     network.send(PacketType.mergeDetect);
-    expect([network.run(), network.admits(2, withheld), network.events]).toEqual([[1], false, []]);
+    expect([network.run(), network.admits(2, later), network.events]).toEqual([[1], false, []]);
   });
 
   it("reaches a node that is listed with a guessed id", () => {
@@ -140,7 +141,22 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
     for (const nodeId of [1, 2]) network.start(nodeId);
     network.send(PacketType.join);
     expect(network.admits(2, network.inTransit.pop()!.sealed)).toBe(false);
-    expect(network.addressed).toEqual([101]);
+    expect(network.addressed).toContain(101);
+    expect(network.run()).toContain(1);
+  });
+
+  it.each([
+    ["a listed node that has moved to", [3, 2, 1]],
+    ["a new node that has replaced a proven one at", [3, 2]],
+  ])("reaches %s the address of another id", (_case, idsByAddress) => {
+    const network = proven();
+    network.start(3);
+    network.send(PacketType.join, ALL_RECEIVERS, 3);
+    network.run();
+    network.filters.delete(3);
+    network.start(1);
+    network.peers = idsByAddress.map((nodeId, i) => ({ ...PEERS[i]!, nodeId }));
+    network.send(PacketType.join);
     expect(network.run()).toContain(1);
   });
 
@@ -182,6 +198,37 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
     expect([kind, network.admits(2, join)]).toEqual(["echo", false]);
     reply(nonce);
     expect(network.admits(2, join)).toBe(true);
+  });
+
+  it("names the remedy when it keeps out an earlier version that answers no echo", () => {
+    const network = proven();
+    network.filters.delete(1);
+    for (let i = 0; i < 20; i++) {
+      network.admits(2, unlabelled(packetOf(PacketType.mergeDetect, 1)));
+      network.run();
+    }
+    expect(network.events.filter((line) => line.startsWith("Node 1"))).toEqual([
+      expect.stringContaining("upgrade it again, or restart the other nodes one at a time"),
+    ]);
+  });
+
+  it.each([
+    ["in", [1, 2]],
+    ["outside", [2]],
+  ])("takes the recorded packets of a dead node %s the ring for no one-way link", (_where, members) => {
+    const network = proven();
+    const recorded = network.send(PacketType.mergeDetect);
+    network.run();
+    network.filters.delete(1);
+    network.filters.get(2)!.guard.doubtOthers(members);
+    for (let i = 0; i < 20; i++) {
+      network.admits(2, recorded);
+      network.run();
+    }
+    expect([network.filters.get(2)!.isOneWay(1), ...network.events]).toEqual([
+      false,
+      expect.stringContaining("it has arrived before"),
+    ]);
   });
 
   it("admits a mcast that an unlabelled node retransmits", () => {

@@ -115,7 +115,12 @@ export class ReplayFilter {
       if (this.#unanswered.size > 0) this.#heard(sender);
       return !isForFilter;
     }
-    if (verdict !== "misdirected") this.#challenge(sender, from);
+    if (verdict !== "misdirected" && guard.mayChallenge(sender, this.#host.now())) {
+      // Any member may retransmit a mcast, so its address says nothing about the node that it names.
+      this.#challenge(sender, type === PacketType.mcast ? null : from);
+      // A packet that has arrived before is no sign that its sender is still running.
+      if (verdict === "unproven") this.#countUnanswered(sender);
+    }
     if (!guard.isEnforced) return !isForFilter;
     if (verdict === "unproven" && this.#introduces(packet, type, sender, from)) return true;
     this.report.refused(sender, verdict, from, this.#host.now());
@@ -134,13 +139,14 @@ export class ReplayFilter {
     return (isStranger || isAnnouncement(packet)) && this.guard.isLatest(sender, INTRODUCTION_LANE);
   }
 
-  /** The member to send to in order to reach a node. Without a nodelist, ids are guessed until a join is accepted. */
-  #memberFor(nodeId: number, from: string): number {
-    const peers = this.#host.peers();
-    if (peers.some((peer) => peer.nodeId === nodeId)) return nodeId;
-    const [only, ...others] = peers.filter(({ address }) => address === from);
-    const isGuess = only !== undefined && others.length === 0 && only.nodeId !== this.#host.nodeId;
-    return isGuess && !this.guard.labels(only.nodeId) ? only.nodeId : nodeId;
+  /**
+   * The members to send to in order to reach a node. Without a nodelist, the ids of the addresses are guessed or out of
+   * date until a join is accepted. The listed address is always used too, because `from` may be forged.
+   */
+  #membersFor(nodeId: number, from: string | null): readonly number[] {
+    const [only, ...others] = this.#host.peers().filter(({ address }) => address === from);
+    if (this.#host.sendsToAll || only === undefined || others.length > 0) return [nodeId];
+    return only.nodeId === nodeId || only.nodeId === this.#host.nodeId ? [nodeId] : [nodeId, only.nodeId];
   }
 
   /** The node that has sealed a packet. A leave message has no id in its header, and a mcast that of its originator. */
@@ -171,26 +177,31 @@ export class ReplayFilter {
     const join = this.#lastJoin;
     const isUnknownThere = receipt !== "current" && (verdict === "fresh" || verdict === "unproven");
     if (isUnknownThere && join !== null && nowMs - join.sentMs < JOIN_REPEAT_MS)
-      this.#send(this.#memberFor(sender, from), join.packet, ALL_RECEIVERS);
+      this.#send(sender, from, join.packet, ALL_RECEIVERS);
   }
 
-  #challenge(nodeId: number, from: string): void {
+  #challenge(nodeId: number, from: string | null): void {
     const { guard } = this;
-    const nowMs = this.#host.now();
-    if (!guard.mayChallenge(nodeId, nowMs)) return;
-    const nonce = guard.nonce(nodeId, nowMs);
+    const nonce = guard.nonce(nodeId, this.#host.now());
     this.#sendControl(nodeId, from, "challenge", nonce, guard.receipt(nodeId));
     // An earlier version of this project may have replaced the process, and answers only this.
     if (guard.labels(nodeId)) this.#sendControl(nodeId, from, "echo", nonce);
+  }
+
+  /** Counts a challenge that the opened packet has caused, and logs when too many have had no answer. */
+  #countUnanswered(nodeId: number): void {
     const port = this.#host.peers().find((peer) => peer.nodeId === nodeId)?.port;
     if (port === undefined) return;
+    const nowMs = this.#host.now();
     const before = this.#unanswered.get(nodeId);
     const count = before !== undefined && nowMs - before.lastMs < SILENT_MS ? before.count + 1 : 1;
     this.#unanswered.set(nodeId, { count, lastMs: nowMs });
     if (count !== ONE_WAY_CHALLENGES) return;
     this.#host.log(
       "warning",
-      `Node ${nodeId} reaches this node but does not receive our packets. Check that UDP port ${port} is open there, and that it lists this node.`,
+      this.guard.isLabelled
+        ? `Node ${nodeId} reaches this node but does not receive our packets. Check that UDP port ${port} is open there, and that it lists this node.`
+        : `Node ${nodeId} is kept out: its packets no longer have replay protection, and it answers no challenge. If it now runs an older version, upgrade it again, or restart the other nodes one at a time. Otherwise its old packets are being replayed.`,
     );
   }
 
@@ -201,21 +212,17 @@ export class ReplayFilter {
 
   #sendControl(
     nodeId: number,
-    from: string,
+    from: string | null,
     kind: ChallengeKind,
     nonce: Uint8Array,
     receipt?: Uint8Array | null,
   ): void {
-    this.#send(
-      this.#memberFor(nodeId, from),
-      encodeChallenge(this.#host.nodeId, kind, nonce, receipt),
-      nodeId,
-    );
+    this.#send(nodeId, from, encodeChallenge(this.#host.nodeId, kind, nonce, receipt), nodeId);
   }
 
-  #send(nodeId: number, packet: Uint8Array, receiver: number): void {
+  #send(nodeId: number, from: string | null, packet: Uint8Array, receiver: number): void {
     const sealed = new Uint8Array(this.guard.sealedLength(packet.length));
     this.guard.seal(packet, 0, packet.length, sealed, 0, receiver);
-    this.#host.send(nodeId, sealed);
+    for (const member of this.#membersFor(nodeId, from)) this.#host.send(member, sealed);
   }
 }
