@@ -15,6 +15,7 @@ export { isOpenFailure } from "./envelope/packet-envelope.ts";
 export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
 export { withoutLabels } from "./envelope/without-labels.ts";
 export { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";
+export { CounterWindow } from "./replay/counter-window.ts";
 export { MESSAGE_LANE, NONCE_BYTES, RECEIPT_BYTES, SHORT_NONCE_BYTES } from "./replay/guarded-peer.ts";
 export { ALL_RECEIVERS, ReplayGuard, type Verdict } from "./replay/replay-guard.ts";
 export { checkSecrets, secretEnvelope } from "./secret.ts";

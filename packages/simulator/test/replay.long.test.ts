@@ -1,4 +1,4 @@
-import { ReplayGuard } from "@corosync/crypto/internal";
+import { CounterWindow, ReplayGuard } from "@corosync/crypto/internal";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
 import { type Fault, PROFILES, runSimulation } from "../src/index.ts";
@@ -13,6 +13,10 @@ const SEED_COUNT = Number(process.env["REPLAY_SEEDS"] ?? 6);
 const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
 /** Within this time of a node's death or start, its links have changed and the living nodes have one ring. */
 const SETTLE_MS = 3500;
+const TOKEN_MS = 1000;
+const CONSENSUS_MS = 1200;
+/** The time that is allowed for a new ring, after a dead node's timeouts have expired. */
+const FORMING_MS = 200;
 const FIRST_FAULT_MS = 4000;
 const PHASE_MS = 4500;
 const REPLAYS_PER_MS = 0.4;
@@ -86,10 +90,17 @@ async function effectOfReplay(seed: number): Promise<string | null> {
   const isAlive = (nodeId: number) => network.cluster.node(nodeId).alive;
   /** The nodes that have installed the ring of all living nodes since the last change. */
   const settled = new Set<number>();
+  let down: { readonly nodeId: number; readonly atMs: number } | null = null;
   const check = ({ nowMs, nodeId, kind, text }: TraceEvent): void => {
     const effect = () => fail(`node ${nodeId}: ${kind} ${text}`);
+    // Totem itself drops most duplicates. But they pass for signs of life, and so keep a dead node in the ring.
+    const limitMs = (profile.failureTimeoutMs || TOKEN_MS + CONSENSUS_MS) + FORMING_MS;
+    if (down !== null && nowMs - down.atMs > limitMs && settled.size < nodeCount - 1)
+      fail(`node ${down.nodeId} is not excluded ${limitMs} ms after its death`);
     if (kind === "start" || kind === "fault") {
-      changedMs.set(kind === "start" ? nodeId : Number(/node (\d+)/.exec(text)![1]), nowMs);
+      const changed = kind === "start" ? nodeId : Number(/node (\d+)/.exec(text)![1]);
+      changedMs.set(changed, nowMs);
+      down = kind === "fault" ? { nodeId: changed, atMs: nowMs } : null;
       settled.clear();
     } else if (kind === "regular") {
       const living = network.cluster?.ids.filter(isAlive) ?? [];
@@ -117,7 +128,7 @@ async function effectOfReplay(seed: number): Promise<string | null> {
     ...PROFILES.calm,
     links: seed % 3,
     encryption: 1,
-    tokenTimeoutMs: 1000,
+    tokenTimeoutMs: TOKEN_MS,
     failureTimeoutMs: random.pick([0, 400]),
     load: random.pick([0, 5]),
     messageBytes: 3000,
@@ -140,34 +151,39 @@ async function effectOfReplay(seed: number): Promise<string | null> {
 describe("packets that the network sends again (spec replay)", () => {
   const seeds = Array.from({ length: SEED_COUNT }, (_, i) => FIRST_SEED + i);
 
-  it.each(seeds)("cause no ring, no change of a link and no suspicion: seed %d", async (seed) => {
-    expect(await effectOfReplay(seed)).toBeNull();
-  });
+  it.each(seeds)(
+    "cause no ring, no change of a link, no suspicion and no late exclusion: seed %d",
+    async (seed) => {
+      expect(await effectOfReplay(seed)).toBeNull();
+    },
+  );
 
-  /** Makes the guard accept the packets that it would refuse for this reason. */
-  function accept(refusal: "repeated" | "unproven"): void {
+  function takeOut(part: "window" | "challenge"): void {
     const { judge } = ReplayGuard.prototype;
-    const spy = vi.spyOn(ReplayGuard.prototype, "judge").mockImplementation(function (
-      this: ReplayGuard,
-      sender,
-      lane,
-    ) {
-      const verdict = judge.call(this, sender, lane);
-      const isAccepted = verdict === refusal || (refusal === "repeated" && verdict === "overtaken");
-      return isAccepted ? "fresh" : verdict;
-    });
+    const spy =
+      part === "window"
+        ? vi.spyOn(CounterWindow.prototype, "take").mockReturnValue("fresh")
+        : vi.spyOn(ReplayGuard.prototype, "judge").mockImplementation(function (
+            this: ReplayGuard,
+            sender,
+            lane,
+          ) {
+            const verdict = judge.call(this, sender, lane);
+            return verdict === "unproven" ? "fresh" : verdict;
+          });
     onTestFinished(() => spy.mockRestore());
   }
 
   it.each([
-    ["window", "knet", "repeated", 2],
-    ["challenge", "udpu", "unproven", 3],
-    ["challenge", "knet", "unproven", 2],
+    ["window", "udpu", 3],
+    ["window", "knet", 2],
+    ["challenge", "udpu", 3],
+    ["challenge", "knet", 2],
   ] as const)(
     "are noticed by this check when the %s is taken out, over %s",
-    async (_part, _transport, refusal, seed) => {
-      accept(refusal);
-      expect(await effectOfReplay(seed)).toMatch(/regular|link|suspected|K1/);
+    async (part, _transport, seed) => {
+      takeOut(part);
+      expect(await effectOfReplay(seed)).toMatch(/regular|excluded|link|suspected|K1/);
     },
   );
 });
