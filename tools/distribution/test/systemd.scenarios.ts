@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process";
-import { readdirSync, rmSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
@@ -7,7 +7,7 @@ import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
 
-it("under systemd and without real-time scheduling, the daemon starts, logs, and replaces corosync.conf", {
+it("under systemd and without real-time scheduling, the daemon starts, logs, and replaces its file and key", {
   timeout: 300_000,
 }, async () => {
   const { folder, debianPackage } = await buildDistribution(true);
@@ -31,6 +31,25 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
       "Installed /etc/corosync/corosync.conf with config_version 2",
     ),
   );
+
+  const guide = readFileSync(new URL("../../../docs/daemon.md", import.meta.url), "utf8");
+  const recipe = /### Rotating the key regularly.*?```sh\n(.*?)```/s.exec(guide)![1]!;
+  const key = () => machine.run(["sha256sum", "/etc/corosync/authkey"]);
+  const firstKey = key();
+  machine.run(["sh", "-ec", recipe]);
+  // The test cannot wait for midnight.
+  machine.run(
+    ["tee", "--append", "/etc/systemd/system/corosync-rotate-key.timer"],
+    "[Timer]\nOnActiveSec=1ms\nAccuracySec=1ms\n",
+  );
+  machine.run(["systemctl", "daemon-reload"]);
+  machine.run(["systemctl", "restart", "corosync-rotate-key.timer"]);
+  await waitFor(() =>
+    expect(machine.run(["journalctl", "--unit", "corosync-rotate-key"])).toContain(
+      "All nodes run with the new key",
+    ),
+  );
+  expect(key()).not.toBe(firstKey);
 
   machine.run(["systemctl", "stop", "corosync"]);
   expect(machine.run(["systemctl", "show", "--property=Result", "corosync"])).toBe("Result=success\n");
