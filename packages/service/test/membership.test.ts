@@ -1,6 +1,10 @@
 import { describe, expect, it } from "vitest";
+import { encodeCall } from "../src/client/call-queue.ts";
 import { encodeMessage, type ProtocolMessage } from "../src/defined/messages.ts";
+import { REQUEST } from "../src/defined/protocol.ts";
+import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
+import { TestClient } from "../src/testing/index.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
 import { changeStorage } from "./recovery-steps.ts";
 
@@ -23,6 +27,17 @@ describe("a node whose process has ended", () => {
     ring.form(1, 2, 3);
     ring.pass(FIRST_DELAY_MS);
     expect(ring.states).toEqual(ALL_SERVING);
+  });
+
+  it("causes no report of a loss if it was interrupted like the others", async () => {
+    const ring = JournalRing.formed();
+    for (const nodeId of ring.nodeIds) ring.interruptsAt.set(nodeId, "slow");
+    ring.stall(3, "reset");
+    await expect(ring.on(1).add("slow")).rejects.toThrow(OutcomeUnknownError);
+    ring.killProcess(3);
+    ring.pass(FIRST_DELAY_MS);
+    expect(ring.states).toEqual(ALL_SERVING);
+    expect(ring.status(1, "problem")).not.toContain("may be lost");
   });
 
   it("is not made a member by a late hello", () => {
@@ -267,6 +282,13 @@ describe("a node that sends no hello", () => {
     expect(ring.status(1, "reason")).toContain("It waits for node 2");
   });
 
+  it("is awaited like an absent one while it loads the service, and is no problem", () => {
+    const ring = withSilent(2, 3);
+    for (const _ of ring.change(1, 2, 3)) ring.node(1).engines[0]!.sync?.memberLoading?.(2);
+    expect(ring.status(1, "reason")).toContain("It waits for node 2");
+    expect(ring.status(1, "problem")).toBeUndefined();
+  });
+
   it("does not become a member by a hello after the synchronization", () => {
     const ring = withSilent(3);
     ring.form(1, 2, 3);
@@ -280,10 +302,13 @@ describe("a node that sends no hello", () => {
 
 it("a caller that disconnects while its node waits has left when the node serves again", async () => {
   const ring = JournalRing.formed();
-  await ring.on(1).addCaller();
+  const client = new TestClient(ring.node(1).engines[0]!);
+  client.ask(encodeCall(REQUEST.command, `addCaller ${serialize(undefined)}`, "addCaller"));
+  ring.settle();
+  expect(await ring.on(2).count()).toBe(1);
   ring.isQuorate = () => false;
   ring.form(1, 2, 3);
-  await ring.disconnect(1);
+  client.close();
   ring.isQuorate = () => true;
   ring.form(1, 2, 3);
   expect(await ring.on(2).all()).toEqual([]);

@@ -146,6 +146,24 @@ it.each<[string, (replica: LocalReplica) => void, string[]]>([
   expect(outputs).toEqual(expected);
 });
 
+describe("the progress of a lost state machine", () => {
+  it("is that of its copy, and outlasts the loss of the next one", () => {
+    const { replica } = setUp();
+    replica.acceptSaved(copyOf("a"), 0);
+    replica.accept(copyOf("a"), 0);
+    replica.completedEntries = 7;
+    for (const reason of ["killed", "killed again"]) replica.loseMachine(reason);
+    expect(replica.lostProgress).toEqual({ epochId: "epoch", completed: 7 });
+  });
+
+  it("is not known for a saved copy, whose commands were answered before the restart", () => {
+    const { replica } = setUp();
+    replica.acceptSaved(copyOf("a"), 0);
+    replica.loseMachine("killed");
+    expect(replica.lostProgress).toBeUndefined();
+  });
+});
+
 describe("tasks", () => {
   it("get their results in order", () => {
     const { replica, tasks } = setUp();

@@ -258,6 +258,16 @@ describe("a loss", () => {
     expect(plan(members, { withoutService: [1, 2] }).copy.loss).not.toBeNull();
   });
 
+  it.each([
+    ["is not reported", "the entries before it", { epochId: epochOf(4).id, completed: 2 }],
+    ["is reported", "that entry", { epochId: epochOf(4).id, completed: 3 }],
+    ["is reported", "nothing of another round", { epochId: epochOf(2).id, completed: 0 }],
+  ])("%s after an interruption if a lost state machine had completed %s", (verdict, _, lostProgress) => {
+    const interrupted = [1, 2].map((nodeId) => member(nodeId, interruptedAt(3, nodeId)));
+    const { loss } = plan([...interrupted, member(3, null, { lostProgress })]).copy;
+    expect(loss === null ? "is not reported" : "is reported").toBe(verdict);
+  });
+
   const five = { voters: votersOf(1, 2, 3, 4, 5) };
 
   it.each<[string, Announced[], Partial<RoundFacts>?]>([
