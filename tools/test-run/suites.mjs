@@ -13,8 +13,8 @@ import { AREAS } from "./mutation-areas.mjs";
  * @property {boolean} [nightly] whether `npm test -- nightly` runs it
  */
 
-/** The first release of each line of Node that the packages' `engines` allow. */
-const OLDEST_NODES = ["20.19.0", "22.0.0", "23.0.0", "24.0.0", "25.0.0", "26.0.0"];
+/** The first release of each line of Node that the `engines` of all packages allow. The store needs `crc32` of 22.2. */
+const OLDEST_NODES = ["20.19.0", "22.2.0", "23.0.0", "24.0.0", "25.0.0", "26.0.0"];
 const SCENARIOS = ".scenarios.ts";
 /** @type {Record<string, string[]>} */
 const PROGRAMS = {
