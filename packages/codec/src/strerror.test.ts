@@ -54,7 +54,7 @@ describe("strerror", () => {
 
 describe("strerrorWithNumber", () => {
   it("adds the number", async () => {
-    expect(strerrorWithNumber(thrownBy(() => readFileSync("/")))).toBe("Is a directory (21)");
+    expect(strerrorWithNumber(thrownBy(() => readFileSync("/none")))).toBe("No such file or directory (2)");
     const socketError = await new Promise((resolve) => {
       const socket = createSocket("udp4");
       socket.once("error", (error) => {

@@ -1,4 +1,13 @@
-import { closeSync, existsSync, mkdirSync, openSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  existsSync,
+  mkdirSync,
+  openSync,
+  rmSync,
+  symlinkSync,
+  unlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
 import { ProtocolError } from "../../protocol/frame.ts";
@@ -53,7 +62,7 @@ it("refuses a symbolic link to a folder", () => {
   const link = `/dev/shm/qb-${process.pid}-1-2-link`;
   symlinkSync(FOLDER, link);
   expect(() => checkedPaths(ringsIn(link))).toThrow(ProtocolError);
-  rmSync(link);
+  unlinkSync(link);
 });
 
 it("refuses another user's folder or file", () => {
