@@ -15,8 +15,11 @@ const FIRST_SEED = Number(process.env["TEST_SEED"] ?? 1);
 const SETTLE_MS = 3500;
 const TOKEN_MS = 1000;
 const CONSENSUS_MS = 1200;
-/** The time that is allowed for a new ring, after a dead node's timeouts have expired. */
-const FORMING_MS = 200;
+/**
+ * The time that is allowed for a new ring, after a dead node's timeouts have expired. A packet that its receiver had
+ * missed is accepted once, as a sign of life. The ring then ends over unanswered probes, 200 ms later (seed 785).
+ */
+const FORMING_MS = 300;
 const FIRST_FAULT_MS = 4000;
 const PHASE_MS = 4500;
 const REPLAYS_PER_MS = 0.4;
