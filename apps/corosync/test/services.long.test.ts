@@ -77,7 +77,7 @@ describe("a service section", () => {
       while (!existsSync("${gate}")) await new Promise((resolve) => setTimeout(resolve, 10));
       export const service = defineService({ ...${JSON.stringify(common)}, initial: () => ({}), commands: { one: () => 1 } });`,
     );
-    sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\n}` });
+    sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\nstart_wait: 1\n}` });
     await start().logged(READY);
     await using cluster = await connect({ socketDirectory: sandbox.path });
     const service = defineService({ ...common, initial: () => ({}), commands: { one: () => 0 } });

@@ -7,8 +7,11 @@ import type { LateService } from "../late-service.ts";
 import type { ServicePackage, ServiceSettings } from "../service-package.ts";
 import { limitOf, ProcessRunner } from "./process-runner.ts";
 
-/** Most modules load sooner. A mistake in one then fails the start, and its service needs no further ring. */
-const DEFAULT_START_WAIT_MS = 1000;
+/**
+ * A healthy module loads sooner, even while its host boots. A mistake in it then fails the start, its service needs no
+ * further ring, and it may have an engine of its own, which cannot be added later.
+ */
+const DEFAULT_START_WAIT_MS = 5000;
 
 /**
  * Returns the `service` export of a module, for `createEngineOf`. The module is first imported in a process of its own,
