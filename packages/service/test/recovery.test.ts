@@ -324,6 +324,26 @@ describe("after a clean stop of all nodes", () => {
     expect(losses(ring, 1)).toHaveLength(1);
   });
 
+  it("a node that stops while it still writes the record of its first round keeps its state", async () => {
+    const ring = JournalRing.formed(journal(), [1]);
+    let held: (() => void)[] | null = null;
+    changeStorage(ring, 1, (real) => ({
+      save: (text, done) => (held === null ? real.save(text, done) : held.push(() => real.save(text, done))),
+    }));
+    await ring.on(1).add("saved");
+    await ring.stop(1);
+    const writes: (() => void)[] = [];
+    held = writes;
+    await startAgain(ring, [1], "joining");
+    const stopped = ring.stop(1);
+    await ring.settleUntil(() => writes.length === 2);
+    held = null;
+    for (const write of writes) write();
+    await stopped;
+    await startAgain(ring, [1]);
+    expect(await ring.on(1).all()).toEqual(["saved"]);
+  });
+
   it("callers have left, and timers that fell due meanwhile run", async () => {
     const ring = JournalRing.formed(journal({ merge: concatenate }), [1]);
     await ring.on(1).addCaller();
@@ -349,23 +369,30 @@ describe("after a clean stop of all nodes", () => {
     expect((await ring.on(2).context()).now).toBe(timeOfDayMs + 1000);
   });
 
-  it.each([journal(), journal({ merge: concatenate })])(
-    "one clock that is ahead does not move the agreed time (%#)",
-    async (service) => {
-      for (const aheadId of [1, 2, 3]) {
-        const ring = JournalRing.formed(service);
-        await ring.on(1).later({ line: "not due", ms: 60_000 });
-        await ring.stop(1, 2, 3);
-        for (const nodeId of ring.nodeIds)
-          ring.start(nodeId, { timeOfDayMs: nodeId === aheadId ? 86_400_000 : 1000 });
-        await restored(ring, ring.nodeIds);
-        ring.form(aheadId);
-        ring.form(1, 2, 3);
-        expect((await ring.on(aheadId).context()).now).toBe(1000);
-        expect(await ring.on(1).all()).toEqual([]);
-      }
-    },
-  );
+  it("one clock that is ahead does not move the agreed time", async () => {
+    for (const aheadId of [1, 2, 3]) {
+      const ring = JournalRing.formed();
+      await ring.on(1).later({ line: "not due", ms: 60_000 });
+      await ring.stop(1, 2, 3);
+      for (const nodeId of ring.nodeIds)
+        ring.start(nodeId, { timeOfDayMs: nodeId === aheadId ? 86_400_000 : 1000 });
+      await restored(ring, ring.nodeIds);
+      ring.form(aheadId);
+      ring.form(1, 2, 3);
+      expect((await ring.on(aheadId).context()).now).toBe(1000);
+      expect(await ring.on(1).all()).toEqual([]);
+    }
+  });
+
+  it("a node that serves alone counts the time for which it was stopped", async () => {
+    const ring = JournalRing.formed(journal({ merge: concatenate }));
+    await ring.on(1).later({ line: "not due", ms: 60_000 });
+    await ring.stop(1, 2, 3);
+    ring.start(1, { timeOfDayMs: 7000 });
+    await restored(ring, [1]);
+    ring.form(1);
+    expect((await ring.on(1).context()).now).toBe(7000);
+  });
 
   it("a node that stops before its withdrawal is delivered saves nothing, and says so", async () => {
     const ring = JournalRing.formed();

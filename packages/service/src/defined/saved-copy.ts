@@ -20,6 +20,8 @@ export async function saveCopy(parts: ServiceParts): Promise<void> {
   // A pending entry may yet be interrupted, which changes the description of the copy.
   await replica.ask({ type: "reset" });
   if (replica.copy === null) return;
+  // A record that is still being written then removes the old snapshot, which must not hit the new one.
+  await new Promise((resolve) => replica.rewriteRecord(resolve));
   const snapshotId = await host.storage.writeSnapshot(textsOf(parts, replica.copy));
   await replica.recordSnapshot(snapshotId);
 }
@@ -35,7 +37,8 @@ async function* textsOf({ replica }: ServiceParts, copy: Copy): AsyncGenerator<s
 }
 
 /** @throws Error if the snapshot cannot be used, or the state machine is lost meanwhile */
-export async function restoreCopy({ replica, host, self }: ServiceParts, snapshotId: string): Promise<void> {
+export async function restoreCopy(parts: ServiceParts, snapshotId: string): Promise<void> {
+  const { replica, host, self, outline } = parts;
   const { machineLost } = replica;
   const sender = self.nodeId;
   let header: v.InferOutput<typeof savedHeaderSchema> | null = null;
@@ -60,7 +63,8 @@ export async function restoreCopy({ replica, host, self }: ServiceParts, snapsho
   });
   if ("failure" in result) throw new Error(result.failure);
   machineLost.throwIfAborted();
-  // This node's clock must not measure the downtime: if it is ahead, the agreed time of all nodes would follow it and
-  // never go back. The next round catches up with the clocks of the majority.
-  replica.acceptSaved(copy, header.nowMs - host.nowMs());
+  // If this node's clock is ahead, the agreed time of all nodes would follow it and never go back. So the next round catches
+  // up with the clocks of the majority. But a service that needs no quorum may run alone first, and `merge` may compare times.
+  const nowMs = outline.requireQuorum ? header.nowMs : Math.max(header.nowMs, host.timeOfDayMs());
+  replica.acceptSaved(copy, nowMs - host.nowMs());
 }
