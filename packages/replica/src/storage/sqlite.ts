@@ -71,7 +71,9 @@ export function openSqlite(path: string | null, access: "rwc" | "ro" = "rwc"): C
 
 /** Returns the code of an error of SQLite or of the system, or "". */
 export function codeOf(error: unknown): string {
-  return (error as NodeJS.ErrnoException | undefined)?.code ?? "";
+  const code = (error as { readonly code?: unknown } | undefined)?.code;
+  // A DOMException, such as that of an abort, has a number there.
+  return typeof code === "string" ? code : "";
 }
 
 /** A native module cannot be bundled, so it is loaded in a way that bundlers leave alone. */
