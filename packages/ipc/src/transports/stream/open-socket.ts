@@ -15,10 +15,10 @@ const BACKLOG = 128;
 export class AbstractNameError extends Error {
   override readonly name = "AbstractNameError";
 
-  /** @param obstacle completes "Node can open NAME only …", and begins the advice */
-  constructor(address: string, obstacle: string, cause: unknown) {
+  /** @param restriction completes "Node can open NAME only …", and begins the advice */
+  constructor(address: string, restriction: string, cause: unknown) {
     super(
-      `Node ${process.versions.node} (libuv ${process.versions.uv}) can open ${describeAddress(address)} only ${obstacle}, or use a Node whose libuv is not 1.48 to 1.50, such as the releases 20.20, 22.17 and 24.4 of nodejs.org, or later ones. Without C programs, socket files work too: set system.ipc_socket_dir in corosync.conf, and COROSYNC_SOCKET_DIR for the clients.`,
+      `Node ${process.versions.node} (libuv ${process.versions.uv}) can open ${describeAddress(address)} only ${restriction}, or use a Node whose libuv is not 1.48 to 1.50, such as the releases 20.20, 22.17 and 24.4 of nodejs.org, or later ones. Without C programs, socket files work too: set system.ipc_socket_dir in corosync.conf, and COROSYNC_SOCKET_DIR for the clients.`,
       { cause },
     );
   }
@@ -51,8 +51,8 @@ export async function listenSocket(listener: Server, address: string): Promise<v
     if (!isNameRefused(error, address)) throw error;
     // A worker cannot listen on a descriptor of its own: the primary process would use the one that has this number there.
     if (cluster.isWorker) {
-      const obstacle = "outside the workers of node:cluster. Listen in the primary process";
-      throw new AbstractNameError(address, obstacle, error);
+      const restriction = "outside the workers of node:cluster. Listen in the primary process";
+      throw new AbstractNameError(address, restriction, error);
     }
     await once(listener.listen({ fd: openNatively("bind", address) }, BACKLOG), "listening");
   }
@@ -93,8 +93,8 @@ function openNatively(call: "bind" | "connect", address: string): number {
   } catch (error) {
     // When a package is missing, Node adds where it was looked for.
     const [reason] = (error as Error).message.split("\n", 1);
-    const obstacle = `with the optional package koffi, which is not usable (${reason}). Install koffi`;
-    throw new AbstractNameError(address, obstacle, error);
+    const restriction = `with the optional package koffi, which is not usable (${reason}). Install koffi`;
+    throw new AbstractNameError(address, restriction, error);
   }
   return open(call, address);
 }
