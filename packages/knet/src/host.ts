@@ -35,6 +35,8 @@ export class Host {
   turn = 0;
   /** Whether a new process has pinged, replacing the one that sent messages, and has sent none itself yet. */
   hasRestarted = false;
+  /** When the host last answered a ping. */
+  answeredMs = Number.NEGATIVE_INFINITY;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #checkIntervalMs = CHECK_MS;
   #timedSequence = 0;
@@ -93,6 +95,7 @@ export class Host {
 
   /** Records that the host has answered the ping of `sentMs`. It is alive, so its other links must now answer theirs. */
   answered(sentMs: number, nowMs: number): void {
+    this.answeredMs = nowMs;
     if (sentMs >= this.#checkedMs) this.#checkIntervalMs = CHECK_MS;
     for (const link of this.links) {
       if (link === undefined) continue;

@@ -138,4 +138,14 @@ export class KnetCore {
   checkLinks(hostId: number): void {
     this.#monitor.checkLinks(hostId);
   }
+
+  /** Sends one additional ping on each link to a host. */
+  ping(hostId: number): void {
+    this.#monitor.ping(hostId);
+  }
+
+  /** When a host last answered a ping on any link, or minus infinity. */
+  pingAnsweredMs(hostId: number): number {
+    return this.hosts.get(hostId)?.answeredMs ?? Number.NEGATIVE_INFINITY;
+  }
 }

@@ -186,6 +186,11 @@ export class LinkMonitor {
     for (const link of host.links) if (link !== undefined) this.#check(link);
   }
 
+  ping(hostId: number): void {
+    for (const link of this.#table.hosts.get(hostId)?.links ?? [])
+      if (link !== undefined) this.#ping(link, true, "checked");
+  }
+
   /** Sends an untimed ping on every link. */
   forcePings(): void {
     this.#table.eachLink((link) => this.#ping(link, false));

@@ -101,6 +101,8 @@ export class Link {
   /** The time of the last answer, or -1 if there has been none since the link went down. */
   #answeredMs = -1;
   #answers = 0;
+  /** When the ping of the last of these answers was sent. */
+  #countedMs = Number.NEGATIVE_INFINITY;
   /** The number of our pings that the host has ignored while pinging us, or -1 while it answers. */
   #ignoredPings = -1;
   #oneWay = false;
@@ -188,10 +190,14 @@ export class Link {
     this.#unanswered = false;
     this.isRefused = false;
     this.loss.answered(sentMs, nowMs);
-    const { pongTimeoutMs, latencySamples, pongCount } = this.times;
+    const { pongTimeoutMs, latencySamples, pongCount, pingIntervalMs } = this.times;
     if (latencyMs > pongTimeoutMs) return false;
     this.#measure(latencyMs * 1000, latencySamples);
     if (this.connected) return false;
+    // After a failure, `pongCount` stands for a time, which additional pings must not shorten.
+    const isAdditional = sentMs - this.#countedMs + TICK_MS <= pingIntervalMs;
+    if (isAdditional && this.failuresMs.length > 0) return false;
+    this.#countedMs = sentMs;
     this.#answers++;
     return this.#answers > pongCount;
   }

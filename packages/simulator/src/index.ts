@@ -5,6 +5,13 @@ export { checkScenario, FAILURE_SCENARIOS } from "./faults/failure-scenarios.ts"
 export type { Fault } from "./faults/fault.ts";
 export { randomCuts } from "./faults/random-cuts.ts";
 export { FAULT_MS, runScenario, type Scenario } from "./faults/scenario.ts";
+export {
+  checkUnstableCase,
+  type Instability,
+  UNSTABLE_NODE_CASES,
+  unstableCase,
+  unstableFaults,
+} from "./faults/unstable-nodes.ts";
 export { PROFILES } from "./profile.ts";
 export type { SeededRandom } from "./runtime/seeded-random.ts";
 export { simulateService } from "./simulate-service.ts";

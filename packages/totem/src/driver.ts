@@ -109,6 +109,8 @@ export interface TotemDriverOptions {
    * are out of date until the next configuration change.
    */
   readonly onStalled?: () => void;
+  /** Whether a ring of these nodes would have quorum. No node is quarantined if it is needed. Default: a majority. */
+  readonly wouldBeQuorate?: (nodeIds: readonly number[]) => boolean | undefined;
   /** Defaults to the real clock and event loop. */
   readonly loop?: EventLoop;
   /**
@@ -337,6 +339,22 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     return this.#options.discoverMembers === true || this.#listed.some((member) => member.nodeId === nodeId);
   }
 
+  peers(): readonly number[] {
+    return this.#listed.map(({ nodeId }) => nodeId).filter((id) => id !== this.#options.nodeId);
+  }
+
+  wouldBeQuorate(nodeIds: readonly number[]): boolean | undefined {
+    return this.#options.wouldBeQuorate?.(nodeIds);
+  }
+
+  ping(nodeId: number): void {
+    this.transport.ping?.(nodeId);
+  }
+
+  pingAnsweredMs(nodeId: number): number | undefined {
+    return this.transport.pingAnsweredMs?.(nodeId);
+  }
+
   isOneWay(nodeId: number): boolean {
     return this.transport.isOneWay?.(nodeId) ?? false;
   }
@@ -346,11 +364,11 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   multicast(batch: PacketBatch): void {
-    this.transport.multicast(batch);
+    if (!this.totem.isSilent) this.transport.multicast(batch);
   }
 
   multicastControl(packet: Uint8Array): void {
-    this.transport.multicastControl(packet);
+    if (!this.totem.isSilent) this.transport.multicastControl(packet);
     this.#sendToSelf(packet);
   }
 

@@ -35,6 +35,7 @@ export function describeCause({ kind, by, ms, evidence = [], text }: Facts<Cause
     messageLost: "no member could retransmit a missing message",
     interfaceChanged: "the network interface went down or came up",
     forced: nodes ? `the nodelist no longer has ${nodes}` : "a new ring was requested",
+    unstable: nodes ? `${nodes} was unstable` : "this node or its connection was unstable",
   };
   return texts[kind] ?? text;
 }
@@ -54,6 +55,9 @@ export function describeLeft({ kind, by, ms, text }: Facts<LeftKind>, name = byI
     otherRing: "was in another ring, or restarted",
     failedToReceive: "failed to receive a message that the others had",
     leftBehind: "this node left the ring after failing to receive a message",
+    quarantined: `quarantined until it has been stable for ${seconds(ms)}`,
+    thisNodeQuarantined: `this node is quarantined until it has been stable for ${seconds(ms)}`,
+    unreliablePath: "the ring stalled, and is split until the path is reliable",
   };
   return texts[kind] ?? text;
 }

@@ -36,6 +36,7 @@ export interface NodesReason<Kind extends string> extends Reason<Kind> {
  * | `messageLost` | no member could retransmit a missing message | | |
  * | `interfaceChanged` | the network interface went down or came up | | |
  * | `forced` | a new ring was requested, or members were removed from the nodelist | the removed members | |
+ * | `unstable` | members were quarantined, or this node separated from the others | the quarantined members | |
  */
 export type CauseKind =
   | "started"
@@ -48,7 +49,8 @@ export type CauseKind =
   | "failedToReceive"
   | "messageLost"
   | "interfaceChanged"
-  | "forced";
+  | "forced"
+  | "unstable";
 
 /**
  * Why a node is not in the ring any more, or did not move to the new ring together with this node.
@@ -65,6 +67,9 @@ export type CauseKind =
  * | `otherRing` | it comes from another ring: it went on without this node, or has restarted | | |
  * | `failedToReceive` | it failed to receive a message that the others had, and gave up | | |
  * | `leftBehind` | this node failed to receive, and continues alone | | |
+ * | `quarantined` | the majority keeps it out until it is stable | | the quarantine time |
+ * | `thisNodeQuarantined` | this node is kept out, or keeps itself out, until it is stable | | the quarantine time |
+ * | `unreliablePath` | the ring stalled, the path to it loses packets, and no majority could decide | | |
  */
 export type LeftKind =
   | "shutDown"
@@ -76,7 +81,10 @@ export type LeftKind =
   | "unlisted"
   | "otherRing"
   | "failedToReceive"
-  | "leftBehind";
+  | "leftBehind"
+  | "quarantined"
+  | "thisNodeQuarantined"
+  | "unreliablePath";
 
 /**
  * How a node came into the ring. `started` applies only to this node. All others are `merged`, because even a node that

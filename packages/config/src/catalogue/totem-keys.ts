@@ -115,6 +115,13 @@ const TIMERS = section("totem", [
     use: "own",
   },
   {
+    name: "quarantine_time",
+    type: "u32",
+    fallback: "25000",
+    meaning: "milliseconds that an unstable node must be stable before it rejoins; 0 never keeps a node out",
+    use: "own",
+  },
+  {
     name: "trust_port_unreachable",
     type: "str",
     fallback: "no",

@@ -179,6 +179,7 @@ class RunningNode implements ClusterNode {
         log: (level, text) => platform.log("TOTEM", level, text),
         onFatal: (error) => platform.stop(error),
         onUnlisted: (address) => this.#names?.heardUnlisted(address),
+        wouldBeQuorate: (nodeIds) => this.votequorum.wouldBeQuorate(nodeIds),
         onStalled: () => this.executive.ringStalled(),
       },
       this.crypto?.envelope ?? null,

@@ -12,7 +12,7 @@ export interface WatchedCluster {
   /** The ring settings of the living nodes. */
   readonly ringConfigs: readonly Pick<
     TotemConfig,
-    "tokenTimeoutMs" | "consensusMs" | "joinMs" | "holdMs" | "mergeMs" | "failureTimeoutMs"
+    "tokenTimeoutMs" | "consensusMs" | "joinMs" | "holdMs" | "mergeMs" | "failureTimeoutMs" | "quarantineMs"
   >[];
   readonly nodes: readonly {
     readonly pausedForMs: number;
@@ -20,7 +20,11 @@ export interface WatchedCluster {
     readonly clients: readonly WatchedClient[];
   }[];
   node(id: number): {
-    readonly totem: { readonly state: string; readonly ringId: { readonly sequence: number } };
+    readonly totem: {
+      readonly separations: { readonly size: number };
+      readonly state: string;
+      readonly ringId: { readonly sequence: number };
+    };
   };
   isOneRing(ids: readonly number[]): boolean;
   describeStates(): string;
@@ -44,15 +48,25 @@ interface WatchedClient {
   send(bytes: number, count: number): void;
 }
 
+/** Whether a state is reached by `endMs`. If a node is quarantined meanwhile, the quarantine time is allowed in addition. */
+async function reaches(cluster: WatchedCluster, endMs: number, done: () => boolean): Promise<boolean> {
+  const { scheduler, profile } = cluster.context;
+  const isKeptOut = () => cluster.ids.some((id) => cluster.node(id).totem.separations.size > 0);
+  const wasKeptOut = isKeptOut();
+  if (done() || (await scheduler.runUntil(endMs, done))) return true;
+  if (!wasKeptOut && !isKeptOut()) return false;
+  const quarantineMs = Math.max(...cluster.ringConfigs.map((config) => config.quarantineMs));
+  return scheduler.runUntil(endMs + quarantineMs * (1 + 2 * profile.clockSkew), done);
+}
+
 /** L1: each component becomes one ring within the time that the membership protocol needs at most. */
 export async function formed(
   cluster: WatchedCluster,
   components: readonly (readonly number[])[],
 ): Promise<void> {
-  const { scheduler } = cluster.context;
   const done = (): boolean => components.every((ids) => cluster.isOneRing(ids));
   const boundMs = formationBoundMs(cluster);
-  if (done() || (await scheduler.runUntil(scheduler.nowMs + boundMs, done))) return;
+  if (await reaches(cluster, cluster.context.scheduler.nowMs + boundMs, done)) return;
   const wanted = components.map((ids) => ids.join("+")).join(" and ");
   throw new Violation(
     "L1",
@@ -84,7 +98,7 @@ export async function merged(cluster: WatchedCluster, wholeSinceMs: number): Pro
   const boundMs = 2 * Math.max(...timeoutsMs) * (1 + 2 * profile.clockSkew);
   const done = (): boolean => cluster.isOneRing(cluster.ids);
   const endMs = Math.max(scheduler.nowMs, wholeSinceMs + boundMs);
-  if (done() || (await scheduler.runUntil(endMs, done))) return;
+  if (await reaches(cluster, endMs, done)) return;
   throw new Violation(
     "L5",
     `no ring of all nodes ${Math.round(endMs - wholeSinceMs)} ms after the last fault: ${cluster.describeStates()}`,
@@ -106,7 +120,7 @@ export async function merging(cluster: WatchedCluster, ids: readonly number[]): 
     (ids.length + 4) * flightMs +
     cluster.linkUpMs +
     1;
-  if (await scheduler.runUntil(scheduler.nowMs + boundMs, () => ids.some(moved))) return;
+  if (await reaches(cluster, scheduler.nowMs + boundMs, () => ids.some(moved))) return;
   throw new Violation(
     "L2",
     `rings did not begin to merge within ${Math.round(boundMs)} ms: ${cluster.describeStates()}`,

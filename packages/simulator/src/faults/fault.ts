@@ -9,8 +9,10 @@ export type Fault = { readonly atMs: number } & (
       readonly forMs: number;
     }
   | {
-      /** Nothing arrives in this direction. */
+      /** Packets in this direction are lost, on all links. */
       readonly kind: "cut";
+      /** The probability of a loss. Default 1. */
+      readonly loss?: number;
       readonly from: readonly number[];
       readonly to: readonly number[];
       readonly forMs: number;

@@ -1,6 +1,7 @@
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Sites } from "../network/sites.ts";
+import type { QuorumSettings } from "../node/quorum-settings.ts";
 import type { SimulatedNode } from "../node/simulated-node.ts";
 import { PROFILES, type Profile } from "../profile.ts";
 import type { TraceEvent, TraceReader } from "../runtime/trace.ts";
@@ -11,6 +12,7 @@ import type { Fault } from "./fault.ts";
 /** When the faults of a scenario begin. By then the ring has formed and all links are up. */
 export const FAULT_MS = 15_000;
 const JOIN_MS = 10_000;
+const OUTAGE_MS = 1000;
 /** The interval at which the nodes' quorum is compared. */
 const SAMPLE_MS = 10;
 /** What the bound on an excluded node's quorum allows for the drift of clocks, and for forming its ring. */
@@ -23,6 +25,7 @@ export interface Scenario {
   /** The differences from a calm network without load. */
   readonly profile?: Partial<Profile>;
   readonly sites?: Sites;
+  readonly quorum?: QuorumSettings;
   readonly faults: readonly Fault[];
   /** How long the run goes on after `FAULT_MS`, in seconds. */
   readonly seconds: number;
@@ -45,6 +48,11 @@ export interface ScenarioOutcome {
   readonly stallMs: number;
   /** The same, counting only the time for which its node had a ring of one. */
   readonly aloneStallMs: number;
+  /**
+   * The periods of more than a second in which no program got its own message back on a node with quorum. They mean
+   * something only if the programs send more often than that.
+   */
+  readonly outages: readonly { readonly atMs: number; readonly ms: number }[];
   /** The median time after which a program got its own message back. */
   readonly medianDelayMs: number;
   /** The messages that the programs received, summed over all programs. */
@@ -69,7 +77,7 @@ export interface ScenarioOutcome {
  * @throws Violation when a checker finds one
  */
 export async function runScenario(scenario: Scenario, reader?: TraceReader): Promise<ScenarioOutcome> {
-  const { nodeCount = 3, faults, seconds, seed = 1, noise = 0, sites } = scenario;
+  const { nodeCount = 3, faults, seconds, seed = 1, noise = 0, sites, quorum } = scenario;
   const observer = new Observer(scenario);
   const { violation } = await runSimulation({
     seed,
@@ -83,6 +91,7 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
     workload: observer,
     check: (event) => observer.record(event),
     ...(sites && { sites }),
+    ...(quorum && { quorum }),
     ...(reader && { reader }),
   });
   if (violation !== null) throw violation;
@@ -112,6 +121,7 @@ class Observer implements Workload {
   readonly outcome = {
     stallMs: 0,
     aloneStallMs: 0,
+    outages: [] as ScenarioOutcome["outages"][number][],
     packetsPerNode: 0,
     medianDelayMs: 0,
     deliveries: 0,
@@ -131,6 +141,7 @@ class Observer implements Workload {
   readonly #aloneSinceMs = new Map<number, number>();
   #packetsBeforeFaults = 0;
   #pids = 0;
+  #servedMs = FAULT_MS;
   /** When the scenario ended. What happens later does not count for the outcome. */
   #endedMs: number | null = null;
   #cluster!: Cluster;
@@ -221,12 +232,19 @@ class Observer implements Workload {
       const sentMs = program.sentMs.shift()!;
       if (atMs >= 0) this.#delaysMs.push(nowMs - sentMs);
       this.#noteWait(program, nowMs);
+      if (atMs >= 0 && program.node.executive.quorum.quorate) this.#endOutage(nowMs);
     } else if (atMs >= 0 && kind === "regular") {
       const members = text.split(": ")[1]!;
       this.outcome.rings.push({ atMs, nodeId, members });
       if (members !== String(nodeId)) this.#aloneSinceMs.delete(nodeId);
       else if (!this.#aloneSinceMs.has(nodeId)) this.#aloneSinceMs.set(nodeId, nowMs);
     } else if (atMs >= 0 && kind === "log") this.outcome.log.push({ atMs, nodeId, text });
+  }
+
+  #endOutage(nowMs: number): void {
+    const ms = nowMs - this.#servedMs;
+    if (ms > OUTAGE_MS) this.outcome.outages.push({ atMs: this.#servedMs - FAULT_MS, ms });
+    this.#servedMs = nowMs;
   }
 
   #noteWait(program: Program, nowMs: number): void {
@@ -242,6 +260,7 @@ class Observer implements Workload {
     const { outcome } = this;
     const { nowMs } = this.#cluster.context.scheduler;
     this.#endedMs = nowMs;
+    this.#endOutage(nowMs);
     for (const program of this.#programs.values()) {
       if (!program.node.alive || program.sentMs.length === 0) continue;
       this.#noteWait(program, nowMs);

@@ -1,6 +1,9 @@
+import type { SeededRandom } from "../runtime/seeded-random.ts";
+
 interface Cut {
   readonly from: readonly number[];
   readonly to: readonly number[];
+  readonly loss: number;
 }
 
 /** Which nodes cannot reach which others, because of a partition or because one direction is cut. */
@@ -22,9 +25,9 @@ export class Separation {
     };
   }
 
-  /** Loses all packets in one direction between two nodes. Returns a function that ends this. */
-  cut(from: readonly number[], to: readonly number[]): () => void {
-    const cut = { from, to };
+  /** Loses packets in one direction, by default all. Returns a function that ends this. */
+  cut(from: readonly number[], to: readonly number[], loss = 1): () => void {
+    const cut = { from, to, loss };
     this.#cuts.add(cut);
     this.active = true;
     return () => {
@@ -39,9 +42,11 @@ export class Separation {
     this.active = false;
   }
 
-  allows(from: number, to: number): boolean {
+  allows(from: number, to: number, random: SeededRandom): boolean {
     if (this.#sides !== null && this.#sides.get(from) !== this.#sides.get(to)) return false;
-    for (const cut of this.#cuts) if (cut.from.includes(from) && cut.to.includes(to)) return false;
+    for (const cut of this.#cuts)
+      if (cut.from.includes(from) && cut.to.includes(to) && (cut.loss === 1 || random.chance(cut.loss)))
+        return false;
     return true;
   }
 

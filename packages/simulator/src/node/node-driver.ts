@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { TotemDriver, type TotemDriverOptions, type Transport } from "@corosync/totem";
+import { type PacketBatch, TotemDriver, type TotemDriverOptions, type Transport } from "@corosync/totem";
 import type { RingLog } from "../checkers/ring-log.ts";
 
 /** The daemon's driver, extended to give the checkers the events that are not visible on the network. */
@@ -24,6 +24,15 @@ export class NodeDriver extends TotemDriver {
     const { nodeId } = this.ringLog;
     if (target === nodeId) this.ringLog.tokenSent(nodeId, new ByteSpan(token.slice(0, length)));
     return super.sendToken(target, token, length);
+  }
+
+  /** Reports the mcasts of a silent node, because they do not reach the transport. */
+  override multicast(batch: PacketBatch): void {
+    const { bytes, offsets, lengths, count } = batch;
+    if (this.totem.isSilent)
+      for (let i = 0; i < count; i++)
+        this.ringLog.mcastSent(new ByteSpan(bytes.slice(offsets[i]!, offsets[i]! + lengths[i]!)));
+    super.multicast(batch);
   }
 
   override malformed(from: string, reason: string): void {

@@ -161,6 +161,14 @@ export class NodeKnet implements Transport, KnetControl {
     return true;
   }
 
+  ping(nodeId: number): void {
+    this.core.ping(nodeId);
+  }
+
+  pingAnsweredMs(nodeId: number): number {
+    return this.core.pingAnsweredMs(nodeId);
+  }
+
   checkLinks(nodeId: number): void {
     this.core.checkLinks(nodeId);
   }

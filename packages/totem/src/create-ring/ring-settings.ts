@@ -25,6 +25,7 @@ interface Limits {
 const LIMITS: Readonly<Record<SettingOfType<number>, Limits>> = {
   tokenTimeoutMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
   failureTimeoutMs: { min: 0, max: U32_MAX },
+  quarantineMs: { min: 0, max: U32_MAX },
   tokenWarningPercent: { min: 0, max: 100 },
   tokenRetransmitMs: { min: TIMEOUT_MIN_MS, max: U32_MAX },
   tokenRetransmitsBeforeLossConst: { min: 1, max: U32_MAX },

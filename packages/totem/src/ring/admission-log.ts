@@ -1,5 +1,6 @@
 import type { Join } from "../wire/join.ts";
 import type { RingEnvironment } from "./environment.ts";
+import type { Separation } from "./reachability/quarantine.ts";
 import type { Reachability } from "./reachability/reachability.ts";
 import type { Situation } from "./reachability/situation.ts";
 
@@ -63,6 +64,17 @@ export class AdmissionLog {
       current.isLogged = true;
       this.#warn(warning.text);
     }
+  }
+
+  /** Logs the beginning and the end of a quarantine, on both sides. */
+  separationsChanged(
+    before: ReadonlyMap<number, Separation>,
+    after: ReadonlyMap<number, Separation>,
+    _now: Situation,
+  ): void {
+    for (const [id, { kind, harm }] of after)
+      if (before.get(id)?.kind !== kind) this.#warn(`SEP ${id} ${kind} ${harm}`);
+    for (const id of before.keys()) if (!after.has(id)) this.#warn(`SEP ${id} ends`);
   }
 
   #warningAbout(id: number, now: Situation): Warning | null {

@@ -4,7 +4,7 @@ import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { joinSpacingMs } from "./join-pacing.ts";
 import { without } from "./node-set.ts";
-import type { Situation } from "./reachability/situation.ts";
+import { isMajority, type Situation } from "./reachability/situation.ts";
 import type { RingCore } from "./ring-core.ts";
 
 /** Connects `Reachability` to the ring: passes on the evidence, sends the hellos, and logs (spec totem 6.7). */
@@ -17,13 +17,16 @@ const HELLO_SPACING_PER_NODE_MS = 20;
 const NEWS_PART = 1 / 20;
 /** The least number of hellos within a lifetime, so that random loss does not end a verdict. */
 const HELLOS_PER_LIFETIME = 6;
+/** Stability probes need this time to tell a bad path from chance, however short Totem's timeouts are. */
+const FAILOVER_MIN_MS = 4000;
 
 function helloIntervalMs({ config, members }: RingCore): number {
   return Math.max(config.mergeMs, HELLO_SPACING_PER_NODE_MS * members.length);
 }
 
-function situation(core: RingCore): Situation {
-  const { nowMs, config, gather } = core;
+export function situation(core: RingCore): Situation {
+  const { nowMs, config, gather, environment } = core;
+  const peers = environment.peers();
   const lostJoinsMs = (spacingMs: number) => JOINS_LOST_MAX * (config.joinMs + spacingMs) + config.sendJoinMs;
   // An idle C ring is heard only once in this time.
   const mergeDetectIntervalMs = config.holdMs + config.mergeMs;
@@ -42,6 +45,12 @@ function situation(core: RingCore): Situation {
     // The first join of a GATHER goes to all without spacing.
     isGatherNew: nowMs - gather.enteredMs < lostJoinsMs(0),
     isListed: (nodeId) => isListed(core, nodeId),
+    peers,
+    wouldBeQuorate: (nodeIds) =>
+      environment.wouldBeQuorate?.(nodeIds) ?? isMajority(nodeIds.length, { peers }),
+    isSuspect: (nodeId) => core.quarantine.blame.isSuspect(nodeId),
+    failoverMs: Math.max(FAILOVER_MIN_MS, config.tokenTimeoutMs + config.consensusMs),
+    quarantineMs: config.quarantineMs,
   };
 }
 
@@ -79,7 +88,7 @@ export function noteMergeDetect(core: RingCore, { systemFrom, ringId, report }: 
 
 /** Records the candidates that had not agreed when a timeout expired, here or at another member. */
 export function noteTimedOut(core: RingCore, nodeIds: readonly number[]): void {
-  const recorded = nodeIds.filter((id) => isRecorded(core, id));
+  const recorded = nodeIds.filter((id) => isRecorded(core, id) && !core.ignores(id));
   core.reachability.timedOut(recorded, situation(core));
 }
 
@@ -144,7 +153,7 @@ export function exclusions(core: RingCore): readonly number[] {
     const isNews = core.reachability.notListed(id, now);
     if (isNews && !core.members.includes(id)) core.admissionLog.notListed(id);
   }
-  return core.reachability.exclusions(now);
+  return [...core.quarantine.exclusions(now), ...core.reachability.exclusions(now)];
 }
 
 /** Returns the lists to append to a join that is being sent, and records them as the reasons of its failed list. */

@@ -13,10 +13,11 @@ export const Timer = {
   statistics: 10,
   probe: 11,
   hello: 12,
+  stability: 13,
 } as const;
 
 export type TimerId = (typeof Timer)[keyof typeof Timer];
-const TIMER_COUNT = 13;
+const TIMER_COUNT = 14;
 /** The deadline of a timer that is not armed. */
 const NEVER = Number.POSITIVE_INFINITY;
 

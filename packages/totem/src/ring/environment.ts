@@ -53,6 +53,14 @@ export interface RingEnvironment {
   portOf?(nodeId: number): number | undefined;
   /** Whether the member list has a node, so that it may join. */
   isListed(nodeId: number): boolean;
+  /** The other nodes of the member list. */
+  peers(): readonly number[];
+  /** Whether a ring of these nodes would have quorum. Without an answer, that takes a majority of the member list. */
+  wouldBeQuorate?(nodeIds: readonly number[]): boolean | undefined;
+  /** Sends a ping of the transport to a node, if the transport has pings. */
+  ping?(nodeId: number): void;
+  /** When a node last answered such a ping; undefined if the transport has none. */
+  pingAnsweredMs?(nodeId: number): number | undefined;
   /** Whether the transport hears a node that does not hear this one, even if no ring packets arrive from it. */
   isOneWay?(nodeId: number): boolean;
   /** Reports that packets to a node seem to be lost, so that the transport can test its links to it. */

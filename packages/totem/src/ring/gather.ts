@@ -19,6 +19,7 @@ import { watchNodes } from "./liveness.ts";
 import { addAll, ascending, sameNodes, without } from "./node-set.ts";
 import { causeOf, notePause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { noteJoinOfC, proposeNeeded } from "./stability.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
 
 /**
@@ -42,6 +43,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   gather.changedMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
   addAll(gather.failed, exclusions(core));
+  proposeNeeded(core);
   core.detector.tokenNeeded(nowMs);
   watchNodes(core, without(gather.processors, gather.failed));
   sendJoinSoon(core);
@@ -132,6 +134,8 @@ export function consensusExpired(core: RingCore): void {
 export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
   if (wasPaused(core)) return;
+  noteJoinOfC(core, join);
+  if (core.ignores(join.systemFrom) && !join.leave) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
   const older = join.ringSequence < core.ringId.sequence;
   if (core.state === "gather" && isOvertaken(core, join)) return;

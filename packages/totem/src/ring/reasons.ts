@@ -25,6 +25,7 @@ export function causeOf(core: RingCore, reason: GatherReason, by: number): Reaso
   if (core.members.length === 0) return cause("started");
   const pausedMs = pauseSinceToken(core);
   if (pausedMs !== null) return cause("paused", [], pausedMs);
+  if (core.members.some((id) => core.ignores(id))) return separationCause(core);
   const silentMs = core.nowMs - core.rotation.lastReceivedMs;
   switch (reason) {
     case GatherReason.tokenLostInOperational: {
@@ -47,6 +48,12 @@ export function failureCause(failures: readonly Failure[]): Reason<CauseKind> {
   const evidence = sorted.map(({ kind }) => kind);
   const facts = { kind: "noAnswer", by, ms: 0, evidence } as const;
   return { ...facts, text: describeCause(facts) };
+}
+
+/** The cause when this node ignores a member. */
+export function separationCause({ members, quarantine }: RingCore): Reason<CauseKind> {
+  const quarantined = members.filter((id) => quarantine.separations.get(id)?.kind === "quarantined");
+  return cause("unstable", quarantined);
 }
 
 /** The cause when a new ring was explicitly requested. */
@@ -130,6 +137,12 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   if (newMembers.includes(id)) return because("otherRing");
   if (gather.leavers.has(id)) return because("shutDown");
   if (!isListed(core, id)) return because("unlisted");
+  const { separations } = core.quarantine;
+  const kinds = core.members.map((member) => separations.get(member)?.kind);
+  if (separations.get(id)?.kind === "quarantined") return because("quarantined", [], config.quarantineMs);
+  if (kinds.includes("quarantinedBy") || kinds.includes("withdrawn"))
+    return because("thisNodeQuarantined", [], config.quarantineMs);
+  if (separations.has(id)) return because("unreliablePath");
   const evidence = core.detector.evidenceAgainst(id);
   if (evidence !== null) return because(evidence);
   if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");

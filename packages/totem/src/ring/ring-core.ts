@@ -12,6 +12,7 @@ import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
 import { FailureDetector } from "./failure-detector.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
+import { Quarantine } from "./reachability/quarantine.ts";
 import { Reachability } from "./reachability/reachability.ts";
 import {
   FlowState,
@@ -23,10 +24,11 @@ import {
   RepairState,
   RotationState,
   SavedToken,
+  StallState,
 } from "./ring-state.ts";
 import { RttEstimator } from "./rtt-estimator.ts";
 import { TokenHold } from "./token-hold.ts";
-import { NO_FAILURE_TIMEOUT, type TotemConfig } from "./totem-config.ts";
+import { NO_FAILURE_TIMEOUT, NO_QUARANTINE, type TotemConfig } from "./totem-config.ts";
 
 /** The state of a node in the membership protocol (spec totem section 4). */
 export type MembershipState = "operational" | "gather" | "commit" | "recovery";
@@ -103,6 +105,8 @@ export class RingCore {
   repair: RepairState;
   readonly congestion = new CongestionWindow();
   readonly reachability: Reachability;
+  quarantine: Quarantine;
+  stall = new StallState();
   readonly admissionLog: AdmissionLog;
   readonly hello = new HelloState();
   readonly rtt = new RttEstimator();
@@ -142,6 +146,7 @@ export class RingCore {
     this.rotation = new RotationState(origin);
     this.repair = new RepairState(origin);
     this.reachability = new Reachability(nodeId);
+    this.quarantine = this.#newQuarantine();
     this.admissionLog = new AdmissionLog(nodeId, this.reachability, environment);
     this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
@@ -227,6 +232,18 @@ export class RingCore {
     this.detector.reconfigure(config.failureTimeoutMs, this.nowMs);
     if (this.started) this.armProbe();
     this.batch = packetBatch(config);
+    if (config.quarantineMs !== NO_QUARANTINE) return;
+    this.quarantine = this.#newQuarantine();
+    this.stall = new StallState();
+  }
+
+  #newQuarantine(): Quarantine {
+    return new Quarantine(this.nodeId, (id) => this.reachability.observe(id));
+  }
+
+  /** Whether the packets with which a node takes part in a ring are dropped (spec totem 6.8). */
+  ignores(nodeId: number): boolean {
+    return this.quarantine.separations.has(nodeId);
   }
 
   /** The failure timeout in effect, which is infinite if there is none. */

@@ -225,3 +225,15 @@ export class HelloState {
   /** When the report was last checked for news. */
   checkedMs = 0;
 }
+
+/** The progress of the ring, and the stability probes that a lack of it causes (spec totem 6.8). */
+export class StallState {
+  /** Since when progress is due. It lies in the future while the token may be held. */
+  sinceMs = 0;
+  /** The last packet that was delivered up to the last visit. */
+  deliveredSeq = 0;
+  /** When probes were last sent, up to when stalls have been blamed, and when there was last a reason for probes. */
+  probing: { sentMs: number; blamedMs: number; neededMs: number } | null = null;
+  /** The peers that are known to answer probes. */
+  readonly answerers = new Set<number>();
+}

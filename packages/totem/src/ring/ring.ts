@@ -1,11 +1,19 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../totem-behaviour.ts";
-import { checkHeader, describeHeaderFault, HeaderFault, isHeaderFault, PacketType } from "../wire/header.ts";
+import {
+  checkHeader,
+  describeHeaderFault,
+  HeaderFault,
+  isHeaderFault,
+  NODE_ID_AT,
+  PacketType,
+} from "../wire/header.ts";
 import { decodeHoldCancel } from "../wire/hold-cancel.ts";
 import { isLivenessProbe } from "../wire/liveness-probe.ts";
 import { decodeMergeDetect } from "../wire/merge-detect.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
+import { isStabilityProbe } from "../wire/stability-probe.ts";
 import { noteMergeDetect } from "./admission.ts";
 import { enterCommit, forwardCommitToken, receiveCommitToken } from "./commit.ts";
 import type { RingCounters } from "./counters.ts";
@@ -23,10 +31,12 @@ import {
 } from "./gather.ts";
 import { receiveProbe, suspect } from "./liveness.ts";
 import { enterOperational } from "./operational.ts";
+import type { Separation } from "./reachability/quarantine.ts";
 import { FORCED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
 import { GatherReason, type MembershipState, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
+import { expectProgress, receiveStabilityProbe } from "./stability.ts";
 import { clearCounters, STATISTICS_INTERVAL_MS } from "./statistics.ts";
 import { timerExpired, tokenLost } from "./timer-expiry.ts";
 import { expectReleasedToken, pathChanged, requestToken, tokenMissed } from "./token-timing.ts";
@@ -73,6 +83,17 @@ export class Ring {
   /** The nodes with which this one does not form a ring: they are not listed, are not heard, or do not hear it. */
   get excluded(): ReadonlyMap<number, "unlisted" | "unheard" | "oneWay"> {
     return this.core.reachability.verdicts;
+  }
+
+  /** The nodes that this one ignores because they are unstable, or because it is itself (spec totem 6.8). */
+  get separations(): ReadonlyMap<number, Separation> {
+    return this.core.quarantine.separations;
+  }
+
+  /** Whether this node ignores all others. Its multicasts must not reach them, because a C node would end its ring. */
+  get isSilent(): boolean {
+    const { size } = this.separations;
+    return size > 0 && size >= this.core.environment.peers().length && this.core.newMembers.length === 1;
   }
 
   get ringId(): RingId {
@@ -136,6 +157,7 @@ export class Ring {
     core.pause.checkedMs = core.nowMs;
     core.deadlines.arm(Timer.pause, core.nowMs + core.config.tokenTimeoutMs / 5);
     core.deadlines.arm(Timer.statistics, core.nowMs + STATISTICS_INTERVAL_MS);
+    expectProgress(core);
     core.transitions.gather(GatherReason.interfaceChange);
   }
 
@@ -202,8 +224,10 @@ export class Ring {
 
   /** Reports that the transport has received a packet of its own from a node. */
   heard(nodeId: number): void {
-    const { detector, environment } = this.core;
-    detector.heard(nodeId, environment.now());
+    const { detector, quarantine, environment } = this.core;
+    const nowMs = environment.now();
+    detector.heard(nodeId, nowMs);
+    quarantine.blame.heard(nodeId, nowMs);
   }
 
   /** Reports that packets to a node take another link from now on, so the last token may have been lost. */
@@ -262,6 +286,13 @@ export class Ring {
 
   #dispatch(type: number, packet: ByteSpan): string | null {
     const { core } = this;
+    if (type === PacketType.holdCancel && isStabilityProbe(packet)) {
+      receiveStabilityProbe(core, packet);
+      return null;
+    }
+    // A mcast may be a retransmission by another member, and the joins of an ignored node are still evidence.
+    const isCheckedLater = type === PacketType.mcast || type === PacketType.join;
+    if (!isCheckedLater && core.ignores(packet.u32(NODE_ID_AT))) return null;
     switch (type) {
       case PacketType.orfToken:
         core.counters.orf_token_rx++;

@@ -4,6 +4,7 @@ import { abandonRecovery, consensusExpired, joinTimerExpired, sendJoin } from ".
 import { probeTimerExpired } from "./liveness.ts";
 import { notePause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { stabilityTimerExpired } from "./stability.ts";
 import { statisticsTimerExpired } from "./statistics.ts";
 import { retransmitTimerExpired, sendTokenAgain } from "./token-timing.ts";
 
@@ -41,6 +42,9 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       break;
     case Timer.hello:
       helloTimerExpired(core);
+      break;
+    case Timer.stability:
+      stabilityTimerExpired(core);
       break;
     case Timer.join:
       joinTimerExpired(core);

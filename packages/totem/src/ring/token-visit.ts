@@ -13,6 +13,7 @@ import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, requestMissing, unansweredRequest } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceAtMost, sequenceDistance, sequenceLessThan } from "./sequence.ts";
+import { noteVisit } from "./stability.ts";
 import { armRetransmit, awaitToken, requestToken, sendTokenAgain, tokenReturned } from "./token-timing.ts";
 import { NO_FAILURE_TIMEOUT } from "./totem-config.ts";
 
@@ -104,7 +105,10 @@ function visit(core: RingCore, token: DataView): void {
   passToken(core, token, forward);
   // Install after sending the token, so that members install in parallel. C installs first, one member at a time.
   if (installs) core.transitions.operational();
-  if (core.state === "operational") deliverReceived(core);
+  if (core.state === "operational") {
+    deliverReceived(core);
+    noteVisit(core, token);
+  }
   armAfterVisit(core, token, forward);
   if (core.tokenSent.length > 0) runTokenCallbacks(core);
   // Callbacks that are still registered need further visits, so prevent an early hold until C would hold the token too.

@@ -8,6 +8,9 @@ export const DEFAULT_SEQNO_UNCHANGED_CONST = 30;
 /** The value of `failureTimeoutMs` that turns it off. */
 export const NO_FAILURE_TIMEOUT = 0;
 
+/** The value of `quarantineMs` that turns the handling of unstable nodes off. */
+export const NO_QUARANTINE = 0;
+
 /** The recommended failure timeout, and the default of nodes that are embedded in a program. */
 export const USUAL_FAILURE_TIMEOUT_MS = 800;
 
@@ -24,6 +27,11 @@ export interface TotemConfig {
    * removed from the member list. A node that is alive may then keep its quorum for a while after its exclusion.
    */
   readonly trustPortUnreachable: boolean;
+  /**
+   * How long a node must be stable before it may rejoin, after it has stalled the ring or failed repeatedly. With 0, no
+   * node is excluded or kept out for that. Default 25,000.
+   */
+  readonly quarantineMs: number;
   /** Percentage of the token timeout after which a missing token is logged; 0 is never. */
   readonly tokenWarningPercent: number;
   /** The longest time until a token is sent again. The time in use is derived from measured rotations. */
@@ -78,6 +86,7 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
   return {
     failureTimeoutMs: NO_FAILURE_TIMEOUT,
     trustPortUnreachable: false,
+    quarantineMs: 25_000,
     tokenWarningPercent: 75,
     tokenRetransmitMs,
     tokenRetransmitsBeforeLossConst: retransmits,

@@ -266,6 +266,10 @@ export class VirtualNode implements RingEnvironment {
     return true;
   }
 
+  peers(): readonly number[] {
+    return this.memberIds.filter((id) => id !== this.nodeId);
+  }
+
   isListed(nodeId: number): boolean {
     return this.memberIds.includes(nodeId);
   }

@@ -172,6 +172,14 @@ export class KnetTransport implements Transport {
     return this.knet.core.isOneWay(nodeId);
   }
 
+  ping(nodeId: number): void {
+    this.knet.core.ping(nodeId);
+  }
+
+  pingAnsweredMs(nodeId: number): number {
+    return this.knet.core.pingAnsweredMs(nodeId);
+  }
+
   checkLinks(nodeId: number): void {
     this.knet.core.checkLinks(nodeId);
   }

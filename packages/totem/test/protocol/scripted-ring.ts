@@ -95,6 +95,7 @@ export class ScriptedRing implements PacketSource {
           this.looped.push(packet.slice());
         },
         isListed: () => true,
+        peers: () => [],
         sendToken: (to, token, length) => {
           if (configured && !configured.includes(to)) return false;
           this.#record(to, token.slice(0, length));

@@ -48,6 +48,11 @@ export interface VotequorumServiceEngine extends ServiceEngine {
   readonly view: VotequorumView | null;
   /** Reads the votes from the node list in the map, after an owner with the option `isQuorate` has changed it. */
   readNodeList(): void;
+  /**
+   * Whether these nodes have enough votes for the present quorum, or undefined if the engine does not run. The quorum
+   * device counts while it votes for this node. A node that has never been a member counts as having no votes.
+   */
+  wouldBeQuorate(nodeIds: readonly number[]): boolean | undefined;
 }
 
 /**
@@ -107,6 +112,17 @@ class VotequorumEngine implements VotequorumServiceEngine {
     this.#parts = { state, notifications, sender, device, watch };
     // The first message of the first ring, before any synchronization.
     sender.ownNodeInfo();
+  }
+
+  wouldBeQuorate(nodeIds: readonly number[]): boolean | undefined {
+    if (this.#parts === null) return undefined;
+    const { state } = this.#parts;
+    const { members, quorate, synchronizing, voteCount, quorum } = state;
+    // Only the actual decision reflects options such as wait_for_all and auto_tie_breaker.
+    const isThisRing = nodeIds.length === members.length && members.every((id) => nodeIds.includes(id));
+    if (isThisRing && !synchronizing) return quorate;
+    const deviceVotes = voteCount.deviceCasts ? voteCount.deviceVotes : 0;
+    return nodeIds.reduce((sum, id) => sum + (state.find(id)?.votes ?? 0), deviceVotes) >= quorum;
   }
 
   readNodeList(): void {

@@ -15,6 +15,7 @@ export const DEFAULT_MTU_SEARCH_INTERVAL_S = 30;
 
 const MIN_I32 = -0x8000_0000;
 const MAX_I32 = 0x7fff_ffff;
+const DEFAULT_QUARANTINE_MS = 25_000;
 const DEFAULT_TOKEN_COEFFICIENT_MS = 650;
 /** Subtracted from the default hold time. It is one clock tick of the C daemon (1000 / HZ). */
 const HOLD_MARGIN_MS = 10;
@@ -70,7 +71,8 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     netMtuBytes: map.number("totem.netmtu", "u32") || defaultNetMtuBytes,
     cancelTokenHoldOnRetransmit: yesNo(map, "cancel_token_hold_on_retransmit", false),
     blockUnlistedIps: yesNo(map, "block_unlisted_ips", true),
-    // The C daemon does not have this key, so it is not published.
+    // The C daemon does not have these keys, so they are not published.
+    quarantineMs: map.number("totem.quarantine_time", "u32") ?? DEFAULT_QUARANTINE_MS,
     trustPortUnreachable: map.string("totem.trust_port_unreachable") === "yes",
   };
 }

@@ -24,7 +24,7 @@ type Conflict = readonly [reporter: number, reported: number];
 export function chooseExclusions(evidence: Evidence): readonly number[] {
   const candidates = without(evidence.gather.processors, evidence.gather.failed);
   const excluded: number[] = [];
-  for (const rule of [separatedFromThisNode, refusingThisNode, inConflict, disputed])
+  for (const rule of [separatedFromThisNode, refusingThisNode, suspectAccusers, inConflict, disputed])
     addAll(excluded, rule(without(candidates, excluded), evidence));
   return excluded;
 }
@@ -43,6 +43,13 @@ function refusingThisNode(candidates: readonly number[], evidence: Evidence): re
     candidates.filter((id) => observe(id).refuses(nodeId) && observe(id).helloMs > sinceMs);
   const hasWaited = refusingSince(gather.changedMs + REFUSAL_WAIT_PART * lifetimeMs).length > 0;
   return hasWaited ? refusingSince(gather.changedMs) : [];
+}
+
+/** The suspects whose failed lists have a healthy candidate. Totem would adopt those lists, and exclude the wrong node. */
+function suspectAccusers(candidates: readonly number[], evidence: Evidence): readonly number[] {
+  const { observe, isSuspect } = evidence;
+  const isHealthy = (id: number) => candidates.includes(id) && !isSuspect(id) && isResponsive(id, evidence);
+  return candidates.filter((id) => observe(id).attempt.join?.failed.some(isHealthy) && isSuspect(id));
 }
 
 /**
@@ -64,9 +71,9 @@ function inConflict(candidates: readonly number[], evidence: Evidence): readonly
 }
 
 /**
- * Excludes candidates until no conflict is left: first those that have stopped sending joins, then those with the most
- * conflicts, then those from the smaller ring, then those with the higher id. All nodes that hear the same joins make
- * the same choice, except that none excludes itself.
+ * Excludes candidates until no conflict is left: first those that have stopped sending joins, then suspects, then those
+ * with the most conflicts, then those from the smaller ring, then those with the higher id. All nodes that hear the same
+ * joins make the same choice, except that none excludes itself.
  */
 function resolve(
   conflicts: readonly Conflict[],
@@ -95,6 +102,7 @@ function resolve(
       .sort(
         (a, b) =>
           Number(a.isResponsive) - Number(b.isResponsive) ||
+          Number(evidence.isSuspect(b.id)) - Number(evidence.isSuspect(a.id)) ||
           b.opponents.size - a.opponents.size ||
           ringSizes.get(a.ring)! - ringSizes.get(b.ring)! ||
           b.id - a.id,

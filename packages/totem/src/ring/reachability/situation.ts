@@ -14,6 +14,8 @@ export interface Situation {
     /** When the last ring ended, and when the lists last changed. */
     readonly startedMs: number;
     readonly changedMs: number;
+    /** When this node last had the token of that ring. */
+    readonly lastTokenMs: number;
   };
   /** How long a verdict, a report or a packet counts as evidence. It is the consensus timeout, unless that is short. */
   readonly lifetimeMs: number;
@@ -23,4 +25,19 @@ export interface Situation {
   readonly isGatherNew: boolean;
   /** Whether the member list has a node. */
   isListed(nodeId: number): boolean;
+  /** The other nodes of the member list. */
+  readonly peers: readonly number[];
+  /** Whether a ring of these nodes would have quorum. */
+  wouldBeQuorate(nodeIds: readonly number[]): boolean;
+  /** Whether a node misses far more stability probes than most do. */
+  isSuspect(nodeId: number): boolean;
+  /** The stall that one dead node causes: the token timeout plus the consensus timeout, unless those are short. */
+  readonly failoverMs: number;
+  /** How long a quarantined node must be stable. */
+  readonly quarantineMs: number;
+}
+
+/** Whether so many nodes are more than half of the member list. */
+export function isMajority(count: number, { peers }: Pick<Situation, "peers">): boolean {
+  return 2 * count > peers.length + 1;
 }

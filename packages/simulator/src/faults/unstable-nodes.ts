@@ -1,0 +1,154 @@
+import { totemConfig } from "@corosync/totem";
+import { Violation } from "../checkers/violation.ts";
+import { SeededRandom } from "../runtime/seeded-random.ts";
+import type { Fault } from "./fault.ts";
+import { FAULT_MS, runScenario, type Scenario, type ScenarioOutcome } from "./scenario.ts";
+
+/** A fault of one node that lasts or repeats. */
+export type Instability = (
+  | { readonly kind: "loss"; readonly incoming: number; readonly outgoing: number }
+  | { readonly kind: "slow"; readonly packetMs: number }
+  | { readonly kind: "pause" | "kill" | "leave" }
+) & {
+  /** The node is faulty for `downMs`, then healthy for `upMs`, and so on. By default it is always faulty. */
+  readonly period?: { readonly downMs: number; readonly upMs: number };
+};
+
+const NO_CARRIER = { kind: "loss", incoming: 1, outgoing: 1 } as const;
+const TEN_OF_FIFTEEN = { downMs: 10_000, upMs: 5000 };
+
+/** The faults that the benchmark measures on real daemons, by what the node does. */
+export const UNSTABLE_NODE_CASES: Readonly<Record<string, Instability>> = {
+  "loses 70 % of what it receives": { kind: "loss", incoming: 0.7, outgoing: 0 },
+  "loses 40 % of what it receives": { kind: "loss", incoming: 0.4, outgoing: 0 },
+  "loses 70 % of what it sends": { kind: "loss", incoming: 0, outgoing: 0.7 },
+  "has no carrier for 10 s of every 15": { ...NO_CARRIER, period: TEN_OF_FIFTEEN },
+  "has no carrier for 4.5 s of every 5.5": { ...NO_CARRIER, period: { downMs: 4500, upMs: 1000 } },
+  "freezes for 10 s of every 15": { kind: "pause", period: TEN_OF_FIFTEEN },
+  "crashes 5 s after each start": { kind: "kill", period: TEN_OF_FIFTEEN },
+};
+
+/** The faults of a node up to `seconds` after `FAULT_MS`. @param peers the nodes whose paths to it lose packets */
+export function unstableFaults(
+  node: number,
+  peers: readonly number[],
+  instability: Instability,
+  seconds: number,
+  firstMs = FAULT_MS,
+): Fault[] {
+  const endMs = FAULT_MS + seconds * 1000;
+  const { downMs, upMs } = instability.period ?? { downMs: endMs, upMs: 0 };
+  const faults: Fault[] = [];
+  for (let atMs = firstMs; atMs < endMs; atMs += downMs + upMs) {
+    const time = { atMs, forMs: Math.min(downMs, endMs - atMs) };
+    if (instability.kind === "loss") {
+      const { incoming, outgoing } = instability;
+      if (incoming > 0) faults.push({ kind: "cut", from: peers, to: [node], loss: incoming, ...time });
+      if (outgoing > 0) faults.push({ kind: "cut", from: [node], to: peers, loss: outgoing, ...time });
+    } else if (instability.kind === "slow")
+      faults.push({ kind: "slow", node, packetMs: instability.packetMs, ...time });
+    else faults.push({ kind: instability.kind, node, ...time });
+  }
+  return faults;
+}
+
+/** A scenario in which a minority of the nodes is unstable, and programs send on the healthy ones. */
+export interface UnstableCase extends Scenario {
+  readonly nodeCount: number;
+  readonly unstable: readonly {
+    readonly node: number;
+    readonly peers: readonly number[];
+    readonly instability: Instability;
+  }[];
+}
+
+/** Draws a cluster, any minority of its nodes, and a fault for each of them that lasts or repeats for three minutes. */
+export function unstableCase(seed: number, nodeCountMax = 16): UnstableCase {
+  const random = new SeededRandom(Math.imul(seed, 0xc2b2ae35));
+  const nodeCount = Math.min(
+    nodeCountMax,
+    random.pick([3, 3, 3, 4, 5, 5, 3 + random.below(5), 3 + random.below(14)]),
+  );
+  const ids = random.shuffled(Array.from({ length: nodeCount }, (_, i) => i + 1));
+  const count = 1 + random.below(Math.floor((nodeCount - 1) / 2));
+  const seconds = 180;
+  const unstable = ids.slice(0, count).map((node) => {
+    const instability = drawInstability(random);
+    const others = random.shuffled(ids.filter((id) => id !== node));
+    const isPartial = instability.kind === "loss" && random.chance(0.25);
+    return {
+      node,
+      peers: isPartial ? others.slice(0, 1 + random.below(others.length)) : others,
+      instability,
+    };
+  });
+  return {
+    seed,
+    nodeCount,
+    unstable,
+    profile: {
+      links: random.pick([0, 1, 1]),
+      encryption: random.pick([0, 0, 1]),
+      failureTimeoutMs: random.pick([0, 0, 0, 800, 2000]),
+      delayMs: random.pick([0.5, 1, 2]),
+    },
+    faults: unstable.flatMap(({ node, peers, instability }) =>
+      unstableFaults(node, peers, instability, seconds, FAULT_MS + random.below(10_000)),
+    ),
+    seconds,
+    senders: ids.slice(count),
+    sendIntervalMs: 700,
+    messageBytes: random.pick([64, 1000]),
+  };
+}
+
+function drawInstability(random: SeededRandom): Instability {
+  // From 0.1 s to 50 s, with each order of magnitude equally likely.
+  const duration = () => Math.round(100 * 500 ** random.next());
+  const period = { downMs: duration(), upMs: duration() };
+  const loss = random.below(21) / 20;
+  const sometimes = random.chance(0.3) ? { period } : {};
+  return random.pick<Instability>([
+    { kind: "loss", incoming: loss, outgoing: 0, ...sometimes },
+    { kind: "loss", incoming: 0, outgoing: loss, ...sometimes },
+    { kind: "loss", incoming: loss, outgoing: random.below(21) / 20, ...sometimes },
+    { ...NO_CARRIER, period },
+    { kind: "pause", period },
+    { kind: "kill", period },
+    { kind: "slow", packetMs: random.pick([5, 20, 50, 200, 1000]), ...sometimes },
+  ]);
+}
+
+/**
+ * Runs a case, and checks that the unstable nodes do not stop the healthy ones (spec totem 19).
+ * @throws Violation
+ */
+export async function checkUnstableCase(scenario: UnstableCase): Promise<ScenarioOutcome> {
+  const { nodeCount, unstable, seconds } = scenario;
+  const outcome = await runScenario(scenario);
+  const { tokenTimeoutMs, consensusMs } = totemConfig(nodeCount);
+  const failoverMs = tokenTimeoutMs + consensusMs;
+  const lengthsMs = outcome.outages.map(({ ms }) => Math.round(ms));
+  const longestMs = Math.max(0, ...lengthsMs);
+  const longestMaxMs = (unstable.length === 1 ? 2.5 : 4) * failoverMs;
+  if (longestMs > longestMaxMs)
+    throw new Violation("U1", `the longest outage is ${longestMs} ms, but the limit is ${longestMaxMs} ms`);
+  const totalMs = lengthsMs.reduce((sum, ms) => sum + ms, 0);
+  const totalMaxMs = longestMaxMs + (seconds * 1000) / 4;
+  if (totalMs > totalMaxMs)
+    throw new Violation("U2", `the outages take ${totalMs} ms, but the limit is ${totalMaxMs} ms`);
+  // If only some paths of a node are faulty, the node at their other end is just as much to blame.
+  const involved = unstable.flatMap(({ node, peers }) =>
+    peers.length < nodeCount - 1 ? [node, ...peers] : node,
+  );
+  const healthy = (scenario.senders ?? []).filter((id) => !involved.includes(id));
+  for (const { atMs, nodeId, members } of outcome.rings) {
+    const missing = healthy.find((id) => !members.split(" ").includes(String(id)));
+    if (healthy.includes(nodeId) && missing !== undefined)
+      throw new Violation(
+        "U3",
+        `node ${nodeId} installs a ring of ${members} after ${Math.round(atMs)} ms, without the healthy node ${missing}`,
+      );
+  }
+  return outcome;
+}

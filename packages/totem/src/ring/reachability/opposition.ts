@@ -1,0 +1,40 @@
+import type { Harm, Opinion } from "../../wire/stability-probe.ts";
+
+/** What each node has observed about the others, by the id of the observer and then of the observed. */
+export type Findings = ReadonlyMap<number, ReadonlyMap<number, Pick<Opinion, "isSuspect" | "accusation">>>;
+
+/**
+ * Chooses the nodes that this one opposes, so that no accusation remains between the others (spec totem 6.8).
+ *
+ * An accusation shows only that two nodes cannot share a ring, and not which of them is at fault. So the nodes are
+ * ranked, and each is kept unless it conflicts with one that has been kept before. Nodes with the same findings make the
+ * same choice, except that none opposes itself.
+ *
+ * @param isQuarantined such nodes rank last, so that a decision is not reversed by chance
+ */
+export function chooseOpposed(
+  nodeId: number,
+  others: readonly number[],
+  findings: Findings,
+  isQuarantined: (nodeId: number) => boolean,
+): ReadonlyMap<number, Harm> {
+  const complaints = new Map<number, number>();
+  for (const observed of findings.values())
+    for (const [id, { isSuspect, accusation }] of observed)
+      if (isSuspect || accusation !== null) complaints.set(id, (complaints.get(id) ?? 0) + 1);
+  const ranked = others.toSorted(
+    (a, b) =>
+      Number(isQuarantined(a)) - Number(isQuarantined(b)) ||
+      (complaints.get(a) ?? 0) - (complaints.get(b) ?? 0) ||
+      a - b,
+  );
+  const accusation = (by: number, of: number) => findings.get(by)?.get(of)?.accusation;
+  const kept = [nodeId];
+  const opposed = new Map<number, Harm>();
+  for (const id of ranked) {
+    const [harm] = kept.flatMap((other) => accusation(other, id) ?? accusation(id, other) ?? []);
+    if (harm === undefined) kept.push(id);
+    else opposed.set(id, harm);
+  }
+  return opposed;
+}

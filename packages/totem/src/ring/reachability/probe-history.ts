@@ -1,0 +1,44 @@
+/** The number of recent probes that are remembered. */
+export const PROBES_KEPT = 32;
+/** So many equal results in a row show that a path is down, or that it is up. */
+const RUN_PROBES = 5;
+/** Jitter can move an answer into the interval of another one, so an answer may also count for the next interval. */
+const CREDIT_MAX = 2;
+
+/** Which of the recent stability probes a node has answered in time. Loss in either direction and delay look alike. */
+export class ProbeHistory {
+  /** Whether each probe was answered, the newest first. */
+  readonly #results: boolean[] = [];
+  #credit = 0;
+
+  /** Records an answer that has arrived in time. */
+  answered(): void {
+    this.#credit = Math.min(this.#credit + 1, CREDIT_MAX);
+  }
+
+  /** Ends the interval of one probe. */
+  endInterval(): void {
+    if (this.#results.unshift(this.#credit > 0) > PROBES_KEPT) this.#results.pop();
+    this.#credit = Math.max(0, this.#credit - 1);
+  }
+
+  get misses(): number {
+    return this.#results.filter((isAnswered) => !isAnswered).length;
+  }
+
+  get hasMissedLast(): boolean {
+    return this.#results[0] === false;
+  }
+
+  get isUp(): boolean {
+    return this.#endsWith(true, RUN_PROBES);
+  }
+
+  get isDown(): boolean {
+    return this.#endsWith(false, RUN_PROBES);
+  }
+
+  #endsWith(result: boolean, count: number): boolean {
+    return this.#results.length >= count && this.#results.lastIndexOf(!result, count - 1) === -1;
+  }
+}

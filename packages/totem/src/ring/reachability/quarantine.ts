@@ -1,0 +1,209 @@
+/**
+ * Keeps an unstable node from stopping the healthy majority (spec totem 6.8). Totem excludes a node only if it stays
+ * silent for its timeouts, and admits it again as soon as it is heard. A node that is half dead therefore stalls ring
+ * after ring. The remedy is to *ignore* its ring packets, so that to Totem it is simply dead:
+ *
+ * 1. Each node *accuses* the nodes that it blames for too much harm (`Blame`).
+ * 2. From the accusations of all, each node chooses the nodes that it *opposes* (`chooseOpposed`).
+ * 3. A node is *quarantined* while its opponents are a majority, and would be quorate by themselves.
+ *
+ * This is safe, because ignoring a node is the same as losing its packets, which Totem must tolerate anyway. Only the
+ * first step has a memory. The others are computed anew from opinions that expire, so a quarantine ends with the last
+ * accusation, and at once when an opponent fails that was needed for quorum.
+ */
+
+import { invariantViolated } from "@corosync/codec";
+import type { Harm, Opinion, Opinions } from "../../wire/stability-probe.ts";
+import { without } from "../node-set.ts";
+import { Blame } from "./blame.ts";
+import { chooseOpposed, type Findings } from "./opposition.ts";
+import type { Observation } from "./peer.ts";
+import { isMajority, type Situation } from "./situation.ts";
+import { Withdrawal } from "./withdrawal.ts";
+
+/**
+ * Why this node ignores another one:
+ *
+ * - `quarantined`: the majority keeps that node out;
+ * - `quarantinedBy`: that node belongs to a majority that keeps this node out;
+ * - `withdrawn`: this node keeps itself out of a ring with C members;
+ * - `split`: the ring has stalled, and this node does not reach a majority reliably.
+ */
+export interface Separation {
+  readonly kind: "quarantined" | "quarantinedBy" | "withdrawn" | "split";
+  /** The harm that the node which is kept out has done. */
+  readonly harm: Harm;
+}
+
+/** The part of a failover for which a ring must lack quorum before a partition counts as harm. Rings may still merge. */
+const INQUORATE_PART = 1 / 4;
+
+export class Quarantine {
+  readonly blame: Blame;
+  readonly withdrawal: Withdrawal;
+  readonly #nodeId: number;
+  readonly #observe: (nodeId: number) => Observation;
+  /** The latest opinions of other nodes, and when they arrived. */
+  readonly #received = new Map<number, { readonly opinions: Opinions; readonly atMs: number }>();
+  #opinions: Opinions = new Map();
+  #separations: ReadonlyMap<number, Separation> = new Map();
+  /** Since when this node's rings have lacked quorum, or null. */
+  #inquorateSinceMs: number | null = null;
+
+  /** @param observe what `Reachability` knows about a node */
+  constructor(nodeId: number, observe: (nodeId: number) => Observation) {
+    this.#nodeId = nodeId;
+    this.#observe = observe;
+    this.blame = new Blame(nodeId);
+    this.withdrawal = new Withdrawal(nodeId, this.blame);
+  }
+
+  /** The nodes that this one ignores, as of the last decision. */
+  get separations(): ReadonlyMap<number, Separation> {
+    return this.#separations;
+  }
+
+  /** What this node tells the others, as of the last decision. */
+  get opinions(): Opinions {
+    return this.#opinions;
+  }
+
+  /** Whether probes are needed even though the ring delivers. */
+  needsProbes(now: Situation): boolean {
+    const isPartitioned = this.#inquorateSinceMs !== null && now.peers.some((id) => this.#isCutOff(id));
+    const isInvolved = [...this.#opinions.values()].some(
+      ({ isOpposed, isIgnored }) => isOpposed || isIgnored,
+    );
+    return isPartitioned || isInvolved || !this.blame.isClear;
+  }
+
+  /** Records the opinions of a peer, and returns whether they call for a new decision. */
+  opinionsReceived(nodeId: number, opinions: Opinions, nowMs: number): boolean {
+    const before = this.#received.get(nodeId)?.opinions ?? new Map();
+    this.#received.set(nodeId, { opinions, atMs: nowMs });
+    return differ(before, opinions);
+  }
+
+  /** Records that a ring is being installed, as `Blame.installed` does. */
+  installed(members: readonly number[], failed: readonly number[], now: Situation): void {
+    this.blame.installed(members, failed, now);
+    // A dead node must not count as an opponent. A living one repeats its opinions.
+    for (const id of without(now.members, members)) if (!this.#separations.has(id)) this.#received.delete(id);
+  }
+
+  /** Decides whom to ignore, and returns whether the others have to be told at once. */
+  decide(now: Situation): boolean {
+    for (const [id, { atMs }] of this.#received)
+      if (now.nowMs - atMs >= now.failoverMs || !now.peers.includes(id)) this.#received.delete(id);
+    this.#inquorateSinceMs = now.wouldBeQuorate(now.members) ? null : (this.#inquorateSinceMs ?? now.nowMs);
+
+    const findings = this.#findings(now);
+    const isQuarantined = (id: number) => this.#separations.get(id)?.kind === "quarantined";
+    const opposed = chooseOpposed(this.#nodeId, now.peers, findings, isQuarantined);
+    const quarantined = this.#quarantined(opposed, now);
+    if (!isMajority(1 + now.peers.length - quarantined.size, now))
+      invariantViolated(`nodes ${[...quarantined.keys()].join(", ")} are quarantined, but are no minority`);
+    this.#separations = this.#separate(quarantined, now);
+    if (this.#separations.has(this.#nodeId)) invariantViolated(`node ${this.#nodeId} ignores itself`);
+
+    const before = this.#opinions;
+    const opinions = new Map<number, Opinion>();
+    for (const [id, finding] of findings.get(this.#nodeId)!) {
+      const isOpposed = opposed.has(id);
+      const isIgnored = this.#separations.has(id);
+      if (finding.isSuspect || isOpposed || isIgnored)
+        opinions.set(id, { ...finding, isOpposed, quarantine: quarantined.get(id) ?? null, isIgnored });
+    }
+    this.#opinions = opinions;
+    return differ(before, opinions);
+  }
+
+  /**
+   * The candidates to add to the failed list now. An ignored member may be cut off and still quorate, so Totem's timeouts
+   * have to exclude it, unless it ignores this node too, or it is this node that loses quorum.
+   */
+  exclusions(now: Situation): readonly number[] {
+    const candidates = without(now.gather.processors, now.gather.failed);
+    if (now.members.some((id) => this.#separations.get(id)?.kind === "quarantinedBy"))
+      return without(candidates, [this.#nodeId]);
+    const ignored = candidates.filter((id) => this.#separations.has(id));
+    const mayExclude = (id: number) =>
+      !now.members.includes(id) ||
+      this.#opinionOf(id, this.#nodeId)?.isIgnored === true ||
+      (this.#separations.get(id)?.kind !== "quarantined" &&
+        !now.wouldBeQuorate(without(candidates, ignored)));
+    return ignored.filter(mayExclude);
+  }
+
+  #opinionOf(author: number, nodeId: number): Opinion | undefined {
+    return this.#received.get(author)?.opinions.get(nodeId);
+  }
+
+  #isCutOff(nodeId: number): boolean {
+    const { state, report } = this.#observe(nodeId);
+    return state.name === "unheard" || state.name === "oneWay" || report.get(this.#nodeId) === "unheard";
+  }
+
+  /** The findings of this node, and of the nodes that it has nothing against. */
+  #findings(now: Situation): Findings {
+    const lacksQuorum = now.nowMs - (this.#inquorateSinceMs ?? now.nowMs) >= INQUORATE_PART * now.failoverMs;
+    const own = new Map(
+      now.peers.map((id) => {
+        const isSuspect = this.blame.isSuspect(id);
+        const preventsQuorum = lacksQuorum && isSuspect && this.blame.probesOf(id).isDown;
+        const accusation = this.blame.accusationOf(id) ?? (preventsQuorum ? "partition" : null);
+        return [id, { isSuspect, accusation }];
+      }),
+    );
+    const findings = new Map([[this.#nodeId, own]]);
+    for (const [author, { opinions }] of this.#received) {
+      const { isSuspect, accusation } = own.get(author)!;
+      if (isSuspect || accusation !== null) continue;
+      // A quorate ring is not broken up for the sake of another one.
+      const relevant = [...opinions].filter(
+        ([, opinion]) => this.#inquorateSinceMs !== null || opinion.accusation !== "partition",
+      );
+      findings.set(author, new Map(relevant));
+    }
+    return findings;
+  }
+
+  #quarantined(opposed: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Harm> {
+    const remaining = without(now.peers, [...opposed.keys(), ...now.gather.failed]);
+    // A C member would propose the node again and again.
+    if (remaining.some((id) => now.members.includes(id) && this.#observe(id).kind === "c")) return new Map();
+    return new Map(
+      [...opposed].filter(([id]) => {
+        const opponents = [
+          this.#nodeId,
+          ...remaining.filter((other) => this.#opinionOf(other, id)?.isOpposed),
+        ];
+        return isMajority(opponents.length, now) && now.wouldBeQuorate(opponents);
+      }),
+    );
+  }
+
+  #separate(quarantined: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Separation> {
+    const separations = new Map<number, Separation>();
+    for (const id of now.peers) {
+      const harm = this.#opinionOf(id, this.#nodeId)?.quarantine;
+      if (harm) separations.set(id, { kind: "quarantinedBy", harm });
+    }
+    if (separations.size > 0) this.withdrawal.endSplit();
+    for (const id of this.withdrawal.splitFrom) separations.set(id, { kind: "split", harm: "stalls" });
+    const cNodes = now.peers.filter((id) => this.#observe(id).kind === "c");
+    const ownHarm = this.withdrawal.reasonForSilence(cNodes, now);
+    if (ownHarm !== null)
+      for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: ownHarm });
+    for (const [id, harm] of quarantined) separations.set(id, { kind: "quarantined", harm });
+    return separations;
+  }
+}
+
+/** Whether opinions differ in more than their suspects, which change often and decide nothing by themselves. */
+function differ(one: Opinions, other: Opinions): boolean {
+  const fields = ["accusation", "isOpposed", "quarantine", "isIgnored"] as const;
+  return [...one.keys(), ...other.keys()].some((id) =>
+    fields.some((field) => Boolean(one.get(id)?.[field]) !== Boolean(other.get(id)?.[field])),
+  );
+}

@@ -1,0 +1,68 @@
+import type { Join } from "../../wire/join.ts";
+import type { Harm } from "../../wire/stability-probe.ts";
+import { without } from "../node-set.ts";
+import type { Blame } from "./blame.ts";
+import { PROBES_KEPT } from "./probe-history.ts";
+import { isMajority, type Situation } from "./situation.ts";
+
+/** The length of one stall after which a ring splits, in failovers. A majority has acted by then, if there is one. */
+const SPLIT_AFTER = 3 / 2;
+/** The misses that make a path too bad for a ring that has stalled for so long. */
+const BAD_PATH_MISSES = PROBES_KEPT / 4;
+
+/** What a node does on its own when no majority of our nodes can decide (spec totem 6.8). */
+export class Withdrawal {
+  readonly #nodeId: number;
+  readonly #blame: Blame;
+  #splitFrom: readonly number[] = [];
+  /** The latest join of a C node, as long as this node cannot have missed a later one. */
+  #cJoin: Join | null = null;
+
+  constructor(nodeId: number, blame: Blame) {
+    this.#nodeId = nodeId;
+    this.#blame = blame;
+  }
+
+  /** The nodes from which this one has separated, until one of them answers reliably. */
+  get splitFrom(): readonly number[] {
+    return this.#splitFrom;
+  }
+
+  cJoinReceived(join: Join): void {
+    this.#cJoin = join;
+  }
+
+  /** Ends a split, because a majority has taken over and knows better when it needs this node. */
+  endSplit(): void {
+    this.#splitFrom = [];
+  }
+
+  /** Call it after each probe interval. @param stallMs for how long the ring has delivered nothing */
+  review(stallMs: number, now: Situation): void {
+    const probesOf = (id: number) => this.#blame.probesOf(id);
+    if (this.#cJoin !== null && probesOf(this.#cJoin.systemFrom).isDown) this.#cJoin = null;
+    if (this.#splitFrom.some((id) => probesOf(id).isUp)) this.endSplit();
+    if (stallMs < SPLIT_AFTER * now.failoverMs) return;
+    const bad = now.peers.filter((id) => probesOf(id).misses >= BAD_PATH_MISSES && !probesOf(id).isUp);
+    if (!isMajority(1 + now.peers.length - bad.length, now)) this.#splitFrom = bad;
+  }
+
+  /**
+   * Why this node stays away from a quorate ring with C members, or null if it does not. C ends its ring for every node
+   * that it hears, so only silence protects such a ring.
+   * @param cNodes the peers that are known to run C
+   */
+  reasonForSilence(cNodes: readonly number[], now: Situation): Harm | null {
+    const probesOf = (id: number) => this.#blame.probesOf(id);
+    if (this.#cJoin !== null) {
+      const { processors, failed } = this.#cJoin;
+      const ring = without(processors, failed);
+      if (!now.wouldBeQuorate(without(ring, [this.#nodeId]))) return null;
+      if (!ring.includes(this.#nodeId) && ring.some((id) => probesOf(id).isDown)) return "partition";
+    }
+    // Without an answer from any of them, nothing suggests that they have failed rather than this node.
+    const isConnected = cNodes.some((id) => probesOf(id).isUp);
+    const living = cNodes.filter((id) => !isConnected || probesOf(id).misses < PROBES_KEPT);
+    return living.length > 1 && now.wouldBeQuorate(living) ? this.#blame.accusationOf(this.#nodeId) : null;
+  }
+}
