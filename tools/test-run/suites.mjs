@@ -55,6 +55,7 @@ export function listSuites(root) {
     { name: "differential", command: [...differential, "--seed", "8", "--seeds", "100"] },
     { name: "differential-slow", command: [...differential, "--seed", "1002", "--seeds", "23"] },
     { name: "merge", command: ["env", "MERGE_SEEDS=1000", "vitest", ...unit, "merge.long"] },
+    { name: "unstable", command: ["env", "UNSTABLE_SEEDS=1000", "vitest", ...unit, "unstable-nodes.long"] },
     { name: "service-history", command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"] },
     { name: "replay", command: ["env", "REPLAY_SEEDS=1000", "vitest", ...unit, "replay.long"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },

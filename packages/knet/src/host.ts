@@ -12,6 +12,8 @@ const CHECK_MS = 10;
 /** The interval after such pings that got no answer. It doubles each time, up to the maximum. */
 const UNANSWERED_CHECK_MS = 100;
 const UNANSWERED_CHECK_MAX_MS = 1000;
+/** The answer to an older ping of `KnetCore.ping` is too late to count. */
+const REQUESTED_PINGS_KEPT = 3;
 /** A link becomes lossy when it has lost this many of its recent pings. */
 const LOSSY_PINGS = 4;
 /** A lossy link is clean again when it has lost at most this many. */
@@ -35,8 +37,9 @@ export class Host {
   turn = 0;
   /** Whether a new process has pinged, replacing the one that sent messages, and has sent none itself yet. */
   hasRestarted = false;
-  /** When the host last answered a ping. */
-  answeredMs = Number.NEGATIVE_INFINITY;
+  /** When the latest pings of `KnetCore.ping` were sent, and whether one has been answered since. */
+  #requestedMs: readonly number[] = [];
+  #hasRequestedAnswer = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
   #checkIntervalMs = CHECK_MS;
   #timedSequence = 0;
@@ -88,6 +91,14 @@ export class Host {
     return true;
   }
 
+  /** Records a ping of `KnetCore.ping`, and returns whether an earlier one has been answered since the last call. */
+  takeRequestedAnswer(sentMs: number): boolean {
+    const hasAnswer = this.#hasRequestedAnswer;
+    this.#hasRequestedAnswer = false;
+    this.#requestedMs = [sentMs, ...this.#requestedMs].slice(0, REQUESTED_PINGS_KEPT);
+    return hasAnswer;
+  }
+
   /** Whether messages to the host have seemed to be lost within the longest interval between additional pings. */
   isBeingChecked(nowMs: number): boolean {
     return nowMs - this.#checkedMs < UNANSWERED_CHECK_MAX_MS;
@@ -95,7 +106,7 @@ export class Host {
 
   /** Records that the host has answered the ping of `sentMs`. It is alive, so its other links must now answer theirs. */
   answered(sentMs: number, nowMs: number): void {
-    this.answeredMs = nowMs;
+    if (this.#requestedMs.includes(sentMs)) this.#hasRequestedAnswer = true;
     if (sentMs >= this.#checkedMs) this.#checkIntervalMs = CHECK_MS;
     for (const link of this.links) {
       if (link === undefined) continue;

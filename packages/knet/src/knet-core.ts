@@ -139,13 +139,8 @@ export class KnetCore {
     this.#monitor.checkLinks(hostId);
   }
 
-  /** Sends one additional ping on each link to a host. */
-  ping(hostId: number): void {
-    this.#monitor.ping(hostId);
-  }
-
-  /** When a host last answered a ping on any link, or minus infinity. */
-  pingAnsweredMs(hostId: number): number {
-    return this.hosts.get(hostId)?.answeredMs ?? Number.NEGATIVE_INFINITY;
+  /** Sends an additional ping on each link to a host. Returns whether one of these was answered since the last call. */
+  ping(hostId: number): boolean {
+    return this.#monitor.ping(hostId);
   }
 }

@@ -186,9 +186,12 @@ export class LinkMonitor {
     for (const link of host.links) if (link !== undefined) this.#check(link);
   }
 
-  ping(hostId: number): void {
-    for (const link of this.#table.hosts.get(hostId)?.links ?? [])
-      if (link !== undefined) this.#ping(link, true, "checked");
+  ping(hostId: number): boolean {
+    const host = this.#table.hosts.get(hostId);
+    if (host === undefined) return false;
+    const nowMs = this.#environment.now();
+    for (const link of host.links) if (link !== undefined) this.#ping(link, true, "checked", nowMs);
+    return host.takeRequestedAnswer(nowMs);
   }
 
   /** Sends an untimed ping on every link. */
@@ -233,8 +236,12 @@ export class LinkMonitor {
     this.#table.reroute([host]);
   }
 
-  #ping(link: Link, timed: boolean, record: "pinged" | "checked" = "pinged"): void {
-    const nowMs = this.#environment.now();
+  #ping(
+    link: Link,
+    timed: boolean,
+    record: "pinged" | "checked" = "pinged",
+    nowMs = this.#environment.now(),
+  ): void {
     link[record](nowMs);
     const { hostId } = this.#table.topology;
     // Only the number 0 tells a host about a restart. If it missed that, it would drop new messages as duplicates.

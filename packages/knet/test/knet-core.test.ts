@@ -231,6 +231,33 @@ describe("links", () => {
     expect(network.host(1).core.hosts.get(2)!.links[0]!.counters.downs).toBe(0);
   });
 
+  it("come up after a failure no sooner than the pong count says, however often they are checked", () => {
+    const network = connected(2, 1);
+    const { core, reachable } = network.host(1);
+    network.links[0]!.loses = () => true;
+    network.run(10_000);
+    network.links[0]!.loses = () => false;
+    const repairedMs = network.nowMs;
+    while (!reachable.has(2)) {
+      core.checkLinks(2);
+      network.run(20);
+    }
+    const { pongCount, pingIntervalMs } = network.topology.links[0]!;
+    expect(network.nowMs - repairedMs).toBeGreaterThan(pongCount * (pingIntervalMs - 200));
+  });
+
+  it("report the answers to requested pings, and not those to the regular ones", () => {
+    const network = connected(2, 1);
+    const { core } = network.host(1);
+    core.ping(2);
+    network.run(55);
+    network.links[0]!.loses = () => true;
+    expect(core.ping(2)).toBe(true);
+    network.links[0]!.loses = () => false;
+    network.run(2000);
+    expect(core.ping(2)).toBe(false);
+  });
+
   it("stay up when the pong timeout is shorter than the polling interval", () => {
     const network = new VirtualLinks(2, 1);
     const links = network.topology.links.map((link) => ({

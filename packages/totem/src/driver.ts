@@ -347,12 +347,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     return this.#options.wouldBeQuorate?.(nodeIds);
   }
 
-  ping(nodeId: number): void {
-    this.transport.ping?.(nodeId);
-  }
-
-  pingAnsweredMs(nodeId: number): number | undefined {
-    return this.transport.pingAnsweredMs?.(nodeId);
+  ping(nodeId: number): boolean | undefined {
+    return this.transport.ping?.(nodeId);
   }
 
   isOneWay(nodeId: number): boolean {
@@ -364,11 +360,15 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   multicast(batch: PacketBatch): void {
-    if (!this.totem.isSilent) this.transport.multicast(batch);
+    const { audience } = this.totem;
+    if (audience === null) this.transport.multicast(batch);
+    else for (const packet of batch.packets()) this.#sendToEach(audience, packet);
   }
 
   multicastControl(packet: Uint8Array): void {
-    if (!this.totem.isSilent) this.transport.multicastControl(packet);
+    const { audience } = this.totem;
+    if (audience === null) this.transport.multicastControl(packet);
+    else this.#sendToEach(audience, packet);
     this.#sendToSelf(packet);
   }
 
@@ -472,6 +472,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   #storeFailed(error: unknown): void {
     this.totem.stop();
     this.#options.onFatal(error as Error);
+  }
+
+  #sendToEach(nodeIds: readonly number[], packet: Uint8Array): void {
+    for (const id of nodeIds) this.transport.sendToken(id, packet, packet.length);
   }
 
   #sendToSelf(packet: Uint8Array): void {

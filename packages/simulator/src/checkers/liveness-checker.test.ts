@@ -9,6 +9,7 @@ const TIMES = {
   holdMs: 180,
   mergeMs: 200,
   failureTimeoutMs: 0,
+  quarantineMs: 25_000,
 };
 
 /** A cluster of three nodes that follows the test's script. */
@@ -47,7 +48,7 @@ class HandMade implements WatchedCluster {
   }
 
   node(id: number) {
-    return { totem: this.#totems.get(id)! };
+    return { totem: { ...this.#totems.get(id)!, separations: new Map() } };
   }
 
   describeStates(): string {

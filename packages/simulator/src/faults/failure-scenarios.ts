@@ -379,8 +379,6 @@ const ON_LINKS: readonly FailureScenario[] = [
   {
     title: "knet: 16 slow nodes are offered far more than they can carry",
     nodeCount: 16,
-    // This load is at the limit: in about half of the timings, a rotation outlasts the token timeout.
-    noise: 1,
     profile: { links: 1, tokenTimeoutMs: 1000, packetMs: 1 },
     faults: [],
     seconds: 2,

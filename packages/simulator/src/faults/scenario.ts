@@ -48,10 +48,7 @@ export interface ScenarioOutcome {
   readonly stallMs: number;
   /** The same, counting only the time for which its node had a ring of one. */
   readonly aloneStallMs: number;
-  /**
-   * The periods of more than a second in which no program got its own message back on a node with quorum. They mean
-   * something only if the programs send more often than that.
-   */
+  /** The periods of more than a second in which programs sent, but none got its own message back with quorum. */
   readonly outages: readonly { readonly atMs: number; readonly ms: number }[];
   /** The median time after which a program got its own message back. */
   readonly medianDelayMs: number;
@@ -100,7 +97,8 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
   const boundMs = Math.max(
     ...observer.configs.map((config) => 2 * config.tokenTimeoutMs + config.consensusMs),
   );
-  if (ms > BOUND_ALLOWANCE * boundMs)
+  // With two_node, both sides of a partition are meant to be quorate.
+  if (!quorum?.switches.has("two_node") && ms > BOUND_ALLOWANCE * boundMs)
     throw new Violation(
       "F6",
       `node ${nodeId} is quorate for ${ms} ms after its exclusion, but the bound is ${boundMs} ms`,
@@ -141,7 +139,8 @@ class Observer implements Workload {
   readonly #aloneSinceMs = new Map<number, number>();
   #packetsBeforeFaults = 0;
   #pids = 0;
-  #servedMs = FAULT_MS;
+  /** When the first message was sent since one came back on a node with quorum. */
+  #outageSinceMs: number | null = null;
   /** When the scenario ended. What happens later does not count for the outcome. */
   #endedMs: number | null = null;
   #cluster!: Cluster;
@@ -225,6 +224,7 @@ class Observer implements Workload {
     const atMs = nowMs - FAULT_MS;
     const program = this.#programs.get(nodeId);
     if (kind === "send" && program !== undefined) {
+      if (atMs >= 0) this.#outageSinceMs ??= nowMs;
       if (program.sentMs.push(nowMs) === 1) program.waitsSinceMs = nowMs;
     } else if (kind === "deliver" && program !== undefined) {
       if (atMs >= 0) this.outcome.deliveries++;
@@ -242,9 +242,10 @@ class Observer implements Workload {
   }
 
   #endOutage(nowMs: number): void {
-    const ms = nowMs - this.#servedMs;
-    if (ms > OUTAGE_MS) this.outcome.outages.push({ atMs: this.#servedMs - FAULT_MS, ms });
-    this.#servedMs = nowMs;
+    const sinceMs = this.#outageSinceMs ?? nowMs;
+    const ms = nowMs - sinceMs;
+    if (ms > OUTAGE_MS) this.outcome.outages.push({ atMs: sinceMs - FAULT_MS, ms });
+    this.#outageSinceMs = null;
   }
 
   #noteWait(program: Program, nowMs: number): void {

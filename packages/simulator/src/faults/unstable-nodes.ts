@@ -62,7 +62,7 @@ export interface UnstableCase extends Scenario {
   }[];
 }
 
-/** Draws a cluster, any minority of its nodes, and a fault for each of them that lasts or repeats for three minutes. */
+/** Draws a cluster, any minority of its nodes, and a fault for each of them that lasts or repeats for two minutes. */
 export function unstableCase(seed: number, nodeCountMax = 16): UnstableCase {
   const random = new SeededRandom(Math.imul(seed, 0xc2b2ae35));
   const nodeCount = Math.min(
@@ -71,7 +71,7 @@ export function unstableCase(seed: number, nodeCountMax = 16): UnstableCase {
   );
   const ids = random.shuffled(Array.from({ length: nodeCount }, (_, i) => i + 1));
   const count = 1 + random.below(Math.floor((nodeCount - 1) / 2));
-  const seconds = 180;
+  const seconds = 120;
   const unstable = ids.slice(0, count).map((node) => {
     const instability = drawInstability(random);
     const others = random.shuffled(ids.filter((id) => id !== node));
@@ -97,7 +97,7 @@ export function unstableCase(seed: number, nodeCountMax = 16): UnstableCase {
     ),
     seconds,
     senders: ids.slice(count),
-    sendIntervalMs: 700,
+    sendIntervalMs: Math.max(700, 150 * (nodeCount - count)),
     messageBytes: random.pick([64, 1000]),
   };
 }

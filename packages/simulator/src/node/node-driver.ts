@@ -26,12 +26,10 @@ export class NodeDriver extends TotemDriver {
     return super.sendToken(target, token, length);
   }
 
-  /** Reports the mcasts of a silent node, because they do not reach the transport. */
+  /** Reports the mcasts that do not take the transport's `multicast`. */
   override multicast(batch: PacketBatch): void {
-    const { bytes, offsets, lengths, count } = batch;
-    if (this.totem.isSilent)
-      for (let i = 0; i < count; i++)
-        this.ringLog.mcastSent(new ByteSpan(bytes.slice(offsets[i]!, offsets[i]! + lengths[i]!)));
+    if (this.totem.audience !== null)
+      for (const packet of batch.packets()) this.ringLog.mcastSent(new ByteSpan(packet.slice()));
     super.multicast(batch);
   }
 

@@ -161,12 +161,8 @@ export class NodeKnet implements Transport, KnetControl {
     return true;
   }
 
-  ping(nodeId: number): void {
-    this.core.ping(nodeId);
-  }
-
-  pingAnsweredMs(nodeId: number): number {
-    return this.core.pingAnsweredMs(nodeId);
+  ping(nodeId: number): boolean {
+    return this.core.ping(nodeId);
   }
 
   checkLinks(nodeId: number): void {

@@ -25,7 +25,8 @@ function helloIntervalMs({ config, members }: RingCore): number {
 }
 
 export function situation(core: RingCore): Situation {
-  const { nowMs, config, gather, environment } = core;
+  const { nowMs, config, gather, environment, detector } = core;
+  const { blame } = core.quarantine;
   const peers = environment.peers();
   const lostJoinsMs = (spacingMs: number) => JOINS_LOST_MAX * (config.joinMs + spacingMs) + config.sendJoinMs;
   // An idle C ring is heard only once in this time.
@@ -48,7 +49,8 @@ export function situation(core: RingCore): Situation {
     peers,
     wouldBeQuorate: (nodeIds) =>
       environment.wouldBeQuorate?.(nodeIds) ?? isMajority(nodeIds.length, { peers }),
-    isSuspect: (nodeId) => core.quarantine.blame.isSuspect(nodeId),
+    isSuspect: (nodeId) => blame.isSuspect(nodeId) || detector.isSilent(nodeId, nowMs),
+    isAnswering: (nodeId) => detector.isAnswering(nodeId, nowMs) && !blame.probesOf(nodeId).hasMissedLast,
     failoverMs: Math.max(FAILOVER_MIN_MS, config.tokenTimeoutMs + config.consensusMs),
     quarantineMs: config.quarantineMs,
   };

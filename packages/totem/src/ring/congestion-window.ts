@@ -16,6 +16,8 @@ export class CongestionWindow {
   #bytes = INITIAL_BYTES;
   /** The bytes of the last visit. */
   #sentBytes = 0;
+  /** The mean bytes that have arrived since then from each member. */
+  #othersBytes = 0;
   /** When the window was last used up or reduced. */
   #usedMs = Number.NEGATIVE_INFINITY;
   /** The time of a rotation that a smaller window would not shorten. */
@@ -35,6 +37,7 @@ export class CongestionWindow {
     // A window that is not in use says nothing about the path as it is now.
     if (nowMs - this.#usedMs >= timeoutMs) this.#bytes = startsSlowly ? INITIAL_BYTES : Infinity;
     this.#sentBytes = 0;
+    this.#othersBytes = 0;
     return this.#bytes;
   }
 
@@ -48,6 +51,11 @@ export class CongestionWindow {
     if (this.#isUsed) this.#usedMs = nowMs;
   }
 
+  /** Records a packet of another member. */
+  received(bytes: number, memberCount: number): void {
+    this.#othersBytes += bytes / memberCount;
+  }
+
   /** Whether the last visit used the window up. Half of it is enough for that, because packets are not always full. */
   get #isUsed(): boolean {
     return 2 * this.#sentBytes >= this.#bytes;
@@ -58,7 +66,8 @@ export class CongestionWindow {
     const limitMs = QUEUE_PART * timeoutMs;
     // A part of a rotation can show only that rotations have become longer.
     const rotationMs = isWhole ? waitedMs : Math.max(waitedMs, this.#baseMs);
-    const wasUnloaded = this.#sentBytes <= LEAST_BYTES;
+    // A node that took the load of the others for the base would open its window while they close theirs.
+    const wasUnloaded = this.#sentBytes <= LEAST_BYTES && this.#othersBytes <= 2 * LEAST_BYTES;
     if (wasUnloaded || rotationMs < this.#baseMs) this.#baseMs = Math.min(rotationMs, timeoutMs / 2);
     const queueMs = rotationMs - this.#baseMs;
     if (queueMs > limitMs) {

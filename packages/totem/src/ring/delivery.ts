@@ -25,6 +25,7 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
     else heardForeign(core, packet);
     return null;
   }
+  core.congestion.received(length, core.newMembers.length);
   const seq = view.getUint32(offset + Mcast.seqAt, true);
   if (view.getInt8(offset + ENCAPSULATED_AT) === Encapsulated.recovery) {
     return core.state === "recovery" ? receiveRecovered(core, seq, packet) : null;

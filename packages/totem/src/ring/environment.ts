@@ -23,6 +23,12 @@ export class PacketBatch {
     return this.count === this.offsets.length;
   }
 
+  /** Yields a view of each packet. */
+  *packets(): Generator<Uint8Array> {
+    for (let i = 0; i < this.count; i++)
+      yield this.bytes.subarray(this.offsets[i], this.offsets[i]! + this.lengths[i]!);
+  }
+
   /** Appends a packet; there must be room. */
   add(offset: number, length: number): void {
     this.offsets[this.count] = offset;
@@ -57,10 +63,8 @@ export interface RingEnvironment {
   peers(): readonly number[];
   /** Whether a ring of these nodes would have quorum. Without an answer, that takes a majority of the member list. */
   wouldBeQuorate?(nodeIds: readonly number[]): boolean | undefined;
-  /** Sends a ping of the transport to a node, if the transport has pings. */
-  ping?(nodeId: number): void;
-  /** When a node last answered such a ping; undefined if the transport has none. */
-  pingAnsweredMs?(nodeId: number): number | undefined;
+  /** As `Transport.ping`; undefined if the transport has no pings. */
+  ping?(nodeId: number): boolean | undefined;
   /** Whether the transport hears a node that does not hear this one, even if no ring packets arrive from it. */
   isOneWay?(nodeId: number): boolean;
   /** Reports that packets to a node seem to be lost, so that the transport can test its links to it. */

@@ -492,6 +492,13 @@ export class FailureDetector {
     return record !== undefined && record.evidenceMs >= record.heardMs ? record.evidence : null;
   }
 
+  /** Whether a node has answered all probes that it has had time to answer. */
+  isAnswering(nodeId: number, nowMs: number): boolean {
+    this.#applyRotation();
+    const record = this.#records.get(nodeId);
+    return record !== undefined && nowMs - record.unansweredSinceMs < this.#verifyMs;
+  }
+
   /** Whether a node has left probes unanswered for so long that it counts as silent when another node excludes it. */
   isSilent(nodeId: number, nowMs: number): boolean {
     const record = this.#records.get(nodeId);

@@ -10,6 +10,7 @@ import {
   mayAdmit,
   noteJoin,
   noteTimedOut,
+  situation,
   tellExcluded,
 } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
@@ -230,7 +231,8 @@ function learn(core: RingCore, { processors, failed, systemFrom }: Join): boolea
   if (systemFrom === core.nodeId) return false;
   if (!fits(gather.processors, processors)) return false;
   const newProcessors = addAll(gather.processors, processors);
-  if (failed.includes(core.nodeId)) return addAll(gather.failed, [systemFrom]) || newProcessors;
+  if (failed.includes(core.nodeId) || core.reachability.isFalseAccuser(systemFrom, situation(core)))
+    return addAll(gather.failed, [systemFrom]) || newProcessors;
   if (!core.members.includes(systemFrom) || !fits(gather.failed, failed)) return newProcessors;
   const newFailed = addAll(gather.failed, failed);
   return newFailed || newProcessors;

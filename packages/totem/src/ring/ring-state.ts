@@ -234,6 +234,7 @@ export class StallState {
   deliveredSeq = 0;
   /** When probes were last sent, up to when stalls have been blamed, and when there was last a reason for probes. */
   probing: { sentMs: number; blamedMs: number; neededMs: number } | null = null;
+  probeCount = 0;
   /** The peers that are known to answer probes. */
   readonly answerers = new Set<number>();
 }

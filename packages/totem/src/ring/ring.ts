@@ -90,10 +90,15 @@ export class Ring {
     return this.core.quarantine.separations;
   }
 
-  /** Whether this node ignores all others. Its multicasts must not reach them, because a C node would end its ring. */
-  get isSilent(): boolean {
-    const { size } = this.separations;
-    return size > 0 && size >= this.core.environment.peers().length && this.core.newMembers.length === 1;
+  /**
+   * The only nodes that multicasts may reach, or null for all. A C node does not know that it is ignored: it would end
+   * its ring for every packet, and might never get as far as giving up its quorum.
+   */
+  get audience(): readonly number[] | null {
+    const { core, separations } = this;
+    if (separations.size === 0) return null;
+    const ignoresC = [...separations.keys()].some((id) => core.reachability.observe(id).kind !== "ours");
+    return ignoresC ? core.environment.peers().filter((id) => !separations.has(id)) : null;
   }
 
   get ringId(): RingId {

@@ -1,6 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { MembershipReason } from "@corosync/virtual-synchrony";
+import type { LeftKind, MembershipReason } from "@corosync/virtual-synchrony";
 import { isFromC, type Join } from "../wire/join.ts";
+import { Mcast } from "../wire/mcast.ts";
 import { OrfToken } from "../wire/orf-token.ts";
 import { decodeStabilityProbe, encodeStabilityProbe } from "../wire/stability-probe.ts";
 import { situation } from "./admission.ts";
@@ -13,22 +14,21 @@ import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** Connects `Quarantine` to the ring: detects stalls, sends the stability probes, and acts on decisions (spec totem 6.8). */
 
-/** A longer time without delivery is a stall, and a later answer to a probe counts as missed. */
+/** A longer time without delivery is a stall. The answer to a probe may take half of it. */
 const STALL_MS = 1000;
-const PROBE_INTERVAL_MIN_MS = 200;
+const PROBES_PER_STALL = 5;
 /** What each peer adds to the interval. A node then sends at most 50 probes and answers a second. */
 const INTERVAL_PER_PEER_MS = 40;
+/** One probe of so many is as long as a full mcast, because a path with a wrong MTU drops only long packets. */
+const PADDED_EVERY = 4;
+/** A transport that takes longer packets fragments them, and finds the MTU by itself. */
+const JUMBO_FRAME_BYTES = 9000;
 /** After so many rotations without a message, a synchronization waits for something other than the ring. */
 const IDLE_SYNC_ROTATIONS = 4;
 /** The reasons for a member's absence that show a fault between it and this node. */
-const FAILURES: readonly string[] = [
-  "refused",
-  "restarted",
-  "silent",
-  "oneWayLink",
-  "failedToReceive",
-  "quarantined",
-];
+const FAILURES: readonly LeftKind[] = ["refused", "restarted", "silent", "failedToReceive", "quarantined"];
+/** The reasons that can also follow from the fault of a third node. They count only against a suspect. */
+const POSSIBLE_FAILURES: readonly LeftKind[] = ["oneWayLink", "partialPartition"];
 
 function isEnabled({ behaviour, config }: RingCore): boolean {
   return behaviour.handlePartialPartitions && config.quarantineMs !== NO_QUARANTINE;
@@ -62,17 +62,24 @@ export function stabilityTimerExpired(core: RingCore): void {
   if (!isEnabled(core)) return;
   const now = situation(core);
   const { probing } = stall;
-  if (probing === null) return startProbing(core, now);
+  const ranMs = probing?.sentMs ?? stall.sinceMs;
+  // After a long pause this node may go straight to the next ring, without seeing that it was excluded.
+  if (nowMs - ranMs >= now.failoverMs) quarantine.blame.thisNodeFailed(ranMs, now);
+  if (probing === null) {
+    startProbing(core, now);
+    return;
+  }
 
   const elapsedMs = nowMs - probing.sentMs;
   // After a pause of this process, the answers have not been read yet.
-  const wasPaused = elapsedMs > intervalMs(now) + stallLimitMs(core);
+  const wasPaused = elapsedMs > intervalMs(core, now) + stallLimitMs(core);
   if (wasPaused) expectProgress(core);
   const stallMs = nowMs - stall.sinceMs;
   const isStalled = stallMs >= stallLimitMs(core);
-  if (!wasPaused) {
+  if (wasPaused) quarantine.blame.thisNodePaused(now);
+  else {
     const stalledMs = isStalled ? nowMs - Math.max(stall.sinceMs, probing.blamedMs) : 0;
-    for (const id of now.peers) if (hasAnsweredPing(core, id)) quarantine.blame.answered(id, "inTime");
+    for (const id of now.peers) if (exchangePing(core, id)) quarantine.blame.answered(id, "inTime");
     quarantine.blame.endInterval(elapsedMs, stalledMs, now);
     quarantine.withdrawal.review(stallMs, now);
   }
@@ -87,13 +94,14 @@ export function stabilityTimerExpired(core: RingCore): void {
     return;
   }
   stall.probing = null;
+  stall.answerers.clear();
   quarantine.blame.forgetProbes();
   decide(core);
   core.deadlines.arm(Timer.stability, stall.sinceMs + stallLimitMs(core));
 }
 
-function intervalMs({ peers }: Situation): number {
-  return Math.max(PROBE_INTERVAL_MIN_MS, INTERVAL_PER_PEER_MS * peers.length);
+function intervalMs(core: RingCore, { peers }: Situation): number {
+  return Math.max(stallLimitMs(core) / PROBES_PER_STALL, INTERVAL_PER_PEER_MS * peers.length);
 }
 
 function startProbing(core: RingCore, now: Situation): void {
@@ -104,26 +112,33 @@ function startProbing(core: RingCore, now: Situation): void {
 }
 
 function sendProbes(core: RingCore, now: Situation): void {
-  send(core, now.peers, false, core.nowMs);
-  for (const id of now.peers) if (needsPings(core, id)) core.environment.ping?.(id);
-  core.deadlines.arm(Timer.stability, core.nowMs + intervalMs(now));
+  const isPadded = ++core.stall.probeCount % PADDED_EVERY === 0;
+  send(core, now.peers, false, core.nowMs, isPadded ? Number.POSITIVE_INFINITY : 0);
+  core.deadlines.arm(Timer.stability, core.nowMs + intervalMs(core, now));
 }
 
-function send(core: RingCore, nodeIds: readonly number[], isAnswer: boolean, sentMs: number): void {
+function send(
+  core: RingCore,
+  nodeIds: readonly number[],
+  isAnswer: boolean,
+  sentMs: number,
+  wantedBytes = 0,
+): void {
   const { opinions } = core.quarantine;
-  const bytes = encodeStabilityProbe({ sender: core.nodeId, isAnswer, sentMs, opinions });
+  const fullBytes = core.netMtuBytes + Mcast.payloadAt;
+  const paddedBytes = fullBytes > JUMBO_FRAME_BYTES ? 0 : Math.min(wantedBytes, fullBytes);
+  const bytes = encodeStabilityProbe({ sender: core.nodeId, isAnswer, sentMs, opinions }, paddedBytes);
   for (const id of nodeIds) core.environment.sendToken(id, bytes, bytes.length);
 }
 
-/** C answers no probes, so the transport's pings stand in for them until a node has shown that it does. */
-function needsPings({ stall }: RingCore, nodeId: number): boolean {
-  return !stall.answerers.has(nodeId);
-}
-
-function hasAnsweredPing(core: RingCore, nodeId: number): boolean {
-  if (!needsPings(core, nodeId)) return false;
-  const answeredMs = core.environment.pingAnsweredMs?.(nodeId);
-  if (answeredMs !== undefined) return answeredMs >= core.stall.probing!.sentMs;
+/**
+ * Pings a node through the transport, and returns whether it has answered the last time. That stands in for the probes
+ * until the node has shown that it answers them, which C does not.
+ */
+function exchangePing(core: RingCore, nodeId: number): boolean {
+  if (core.stall.answerers.has(nodeId)) return false;
+  const hasAnswered = core.environment.ping?.(nodeId);
+  if (hasAnswered !== undefined) return hasAnswered;
   // Without pings, all that is known about a C node is whether a ring could be formed with it.
   const { kind, state } = core.reachability.observe(nodeId);
   return kind === "c" && state.name === "reachable";
@@ -138,13 +153,13 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
     core.stall.answerers.add(sender);
     quarantine.blame.heard(sender, nowMs);
     if (isAnswer && sentMs <= nowMs)
-      quarantine.blame.answered(sender, nowMs - sentMs < stallLimitMs(core) ? "inTime" : "late");
+      quarantine.blame.answered(sender, nowMs - sentMs < stallLimitMs(core) / 2 ? "inTime" : "late");
     if (quarantine.opinionsReceived(sender, opinions, nowMs)) {
       decide(core);
       enforce(core);
     }
   }
-  if (!isAnswer) send(core, [sender], true, sentMs);
+  if (!isAnswer) send(core, [sender], true, sentMs, packet.length);
 }
 
 /** Records a join, even from a node that is ignored. */
@@ -157,8 +172,13 @@ export function noteJoinOfC(core: RingCore, join: Join): void {
 /** Records that the new members are about to replace the old ones. */
 export function noteFailures(core: RingCore, { left }: MembershipReason): void {
   if (!isEnabled(core)) return;
-  const failed = left.flatMap(({ kind, nodeIds }) => (FAILURES.includes(kind) ? nodeIds : []));
-  core.quarantine.installed(core.newMembers, failed, situation(core));
+  const now = situation(core);
+  const failed = left.flatMap(({ kind, nodeIds }) =>
+    nodeIds.filter(
+      (id) => FAILURES.includes(kind) || (POSSIBLE_FAILURES.includes(kind) && now.isSuspect(id)),
+    ),
+  );
+  core.quarantine.installed(core.newMembers, failed, now);
 }
 
 /** Decides again whom to ignore, and tells the others and the log. */

@@ -4,7 +4,7 @@ import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
 import type { HostEvents } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
-import { HEADER_BYTES, TARGET_NODE_ID_AT } from "../wire/header.ts";
+import { HEADER_BYTES, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../wire/header.ts";
 import { PendingDiscard } from "./packet-receiver.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
 import { refuseMemberPorts } from "./udp-options.ts";
@@ -139,7 +139,8 @@ export class KnetTransport implements Transport {
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
     // C receivers expect their own id in the header of a unicast packet.
     const packet = token.slice(0, length);
-    writeUint32LE(packet, TARGET_NODE_ID_AT, nodeId);
+    // A mcast stays addressed to all, because its receiver may retransmit it.
+    if (packet[TYPE_AT] !== PacketType.mcast) writeUint32LE(packet, TARGET_NODE_ID_AT, nodeId);
     this.knet.send(nodeId, packet);
     return this.#members.some((member) => member.nodeId === nodeId);
   }
@@ -172,12 +173,8 @@ export class KnetTransport implements Transport {
     return this.knet.core.isOneWay(nodeId);
   }
 
-  ping(nodeId: number): void {
-    this.knet.core.ping(nodeId);
-  }
-
-  pingAnsweredMs(nodeId: number): number {
-    return this.knet.core.pingAnsweredMs(nodeId);
+  ping(nodeId: number): boolean {
+    return this.knet.core.ping(nodeId);
   }
 
   checkLinks(nodeId: number): void {

@@ -128,10 +128,11 @@ export interface Transport {
    * with a single, unmonitored link omits this method.
    */
   checkLinks?(nodeId: number): void;
-  /** Sends a node a ping that C Corosync answers too. A transport without pings omits this method and the next. */
-  ping?(nodeId: number): void;
-  /** When a node last answered a ping, in milliseconds of the ring's clock; minus infinity if it never has. */
-  pingAnsweredMs?(nodeId: number): number;
+  /**
+   * Sends a node a ping that C Corosync answers too, and returns whether an earlier one has been answered since the last
+   * call. A transport without pings omits this method.
+   */
+  ping?(nodeId: number): boolean;
   /**
    * Refuses from now on the packets that have not arrived although a later one of their sender has, because a new ring
    * has been agreed on. A transport without replay protection omits this method.

@@ -97,8 +97,12 @@ export function decodeStabilityProbe({ view, offset, length }: ByteSpan): Stabil
   };
 }
 
-export function encodeStabilityProbe({ sender, isAnswer, sentMs, opinions }: StabilityProbe): Uint8Array {
-  const bytes = new Uint8Array(ENTRIES_AT + opinions.size * ENTRY_BYTES);
+/** @param paddedBytes the length up to which zeros are appended */
+export function encodeStabilityProbe(
+  { sender, isAnswer, sentMs, opinions }: StabilityProbe,
+  paddedBytes = 0,
+): Uint8Array {
+  const bytes = new Uint8Array(Math.max(paddedBytes, ENTRIES_AT + opinions.size * ENTRY_BYTES));
   const view = new DataView(bytes.buffer);
   writeHeader(view, 0, PacketType.holdCancel, NOT_MCAST, sender);
   writeRingId(view, HEADER_BYTES, MARK);

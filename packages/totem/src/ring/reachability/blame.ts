@@ -2,7 +2,7 @@ import type { Harm } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 import { HarmRecord } from "./harm-record.ts";
 import { LONG_AGO } from "./peer.ts";
-import { PROBES_KEPT, ProbeHistory } from "./probe-history.ts";
+import { BAD_PATH_MISSES, ProbeHistory } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
 
 /** A suspect misses this many times as many probes as the majority does, and `CHANCE_MISSES` more. */
@@ -83,7 +83,7 @@ export class Blame {
     if (reachesMajority) harm.answered();
     const own = {
       elapsedMs,
-      stalledMs: this.#baseline >= PROBES_KEPT / 2 ? stalledMs : 0,
+      stalledMs: this.#baseline >= BAD_PATH_MISSES ? stalledMs : 0,
       isFaulty: !reachesMajority && this.#baseline >= CHANCE_MISSES,
       heardMs: Math.max(...peers.map(({ heardMs }) => heardMs)),
     };
@@ -105,15 +105,25 @@ export class Blame {
    */
   installed(members: readonly number[], failed: readonly number[], now: Situation): void {
     const { lastTokenMs, leavers } = now.gather;
-    const own = this.#record(this.#nodeId).harm;
-    const hadMajority = isMajority(now.members.length, now);
-    for (const id of without(members, now.members)) this.#record(id).harm.joined(now.nowMs);
     if (isMajority(members.length, now)) {
       for (const id of failed) this.#record(id).harm.failed(lastTokenMs, now);
-      if (!hadMajority) own.joined(now.nowMs);
-    } else if (hadMajority && leavers.size === 0) own.failed(lastTokenMs, now);
+      for (const id of members) this.#record(id).harm.joined(now.nowMs);
+    } else if (leavers.size === 0) this.thisNodeFailed(lastTokenMs, now);
     for (const id of this.#nodes.keys())
       if (leavers.has(id) || !(id === this.#nodeId || now.peers.includes(id))) this.#nodes.delete(id);
+  }
+
+  /** Ends an interval in which this process did not run. It shows nothing about the other nodes. */
+  thisNodePaused(now: Situation): void {
+    this.#record(this.#nodeId).harm.record(
+      { elapsedMs: 0, stalledMs: 0, isFaulty: true, heardMs: now.nowMs },
+      now,
+    );
+  }
+
+  /** Records that the majority has had to continue without this node. */
+  thisNodeFailed(lastTokenMs: number, now: Situation): void {
+    this.#record(this.#nodeId).harm.failed(lastTokenMs, now);
   }
 
   #record(nodeId: number): Observed {

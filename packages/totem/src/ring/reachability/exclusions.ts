@@ -1,6 +1,6 @@
 import { addAll, without } from "../node-set.ts";
 import { isPathFault, type Observation } from "./peer.ts";
-import type { Situation } from "./situation.ts";
+import { isMajority, type Situation } from "./situation.ts";
 
 /**
  * Chooses the candidates that cannot be in the next ring (spec totem 6.7). Totem would find each of them too, but only
@@ -24,7 +24,7 @@ type Conflict = readonly [reporter: number, reported: number];
 export function chooseExclusions(evidence: Evidence): readonly number[] {
   const candidates = without(evidence.gather.processors, evidence.gather.failed);
   const excluded: number[] = [];
-  for (const rule of [separatedFromThisNode, refusingThisNode, suspectAccusers, inConflict, disputed])
+  for (const rule of [separatedFromThisNode, refusingThisNode, falseAccusers, inConflict, disputed])
     addAll(excluded, rule(without(candidates, excluded), evidence));
   return excluded;
 }
@@ -45,11 +45,25 @@ function refusingThisNode(candidates: readonly number[], evidence: Evidence): re
   return hasWaited ? refusingSince(gather.changedMs) : [];
 }
 
-/** The suspects whose failed lists have a healthy candidate. Totem would adopt those lists, and exclude the wrong node. */
-function suspectAccusers(candidates: readonly number[], evidence: Evidence): readonly number[] {
-  const { observe, isSuspect } = evidence;
-  const isHealthy = (id: number) => candidates.includes(id) && !isSuspect(id) && isResponsive(id, evidence);
-  return candidates.filter((id) => observe(id).attempt.join?.failed.some(isHealthy) && isSuspect(id));
+function falseAccusers(candidates: readonly number[], evidence: Evidence): readonly number[] {
+  return candidates.filter((id) => isFalseAccuser(id, evidence));
+}
+
+/**
+ * Whether a candidate's failed list has a node that seems healthy here, while it is itself a suspect or has given up on
+ * the majority. Totem would adopt that list, and so exclude the wrong node.
+ */
+export function isFalseAccuser(author: number, evidence: Evidence): boolean {
+  const { observe, isSuspect, isAnswering, gather, joinsSinceMs } = evidence;
+  const { join } = observe(author).attempt;
+  if (join === null || join.leave || join.failed.length === 0) return false;
+  const others = without(gather.processors, [...gather.failed, author]);
+  const isDoubtful = isSuspect(author) || !isMajority(1 + without(others, join.failed).length, evidence);
+  // A node that the author does not call unheard may have sent a leave message, which has yet to arrive here.
+  const isAlive = (id: number) =>
+    observe(id).heardMs > joinsSinceMs || (join.unheard.includes(id) && isAnswering(id));
+  const isHealthy = (id: number) => others.includes(id) && isAlive(id) && !isSuspect(id);
+  return isDoubtful && join.failed.some(isHealthy) && isMajority(others.length, evidence);
 }
 
 /**
@@ -72,8 +86,8 @@ function inConflict(candidates: readonly number[], evidence: Evidence): readonly
 
 /**
  * Excludes candidates until no conflict is left: first those that have stopped sending joins, then suspects, then those
- * with the most conflicts, then those from the smaller ring, then those with the higher id. All nodes that hear the same
- * joins make the same choice, except that none excludes itself.
+ * outside a ring of the majority, then those with the most conflicts, then those from the smaller ring, then those with
+ * the higher id. All nodes that hear the same joins make the same choice, except that none excludes itself.
  */
 function resolve(
   conflicts: readonly Conflict[],
@@ -83,6 +97,7 @@ function resolve(
   const { nodeId, observe, members, ringSequence } = evidence;
   // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
   const ringOf = (id: number) => Math.max(observe(id).ringSequence, members.includes(id) ? ringSequence : 0);
+  const isInMajority = (id: number) => members.includes(id) && isMajority(members.length, evidence);
   const ranks = new Map(
     candidates.map((id) => [
       id,
@@ -103,6 +118,7 @@ function resolve(
         (a, b) =>
           Number(a.isResponsive) - Number(b.isResponsive) ||
           Number(evidence.isSuspect(b.id)) - Number(evidence.isSuspect(a.id)) ||
+          Number(isInMajority(a.id)) - Number(isInMajority(b.id)) ||
           b.opponents.size - a.opponents.size ||
           ringSizes.get(a.ring)! - ringSizes.get(b.ring)! ||
           b.id - a.id,

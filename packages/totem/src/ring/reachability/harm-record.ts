@@ -1,6 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
 import type { Harm } from "../../wire/stability-probe.ts";
-import { LONG_AGO } from "./peer.ts";
 import type { Situation } from "./situation.ts";
 
 /** The penalty at which a node is accused, in failovers. One outage that Totem tolerates must stay below it. */
@@ -35,7 +34,8 @@ export class HarmRecord {
   #faults: "none" | "single" | "over" | "repeated" = "none";
   /** How often in a row it has failed soon after it joined, counting the failure that began the series. */
   #failures = 0;
-  #joinedMs = LONG_AGO;
+  /** When it joined, or null while it is out of the ring after a failure. */
+  #joinedMs: number | null = null;
   #accusation: { readonly harm: Harm; readonly sinceMs: number; faultMs: number } | null = null;
 
   get accusation(): Harm | null {
@@ -73,12 +73,14 @@ export class HarmRecord {
   }
 
   joined(nowMs: number): void {
-    this.#joinedMs = nowMs;
+    this.#joinedMs ??= nowMs;
   }
 
   /** Records that the node has dropped out of the ring without a leave message. @param lastTokenMs when it last worked */
   failed(lastTokenMs: number, now: Limits): void {
+    if (this.#joinedMs === null) return;
     const isSoon = lastTokenMs - this.#joinedMs < now.quarantineMs;
+    this.#joinedMs = null;
     this.#failures = isSoon ? this.#failures + 1 : 1;
     if (this.#failures > 1) this.#accuse("failures", now);
     // The time that a node needs to rejoin after its first failure must not take it over the limit.

@@ -1,7 +1,10 @@
 /** The number of recent probes that are remembered. */
 export const PROBES_KEPT = 32;
+/** With so many misses a path can explain a stall, even if no other path is better. */
+export const BAD_PATH_MISSES = PROBES_KEPT / 4;
 /** So many equal results in a row show that a path is down, or that it is up. */
-const RUN_PROBES = 5;
+const DOWN_PROBES = 5;
+const UP_PROBES = 10;
 /** Jitter can move an answer into the interval of another one, so an answer may also count for the next interval. */
 const CREDIT_MAX = 2;
 
@@ -31,11 +34,11 @@ export class ProbeHistory {
   }
 
   get isUp(): boolean {
-    return this.#endsWith(true, RUN_PROBES);
+    return this.#endsWith(true, UP_PROBES);
   }
 
   get isDown(): boolean {
-    return this.#endsWith(false, RUN_PROBES);
+    return this.#endsWith(false, DOWN_PROBES);
   }
 
   #endsWith(result: boolean, count: number): boolean {

@@ -120,18 +120,19 @@ export class Quarantine {
 
   /**
    * The candidates to add to the failed list now. An ignored member may be cut off and still quorate, so Totem's timeouts
-   * have to exclude it, unless it ignores this node too, or it is this node that loses quorum.
+   * have to exclude it, unless it ignores this node too, or this node leaves and does not take the quorum with it.
    */
   exclusions(now: Situation): readonly number[] {
     const candidates = without(now.gather.processors, now.gather.failed);
     if (now.members.some((id) => this.#separations.get(id)?.kind === "quarantinedBy"))
       return without(candidates, [this.#nodeId]);
     const ignored = candidates.filter((id) => this.#separations.has(id));
+    const takesQuorumAway = () =>
+      now.wouldBeQuorate(without(candidates, ignored)) && !now.wouldBeQuorate(ignored);
     const mayExclude = (id: number) =>
       !now.members.includes(id) ||
       this.#opinionOf(id, this.#nodeId)?.isIgnored === true ||
-      (this.#separations.get(id)?.kind !== "quarantined" &&
-        !now.wouldBeQuorate(without(candidates, ignored)));
+      (this.#separations.get(id)?.kind !== "quarantined" && !takesQuorumAway());
     return ignored.filter(mayExclude);
   }
 

@@ -16,7 +16,14 @@ class Node {
   gather: Situation["gather"];
 
   constructor(public members = [1, 2]) {
-    this.gather = { processors: members, failed: [], leavers: new Set(), startedMs: 0, changedMs: 0 };
+    this.gather = {
+      processors: members,
+      failed: [],
+      leavers: new Set(),
+      startedMs: 0,
+      changedMs: 0,
+      lastTokenMs: 0,
+    };
   }
 
   get now(): Situation {
@@ -25,6 +32,12 @@ class Node {
       ...{ nowMs, state, members, gather, ringSequence: 8, lifetimeMs: LIFETIME_MS },
       joinsSinceMs: nowMs - JOINS_LOST_MS,
       isGatherNew: false,
+      peers: [2, 3, 4, 5],
+      wouldBeQuorate: (ids) => ids.length > 2,
+      isSuspect: () => false,
+      isAnswering: () => false,
+      failoverMs: 2 * LIFETIME_MS,
+      quarantineMs: 25_000,
       isListed: (id) => !this.unlisted.includes(id),
     };
   }

@@ -23,7 +23,7 @@
 import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
 import { without } from "../node-set.ts";
-import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
+import { chooseExclusions, type Evidence, isFalseAccuser, isResponsive } from "./exclusions.ts";
 import {
   Attempt,
   isPathFault,
@@ -53,7 +53,7 @@ export class Reachability {
     this.#nodeId = nodeId;
   }
 
-  // ---- the two questions
+  // ---- the questions
 
   /** Whether to propose a ring with a node that has been heard. */
   mayAdmit(nodeId: number, now: Situation): boolean {
@@ -63,6 +63,11 @@ export class Reachability {
   /** The candidates that are not on the failed list yet, but cannot be in the next ring. */
   exclusions(now: Situation): readonly number[] {
     return chooseExclusions(this.#evidence(now));
+  }
+
+  /** Whether to exclude a member instead of adopting the failed list of its latest join. */
+  isFalseAccuser(nodeId: number, now: Situation): boolean {
+    return isFalseAccuser(nodeId, this.#evidence(now));
   }
 
   /** Why this node keeps a node of another ring out, or null if it does not. */
@@ -305,7 +310,10 @@ export class Reachability {
   #excludedBy({ systemFrom, processors, failed }: Join, now: Situation): void {
     const isNews = now.state !== "operational" && !now.gather.failed.includes(systemFrom);
     const evidence = this.#evidence(now);
+    const isDoubtful = now.isSuspect(systemFrom) || !now.members.includes(systemFrom);
     for (const id of without(processors, failed)) {
+      // An unstable node or a newcomer does not speak for the members that still answer this node.
+      if (isDoubtful && id !== systemFrom && now.members.includes(id) && now.isAnswering(id)) continue;
       const peer = this.#record(id, now);
       if (!peer.refuses(this.#nodeId)) peer.believe(new Map(peer.report).set(this.#nodeId, "refused"), now);
       // In GATHER, Totem itself counts the sender as failed. In later states it may ignore the join.

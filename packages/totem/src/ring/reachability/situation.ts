@@ -29,8 +29,10 @@ export interface Situation {
   readonly peers: readonly number[];
   /** Whether a ring of these nodes would have quorum. */
   wouldBeQuorate(nodeIds: readonly number[]): boolean;
-  /** Whether a node misses far more stability probes than most do. */
+  /** Whether a node misses far more probes than most do. */
   isSuspect(nodeId: number): boolean;
+  /** Whether a candidate has left no probe unanswered lately. */
+  isAnswering(nodeId: number): boolean;
   /** The stall that one dead node causes: the token timeout plus the consensus timeout, unless those are short. */
   readonly failoverMs: number;
   /** How long a quarantined node must be stable. */

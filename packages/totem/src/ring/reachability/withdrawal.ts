@@ -2,13 +2,11 @@ import type { Join } from "../../wire/join.ts";
 import type { Harm } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 import type { Blame } from "./blame.ts";
-import { PROBES_KEPT } from "./probe-history.ts";
+import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
 
 /** The length of one stall after which a ring splits, in failovers. A majority has acted by then, if there is one. */
 const SPLIT_AFTER = 3 / 2;
-/** The misses that make a path too bad for a ring that has stalled for so long. */
-const BAD_PATH_MISSES = PROBES_KEPT / 4;
 
 /** What a node does on its own when no majority of our nodes can decide (spec totem 6.8). */
 export class Withdrawal {

@@ -1,0 +1,172 @@
+import { describe, expect, it } from "vitest";
+import {
+  checkUnstableCase,
+  FAULT_MS,
+  type Fault,
+  type Instability,
+  runScenario,
+  type Scenario,
+  UNSTABLE_NODE_CASES,
+  unstableCase,
+  unstableFaults,
+} from "../src/index.ts";
+import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
+
+/** The nightly suite `unstable` raises it. */
+const SEED_COUNT = Number(process.env["UNSTABLE_SEEDS"] ?? 0);
+/** The seeds in which an unstable node once got a healthy one excluded. */
+const KNOWN_SEEDS = [13, 23, 103, 108];
+
+const SECONDS = 60;
+const PERMANENT = { atMs: FAULT_MS, forMs: 1e9 };
+const LOSSY: Instability = { kind: "loss", incoming: 0.7, outgoing: 0 };
+const FLAPPING: Instability = {
+  kind: "loss",
+  incoming: 1,
+  outgoing: 1,
+  period: { downMs: 10_000, upMs: 5000 },
+};
+
+const ofNode3 = (instability: Instability, seconds = SECONDS) =>
+  unstableFaults(3, [1, 2], instability, seconds);
+const cutBetween = (one: number, others: readonly number[]): Fault[] => [
+  { kind: "cut", from: [one], to: others, ...PERMANENT },
+  { kind: "cut", from: others, to: [one], ...PERMANENT },
+];
+
+/** Runs three nodes on knet, unless the scenario differs, and returns what the first sender's node has seen. */
+async function run(faults: readonly Fault[], { profile, senders = [1], ...rest }: Partial<Scenario> = {}) {
+  const { outages, rings, mergeMs, stallMs } = await runScenario({
+    seconds: SECONDS,
+    sendIntervalMs: 300,
+    profile: { links: 1, delayMs: 1, ...profile },
+    senders,
+    faults,
+    ...rest,
+  });
+  return {
+    outageMs: outages.reduce((sum, { ms }) => sum + ms, 0),
+    rings: rings.filter(({ nodeId }) => nodeId === senders[0]).map(({ members }) => members),
+    mergeMs,
+    stallMs,
+  };
+}
+
+describe("an unstable minority does not stop the majority (spec totem 6.8)", () => {
+  const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEED_COUNT }, (_, i) => i + 1)]);
+  it.each([...seeds])("seed %i", async (seed) => {
+    expect((await checkUnstableCase(unstableCase(seed))).deliveries).toBeGreaterThan(0);
+  });
+
+  describe.each([
+    { transport: "knet", links: 1 },
+    { transport: "udpu", links: 0 },
+  ])("over $transport", ({ links }) => {
+    it.each(Object.entries(UNSTABLE_NODE_CASES))("a node %s", async (_, instability) => {
+      const { outageMs, mergeMs } = await run(ofNode3(instability), { profile: { links } });
+      expect(outageMs).toBeLessThan(25_000);
+      expect(mergeMs).toBeLessThan(30_000);
+    });
+  });
+
+  it("a node's path drops long packets", async () => {
+    const fault: Fault = { kind: "link", link: 0, nodes: [3], passesBytes: 1000, ...PERMANENT };
+    const { outageMs, rings } = await run([fault], {
+      profile: { links: 0 },
+      senders: [1, 3],
+      messageBytes: 3000,
+    });
+    expect(rings).toEqual(["1 2"]);
+    expect(outageMs).toBeLessThan(20_000);
+  });
+
+  it.each([
+    [2, 3],
+    [2, 4],
+    [3, 4],
+  ])("node 1 of four does not reach nodes %i and %i", async (...others) => {
+    const { rings } = await run(cutBetween(1, others), { nodeCount: 4, senders: [2], seconds: 20 });
+    expect(rings.at(-1)).toBe("2 3 4");
+  });
+});
+
+describe("a node is not quarantined", () => {
+  it.each([0.2, 0.3])("for a loss of %f that does no harm", async (incoming) => {
+    expect((await run(ofNode3({ ...LOSSY, incoming }))).rings).toEqual([]);
+  });
+
+  it("for its loss while another node stalls the ring", async () => {
+    const lossy = unstableFaults(4, [1, 2, 3, 5], { ...LOSSY, incoming: 0.25 }, SECONDS);
+    const freezing = unstableFaults(5, [], { kind: "pause", period: { downMs: 4000, upMs: 1000 } }, SECONDS);
+    expect((await run([...lossy, ...freezing], { nodeCount: 5 })).rings).toEqual(["1 2 3 4"]);
+  });
+
+  it.each(["pause", "kill"] as const)("after its first %s", async (kind) => {
+    expect((await run(ofNode3({ kind }, 12), { seconds: 14 })).rings).toEqual(["1 2", "1 2 3"]);
+  });
+
+  it("after any number of clean restarts", async () => {
+    const { rings } = await run(ofNode3({ kind: "leave", period: { downMs: 1000, upMs: 3000 } }));
+    expect(rings.filter((members) => members === "1 2 3")).toHaveLength(SECONDS / 4);
+  });
+
+  it("after the reboot that follows its quarantine", async () => {
+    const reboot: Fault = { kind: "crash", node: 3, forgets: false, atMs: FAULT_MS + 25_000, forMs: 33_000 };
+    expect((await run([...ofNode3(FLAPPING, 25), reboot])).rings).toEqual(["1 2", "1 2 3", "1 2", "1 2 3"]);
+  });
+
+  it("when all links are equally bad", async () => {
+    const { rings } = await run([{ kind: "network", loss: 0.4, ...PERMANENT }], { profile: { links: 0 } });
+    expect(rings.filter((members) => members !== "1 2 3")).toEqual([]);
+  });
+
+  it("when the others need its votes", async () => {
+    const faults = ofNode3({ kind: "pause", period: { downMs: 3000, upMs: 1000 } });
+    expect((await run(faults)).rings).toEqual(["1 2"]);
+    expect((await run(faults, { quorum: { ...PLAIN_QUORUM, votes: new Map([[3, 2]]) } })).rings).toEqual([]);
+  });
+
+  it.each(["leave", "kill"] as const)("once it is needed after a %s of another node", async (kind) => {
+    const second: Fault = { kind, node: 2, atMs: FAULT_MS + 30_000, forMs: 1e9 };
+    const { rings } = await run([...ofNode3(FLAPPING, 25), second], { seconds: 40 });
+    expect(rings).toEqual(["1 2", "1 2 3", "1 2", "1 3"]);
+  });
+});
+
+it.each([0, 1])("two nodes split when their ring stalls, with %i links", async (links) => {
+  const { stallMs, rings } = await run(unstableFaults(2, [1], { ...LOSSY, incoming: 0.85 }, SECONDS), {
+    nodeCount: 2,
+    profile: { links },
+    quorum: { ...PLAIN_QUORUM, switches: new Set(["two_node"]) },
+  });
+  expect(rings).toContain("1");
+  expect(stallMs).toBeLessThan(15_000);
+});
+
+describe("in a mixed ring", () => {
+  const FREEZING: Instability = { kind: "pause", period: { downMs: 10_000, upMs: 5000 } };
+
+  describe.each(Object.entries({ lossy: LOSSY, flapping: FLAPPING, freezing: FREEZING }))(
+    "a %s node",
+    (_, instability) => {
+      it("of ours keeps itself away from C nodes", async () => {
+        const { outageMs, rings } = await run(ofNode3(instability), { profile: { cTiming: 2 } });
+        expect(outageMs).toBeLessThan(25_000);
+        expect(rings.at(-1)).toBe("1 2");
+      });
+
+      it("with C's timing is quarantined by ours", async () => {
+        const faults = unstableFaults(1, [2, 3], instability, SECONDS);
+        const { outageMs, rings } = await run(faults, { profile: { cTiming: 1 }, senders: [2] });
+        expect(outageMs).toBeLessThan(25_000);
+        expect(rings.at(-1)).toBe("2 3");
+      });
+    },
+  );
+
+  it("a node of ours that does not reach one C node leaves the other in peace", async () => {
+    const { rings, mergeMs } = await run(cutBetween(3, [1]), { profile: { cTiming: 2 }, senders: [2] });
+    expect(rings).toEqual(["1 2"]);
+    expect(mergeMs).toBeLessThan(5000);
+  });
+});
