@@ -104,7 +104,9 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
   const checks = new ClusterChecks(config, nodeIds, quorum, profile.cNodes + profile.cTiming === 0);
   const faults =
     options.faults ?? drawFaults(source(0x5eed), profile, nodeIds, durationMs, config.tokenTimeoutMs);
-  if (isSteady(profile) && options.sites === undefined && sparesALink(faults))
+  // Only knet finds the MTU of a path.
+  const hasBlackHole = profile.links === 0 && faults.some((fault) => "passesBytes" in fault);
+  if (isSteady(profile) && options.sites === undefined && sparesALink(faults) && !hasBlackHole)
     checks.rings.tokenCopiesMin =
       faults.length === 0 ? config.tokenRetransmitsBeforeLossConst : Number.MAX_SAFE_INTEGER;
   const separation = new Separation();

@@ -49,7 +49,9 @@ export function situation(core: RingCore): Situation {
     peers,
     wouldBeQuorate: (nodeIds) =>
       environment.wouldBeQuorate?.(nodeIds) ?? isMajority(nodeIds.length, { peers }),
-    isSuspect: (nodeId) => blame.isSuspect(nodeId) || detector.isSilent(nodeId, nowMs),
+    // With a failure timeout, the first exclusion may be due before many probes have been sent.
+    isSuspect: (nodeId) =>
+      blame.isSuspect(nodeId) || blame.probesOf(nodeId).isFailing || detector.isSilent(nodeId, nowMs),
     isAnswering: (nodeId) => detector.isAnswering(nodeId, nowMs) && !blame.probesOf(nodeId).hasMissedLast,
     failoverMs: Math.max(FAILOVER_MIN_MS, config.tokenTimeoutMs + config.consensusMs),
     quarantineMs: config.quarantineMs,

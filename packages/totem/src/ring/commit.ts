@@ -12,6 +12,7 @@ import { sameNodes, without } from "./node-set.ts";
 import { sendInitialToken } from "./recovery.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceLessThan } from "./sequence.ts";
+import { noteCommitted } from "./stability.ts";
 import { awaitToken, tokenReturned } from "./token-timing.ts";
 
 /** COMMIT: the commit token collects the old ring of every member (spec totem section 7). */
@@ -53,6 +54,7 @@ export function receiveCommitToken(core: RingCore, packet: ByteSpan): void {
 /** Enters COMMIT with a token just made or received (spec totem 7.2). */
 export function enterCommit(core: RingCore, token: CommitToken): void {
   core.becomeCommit(token.ringId, token.members);
+  noteCommitted(core);
   fillEntry(core, token);
   watchNodes(core, token.members);
   core.savedToken.target = token.members[token.memberIndex % token.members.length]!;

@@ -67,6 +67,7 @@ export function stabilityTimerExpired(core: RingCore): void {
   if (nowMs - ranMs >= now.failoverMs) quarantine.blame.thisNodeFailed(ranMs, now);
   if (probing === null) {
     startProbing(core, now);
+    decide(core);
     return;
   }
 
@@ -167,6 +168,12 @@ export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
   core.stall.answerers.delete(join.systemFrom);
   core.quarantine.withdrawal.cJoinReceived(join);
+}
+
+/** Records that this node has entered COMMIT. */
+export function noteCommitted(core: RingCore): void {
+  core.quarantine.committed(core.newMembers, situation(core));
+  decide(core);
 }
 
 /** Records that the new members are about to replace the old ones. */

@@ -66,6 +66,7 @@ export class Blame {
 
   /** Ends the interval of one probe. @param stalledMs the time without delivery that has not been blamed on anyone yet */
   endInterval(elapsedMs: number, stalledMs: number, now: Situation): void {
+    this.#forgetUnlisted(now);
     const peers = now.peers.map((id) => this.#record(id));
     for (const { probes } of peers) probes.endInterval();
     const misses = [0, ...peers.map(({ probes }) => probes.misses)].sort((a, b) => a - b);
@@ -109,8 +110,12 @@ export class Blame {
       for (const id of failed) this.#record(id).harm.failed(lastTokenMs, now);
       for (const id of members) this.#record(id).harm.joined(now.nowMs);
     } else if (leavers.size === 0) this.thisNodeFailed(lastTokenMs, now);
-    for (const id of this.#nodes.keys())
-      if (leavers.has(id) || !(id === this.#nodeId || now.peers.includes(id))) this.#nodes.delete(id);
+    for (const id of leavers) this.#nodes.delete(id);
+    this.#forgetUnlisted(now);
+  }
+
+  pardon(nodeId: number, now: Situation): void {
+    this.#nodes.get(nodeId)?.harm.pardon(now);
   }
 
   /** Ends an interval in which this process did not run. It shows nothing about the other nodes. */
@@ -124,6 +129,10 @@ export class Blame {
   /** Records that the majority has had to continue without this node. */
   thisNodeFailed(lastTokenMs: number, now: Situation): void {
     this.#record(this.#nodeId).harm.failed(lastTokenMs, now);
+  }
+
+  #forgetUnlisted({ peers }: Situation): void {
+    for (const id of without([...this.#nodes.keys()], [this.#nodeId, ...peers])) this.#nodes.delete(id);
   }
 
   #record(nodeId: number): Observed {

@@ -72,6 +72,13 @@ export class HarmRecord {
     if (this.#faults === "single") this.#faults = "over";
   }
 
+  /** Ends an accusation early. Half as much harm as before brings it back. */
+  pardon({ failoverMs }: Limits): void {
+    if (this.#accusation === null) return;
+    this.#accusation = null;
+    this.#penaltyMs = failoverMs / 2;
+  }
+
   joined(nowMs: number): void {
     this.#joinedMs ??= nowMs;
   }

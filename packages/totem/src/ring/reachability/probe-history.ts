@@ -33,6 +33,11 @@ export class ProbeHistory {
     return this.#results[0] === false;
   }
 
+  /** Whether it has missed the last two, which is the first sign of a fault that chance rarely explains. */
+  get isFailing(): boolean {
+    return this.#endsWith(false, 2);
+  }
+
   get isUp(): boolean {
     return this.#endsWith(true, UP_PROBES);
   }

@@ -84,6 +84,20 @@ export class Quarantine {
     return differ(before, opinions);
   }
 
+  /**
+   * Records that a ring with these members has been agreed on. An accused node among them was needed, and only new harm
+   * may exclude it again, or it would be fenced as soon as another node returns.
+   */
+  committed(members: readonly number[], now: Situation): void {
+    if (members.length === 1) return;
+    for (const id of members) this.blame.pardon(id, now);
+    for (const [author, { opinions, atMs }] of this.#received)
+      this.#received.set(author, {
+        opinions: new Map([...opinions].filter(([id]) => !members.includes(id))),
+        atMs,
+      });
+  }
+
   /** Records that a ring is being installed, as `Blame.installed` does. */
   installed(members: readonly number[], failed: readonly number[], now: Situation): void {
     this.blame.installed(members, failed, now);
@@ -161,6 +175,7 @@ export class Quarantine {
       const { isSuspect, accusation } = own.get(author)!;
       if (isSuspect || accusation !== null) continue;
       // A quorate ring is not broken up for the sake of another one.
+      if (this.#inquorateSinceMs === null && !now.members.includes(author)) continue;
       const relevant = [...opinions].filter(
         ([, opinion]) => this.#inquorateSinceMs !== null || opinion.accusation !== "partition",
       );

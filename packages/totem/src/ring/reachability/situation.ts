@@ -29,7 +29,7 @@ export interface Situation {
   readonly peers: readonly number[];
   /** Whether a ring of these nodes would have quorum. */
   wouldBeQuorate(nodeIds: readonly number[]): boolean;
-  /** Whether a node misses far more probes than most do. */
+  /** Whether a node misses far more probes than most do, or has just stopped answering. */
   isSuspect(nodeId: number): boolean;
   /** Whether a candidate has left no probe unanswered lately. */
   isAnswering(nodeId: number): boolean;

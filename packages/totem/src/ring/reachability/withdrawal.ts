@@ -39,7 +39,7 @@ export class Withdrawal {
   review(stallMs: number, now: Situation): void {
     const probesOf = (id: number) => this.#blame.probesOf(id);
     if (this.#cJoin !== null && probesOf(this.#cJoin.systemFrom).isDown) this.#cJoin = null;
-    if (this.#splitFrom.some((id) => probesOf(id).isUp)) this.endSplit();
+    if (this.#splitFrom.some((id) => probesOf(id).isUp || !now.peers.includes(id))) this.endSplit();
     if (stallMs < SPLIT_AFTER * now.failoverMs) return;
     const bad = now.peers.filter((id) => probesOf(id).misses >= BAD_PATH_MISSES && !probesOf(id).isUp);
     if (!isMajority(1 + now.peers.length - bad.length, now)) this.#splitFrom = bad;
