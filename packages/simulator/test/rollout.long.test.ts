@@ -104,8 +104,19 @@ class RolloutWorkload implements Workload {
     this.#ended = true;
   }
 
-  async settled({ context: { scheduler } }: Cluster): Promise<void> {
-    await scheduler.runUntil(scheduler.nowMs + CATCH_UP_MS);
+  async settled(cluster: Cluster): Promise<void> {
+    const { scheduler } = cluster.context;
+    const letCatchUp = () => scheduler.runUntil(scheduler.nowMs + CATCH_UP_MS);
+    await letCatchUp();
+    if (this.committed.some(({ votes }) => votes.length < cluster.ids.length)) return;
+    // The random faults have not made any node miss a change.
+    cluster.node(2).crash();
+    await letCatchUp();
+    scheduler.settlePromises();
+    this.#propose(cluster, cluster.node(1)).catch((error) => scheduler.fail(error));
+    await letCatchUp();
+    await cluster.start(2);
+    await letCatchUp();
   }
 
   async #propose({ context }: Cluster, node: SimulatedNode): Promise<void> {

@@ -462,7 +462,8 @@ function inLargeRing(): readonly FailureScenario[] {
       faults: [kill(16)],
       seconds: 8,
       stallMaxMs: 6700,
-      packetsMax: 950,
+      // Stability probes take 50 a second during the stall.
+      packetsMax: 950 + 6 * 50,
     },
     {
       title: "a firewall rejects all packets to one, and lets its own pass",
