@@ -16,8 +16,11 @@ const FAILURES = [
   { row: "the preferred of two links loses 20 %, all nodes send", label: "one of two links loses 20 %" },
   { row: "the only link to one node loses 10 %", label: "a node's only link loses 10 %" },
 ];
-const WIDTH = 680;
-const LEFT = 220;
+/** The first cell of the table of unstable nodes. Its rows down to the sum are drawn, on a scale of their own. */
+const UNSTABLE_TABLE = "time without delivery, when one node";
+const UNSTABLE_PIXELS_A_SECOND = 2;
+const WIDTH = 720;
+const LEFT = 260;
 const PIXELS_A_SECOND = 21;
 const LINE = 20;
 const GREY = "#8a8f98";
@@ -45,9 +48,9 @@ function cellsOf(markdown, title, later = 0) {
  * @returns {string} an SVG image
  */
 export function stallChart(markdown) {
-  const bar = (name = "", colour = "", ms = 0) => {
+  const bar = (name = "", colour = "", ms = 0, scale = PIXELS_A_SECOND) => {
     const figure = `${(ms / 1000).toFixed(ms < 1000 ? 2 : 1)} s`;
-    return { name, colour, figure, width: (ms / 1000) * PIXELS_A_SECOND };
+    return { name, colour, figure, width: (ms / 1000) * scale };
   };
   const groups = FAILURES.map(({ row, label = row, option }) => {
     const [c, ours] = cellsOf(markdown, row);
@@ -55,33 +58,58 @@ export function stallChart(markdown) {
     if (option) bars.push(bar(`ours with ${option}`, "#18794e", cellsOf(markdown, row, 1)[1]));
     return { label, bars };
   });
-  return barChart("Stall after a failure", "in a ring of three nodes", groups);
+  const unstable = unstableRows(markdown).map(([label = "", ...cells]) => {
+    const [c, ours] = cells.slice(0, 2).map((cell) => 1000 * Number.parseFloat(cell));
+    const scale = UNSTABLE_PIXELS_A_SECOND;
+    return { label, bars: [bar("C", GREY, c, scale), bar("ours", BLUE, ours, scale)] };
+  });
+  return barChart("Stall after a failure", [
+    { heading: "Stall after a failure in a ring of three nodes (shorter is better)", groups },
+    { heading: "Time without delivery in 180 s, when one of three nodes …", groups: unstable },
+  ]);
+}
+
+/** @param {string} markdown */
+function unstableRows(markdown) {
+  const rows = markdown.split("\n").map((line) =>
+    line
+      .split("|")
+      .slice(1)
+      .map((cell) => cell.trim()),
+  );
+  const head = rows.findIndex(([title]) => title === UNSTABLE_TABLE);
+  const sum = rows.findIndex(([title], index) => index > head && title === "sum");
+  return head < 0 ? [] : rows.slice(head + 2, sum);
 }
 
 /**
  * @param {string} title
- * @param {string} conditions
- * @param {{ label: string, bars: Bar[] }[]} groups
+ * @param {{ heading: string, groups: { label: string, bars: Bar[] }[] }[]} panels
  */
-function barChart(title, conditions, groups) {
+function barChart(title, panels) {
   const shapes = [];
-  let y = 46;
-  for (const { label, bars } of groups) {
-    shapes.push(`<text x="${LEFT - 10}" y="${y + 12}" text-anchor="end">${label}</text>`);
-    for (const bar of bars) {
-      const width = Math.max(1, Math.round(bar.width));
-      shapes.push(
-        `<rect x="${LEFT}" y="${y}" width="${width}" height="${LINE - 4}" fill="${bar.colour}"/>`,
-        `<text x="${LEFT + width + 6}" y="${y + 12}"><tspan font-weight="bold">${bar.figure}</tspan> ${bar.name}</text>`,
-      );
-      y += LINE;
+  let y = 0;
+  for (const { heading, groups } of panels.filter((panel) => panel.groups.length > 0)) {
+    shapes.push(
+      `<text x="${WIDTH / 2}" y="${y + 26}" text-anchor="middle" font-weight="bold">${heading}</text>`,
+    );
+    y += 46;
+    for (const { label, bars } of groups) {
+      shapes.push(`<text x="${LEFT - 10}" y="${y + 12}" text-anchor="end">${label}</text>`);
+      for (const bar of bars) {
+        const width = Math.max(1, Math.round(bar.width));
+        shapes.push(
+          `<rect x="${LEFT}" y="${y}" width="${width}" height="${LINE - 4}" fill="${bar.colour}"/>`,
+          `<text x="${LEFT + width + 6}" y="${y + 12}"><tspan font-weight="bold">${bar.figure}</tspan> ${bar.name}</text>`,
+        );
+        y += LINE;
+      }
+      y += 14;
     }
-    y += 14;
   }
   return `<svg xmlns="http://www.w3.org/2000/svg" width="${WIDTH}" height="${y}" viewBox="0 0 ${WIDTH} ${y}" font-family="sans-serif" font-size="13" fill="#222">
 <title>${title}</title>
 <rect width="100%" height="100%" rx="8" fill="#fff"/>
-<text x="${WIDTH / 2}" y="26" text-anchor="middle" font-weight="bold">${title} ${conditions} (shorter is better)</text>
 ${shapes.join("\n")}
 </svg>
 `;

@@ -85,6 +85,7 @@ export interface NodeOverrides {
 const TOTEM_KEYS = {
   tokenTimeoutMs: "token",
   failureTimeoutMs: "failure_timeout",
+  quarantineMs: "quarantine_time",
   trustPortUnreachable: "trust_port_unreachable",
   tokenWarningPercent: "token_warning",
   tokenRetransmitMs: "token_retransmit",

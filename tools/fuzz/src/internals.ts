@@ -34,6 +34,10 @@ export const wire = {
     "totem",
     "wire/liveness-probe",
   ),
+  stabilityProbe: await part<typeof import("../../../packages/totem/dist/wire/stability-probe.js")>(
+    "totem",
+    "wire/stability-probe",
+  ),
 };
 export const { TotemGroups } = await part<
   typeof import("../../../packages/totem/dist/group/totem-groups.js")

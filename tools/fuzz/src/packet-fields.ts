@@ -69,6 +69,11 @@ const BY_TYPE: readonly (readonly InputField[])[] = [
     [56, 4],
     [60, 4],
     [64, 4],
+    // In a stability probe: count, and the node id and harms of the first entry.
+    [34, 2],
+    [36, 4],
+    [41, 1],
+    [42, 1],
   ),
 ];
 

@@ -112,8 +112,9 @@ export class WatchedNode extends VirtualNode {
     check(from !== OWN || overtaken, `refuses a packet of its own: ${reason}`);
     check(from.length > 0, `reports an error without its sender: ${reason}`);
     check(
-      /^(message|orf_token|mcast|memb_\w+|token_hold_cancel|liveness_probe|totempg)[ .:]/.test(reason) &&
-        !/undefined|NaN/.test(reason),
+      /^(message|orf_token|mcast|memb_\w+|token_hold_cancel|liveness_probe|stability_probe|totempg)[ .:]/.test(
+        reason,
+      ) && !/undefined|NaN/.test(reason),
       `reports an error with the malformed text "${reason}"`,
     );
   }

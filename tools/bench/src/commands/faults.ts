@@ -5,6 +5,7 @@ import {
   type ConfigOptions,
   createLab,
   type DaemonKind,
+  integer,
   list,
   oneOf,
   stallOf,
@@ -14,6 +15,8 @@ import { compareWithC, FAULT_MS, KNOWN_CASES, runScenario } from "@corosync/simu
 import { benchCommand } from "../bench-command.ts";
 import { runBesideBusyPrograms, simulateBadDay } from "../faults/endurance.ts";
 import { FAULT_CASES, type FaultCase, type Figure } from "../faults/fault-cases.ts";
+import { measureUnstableNode } from "../faults/unstable-node.ts";
+import { unstableTables } from "../faults/unstable-tables.ts";
 import { isInstalled, startEtcdServers, startNatsServers } from "../peer-servers.ts";
 import { formatTable, median, type Sample, summary } from "../sample-table.ts";
 
@@ -132,10 +135,12 @@ export const faultsCommand = benchCommand(
   "how long clients stall when a daemon, host or link fails, compared with C, etcd and NATS",
   { rounds: 1 },
 )
-  .option("--only <text>", "run only the rows whose title contains this text", "")
+  .option("--only <text>", "run only the rows whose title contains this text, such as 'unstable'", "")
   .option("--contenders <names>", "the columns to measure", list(oneOf(...COLUMNS)), [...COLUMNS])
+  .option("--seconds <count>", "how long a node is unstable", integer(1, 3600), 180)
+  .option("--jobs <count>", "clusters with an unstable node that run at a time", integer(1, 100), 14)
   .option("--endurance", "instead, count false exclusions in a simulated day and ten busy minutes", false)
-  .action(async ({ rounds, only, contenders, endurance, markdown }) => {
+  .action(async ({ rounds, only, contenders, seconds, jobs, endurance, markdown }) => {
     if (endurance) {
       console.log(`a simulated day of 5 % loss and 100 ms of jitter: ${await simulateBadDay()} new rings`);
       const { rings, stallMs } = await runBesideBusyPrograms(ENCRYPTED_KNET);
@@ -172,5 +177,8 @@ export const faultsCommand = benchCommand(
       record(row, "C", c.medianDelayMs);
       record(row, "ours", ours.medianDelayMs);
     }
-    console.log(formatTable(cells(samples), markdown));
+    if (samples.length > 0) console.log(formatTable(cells(samples), markdown));
+    const runs = await measureUnstableNode({ only, contenders, rounds, seconds, jobs });
+    for (const table of unstableTables(runs)) console.log(`\n${formatTable(table, markdown)}`);
+    if (runs.some(({ figures }) => figures === null)) process.exitCode = 1;
   });

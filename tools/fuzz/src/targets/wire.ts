@@ -27,6 +27,22 @@ const probes = [[], [2, 3]].map((nodeIds) =>
   }),
 );
 
+const OPINION = {
+  isSuspect: true,
+  accusation: "stalls",
+  isOpposed: true,
+  quarantine: "failures",
+  isIgnored: true,
+} as const;
+const stabilityProbes = [[], [2, 3]].map((nodeIds) =>
+  wire.stabilityProbe.encodeStabilityProbe({
+    sender: 1,
+    isAnswer: nodeIds.length > 0,
+    sentMs: 1234.5,
+    opinions: new Map(nodeIds.map((nodeId) => [nodeId, OPINION])),
+  }),
+);
+
 const VALUES = [1, 2, 3, 29, 30, 31, 383, 384, 385, 0x100000];
 
 /** Fuzzes a decoder with packets embedded in a longer buffer, whose other bytes it must not read. */
@@ -106,5 +122,13 @@ export const wireTargets: readonly Target[] = [
         onlyCodecErrors(() => roundTrip(packet, decodeLivenessProbe, encodeLivenessProbe));
     }),
     seeds: probes,
+  },
+  {
+    ...decoderTarget("wire-stability-probe", 5, "stability-probe", (packet) => {
+      const { decodeStabilityProbe, encodeStabilityProbe, isStabilityProbe } = wire.stabilityProbe;
+      if (isStabilityProbe(packet))
+        onlyCodecErrors(() => roundTrip(packet, decodeStabilityProbe, encodeStabilityProbe));
+    }),
+    seeds: stabilityProbes,
   },
 ];

@@ -2,8 +2,9 @@ import { getPriority, setPriority } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { compileCProgram } from "../c-programs.ts";
 import type { ConfigOptions } from "../corosync-conf.ts";
-import type { DaemonKind } from "../daemon-node.ts";
+import type { DaemonKind, DaemonNode } from "../daemon-node.ts";
 import { createLab, type Lab } from "../lab.ts";
+import { MembershipLog } from "../membership-log.ts";
 import { buildSites } from "../sites.ts";
 import type { LabCase, LabFault } from "./lab-case.ts";
 import { breakNetwork } from "./network-faults.ts";
@@ -13,6 +14,8 @@ import { PauseWatch } from "./pause-watch.ts";
 export interface Contender {
   readonly name: string;
   readonly kind: DaemonKind;
+  /** The daemon of the unstable nodes, if it is another one. */
+  readonly unstableKind?: DaemonKind;
   readonly totem?: ConfigOptions["totem"];
 }
 
@@ -22,6 +25,13 @@ export interface Figures {
   readonly pauseMs: number;
   /** From the end of the last fault until the ring of all nodes that lasted. Infinity if there was none. */
   readonly mergeMs: number;
+  /** Present if the case has unstable nodes. */
+  readonly unstable?: {
+    /** The sum of a program's pauses of more than a second while they were unstable, on the worst of the other nodes. */
+    readonly outageMs: number;
+    /** Whether a healthy node has formed a ring without another one. */
+    readonly excludesHealthy: boolean;
+  };
 }
 
 export interface RunResult extends Figures {
@@ -30,9 +40,11 @@ export interface RunResult extends Figures {
 }
 
 /** How long a run waits for its first ring, and for a lasting one after the last fault. */
-const RING_LIMIT_MS = 45_000;
+const RING_LIMIT_MS = 60_000;
 /** The time that knet needs to find the path MTU. */
 const WARM_UP_MS = 3000;
+/** At first C multiplies the timeout of a link by up to ten (spec knet 5.5), which would hide a flapping one. */
+const UNSTABLE_WARM_UP_MS = 20_000;
 /** The least time that a run continues after its last fault. A short fault may end the ring a token timeout later. */
 const AFTERMATH_MS = 7000;
 /** The least time that a run is measured. */
@@ -60,6 +72,29 @@ export async function runCase(labCase: LabCase, contender: Contender): Promise<R
   return await new CaseRun(lab, labCase, contender, programFile).run();
 }
 
+/** Groups the repetitions of each fault, in the order of time. */
+function seriesOf(faults: readonly LabFault[]): LabFault[][] {
+  const series = new Map<string, LabFault[]>();
+  for (const fault of faults.toSorted((a, b) => a.atMs - b.atMs)) {
+    const key = JSON.stringify({ ...fault, atMs: 0, forMs: 0 });
+    series.set(key, [...(series.get(key) ?? []), fault]);
+  }
+  return [...series.values()];
+}
+
+function sleepUntil(timeMs: number): Promise<void> {
+  return sleep(Math.max(0, timeMs - Date.now()));
+}
+
+/** Takes processor time from one daemon. Busy programs would take it from the other labs too. */
+async function starve({ process }: DaemonNode, stoppedMs: number, forMs: number): Promise<void> {
+  for (const endMs = Date.now() + forMs; Date.now() < endMs; await sleep(1)) {
+    process.signal("SIGSTOP");
+    await sleepUntil(Math.min(Date.now() + stoppedMs, endMs));
+    process.signal("SIGCONT");
+  }
+}
+
 class CaseRun {
   readonly #watches: { readonly node: number; readonly watch: PauseWatch }[] = [];
   readonly #events: string[] = [];
@@ -73,8 +108,9 @@ class CaseRun {
 
   async run(): Promise<RunResult> {
     await this.#build();
-    for (const host of this.lab.hosts) host.start(this.contender.kind);
-    if ((await this.#lastingRing(Date.now(), WARM_UP_MS)) === Infinity) {
+    const { unstable } = this.labCase;
+    for (const node of this.lab.numbers) this.#startDaemon(node);
+    if ((await this.#lastingRing(Date.now(), unstable ? UNSTABLE_WARM_UP_MS : WARM_UP_MS)) === Infinity) {
       // A broken lab would otherwise pass every case.
       if (this.contender.kind === "c")
         throw new Error(`C formed no first ring:\n${this.lab.node(1).log.tail()}`);
@@ -82,13 +118,42 @@ class CaseRun {
     }
     const startedMs = Date.now();
     for (const node of this.lab.numbers) this.#startSender(node);
-    await Promise.all(this.labCase.faults.map((fault) => this.#inject(fault)));
+    await Promise.all(seriesOf(this.labCase.faults).map((series) => this.#injectAll(series, startedMs)));
     const repairedMs = Date.now();
+    if (unstable) await sleepUntil(startedMs + unstable.forMs);
+    const outageMs = Math.max(0, ...this.#watches.map(({ watch }) => watch.outageMs));
     const formedMs = await this.#lastingRing(
       repairedMs,
       Math.max(AFTERMATH_MS, startedMs + RUN_MS - repairedMs),
     );
-    return this.#result(Math.max(0, formedMs - repairedMs));
+    const result = this.#result(Math.max(0, formedMs - repairedMs));
+    if (!unstable) return result;
+    return {
+      ...result,
+      unstable: { outageMs, excludesHealthy: this.#wereSeparated(unstable.healthy, startedMs) },
+    };
+  }
+
+  /** Whether one of these nodes has formed a ring without another one since that time. */
+  #wereSeparated(nodes: readonly number[], sinceMs: number): boolean {
+    return nodes.some((node) => {
+      const lines: string[] = [];
+      const log = new MembershipLog(lines);
+      return this.lab.node(node).log.lines.some((line) => {
+        lines.push(line);
+        const { formedAtMs, members } = log.read();
+        return formedAtMs >= sinceMs && nodes.some((other) => !members.includes(other));
+      });
+    });
+  }
+
+  #isUnstable(node: number): boolean {
+    return this.labCase.unstable?.nodes.includes(node) ?? false;
+  }
+
+  #startDaemon(node: number): DaemonNode {
+    const { kind, unstableKind = kind } = this.contender;
+    return this.lab.host(node).start(this.#isUnstable(node) ? unstableKind : kind);
   }
 
   async #build(): Promise<void> {
@@ -132,17 +197,28 @@ class CaseRun {
 
   #startSender(node: number): void {
     const sender = this.labCase.senders.find((one) => one.node === node);
-    if (sender !== undefined)
-      this.#watches.push({ node, watch: new PauseWatch(this.lab.host(node), this.programFile, sender) });
+    if (sender === undefined) return;
+    const watch = new PauseWatch(this.lab.host(node), this.programFile, sender);
+    // The sender on an unstable node is only a load, and ends with its daemon.
+    if (!this.#isUnstable(node)) this.#watches.push({ node, watch });
+  }
+
+  /** A repair takes time, above all a restart, so the next fault of a series may have to be shortened or left out. */
+  async #injectAll(series: readonly LabFault[], startedMs: number): Promise<void> {
+    for (const fault of series) {
+      await sleepUntil(startedMs + fault.atMs);
+      const forMs = startedMs + fault.atMs + fault.forMs - Date.now();
+      if (forMs > 0 || fault === series[0]) await this.#inject({ ...fault, forMs: Math.max(0, forMs) });
+    }
   }
 
   /** Resolves when the fault has been repaired. */
   async #inject(fault: LabFault): Promise<void> {
-    await sleep(fault.atMs);
     this.#note(`fault begins: ${JSON.stringify(fault)}`);
     const repair = await breakNetwork(this.lab, this.labCase.links, fault);
     const resume = "node" in fault ? await this.#stopDaemon(fault.kind, fault.node) : null;
-    await sleep(fault.forMs);
+    if (fault.kind === "starve") await starve(this.lab.node(fault.node), fault.stoppedMs, fault.forMs);
+    else await sleep(fault.forMs);
     await repair();
     await resume?.();
     this.#note(`fault ends: ${JSON.stringify(fault)}`);
@@ -150,7 +226,7 @@ class CaseRun {
 
   /** Stops a daemon and its sender, if the fault does that. Returns the function that brings both back. */
   async #stopDaemon(kind: LabFault["kind"], node: number): Promise<(() => Promise<void>) | null> {
-    if (kind === "loss" || kind === "carrier") return null;
+    if (kind === "loss" || kind === "carrier" || kind === "starve") return null;
     const host = this.lab.host(node);
     for (const one of this.#watches) if (one.node === node) one.watch.end();
     if (kind === "pause") host.node.process.signal("SIGSTOP");
@@ -158,8 +234,8 @@ class CaseRun {
     else await host.node.kill();
     return async () => {
       if (kind === "pause") host.node.process.signal("SIGCONT");
-      else await host.start(this.contender.kind).waitForLog(/A new membership/, { timeoutMs: RING_LIMIT_MS });
-      this.#startSender(node);
+      else await this.#startDaemon(node).waitForLog(/A new membership/, { timeoutMs: RING_LIMIT_MS });
+      if (kind !== "pause" || !this.#isUnstable(node)) this.#startSender(node);
     };
   }
 

@@ -10,6 +10,8 @@ const OURS: readonly Contender[] = [
 /** A contender is worse if it loses this many rounds before it passes as many. */
 const DECIDING_ROUNDS = 2;
 const ALLOWANCE_MS = 2000;
+/** An unstable node may take this long to return, however quick C is, because it has to be stable for a while. */
+const RETURN_MS = 40_000;
 
 /** The figures of each round, by the contender's name, and the names of those that are worse than C. */
 export interface Comparison {
@@ -17,9 +19,17 @@ export interface Comparison {
   readonly worse: readonly string[];
 }
 
-/** Whether a pause or a merge takes more than twice as long as C's, plus 2 s. */
+/** Whether anything takes more than twice as long as with C, plus 2 s, or only ours exclude a healthy node. */
 function loses(ours: Figures, c: Figures): boolean {
-  return ours.pauseMs > 2 * c.pauseMs + ALLOWANCE_MS || ours.mergeMs > 2 * c.mergeMs + ALLOWANCE_MS;
+  const exceeds = (oursMs: number, cMs: number) => oursMs > 2 * cMs + ALLOWANCE_MS;
+  if (exceeds(ours.pauseMs, c.pauseMs)) return true;
+  const mergesLate = exceeds(ours.mergeMs, c.mergeMs);
+  if (!ours.unstable || !c.unstable) return mergesLate;
+  return (
+    (mergesLate && ours.mergeMs > RETURN_MS) ||
+    exceeds(ours.unstable.outageMs, c.unstable.outageMs) ||
+    (ours.unstable.excludesHealthy && !c.unstable.excludesHealthy)
+  );
 }
 
 /**
@@ -45,9 +55,15 @@ export async function compareWithC(
 /** Returns the verdict, and a line for each round. */
 export function describeComparison({ rounds, worse }: Comparison): string {
   const seconds = (ms: number) => (ms === Infinity ? "never" : `${(ms / 1000).toFixed(1)} s`);
+  const harm = ({ unstable }: Figures) =>
+    unstable
+      ? `, outages ${seconds(unstable.outageMs)}${unstable.excludesHealthy ? ", a healthy node excluded" : ""}`
+      : "";
   const lines = rounds.map((round) =>
     [...round]
-      .map(([name, one]) => `${name}: pause ${seconds(one.pauseMs)}, merge ${seconds(one.mergeMs)}`)
+      .map(
+        ([name, one]) => `${name}: pause ${seconds(one.pauseMs)}, merge ${seconds(one.mergeMs)}${harm(one)}`,
+      )
       .join("; "),
   );
   return [worse.length === 0 ? "not worse" : `WORSE: ${worse.join(", ")}`, ...lines].join("\n  ");

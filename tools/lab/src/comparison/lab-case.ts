@@ -4,7 +4,15 @@ import type { Sites } from "../sites.ts";
 
 /** A fault that a lab can inject. Its time counts from the start of the measurement. */
 export type LabFault = { readonly atMs: number; readonly forMs: number } & (
-  | { readonly kind: "cut" | "reject"; readonly from: readonly number[]; readonly to: readonly number[] }
+  | {
+      readonly kind: "cut" | "reject";
+      readonly from: readonly number[];
+      readonly to: readonly number[];
+      /** The probability that a cut loses a packet. Default 1. */
+      readonly loss?: number;
+    }
+  /** The daemon is stopped for `stoppedMs` each time that it has run for about a millisecond. */
+  | { readonly kind: "starve"; readonly node: number; readonly stoppedMs: number }
   | { readonly kind: "loss"; readonly node: number; readonly link: number; readonly loss: number }
   | { readonly kind: "carrier" | "kill" | "crash" | "leave" | "pause"; readonly node: number }
 );
@@ -25,6 +33,14 @@ export interface LabCase {
   /** None in an idle ring. */
   readonly senders: readonly Sender[];
   readonly faults: readonly LabFault[];
+  /** Present if the faults last or repeat. */
+  readonly unstable?: {
+    /** The unstable nodes, whose own pauses do not count. */
+    readonly nodes: readonly number[];
+    /** The nodes that have no part in any fault, and so must stay in one ring. */
+    readonly healthy: readonly number[];
+    readonly forMs: number;
+  };
 }
 
 const IDLE_CHANCE = 0.15;
@@ -84,10 +100,14 @@ function sendersOf(
   );
 }
 
-function labFault(fault: Fault): LabFault {
+/** @throws RangeError for a fault that only the simulator has */
+export function labFault(fault: Fault): LabFault {
   const time = { atMs: fault.atMs - FAULT_MS, forMs: fault.forMs };
   switch (fault.kind) {
     case "cut":
+      return { ...fault, ...time };
+    case "slow":
+      return { kind: "starve", node: fault.node, stoppedMs: fault.packetMs, ...time };
     case "reject":
       return { kind: fault.kind, from: fault.from, to: fault.to, ...time };
     case "kill":

@@ -5,10 +5,15 @@ import { integer, labProgram, runProgram } from "../lab-program.ts";
 import { raisePriority, runCase } from "./case-run.ts";
 import { compareWithC, describeComparison } from "./compare.ts";
 import { labCase } from "./lab-case.ts";
+import { randomUnstableCase } from "./unstable-case.ts";
+
+/** The seeds that are multiples of this draw lasting and repeating faults, which take four times as long. */
+const UNSTABLE_EVERY = 4;
+const UNSTABLE_SECONDS = 90;
 
 /** Compares one seed, saves the log of each run, and returns whether ours were not worse. */
 async function compareSeed(seed: number, folder: string): Promise<boolean> {
-  const drawn = labCase(seed);
+  const drawn = seed % UNSTABLE_EVERY === 0 ? randomUnstableCase(seed, UNSTABLE_SECONDS) : labCase(seed);
   mkdirSync(folder, { recursive: true });
   writeFileSync(join(folder, "case.json"), `${JSON.stringify(drawn)}\n`);
   const comparison = await compareWithC(async (contender, round) => {

@@ -24,6 +24,10 @@ export async function breakNetwork(lab: Lab, links: number, fault: LabFault): Pr
   return () => change("-D");
 }
 
+function drop(probability: number): string[] {
+  return ["-m", "statistic", "--mode", "random", "--probability", String(probability), "-j", "DROP"];
+}
+
 function rulesOf(lab: Lab, links: number, fault: LabFault): Rule[] {
   const addresses = (hosts: readonly number[]): string =>
     hosts
@@ -31,19 +35,18 @@ function rulesOf(lab: Lab, links: number, fault: LabFault): Rule[] {
         Array.from({ length: Math.max(1, links) }, (_, link) => lab.identity.linkAddress(host, link)),
       )
       .join();
-  const cut = (from: readonly number[], to: readonly number[], target = "DROP"): Rule[] =>
-    to.map((host) => [host, "INPUT", "-p", "udp", "-s", addresses(from), "-j", target]);
+  const cut = (from: readonly number[], to: readonly number[], action = ["-j", "DROP"]): Rule[] =>
+    to.map((host) => [host, "INPUT", "-p", "udp", "-s", addresses(from), ...action]);
   switch (fault.kind) {
     case "cut":
-      return cut(fault.from, fault.to);
+      return cut(fault.from, fault.to, drop(fault.loss ?? 1));
     case "reject":
-      return [...cut(fault.from, fault.to, "REJECT"), ...cut(fault.to, fault.from)];
+      return [...cut(fault.from, fault.to, ["-j", "REJECT"]), ...cut(fault.to, fault.from)];
     case "crash":
       // A host that is down does not answer "port unreachable".
       return [[fault.node, "INPUT", "-i", "eth0", "-j", "DROP"]];
     case "loss": {
       const address = lab.identity.linkAddress(fault.node, fault.link);
-      const drop = ["-m", "statistic", "--mode", "random", "--probability", String(fault.loss), "-j", "DROP"];
       return lab.numbers.map((host) => [
         host,
         "INPUT",
@@ -51,7 +54,7 @@ function rulesOf(lab: Lab, links: number, fault: LabFault): Rule[] {
         "eth0",
         host === fault.node ? "-d" : "-s",
         address,
-        ...drop,
+        ...drop(fault.loss),
       ]);
     }
     default:

@@ -5,6 +5,9 @@ import type { Sender } from "./lab-case.ts";
 /** The clock that cpg-stall prints. */
 const monotonicMs = (): number => Number(process.hrtime.bigint()) / 1e6;
 
+/** A shorter pause is not an outage. */
+const OUTAGE_MIN_MS = 1000;
+
 /** Runs a sender, and measures for how much longer than its interval none of its messages came back. */
 export class PauseWatch {
   readonly #program: LabProcess;
@@ -21,6 +24,11 @@ export class PauseWatch {
 
   get longestMs(): number {
     return Math.max(...this.#pausesMs());
+  }
+
+  /** The sum of the pauses of more than a second so far. */
+  get outageMs(): number {
+    return this.#pausesMs().reduce((sum, ms) => (ms > OUTAGE_MIN_MS ? sum + ms : sum), 0);
   }
 
   /** The pause that has not ended yet, or 0. */
