@@ -30,6 +30,7 @@ export function Nodes({ cluster, fates, onChange }: Props) {
               <bdi>{node.name}</bdi> <small>node {node.nodeId}</small>
             </h3>
             <p>{statusText(node)}</p>
+            {node.quarantine !== undefined && <p class="warning">{node.quarantine}</p>}
             <Links links={node.links} />
             {votes !== null && node.isMember && (
               <fieldset>

@@ -6,9 +6,16 @@ export type { CmapMapName } from "./client/map-access.ts";
 export type { CmapChange, CmapTracking, CmapTrackOptions } from "./client/tracking.ts";
 export * as protocol from "./protocol/index.ts";
 export { ClientStatistics } from "./statistics/client-statistics.ts";
+export { MembershipHistory } from "./statistics/membership-history.ts";
 export { ScheduleMisses } from "./statistics/schedule-misses.ts";
 export { type ClearSubject, count, type Statistic, StatisticsMap } from "./statistics/statistics-map.ts";
-export { type NodeStatus, parseExits, parseNodeStatus } from "./status/node-status.ts";
+export {
+  type NodeStatus,
+  parseExits,
+  parseNodeStatus,
+  QUARANTINE_REPORT,
+  QUARANTINES_KEY,
+} from "./status/node-status.ts";
 export {
   LOADING_MODULE_PREFIX,
   SERVICE_STATES,

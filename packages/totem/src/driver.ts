@@ -8,6 +8,7 @@ import {
   unreadableFormat,
   withStamp,
 } from "@corosync/codec/internal";
+import type { QuarantineEvent } from "@corosync/virtual-synchrony";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
@@ -109,6 +110,8 @@ export interface TotemDriverOptions {
    * are out of date until the next configuration change.
    */
   readonly onStalled?: () => void;
+  /** Called when a quarantine begins or ends, on either side of it. */
+  readonly onQuarantine?: (event: QuarantineEvent) => void;
   /** Whether a ring of these nodes would have quorum. No node is quarantined if it is needed. Default: a majority. */
   readonly wouldBeQuorate?: (nodeIds: readonly number[]) => boolean | undefined;
   /** Defaults to the real clock and event loop. */
@@ -353,6 +356,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   pingAnsweredMs(nodeId: number): number | undefined {
     return this.transport.pingAnsweredMs?.(nodeId);
+  }
+
+  quarantineChanged(event: QuarantineEvent): void {
+    this.#options.onQuarantine?.(event);
   }
 
   isOneWay(nodeId: number): boolean {

@@ -7,8 +7,8 @@ type Facts<Kind extends string> = Omit<Reason<Kind>, "text"> & { readonly text?:
 /** The name of a node as it is to be shown. */
 type NodeName = (nodeId: number) => string;
 
-const byId: NodeName = (nodeId) => `node ${nodeId}`;
-const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
+export const byId: NodeName = (nodeId) => `node ${nodeId}`;
+export const seconds = (ms: number) => `${(ms / 1000).toFixed(1)} s`;
 
 const EVIDENCE = {
   refused: "its host reports that the port is closed",

@@ -15,3 +15,4 @@ export type {
   RingId,
   TotemGroup,
 } from "./process-group.ts";
+export type { QuarantineEvent, QuarantineReport } from "./quarantine-report.ts";

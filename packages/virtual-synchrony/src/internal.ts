@@ -2,3 +2,9 @@
 export { describeCause, describeLeft } from "./describe-reason.ts";
 export { type BlobFetch, blobBytesMax, OutOfBandChannel } from "./out-of-band-channel.ts";
 export { nextQueueLevel } from "./process-group.ts";
+export {
+  describeQuarantine,
+  keptOutNodes,
+  quarantinedUntil,
+  quarantineReports,
+} from "./quarantine-report.ts";

@@ -63,6 +63,8 @@ export const CAUSES = {
   latency: "present",
   "packet-loss": "present",
   "large-packets": "present",
+  // What follows from the faults above, and outlasts them.
+  quarantine: "present",
   // What follows from missing nodes.
   "tie-breaker": "votes",
   "tied-votes": "votes",

@@ -8,6 +8,7 @@ import { causesInOwnNetwork } from "./network-causes.ts";
 import { causesOnPaths } from "./path-causes.ts";
 import { causesBetweenNodes } from "./peer-causes.ts";
 import { isSuspect, type PeerLink, peerLinks, reportOf } from "./peer-link.ts";
+import { quarantineCauses } from "./quarantine-causes.ts";
 import { reportedCauses } from "./reported-causes.ts";
 import { causesInSettings } from "./settings-causes.ts";
 import { type Symptom, symptomsOf } from "./symptoms.ts";
@@ -50,6 +51,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
     ...causesInOwnNetwork(evidence),
     ...reportedCauses(evidence, symptoms),
     ...causesBetweenNodes(evidence),
+    ...quarantineCauses(evidence),
     ...causesInSettings(evidence),
     ...causesInVotes(evidence),
     ...causesInServices(evidence),

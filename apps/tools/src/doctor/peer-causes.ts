@@ -3,6 +3,7 @@ import type { DaemonAnswers, Evidence, Settings } from "./evidence.ts";
 import { hasKnownNetworkFault } from "./network-causes.ts";
 import { causesInOtherPackets, type Found, isReadable, mismatchInPackets } from "./packet-causes.ts";
 import { hasMember, isDown, isSuspect, type PeerLink, peerLinks, reportOf, reportsOf } from "./peer-link.ts";
+import { isUnstablePair } from "./quarantine-causes.ts";
 import { capitalized, distinct, duration, listed, nodeName, nodeNames } from "./wording.ts";
 
 /** The findings that say only that packets do not pass. They are left out where the reason for that is known. */
@@ -23,6 +24,7 @@ export function causesBetweenNodes(evidence: Evidence): readonly Cause[] {
   const found = peers.filter(isSuspect).flatMap((peer) => {
     const one = whyBroken(peer, evidence, daemon, settings);
     if (one === null || (NO_ANSWER.includes(one.name) && hasKnownNetworkFault(evidence, peer))) return [];
+    if (NO_ANSWER.includes(one.name) && isUnstablePair(daemon, daemon.nodeId, peer.nodeId)) return [];
     return [{ ...one, peer }];
   });
   return [
@@ -207,6 +209,7 @@ function linksOfOthers(evidence: Evidence, daemon: DaemonAnswers): readonly Caus
     for (const other of distinct(unheard)) {
       const pair = [nodeId, other].sort((a, b) => a - b);
       if (other === daemon.nodeId || reportOf(daemon, other) === null) continue;
+      if (isUnstablePair(daemon, nodeId, other)) continue;
       const down = links.filter((one) => one.nodeId === other && isDown(one)).map(({ link }) => link);
       const where =
         down.length > 0 && down.length < links.filter((one) => one.nodeId === other).length

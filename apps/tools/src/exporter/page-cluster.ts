@@ -1,6 +1,7 @@
 import { type NodeStatus, nameOrAddress } from "@corosync/client/internal";
+import { describeQuarantine, keptOutNodes } from "@corosync/virtual-synchrony/internal";
 import { ringIdText } from "../quorumtool/report.ts";
-import type { PageCluster, PageLink, Sample } from "./page-state.ts";
+import type { PageCluster, PageLink, PageNode, Sample } from "./page-state.ts";
 
 /** The maximum number of links per node. */
 const LINKS_MAX = 8;
@@ -20,6 +21,7 @@ export function pageCluster(state: NodeStatus): PageCluster {
       isLocal: node.nodeId === state.nodeId,
       isMember: node.isMember,
       votes: node.votes?.votes ?? null,
+      ...quarantineOf(node.nodeId, state),
       links: node.nodeId === state.nodeId ? [] : linksTo(node, state),
     })),
     services: state.services,
@@ -30,6 +32,13 @@ export function pageCluster(state: NodeStatus): PageCluster {
       device: registered ? { name: name!, votes: votes!, casts: castsVote! } : null,
     },
   };
+}
+
+function quarantineOf(nodeId: number, state: NodeStatus): Pick<PageNode, "quarantine"> {
+  const report = state.quarantines?.find((one) => keptOutNodes(one, state.nodeId).includes(nodeId));
+  const names = new Map(state.nodes.map((node) => [node.nodeId, nameOrAddress(node)]));
+  const name = (id: number) => names.get(id) || `node ${id}`;
+  return report === undefined ? {} : { quarantine: describeQuarantine(report, name, name(state.nodeId)) };
 }
 
 function linksTo({ nodeId, addresses }: NodeStatus["nodes"][number], { links }: NodeStatus): PageLink[] {

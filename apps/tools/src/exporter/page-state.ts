@@ -23,6 +23,8 @@ export interface PageNode {
   readonly isMember: boolean;
   /** Null without votequorum, and for nodes that it has not met. */
   readonly votes: number | null;
+  /** Why the node is kept out of the ring as unstable, and what ends that. Absent if it is not. */
+  readonly quarantine?: string;
   /** The links to the node, indexed by link number. */
   readonly links: readonly PageLink[];
 }

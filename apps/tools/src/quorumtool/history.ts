@@ -1,5 +1,5 @@
 import type { MembershipRecord } from "@corosync/client";
-import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
+import { describeCause, describeLeft, describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import type { NodeNaming } from "./node-names.ts";
 import { ringIdText } from "./report.ts";
 
@@ -11,11 +11,12 @@ export async function historyText(
   const names = await naming.nodelist();
   const name = (nodeId: number) => names.get(nodeId) ?? `node ${nodeId}`;
   const nodes = (nodeIds: readonly number[]) => nodeIds.map(name).join(", ");
-  const lines = history.flatMap(({ time, ringId, members, reason }) => [
+  const lines = history.flatMap(({ time, ringId, members, reason, quarantines = [] }) => [
     `${localTime(time)}  ${nodes(members)}  (ring ${ringIdText(ringId)})\n`,
     ...reason.left.map((one) => `    left: ${nodes(one.nodeIds)} (${describeLeft(one, name)})\n`),
     ...reason.joined.map((one) => `    joined: ${nodes(one.nodeIds)} (${one.text})\n`),
     `    because ${describeCause(reason.cause, name)}\n`,
+    ...quarantines.map((one) => `${localTime(one.time)}  ${describeQuarantine(one, name)}\n`),
   ]);
   return lines.join("");
 }
@@ -31,11 +32,12 @@ function localTime(time: Date): string {
 /** Formats the history as one line of JSON. */
 export function historyJson(history: readonly MembershipRecord[]): string {
   return JSON.stringify({
-    history: history.map(({ time, ringId, members, reason }) => ({
+    history: history.map(({ time, ringId, members, reason, quarantines }) => ({
       time: time.toISOString(),
       ringId: ringIdText(ringId),
       members,
       ...reason,
+      quarantines,
     })),
   });
 }

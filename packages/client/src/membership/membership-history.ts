@@ -1,14 +1,20 @@
 import type { CmapClient } from "@corosync/cmap";
+import { QUARANTINE_REPORT } from "@corosync/cmap/internal";
 import { MEMBERSHIP_REASON, type MembershipReason } from "@corosync/quorum/internal";
 import type { RingId } from "@corosync/service";
+import type { QuarantineEvent } from "@corosync/virtual-synchrony";
 import * as v from "valibot";
 
 const PREFIX = "stats.membership.";
+const TIME = v.pipe(v.string(), v.toDate());
 const RECORD = v.object({
-  time: v.pipe(v.string(), v.toDate()),
+  time: TIME,
   ringId: v.object({ representative: v.number(), sequence: v.number() }),
   members: v.array(v.number()),
   reason: MEMBERSHIP_REASON,
+  quarantines: v.exactOptional(
+    v.array(v.object({ time: TIME, event: v.picklist(["began", "ended"]), ...QUARANTINE_REPORT.entries })),
+  ),
 });
 
 /** A ring that the daemon's node was in, and why it was formed. */
@@ -18,6 +24,11 @@ export interface MembershipRecord {
   readonly ringId: RingId;
   readonly members: readonly number[];
   readonly reason: MembershipReason;
+  /** The latest quarantines that began or ended before the next ring, the oldest first. Absent if there were none. */
+  readonly quarantines?: readonly (QuarantineEvent & {
+    /** When it happened. */
+    readonly time: Date;
+  })[];
 }
 
 /** The latest rings, the oldest first; null when the daemon keeps none. @throws CsError */

@@ -1,4 +1,5 @@
 import { type NodeStatus, SERVICE_STATES, type ServiceStatus } from "@corosync/cmap/internal";
+import { keptOutNodes, quarantinedUntil } from "@corosync/virtual-synchrony/internal";
 import { nameOrAddress } from "./read-status.ts";
 
 /** One value of a metric. */
@@ -112,6 +113,12 @@ const METRICS: readonly Metric[] = [
     name: "corosync_node_member",
     help: "Whether each node of the nodelist is a member of this node's ring",
     read: ({ nodes }) => nodes.map((node) => sample(flag(node.isMember), nodeLabels(node))),
+  },
+  {
+    type: "gauge",
+    name: "corosync_node_quarantined",
+    help: "1 for each node that is kept out of the ring as unstable; the labels say how, why and until when",
+    read: quarantineSamples,
   },
   {
     type: "gauge",
@@ -346,6 +353,14 @@ function serviceGauge(name: string, help: string, read: (service: ServiceStatus)
 /** Returns one sample for each possible state, of which the service's current state has the value 1. */
 function stateSamples({ name, state: current }: ServiceStatus): MetricSample[] {
   return SERVICE_STATES.map((state) => sample(flag(state === current), { service_name: name, state }));
+}
+
+function quarantineSamples({ nodeId, nodes, quarantines = [] }: NodeStatus): MetricSample[] {
+  return quarantines.flatMap((report) => {
+    const labels = { kind: report.kind, harm: report.harm, until: quarantinedUntil(report) };
+    const keptOut = nodes.filter((node) => keptOutNodes(report, nodeId).includes(node.nodeId));
+    return keptOut.map((node) => sample(1, { ...nodeLabels(node), ...labels }));
+  });
 }
 
 /** Returns one sample of a statistic for each link to another node. */

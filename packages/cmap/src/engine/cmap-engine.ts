@@ -2,7 +2,6 @@ import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { CMAP_SERVICE_ID } from "../protocol/message-ids.ts";
-import { MembershipHistory } from "../statistics/membership-history.ts";
 import { StatisticsMap } from "../statistics/statistics-map.ts";
 import { ClientRequests, FIRST_MAP } from "./client-requests.ts";
 import { ConfigVersion } from "./config-version.ts";
@@ -20,8 +19,8 @@ export interface CmapEngineOptions {
    * compares the versions again. By default they are compared only once.
    */
   readonly deferExit?: (exitIfOutdated: () => void) => void;
-  /** Returns the time in ISO 8601 format. If it is given, the statistics include the membership history. */
-  readonly time?: () => string;
+  /** Records each new ring. */
+  readonly history?: { add(change: ConfigurationChange): void };
   /**
    * Called after a client has set a key. It returns the result of the action that the key triggers, or null if there is
    * none. The response waits for it, and is CS_ERR_FAILED_OPERATION if it is false. It must not reject.
@@ -31,8 +30,7 @@ export interface CmapEngineOptions {
 
 /** The configuration map service (spec quorum 4). */
 export function createCmapEngine(options: CmapEngineOptions = {}): ServiceEngine {
-  const { statistics = new StatisticsMap(), outdated = () => undefined, deferExit, time } = options;
-  const history = time === undefined ? null : new MembershipHistory(statistics, time);
+  const { statistics = new StatisticsMap(), outdated = () => undefined, deferExit, history } = options;
   return new CmapEngine(statistics, history, outdated, deferExit, options.pendingAction);
 }
 
@@ -49,14 +47,14 @@ class CmapEngine implements ServiceEngine {
   readonly #connections = new Map<number, MapConnection>();
   #open: ((server: ServerConnection) => MapConnection) | null = null;
   readonly #statistics: StatisticsMap;
-  readonly #history: MembershipHistory | null;
+  readonly #history: CmapEngineOptions["history"];
   readonly #outdated: (reason: string) => void;
   readonly #deferExit: CmapEngineOptions["deferExit"];
   readonly #pendingAction: CmapEngineOptions["pendingAction"];
 
   constructor(
     statistics: StatisticsMap,
-    history: MembershipHistory | null,
+    history: CmapEngineOptions["history"],
     outdated: (reason: string) => void,
     deferExit: CmapEngineOptions["deferExit"],
     pendingAction: CmapEngineOptions["pendingAction"],

@@ -37,6 +37,20 @@ describe("the history of the membership in the statistics", () => {
     expect([statistics.set(key!), statistics.delete(key!)]).toEqual(["CS_ERR_ACCESS", "CS_ERR_ACCESS"]);
   });
 
+  it("adds the latest quarantine events to the current ring, and early ones to the first", () => {
+    const statistics = new StatisticsMap();
+    const history = new MembershipHistory(statistics, () => "noon");
+    const event = { event: "began", kind: "quarantined", harm: "stalls", nodeIds: [3], ms: 0 } as const;
+    history.addQuarantine(event);
+    history.add(change(8));
+    history.add(change(12));
+    for (let ms = 1; ms <= 40; ms++) history.addQuarantine({ ...event, ms });
+    const [first, second] = keysOf(statistics).map((key) => JSON.parse(textOf(statistics.get(key)!)));
+    expect(first.quarantines).toEqual([{ time: "noon", ...event }]);
+    expect(second.quarantines).toHaveLength(32);
+    expect(second.quarantines.at(-1).ms).toBe(40);
+  });
+
   /** Has a node leave every 90 seconds for two days, and returns the records that are kept. */
   function afterTwoDays(nodeCount: number): string[] {
     const statistics = new StatisticsMap();

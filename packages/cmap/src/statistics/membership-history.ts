@@ -1,11 +1,13 @@
-import { stringValue } from "@corosync/icmap/internal";
-import type { ConfigurationChange } from "@corosync/virtual-synchrony";
+import { stringValue, textOf } from "@corosync/icmap/internal";
+import type { ConfigurationChange, QuarantineEvent } from "@corosync/virtual-synchrony";
 import type { StatisticsMap } from "./statistics-map.ts";
 
 /** The number of changes that are kept: enough for a day with one change every 86 seconds. */
 const CHANGES_MAX = 1000;
 /** The limit on the total size of the records, which are longer in a large ring. */
 const BYTES_MAX = 1024 * 1024;
+/** The number of quarantine events that are kept for one ring. */
+const QUARANTINES_MAX = 32;
 const KEY_DIGITS = 8;
 
 /**
@@ -21,6 +23,8 @@ export class MembershipHistory {
   /** The total size of the records that are kept. */
   #bytes = 0;
   #count = 0;
+  /** The events before the first ring. A restarted node can learn of its quarantine that soon. */
+  #early: QuarantineEvent[] = [];
 
   /** @param time returns the time in ISO 8601 format */
   constructor(
@@ -40,6 +44,25 @@ export class MembershipHistory {
     this.#bytes += value.bytes.length;
     this.#forget();
     this.#statistics.add(keyOf(this.#count), { type: "str", read: () => value });
+    for (const event of this.#early.splice(0)) this.addQuarantine(event);
+  }
+
+  /** Adds an event to the record of the current ring, because a quarantine often begins or ends without a new one. */
+  addQuarantine(event: QuarantineEvent): void {
+    const key = keyOf(this.#count);
+    const before = this.#statistics.get(key);
+    if (before === undefined) {
+      this.#early = [...this.#early, event].slice(-QUARANTINES_MAX);
+      return;
+    }
+    const record: { readonly quarantines?: readonly object[] } = JSON.parse(textOf(before));
+    const quarantines = [...(record.quarantines ?? []), { time: this.#time(), ...event }].slice(
+      -QUARANTINES_MAX,
+    );
+    const value = stringValue(JSON.stringify({ ...record, quarantines }));
+    this.#bytes += value.bytes.length - before.bytes.length;
+    this.#forget();
+    this.#statistics.add(key, { type: "str", read: () => value }, true);
   }
 
   /** Drops the oldest records until the limits are met. The latest record is always kept. */

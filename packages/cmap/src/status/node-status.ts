@@ -90,6 +90,12 @@ const ring = v.object({
   joined: v.array(number),
 });
 
+/** The key of the stats map that has the current quarantines as JSON. It exists from the first one on. */
+export const QUARANTINES_KEY = "stats.quarantines";
+
+/** The schema of a `QuarantineReport`. */
+export const QUARANTINE_REPORT = v.object({ kind: text, harm: text, nodeIds: v.array(number), ms: number });
+
 const service: v.GenericSchema<ServiceStatus> = v.object({
   name: text,
   state: v.picklist(SERVICE_STATES),
@@ -128,6 +134,8 @@ const schema = v.object({
   problems: v.array(text),
   /** The services that were made with `defineService`. */
   services: v.optional(v.array(service), () => []),
+  /** The quarantines in which it takes part, on either side. Absent if there has never been one. */
+  quarantines: v.optional(v.array(QUARANTINE_REPORT)),
 
   // The maps do not have the rest. It is null or empty, unless our daemon has made the status itself.
   uptimeMs: v.nullable(number),
@@ -171,6 +179,12 @@ export type NodeStatus = v.InferOutput<typeof schema>;
 export function parseNodeStatus(json: string): NodeStatus | null {
   const result = v.safeParse(v.pipe(v.string(), v.parseJson(), schema), json);
   return result.success ? result.output : null;
+}
+
+/** Parses the value of `QUARANTINES_KEY`, if there is one. */
+export function parseQuarantines(json: string | undefined): Pick<NodeStatus, "quarantines"> {
+  const result = v.safeParse(v.pipe(v.string(), v.parseJson(), v.array(QUARANTINE_REPORT)), json);
+  return result.success ? { quarantines: result.output } : {};
 }
 
 /** Parses the lines of the daemon's file `last_exits`. @param now the time of day, in ms since 1970 */

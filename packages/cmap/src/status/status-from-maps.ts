@@ -1,5 +1,5 @@
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
-import { type NodeStatus, STATISTICS } from "./node-status.ts";
+import { type NodeStatus, parseQuarantines, QUARANTINES_KEY, STATISTICS } from "./node-status.ts";
 import { SERVICE_STATES, SERVICE_STATUS_PREFIX, type ServiceStatus } from "./service-status.ts";
 
 /** The values of a daemon's two maps, by key. */
@@ -15,6 +15,7 @@ export const STATUS_KEYS = {
     "totem.transport",
     "quorum.provider",
     "runtime.services.cfg.3.rx",
+    QUARANTINES_KEY,
     "config.reload_status",
     "config.totemconfig_reload_in_progress",
     ...STATISTICS.map((name) => `stats.${name}`),
@@ -42,6 +43,7 @@ const SHARED_KEYS: readonly (readonly [RegExp, string])[] = [
   [/^runtime\.config\.totem\./, ""],
   [/^quorum\.(?!cancel_wait_for_all$|votes$)/, "0"],
   [/^totem\.(failure_timeout|interface\.\d+\.knet_link_priority)$/, "0"],
+  [/^totem\.quarantine_time$/, "25000"],
   [/^totem\.link_mode$/, "passive"],
   [/^totem\.(cluster_name|interface\.\d+\.mcastaddr)$/, ""],
 ];
@@ -95,6 +97,7 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
     stall: stalledPath ? { path: stalledPath, ms: now - number("runtime.state_dir.stalled_since") } : null,
     problems: matching(values, /^runtime\.problems\..*/).map(([key]) => text(key)!),
     services: servicesFromMap(values),
+    ...parseQuarantines(text(QUARANTINES_KEY)),
     ...{ quorate: null, ringId: null, uptimeMs: null, cpuWaitMs: 0, rings: null, file: null },
     ...{ refusals: [], excluded: {}, interfaces: [], exits: [] },
   };

@@ -5,7 +5,7 @@ import {
   type RolloutServiceEngine,
 } from "@corosync/cfg/internal";
 import { createCmapEngine } from "@corosync/cmap";
-import { ClientStatistics, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
+import { ClientStatistics, MembershipHistory, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
 import { invariantViolated } from "@corosync/codec";
 import type { Configuration } from "@corosync/config";
 import { type CpgServiceEngine, createCpgEngine } from "@corosync/cpg";
@@ -36,6 +36,7 @@ import type { NodeConfiguration } from "./node-configuration.ts";
 import { serveReports } from "./node-report.ts";
 import { parseTime } from "./own-status.ts";
 import type { NodePlatform } from "./platform.ts";
+import { showQuarantines } from "./quarantine-statistics.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
 import { addReplayStatistics, addRingStatistics } from "./ring-statistics.ts";
@@ -109,6 +110,7 @@ class RunningNode implements ClusterNode {
   readonly cpg: CpgServiceEngine;
   readonly votequorum: VotequorumServiceEngine;
   readonly #statistics = new StatisticsMap();
+  readonly #history = new MembershipHistory(this.#statistics, () => this.#platform.time());
   /** The result of the latest dump that was requested through the map. */
   #flightDataWritten: Promise<boolean> | null = null;
   readonly scheduleMisses = new ScheduleMisses(this.#statistics);
@@ -181,6 +183,10 @@ class RunningNode implements ClusterNode {
         onUnlisted: (address) => this.#names?.heardUnlisted(address),
         wouldBeQuorate: (nodeIds) => this.votequorum.wouldBeQuorate(nodeIds),
         onStalled: () => this.executive.ringStalled(),
+        onQuarantine: (event) => {
+          this.#history.addQuarantine(event);
+          showQuarantines(this.#statistics, this);
+        },
       },
       this.crypto?.envelope ?? null,
     );
@@ -251,7 +257,7 @@ class RunningNode implements ClusterNode {
         statistics: this.#statistics,
         ...(rollout && { deferExit: (exitIfOutdated) => rollout.deferExit(exitIfOutdated) }),
         outdated: (detail) => platform.stop("shutdown", detail),
-        time: () => platform.time(),
+        history: this.#history,
         // C's corosync-blackbox reads the file as soon as its write is answered.
         pendingAction: (key) => (key === DUMP_FLIGHT_DATA ? this.#flightDataWritten : null),
       }),

@@ -1,8 +1,15 @@
+import type { QuarantineEvent, QuarantineReport } from "@corosync/virtual-synchrony";
+import {
+  describeQuarantine,
+  quarantinedUntil,
+  quarantineReports,
+} from "@corosync/virtual-synchrony/internal";
 import type { Join } from "../wire/join.ts";
 import type { RingEnvironment } from "./environment.ts";
 import type { Separation } from "./reachability/quarantine.ts";
 import type { Reachability } from "./reachability/reachability.ts";
-import type { Situation } from "./reachability/situation.ts";
+import { isMajority, type Situation } from "./reachability/situation.ts";
+import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
 interface Warning {
@@ -11,15 +18,23 @@ interface Warning {
   readonly delayMs: number;
 }
 
+interface LogEnvironment extends Pick<RingEnvironment, "log" | "portOf"> {
+  /** Receives each quarantine event that is logged. */
+  quarantineChanged?(event: QuarantineEvent): void;
+}
+
 /** Tells the administrator why a node stays out of the ring, and what to check (spec totem 6.7). */
 export class AdmissionLog {
   readonly #nodeId: number;
   readonly #reachability: Reachability;
-  readonly #environment: RingEnvironment;
+  readonly #environment: LogEnvironment;
   /** The current warning about each node. */
   readonly #warnings = new Map<number, { kind: Warning["kind"]; sinceMs: number; isLogged: boolean }>();
+  /** The quarantines whose end has not been logged, by subject, with the harms that have been. */
+  readonly #quarantines = new Map<string, { report: QuarantineReport; harms: Set<string> }>();
+  #separations: ReadonlyMap<number, Separation> = new Map();
 
-  constructor(nodeId: number, reachability: Reachability, environment: RingEnvironment) {
+  constructor(nodeId: number, reachability: Reachability, environment: LogEnvironment) {
     this.#nodeId = nodeId;
     this.#reachability = reachability;
     this.#environment = environment;
@@ -66,21 +81,38 @@ export class AdmissionLog {
     }
   }
 
-  /** Logs the beginning and the end of a quarantine, on both sides. */
+  /** Reports the beginning and the end of a quarantine, on both sides. Call it after each decision. */
   separationsChanged(
-    before: ReadonlyMap<number, Separation>,
+    _before: ReadonlyMap<number, Separation>,
     after: ReadonlyMap<number, Separation>,
-    _now: Situation,
+    now: Situation,
   ): void {
-    for (const [id, { kind, harm }] of after)
-      if (before.get(id)?.kind !== kind) this.#warn(`SEP ${id} ${kind} ${harm}`);
-    for (const id of before.keys()) if (!after.has(id)) this.#warn(`SEP ${id} ends`);
+    const current = new Map(quarantineReports(after, now.quarantineMs).map((one) => [subjectOf(one), one]));
+    for (const [subject, { report }] of this.#quarantines) {
+      if (current.has(subject) || !isOver(report, now)) continue;
+      this.#quarantines.delete(subject);
+      this.#announce({ ...report, event: "ended" });
+    }
+    for (const [subject, report] of current) {
+      const harms = this.#quarantines.get(subject)?.harms ?? new Set();
+      if (!harms.has(report.harm)) this.#announce({ ...report, event: "began" });
+      this.#quarantines.set(subject, { report, harms: harms.add(report.harm) });
+    }
+    this.#separations = after;
+  }
+
+  #announce(event: QuarantineEvent): void {
+    const text = describeQuarantine(event).replace(/^./, (first) => first.toUpperCase());
+    this.#environment.log(event.event === "began" ? "warning" : "notice", text);
+    this.#environment.quarantineChanged?.(event);
   }
 
   #warningAbout(id: number, now: Situation): Warning | null {
     const peer = this.#reachability.observe(id);
     const { state, report } = peer;
     if (!peer.isHeard(now)) return null;
+    // Nodes that ignore each other look as if a firewall were between them.
+    if (now.quarantineMs !== NO_QUARANTINE && this.#separations.has(id)) return null;
     // A path that returns is one-way until the first answer.
     const delayMs = now.lifetimeMs / 2;
     if (state.name === "oneWay" || report.get(this.#nodeId) === "unheard") {
@@ -103,4 +135,19 @@ export class AdmissionLog {
   #warn(text: string): void {
     this.#environment.log("warning", text);
   }
+}
+
+function subjectOf({ kind, nodeIds }: QuarantineReport): string {
+  return kind === "quarantined" ? `node ${nodeIds[0]}` : kind;
+}
+
+/**
+ * Whether a quarantine has really ended, now that its separations are gone. Those of a node that is kept out expire
+ * whenever it hears nothing, and after a partition the ordinary verdicts take over. There, only a new ring shows the end.
+ */
+function isOver(report: QuarantineReport, now: Situation): boolean {
+  if (report.nodeIds.some((id) => now.members.includes(id) || !now.peers.includes(id))) return true;
+  return report.kind === "quarantined"
+    ? quarantinedUntil(report) === "stable"
+    : isMajority(now.members.length, now);
 }

@@ -1,0 +1,84 @@
+/** Says which node is kept out of the ring for being unstable, why, and what ends it. The log and all tools use these words. */
+import { byId, seconds } from "./describe-reason.ts";
+
+/** A quarantine as one node sees it. A newer daemon may report other kinds and harms. */
+export interface QuarantineReport {
+  /**
+   * - `quarantined`: the majority keeps the node in `nodeIds` out;
+   * - `quarantinedBy`: a majority keeps this node out;
+   * - `withdrawn`: this node keeps itself out of a ring with C members;
+   * - `split`: the ring has stalled, and no majority could decide.
+   */
+  readonly kind: string;
+  /** What the node that is kept out has caused: `stalls`, `failures` or `partition`. */
+  readonly harm: string;
+  /** The nodes on the other side, as far as this node knows them. */
+  readonly nodeIds: readonly number[];
+  /** This node's quarantine time. */
+  readonly ms: number;
+}
+
+/** The beginning or the end of a quarantine. */
+export interface QuarantineEvent extends QuarantineReport {
+  /** Which of the two it is. */
+  readonly event: "began" | "ended";
+}
+
+const HARMS = new Map([
+  ["stalls", "the ring stalled while it lost packets or answered late"],
+  ["failures", "it failed again soon after it rejoined"],
+  ["partition", "it is cut off from some of the other nodes"],
+]);
+
+/** Makes a report for each quarantined peer, and one for each way in which this node is separated from its peers. */
+export function quarantineReports(
+  separations: ReadonlyMap<number, Pick<QuarantineReport, "kind" | "harm">>,
+  ms: number,
+): QuarantineReport[] {
+  const reports = new Map<number | string, QuarantineReport>();
+  for (const [id, { kind, harm }] of [...separations].sort(([a], [b]) => a - b)) {
+    const key = kind === "quarantined" ? id : kind;
+    const report = reports.get(key) ?? { kind, harm, nodeIds: [], ms };
+    reports.set(key, { ...report, nodeIds: [...report.nodeIds, id] });
+  }
+  return [...reports.values()];
+}
+
+/** The nodes that are kept out. @param reporter the node that made the report */
+export function keptOutNodes({ kind, nodeIds }: QuarantineReport, reporter: number): readonly number[] {
+  return kind === "quarantinedBy" || kind === "withdrawn" ? [reporter] : nodeIds;
+}
+
+/** What the node has to be in order to return. */
+export function quarantinedUntil({ kind, harm }: QuarantineReport): "stable" | "reachable" {
+  return kind === "split" || harm === "partition" ? "reachable" : "stable";
+}
+
+/**
+ * Returns whole sentences. The first letter is not capitalized, because it may belong to a node's name.
+ * @param reporter the name of the node that made the report
+ */
+export function describeQuarantine(
+  report: QuarantineReport | QuarantineEvent,
+  name = byId,
+  reporter = "this node",
+): string {
+  const { kind, harm, nodeIds, ms } = report;
+  const nodes = nodeIds.map(name).join(", ");
+  const hasEnded = "event" in report && report.event === "ended";
+  if (kind === "split")
+    return hasEnded
+      ? `${reporter} is no longer split from ${nodes}.`
+      : `${reporter} has split from ${nodes}, because the ring stalled and it reaches no majority reliably. They merge when the path works again.`;
+  const who = kind === "quarantined" ? nodes : reporter;
+  if (hasEnded) return `${who} is no longer quarantined.`;
+  const how =
+    kind === "withdrawn"
+      ? "has quarantined itself from a ring with C nodes"
+      : "is quarantined by the majority";
+  const end =
+    quarantinedUntil(report) === "stable"
+      ? `after ${seconds(ms)} without faults (totem.quarantine_time), or when the others need it for quorum`
+      : "when the path works again";
+  return `${who} ${how}, because ${HARMS.get(harm) ?? `of ${harm}`}. It rejoins ${end}.`;
+}
