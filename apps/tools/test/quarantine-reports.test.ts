@@ -30,7 +30,8 @@ describe.each([
 });
 
 describe("the doctor", () => {
-  const causesOf = (difference: Difference) => diagnose(evidence({ missing: [3], ...difference })).causes;
+  const causesOf = (difference: Difference) =>
+    diagnose(evidence({ missing: [3], links: { "1-3": { failuresAgoMs: [5000] } }, ...difference })).causes;
   const unanswered = { "192.0.2.3": traffic(3, { pongs: 0 }) };
 
   it("names a quarantine once, and not the pings that the node has missed", () => {
@@ -42,6 +43,17 @@ describe("the doctor", () => {
         text: expect.stringMatching(/^Node 3 \(n3\) is quarantined/),
         commands: [{ node: 3 }],
       },
+    ]);
+  });
+
+  it("names the blocked path of a quarantined node that has long answered no ping", () => {
+    const difference = {
+      reports: { 1: { quarantines: [OF_THIRD] } },
+      links: { "1-3": { failuresAgoMs: [60_000] } },
+    };
+    expect(causesOf({ ...difference, peers: unanswered })).toMatchObject([
+      { name: "one-way-link" },
+      { name: "quarantine" },
     ]);
   });
 

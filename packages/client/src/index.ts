@@ -62,6 +62,7 @@ export {
   type SubscriptionEvent,
   TooLargeError,
 } from "@corosync/service";
+export type { QuarantineEvent, QuarantineReport } from "@corosync/virtual-synchrony";
 export type { Votequorum } from "@corosync/votequorum";
 export type {
   DeviceEvents,

@@ -223,6 +223,7 @@ describe("risky settings", () => {
   });
 
   it.each([
+    { what: "a quarantine time", lines: "quarantine_time: 10000", count: 3 },
     { what: "28 nodes with the defaults", lines: "", count: 28 },
     { what: "40 nodes with a failure timeout", lines: "failure_timeout: 800", count: 40 },
   ])("accepts $what", ({ lines, count }) => {

@@ -3,7 +3,7 @@ import type { DaemonAnswers, Evidence, Settings } from "./evidence.ts";
 import { hasKnownNetworkFault } from "./network-causes.ts";
 import { causesInOtherPackets, type Found, isReadable, mismatchInPackets } from "./packet-causes.ts";
 import { hasMember, isDown, isSuspect, type PeerLink, peerLinks, reportOf, reportsOf } from "./peer-link.ts";
-import { isUnstablePair } from "./quarantine-causes.ts";
+import { isLongDown, isUnstablePair } from "./quarantine-causes.ts";
 import { capitalized, distinct, duration, listed, nodeName, nodeNames } from "./wording.ts";
 
 /** The findings that say only that packets do not pass. They are left out where the reason for that is known. */
@@ -24,7 +24,8 @@ export function causesBetweenNodes(evidence: Evidence): readonly Cause[] {
   const found = peers.filter(isSuspect).flatMap((peer) => {
     const one = whyBroken(peer, evidence, daemon, settings);
     if (one === null || (NO_ANSWER.includes(one.name) && hasKnownNetworkFault(evidence, peer))) return [];
-    if (NO_ANSWER.includes(one.name) && isUnstablePair(daemon, daemon.nodeId, peer.nodeId)) return [];
+    const mayBeChance = NO_ANSWER.includes(one.name) && !isLongDown(peer);
+    if (mayBeChance && isUnstablePair(daemon, daemon.nodeId, peer.nodeId)) return [];
     return [{ ...one, peer }];
   });
   return [

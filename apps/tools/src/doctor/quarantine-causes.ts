@@ -1,8 +1,11 @@
 import { describeQuarantine, keptOutNodes } from "@corosync/virtual-synchrony/internal";
 import { type Cause, onNode, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence } from "./evidence.ts";
-import { reportOf, reportsOf } from "./peer-link.ts";
+import { type PeerLink, reportOf, reportsOf } from "./peer-link.ts";
 import { capitalized, nodeName } from "./wording.ts";
+
+/** A link that merely loses packets comes up again within this time. */
+const LONG_DOWN_MS = 60_000;
 
 /** Names each quarantine once, although the nodes on both sides report it. */
 export function quarantineCauses(evidence: Evidence): readonly Cause[] {
@@ -36,4 +39,9 @@ export function isUnstablePair(daemon: DaemonAnswers, one: number, other: number
       ({ harm, nodeIds }) => harm !== "partition" && nodeIds.includes(peer),
     ) === true;
   return ignores(one, other) || ignores(other, one);
+}
+
+/** Whether a link has been down for so long that its path is blocked, and not just unstable. */
+export function isLongDown({ knet }: PeerLink): boolean {
+  return knet !== null && !knet.connected && knet.failuresAgoMs.every((agoMs) => agoMs >= LONG_DOWN_MS);
 }

@@ -12,7 +12,7 @@ const RINGS: readonly (Contender & { readonly selector: string })[] = [
   { selector: "mixed", name: "ours among C", kind: "c", unstableKind: "ts" },
 ];
 /** Starting a daemon takes processor time, so the labs must not all do that at the same moment. */
-const STAGGER_MS = 1100;
+const STAGGER_MS = 1000;
 const LOG_FOLDER = "test-logs/unstable-node";
 
 /** One run of one fault in one kind of ring. */
@@ -21,6 +21,12 @@ export interface UnstableRun {
   readonly ring: string;
   /** Null if the run has failed. */
   readonly figures: Required<Figures> | null;
+}
+
+interface Plan {
+  readonly fault: string;
+  readonly ring: Contender;
+  readonly round: number;
 }
 
 interface Options {
@@ -47,36 +53,44 @@ export async function measureUnstableNode({
     faults.flatMap((fault) => rings.map((ring) => ({ round, fault, ring }))),
   );
   const runs: UnstableRun[] = [];
-  // The jobs share this iterator.
-  const queue = planned.entries();
-  const job = async (_: unknown, number: number): Promise<void> => {
-    await pause(number * STAGGER_MS);
-    for (const [index, { round, fault, ring }] of queue) {
-      // One failed run must not cost the others.
-      const result = await measure(fault, ring, seconds, round).catch((error: Error) => error);
-      const hasFailed = result instanceof Error;
-      console.error(
-        `an unstable node ${fault}, ${ring.name}: ${hasFailed ? result.message : JSON.stringify(result)}`,
-      );
-      runs[index] = { fault, ring: ring.name, figures: hasFailed ? null : result };
-    }
-  };
   const restorePriority = raisePriority();
-  await Promise.all(Array.from({ length: Math.min(jobs, planned.length) }, job));
+  while (planned.length > 0) runs.push(...(await measureTogether(planned.splice(0, jobs), seconds)));
   restorePriority();
   return runs;
 }
 
+/** No fault begins until all clusters run, because starting daemons would starve those that are being measured. */
+function measureTogether(plans: readonly Plan[], seconds: number): Promise<UnstableRun[]> {
+  const markStarted: (() => void)[] = [];
+  const allStarted = Promise.all(plans.map(() => new Promise<void>((resolve) => markStarted.push(resolve))));
+  const runs = plans.map(async (plan, index) => {
+    const ready = async () => {
+      markStarted[index]!();
+      await allStarted;
+      await pause(index * STAGGER_MS);
+    };
+    await pause(index * STAGGER_MS);
+    // One failed run must not cost the others.
+    const result = await measure(plan, seconds, ready).catch((error: Error) => error);
+    markStarted[index]!();
+    const { fault, ring } = plan;
+    const hasFailed = result instanceof Error;
+    console.error(`an unstable node ${fault}, ${ring.name}: ${hasFailed ? result.message : "measured"}`);
+    return { fault, ring: ring.name, figures: hasFailed ? null : result };
+  });
+  return Promise.all(runs);
+}
+
 async function measure(
-  fault: string,
-  ring: Contender,
+  { fault, ring, round }: Plan,
   seconds: number,
-  round: number,
+  ready: () => Promise<void>,
 ): Promise<Required<Figures>> {
   const node = { node: 3, peers: [1, 2], instability: UNSTABLE_NODE_CASES[fault]! };
   const { log, unstable, ...figures } = await runCase(
     unstableLabCase({ nodeCount: 3, links: 1 }, [node], seconds),
     ring,
+    ready,
   );
   const file = join(LOG_FOLDER, `${`${fault} ${ring.name} ${round}`.replace(/\W+/g, "-")}.log`);
   mkdirSync(LOG_FOLDER, { recursive: true });

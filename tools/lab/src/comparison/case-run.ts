@@ -65,11 +65,18 @@ export function raisePriority(): () => void {
   return () => setPriority(original);
 }
 
-/** Runs a case in a lab of its own. */
-export async function runCase(labCase: LabCase, contender: Contender): Promise<RunResult> {
+/**
+ * Runs a case in a lab of its own.
+ * @param ready called when the first ring has lasted; the load and the faults wait for its result
+ */
+export async function runCase(
+  labCase: LabCase,
+  contender: Contender,
+  ready?: () => Promise<unknown>,
+): Promise<RunResult> {
   const programFile = await compileCProgram("cpg-stall");
   await using lab = await createLab(labCase.nodeCount);
-  return await new CaseRun(lab, labCase, contender, programFile).run();
+  return await new CaseRun(lab, labCase, contender, programFile).run(ready);
 }
 
 /** Groups the repetitions of each fault, in the order of time. */
@@ -106,7 +113,7 @@ class CaseRun {
     readonly programFile: string,
   ) {}
 
-  async run(): Promise<RunResult> {
+  async run(ready?: () => Promise<unknown>): Promise<RunResult> {
     await this.#build();
     const { unstable } = this.labCase;
     for (const node of this.lab.numbers) this.#startDaemon(node);
@@ -116,6 +123,7 @@ class CaseRun {
         throw new Error(`C formed no first ring:\n${this.lab.node(1).log.tail()}`);
       return this.#result(Infinity);
     }
+    await ready?.();
     const startedMs = Date.now();
     for (const node of this.lab.numbers) this.#startSender(node);
     await Promise.all(seriesOf(this.labCase.faults).map((series) => this.#injectAll(series, startedMs)));

@@ -55,7 +55,11 @@ export class FaultCluster implements AsyncDisposable {
     this.lab = lab;
     this.name = name;
     this.kind = kind;
-    this.config = CONFIG[name];
+    // The faults follow each other within seconds, and none may show in the next one as a quarantine.
+    this.config = {
+      ...CONFIG[name],
+      ...(kind === "ts" && name !== "files" && { totem: { quarantine_time: 0 } }),
+    };
   }
 
   /**
@@ -131,7 +135,7 @@ export class FaultCluster implements AsyncDisposable {
 
   /** Writes the cluster's configuration to some hosts or all. Daemons log to a file, as on Debian. */
   writeConfig(config: ConfigOptions = {}, at: readonly number[] = this.numbers): void {
-    this.lab.writeConfig({ ...this.config, ...config }, at);
+    this.lab.writeConfig({ ...this.config, ...config, totem: { ...this.config.totem, ...config.totem } }, at);
     const logfile = "to_logfile: yes\n  logfile: /var/log/corosync/corosync.log";
     for (const number of at) this.edit(number, (text) => text.replace("to_logfile: no", logfile));
   }
