@@ -24,6 +24,7 @@ const WAITING = [
   "membership",
   "pacemaker",
   "partition",
+  "quarantine",
   "quorum-votes",
   "rollout",
   "tools-without-ring",

@@ -30,8 +30,15 @@ it("both sides report the quarantine of a node that crashes twice, and its retur
       await cluster.waitForRing([1, 2]);
       cluster.start(3);
     }
+    const third = `${lab.name}3`;
     const sides = [
-      { host: lab.host(1), inLog: "Node 3", inHistory: "n3", inDoctor: "Node 3 (n3)", kind: "quarantined" },
+      {
+        host: lab.host(1),
+        inLog: "Node 3",
+        inHistory: third,
+        inDoctor: `Node 3 (${third})`,
+        kind: "quarantined",
+      },
       {
         host: lab.host(3),
         inLog: "This node",
@@ -52,9 +59,9 @@ it("both sides report the quarantine of a node that crashes twice, and its retur
         const script =
           'for (const path of ["metrics", "live"]) for await (const chunk of (await fetch("http://127.0.0.1:9665/" + path)).body) process.stdout.write(chunk);';
         const { log: served } = host.spawn([process.execPath, "--input-type=module", "-e", script], "reader");
-        await served.waitFor(new RegExp(`"quarantine":"n3 ${QUARANTINED}`));
+        await served.waitFor(new RegExp(`"quarantine":"${third} ${QUARANTINED}`));
         expect(served.lines).toContain(
-          `corosync_node_quarantined{node_id="3",node="n3",kind="${kind}",harm="failures",until="stable"} 1`,
+          `corosync_node_quarantined{node_id="3",node="${third}",kind="${kind}",harm="failures",until="stable"} 1`,
         );
         expect(await historyOf(host)).toContain(`${inHistory} ${QUARANTINED}`);
 
