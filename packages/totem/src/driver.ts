@@ -358,6 +358,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     return this.transport.pingAnsweredMs?.(nodeId);
   }
 
+  /** Passes the beginning or the end of a quarantine to `onQuarantine`. */
   quarantineChanged(event: QuarantineEvent): void {
     this.#options.onQuarantine?.(event);
   }

@@ -19,8 +19,11 @@ export interface CmapEngineOptions {
    * compares the versions again. By default they are compared only once.
    */
   readonly deferExit?: (exitIfOutdated: () => void) => void;
-  /** Records each new ring. */
-  readonly history?: { add(change: ConfigurationChange): void };
+  /** The membership history, if one is kept. */
+  readonly history?: {
+    /** Records a newly formed ring. */
+    add(change: ConfigurationChange): void;
+  };
   /**
    * Called after a client has set a key. It returns the result of the action that the key triggers, or null if there is
    * none. The response waits for it, and is CS_ERR_FAILED_OPERATION if it is false. It must not reject.
