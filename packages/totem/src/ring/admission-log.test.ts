@@ -12,7 +12,7 @@ function logOf(separation: Separation, ...decisions: readonly Decision[]): strin
   const log = new AdmissionLog(1, new Reachability(1), { log: (_, text) => lines.push(text) });
   for (const [members, ignored] of decisions) {
     const now: Partial<Situation> = { members, peers: [2, 3], quarantineMs: 25_000 };
-    log.separationsChanged(new Map(), new Map(ignored.map((id) => [id, separation])), now as Situation);
+    log.separationsChanged(new Map(ignored.map((id) => [id, separation])), now as Situation);
   }
   return lines;
 }

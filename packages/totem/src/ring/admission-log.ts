@@ -82,11 +82,7 @@ export class AdmissionLog {
   }
 
   /** Reports the beginning and the end of a quarantine, on both sides. Call it after each decision. */
-  separationsChanged(
-    _before: ReadonlyMap<number, Separation>,
-    after: ReadonlyMap<number, Separation>,
-    now: Situation,
-  ): void {
+  separationsChanged(after: ReadonlyMap<number, Separation>, now: Situation): void {
     const current = new Map(quarantineReports(after, now.quarantineMs).map((one) => [subjectOf(one), one]));
     for (const [subject, { report }] of this.#quarantines) {
       if (current.has(subject) || !isOver(report, now)) continue;

@@ -138,11 +138,16 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   if (gather.leavers.has(id)) return because("shutDown");
   if (!isListed(core, id)) return because("unlisted");
   const { separations } = core.quarantine;
-  const kinds = core.members.map((member) => separations.get(member)?.kind);
-  if (separations.get(id)?.kind === "quarantined") return because("quarantined", [], config.quarantineMs);
-  if (kinds.includes("quarantinedBy") || kinds.includes("withdrawn"))
-    return because("thisNodeQuarantined", [], config.quarantineMs);
-  if (separations.has(id)) return because("unreliablePath");
+  const separation =
+    separations.get(id) ?? [...separations.values()].find(({ kind }) => kind === "quarantinedBy");
+  if (separation?.harm === "partition") return because("partialPartition");
+  if (separation?.kind === "split") return because("unreliablePath");
+  if (separation !== undefined)
+    return because(
+      separation.kind === "quarantined" ? "quarantined" : "thisNodeQuarantined",
+      [],
+      config.quarantineMs,
+    );
   const evidence = core.detector.evidenceAgainst(id);
   if (evidence !== null) return because(evidence);
   if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");

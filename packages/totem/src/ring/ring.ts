@@ -14,7 +14,7 @@ import { isLivenessProbe } from "../wire/liveness-probe.ts";
 import { decodeMergeDetect } from "../wire/merge-detect.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
 import { isStabilityProbe } from "../wire/stability-probe.ts";
-import { noteMergeDetect } from "./admission.ts";
+import { noteMergeDetect, situation } from "./admission.ts";
 import { enterCommit, forwardCommitToken, receiveCommitToken } from "./commit.ts";
 import type { RingCounters } from "./counters.ts";
 import { Timer } from "./deadlines.ts";
@@ -218,6 +218,7 @@ export class Ring {
     const { core } = this;
     core.nowMs = core.environment.now();
     core.reconfigure(config);
+    core.admissionLog.separationsChanged(core.quarantine.separations, situation(core));
   }
 
   /** Reports evidence that a node's daemon has ended. The ring verifies it before it acts (spec totem 13.6). */
@@ -366,7 +367,10 @@ export class Ring {
 
   /** Reports that the service layer has synchronized (spec totem section 9, end). */
   acknowledgeTransition(): void {
-    this.core.waitingTransAck = false;
+    const { core } = this;
+    core.waitingTransAck = false;
+    // The slow start is meant for the messages that have waited until now, and may have expired during a long change.
+    if (core.behaviour.repairEarly) core.congestion.restart(core.nowMs);
   }
 
   /** Runs `work` after each token visit, newest first, until the returned function is called. */

@@ -193,10 +193,9 @@ export function decide(core: RingCore): void {
   if (!isEnabled(core)) return;
   const { quarantine, stall } = core;
   const now = situation(core);
-  const before = quarantine.separations;
   // News goes out as an answer to no probe, so that it does not change the measurements.
   if (quarantine.decide(now)) send(core, now.peers, true, Number.POSITIVE_INFINITY);
-  core.admissionLog.separationsChanged(before, quarantine.separations, now);
+  core.admissionLog.separationsChanged(quarantine.separations, now);
   for (const id of quarantine.separations.keys()) core.gather.consensus.delete(id);
   if (stall.probing === null && quarantine.needsProbes(now)) startProbing(core, now);
 }

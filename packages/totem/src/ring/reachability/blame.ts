@@ -82,9 +82,10 @@ export class Blame {
     const { harm } = this.#record(this.#nodeId);
     const reachesMajority = isMajority(1 + peers.filter(({ probes }) => !probes.hasMissedLast).length, now);
     if (reachesMajority) harm.answered();
+    const hasRecovered = isMajority(1 + peers.filter(({ probes }) => probes.hasRecovered).length, now);
     const own = {
       elapsedMs,
-      stalledMs: this.#baseline >= BAD_PATH_MISSES ? stalledMs : 0,
+      stalledMs: this.#baseline >= BAD_PATH_MISSES && !hasRecovered ? stalledMs : 0,
       isFaulty: !reachesMajority && this.#baseline >= CHANCE_MISSES,
       heardMs: Math.max(...peers.map(({ heardMs }) => heardMs)),
     };
@@ -93,7 +94,9 @@ export class Blame {
 
   /** The suspects for which the ring waits. One that is down explains a stall fully, so the merely lossy are spared. */
   #culprits({ gather }: Situation): readonly number[] {
-    const suspects = without(gather.processors, gather.failed).filter((id) => this.isSuspect(id));
+    const suspects = without(gather.processors, gather.failed).filter(
+      (id) => this.isSuspect(id) && !this.probesOf(id).hasRecovered,
+    );
     const down = suspects.filter((id) => this.probesOf(id).isDown);
     if (down.length > 0) return down;
     const most = Math.max(...suspects.map((id) => this.probesOf(id).misses));
@@ -106,6 +109,7 @@ export class Blame {
    */
   installed(members: readonly number[], failed: readonly number[], now: Situation): void {
     const { lastTokenMs, leavers } = now.gather;
+    for (const id of without(now.members, members)) this.#record(id).harm.left(now);
     if (isMajority(members.length, now)) {
       for (const id of failed) this.#record(id).harm.failed(lastTokenMs, now);
       for (const id of members) this.#record(id).harm.joined(now.nowMs);
@@ -128,7 +132,9 @@ export class Blame {
 
   /** Records that the majority has had to continue without this node. */
   thisNodeFailed(lastTokenMs: number, now: Situation): void {
-    this.#record(this.#nodeId).harm.failed(lastTokenMs, now);
+    const { harm } = this.#record(this.#nodeId);
+    harm.left(now);
+    harm.failed(lastTokenMs, now);
   }
 
   #forgetUnlisted({ peers }: Situation): void {

@@ -90,8 +90,11 @@ export class HarmRecord {
     this.#joinedMs = null;
     this.#failures = isSoon ? this.#failures + 1 : 1;
     if (this.#failures > 1) this.#accuse("failures", now);
-    // The time that a node needs to rejoin after its first failure must not take it over the limit.
-    else if (this.#faults !== "repeated") this.#penaltyMs = Math.min(this.#penaltyMs, now.failoverMs / 2);
+  }
+
+  /** Records that it is no longer a member. After one outage, the time to rejoin must not take it over the limit. */
+  left({ failoverMs }: Limits): void {
+    if (this.#faults !== "repeated") this.#penaltyMs = Math.min(this.#penaltyMs, failoverMs / 2);
   }
 
   #accuse(harm: Harm, { nowMs }: Limits): void {

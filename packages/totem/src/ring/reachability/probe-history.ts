@@ -38,6 +38,11 @@ export class ProbeHistory {
     return this.#endsWith(false, 2);
   }
 
+  /** Whether its misses are too old to explain a stall that is going on now. */
+  get hasRecovered(): boolean {
+    return this.#endsWith(true, DOWN_PROBES);
+  }
+
   get isUp(): boolean {
     return this.#endsWith(true, UP_PROBES);
   }
