@@ -15,7 +15,7 @@ import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 /** The nightly suite `unstable` raises it. */
 const SEED_COUNT = Number(process.env["UNSTABLE_SEEDS"] ?? 0);
 /** The seeds in which an unstable node once got a healthy one excluded. */
-const KNOWN_SEEDS = [13, 23, 103, 108];
+const KNOWN_SEEDS = [13, 23, 103, 108, 274];
 
 const SECONDS = 60;
 const PERMANENT = { atMs: FAULT_MS, forMs: 1e9 };
@@ -115,6 +115,40 @@ describe("a node is not quarantined", () => {
     expect((await run([...ofNode3(FLAPPING, 25), reboot])).rings).toEqual(["1 2", "1 2 3", "1 2", "1 2 3"]);
   });
 
+  it("for its distance, however many membership changes that slows down", async () => {
+    const far: Fault = { kind: "link", link: 0, nodes: [5], delayMs: 260, ...PERMANENT };
+    const restarts = unstableFaults(
+      2,
+      [],
+      { kind: "leave", period: { downMs: 10_000, upMs: 15_000 } },
+      SECONDS,
+      FAULT_MS + 9000,
+    );
+    const { rings } = await run([far, ...restarts], { nodeCount: 5 });
+    expect(new Set(rings)).toEqual(new Set(["1 3 4 5", "1 2 3 4 5"]));
+  });
+
+  it("for longer because of a light loss", async () => {
+    const faults = [...ofNode3(FLAPPING, 25), ...ofNode3({ ...LOSSY, incoming: 0.15 })];
+    expect((await run(faults)).rings).toEqual(["1 2", "1 2 3", "1 2", "1 2 3"]);
+  });
+
+  it("by some nodes while others already need it", async () => {
+    const second: Fault = { kind: "kill", node: 2, atMs: FAULT_MS + 35_000, forMs: 1e9 };
+    const faults = [
+      ...unstableFaults(4, [1, 2, 3], { ...FLAPPING, period: { downMs: 11_000, upMs: 6000 } }, 28),
+      second,
+    ];
+    const { rings } = await run(faults, { nodeCount: 4, seconds: 48 });
+    expect(rings).toEqual(["1 2 3", "1 2 3 4", "1 2 3", "1 3 4"]);
+  });
+
+  it("again after it was needed, when the other node returns", async () => {
+    const restart: Fault = { kind: "leave", node: 2, atMs: FAULT_MS + 30_000, forMs: 3000 };
+    const { rings } = await run([...ofNode3(FLAPPING, 25), restart], { seconds: 40 });
+    expect(rings.slice(-2)).toEqual(["1 3", "1 2 3"]);
+  });
+
   it("when all links are equally bad", async () => {
     const { rings } = await run([{ kind: "network", loss: 0.4, ...PERMANENT }], { profile: { links: 0 } });
     expect(rings.filter((members) => members !== "1 2 3")).toEqual([]);
@@ -163,6 +197,13 @@ describe("in a mixed ring", () => {
       });
     },
   );
+
+  it("a node of ours does not blame itself for two outages of the whole network", async () => {
+    const faults = [0, 20_000].map(
+      (laterMs): Fault => ({ kind: "partition", sides: [[1], [2]], atMs: FAULT_MS + laterMs, forMs: 10_000 }),
+    );
+    expect((await run(faults, { profile: { cTiming: 2 }, seconds: 35 })).rings.at(-1)).toBe("1 2 3");
+  });
 
   it("a node of ours that does not reach one C node leaves the other in peace", async () => {
     const { rings, mergeMs } = await run(cutBetween(3, [1]), { profile: { cTiming: 2 }, senders: [2] });

@@ -25,7 +25,7 @@ export interface QuarantineEvent extends QuarantineReport {
 }
 
 const HARMS = new Map([
-  ["stalls", "the ring stalled while it lost packets or answered late"],
+  ["stalls", "the ring stalled while it did not answer reliably"],
   ["failures", "it failed again soon after it rejoined"],
   ["partition", "it is cut off from some of the other nodes"],
 ]);

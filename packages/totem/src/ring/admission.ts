@@ -52,7 +52,10 @@ export function situation(core: RingCore): Situation {
     // With a failure timeout, the first exclusion may be due before many probes have been sent.
     isSuspect: (nodeId) =>
       blame.isSuspect(nodeId) || blame.probesOf(nodeId).isFailing || detector.isSilent(nodeId, nowMs),
-    isAnswering: (nodeId) => detector.isAnswering(nodeId, nowMs) && !blame.probesOf(nodeId).hasMissedLast,
+    isAnswering: (nodeId) =>
+      core.members.includes(nodeId)
+        ? detector.isAnswering(nodeId, nowMs) && !blame.probesOf(nodeId).hasMissedLast
+        : blame.probesOf(nodeId).hasRecovered,
     failoverMs: Math.max(FAILOVER_MIN_MS, config.tokenTimeoutMs + config.consensusMs),
     quarantineMs: config.quarantineMs,
   };

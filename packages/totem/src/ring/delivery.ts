@@ -44,8 +44,11 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
 /** Handles a mcast of another ring, whose nodes might join this one. */
 function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const systemFrom = view.getUint32(offset + Mcast.systemFromAt, true);
-  if (core.ignores(systemFrom)) return;
   const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
+  if (core.ignores(systemFrom)) {
+    core.quarantine.withdrawal.ringHeard(sequence);
+    return;
+  }
   noteForeign(core, systemFrom, sequence);
   foreignTraffic(core, systemFrom, sequence, false);
 }

@@ -43,8 +43,8 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   }
   gather.changedMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
-  addAll(gather.failed, exclusions(core));
   proposeNeeded(core);
+  if (addAll(gather.failed, exclusions(core))) proposeNeeded(core);
   core.detector.tokenNeeded(nowMs);
   watchNodes(core, without(gather.processors, gather.failed));
   sendJoinSoon(core);

@@ -296,8 +296,9 @@ export class Ring {
       receiveStabilityProbe(core, packet);
       return null;
     }
-    // A mcast may be a retransmission by another member, and the joins of an ignored node are still evidence.
-    const isCheckedLater = type === PacketType.mcast || type === PacketType.join;
+    // A mcast may be a retransmission by another member. Joins and merge detects of an ignored node are still evidence.
+    const isCheckedLater =
+      type === PacketType.mcast || type === PacketType.join || type === PacketType.mergeDetect;
     if (!isCheckedLater && core.ignores(packet.u32(NODE_ID_AT))) return null;
     switch (type) {
       case PacketType.orfToken:
@@ -310,6 +311,10 @@ export class Ring {
         core.counters.memb_merge_detect_rx++;
         const mergeDetect = decodeMergeDetect(packet);
         const { systemFrom, ringId } = mergeDetect;
+        if (core.ignores(systemFrom)) {
+          core.quarantine.withdrawal.ringHeard(ringId.sequence);
+          return null;
+        }
         noteMergeDetect(core, mergeDetect);
         if (!sameRing(ringId, core.ringId)) foreignTraffic(core, systemFrom, ringId.sequence, true);
         return null;

@@ -14,7 +14,7 @@ import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** Connects `Quarantine` to the ring: detects stalls, sends the stability probes, and acts on decisions (spec totem 6.8). */
 
-/** A longer time without delivery is a stall. The answer to a probe may take half of it. */
+/** A longer time without delivery is a stall. */
 const STALL_MS = 1000;
 const PROBES_PER_STALL = 5;
 /** What each peer adds to the interval. A node then sends at most 50 probes and answers a second. */
@@ -154,7 +154,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
     core.stall.answerers.add(sender);
     quarantine.blame.heard(sender, nowMs);
     if (isAnswer && sentMs <= nowMs)
-      quarantine.blame.answered(sender, nowMs - sentMs < stallLimitMs(core) / 2 ? "inTime" : "late");
+      quarantine.blame.answered(sender, nowMs - sentMs < core.silenceLimitMs / 2 ? "inTime" : "late");
     if (quarantine.opinionsReceived(sender, opinions, nowMs)) {
       decide(core);
       enforce(core);
@@ -168,6 +168,7 @@ export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
   core.stall.answerers.delete(join.systemFrom);
   core.quarantine.withdrawal.cJoinReceived(join);
+  if (core.ignores(join.systemFrom)) decide(core);
 }
 
 /** Records that this node has entered COMMIT. */
@@ -209,8 +210,10 @@ export function proposeNeeded(core: RingCore): void {
   if (quarantined.length === 0) return;
   decide(core);
   const released = without(quarantined, [...quarantine.separations.keys()]);
-  const alive = released.filter((id) => !quarantine.blame.probesOf(id).isDown);
-  addAll(core.gather.processors, alive);
+  // C does not adopt the failed list of another ring, and would wait for its consensus timeout. A merge is faster.
+  const canJoin = (id: number) =>
+    core.reachability.observe(id).kind !== "c" && !quarantine.blame.probesOf(id).isDown;
+  addAll(core.gather.processors, released.filter(canJoin));
 }
 
 function enforce(core: RingCore): void {

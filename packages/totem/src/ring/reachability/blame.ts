@@ -2,7 +2,7 @@ import type { Harm } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 import { HarmRecord } from "./harm-record.ts";
 import { LONG_AGO } from "./peer.ts";
-import { BAD_PATH_MISSES, ProbeHistory } from "./probe-history.ts";
+import { BAD_PATH_MISSES, PROBES_KEPT, ProbeHistory } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
 
 /** A suspect misses this many times as many probes as the majority does, and `CHANCE_MISSES` more. */
@@ -69,14 +69,18 @@ export class Blame {
     this.#forgetUnlisted(now);
     const peers = now.peers.map((id) => this.#record(id));
     for (const { probes } of peers) probes.endInterval();
-    const misses = [0, ...peers.map(({ probes }) => probes.misses)].sort((a, b) => a - b);
-    this.#baseline = misses[Math.floor(misses.length / 2)]!;
+    const sorted = [0, ...peers.map(({ probes }) => probes.misses)].sort((a, b) => a - b);
+    this.#baseline = sorted[Math.floor(sorted.length / 2)]!;
 
     const culprits = this.#culprits(now);
     for (const id of now.peers) {
       const { probes, harm, heardMs } = this.#record(id);
       const isFaulty = probes.hasMissedLast && this.isSuspect(id);
-      harm.record({ elapsedMs, stalledMs: culprits.includes(id) ? stalledMs : 0, isFaulty, heardMs }, now);
+      const misses = probes.isDown ? PROBES_KEPT : probes.misses;
+      harm.record(
+        { elapsedMs, stalledMs: culprits.includes(id) ? stalledMs : 0, isFaulty, misses, heardMs },
+        now,
+      );
     }
 
     const { harm } = this.#record(this.#nodeId);
@@ -87,6 +91,7 @@ export class Blame {
       elapsedMs,
       stalledMs: this.#baseline >= BAD_PATH_MISSES && !hasRecovered ? stalledMs : 0,
       isFaulty: !reachesMajority && this.#baseline >= CHANCE_MISSES,
+      misses: peers.every(({ probes }) => probes.isDown) ? PROBES_KEPT : this.#baseline,
       heardMs: Math.max(...peers.map(({ heardMs }) => heardMs)),
     };
     harm.record(own, now);
@@ -125,7 +130,7 @@ export class Blame {
   /** Ends an interval in which this process did not run. It shows nothing about the other nodes. */
   thisNodePaused(now: Situation): void {
     this.#record(this.#nodeId).harm.record(
-      { elapsedMs: 0, stalledMs: 0, isFaulty: true, heardMs: now.nowMs },
+      { elapsedMs: 0, stalledMs: 0, isFaulty: true, misses: PROBES_KEPT, heardMs: now.nowMs },
       now,
     );
   }

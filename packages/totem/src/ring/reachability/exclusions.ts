@@ -58,12 +58,14 @@ export function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const { join } = observe(author).attempt;
   if (join === null || join.leave || join.failed.length === 0) return false;
   const others = without(gather.processors, [...gather.failed, author]);
-  const isDoubtful = isSuspect(author) || !isMajority(1 + without(others, join.failed).length, evidence);
-  // A node that the author does not call unheard may have sent a leave message, which has yet to arrive here.
+  const hasGivenUp = !isMajority(1 + without(others, join.failed).length, evidence);
+  // A single node that the author does not call unheard may have sent a leave message, which has yet to arrive here.
   const isAlive = (id: number) =>
-    observe(id).heardMs > joinsSinceMs || (join.unheard.includes(id) && isAnswering(id));
+    observe(id).heardMs > joinsSinceMs || ((hasGivenUp || join.unheard.includes(id)) && isAnswering(id));
   const isHealthy = (id: number) => others.includes(id) && isAlive(id) && !isSuspect(id);
-  return isDoubtful && join.failed.some(isHealthy) && isMajority(others.length, evidence);
+  return (
+    (hasGivenUp || isSuspect(author)) && join.failed.some(isHealthy) && isMajority(others.length, evidence)
+  );
 }
 
 /**

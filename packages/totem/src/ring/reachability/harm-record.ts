@@ -1,5 +1,6 @@
 import { invariantViolated } from "@corosync/codec";
 import type { Harm } from "../../wire/stability-probe.ts";
+import { PROBES_KEPT } from "./probe-history.ts";
 import type { Situation } from "./situation.ts";
 
 /** The penalty at which a node is accused, in failovers. One outage that Totem tolerates must stay below it. */
@@ -18,6 +19,8 @@ export interface Interval {
   readonly stalledMs: number;
   /** Whether it has missed the probe, and too many others for that to be chance. */
   readonly isFaulty: boolean;
+  /** How many of the recent probes it has missed. All of them count as missed while its path is down. */
+  readonly misses: number;
   /** When anything last arrived from it, even late. */
   readonly heardMs: number;
 }
@@ -36,7 +39,12 @@ export class HarmRecord {
   #failures = 0;
   /** When it joined, or null while it is out of the ring after a failure. */
   #joinedMs: number | null = null;
-  #accusation: { readonly harm: Harm; readonly sinceMs: number; faultMs: number } | null = null;
+  #accusation: {
+    readonly harm: Harm;
+    readonly sinceMs: number;
+    readonly misses: number;
+    faultMs: number;
+  } | null = null;
 
   get accusation(): Harm | null {
     return this.#accusation?.harm ?? null;
@@ -47,7 +55,7 @@ export class HarmRecord {
     return this.#penaltyMs === 0 && this.#accusation === null;
   }
 
-  record({ elapsedMs, stalledMs, isFaulty, heardMs }: Interval, now: Limits): void {
+  record({ elapsedMs, stalledMs, isFaulty, misses, heardMs }: Interval, now: Limits): void {
     if (!(elapsedMs >= 0 && stalledMs >= 0))
       invariantViolated(`an interval of ${elapsedMs} ms has a stall of ${stalledMs} ms`);
     this.#penaltyMs = Math.max(0, this.#penaltyMs + (stalledMs > 0 ? stalledMs : -DECAY * elapsedMs));
@@ -55,11 +63,12 @@ export class HarmRecord {
     else if (isFaulty && this.#faults === "none") this.#faults = "single";
     else if (isFaulty && this.#faults === "over") this.#faults = "repeated";
     const limit = this.#faults === "repeated" ? PENALTY_LIMIT : SINGLE_OUTAGE_LIMIT;
-    if (this.#penaltyMs >= limit * now.failoverMs) this.#accuse("stalls", now);
+    if (this.#penaltyMs >= limit * now.failoverMs) this.#accuse("stalls", misses, now);
 
     const accusation = this.#accusation;
     if (accusation === null) return;
-    if (isFaulty) accusation.faultMs = now.nowMs;
+    // A far lighter loss than the one that did the harm must not keep the node out.
+    if (isFaulty && 2 * misses >= accusation.misses) accusation.faultMs = now.nowMs;
     const isStable = now.nowMs - accusation.faultMs >= now.quarantineMs;
     // A node that has been fenced should not wait after its reboot. One that keeps failing has to stay away ever longer.
     const silenceMs = Math.min(Math.max(1, this.#failures - 1), SILENCE_MAX) * now.quarantineMs;
@@ -89,7 +98,7 @@ export class HarmRecord {
     const isSoon = lastTokenMs - this.#joinedMs < now.quarantineMs;
     this.#joinedMs = null;
     this.#failures = isSoon ? this.#failures + 1 : 1;
-    if (this.#failures > 1) this.#accuse("failures", now);
+    if (this.#failures > 1) this.#accuse("failures", PROBES_KEPT, now);
   }
 
   /** Records that it is no longer a member. After one outage, the time to rejoin must not take it over the limit. */
@@ -97,8 +106,8 @@ export class HarmRecord {
     if (this.#faults !== "repeated") this.#penaltyMs = Math.min(this.#penaltyMs, failoverMs / 2);
   }
 
-  #accuse(harm: Harm, { nowMs }: Limits): void {
-    this.#accusation = { harm: this.accusation ?? harm, sinceMs: nowMs, faultMs: nowMs };
+  #accuse(harm: Harm, misses: number, { nowMs }: Limits): void {
+    this.#accusation = { harm: this.accusation ?? harm, sinceMs: nowMs, misses, faultMs: nowMs };
     this.#penaltyMs = 0;
   }
 }

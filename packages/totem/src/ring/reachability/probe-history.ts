@@ -33,9 +33,9 @@ export class ProbeHistory {
     return this.#results[0] === false;
   }
 
-  /** Whether it has missed the last two, which is the first sign of a fault that chance rarely explains. */
+  /** Whether it has missed two of the last five, which is the first sign of a fault that chance rarely explains. */
   get isFailing(): boolean {
-    return this.#endsWith(false, 2);
+    return this.#results.slice(0, DOWN_PROBES).filter((isAnswered) => !isAnswered).length >= 2;
   }
 
   /** Whether its misses are too old to explain a stall that is going on now. */

@@ -140,7 +140,10 @@ export class Quarantine {
     const candidates = without(now.gather.processors, now.gather.failed);
     if (now.members.some((id) => this.#separations.get(id)?.kind === "quarantinedBy"))
       return without(candidates, [this.#nodeId]);
-    const ignored = candidates.filter((id) => this.#separations.has(id));
+    // When this node is needed, some nodes propose it before the others have said that its quarantine is over.
+    const ignored = candidates.filter(
+      (id) => this.#separations.has(id) && this.#separations.get(id)?.kind !== "quarantinedBy",
+    );
     const takesQuorumAway = () =>
       now.wouldBeQuorate(without(candidates, ignored)) && !now.wouldBeQuorate(ignored);
     const mayExclude = (id: number) =>

@@ -13,6 +13,9 @@ export class Withdrawal {
   readonly #nodeId: number;
   readonly #blame: Blame;
   #splitFrom: readonly number[] = [];
+  #splitUntilMs = 0;
+  /** The sequence of the ring in which an ignored node was last heard. */
+  #heardSequence = 0;
   /** The latest join of a C node, as long as this node cannot have missed a later one. */
   #cJoin: Join | null = null;
 
@@ -21,9 +24,14 @@ export class Withdrawal {
     this.#blame = blame;
   }
 
-  /** The nodes from which this one has separated, until one of them answers reliably. */
+  /** The nodes from which this one has separated, until one of them answers reliably, or for the quarantine time. */
   get splitFrom(): readonly number[] {
     return this.#splitFrom;
+  }
+
+  /** Records the ring of a mcast or merge detect that is ignored. */
+  ringHeard(sequence: number): void {
+    this.#heardSequence = sequence;
   }
 
   cJoinReceived(join: Join): void {
@@ -40,9 +48,15 @@ export class Withdrawal {
     const probesOf = (id: number) => this.#blame.probesOf(id);
     if (this.#cJoin !== null && probesOf(this.#cJoin.systemFrom).isDown) this.#cJoin = null;
     if (this.#splitFrom.some((id) => probesOf(id).isUp || !now.peers.includes(id))) this.endSplit();
+    if (now.nowMs >= this.#splitUntilMs) this.endSplit();
+    // The others have formed more rings than the loss of this node explains, so the fault may have been the network's.
+    const isConnected = isMajority(1 + now.peers.filter((id) => probesOf(id).isUp).length, now);
+    if (this.#heardSequence > now.ringSequence && isConnected) this.#blame.pardon(this.#nodeId, now);
     if (stallMs < SPLIT_AFTER * now.failoverMs) return;
     const bad = now.peers.filter((id) => probesOf(id).misses >= BAD_PATH_MISSES && !probesOf(id).isUp);
-    if (!isMajority(1 + now.peers.length - bad.length, now)) this.#splitFrom = bad;
+    if (isMajority(1 + now.peers.length - bad.length, now)) return;
+    this.#splitFrom = bad;
+    this.#splitUntilMs = now.nowMs + now.quarantineMs;
   }
 
   /**
