@@ -76,7 +76,7 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
       senders: [1, 3],
       messageBytes: 3000,
     });
-    expect(rings).toEqual(["1 2"]);
+    expect(rings.at(-1)).toBe("1 2");
     expect(outageMs).toBeLessThan(20_000);
   });
 

@@ -6,7 +6,7 @@ import { OrfToken } from "../wire/orf-token.ts";
 import { decodeStabilityProbe, encodeStabilityProbe } from "../wire/stability-probe.ts";
 import { situation } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
-import { addAll, without } from "./node-set.ts";
+import { addAll } from "./node-set.ts";
 import type { Situation } from "./reachability/situation.ts";
 import { separationCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
@@ -204,16 +204,14 @@ export function decide(core: RingCore): void {
 /** Makes candidates of the quarantined nodes that are needed after a failure, so that no ring lacks quorum meanwhile. */
 export function proposeNeeded(core: RingCore): void {
   const { quarantine } = core;
+  // C does not adopt the failed list of another ring, and would wait for its consensus timeout. A later merge is faster.
   const quarantined = [...quarantine.separations].flatMap(([id, { kind }]) =>
-    kind === "quarantined" ? id : [],
+    kind === "quarantined" && core.reachability.observe(id).kind !== "c" ? id : [],
   );
   if (quarantined.length === 0) return;
   decide(core);
-  const released = without(quarantined, [...quarantine.separations.keys()]);
-  // C does not adopt the failed list of another ring, and would wait for its consensus timeout. A merge is faster.
-  const canJoin = (id: number) =>
-    core.reachability.observe(id).kind !== "c" && !quarantine.blame.probesOf(id).isDown;
-  addAll(core.gather.processors, released.filter(canJoin));
+  const needed = quarantined.filter((id) => !core.ignores(id) && !quarantine.blame.probesOf(id).isDown);
+  addAll(core.gather.processors, needed);
 }
 
 function enforce(core: RingCore): void {

@@ -1,6 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
 import type { Harm } from "../../wire/stability-probe.ts";
-import { PROBES_KEPT } from "./probe-history.ts";
 import type { Situation } from "./situation.ts";
 
 /** The penalty at which a node is accused, in failovers. One outage that Totem tolerates must stay below it. */
@@ -42,7 +41,7 @@ export class HarmRecord {
   #accusation: {
     readonly harm: Harm;
     readonly sinceMs: number;
-    readonly misses: number;
+    mostMisses: number;
     faultMs: number;
   } | null = null;
 
@@ -63,12 +62,13 @@ export class HarmRecord {
     else if (isFaulty && this.#faults === "none") this.#faults = "single";
     else if (isFaulty && this.#faults === "over") this.#faults = "repeated";
     const limit = this.#faults === "repeated" ? PENALTY_LIMIT : SINGLE_OUTAGE_LIMIT;
-    if (this.#penaltyMs >= limit * now.failoverMs) this.#accuse("stalls", misses, now);
+    if (this.#penaltyMs >= limit * now.failoverMs) this.#accuse("stalls", now);
 
     const accusation = this.#accusation;
     if (accusation === null) return;
+    accusation.mostMisses = Math.max(accusation.mostMisses, misses);
     // A far lighter loss than the one that did the harm must not keep the node out.
-    if (isFaulty && 2 * misses >= accusation.misses) accusation.faultMs = now.nowMs;
+    if (isFaulty && 2 * misses >= accusation.mostMisses) accusation.faultMs = now.nowMs;
     const isStable = now.nowMs - accusation.faultMs >= now.quarantineMs;
     // A node that has been fenced should not wait after its reboot. One that keeps failing has to stay away ever longer.
     const silenceMs = Math.min(Math.max(1, this.#failures - 1), SILENCE_MAX) * now.quarantineMs;
@@ -98,7 +98,7 @@ export class HarmRecord {
     const isSoon = lastTokenMs - this.#joinedMs < now.quarantineMs;
     this.#joinedMs = null;
     this.#failures = isSoon ? this.#failures + 1 : 1;
-    if (this.#failures > 1) this.#accuse("failures", PROBES_KEPT, now);
+    if (this.#failures > 1) this.#accuse("failures", now);
   }
 
   /** Records that it is no longer a member. After one outage, the time to rejoin must not take it over the limit. */
@@ -106,8 +106,8 @@ export class HarmRecord {
     if (this.#faults !== "repeated") this.#penaltyMs = Math.min(this.#penaltyMs, failoverMs / 2);
   }
 
-  #accuse(harm: Harm, misses: number, { nowMs }: Limits): void {
-    this.#accusation = { harm: this.accusation ?? harm, sinceMs: nowMs, misses, faultMs: nowMs };
+  #accuse(harm: Harm, { nowMs }: Limits): void {
+    this.#accusation = { harm: this.accusation ?? harm, sinceMs: nowMs, mostMisses: 0, faultMs: nowMs };
     this.#penaltyMs = 0;
   }
 }
