@@ -12,6 +12,7 @@ export type CommandLine =
       readonly report: "explain" | "json" | null;
     }
   | { readonly kind: "version" }
+  | { readonly kind: "help"; readonly text: string }
   | { readonly kind: "wrong"; readonly reason: string; readonly text: string };
 
 const USAGE = `usage:
@@ -41,6 +42,7 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   for (let index = 0; index < args.length; index++) {
     const arg = args[index]!;
     if (arg === "--") break;
+    if (arg === "--help") return { kind: "help", text: USAGE };
     if (arg === "--explain" || arg === "--json") {
       report = arg === "--json" ? "json" : "explain";
       testOnly = true;

@@ -18,6 +18,8 @@ if (refusal !== null) {
 } else if (command.kind === "version") {
   const { versionPage } = await import("./version.ts");
   process.stdout.write(versionPage());
+} else if (command.kind === "help") {
+  process.stdout.write(command.text);
 } else if (command.kind === "wrong") {
   process.stderr.write(command.text);
   process.exitCode = EXIT.failure;

@@ -3,7 +3,7 @@ import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
 import { strerror } from "@corosync/codec/internal";
 import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
-import { unencryptedRing } from "@corosync/config/internal";
+import { libqbWarnings, unencryptedRing } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { loadNative, type Native } from "@corosync/native";
 import { KnetTransport } from "@corosync/totem/internal";
@@ -19,10 +19,16 @@ import { Crash, LOG_DEADLINE_MS, logExit } from "./process/crash.ts";
 import { ExitRecord } from "./process/exit-record.ts";
 import { isCorosyncProcess, lockPidFile, PidFile } from "./process/pid-file.ts";
 import { watchSchedule } from "./process/schedule-watch.ts";
-import { applyScheduling, lockMemory, moveToRootCgroup, othersMayWait } from "./process/scheduling.ts";
+import {
+  applyScheduling,
+  jitlessWarning,
+  lockMemory,
+  moveToRootCgroup,
+  othersMayWait,
+} from "./process/scheduling.ts";
 import { type ExitReason, handleSignals, handleStopSignals, StopRequest } from "./process/signals.ts";
 import { runsInRealtime, setNice } from "./process/startup-priority.ts";
-import { systemdReady } from "./process/systemd.ts";
+import { isStderrJournal, systemdReady } from "./process/systemd.ts";
 import { openTestControl } from "./process/test-control.ts";
 import { announceBindAddress } from "./startup/bind-address.ts";
 import { ConfigurationFile } from "./startup/configuration-file.ts";
@@ -74,7 +80,8 @@ export async function runDaemon(
 async function reportWithoutLog(error: DaemonExit, command: RunCommand, starter: Starter): Promise<void> {
   starter.write(`${error.message}\n`);
   // The errors of a configuration test are shown only to the user who runs it.
-  if (!command.testOnly) await writeEarlyError(process.pid, error.message, LOG_DEADLINE_MS);
+  if (!command.testOnly && !isStderrJournal())
+    await writeEarlyError(process.pid, error.message, LOG_DEADLINE_MS);
 }
 
 class Daemon {
@@ -113,6 +120,9 @@ class Daemon {
       if (loopback !== null) warn(`${loopback.text} ${loopback.reason}`);
       const unencrypted = unencryptedRing(configuration);
       if (unencrypted !== null) warn(`${unencrypted.text}. ${unencrypted.reason}`);
+      for (const { text, reason } of await libqbWarnings(configuration.cmap)) warn(`${text}. ${reason}`);
+      const jitless = jitlessWarning();
+      if (jitless !== null) warn(jitless);
       const settings = nodeSettings(configuration, warn);
       const calls = {
         setNice,

@@ -24,6 +24,7 @@ const environment: CfgEnvironment = {
     nodeId === 1 ? { family: "ipv4", addresses: [Uint8Array.of(192, 0, 2, 1)] } : null,
   reopenLogFiles: nothing,
   reload: (done) => done({ error: null, pendingSuite: null }),
+  cryptoBlocked: nothing,
   activateCrypto: nothing,
   cleanUpCrypto: nothing,
   shutDown: nothing,

@@ -56,6 +56,9 @@ export class CfgNode extends TestNode {
   reloadOutcome: ReloadOutcome | null = { error: null, pendingSuite: null };
   readonly engine;
 
+  /** The members that were last reported to hold up a key change. */
+  blockedBy: readonly number[] = [];
+
   constructor(environment: Partial<CfgEnvironment> = {}, nodeId = 1) {
     super(nodeId);
     const machine: CfgEnvironment = {
@@ -67,6 +70,9 @@ export class CfgNode extends TestNode {
         this.done.push("reload");
         if (this.reloadOutcome === null) this.reloads.push(done);
         else done(this.reloadOutcome);
+      },
+      cryptoBlocked: (nodeIds) => {
+        this.blockedBy = nodeIds;
       },
       activateCrypto: () => this.done.push("activate"),
       cleanUpCrypto: () => this.done.push("cleanup"),

@@ -15,4 +15,10 @@ export {
   SERVICE_STATUS_PREFIX,
   type ServiceStatus,
 } from "./status/service-status.ts";
-export { nodesFromMap, STATUS_KEYS, servicesFromMap, statusFromMaps } from "./status/status-from-maps.ts";
+export {
+  BLOCKED_CRYPTO_KEYS,
+  nodesFromMap,
+  STATUS_KEYS,
+  servicesFromMap,
+  statusFromMaps,
+} from "./status/status-from-maps.ts";

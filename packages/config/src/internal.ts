@@ -12,6 +12,7 @@ export type { StartFault } from "./findings/finding.ts";
 export { withoutSecret } from "./findings/secret-lines.ts";
 export { readConfigurationFiles } from "./host/configuration-files.ts";
 export { checkDefaultsFiles } from "./host/defaults-file.ts";
+export { libqbWarnings } from "./host/libqb.ts";
 export { type ConfigurationReading, readConfiguration, readLogSettings } from "./host/load-config.ts";
 export { type ConfigurationFiles, parseConfiguration } from "./parser/parse-configuration.ts";
 export { changedKeys } from "./reload/changed-keys.ts";

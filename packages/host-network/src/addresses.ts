@@ -1,6 +1,6 @@
 import { type Kernel, readTable, SYSTEM_KERNEL } from "./kernel.ts";
 import { addressOfHex, familyOf, type Prefix, prefixBitsOf } from "./prefix.ts";
-import { bestRoute, readRoutes } from "./route-table.ts";
+import { routesTo } from "./route-table.ts";
 
 const IFA_F_OPTIMISTIC = 0x04;
 const IFA_F_TENTATIVE = 0x40;
@@ -25,7 +25,12 @@ export function localAddresses(kernel = SYSTEM_KERNEL): readonly LocalAddress[] 
     ({ address, interfaceName }) =>
       !running.some((one) => one.address === address && one.interfaceName === interfaceName),
   );
-  return [...running, ...idleIpv4Addresses(kernel, running), ...idle.map(({ local }) => local)];
+  const idleIpv4 = ipv4Addresses(kernel).filter((address) => !running.some((one) => one.address === address));
+  return [
+    ...running,
+    ...idleIpv4.map((address) => idleIpv4Address(address, kernel)),
+    ...idle.map(({ local }) => local),
+  ];
 }
 
 /**
@@ -36,18 +41,21 @@ export function localAddresses(kernel = SYSTEM_KERNEL): readonly LocalAddress[] 
 export function findLocalAddress(address: string, kernel = SYSTEM_KERNEL): LocalAddress | null {
   const isWanted = (one: { readonly address: string }) => one.address === address;
   if (familyOf(address) === "ipv6")
-    return ipv6Addresses(kernel).find(isWanted)?.local ?? runningAddresses(kernel).find(isWanted) ?? null;
+    return ipv6Addresses(kernel).find(isWanted)?.local ?? findRunningAddress(address, kernel);
+  return (
+    findRunningAddress(address, kernel) ??
+    (ipv4Addresses(kernel).includes(address) ? idleIpv4Address(address, kernel) : null)
+  );
+}
+
+/** Like `findLocalAddress`, but only on running interfaces, for which no routing table has to be read. */
+export function findRunningAddress(address: string, kernel: Kernel): LocalAddress | null {
   const running = runningAddresses(kernel);
   // All of 127.0.0.0/8 belongs to the loopback interface, although it lists only one address.
   const loopback = address.startsWith("127.")
     ? running.find((one) => one.address === "127.0.0.1")
     : undefined;
-  return (
-    running.find(isWanted) ??
-    (loopback && { ...loopback, address }) ??
-    idleIpv4Addresses(kernel, running).find(isWanted) ??
-    null
-  );
+  return running.find((one) => one.address === address) ?? (loopback && { ...loopback, address }) ?? null;
 }
 
 /**
@@ -87,24 +95,23 @@ function ipv6Addresses(kernel: Kernel) {
   });
 }
 
-/**
- * No file lists the IPv4 addresses of an interface. But each address has a local route, and the route to its network
- * names the interface, and stays when the carrier is lost.
- */
-function idleIpv4Addresses(kernel: Kernel, running: readonly LocalAddress[]): readonly LocalAddress[] {
+/** No file lists the IPv4 addresses, but each has a local route. */
+function ipv4Addresses(kernel: Kernel): readonly string[] {
   const leaves = kernel.read("/proc/net/fib_trie")?.split("|-- ") ?? [];
   const local = leaves.filter((leaf) => leaf.includes("/32 host LOCAL")).map((leaf) => leaf.split("\n")[0]!);
-  const idle = [...new Set(local)].filter((address) => !running.some((one) => one.address === address));
-  if (idle.length === 0) return [];
-  const networks = readRoutes(kernel, "ipv4").filter(
+  return [...new Set(local)];
+}
+
+/** The route to an address's network names its interface, and stays when the carrier is lost. */
+function idleIpv4Address(address: string, kernel: Kernel): LocalAddress {
+  const running = runningAddresses(kernel);
+  const network = routesTo(address, kernel).find(
     ({ hasGateway, interfaceName, prefixBits }) =>
       !hasGateway &&
       prefixBits > 0 &&
       interfaceName !== null &&
       !running.some((one) => one.interfaceName === interfaceName),
   );
-  return idle.map((address) => {
-    const { interfaceName = null, prefixBits = IPV4_BITS } = bestRoute(networks, address) ?? {};
-    return { address, prefixBits, interfaceName, isOnLoopback: false };
-  });
+  const { interfaceName = null, prefixBits = IPV4_BITS } = network ?? {};
+  return { address, prefixBits, interfaceName, isOnLoopback: false };
 }

@@ -1,5 +1,11 @@
 export { findLocalAddress, isTentative, type LocalAddress, localAddresses } from "./addresses.ts";
-export { hasStrictReversePath, listInterfaces, type NetworkInterface, readInterface } from "./interfaces.ts";
+export {
+  hasStrictReversePath,
+  listInterfaces,
+  type NetworkInterface,
+  readFaultCounts,
+  readInterface,
+} from "./interfaces.ts";
 export { localAddressesWithInterfaces, lookUpRoute, type Route } from "./iproute.ts";
 export type { Kernel } from "./kernel.ts";
 export type { Prefix } from "./prefix.ts";

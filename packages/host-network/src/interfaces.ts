@@ -58,3 +58,22 @@ export function hasStrictReversePath(name: string, kernel: Kernel = SYSTEM_KERNE
   const setting = (scope: string) => Number(kernel.read(`/proc/sys/net/ipv4/conf/${scope}/rp_filter`));
   return Math.max(setting("all"), setting(name)) === STRICT;
 }
+
+/** What a device has counted since it was created; 0 where it is not shown. */
+export function readFaultCounts(
+  name: string,
+  kernel: Kernel = SYSTEM_KERNEL,
+): {
+  /** The packets that were damaged, that it had no room for, or that it failed to send. */
+  readonly packetErrors: number;
+  /** How often the carrier has returned after a loss. */
+  readonly carrierLosses: number;
+} {
+  const count = (file: string) => Number(kernel.read(`/sys/class/net/${name}/${file}`)) || 0;
+  // `rx_dropped` is left out, because it counts the packets of unknown protocols too.
+  return {
+    packetErrors:
+      count("statistics/rx_errors") + count("statistics/rx_missed_errors") + count("statistics/tx_errors"),
+    carrierLosses: Math.max(0, count("carrier_up_count") - 1),
+  };
+}

@@ -1,8 +1,8 @@
 import { closeSync, openSync, readSync } from "node:fs";
 import { type NetworkInterfaceInfo, networkInterfaces } from "node:os";
 
-/** A router's tables take seconds to read, and the ring's thread reads them. This is about 4,000 routes. */
-const FILE_BYTES_MAX = 512 * 1024;
+/** A router's tables take seconds to read, and the ring's thread reads them. This is about 16,000 routes. */
+const FILE_BYTES_MAX = 2 * 1024 * 1024;
 const CHUNK_BYTES = 4096;
 
 /** What the operating system shows of its network. Tests replace it. */

@@ -36,3 +36,17 @@ export function addressOfHex(hex: string): string {
   // A URL shortens the address as inet_ntop does.
   return new URL(`http://[${hex.match(/.{4}/g)!.join(":")}]`).hostname.slice(1, -1);
 }
+
+/** The 4 or 16 bytes of a numeric address without a zone. */
+export function bytesOf(address: string): Uint8Array {
+  if (familyOf(address) === "ipv4") return Uint8Array.from(address.split("."), Number);
+  // A URL writes an embedded IPv4 address in hexadecimal.
+  const halves = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
+  const [head = "", tail = ""] = halves.map((half) =>
+    half
+      .split(":")
+      .map((group) => group.padStart(4, "0"))
+      .join(""),
+  );
+  return Buffer.from(head + tail.padStart(32 - head.length, "0"), "hex");
+}

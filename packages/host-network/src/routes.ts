@@ -1,8 +1,7 @@
-import { findLocalAddress } from "./addresses.ts";
+import { findLocalAddress, findRunningAddress } from "./addresses.ts";
 import { readInterface } from "./interfaces.ts";
 import { type Kernel, readTable, SYSTEM_KERNEL } from "./kernel.ts";
-import { familyOf } from "./prefix.ts";
-import { bestRoute, readRoutes } from "./route-table.ts";
+import { routesTo } from "./route-table.ts";
 
 /** The flag of a complete ARP entry. */
 const ATF_COM = 0x2;
@@ -21,8 +20,8 @@ export function isLinkLocal(address: string): boolean {
 export function routeMtuBytes(from: string, to: string, kernel: Kernel = SYSTEM_KERNEL): number | null {
   const read = (name?: string | null) => (name ? readInterface(name, kernel) : null);
   const own = read(findLocalAddress(from, kernel)?.interfaceName);
-  if (isLinkLocal(to) || findLocalAddress(to, kernel) !== null) return own?.mtuBytes ?? null;
-  const outgoing = read(bestRoute(readRoutes(kernel, familyOf(to)), to)?.interfaceName);
+  if (isLinkLocal(to) || findRunningAddress(to, kernel) !== null) return own?.mtuBytes ?? null;
+  const outgoing = read(routesTo(to, kernel)[0]?.interfaceName);
   const mtus = [own, outgoing].flatMap((one) => (one?.isAddressHolder ? [] : (one?.mtuBytes ?? [])));
   return mtus.length === 0 ? null : Math.min(...mtus);
 }

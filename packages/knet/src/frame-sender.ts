@@ -4,8 +4,8 @@ import { DATA_HEADER_BYTES, FRAGMENTS_MAX, MESSAGE_BYTES_MAX, writeDataHeader } 
 import type { Host } from "./host.ts";
 import type { HostTable } from "./host-table.ts";
 import type { KnetCounters } from "./knet-counters.ts";
-import type { Datagrams, KnetEnvironment } from "./knet-environment.ts";
-import { count, type Link, type Route } from "./link.ts";
+import type { Datagrams, KnetEnvironment, SendRefused } from "./knet-environment.ts";
+import { count, type Link, type LinkCounters, type Route } from "./link.ts";
 import { type MessageCompression, ZSTD } from "./message-compression.ts";
 import type { ReplayReport } from "./replay-report.ts";
 
@@ -42,6 +42,8 @@ export class FrameSender {
   /** Whether a socket still reads the bytes of `#datagrams`, so that the next message needs others. */
   #isBufferInUse = false;
   #sequence = 0;
+  /** The callback for refused data by link number, which is kept so that sending allocates none. */
+  readonly #dataRefused: SendRefused[] = [];
 
   /** @param forcePings sends an untimed ping on every link */
   constructor(parts: KnetParts, compression: MessageCompression, forcePings: () => void) {
@@ -97,7 +99,18 @@ export class FrameSender {
       counters.tx.data.bytes += bytes;
       mtu.sent(datagrams.lengths[0]!);
     }
-    if (this.#environment.send(link, hostIds, datagrams)) this.#isBufferInUse = true;
+    this.#dataRefused[link] ??= this.#refusalCounter(link, "data");
+    if (this.#environment.send(link, hostIds, datagrams, this.#dataRefused[link])) this.#isBufferInUse = true;
+  }
+
+  #refusalCounter(link: number, kind: keyof LinkCounters["tx"]): SendRefused {
+    return (hostId, datagrams, code) => {
+      const counters = this.#table.hosts.get(hostId)?.links[link]?.counters;
+      // The search for the MTU sends probes that are too long on purpose.
+      if (counters === undefined || (kind === "pmtu" && code === "EMSGSIZE")) return;
+      counters.txErrors[kind] += datagrams;
+      if (kind === "ping") counters.pingError = code;
+    };
   }
 
   /** Cuts a message into frames and seals each once, whatever the number of receivers. */
@@ -184,12 +197,14 @@ export class FrameSender {
     const bytes = this.sealControl(link.hostId, frame);
     if (kind !== null) count(link.counters.tx[kind], bytes.length);
     const lengths = Uint32Array.of(bytes.length);
-    this.#environment.send(link.number, [link.hostId], {
-      bytes,
-      offsets: new Uint32Array(1),
-      lengths,
-      count: 1,
-    });
+    if (kind === "ping") link.counters.pingError = null;
+    const datagrams = { bytes, offsets: new Uint32Array(1), lengths, count: 1 };
+    this.#environment.send(
+      link.number,
+      [link.hostId],
+      datagrams,
+      this.#refusalCounter(link.number, kind ?? "pmtu"),
+    );
   }
 
   /** Returns a sealed ping, probe or answer. */

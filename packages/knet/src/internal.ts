@@ -2,7 +2,7 @@
 
 export type { KnetCounters, WorkTimes } from "./knet-counters.ts";
 export type { Datagrams, HostEvents } from "./knet-environment.ts";
-export { type Link, type LinkCounters, TICK_MS, type Traffic } from "./link.ts";
+export { type Link, LinkCounters, TICK_MS, type Traffic } from "./link.ts";
 export { COMPRESSION_NAMES, createCompression } from "./message-compression.ts";
 export { ReplayReport } from "./replay-report.ts";
 export { AddressBinding, whyUnbound } from "./sockets/address-binding.ts";

@@ -35,6 +35,9 @@ export interface Datagrams {
   count: number;
 }
 
+/** Is called for datagrams to a host that this machine refuses to send, with their number and a code such as `EPERM`. */
+export type SendRefused = (hostId: number, datagrams: number, code: string) => void;
+
 /** What the links show about a host, for a user that detects failures or retransmits. */
 export interface HostEvents {
   /**
@@ -62,7 +65,7 @@ export interface KnetEnvironment extends HostEvents {
    * Sends every datagram to each of these hosts on a link, and drops those that cannot be sent. Returns whether the
    * buffer is still in use after the call. `hostIds` remains the same array until the set of hosts changes.
    */
-  send(link: number, hostIds: readonly number[], datagrams: Datagrams): boolean;
+  send(link: number, hostIds: readonly number[], datagrams: Datagrams, refused: SendRefused): boolean;
   /**
    * Sends one datagram from another socket, which is connected to the host. Provide it if only such a socket can detect
    * `portUnreachable`, as with Node's own.

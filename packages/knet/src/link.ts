@@ -35,10 +35,27 @@ type Direction = Readonly<Record<"data" | "ping" | "pong" | "pmtu", Traffic>>;
 export class LinkCounters {
   readonly tx: Direction = direction();
   readonly rx: Direction = direction();
+  /** The datagrams of `tx` that this machine refused to send. */
+  txErrors = { data: 0, ping: 0, pong: 0, pmtu: 0 };
+  /** Why it refused the latest ping, such as `EPERM`, or null. */
+  pingError: string | null = null;
+  /** 1 until the counters are cleared. C counts the configuration of a link among its `downs`. */
+  configurations = 1;
   ups = 0;
   downs = 0;
   latencyMinUs = Number.POSITIVE_INFINITY;
   latencyMaxUs = 0;
+  /** The link has an average of its own for its timeouts, which `clear` must not change. */
+  latencyMeanUs = 0;
+  latencySamples = 0;
+
+  /** Records a round trip. The average has the weight of at most `samplesMax` of them. */
+  addLatency(latencyUs: number, samplesMax: number): void {
+    this.latencySamples = Math.min(this.latencySamples + 1, samplesMax);
+    this.latencyMeanUs += (latencyUs - this.latencyMeanUs) / this.latencySamples;
+    this.latencyMinUs = Math.min(this.latencyMinUs, latencyUs);
+    this.latencyMaxUs = Math.max(this.latencyMaxUs, latencyUs);
+  }
 
   /** Sets all counters to zero. */
   clear(): void {
@@ -46,10 +63,14 @@ export class LinkCounters {
       traffic.packets = 0;
       traffic.bytes = 0;
     }
+    this.txErrors = { data: 0, ping: 0, pong: 0, pmtu: 0 };
+    this.configurations = 0;
     this.ups = 0;
     this.downs = 0;
     this.latencyMinUs = 0;
     this.latencyMaxUs = 0;
+    this.latencyMeanUs = 0;
+    this.latencySamples = 0;
   }
 }
 
@@ -200,8 +221,7 @@ export class Link {
     const { counters } = this;
     this.samples = Math.min(this.samples + 1, latencySamples);
     this.latencyUs += (latencyUs - this.latencyUs) / this.samples;
-    counters.latencyMinUs = Math.min(counters.latencyMinUs, latencyUs);
-    counters.latencyMaxUs = Math.max(counters.latencyMaxUs, latencyUs);
+    counters.addLatency(latencyUs, latencySamples);
   }
 
   /** Whether the host has not answered for too long. */

@@ -125,8 +125,8 @@ export class Knet implements AsyncDisposable {
     this.core = new KnetCore(this.#topology(), envelope, compression, {
       now: () => performance.now(),
       fillRandom: fillSystemRandom,
-      send: (link, hostIds, datagrams) =>
-        this.#socket(link)?.multicast(this.#unblocked(link, hostIds), datagrams) ?? false,
+      send: (link, hostIds, datagrams, refused) =>
+        this.#socket(link)?.multicast(this.#unblocked(link, hostIds), datagrams, refused) ?? false,
       sendConnected: options.openDatagramSocket
         ? undefined
         : (link, hostId, datagram) => {

@@ -1,13 +1,13 @@
-import { readdirSync, readFileSync } from "node:fs";
+import { readdirSync } from "node:fs";
 import { endianness } from "node:os";
 import koffi from "koffi";
 import { compressionCodec } from "./compression-libraries.ts";
 import { datagramCalls } from "./datagrams/datagram-calls.ts";
 import { LinuxDatagramSocket } from "./datagrams/linux-datagram-socket.ts";
-import { fileMappings } from "./file-mappings.ts";
 import type { Native } from "./native.ts";
 import { nodeOpenssl } from "./openssl.ts";
 import { openPacketTap } from "./packet-tap.ts";
+import { programLock } from "./program-memory.ts";
 import { linuxSharedMemory } from "./shared-memory.ts";
 import { systemError } from "./system-error.ts";
 
@@ -16,7 +16,6 @@ const SCHED_RR = 2;
 const SCHED_RESET_ON_FORK = 0x4000_0000;
 const RLIMIT_MEMLOCK = 8;
 const RLIM_INFINITY = 2n ** 64n - 1n;
-const MLOCK_ONFAULT = 1;
 const F_SETLK = 6;
 const F_WRLCK = 1;
 const SOL_SOCKET = 1;
@@ -50,7 +49,6 @@ export function linuxNative(): Native {
   const highestPriority = library.func("sched_get_priority_max", "int", ["int"]);
   const setScheduler = library.func("sched_setscheduler", "int", ["int", "int", koffi.pointer(schedParam)]);
   const setLimit = library.func("setrlimit", "int", ["int", koffi.pointer(limit)]);
-  const lock = library.func("mlock2", "int", ["uintptr_t", "size_t", "int"]);
   const control = library.func("fcntl", "int", ["int", "int", "..."]);
 
   const socketOption = library.func("getsockopt", "int", [
@@ -85,14 +83,7 @@ export function linuxNative(): Native {
       check("setrlimit", setLimit(RLIMIT_MEMLOCK, { soft: RLIM_INFINITY, hard: RLIM_INFINITY }));
     },
 
-    lockProgramMemory() {
-      let lockedBytes = 0;
-      for (const { address, lengthBytes } of fileMappings(readFileSync("/proc/self/maps", "latin1"))) {
-        check("mlock2", lock(address, lengthBytes, MLOCK_ONFAULT));
-        lockedBytes += lengthBytes;
-      }
-      return lockedBytes;
-    },
+    lockProgramMemory: programLock(library, isGlibc(library)),
 
     openDatagramSocket: datagrams === null ? null : (options) => new LinuxDatagramSocket(datagrams, options),
 

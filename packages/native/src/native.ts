@@ -68,10 +68,10 @@ export interface Native {
   liftMemoryLockLimit(): void;
 
   /**
-   * Locks all file mappings in memory: Node itself, its libraries and the C library. Each page is locked on first use,
-   * because half of Node, such as its locale tables, is never used. The JavaScript heap is left out: V8 releases pages
-   * with madvise(MADV_DONTNEED), which fails on locked pages, and V8 then aborts the process.
-   * @returns how many bytes are locked, or will be when they are used
+   * Reads Node and the libraries that are loaded now into memory, and locks them there. With glibc, Node's 32 MiB of
+   * locale tables are locked only as they are used. The JavaScript heap is left out: V8 releases pages with
+   * madvise(MADV_DONTNEED), which fails on locked pages, and V8 then aborts the process.
+   * @returns how many bytes are locked, without the locale tables
    */
   lockProgramMemory(): number;
 

@@ -68,11 +68,18 @@ export class Tickler {
     this.#healthy = false;
   }
 
-  /** Stops the timer and disarms the device, so that the machine keeps running. */
-  stop(): void {
+  /** Stops tickling. A device that is left armed resets the machine. */
+  stop(device: "disarm" | "leaveArmed"): void {
     this.#cancelTimer();
     for (const end of this.#ends) end();
     if (this.#watchdog === null) return;
+    if (device === "leaveArmed") {
+      this.host.log(
+        "alert",
+        "This is not an orderly shutdown: the watchdog stays armed, and will reset this host.",
+      );
+      return;
+    }
     this.host.log("info", "magically closing the watchdog.");
     this.#watchdog.close();
     this.#watchdog = null;

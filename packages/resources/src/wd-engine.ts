@@ -21,6 +21,7 @@ class WdEngine implements ServiceEngine {
   readonly sync = null;
   #host!: ServiceHost;
   #tickler: Tickler | null = null;
+  #atStop: "disarm" | "leaveArmed" = "leaveArmed";
   readonly #resources = new Map<string, WatchedResource>();
   #endTracking: () => void = () => undefined;
 
@@ -37,10 +38,15 @@ class WdEngine implements ServiceEngine {
       host.log("info", "no resources configured.");
   }
 
+  /** Only an orderly shutdown calls this. After any other end, the host may still run the cluster's resources. */
+  async prepareStop(): Promise<void> {
+    this.#atStop = "disarm";
+  }
+
   stop(): void {
     this.#endTracking();
     for (const resource of this.#resources.values()) resource.stop();
-    this.#tickler?.stop();
+    this.#tickler?.stop(this.#atStop);
   }
 
   /** Starts to watch a resource if this is its `state` key. */

@@ -329,6 +329,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     return this.#loop.random(limit);
   }
 
+  sendError(nodeId: number): string | null {
+    return this.transport.sendError?.(nodeId) ?? null;
+  }
+
   portOf(nodeId: number): number | undefined {
     return this.#listed.find((member) => member.nodeId === nodeId)?.port ?? this.transport.port;
   }

@@ -114,7 +114,9 @@ describe("the Debian package on hosts with Debian 12 and without Node", { timeou
     const started = resourceStart();
     const manual = readFileSync(join(root, "docs/migration.md"), "utf8");
     const [, commands] = /## Returning to Debian's corosync\n.*?```sh\n(.*?)```/s.exec(manual)!;
+    const [, recordUnits] = /### 2\. .*?```sh\n(.*?)```/s.exec(manual)!;
     for (const machine of [beta, gamma]) {
+      sh(machine, recordUnits!);
       sh(machine, `export DEBIAN_FRONTEND=noninteractive\n${commands!.replace("apt-get", "apt-get --yes")}`);
       expect(daemonOf(machine)).toBe("/usr/sbin/corosync\n");
       await pacemakerShows("Online: [ alpha beta gamma ]");

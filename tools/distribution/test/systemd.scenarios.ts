@@ -113,6 +113,35 @@ logging {\n to_logfile: yes\n logfile: ${LOG}\n}\n`,
     expect(paths.map(mode)).toEqual(["rw", "rw", "rw", "rw", "ro", "ro", "ro"]);
     expect(sh(`cat /proc/${pid()}/mountinfo`)).not.toContain("sysrq-trigger");
   });
+
+  /** Stops the daemon, and gives its unit a drop-in. Returns a function that reads what the journal has got since. */
+  const override = (setting: string) => {
+    configure("");
+    sh("systemctl stop corosync; mkdir -p /etc/systemd/system/corosync.service.d");
+    machine.run(["tee", "/etc/systemd/system/corosync.service.d/test.conf"], `[Service]\n${setting}\n`);
+    const since = sh("systemctl daemon-reload; date +@%s.%6N");
+    return () => sh(`journalctl --unit corosync --since ${since}`);
+  };
+
+  it("runs, reloads and stops where executable memory is forbidden, and logs the cost once", async () => {
+    const journal = override("MemoryDenyWriteExecute=yes");
+    sh("systemctl start corosync; systemctl reload corosync; systemctl stop corosync");
+    await waitFor(() => expect(journal()).toContain("exiting normally"));
+    expect(journal().match(/Running without just-in-time compilation/g)).toHaveLength(1);
+    expect(journal()).not.toContain("Fatal error");
+  });
+
+  it("compiles again when that is allowed", () => {
+    override("");
+    sh("systemctl start corosync");
+    expect(sh(`cat /proc/${pid()}/environ`)).not.toContain("jitless");
+  });
+
+  it("leaves the reason in the journal if Node itself does not start", async () => {
+    const journal = override("Environment=NODE_OPTIONS=--no-such-option");
+    expect(() => sh("systemctl start corosync")).toThrow();
+    await waitFor(() => expect(journal()).toContain("--no-such-option is not allowed"));
+  });
 });
 
 it("the daemon runs after each change between Debian's corosync and this package, and after a purge of the other", {
@@ -173,4 +202,88 @@ it("says how to start the daemon when it replaces one that was disabled, as pcs 
 
   expect(install(machine, debianPackage!)).toContain("Start it with: systemctl start corosync");
   expect(sh("systemctl start corosync; systemctl is-enabled corosync || true")).toBe("disabled");
+});
+
+it("two nodes with a quorum device stay quorate while the migration guide is followed, in both directions", {
+  timeout: 900_000,
+}, async () => {
+  const { folder, debianPackage } = await buildDistribution(true);
+  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
+  execFileSync("apt-get", ["download", "corosync"], { cwd: folder, stdio: "pipe" });
+  const original = join(folder, readdirSync(folder).find((name) => name.startsWith("corosync_"))!);
+  const guide = readFileSync(new URL("../../../docs/migration.md", import.meta.url), "utf8");
+  const blocksFrom = (heading: string) =>
+    [...guide.slice(guide.indexOf(heading)).matchAll(/```sh\n(.*?)```/gs)].map(([, commands]) => commands!);
+  const [checkVotes, standby, recordUnits, migrate, checkNode, resume] = blocksFrom("## Migrating a node");
+  const [goBack] = blocksFrom("## Returning to Debian's corosync");
+  const sh = (machine: MachineCopy, script: string) =>
+    machine.run(["env", "DEBIAN_FRONTEND=noninteractive", "timeout", "120", "sh", "-ec", script]).trim();
+
+  const network = await MachineCopy.start("switch");
+  onTestFinished(() => network.end());
+  sh(
+    network,
+    "ip link add bridge up type bridge; ip address add 192.0.2.3/24 dev bridge; mkdir /run/corosync-qnetd",
+  );
+  network.start(["corosync-qnetd", "-f", "-s", "off"]);
+  const names = ["alpha", "beta"];
+  const nodes = names.map(
+    (name, i) => `node {\nnodeid: ${i + 1}\nname: ${name}\nring0_addr: 192.0.2.${i + 1}\n}\n`,
+  );
+  const configuration = `totem {\nversion: 2\ncluster_name: shop\nknet_compression_model: lzo2\n}
+nodelist {\n${nodes.join("")}}\nsystem {\nsched_rr: no\n}\nquorum {\nprovider: corosync_votequorum
+device {\nmodel: net\nvotes: 1\nnet {\nhost: 192.0.2.3\ntls: off\nalgorithm: ffsplit\n}\n}\n}\n`;
+  const machines: MachineCopy[] = [];
+  for (const name of names) {
+    const machine = await MachineCopy.startWithSystemd(name);
+    onTestFinished(() => machine.end());
+    machine.plugInto(network, "bridge", `192.0.2.${machines.push(machine)}/24`);
+    await waitFor(() => expect(sh(machine, "systemctl is-active multi-user.target")).toBe("active"));
+    machine.run(["tee", "/etc/corosync/corosync.conf"], configuration);
+    sh(machine, "systemctl start corosync corosync-qdevice pacemaker");
+  }
+  const [alpha, beta] = machines as [MachineCopy, MachineCopy];
+  const shows = (machine: MachineCopy, commands: string, text: string | RegExp) =>
+    waitFor(() => expect(sh(machine, commands)).toMatch(text));
+  await shows(alpha, "crm_mon --one-shot", "Online: [ alpha beta ]");
+  sh(alpha, "crm_attribute --name stonith-enabled --update false");
+  sh(
+    alpha,
+    `cibadmin --create --scope resources --xml-text '<primitive id="dummy" class="ocf" provider="pacemaker" type="Dummy"/>'`,
+  );
+
+  sh(alpha, "systemctl stop corosync-qdevice");
+  expect(sh(alpha, `${checkVotes!.trim()} || echo refused`)).toBe("Spare votes: 0\nrefused");
+  sh(alpha, "systemctl start corosync-qdevice");
+
+  for (const [file, commands] of [
+    [debianPackage!, migrate!],
+    [original, goBack!],
+  ] as const) {
+    for (const [machine, other] of [
+      [alpha, beta],
+      [beta, alpha],
+    ] as const) {
+      await shows(other, checkVotes!, "Spare votes: 1");
+      await shows(machine, standby!, `Started ${sh(other, "hostname")}`);
+      // The agent creates its file when it starts the resource.
+      const undisturbed = () =>
+        sh(
+          other,
+          "find /run -name Dummy-dummy.state -printf '%T@ '; journalctl --unit corosync | grep -c non-primary || true",
+        );
+      const before = undisturbed();
+      expect(sh(machine, recordUnits!)).toContain("corosync-qdevice.service");
+      machine.run(["sh", "-c", "cat >/tmp/package.deb"], readFileSync(file));
+      const printed = sh(
+        machine,
+        commands.replace(/(apt-get install.*) \S+/, "$1 --yes --no-install-recommends /tmp/package.deb"),
+      );
+      if (file !== original) expect(printed).toContain("systemctl start corosync-qdevice");
+      await shows(machine, checkNode!, /Total votes: +3.*: standby/s);
+      expect(sh(machine, "corosync -v").includes("TypeScript")).toBe(file !== original);
+      expect(undisturbed()).toBe(before);
+      await shows(machine, resume!, "Online: [ alpha beta ]");
+    }
+  }
 });

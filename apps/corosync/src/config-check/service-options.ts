@@ -8,6 +8,7 @@ export function serviceOptionFault(args: readonly string[], configPath: string):
   const command = parseCommandLine(args);
   if (command.kind === "wrong") return command.reason;
   if (command.kind === "version") return "-v only prints the version: the service will not start";
+  if (command.kind === "help") return "--help only prints the options: the service will not start";
   if (command.testOnly) return "these options only test the configuration: the service will not start";
   if (command.configPath === null || command.configPath === configPath) return null;
   return `the service reads ${command.configPath}, but the file being checked is ${configPath}`;

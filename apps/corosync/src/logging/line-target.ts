@@ -1,4 +1,5 @@
 import { closeSync, constants, openSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { resolve } from "node:path";
 import { strerrorWithNumber } from "@corosync/codec/internal";
 import { pino } from "pino";
@@ -12,6 +13,8 @@ export interface LineTarget {
 
 /** The mode that C uses for log files. The umask restricts it. */
 const FILE_MODE = 0o666;
+/** Opens a file for appending, and creates it if necessary. Fails for a pipe that has no reader. */
+const TEST_FLAGS = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
 /** Bytes that may wait for a slow terminal, pipe or disk. */
 const QUEUE_LIMIT_BYTES = 1024 * 1024;
 
@@ -57,7 +60,7 @@ export class FileTarget implements LineTarget {
     this.#reports = reports;
     this.#retryMs = limits.retryMs ?? RETRY_MS;
     // The stream opens the file asynchronously, but a bad path must be reported at once.
-    if (this.#path !== null) tryOpening(this.#path);
+    if (this.#path !== null) closeSync(openSync(this.#path, TEST_FLAGS, FILE_MODE));
     this.#stream = pino.destination({
       dest: this.#path ?? file,
       mode: FILE_MODE,
@@ -82,19 +85,24 @@ export class FileTarget implements LineTarget {
   reopen(): void {
     if (this.#path === null || this.#state === "closed") return;
     if (this.#file === "current") this.#file = "stale";
+    void this.#reopen(this.#path);
+  }
+
+  async #reopen(path: string): Promise<void> {
     try {
       // Test the path first, because the stream does not survive repeated failures to open it.
-      tryOpening(this.#path);
+      await (await open(path, TEST_FLAGS, FILE_MODE)).close();
     } catch (error) {
       this.#failed(error);
       return;
     }
+    if (this.#state === "closed") return;
     this.#file = "reopening";
     this.#stream.once("ready", () => {
       this.#file = "current";
       this.#succeeded();
     });
-    this.#stream.reopen(this.#path);
+    this.#stream.reopen(path);
   }
 
   async close(deadlineMs: number): Promise<void> {
@@ -145,10 +153,4 @@ export class FileTarget implements LineTarget {
     // If the report itself was dropped, keep the count and report it later.
     this.#dropped = this.#dropped > count ? count : 0;
   }
-}
-
-/** Opens a file for appending, creating it if necessary, and closes it. Fails for a pipe that has no reader. */
-function tryOpening(path: string): void {
-  const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK } = constants;
-  closeSync(openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, FILE_MODE));
 }

@@ -2,6 +2,7 @@ import { strerrorWithNumber } from "@corosync/codec/internal";
 import type { LogSettings } from "@corosync/config";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { Starter } from "../process/background.ts";
+import { isStderrJournal } from "../process/systemd.ts";
 import { FileTarget, type LineTarget, type TargetReports } from "./line-target.ts";
 import type { LogSystem } from "./log-system.ts";
 import { SyslogTarget } from "./syslog-target.ts";
@@ -16,6 +17,7 @@ export class TargetOpener {
   readonly #system: LogSystem;
   readonly #starter: Starter;
   readonly #files = new Map<string, FileTarget>();
+  readonly #isStderrJournal = isStderrJournal();
   #stderr: LineTarget | null = null;
   #syslog: SyslogTarget | null = null;
   #configured = false;
@@ -34,7 +36,8 @@ export class TargetOpener {
   configure(settings: LogSettings): void {
     for (const path of logFiles(settings)) if (!this.#files.has(path)) this.#openFile(path);
     this.#stderr ??= this.#openStderr();
-    const stderr = settings.toStderr ? this.#stderr : null;
+    const isDuplicate = settings.toSyslog && this.#isStderrJournal;
+    const stderr = settings.toStderr && !isDuplicate ? this.#stderr : null;
     // Configure the log first, because the syslog target may report a failure as soon as it is created.
     this.#system.configure(settings, { stderr, syslog: this.#syslog, files: this.#files });
     if (settings.toSyslog) this.#syslog ??= this.#openSyslog();

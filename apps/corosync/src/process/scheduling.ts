@@ -50,6 +50,13 @@ export function othersMayWait(): boolean {
   return process.execArgv.includes("--single-threaded");
 }
 
+/** Returns a warning if V8 only interprets, as the systemd unit arranges where executable memory is forbidden. */
+export function jitlessWarning(): string | null {
+  const options = [...process.execArgv, ...(process.env["NODE_OPTIONS"] ?? "").split(/\s+/)];
+  if (!options.includes("--jitless")) return null;
+  return "Running without just-in-time compilation (--jitless): under load, a message takes several times as much CPU time. If the systemd unit has MemoryDenyWriteExecute=yes, remove that for full speed.";
+}
+
 /**
  * Sets real-time priority, with V8's threads just below the main thread if that is safe. At equal priority, a compiler
  * thread would keep the CPU for its whole time slice of 100 ms while a token waits.
@@ -140,6 +147,16 @@ export function lockMemory(
     const reason = strerrorWithNumber(locking);
     log("warning", `Could not lock memory of service to avoid page faults: ${reason}`);
   }
+}
+
+/** Loads the library of a compression format, and locks it like the rest of the program. */
+export function lockedCodecs(native: Native): Native["compressionCodec"] {
+  return (model) => {
+    const codec = native.compressionCodec(model);
+    // `lockMemory` has already logged why this process cannot lock memory.
+    failure(() => native.lockProgramMemory());
+    return codec;
+  };
 }
 
 function failure(action: () => void): unknown {

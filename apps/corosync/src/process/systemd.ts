@@ -1,5 +1,7 @@
 import { spawn } from "node:child_process";
+import { fstatSync } from "node:fs";
 
+const STDERR = 2;
 /** Runs its arguments when it reads a line, and nothing if the daemon exits first. */
 const WAIT_FOR_LINE = 'read -r line || exit 0; exec "$@"';
 
@@ -32,4 +34,10 @@ export function systemdReady(
   return () => {
     if (child.stdin.writable) child.stdin.end("\n");
   };
+}
+
+/** Whether systemd has connected stderr to its journal, which receives the lines for syslog too. See systemd.exec(5). */
+export function isStderrJournal(): boolean {
+  const { dev, ino } = fstatSync(STDERR, { bigint: true });
+  return process.env["JOURNAL_STREAM"] === `${dev}:${ino}`;
 }

@@ -31,6 +31,7 @@ import { clientAccess } from "../clients/client-access.ts";
 import { clientListener, refuseServedNames } from "../clients/serve-clients.ts";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { LogSystem } from "../logging/log-system.ts";
+import { lockedCodecs } from "../process/scheduling.ts";
 import type { StopRequest } from "../process/signals.ts";
 import { loadServices } from "../services/load-services.ts";
 import { watchdogEnvironment } from "../services/watchdog-device.ts";
@@ -201,7 +202,7 @@ function ringTransport(
     envelope,
     openDatagramSocket,
     dscp,
-    findCodec: native?.compressionCodec ?? (() => null),
+    findCodec: native === null ? () => null : lockedCodecs(native),
     log: logs.subsystem("KNET"),
   });
 }

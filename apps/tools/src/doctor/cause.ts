@@ -61,6 +61,7 @@ export const CAUSES = {
   "token-short": "past",
   scheduling: "present",
   latency: "present",
+  "interface-errors": "present",
   "packet-loss": "present",
   "large-packets": "present",
   // What follows from missing nodes.
@@ -71,6 +72,7 @@ export const CAUSES = {
   "daemon-restarted": "past",
   "daemon-paused": "past",
   // Faults that have not disturbed the ring.
+  "key-change-blocked": "none",
   "service-stopped": "none",
   "service-waiting": "none",
   "service-problem": "none",
@@ -85,6 +87,7 @@ export const CAUSES = {
   "votes-changed": "none",
   "mtu-mismatch": "none",
   "foreign-packets": "none",
+  "loopback-only": "none",
   "no-quorum-provider": "none",
   "two-node-missing": "none",
   "file-setting": "none",

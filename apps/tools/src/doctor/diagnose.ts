@@ -12,7 +12,7 @@ import { reportedCauses } from "./reported-causes.ts";
 import { causesInSettings } from "./settings-causes.ts";
 import { type Symptom, symptomsOf } from "./symptoms.ts";
 import { causesInVotes } from "./vote-causes.ts";
-import { duration, listed, nodeName } from "./wording.ts";
+import { distinct, duration, listed, nodeName } from "./wording.ts";
 
 export interface Diagnosis {
   /** A cluster is `healthy` only if everything was measured, and `unknown` if nothing wrong was found in the rest. */
@@ -102,12 +102,25 @@ function unknownCause(evidence: Evidence, remaining: readonly Symptom[] | null):
   const { traffic } = evidence;
   const suspects = peerLinks(evidence).filter(isSuspect);
   const silent = suspects.filter((peer) => traffic !== null && !peer.traffic?.received.total);
+  // The counters do not say when the carrier was lost or whose packets were damaged, so they prove no cause.
+  const devices = distinct(
+    peerLinks(evidence).flatMap(({ device }) => (device?.newErrors || device?.carrierLosses ? device : [])),
+  );
   return problem(
     "unknown",
     remaining === null
       ? "Unknown. Nothing that can be seen from this node explains these symptoms."
       : `Nothing that can be seen from this node explains this: ${remaining.map(({ text }) => text).join(" ")}`,
-    silent.map(({ address }) => `No packet came from ${address} in ${duration(traffic!.listenedMs)}.`),
+    [
+      ...silent.map(({ address }) => `No packet came from ${address} in ${duration(traffic!.listenedMs)}.`),
+      ...devices.map(
+        ({ name, newErrors = 0, carrierLosses = 0 }) =>
+          `Check ${name} of this machine first. Carrier losses since it was created: ${carrierLosses}. Packet errors during the measurement: ${newErrors}.`,
+      ),
+    ],
+    ...devices.map(({ name }) =>
+      here(`ip -statistics -statistics link show ${name}; journalctl -k | grep ${name}`),
+    ),
     here("corosync-doctor   # on the other nodes, too"),
   );
 }

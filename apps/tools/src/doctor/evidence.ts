@@ -96,6 +96,10 @@ export interface HostInterface extends NetworkInterface {
   readonly addresses: readonly string[];
   /** Whether it drops the IPv4 packets whose answers would leave by another interface. */
   readonly hasStrictReversePath: boolean;
+  /** The packets that it found damaged, missed or failed to send while the daemons measured their links. */
+  readonly newErrors?: number;
+  /** How often its carrier has returned since the device was created. */
+  readonly carrierLosses?: number;
 }
 
 export type DaemonEvidence =

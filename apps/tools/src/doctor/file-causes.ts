@@ -1,5 +1,6 @@
 import { advice, type Cause, here, onNode, problem } from "./cause.ts";
 import type { Evidence, FileEvidence, FileFinding } from "./evidence.ts";
+import { isAloneOnLoopback } from "./network-causes.ts";
 import { isReadable } from "./packet-causes.ts";
 import { reportsOf } from "./peer-link.ts";
 import { distinct, nodeName, nodeNames } from "./wording.ts";
@@ -14,6 +15,7 @@ export function causesInFiles(evidence: Evidence): readonly Cause[] {
   const { file } = evidence;
   return [
     ...(file === null || file.isRemoved ? [] : causesInOwnFile(file, evidence)),
+    ...blockedKeyChange(evidence),
     ...notLoaded(evidence),
     ...conflict(evidence),
   ];
@@ -80,12 +82,44 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
   return causes;
 }
 
+/** Nodes with different new keys wait for each other. The smallest group that is waited for is named. */
+function blockedKeyChange(evidence: Evidence): readonly Cause[] {
+  const { daemon } = evidence;
+  if (daemon.state !== "answers") return [];
+  const waiting = reportsOf(daemon).flatMap(({ nodeId, blockedCrypto }) =>
+    blockedCrypto ? { nodeId, ...blockedCrypto } : [],
+  );
+  const [first] = waiting.toSorted((a, b) => a.nodeIds.length - b.nodeIds.length);
+  if (first === undefined) return [];
+  const effect = first.inUse.startsWith("none/")
+    ? "is not encrypted"
+    : `still uses ${first.inUse} with the old key`;
+  return [
+    problem(
+      "key-change-blocked",
+      `The cluster's traffic ${effect}: the new key, cipher or hash has not been loaded by ${nodeNames(evidence, first.nodeIds)}.`,
+      waiting.map(
+        ({ nodeId, nodeIds }) =>
+          `The change on ${nodeName(evidence, nodeId)} waits for ${nodeNames(evidence, nodeIds)}.`,
+      ),
+      ...first.nodeIds.map((nodeId) =>
+        onNode(
+          evidence,
+          nodeId,
+          "corosync -t; sha256sum /etc/corosync/authkey   # must be the same on all nodes",
+        ),
+      ),
+      here("corosync-cfgtool -R   # once all nodes have the same key, cipher and hash"),
+    ),
+  ];
+}
+
 /** Compares each node's files with what it runs with. */
 function notLoaded(evidence: Evidence): readonly Cause[] {
   const { daemon, file } = evidence;
   if (daemon.state !== "answers") return [];
   const causes: Cause[] = [];
-  for (const { nodeId, file: compared } of reportsOf(daemon)) {
+  for (const { nodeId, file: compared, blockedCrypto } of reportsOf(daemon)) {
     const isLocal = nodeId === daemon.nodeId;
     const own = isLocal ? file : null;
     const path = own?.path ?? compared?.path;
@@ -102,8 +136,12 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
       );
     // A key without effect need not be loaded.
     const changed = [...new Set([...(own?.notLoaded ?? []), ...(compared?.notLoaded ?? [])])].filter(
-      (key) => !own?.findings.some((finding) => finding.key === key && isWithoutEffect(key, finding)),
+      (key) =>
+        !own?.findings.some((finding) => finding.key === key && isWithoutEffect(key, finding)) &&
+        !(blockedCrypto && key.startsWith("totem.crypto_")),
     );
+    // No reload gives a node another address, and this one has no peers that its restart could disturb.
+    const needsRestart = isAloneOnLoopback(evidence) && changed.some((key) => key.startsWith("nodelist."));
     const splitting = changed.filter((key) => NEEDS_FULL_RESTART.test(key));
     // Administrators often turn on debugging for a while.
     const isHarmless = changed.every((key) => key.startsWith("logging."));
@@ -124,13 +162,15 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
           onNode(
             evidence,
             nodeId,
-            "corosync-cfgtool -R   # once the file is right on all nodes; some keys need a restart, as the log then says",
+            needsRestart
+              ? "systemctl restart corosync   # a reload cannot move this node from its loopback address"
+              : "corosync-cfgtool -R   # once the file is right on all nodes; some keys need a restart, as the log then says",
           ),
         ),
       );
     const keyError =
       compared?.keyError ?? (isLocal && daemon.isC && isReadable(evidence) === false ? OWN_PACKETS : null);
-    if (keyError !== null && !isRefused)
+    if (keyError !== null && !isRefused && !blockedCrypto)
       causes.push(
         problem(
           "key-not-loaded",

@@ -13,7 +13,13 @@ import { type Asked, askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
 import { isAboutLocalNode } from "./file-causes.ts";
-import { type DaemonProcess, findDaemon, readHost, unlessStalled } from "./host-evidence.ts";
+import {
+  type DaemonProcess,
+  findDaemon,
+  readHost,
+  readPacketErrors,
+  unlessStalled,
+} from "./host-evidence.ts";
 import { listen } from "./listen.ts";
 import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
 import { arrivesWhole, isRefused } from "./probe.ts";
@@ -49,6 +55,7 @@ export async function gatherEvidence(
   const unknown: string[] = [];
   // A socket directory may belong to any of several nodes on this machine, so that no process can be matched to it.
   const process = env["COROSYNC_SOCKET_DIR"] ? null : findDaemon();
+  const errorsBefore = readPacketErrors();
   waitFor("the daemon and the reports of the other nodes");
   const { daemon: asked, keys } = await askDaemon(process, sinceMs);
   const answers = asked.state === "answers" ? asked : null;
@@ -101,7 +108,10 @@ export async function gatherEvidence(
     ...(logPath === null ? [] : [{ use: "log", path: dirname(logPath) } as const]),
     ...(process === null ? [] : [{ use: "shared memory", path: "/dev/shm" } as const]),
   ];
-  const [host, log] = await Promise.all([readHost(directories), hasFile ? readDaemonLog(logPath) : null]);
+  const [host, log] = await Promise.all([
+    readHost(directories, errorsBefore),
+    hasFile ? readDaemonLog(logPath) : null,
+  ]);
   const daemon =
     asked.state === "absent" && hasFile
       ? { ...asked, exits: await readExits(stateDirectory) }

@@ -41,19 +41,14 @@ function departures(daemon: DaemonAnswers, nodeId: number, kinds: readonly strin
 
 /**
  * Returns the rings that show a disturbance, as the node that has seen most of them reports them. A ring with the same
- * members as the one before, and a node's clean shutdown, count only if they repeat.
+ * members as the one before counts only if that repeats, and a node's clean shutdown never does.
  */
 export function unplannedRings(daemon: DaemonAnswers): { nodeId: number; rings: readonly RingChange[] } {
   const found = reportsOf(daemon).map(({ nodeId, rings: all }) => {
     const rings = all ?? [];
     const isIdle = ({ cause, left, joined }: RingChange) =>
       cause !== "started" && left.length + joined.length === 0;
-    const timesLeft = (id: number) =>
-      rings.filter(({ left }) => left.some((one) => one.nodeId === id)).length;
-    const isRepeated = (ring: RingChange) =>
-      isIdle(ring)
-        ? rings.filter(isIdle).length >= REPEATED_MIN
-        : ring.left.some((one) => timesLeft(one.nodeId) >= REPEATED_MIN);
+    const isRepeated = (ring: RingChange) => isIdle(ring) && rings.filter(isIdle).length >= REPEATED_MIN;
     return { nodeId, rings: rings.filter((ring) => isFailure(daemon, ring) || isRepeated(ring)) };
   });
   return found.reduce((most, one) => (one.rings.length > most.rings.length ? one : most));

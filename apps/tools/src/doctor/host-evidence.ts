@@ -4,7 +4,12 @@ import { access, constants, statfs } from "node:fs/promises";
 import { uptime } from "node:os";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/codec/internal";
-import { hasStrictReversePath, listInterfaces, localAddressesWithInterfaces } from "@corosync/host-network";
+import {
+  hasStrictReversePath,
+  listInterfaces,
+  localAddressesWithInterfaces,
+  readFaultCounts,
+} from "@corosync/host-network";
 import { setRunningTimeout } from "@corosync/ipc/internal";
 import type { DirectoryFault, HostEvidence } from "./evidence.ts";
 
@@ -13,10 +18,21 @@ const LIMIT_MS = 3000;
 const SHARED_MEMORY_MIN_BYTES = 4 << 20;
 const CLOCK_TICKS_PER_SECOND = 100;
 
-/** Gathers the facts about this machine, except its routes. */
-export async function readHost(directories: readonly Omit<DirectoryFault, "fault">[]): Promise<HostEvidence> {
+/** Returns the number of packet errors of each interface, by its name. */
+export function readPacketErrors(): ReadonlyMap<string, number> {
+  return new Map(listInterfaces().map(({ name }) => [name, readFaultCounts(name).packetErrors]));
+}
+
+/**
+ * Gathers the facts about this machine, except its routes.
+ * @param errorsBefore the result of `readPacketErrors` before the measurement
+ */
+export async function readHost(
+  directories: readonly Omit<DirectoryFault, "fault">[],
+  errorsBefore: ReadonlyMap<string, number>,
+): Promise<HostEvidence> {
   const [network, faults] = await Promise.all([
-    readInterfaces(),
+    readInterfaces(errorsBefore),
     Promise.all(directories.map(async (one) => ({ ...one, fault: await directoryFault(one) }))),
   ]);
   return {
@@ -45,16 +61,23 @@ export async function output(program: string, args: readonly string[]): Promise<
   }
 }
 
-async function readInterfaces(): Promise<Pick<HostEvidence, "interfaces" | "addressesOfUnknownInterface">> {
+async function readInterfaces(
+  errorsBefore: ReadonlyMap<string, number>,
+): Promise<Pick<HostEvidence, "interfaces" | "addressesOfUnknownInterface">> {
   const all = await localAddressesWithInterfaces();
   const addressesOf = (name: string | null) =>
     all.filter(({ interfaceName }) => interfaceName === name).map(({ address }) => address);
   return {
-    interfaces: listInterfaces().map((one) => ({
-      ...one,
-      addresses: addressesOf(one.name),
-      hasStrictReversePath: hasStrictReversePath(one.name),
-    })),
+    interfaces: listInterfaces().map((one) => {
+      const { packetErrors, carrierLosses } = readFaultCounts(one.name);
+      return {
+        ...one,
+        addresses: addressesOf(one.name),
+        hasStrictReversePath: hasStrictReversePath(one.name),
+        newErrors: packetErrors - (errorsBefore.get(one.name) ?? packetErrors),
+        carrierLosses,
+      };
+    }),
     addressesOfUnknownInterface: addressesOf(null),
   };
 }

@@ -1,4 +1,5 @@
 import { isIPv4 } from "node:net";
+import { dirname } from "node:path";
 import { isLoopback } from "@corosync/config/internal";
 import { advice, type Cause, here, problem } from "./cause.ts";
 import type { Evidence, HostInterface } from "./evidence.ts";
@@ -18,7 +19,32 @@ export function causesInOwnNetwork(evidence: Evidence): readonly Cause[] {
     const nodeIds = distinct(peers.map(({ nodeId }) => nodeId));
     return fault(nodeNames(evidence, nodeIds), peers[0]!);
   });
-  return [...addressCauses(evidence), ...inRoutes];
+  return [...addressCauses(evidence), ...inRoutes, ...loopbackOnly(evidence)];
+}
+
+/** Whether this node is the only one of its nodelist and has only loopback addresses, as in the packages' example file. */
+export function isAloneOnLoopback({ settings }: Evidence): boolean {
+  const links = settings?.links ?? [];
+  return (
+    links.length > 0 &&
+    links.every(({ members, localAddress }) => members.length === 1 && isLoopback(localAddress))
+  );
+}
+
+function loopbackOnly(evidence: Evidence): readonly Cause[] {
+  const { file, settings } = evidence;
+  if (file === null || !isAloneOnLoopback(evidence)) return [];
+  return [
+    advice(
+      "loopback-only",
+      `No other machine can join this node: it is alone in its nodelist, with the loopback address ${settings?.links[0]?.localAddress}.`,
+      ["That is what the example file of a newly installed package configures."],
+      here(
+        `scp -p OTHER_NODE:${file.path} OTHER_NODE:/etc/corosync/authkey ${dirname(file.path)} && systemctl restart corosync   # if a cluster lists this host`,
+      ),
+      here("corosync-cluster init NAME --link ADDRESS   # or else, to begin a new cluster"),
+    ),
+  ];
 }
 
 /** Whether a link cannot work because of an interface at one of its ends or a route here, which is reported as such. */

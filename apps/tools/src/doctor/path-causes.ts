@@ -48,7 +48,7 @@ export function causesOnPaths(evidence: Evidence, symptoms: readonly Symptom[]):
   }
   if (lossy.length > 0) {
     const text = `loses packets: up to ${Math.round(Math.max(...lossy.map(({ value }) => value)))} % of the round trips fail.`;
-    causes.push(pathCause("packet-loss", text, lossy, evidence));
+    causes.push(...interfaceErrors(evidence, daemon, lossy), pathCause("packet-loss", text, lossy, evidence));
   }
   // Where packets are lost anyway, a large one proves nothing.
   const sizes = lossy.length > 0 || slow.some(({ value }) => value >= SLOW_MS) ? [] : largePackets(evidence);
@@ -104,6 +104,28 @@ function losses(evidence: Evidence, daemon: DaemonAnswers): readonly Measured[] 
     found.push({ nodeIds: [daemon.nodeId, nodeId], link: null, value: 100 * (1 - answered / sent), seen });
   }
   return found;
+}
+
+/** Finds this machine's interfaces that counted errors while a path through them lost packets. */
+function interfaceErrors(
+  evidence: Evidence,
+  daemon: DaemonAnswers,
+  lossy: readonly Measured[],
+): readonly Cause[] {
+  const own = lossy.filter(({ nodeIds }) => nodeIds.includes(daemon.nodeId));
+  const devices = peerLinks(evidence)
+    .filter((peer) =>
+      own.some(({ nodeIds, link }) => nodeIds.includes(peer.nodeId) && peer.link === (link ?? peer.link)),
+    )
+    .flatMap(({ device }) => (device?.newErrors ? device : []));
+  return distinct(devices).map(({ name, newErrors }) =>
+    problem(
+      "interface-errors",
+      `Interface ${name} of this machine loses packets: check its cable, its switch port and the network card.`,
+      [`Its error counters rose by ${newErrors} during the measurement.`],
+      here(`ip -statistics -statistics link show ${name}; ethtool --statistics ${name}`),
+    ),
+  );
 }
 
 /** Describes a fault of several paths by what they have in common. */

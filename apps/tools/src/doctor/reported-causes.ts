@@ -109,8 +109,7 @@ function causesOf(report: NodeReport, evidence: Evidence, daemon: DaemonAnswers,
       pauses.length >= 3 ||
         isAlarming(ringsAgoMs.filter((agoMs) => pauses.some((one) => isDuring(agoMs, one)))),
     );
-  // A clean restart counts only if it repeats.
-  const exits = report.exits.filter(({ code }) => code !== 0 || report.exits.length >= 3);
+  const exits = report.exits.filter(({ code }) => code !== 0);
   const exitsAgoMs = exits.map(({ agoMs }) => agoMs);
   if (exits.length > 0)
     add(

@@ -55,10 +55,8 @@ class CfgEngine implements CfgServiceEngine {
     const { environment } = this;
     const sendShutdown = () =>
       host.multicast(RING_FN.shutdown, new ByteSpan(new Uint8Array(SHUTDOWN_MESSAGE_BYTES)));
-    const crypto = new CryptoChange(host, environment);
-    const reload = new ConfigurationReload(host, environment, (outcome) =>
-      crypto.reloaded(outcome.pendingSuite),
-    );
+    const crypto: CryptoChange = new CryptoChange(host, environment, () => reload.answerIfDecided());
+    const reload = new ConfigurationReload(host, environment, crypto);
     const vote = new ShutdownVote(host, sendShutdown);
     this.#vote = vote;
     this.#reload = reload;

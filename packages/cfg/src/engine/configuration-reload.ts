@@ -4,6 +4,7 @@ import type { ServiceHost } from "@corosync/service";
 import { answer } from "@corosync/service/internal";
 import { RESPONSE_ID, RING_FN } from "../protocol/message-ids.ts";
 import { reloadConfigMessage } from "../protocol/ring-messages.ts";
+import type { CryptoChange } from "./crypto-change.ts";
 import type { CfgEnvironment, ReloadOutcome } from "./environment.ts";
 
 /** A client that waits for its response, or a function that is called with the outcome. */
@@ -22,17 +23,20 @@ export class ConfigurationReload {
   #again = false;
   /** The clients whose reload message has not been delivered yet, by connection id. */
   readonly #asked = new Map<number, ServerConnection>();
+  /** The clients whose reload has succeeded here, and who wait to learn whether its new key takes effect. */
+  readonly #reloaded = new Set<ServerConnection>();
 
   constructor(
     readonly host: ServiceHost,
     readonly environment: CfgEnvironment,
-    readonly finished: (outcome: ReloadOutcome) => void,
+    readonly crypto: CryptoChange,
   ) {}
 
   /** Whether a client waits for its reload. */
   isAwaitedBy(connection: ServerConnection): boolean {
     return (
       this.#asked.has(connection.id) ||
+      this.#reloaded.has(connection) ||
       this.#waiting.includes(connection) ||
       this.#waitingNext.includes(connection)
     );
@@ -68,6 +72,15 @@ export class ConfigurationReload {
   /** Forgets a client that has disconnected. Its reload still takes place. */
   disconnected(connection: ServerConnection): void {
     this.#asked.delete(connection.id);
+    this.#reloaded.delete(connection);
+  }
+
+  /** Answers the clients of successful reloads, unless the outcome of a key change is still open. */
+  answerIfDecided(): void {
+    if (this.crypto.isUndecided) return;
+    const clients = [...this.#reloaded];
+    this.#reloaded.clear();
+    for (const client of clients) answer(client, RESPONSE_ID.reloadConfig, null);
   }
 
   #run(answers: Waiter[]): void {
@@ -80,11 +93,13 @@ export class ConfigurationReload {
     const answers = this.#waiting;
     this.#waiting = [];
     this.#running = false;
-    this.finished(outcome);
+    this.crypto.reloaded(outcome.pendingSuite);
     for (const waiter of answers) {
       if (typeof waiter === "function") waiter(outcome);
+      else if (outcome.error === null) this.#reloaded.add(waiter);
       else answer(waiter, RESPONSE_ID.reloadConfig, outcome.error);
     }
+    this.answerIfDecided();
     if (!this.#again || this.#running) return;
     this.#again = false;
     const nextAnswers = this.#waitingNext;

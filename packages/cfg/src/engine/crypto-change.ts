@@ -25,6 +25,8 @@ interface Change {
   forcedBy: number | null;
   /** Whether to warn when this node's next announcement is delivered. */
   isOverdue: boolean;
+  /** Whether members have been named for not loading the key since the last reload. */
+  isBlocked: boolean;
   cancelTimer: () => void;
 }
 
@@ -46,12 +48,24 @@ export class CryptoChange {
   constructor(
     readonly host: ServiceHost,
     readonly environment: CfgEnvironment,
+    /** Called when `isUndecided` may have become false. */
+    readonly decided: () => void,
   ) {}
+
+  /** Whether a new key is neither in use nor known to be held up by a member. */
+  get isUndecided(): boolean {
+    return this.#change !== null && !this.#change.activated && !this.#change.isBlocked;
+  }
 
   /** Called after a reload. @param suite the fingerprint of the suite to activate, or null if there is none */
   reloaded(suite: number | null): void {
     if (suite === null) this.#forget();
     else if (this.#change?.suite !== suite) this.#begin(suite);
+    else if (this.#change.isBlocked) {
+      // The members that lacked the key may have it now.
+      this.#change.isBlocked = false;
+      this.#startTimer(this.#change);
+    }
     if (this.#change !== null) this.#send();
   }
 
@@ -102,6 +116,7 @@ export class CryptoChange {
       members: this.#members,
       forcedBy: null,
       isOverdue: false,
+      isBlocked: false,
       cancelTimer: () => undefined,
     };
     this.#startTimer(this.#change);
@@ -127,6 +142,7 @@ export class CryptoChange {
   #advance(change: Change): void {
     if (!change.activated && this.#members.every((member) => change.ready.has(member)))
       this.#activate(change);
+    if (!change.activated && change.isBlocked) this.environment.cryptoBlocked(this.#waitedFor(change));
     if (!change.activated || this.#waitedFor(change).length > 0) return;
     this.#forget();
     this.environment.cleanUpCrypto();
@@ -137,6 +153,7 @@ export class CryptoChange {
     for (const member of this.#members) change.activators.add(member);
     this.environment.activateCrypto();
     this.#send();
+    this.decided();
   }
 
   #waitedFor({ activated, ready, done, activators }: Change): readonly number[] {
@@ -180,5 +197,9 @@ export class CryptoChange {
       ? `The old key is kept: it may still be used by node ${nodes}`
       : `The new key is not used yet: it has not been loaded by node ${nodes}`;
     this.host.log("warning", text);
+    if (change.activated) return;
+    change.isBlocked = true;
+    this.environment.cryptoBlocked(waitedFor);
+    this.decided();
   }
 }

@@ -29,6 +29,8 @@ export interface CfgEnvironment {
    * returns unless names have to be resolved. No other reload begins until then.
    */
   reload(done: (outcome: ReloadOutcome) => void): void;
+  /** Reports the members that hold up phase 1 of a key change, when it is overdue and whenever they change. */
+  cryptoBlocked(nodeIds: readonly number[]): void;
   /** Starts to encrypt with the new key, while the old one is still accepted. This ends phase 1 of a key change. */
   activateCrypto(): void;
   /** Stops accepting the old key and wipes it. This ends phase 2. */

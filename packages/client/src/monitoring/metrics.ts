@@ -133,6 +133,17 @@ const METRICS: readonly Metric[] = [
   },
   {
     type: "gauge",
+    name: "corosync_crypto_change_blocked",
+    help: "1 for each member that has not loaded a new key, cipher or hash; in_use is the cipher and hash meanwhile",
+    read: ({ nodes, blockedCrypto }) =>
+      nodes.flatMap((node) =>
+        blockedCrypto?.nodeIds.includes(node.nodeId)
+          ? sample(1, { ...nodeLabels(node), in_use: blockedCrypto.inUse })
+          : [],
+      ),
+  },
+  {
+    type: "gauge",
     name: "corosync_link_connected",
     help: "Whether a link to a node is connected (knet)",
     read: (state) => linkSamples(state, "connected"),

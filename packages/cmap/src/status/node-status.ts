@@ -118,6 +118,8 @@ const schema = v.object({
   statistics: v.object(v.entriesFromList(STATISTICS, v.optional(number))),
   /** The reloads that were requested on any member, and whether the last one succeeded here or there was none. */
   reloads: v.object({ count: number, lastSucceeded: flag }),
+  /** The members that hold up a change of key, cipher or hash, and what is used meanwhile, such as `none/none`. */
+  blockedCrypto: v.optional(v.object({ nodeIds: v.array(number), inUse: text })),
   /** The local programs for which events wait. */
   clients: v.array(v.object({ name: text, pid: number, queuedEvents: number, sentEvents: number })),
   /** The times during which the node did not run, with the ages of their ends. C records only very long ones. */

@@ -5,6 +5,12 @@ import { SERVICE_STATES, SERVICE_STATUS_PREFIX, type ServiceStatus } from "./ser
 /** The values of a daemon's two maps, by key. */
 export type MapValues = ReadonlyMap<string, string | number>;
 
+/** The keys that exist while members hold up a change of key, cipher or hash. */
+export const BLOCKED_CRYPTO_KEYS = {
+  nodeIds: "runtime.crypto.blocked_by",
+  inUse: "runtime.crypto.in_use",
+} as const;
+
 /** The keys of the two maps that `statusFromMaps` reads. */
 export const STATUS_KEYS = {
   /** Enough for `nodes`. */
@@ -17,6 +23,7 @@ export const STATUS_KEYS = {
     "runtime.services.cfg.3.rx",
     "config.reload_status",
     "config.totemconfig_reload_in_progress",
+    ...Object.values(BLOCKED_CRYPTO_KEYS),
     ...STATISTICS.map((name) => `stats.${name}`),
   ],
   ofLink: (nodeId: number, link: number) =>
@@ -37,11 +44,12 @@ export const STATUS_KEYS = {
 
 const CS_OK = 1;
 
-/** The keys that should be the same on all nodes, with the values that they have when they are absent. */
-const SHARED_KEYS: readonly (readonly [RegExp, string])[] = [
+/** The keys that should be the same on all nodes, with the values that mean the same as their absence. */
+const SHARED_KEYS: readonly (readonly [RegExp, ...string[]])[] = [
   [/^runtime\.config\.totem\./, ""],
   [/^quorum\.(?!cancel_wait_for_all$|votes$)/, "0"],
-  [/^totem\.(failure_timeout|interface\.\d+\.knet_link_priority)$/, "0"],
+  [/^totem\.failure_timeout$/, "0"],
+  [/^totem\.interface\.\d+\.knet_link_priority$/, "0", "1"],
   [/^totem\.link_mode$/, "passive"],
   [/^totem\.(cluster_name|interface\.\d+\.mcastaddr)$/, ""],
 ];
@@ -54,10 +62,11 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
   const number = (key: string) => Number(values.get(key)) || 0;
   const text = (key: string) => values.get(key)?.toString();
   const shared = [...values].filter(([key, value]) =>
-    SHARED_KEYS.some(([pattern, absent]) => pattern.test(key) && `${value}` !== absent),
+    SHARED_KEYS.some(([pattern, ...absent]) => pattern.test(key) && !absent.includes(`${value}`)),
   );
   const links = linksOf(values).filter((one) => one.nodeId !== nodeId);
   const stalledPath = text("runtime.state_dir.stalled_path");
+  const blockedBy = text(BLOCKED_CRYPTO_KEYS.nodeIds)?.match(/\d+/g)?.map(Number);
   return {
     nodeId,
     isC: !values.has("stats.srp.token_retx"),
@@ -78,8 +87,10 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
       // After a file that it cannot parse, the C daemon leaves the second key at 1 and the first as it was.
       lastSucceeded:
         (values.get("config.reload_status") ?? CS_OK) === CS_OK &&
-        number("config.totemconfig_reload_in_progress") !== 1,
+        number("config.totemconfig_reload_in_progress") !== 1 &&
+        blockedBy === undefined,
     },
+    ...(blockedBy && { blockedCrypto: { nodeIds: blockedBy, inUse: text(BLOCKED_CRYPTO_KEYS.inUse) ?? "" } }),
     clients: matching(values, /^(stats\.ipcs\.service\d+\.(\d+)\.[^.]+\.)procname$/)
       .map(([key, prefix, pid]) => ({
         name: text(key)!,
@@ -174,7 +185,7 @@ function linksOf(values: MapValues): NodeStatus["links"] {
   );
   // In passive mode, knet uses the connected link with the highest priority, and among equals the first.
   const isPassive = (values.get("totem.link_mode") ?? "passive") === "passive";
-  const rank = (link: number) => number(`totem.interface.${link}.knet_link_priority`) - link / 10;
+  const rank = (link: number) => (number(`totem.interface.${link}.knet_link_priority`) || 1) - link / 10;
   return links.map((one) => {
     const isBetter = (other: typeof one) =>
       other.nodeId === one.nodeId && other.connected && rank(other.link) > rank(one.link);

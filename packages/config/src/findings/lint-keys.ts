@@ -10,7 +10,9 @@ import {
   sectionOf,
 } from "../catalogue/key-catalogue.ts";
 import type { FilePosition } from "../config-error.ts";
-import type { ReadonlyConfigMap } from "../config-map.ts";
+import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
+import { nodeKeys } from "../evaluation/node-keys.ts";
+import { readTotemTimers } from "../evaluation/totem/totem-timers.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
 import { type UnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
 import { nearest } from "./nearest.ts";
@@ -38,6 +40,9 @@ const UNCHECKED_CHOICES = new Set([
   "totem.interface.broadcast",
 ]);
 
+/** Keys of a link for which 0 selects the default. */
+const LINK_KEY_WITHOUT_ZERO = /^totem\.interface\.knet_(link_priority|ping_\w+|pong_count)$/;
+
 /** Reports keys that are unknown, have no effect, or have a value that is not read as it seems. */
 export function lintKeys(map: ReadonlyConfigMap): readonly KeyLint[] {
   // Unknown keys are handled below, where they get a suggestion.
@@ -47,7 +52,10 @@ export function lintKeys(map: ReadonlyConfigMap): readonly KeyLint[] {
     if (map.position(key) === undefined) continue;
     const path = filePath(key);
     const entry = catalogueKey(path);
-    const lint = entry === undefined ? unknownKey(key, path) : ignoredChoice(map, key, entry);
+    const lint =
+      entry === undefined
+        ? unknownKey(key, path)
+        : (ignoredChoice(map, key, entry) ?? replacedZero(map, key, entry));
     if (lint !== null) lints.push(lint);
     const value = beforeComment(map.string(key) ?? "");
     if (value !== null) lints.push(commentInValue(key, value));
@@ -108,4 +116,30 @@ function ignoredChoice(
     reason: `The default is used instead: ${fallback ?? "none"}.`,
     suggestion: nearest(value, choices),
   };
+}
+
+/** Reports a 0 that looks like "lowest" or "off", but has the same effect as the default. */
+function replacedZero(map: ReadonlyConfigMap, key: string, { fallback, path }: CatalogueKey): KeyLint | null {
+  if ((map.number(key, "u32") ?? map.number(key, "u8")) !== 0) return null;
+  const timers = new ConfigMap();
+  timers.setNumber(key, "u32", 0);
+  readTotemTimers(timers, 1, true);
+  if (!timers.number(`runtime.config.${key}`, "u32") && !LINK_KEY_WITHOUT_ZERO.test(path)) return null;
+  const isTied = path.endsWith("priority") && hasLinkOfPriorityOne(map);
+  return {
+    severity: isTied ? "warning" : "note",
+    key,
+    mark: "value",
+    text: `${key} is 0, which has the same effect as ${fallback}`,
+    reason: isTied
+      ? "Another link has priority 1, and of equal links the one with the lowest number is used. Give the preferred link a priority of 2 or more."
+      : "0 selects the default.",
+    suggestion: null,
+  };
+}
+
+/** Whether a link has priority 1, in the file or by default. */
+function hasLinkOfPriorityOne(map: ReadonlyConfigMap): boolean {
+  const links = [...nodeKeys(map)].flatMap(({ name }) => /^ring(\d)_addr$/.exec(name)?.[1] ?? []);
+  return links.some((link) => (map.number(`totem.interface.${link}.knet_link_priority`, "u8") ?? 1) === 1);
 }

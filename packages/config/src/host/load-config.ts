@@ -12,6 +12,7 @@ import { localAccounts } from "./account-database.ts";
 import { readConfigurationFiles } from "./configuration-files.ts";
 import { type HostOptions, hostEnvironment, hostEnvironmentNow } from "./host-environment.ts";
 import { hostFiles } from "./host-files.ts";
+import { libqbWarnings } from "./libqb.ts";
 import { sbdWarnings } from "./sbd.ts";
 
 /** Options of `loadConfig`. Properties that are left out are taken from this machine. */
@@ -67,7 +68,7 @@ export interface CheckFileOptions extends LoadConfigOptions {
     map: ReadonlyConfigMap,
     configuration: Configuration | null,
   ) => readonly StartFault[];
-  /** The directory in whose `etc` and `proc` to look for sbd. The default is `/`. */
+  /** The directory in whose `etc` and `proc` to look for sbd and libqb's settings. The default is `/`. */
   readonly hostRoot?: string;
   /**
    * Checks a file that may be meant for another host, and creates nothing. The file is evaluated for its first node.
@@ -97,8 +98,10 @@ export async function checkFile(path: string, options: CheckFileOptions = {}): P
     const { configuration } = evaluate(map.copy(), environment);
     const validConfiguration = errors.length === 0 ? configuration : null;
     const startFaults = options.startFaults?.(map, validConfiguration) ?? [];
-    const sbdFaults = options.anyHost ? [] : await sbdWarnings(map, options.hostRoot);
-    return findAll(files, map, errors, environment, [...startFaults, ...sbdFaults]);
+    const hostFaults = options.anyHost
+      ? []
+      : [...(await sbdWarnings(map, options.hostRoot)), ...(await libqbWarnings(map, options.hostRoot))];
+    return findAll(files, map, errors, environment, [...startFaults, ...hostFaults]);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
     return [unreadableFileFinding(error, path)];

@@ -227,8 +227,8 @@ class RunningNode implements ClusterNode {
     this.#late?.close();
     this.#names?.close();
     this.#stopReports();
-    await this.#executive?.close(AbortSignal.abort());
-    await this.#ring?.close();
+    // The ring stops first, so that it sends none of the farewells of the services.
+    await Promise.all([this.#ring?.close(), this.#executive?.close(AbortSignal.abort())]);
     this.crypto?.envelope.wipe();
   }
 
@@ -323,7 +323,11 @@ class RunningNode implements ClusterNode {
         if (this.#reloader !== null) this.#reloader.reload(done);
         else done({ error: "CS_ERR_NOT_SUPPORTED", pendingSuite: null });
       },
-      activateCrypto: () => this.crypto?.activate(),
+      cryptoBlocked: (nodeIds) => this.#reloader?.cryptoBlocked(nodeIds),
+      activateCrypto: () => {
+        this.crypto?.activate();
+        this.#reloader?.publishCrypto();
+      },
       cleanUpCrypto: () => this.crypto?.cleanUp(),
       shutDown: () => platform.stop("shutdown"),
       die: () => this.#die(),

@@ -2,7 +2,13 @@ import type { Statistic, StatisticsMap } from "@corosync/cmap/internal";
 import { count } from "@corosync/cmap/internal";
 import { bigValue } from "@corosync/icmap/internal";
 import type { KnetCore } from "@corosync/knet";
-import type { KnetCounters, Link, LinkCounters, Traffic, WorkTimes } from "@corosync/knet/internal";
+import {
+  type KnetCounters,
+  type Link,
+  LinkCounters,
+  type Traffic,
+  type WorkTimes,
+} from "@corosync/knet/internal";
 import { LOOPBACK_MTU_BYTES } from "./link-status.ts";
 
 /** The value of a minimum before the first sample, as in C. */
@@ -22,10 +28,12 @@ export class KnetStatistics {
     this.#core = core;
     for (const [name, statistic] of Object.entries(ofHandle(core.counters)))
       statistics.add(`stats.knet.handle.${name}`, statistic);
-    for (const [name, statistic] of Object.entries(linkToItself(core.counters)))
+    const toItself = new LinkCounters();
+    for (const [name, statistic] of Object.entries(linkToItself(core.counters, toItself)))
       statistics.add(`stats.knet.node${self}.link0.${name}`, statistic);
     statistics.onClear("knet", () => {
       core.counters.clear();
+      toItself.clear();
       for (const link of this.#links.values()) link.counters.clear();
     });
     this.update();
@@ -52,62 +60,55 @@ export class KnetStatistics {
 }
 
 /** The link of a node to itself, which is always up. */
-function linkToItself({ toSelf }: KnetCounters): Readonly<Record<string, Statistic>> {
-  const nothing = (): Traffic => ({ packets: 0, bytes: 0 });
-  const none = { data: nothing(), ping: nothing(), pong: nothing(), pmtu: nothing() };
+function linkToItself({ toSelf }: KnetCounters, counters: LinkCounters): Readonly<Record<string, Statistic>> {
   return {
-    ...ALWAYS_UP,
-    ...traffic("tx", { ...none, data: toSelf }),
-    ...traffic("rx", none),
-    ...NO_FAILURES,
+    enabled: count("u8", () => 1),
+    connected: count("u8", () => 1),
+    mtu: count("u32", () => LOOPBACK_MTU_BYTES),
+    ping_loss: count("u32", () => 0),
+    ...ofCounters(counters),
+    ...traffic("tx", { ...counters.tx, data: toSelf }),
+    up_count: count("u32", () => counters.configurations),
+    down_count: count("u32", () => 0),
   };
 }
 
-const ALWAYS_UP: Readonly<Record<string, Statistic>> = {
-  enabled: count("u8", () => 1),
-  connected: count("u8", () => 1),
-  mtu: count("u32", () => LOOPBACK_MTU_BYTES),
-  latency_min: count("u32", () => NEVER_U32),
-  latency_max: count("u32", () => 0),
-  latency_ave: count("u32", () => 0),
-  latency_samples: count("u32", () => 0),
-  ping_loss: count("u32", () => 0),
-  up_count: count("u32", () => 1),
-  down_count: count("u32", () => 0),
-};
-
-/** These counters stay 0. A datagram that the kernel refuses is not retried and is not counted as a link error. */
-const NO_FAILURES: Readonly<Record<string, Statistic>> = {
-  tx_pmtu_errors: count("u32", () => 0),
+/** These are not kept. A datagram for which the kernel has no room waits in a queue, where C would try again. */
+const NO_RETRIES: Readonly<Record<string, Statistic>> = {
   tx_pmtu_retries: count("u32", () => 0),
-  tx_ping_errors: count("u32", () => 0),
   tx_ping_retries: count("u32", () => 0),
-  tx_pong_errors: count("u32", () => 0),
   tx_pong_retries: count("u32", () => 0),
-  tx_data_errors: count("u32", () => 0),
   tx_data_retries: count("u32", () => 0),
-  tx_total_errors: count("u64", () => 0),
   rx_total_retries: count("u64", () => 0),
 };
 
 function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Statistic>> {
-  const { counters } = link;
   return {
     enabled: count("u8", () => 1),
     connected: count("u8", () => (link.connected ? 1 : 0)),
     mtu: count("u32", () => core.linkMtuBytes(link)),
-    latency_min: count("u32", () => Math.min(counters.latencyMinUs, NEVER_U32)),
-    latency_max: count("u32", () => counters.latencyMaxUs),
-    latency_ave: count("u32", () => link.latencyUs),
-    latency_samples: count("u32", () => link.samples),
     // In percent. C has no such key.
     ping_loss: count("u32", () => link.lossPercent),
+    ...ofCounters(link.counters),
+  };
+}
+
+function ofCounters(counters: LinkCounters): Readonly<Record<string, Statistic>> {
+  return {
+    latency_min: count("u32", () => Math.min(counters.latencyMinUs, NEVER_U32)),
+    latency_max: count("u32", () => counters.latencyMaxUs),
+    latency_ave: count("u32", () => counters.latencyMeanUs),
+    latency_samples: count("u32", () => counters.latencySamples),
     up_count: count("u32", () => counters.ups),
-    // C also counts a link as going down when it is configured.
-    down_count: count("u32", () => counters.downs + 1),
+    down_count: count("u32", () => counters.downs + counters.configurations),
     ...traffic("tx", counters.tx),
     ...traffic("rx", counters.rx),
-    ...NO_FAILURES,
+    tx_pmtu_errors: count("u32", () => counters.txErrors.pmtu),
+    tx_ping_errors: count("u32", () => counters.txErrors.ping),
+    tx_pong_errors: count("u32", () => counters.txErrors.pong),
+    tx_data_errors: count("u32", () => counters.txErrors.data),
+    tx_total_errors: count("u64", () => Object.values(counters.txErrors).reduce((sum, one) => sum + one)),
+    ...NO_RETRIES,
   };
 }
 

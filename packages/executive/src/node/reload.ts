@@ -1,4 +1,5 @@
 import type { ReloadOutcome } from "@corosync/cfg/internal";
+import { BLOCKED_CRYPTO_KEYS } from "@corosync/cmap/internal";
 import { strerror } from "@corosync/codec/internal";
 import { ConfigError, type ConfigMap, type Configuration } from "@corosync/config";
 import {
@@ -40,6 +41,8 @@ export class Reloader implements ReloadTarget {
   readonly #platform: ReloadPlatform;
   readonly #reload: NodeReload;
   readonly #untilRestart: UntilRestart;
+  /** Adds a text to the report of the last reload. It is null once a blocked key change has been added. */
+  #reportBlocked: ((text: string) => void) | null = null;
 
   /** @param started the configuration that the ring and the services were started with */
   constructor(
@@ -104,6 +107,8 @@ export class Reloader implements ReloadTarget {
       apply: (failed) => {
         this.#applyRing(next, failed);
         acceptKey();
+        this.#reportBlocked = failed;
+        this.publishCrypto();
         compress();
         for (const text of next.riskWarnings) this.log("CFG", "warning", text);
         const restartNotes = this.#reportUntilRestart(next);
@@ -111,6 +116,40 @@ export class Reloader implements ReloadTarget {
         return [...restartNotes, ...loggingFailures];
       },
     };
+  }
+
+  /** Makes the map show the cipher and hash that packets are sent with, which are the file's only after a key change. */
+  publishCrypto(): void {
+    const { map, crypto } = this.#node;
+    if (crypto === null) return;
+    const { running } = this;
+    for (const part of ["cipher", "hash"] as const) {
+      const key = `totem.crypto_${part}`;
+      const value =
+        crypto.inUse[part] === running.crypto[part] ? running.cmap.string(key) : crypto.inUse[part];
+      if (value === undefined) map.delete(key);
+      else if (value !== map.string(key)) map.setString(key, value);
+    }
+    const isWaiting = crypto.pending !== null && crypto.pending !== crypto.fingerprint;
+    if (!isWaiting) for (const key of Object.values(BLOCKED_CRYPTO_KEYS)) map.delete(key);
+  }
+
+  /** Names the members that have not loaded the new key, in the map and to the program that requested the reload. */
+  cryptoBlocked(nodeIds: readonly number[]): void {
+    const { map, crypto } = this.#node;
+    if (crypto === null) return;
+    const { cipher, hash } = crypto.inUse;
+    map.setString(BLOCKED_CRYPTO_KEYS.inUse, `${cipher}/${hash}`);
+    map.setString(BLOCKED_CRYPTO_KEYS.nodeIds, nodeIds.join(" "));
+    if (this.#reportBlocked === null) return;
+    const effect =
+      cipher === "none"
+        ? "Packets are still not encrypted"
+        : `Packets still use ${cipher}/${hash} with the old key`;
+    const text = `${effect}: the new key, cipher or hash has not been loaded by node ${nodeIds.join(", ")}. Give all nodes the same authkey and corosync.conf, and reload again`;
+    this.log("CFG", "error", text);
+    this.#reportBlocked(text);
+    this.#reportBlocked = null;
   }
 
   /** @throws ReloadRefusal when the configured compression is not available */

@@ -33,8 +33,8 @@ interface RingCryptoOptions extends Omit<EnvelopeOptions, keyof CryptoSuite> {
 
 /** What is remembered of a suite after its key has been wiped. */
 interface SuiteId {
-  /** For the log: `aes256/sha256`. */
-  readonly name: string;
+  readonly cipher: CipherName;
+  readonly hash: HashName;
   readonly fingerprint: number;
   readonly isAuthenticated: boolean;
   readonly isEncrypted: boolean;
@@ -64,6 +64,11 @@ export class RingCrypto {
   /** The fingerprint of the suite that encrypts outgoing packets. */
   get fingerprint(): number {
     return this.#sending.fingerprint;
+  }
+
+  /** The cipher and hash of outgoing packets. */
+  get inUse(): Pick<CryptoSuite, "cipher" | "hash"> {
+    return this.#sending;
   }
 
   /** The fingerprint of the new suite during a change, or null when no change is under way. */
@@ -108,7 +113,7 @@ export class RingCrypto {
     this.#other = this.#sending;
     this.#sending = next;
     this.#activated = true;
-    this.#log(`crypto reconfigured: ${next.name}`);
+    this.#log(`crypto reconfigured: ${next.cipher}/${next.hash}`);
   }
 
   /** Wipes the key that is not used for sending. Called once all members send with the new suite. */
@@ -128,7 +133,8 @@ export class RingCrypto {
 
 function idOf({ cipher, hash, key }: CryptoSuite): SuiteId {
   return {
-    name: `${cipher}/${hash}`,
+    cipher,
+    hash,
     isAuthenticated: key !== null && hash !== "none",
     isEncrypted: key !== null && cipher !== "none",
     fingerprint: key === null ? KEYLESS_FINGERPRINT : suiteFingerprint({ cipher, hash, key }),

@@ -1,3 +1,5 @@
+import { getSystemErrorName } from "node:util";
+import type { SendRefused } from "../knet-environment.ts";
 import { type LocalEnd, localEnd } from "./local-end.ts";
 import type {
   DatagramBatch,
@@ -16,7 +18,12 @@ export interface DatagramSocket {
   /** Replaces the destinations: numeric addresses, and the port of each. */
   setDestinations(addresses: readonly string[], ports: readonly number[]): void;
   /** Sends all datagrams to `count` of the destinations, from index `first` on. It copies those that have to wait. */
-  multicast(datagrams: DatagramBatch, first: number, count: number): void;
+  multicast(
+    datagrams: DatagramBatch,
+    first: number,
+    count: number,
+    refused: (destination: number, datagrams: number, errno: number) => void,
+  ): void;
   /** Sends one datagram to the destination with this index. Returns the system's error, or null. */
   send(destination: number, datagram: Uint8Array): NodeJS.ErrnoException | null;
   /** The MTU of the route that datagrams to a numeric address take, or null if there is no route. */
@@ -50,6 +57,10 @@ export class NativePeerSocket implements PeerSocket {
   #order: readonly number[] = [];
   /** The ids of the last multicast to several peers, and how many of them are known. */
   #group: { readonly peerIds: readonly number[]; readonly count: number } = { peerIds: [], count: 0 };
+  /** The callback of the multicast under way. */
+  #refused: SendRefused | undefined;
+  readonly #reportRefusal = (destination: number, datagrams: number, errno: number): void =>
+    this.#refused?.(this.#order[destination]!, datagrams, getSystemErrorName(-errno));
 
   constructor(options: PeerSocketOptions, open: OpenDatagramSocket) {
     const { address, port, bufferBytes, trafficClass, dontFragment, received, portUnreachable, log } =
@@ -77,13 +88,14 @@ export class NativePeerSocket implements PeerSocket {
     this.#putFirst([]);
   }
 
-  multicast(peerIds: readonly number[], datagrams: DatagramBatch): boolean {
+  multicast(peerIds: readonly number[], datagrams: DatagramBatch, refused?: SendRefused): boolean {
+    this.#refused = refused;
     if (peerIds.length === 1) {
       const index = this.#order.indexOf(peerIds[0]!);
-      if (index >= 0) this.#socket.multicast(datagrams, index, 1);
+      if (index >= 0) this.#socket.multicast(datagrams, index, 1, this.#reportRefusal);
     } else if (peerIds.length > 1) {
       if (peerIds !== this.#group.peerIds) this.#putFirst(peerIds);
-      this.#socket.multicast(datagrams, 0, this.#group.count);
+      this.#socket.multicast(datagrams, 0, this.#group.count, this.#reportRefusal);
     }
     return false;
   }

@@ -1,5 +1,6 @@
 import type { Socket } from "node:dgram";
 import { routeMtuBytes } from "@corosync/host-network";
+import type { SendRefused } from "../knet-environment.ts";
 import { ConnectedSocket, ConnectedSockets } from "./connected-sockets.ts";
 import { type LocalEnd, localEnd, withoutZone } from "./local-end.ts";
 import { boundSocket, closeSocket, isCongested } from "./node-socket.ts";
@@ -52,8 +53,8 @@ export class NodePeerSocket implements PeerSocket {
     return this.#connected.setPeers(peers);
   }
 
-  multicast(peerIds: readonly number[], datagrams: DatagramBatch): boolean {
-    if (this.#fixedSourcePort) this.#multicastFromListening(peerIds, datagrams);
+  multicast(peerIds: readonly number[], datagrams: DatagramBatch, refused?: SendRefused): boolean {
+    if (this.#fixedSourcePort) this.#multicastFromListening(peerIds, datagrams, refused);
     else this.#multicastFromConnected(peerIds, datagrams);
     return this.congested;
   }
@@ -61,6 +62,7 @@ export class NodePeerSocket implements PeerSocket {
   #multicastFromListening(
     peerIds: readonly number[],
     { bytes, offsets, lengths, count }: DatagramBatch,
+    refused: SendRefused | undefined,
   ): void {
     // Deno lacks this method.
     if (this.#closed || (this.#listening.getSendQueueSize?.() ?? 0) > WAITING_BYTES_MAX) return;
@@ -68,8 +70,11 @@ export class NodePeerSocket implements PeerSocket {
       const peer = this.#peers.get(peerId);
       if (peer === undefined) continue;
       const address = this.#local.zoned(peer.address);
+      const outcome: SendOutcome = (error) => {
+        if (error) refused?.(peerId, 1, error.code ?? error.message);
+      };
       for (let i = 0; i < count; i++)
-        this.#listening.send(bytes, offsets[i]!, lengths[i]!, peer.port, address);
+        this.#listening.send(bytes, offsets[i]!, lengths[i]!, peer.port, address, outcome);
     }
   }
 

@@ -1,3 +1,5 @@
+import type { SendRefused } from "../knet-environment.ts";
+
 /** Datagrams that share one buffer. */
 export interface DatagramBatch {
   readonly bytes: Uint8Array;
@@ -52,9 +54,10 @@ export interface PeerSocket {
    * Sends all datagrams to the first of these peers, then all to the next, as libknet does. They may be the fragments
    * of one message: if they were interleaved, a short queue on a shared path would leave every peer without the last.
    * @param peerIds should remain the same array until its content changes, and must not be modified
+   * @param refused needs `fixedSourcePort`, because a connected socket also fails for the ICMP errors of its peer
    * @returns whether the buffer is still in use after the call
    */
-  multicast(peerIds: readonly number[], datagrams: DatagramBatch): boolean;
+  multicast(peerIds: readonly number[], datagrams: DatagramBatch, refused?: SendRefused): boolean;
   /**
    * Sends one datagram, which must not be modified afterwards. If the peer's host refuses it, `portUnreachable` is
    * called. To that end it may leave from another port, even with `fixedSourcePort`.

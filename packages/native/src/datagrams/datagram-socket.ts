@@ -41,8 +41,14 @@ export interface DatagramSocket {
   /**
    * Sends all packets to all destinations, or to `count` of them starting at `first`. One destination gets all its
    * packets before the next gets any. Packets that the kernel refuses are lost.
+   * @param refused called for those that it refuses at once, with the index of their destination, their number and the errno
    */
-  multicast(packets: PacketSlices, first?: number, count?: number): void;
+  multicast(
+    packets: PacketSlices,
+    first?: number,
+    count?: number,
+    refused?: (destination: number, packets: number, errno: number) => void,
+  ): void;
   /** Sends one packet to the destination with this index. Returns the system's error, or null. */
   send(destination: number, packet: Uint8Array): Error | null;
   /**

@@ -21,6 +21,8 @@ const SEGMENT_BYTES_AT = 16;
 /** Room for the longest datagram. A power of two would make all slots compete for the same cache lines. */
 const SLOT_BYTES = 65_536 + 17 * 64;
 
+type Refused = Parameters<DatagramSocket["multicast"]>[3];
+
 /** The C library functions that the socket needs, and their helpers. */
 export interface DatagramCalls extends AddressCalls, Pick<PriorityCalls, "prioritize"> {
   addressOf: AddressOf;
@@ -117,12 +119,17 @@ export class LinuxDatagramSocket implements DatagramSocket {
     this.#segmentation = true;
   }
 
-  multicast(packets: PacketSlices, first = 0, count = this.#destinationCount - first): void {
-    if (!this.#closed) this.#sendFrom(packets, first, first + count, 0);
+  multicast(
+    packets: PacketSlices,
+    first = 0,
+    count = this.#destinationCount - first,
+    refused?: Refused,
+  ): void {
+    if (!this.#closed) this.#sendFrom(packets, first, first + count, 0, refused);
   }
 
   /** Sends each run to the destinations from `first` to before `end`, except for the first `skipped` messages. */
-  #sendFrom(packets: PacketSlices, first: number, end: number, skipped: number): void {
+  #sendFrom(packets: PacketSlices, first: number, end: number, skipped: number, refused?: Refused): void {
     const runs = this.#runs;
     runs.divide(packets, this.#segmentation);
     const total = this.#fillHeaders(first, end);
@@ -146,9 +153,10 @@ export class LinuxDatagramSocket implements DatagramSocket {
       ) {
         this.#segmentation = false;
         this.#options.segmentationFailed(this.#calls.systemError("sendmmsg", -sent).message);
-        this.#sendFrom(packets, destination, end, packet + 1);
+        this.#sendFrom(packets, destination, end, packet + 1, refused);
         return;
       }
+      refused?.(destination, runs.packetCount(run), -sent);
       next++;
     }
   }

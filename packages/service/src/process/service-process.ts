@@ -32,7 +32,8 @@ export class ServiceProcess {
     // The child ignores its argument, which only identifies the service in the output of `ps`.
     const child = fork(file, [load.url], {
       execArgv: [`--max-old-space-size=${heapMb}`],
-      env: { ...process.env, NODE_OPTIONS: "" },
+      // Where executable memory is forbidden, Node does not start without this one option.
+      env: { ...process.env, NODE_OPTIONS: process.env["NODE_OPTIONS"]?.match(/--jitless\b/)?.[0] ?? "" },
       // The last is `LIFELINE_FD`.
       stdio: ["ignore", "inherit", "inherit", "ipc", "pipe"],
       serialization: "advanced",

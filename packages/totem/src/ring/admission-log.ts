@@ -2,6 +2,7 @@ import type { Join } from "../wire/join.ts";
 import type { RingEnvironment } from "./environment.ts";
 import type { Reachability } from "./reachability/reachability.ts";
 import type { Situation } from "./reachability/situation.ts";
+import { sendRefusalText } from "./send-refusal.ts";
 
 /** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
 interface Warning {
@@ -72,6 +73,8 @@ export class AdmissionLog {
     // A path that returns is one-way until the first answer.
     const delayMs = now.lifetimeMs / 2;
     if (state.name === "oneWay" || report.get(this.#nodeId) === "unheard") {
+      const refusal = sendRefusalText(id, this.#environment.sendError?.(id));
+      if (refusal !== null) return { kind: "oneWay", text: refusal, delayMs };
       const number = this.#environment.portOf?.(id);
       const port = number === undefined ? "its UDP port" : `UDP port ${number}`;
       const text = `Node ${id} reaches this node but does not receive our packets. Check that ${port} is open there.`;

@@ -51,6 +51,8 @@ export interface RingEnvironment {
   now(): number;
   /** The UDP port of a member, if it has one. Used in log messages. */
   portOf?(nodeId: number): number | undefined;
+  /** The error code of the latest send to a member, or null if it succeeded. Used in log messages. */
+  sendError?(nodeId: number): string | null;
   /** Whether the member list has a node, so that it may join. */
   isListed(nodeId: number): boolean;
   /** Whether the transport hears a node that does not hear this one, even if no ring packets arrive from it. */

@@ -152,8 +152,7 @@ function exclude(core: RingCore, failures: readonly Failure[]): void {
 function logTokenMismatch(core: RingCore, { sender, tokenTimeoutMs }: LivenessProbe): void {
   const ownMs = core.config.tokenTimeoutMs;
   const differs = Math.max(ownMs, tokenTimeoutMs) > TOKEN_MISMATCH_FACTOR * Math.min(ownMs, tokenTimeoutMs);
-  if (!differs || core.logged.tokenMismatches.has(sender)) return;
-  core.logged.tokenMismatches.add(sender);
+  if (!core.timeoutWarnings.takeTokenWarning(sender, differs, core.nowMs)) return;
   core.log(
     "warning",
     `The token timeout is ${tokenTimeoutMs} ms on node ${sender} and ${ownMs} ms on this node. Set the same totem.token on all nodes.`,
@@ -173,8 +172,7 @@ export function logFailureTimeout(core: RingCore): void {
     text = `failure_timeout has no effect, because it is not set on ${deciding.join(", ")}. A silent node is excluded after token and consensus, in ${config.tokenTimeoutMs + config.consensusMs} ms.`;
   else if (detector.timeoutMs !== config.failureTimeoutMs)
     text = `failure_timeout is ${config.failureTimeoutMs} ms on this node and ${detector.timeoutMs} ms on ${deciding.join(", ")}. The longer one applies.`;
-  if (text === core.logged.failureTimeout) return;
-  core.logged.failureTimeout = text;
+  if (!core.timeoutWarnings.takeFailureChange(text, core.nowMs)) return;
   if (text !== null) core.log("warning", text);
   else core.log("notice", `failure_timeout of ${detector.timeoutMs} ms is in effect.`);
 }

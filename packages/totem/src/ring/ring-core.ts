@@ -25,6 +25,7 @@ import {
   SavedToken,
 } from "./ring-state.ts";
 import { RttEstimator } from "./rtt-estimator.ts";
+import { TimeoutWarnings } from "./timeout-warnings.ts";
 import { TokenHold } from "./token-hold.ts";
 import { NO_FAILURE_TIMEOUT, type TotemConfig } from "./totem-config.ts";
 
@@ -109,11 +110,7 @@ export class RingCore {
   readonly detector: FailureDetector;
   /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
   readonly pause = { checkedMs: 0, ms: 0, endMs: 0 };
-  /** What the log has said about timeouts that differ among the members. */
-  readonly logged: { tokenMismatches: Set<number>; failureTimeout: string | null } = {
-    tokenMismatches: new Set(),
-    failureTimeout: null,
-  };
+  readonly timeoutWarnings = new TimeoutWarnings();
 
   readonly counters = newRingCounters();
   readonly tokenTimes = new TokenTimes();
@@ -223,7 +220,7 @@ export class RingCore {
   reconfigure(config: TotemConfig): void {
     this.config = config;
     this.hold.limitMs = Number.POSITIVE_INFINITY;
-    this.logged.tokenMismatches.clear();
+    this.timeoutWarnings.reconfigured(this.nowMs);
     this.detector.reconfigure(config.failureTimeoutMs, this.nowMs);
     if (this.started) this.armProbe();
     this.batch = packetBatch(config);

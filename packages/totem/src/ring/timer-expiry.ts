@@ -1,7 +1,7 @@
 import { helloTimerExpired, mergeTimerExpired } from "./admission.ts";
 import { Timer, type TimerId } from "./deadlines.ts";
 import { abandonRecovery, consensusExpired, joinTimerExpired, sendJoin } from "./gather.ts";
-import { probeTimerExpired } from "./liveness.ts";
+import { logFailureTimeout, probeTimerExpired } from "./liveness.ts";
 import { notePause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { statisticsTimerExpired } from "./statistics.ts";
@@ -53,6 +53,7 @@ export function timerExpired(core: RingCore, timer: TimerId): void {
       break;
     case Timer.statistics:
       statisticsTimerExpired(core);
+      if (core.state === "operational") logFailureTimeout(core);
       break;
     case Timer.pause:
       // The process was paused beyond the token timeout, so the queued joins list this node as failed. If it handled

@@ -4,6 +4,7 @@ import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
 import type { HostEvents } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
+import { sendRefusalText } from "../ring/send-refusal.ts";
 import { HEADER_BYTES, TARGET_NODE_ID_AT } from "../wire/header.ts";
 import { PendingDiscard } from "./packet-receiver.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
@@ -160,12 +161,20 @@ export class KnetTransport implements Transport {
       this.#envelope instanceof ChangingEnvelope && this.#envelope.isChanging
         ? "A change of key is under way, and that node may have only the other key. Install the same key on all nodes, and reload."
         : `Check that UDP port ${links[link]?.port} is open there.`;
+    const error = this.knet.core.hosts.get(nodeId)?.links[link]?.counters.pingError;
     if (!isOneWay) this.#log("notice", `Node ${nodeId} receives our packets again${where}.`);
     else
       this.#log(
         "warning",
-        `Node ${nodeId} reaches this node${where} but does not receive our packets. ${advice}`,
+        sendRefusalText(nodeId, error, where) ??
+          `Node ${nodeId} reaches this node${where} but does not receive our packets. ${advice}`,
       );
+  }
+
+  sendError(nodeId: number): string | null {
+    const links = this.knet.core.hosts.get(nodeId)?.links ?? [];
+    const errors = links.flatMap((link) => (link === undefined ? [] : [link.counters.pingError]));
+    return errors.includes(null) ? null : (errors[0] ?? null);
   }
 
   isOneWay(nodeId: number): boolean {

@@ -3,6 +3,7 @@ import type { LogLevel } from "@corosync/codec/internal";
 import { type FillRandom, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { ALL_RECEIVERS, MESSAGE_LANE, ReplayGuard, type Verdict } from "@corosync/crypto/internal";
 import { ReplayReport } from "@corosync/knet/internal";
+import { sendRefusalText } from "../ring/send-refusal.ts";
 import {
   type ChallengeKind,
   decodeChallenge,
@@ -42,6 +43,8 @@ interface FilterHost {
   peers(): readonly Peer[];
   /** Sends a sealed packet to a node, if that is possible. */
   send(nodeId: number, sealed: Uint8Array): void;
+  /** As `Transport.sendError`. */
+  sendError?(nodeId: number): string | null;
   /** Whether `send` reaches all nodes. */
   readonly sendsToAll: boolean;
   /** Called when a new process has replaced that of a node. */
@@ -52,7 +55,7 @@ interface FilterHost {
 /** Returns the filter for a transport on real sockets, or null if it has no envelope. */
 export function replayFilter(
   { nodeId, envelope, log }: UdpOptions,
-  transport: Pick<FilterHost, "peers" | "send" | "sendsToAll" | "restarted">,
+  transport: Pick<FilterHost, "peers" | "send" | "sendError" | "sendsToAll" | "restarted">,
 ): ReplayFilter | null {
   if (envelope === null) return null;
   return new ReplayFilter({
@@ -200,7 +203,8 @@ export class ReplayFilter {
     this.#host.log(
       "warning",
       this.guard.isLabelled
-        ? `Node ${nodeId} reaches this node but does not receive our packets. Check that UDP port ${port} is open there, and that it lists this node.`
+        ? (sendRefusalText(nodeId, this.#host.sendError?.(nodeId)) ??
+            `Node ${nodeId} reaches this node but does not receive our packets. Check that UDP port ${port} is open there, and that it lists this node.`)
         : `Node ${nodeId} is kept out: its packets no longer have replay protection, and it answers no challenge. If it now runs an older version, upgrade it again, or restart the other nodes one at a time. Otherwise its old packets are being replayed.`,
     );
   }

@@ -116,6 +116,8 @@ export interface Transport {
    * @throws RangeError for an address of another family; the system's error when a socket cannot be opened
    */
   setMemberList(members: readonly Member[]): Promise<void>;
+  /** The error code, such as `EPERM`, if this machine has lately refused to send to a member. Used in log messages. */
+  sendError?(nodeId: number): string | null;
   /** The links to a member, by number. A transport with a single, unmonitored link omits this method. */
   links?(nodeId: number): readonly LinkStatus[];
   /**

@@ -104,6 +104,8 @@ class UdpTransport implements Transport {
   /** Null while it is being opened, and after `close`. */
   #binding: AddressBinding<GroupSockets> | null = null;
   #peers: readonly Peer[];
+  /** The result of the latest control packet to the group. */
+  #sendError: string | null = null;
   #blocked: readonly number[] = [];
 
   private constructor(options: GroupOptions) {
@@ -116,6 +118,7 @@ class UdpTransport implements Transport {
       peers: () => this.#peers,
       // The group also reaches a node that is not listed, and the address that a packet came from may be forged.
       send: (_nodeId, sealed) => this.#sockets?.sender.send(sealed, this.port, this.#sockets.groupAddress),
+      sendError: () => this.sendError(),
       sendsToAll: true,
       restarted: (nodeId) => this.#packets.receiver?.suspect(nodeId, "restarted"),
     });
@@ -183,7 +186,20 @@ class UdpTransport implements Transport {
     if (this.#sockets === null) return;
     this.#filter?.multicasts(packet);
     const bytes = this.#seal.seal(packet, packet.length);
-    this.#sockets.sender.send(bytes, this.port, this.#sockets.groupAddress, this.#interfaceWatch.round(1));
+    const outcome = this.#interfaceWatch.round(1);
+    this.#sockets.sender.send(
+      bytes,
+      this.port,
+      this.#sockets.groupAddress,
+      (error: NodeJS.ErrnoException | null) => {
+        this.#sendError = error?.code ?? null;
+        outcome(error);
+      },
+    );
+  }
+
+  sendError(): string | null {
+    return this.#sendError;
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {

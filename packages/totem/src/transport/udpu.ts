@@ -92,6 +92,8 @@ class UdpuTransport implements Transport {
   #blocked: readonly number[] = [];
   /** The ids of the other members that are not blocked. */
   #recipients: readonly number[] = [];
+  /** The result of the latest control packet to each member. */
+  readonly #sendErrors = new Map<number, string | undefined>();
   #members: readonly Member[];
   #peers: readonly Peer[];
   #listedAddresses: ReadonlySet<string>;
@@ -110,6 +112,7 @@ class UdpuTransport implements Transport {
       send: (nodeId, sealed) => {
         if (!this.#blocked.includes(nodeId)) this.#socket?.send(nodeId, sealed);
       },
+      sendError: (nodeId) => this.sendError(nodeId),
       sendsToAll: false,
       restarted: (nodeId) => this.#packets.receiver?.suspect(nodeId, "restarted"),
     });
@@ -182,7 +185,15 @@ class UdpuTransport implements Transport {
     this.#filter?.multicasts(packet);
     const bytes = this.#seal.seal(packet, packet.length);
     const outcome = this.#interfaceWatch.round(this.#recipients.length);
-    for (const nodeId of this.#recipients) this.#socket?.send(nodeId, bytes, outcome);
+    for (const nodeId of this.#recipients)
+      this.#socket?.send(nodeId, bytes, (error) => {
+        this.#sendErrors.set(nodeId, error?.code);
+        outcome(error);
+      });
+  }
+
+  sendError(nodeId: number): string | null {
+    return this.#sendErrors.get(nodeId) ?? null;
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
@@ -198,6 +209,7 @@ class UdpuTransport implements Transport {
     this.#logPeers("removing", unlisted(this.#peers, peers));
     this.#logPeers("adding new", unlisted(peers, this.#peers));
     this.#members = members;
+    this.#sendErrors.clear();
     this.#peers = peers;
     this.#listedAddresses = addressesOf(peers);
     this.#packets.setPeers(peers);

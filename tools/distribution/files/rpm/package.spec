@@ -23,6 +23,8 @@ Provides: bundled(nodejs) = @NODE@
 # Not Obsoletes, with which an ordinary update would replace a running cluster's daemon.
 Conflicts: corosync
 Recommends: logrotate
+# The daemon loads these for knet_compression_model.
+Recommends: bzip2-libs, lz4-libs, lzo, xz-libs
 
 %description
 Corosync keeps a group of machines in agreement: who is there, and in which

@@ -32,6 +32,7 @@ export function cfgMachine(
       if (slowReload) later(RELOAD_MS, () => done(outcome));
       else done(outcome);
     },
+    cryptoBlocked: () => undefined,
     activateCrypto: () => undefined,
     cleanUpCrypto: () => undefined,
     shutDown: () => undefined,

@@ -1,0 +1,15 @@
+/** The errors of a send whose cause is on this machine. Others may come from a peer's ICMP messages, or from load. */
+const LOCAL_CAUSES: ReadonlyMap<string, string> = new Map([
+  ["EPERM", "Operation not permitted. Check this host's firewall for outgoing packets."],
+  ["ENETUNREACH", "Network is unreachable. Check this host's addresses and routes."],
+  ["EINVAL", "Invalid argument. Check this host's addresses, and look for a blackhole route."],
+]);
+
+/**
+ * Returns the warning about a node that gets no packets because this machine does not send them, or else null.
+ * @param code the error of the latest send to that node, if it failed
+ */
+export function sendRefusalText(nodeId: number, code: string | null | undefined, where = ""): string | null {
+  const cause = LOCAL_CAUSES.get(code ?? "");
+  return cause === undefined ? null : `This host refuses to send to node ${nodeId}${where}: ${cause}`;
+}

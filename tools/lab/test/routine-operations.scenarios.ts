@@ -1,0 +1,135 @@
+import { randomBytes } from "node:crypto";
+import { rmSync } from "node:fs";
+import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
+import { beforeAll, describe, expect, it } from "vitest";
+import { CommandError, type ConfigOptions, type Host } from "../src/index.ts";
+import { etc } from "./cluster-command.ts";
+import { sharedCluster, withCluster } from "./interop-cluster.ts";
+import { toolCommand } from "./node-tools.ts";
+
+const CRYPTO = { cipher: "aes256", hash: "sha256" };
+/** The warnings that C logs too, at every start and whenever a node is absent. */
+const TRUE_WARNINGS = /Watchdog not enabled|resource \w+ missing a recovery key|host: \d has no active links/;
+
+/** Runs one of our tools, and returns what it prints. If it fails, that follows the word "failed". */
+function tool(host: Host, name: string, ...args: string[]): Promise<string> {
+  return host
+    .run([...toolCommand("ts", `corosync-${name}`), ...args], { timeoutMs: 90_000 })
+    .catch((error) => {
+      if (!(error instanceof CommandError)) throw error;
+      return `failed ${error.message}\n${error.stdout}`;
+    });
+}
+
+describe("no false warning is logged, and the doctor finds the cluster healthy, after", {
+  timeout: 180_000,
+}, () => {
+  let config: ConfigOptions = { transport: "knet", crypto: CRYPTO, votequorum: true };
+  const cluster = sharedCluster(["ts", "ts", "ts", "ts"], config);
+  const hosts = () => cluster().lab.hosts;
+  const run = async (name: string, ...args: string[]) =>
+    expect(await tool(hosts()[0]!, name, ...args)).not.toMatch(/^failed/);
+  const reload = (change: ConfigOptions = {}) => {
+    config = { ...config, ...change };
+    cluster().lab.writeConfig(config);
+    return run("cfgtool", "-R");
+  };
+  const restart = async (number: number) => {
+    await tool(cluster().lab.host(number), "cfgtool", "-H");
+    await cluster().node(number).process.exited;
+    cluster().start(number);
+    await cluster().waitForRing(cluster().numbers);
+  };
+  beforeAll(() => cluster().lab.addLink(1));
+
+  const OPERATIONS: Record<string, () => Promise<unknown>> = {
+    "the start": () => cluster().startAll(),
+    "changes of token": async () => {
+      for (const tokenTimeoutMs of [8000, 4000, 8000, 4000, 8000, 5000]) await reload({ tokenTimeoutMs });
+    },
+    "changes of failure_timeout": async () => {
+      for (const ms of [3000, 4000, 0]) await reload({ totem: { failure_timeout: ms } });
+    },
+    "adding a link": () => reload({ links: 2 }),
+    "preferring another link": () => reload({ preferredLink: 1 }),
+    "a change of cipher": () => reload({ crypto: { cipher: "aes128", hash: "sha512" } }),
+    "three restarts of one node": async () => {
+      for (let i = 0; i < 3; i++) await restart(2);
+    },
+    "a rolling restart": async () => {
+      for (const number of cluster().numbers) await restart(number);
+    },
+    "removing a node manually": async () => {
+      await cluster().node(4).stop();
+      await reload({ hosts: [1, 2, 3] });
+    },
+    "adding a node manually": async () => {
+      await reload({ hosts: [1, 2, 3, 4] });
+      cluster().start(4);
+      await cluster().waitForRing(cluster().numbers);
+    },
+    "a manual change of key": () => {
+      const key = randomBytes(256);
+      for (const host of hosts()) host.writeEtc("authkey", key, 0o400);
+      return run("cfgtool", "-R");
+    },
+    "log rotation, a dump and clearing the statistics": async () => {
+      await run("cfgtool", "-L");
+      await run("blackbox");
+      await run("cmapctl", "-C", "all");
+    },
+    "corosync-cluster apply": () => {
+      hosts()[0]!.writeEtc(
+        "new.conf",
+        etc(hosts()[0]!, "corosync.conf").replace("token: 5000", "token: 9000"),
+      );
+      return run("cluster", "apply", "/etc/corosync/new.conf", "--yes");
+    },
+    "corosync-cluster rotate-key": () => run("cluster", "rotate-key", "--yes"),
+    "corosync-cluster remove": () => run("cluster", "remove", `${cluster().lab.name}4`, "--yes"),
+  };
+
+  it.each(Object.entries(OPERATIONS))("%s", async (_title, operation) => {
+    const nodes = () => hosts().flatMap((host) => host.nodes);
+    const before = new Map(nodes().map((node) => [node, node.log.lines.length]));
+    await operation();
+    expect(await tool(hosts()[0]!, "doctor")).not.toMatch(/^failed/);
+    const lines = nodes().flatMap((node) => node.log.lines.slice(before.get(node)));
+    expect(
+      lines.filter((line) => / (warning|error|crit|alert) +\[/.test(line) && !TRUE_WARNINGS.test(line)),
+    ).toEqual([]);
+  });
+});
+
+it("encryption is not reported until every node has the key", { timeout: 120_000 }, () =>
+  withCluster(["ts", "ts"], { transport: "knet" }, async (cluster) => {
+    const { lab } = cluster;
+    const host = lab.host(1);
+    const cipher = () => tool(host, "cmapctl", "-g", "totem.crypto_cipher");
+    await cluster.startAll();
+    lab.writeConfig({ transport: "knet", crypto: CRYPTO });
+    rmSync(join(lab.host(2).directory, "etc/authkey"));
+    expect(await tool(host, "cfgtool", "-R")).toMatch(/^failed.*still not encrypted.*by node 2/s);
+    expect(await cipher()).toContain("= none");
+    for (const one of lab.hosts)
+      expect(await tool(one, "doctor")).toMatch(/^Cause: .*is not encrypted.*node 2/m);
+    expect(await tool(host, "doctor")).not.toMatch(/authkey on the disk of node 1|on node 1.* says/);
+    const exporter = host.spawn([...toolCommand("ts", "corosync-exporter"), "--listen", "127.0.0.1:9665"]);
+    const metrics = () =>
+      host.run([
+        process.execPath,
+        "-e",
+        'fetch("http://127.0.0.1:9665/metrics").then((r) => r.text()).then(console.log)',
+      ]);
+    await waitFor(async () =>
+      expect(await metrics()).toMatch(/^corosync_crypto_change_blocked\{.*"2".*in_use="none\/none"\} 1$/m),
+    );
+    await exporter.kill("SIGTERM");
+
+    lab.writeConfig({ transport: "knet", crypto: CRYPTO });
+    expect(await tool(host, "cfgtool", "-R")).toBe("Reloading corosync.conf...\nDone\n");
+    expect(await cipher()).toContain("= aes256");
+    expect(await tool(host, "cmapctl")).not.toContain("runtime.crypto.");
+  }),
+);
