@@ -66,3 +66,7 @@ describe("the command line", () => {
     expect(wrongText(args)).toBe(`corosync: ${text}\n${C_USAGE}`);
   });
 });
+
+it("answers --help with the options", () => {
+  expect(parseCommandLine(["--help"])).toEqual({ kind: "help", text: expect.stringMatching(/^usage:/) });
+});

@@ -2,7 +2,7 @@ import type { Route } from "@corosync/host-network";
 import { describe, expect, it } from "vitest";
 import { diagnose } from "../src/doctor/diagnose.ts";
 import { reportText } from "../src/doctor/report.ts";
-import { type Difference, device, evidence, traffic } from "./doctor-evidence.ts";
+import { type Difference, device, evidence, ring, traffic } from "./doctor-evidence.ts";
 
 const via = (interfaceName: string): Route => ({
   kind: "unicast",
@@ -101,4 +101,73 @@ describe("a route", () => {
     expect(names).toEqual(["one-way-link"]);
     expect(text).toContain("on node 3: corosync-doctor");
   });
+});
+
+describe("this machine's network card", () => {
+  const host = { interfaces: [device({ newErrors: 9 })] };
+
+  it("comes first if it counts errors while a path through it loses packets", () => {
+    expect(diagnosed({ host, links: { "1-3": { pongs: 140 } } }).names).toEqual([
+      "interface-errors",
+      "packet-loss",
+    ]);
+  });
+
+  it("is not blamed for a loss between other nodes, or without any", () => {
+    expect(diagnosed({ host, links: { "2-3": { pings: 150, pongs: 140 } } }).names).toEqual(["packet-loss"]);
+    expect(diagnosed({ host }).verdict).toBe("healthy");
+  });
+
+  it("is to be checked before the other nodes if it has lost its carrier, and nothing explains a failure", () => {
+    const { text } = diagnosed({
+      host: { interfaces: [device({ carrierLosses: 4 })] },
+      daemon: { rings: [ring(30)] },
+    });
+    expect(text).toMatch(/Check eth0 of this machine first.*: 4\..*link show eth0.*on the other nodes/s);
+  });
+});
+
+describe("a node that runs the example file", () => {
+  const members = [{ nodeId: 1, address: "127.0.0.1" }];
+  const settings = { links: [{ link: 0, port: 5405, localAddress: "127.0.0.1", members }] };
+  const peers = { "192.0.2.2": null, "192.0.2.3": null };
+
+  it("is told that no other machine can join it", () => {
+    expect(diagnosed({ settings, peers }).text).toContain("Advice: No other machine can join this node");
+  });
+
+  it("is told to restart, not to reload, once it has the cluster's file", () => {
+    const { causes } = diagnose(
+      evidence({ settings, peers, file: { notLoaded: ["nodelist.node.0.ring0_addr"] } }),
+    );
+    expect(causes[0]?.commands[0]?.line).toMatch(/^systemctl restart corosync/);
+  });
+});
+
+it("three clean restarts leave the cluster healthy", () => {
+  const agesS = [90, 60, 30];
+  const left = [{ nodeId: 2, kind: "shutDown", text: "shut down" }];
+  const rings = agesS.map((agoS) => ring(agoS, { cause: "shutDown", left }));
+  const exits = agesS.map((agoS) => ({
+    agoMs: 1000 * agoS,
+    code: 0,
+    reason: "Node was shut down on request",
+  }));
+  expect(diagnosed({ reports: { 1: { rings }, 2: { exits } } })).toMatchObject({
+    verdict: "healthy",
+    names: [],
+  });
+});
+
+it("names the node that keeps encryption from being turned on, and not the files of those that wait", () => {
+  const file = {
+    path: "corosync.conf",
+    notLoaded: ["totem.crypto_cipher"],
+    error: null,
+    keyError: "another key",
+  };
+  const waiting = { file, blockedCrypto: { nodeIds: [2], inUse: "none/none" } };
+  const { names, text } = diagnosed({ reports: { 1: waiting, 3: waiting } });
+  expect(names).toEqual(["key-change-blocked"]);
+  expect(text).toMatch(/^Cause: .* is not encrypted.* by node 2/m);
 });

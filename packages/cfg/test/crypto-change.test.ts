@@ -203,3 +203,49 @@ describe("a change of key", () => {
     expect(node.sent).toEqual([]);
   });
 });
+
+describe("the client of a reload that brings a new key", () => {
+  function requested() {
+    const node = new CfgNode();
+    node.members(1, 2, 3);
+    node.reloadOutcome = { error: null, pendingSuite: SUITE };
+    const request = () => {
+      const client = node.client();
+      client.bare(protocol.REQUEST_ID.reloadConfig);
+      while (node.sent.length > 0) node.flush();
+      return client;
+    };
+    return { node, request, client: request() };
+  }
+
+  it("is answered when the key is in use", () => {
+    const { node, client } = requested();
+    phase(node, 2, CRYPTO_PHASE.activate);
+    expect(client.responses).toHaveLength(0);
+    phase(node, 3, CRYPTO_PHASE.activate);
+    expect(client.responses).toHaveLength(1);
+    expect(node.blockedBy).toEqual([]);
+  });
+
+  it("is answered when the members that lack the key have been named, also after a second attempt", () => {
+    const { node, client, request } = requested();
+    node.expireTimers();
+    node.flush();
+    expect(node.blockedBy).toEqual([2, 3]);
+    expect(client.responses).toHaveLength(1);
+    const second = request();
+    phase(node, 2, CRYPTO_PHASE.activate);
+    expect(second.responses).toHaveLength(0);
+    node.expireTimers();
+    node.flush();
+    expect(node.blockedBy).toEqual([3]);
+    expect(second.responses).toHaveLength(1);
+  });
+
+  it("is answered when another reload withdraws the key", () => {
+    const { node, client } = requested();
+    node.reloadOutcome = { error: null, pendingSuite: null };
+    reload(node);
+    expect(client.responses).toHaveLength(1);
+  });
+});

@@ -4,9 +4,9 @@ import { endianness, tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { findLocalAddress, isTentative, localAddresses } from "./addresses.ts";
-import { hasStrictReversePath, listInterfaces } from "./interfaces.ts";
+import { hasStrictReversePath, listInterfaces, readFaultCounts } from "./interfaces.ts";
 import { lookUpRoute } from "./iproute.ts";
-import type { Kernel } from "./kernel.ts";
+import { type Kernel, SYSTEM_KERNEL } from "./kernel.ts";
 import { isArpUnanswered, routeMtuBytes } from "./routes.ts";
 import { boundUdpSockets } from "./sockets.ts";
 
@@ -221,4 +221,37 @@ it("reads the addresses of UDP sockets as numbers in the machine's byte order", 
     { address: "fd00::1", port: 5405 },
   ]);
   expect(boundUdpSockets(WITHOUT_PROC)).toEqual([]);
+});
+
+describe("with many routes", () => {
+  it("an address without carrier is still found", () => {
+    const folder = mkdtempSync(join(tmpdir(), "routes-"));
+    onTestFinished(() => rmSync(folder, { recursive: true }));
+    const trie = "/proc/net/fib_trie";
+    // The kernel prints about 120 bytes for each route.
+    writeFileSync(
+      join(folder, "trie"),
+      "|-- 10.7.0.0\n/25 universe UNICAST\n".padStart(120).repeat(9000) + FILES[trie],
+    );
+    const read = (path: string) =>
+      path === trie ? SYSTEM_KERNEL.read(join(folder, "trie")) : LINUX.read(path);
+    expect(findLocalAddress("10.1.0.1", { ...LINUX, read })?.interfaceName).toBe("eth1");
+  });
+
+  it("the MTU costs one reading of the routes, and none of the slow fib_trie", () => {
+    const read = vi.fn(LINUX.read);
+    routeMtuBytes("10.0.0.1", "10.0.0.2", { ...LINUX, read });
+    expect(read.mock.calls.flat().filter((path) => path.startsWith("/proc/"))).toEqual(["/proc/net/route"]);
+  });
+});
+
+it("counts a device's errors and lost carriers, but not unknown protocols or its first carrier", () => {
+  const files: Record<string, string> = {
+    rx_errors: "2\n",
+    tx_errors: "1\n",
+    rx_dropped: "70\n",
+    carrier_up_count: "3\n",
+  };
+  const read = (path: string) => files[path.split("/").at(-1)!] ?? null;
+  expect(readFaultCounts("eth0", { ...LINUX, read })).toEqual({ packetErrors: 3, carrierLosses: 2 });
 });

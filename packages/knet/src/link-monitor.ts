@@ -74,6 +74,8 @@ export class LinkMonitor {
           break;
         }
         this.#answered.add(host.id);
+        // A daemon can restart before its links time out.
+        if (host.refuses) excuseSilence(host);
         link.mtu.pingAnswered(frame.timeMs);
         if (link.pongReceived()) this.#environment.oneWay(host.id, link.number, false);
         if (link.answered(frame.timeMs, nowMs)) this.linkUp(host, link);
@@ -127,6 +129,7 @@ export class LinkMonitor {
     if (proof !== null) this.#replays.proven(host.id);
     if (proof !== "replaced") return;
     host.restarted();
+    excuseSilence(host);
     if (host.hasRestarted) this.#environment.suspect?.(host.id, "restarted");
   }
 
@@ -151,6 +154,7 @@ export class LinkMonitor {
     // The link stays up, because ICMP is not authenticated. The next answer to a ping ends the refusal.
     link.isRefused = true;
     if (isNews) {
+      if (host.refuses) excuseSilence(host);
       this.#table.reroute([host]);
       // Find out at once whether the other links refuse too, even if the last check has no answer.
       for (const other of host.links) if (other?.connected) this.#check(other);
@@ -280,4 +284,8 @@ export class LinkMonitor {
     this.#environment.log("info", `link: host: ${link.hostId} link: ${link.number} is down`);
     this.#table.reroute([this.#table.hosts.get(link.hostId)!]);
   }
+}
+
+function excuseSilence(host: Host): void {
+  for (const link of host.links) link?.excuseSilence();
 }

@@ -165,6 +165,12 @@ export class Link {
     return true;
   }
 
+  /** Forgets the unanswered pings, because the host had no process that could have answered them. */
+  excuseSilence(): void {
+    this.#ignoredPings = -1;
+    this.loss.forgetOutage();
+  }
+
   /** Records that the host has answered, and returns whether the link counted as one-way until now. */
   pongReceived(): boolean {
     const wasOneWay = this.#oneWay;

@@ -771,6 +771,27 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
     expect(network.host(1).log).toEqual([]);
   });
 
+  it.each(["its closed port", "replay protection"])(
+    "are not blamed for a quick restart that shows by %s",
+    (sign) => {
+      const sealedBy = () => (sign === "its closed port" ? BARE_ENVELOPE : envelope());
+      const network = connected(2, 1, {}, sealedBy);
+      const { core, log } = network.host(1);
+      const { rx } = core.hosts.get(2)!.links[0]!.counters;
+      const pings = rx.ping.packets;
+      network.until(() => rx.ping.packets > pings);
+      network.hosts.delete(2);
+      if (sign === "its closed port") core.portUnreachable(0, "10.0.0.2");
+      for (let i = 0; i < (sign === "its closed port" ? 130 : 80); i++) {
+        core.checkLinks(2);
+        network.run(10);
+      }
+      network.start(2, sealedBy());
+      network.run(3000);
+      expect(log.filter((line) => /has lost|one-way|is down/.test(line))).toEqual([]);
+    },
+  );
+
   it("do not mistake 20 % loss for a smaller path MTU", () => {
     const network = connected(2, 1);
     network.run(1000);

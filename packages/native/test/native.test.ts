@@ -92,6 +92,15 @@ describe("lockProgramMemory", () => {
     if (typeof bytes === "number") expect(lockedBytes).toBeGreaterThan(10_000_000);
   });
 
+  it("reads what it locks into memory", () => {
+    const output = run(`
+      const bytes = attempt(() => native.lockProgramMemory());
+      const mappings = readFileSync("/proc/self/smaps", "latin1").matchAll(/^\\S+ r-xp \\S+ \\S+ [1-9].*?^Size: +(\\d+).*?^Rss: +(\\d+)/gms);
+      const absent = [...mappings].map(([, size, resident]) => size - resident);
+      console.log(typeof bytes === "number" ? Math.max(...absent) : bytes);`);
+    expect(output).toMatch(/^(0|ENOMEM|EPERM)\n$/);
+  });
+
   it("throws when the limit is too low", () => {
     const limited = ["prlimit", "--memlock=65536:65536", ...UNPRIVILEGED];
     expect(run("console.log(attempt(() => native.lockProgramMemory()))", limited)).toBe("ENOMEM\n");

@@ -78,7 +78,16 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
     expect(done()).toEqual(["open /dev/w"]);
   });
 
-  it("is opened, given its timeout, tickled twice per timeout, and disarmed by the magic close", () => {
+  it("stays armed, and is no longer tickled, when the node stops without an orderly shutdown", () => {
+    node.map.setString("resources.watchdog_device", "/dev/w");
+    start();
+    engine.stop!();
+    node.pass(10_000);
+    expect(done()).toEqual(["open /dev/w", "timeout 6"]);
+    expect(node.log.at(-1)).toContain("the watchdog stays armed");
+  });
+
+  it("is opened, given its timeout, tickled twice per timeout, and disarmed by the magic close", async () => {
     node.map.setString("resources.watchdog_device", "/dev/w");
     node.map.setNumber("resources.watchdog_timeout", "u32", 10);
     start();
@@ -88,6 +97,7 @@ describe("the watchdog (spec services-quorum-cmap-cfg 7.2)", () => {
     ]);
     node.pass(10_000);
     expect(done()).toEqual(["tickle 5000", "tickle 10000"]);
+    await engine.prepareStop!();
     engine.stop!();
     node.pass(10_000);
     expect([done(), node.log.splice(0), node.timers.length]).toEqual([

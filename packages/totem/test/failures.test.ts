@@ -7,6 +7,7 @@ import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeHoldCancel } from "../src/wire/hold-cancel.ts";
 import { decodeLivenessProbe, encodeLivenessProbe, isLivenessProbe } from "../src/wire/liveness-probe.ts";
+import { OrfToken } from "../src/wire/orf-token.ts";
 import { NO_RING } from "../src/wire/ring-id-field.ts";
 import { openNodes, SOCKET_KINDS } from "./socket-ring.ts";
 
@@ -298,8 +299,27 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
   const withTimeouts = (...values: number[]) =>
     ringOf(values.map((failureTimeoutMs) => ({ failureTimeoutMs })));
 
+  it.each([
+    ["token", [LONG, SHORT]],
+    ["failure_timeout", [{ failureTimeoutMs: 800 }, { failureTimeoutMs: 2000 }]],
+  ])("cause no warning while a reload changes %s on one node after the other", (_key, values) => {
+    const { network, nodes, delayOf } = ringOf();
+    for (const settings of [...values, ...values]) {
+      for (const node of nodes) {
+        node.totem.reconfigure(totemConfig(3, settings));
+        // A reload delays the token, which makes the nodes probe each other.
+        const untilMs = network.nowMs + 200;
+        network.filter = (packet) => typeOf(packet) !== PacketType.orfToken || network.nowMs > untilMs;
+        delayOf(2);
+      }
+      network.run(10_000);
+    }
+    expect(nodes.flatMap(({ logs }) => warnings(logs))).toEqual([]);
+  });
+
   it("apply the longest failure timeout", () => {
     const ring = withTimeouts(800, 800, 2000);
+    ring.network.run(4000);
     expect(silenceMs(ring)).toBeGreaterThan(1600);
     const causes = ring.nodes.slice(0, 2).map(({ reasons }) => reasons.at(-1)!.cause.text);
     expect(causes).toContainEqual(expect.stringContaining("node 3 did not answer"));
@@ -308,6 +328,7 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
 
   it("apply none while a member has none, and follow a change at run time", () => {
     const ring = withTimeouts(800, 800, NO_FAILURE_TIMEOUT);
+    ring.network.run(4000);
     expect(warnings(ring.nodes[0]!.logs)).toEqual([expect.stringContaining("it is not set on node 3")]);
     ring.nodes[2]!.totem.reconfigure(totemConfig(3, { failureTimeoutMs: 800 }));
     ring.network.run(1000);
@@ -322,3 +343,26 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
     expect(silenceMs(ring)).toBeGreaterThan(16_000);
   });
 });
+
+it.each([2 ** 31, 2 ** 32])(
+  "a ring lasts while only the token's sequence number passes %d (spec totem 3.1)",
+  (limit) => {
+    const settings = { sequenceOrigin: limit - 300 };
+    const { network, nodes, delayOf } = ringOf([settings, settings, settings]);
+    const { ringId } = nodes[0]!.totem;
+    const tokens = new Set<number>();
+    network.filter = (packet) => {
+      if (typeOf(packet) !== PacketType.orfToken) return true;
+      const tokenSeq = new ByteSpan(packet.bytes).u32(OrfToken.tokenSeqAt);
+      const isRepeat = tokens.has(tokenSeq);
+      tokens.add(tokenSeq);
+      return isRepeat || tokenSeq !== limit >>> 0;
+    };
+    for (let i = 0; i < 100; i++) {
+      delayOf(2);
+      network.run(83);
+    }
+    expect([...tokens]).toEqual(expect.arrayContaining([limit - 1, (limit + 10) >>> 0]));
+    expect(nodes.map(({ totem }) => totem.ringId)).toEqual([ringId, ringId, ringId]);
+  },
+);

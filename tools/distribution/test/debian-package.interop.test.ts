@@ -192,6 +192,12 @@ describe("the Debian package", () => {
     );
   });
 
+  it("recommends the compression libraries that Node lacks, so that apt keeps them", () => {
+    const recommended = execFileSync("dpkg-deb", ["--field", file, "Recommends"], { encoding: "utf8" });
+    for (const name of ["libbz2-1.0", "liblz4-1", "liblzma5", "liblzo2-2"])
+      expect(recommended).toContain(name);
+  });
+
   it("has a logrotate rule that asks for no executable memory, which logrotate.service would refuse", () => {
     const rule = readFileSync(join(system, "etc/logrotate.d/corosync"), "utf8");
     const script = /postrotate\n(.*)endscript/s

@@ -70,7 +70,9 @@ it(
         await expect(tool("doctor")).rejects.toThrow();
       });
       expect(everyday).toEqual([]);
-      const reloaded = ["authkey", "corosync.conf", "uidgid.d"].map((name) => `/etc/corosync/${name}`);
+      const reloaded = ["authkey", "corosync.conf", "corosync.conf.committed", "uidgid.d"].map(
+        (name) => `/etc/corosync/${name}`,
+      );
       expect(await filesDuring(() => tool("cfgtool", "-R"))).toEqual([...reloaded, LOG]);
       expect(programPages(pid)).toEqual(atStart);
     }),

@@ -112,9 +112,10 @@ it("encryption is not reported until every node has the key", { timeout: 120_000
     rmSync(join(lab.host(2).directory, "etc/authkey"));
     expect(await tool(host, "cfgtool", "-R")).toMatch(/^failed.*still not encrypted.*by node 2/s);
     expect(await cipher()).toContain("= none");
-    for (const one of lab.hosts)
-      expect(await tool(one, "doctor")).toMatch(/^Cause: .*is not encrypted.*node 2/m);
-    expect(await tool(host, "doctor")).not.toMatch(/authkey on the disk of node 1|on node 1.* says/);
+    const diagnosis = await tool(host, "doctor");
+    expect(diagnosis).toMatch(/^Cause: .*is not encrypted.*by node 2/m);
+    expect(diagnosis).not.toMatch(/disk of this node|on this node says/);
+    expect(await tool(lab.host(2), "doctor")).toMatch(/^Cause: .*is not encrypted.*by this node/m);
     const exporter = host.spawn([...toolCommand("ts", "corosync-exporter"), "--listen", "127.0.0.1:9665"]);
     const metrics = () =>
       host.run([

@@ -131,7 +131,7 @@ describe("FileTarget", () => {
     renameSync(path, `${path}.1`);
     mkdirSync(path);
     target.reopen();
-    expect(events).toEqual(["failed: Is a directory (21)"]);
+    await waitFor(() => expect(events).toEqual(["failed: Is a directory (21)"]));
     target.write("two");
     await waitFor(() => expect(readFileSync(`${path}.1`, "utf8")).toBe("one\ntwo\n"));
     expect(events).toHaveLength(1);

@@ -17,6 +17,8 @@ const FILE_MODE = 0o666;
 const TEST_FLAGS = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
 /** Bytes that may wait for a slow terminal, pipe or disk. */
 const QUEUE_LIMIT_BYTES = 1024 * 1024;
+/** About as many lines as fill that queue. */
+const HELD_LINES_MAX = 10_000;
 
 /** How long a target that cannot be written waits before it is tried again, in milliseconds. */
 const RETRY_MS = 1_000;
@@ -52,6 +54,8 @@ export class FileTarget implements LineTarget {
   #state: TargetState = "working";
   #file: FileState = "current";
   #retry: NodeJS.Timeout | null = null;
+  /** The test of the path before it is reopened, and the lines that wait for it: logrotate may remove the old file. */
+  #test: { readonly lines: string[]; readonly done: Promise<void> } | null = null;
 
   /** @param file an open descriptor, or a path to append to. @throws when the path cannot be opened */
   constructor(file: number | string, reports: TargetReports, limits: TargetLimits = {}) {
@@ -78,14 +82,22 @@ export class FileTarget implements LineTarget {
 
   /** Queues a line. Lines that arrive after `close`, such as another target's status reports, are discarded. */
   write(line: string): void {
-    if (this.#state !== "closed") this.#stream.write(`${line}\n`);
+    if (this.#state === "closed") return;
+    if (this.#test === null) this.#stream.write(`${line}\n`);
+    else if (this.#test.lines.length < HELD_LINES_MAX) this.#test.lines.push(line);
+    else this.#dropped++;
   }
 
   /** Reopens the path, since the file may have been renamed. Until that succeeds, lines go to the old file. */
   reopen(): void {
-    if (this.#path === null || this.#state === "closed") return;
+    if (this.#path === null || this.#state === "closed" || this.#test !== null) return;
     if (this.#file === "current") this.#file = "stale";
-    void this.#reopen(this.#path);
+    const lines: string[] = [];
+    const done = this.#reopen(this.#path).then(() => {
+      this.#test = null;
+      for (const line of lines) this.#stream.write(`${line}\n`);
+    });
+    this.#test = { lines, done };
   }
 
   async #reopen(path: string): Promise<void> {
@@ -96,7 +108,6 @@ export class FileTarget implements LineTarget {
       this.#failed(error);
       return;
     }
-    if (this.#state === "closed") return;
     this.#file = "reopening";
     this.#stream.once("ready", () => {
       this.#file = "current";
@@ -111,17 +122,23 @@ export class FileTarget implements LineTarget {
     if (this.#retry !== null) clearTimeout(this.#retry);
     await new Promise<void>((resolve) => {
       const timer = setTimeout(() => {
-        this.#stream.destroy();
+        // A test that is still waiting for the disk needs the stream, and ends it afterwards.
+        if (this.#test === null) this.#stream.destroy();
         resolve();
       }, deadlineMs);
       this.#stream.once("close", () => {
         clearTimeout(timer);
         resolve();
       });
-      // A stream that is ended before it has reopened its file never writes its queued lines.
-      if (this.#file === "reopening") this.#stream.once("ready", () => this.#stream.end());
-      else this.#stream.end();
+      void this.#end();
     });
+  }
+
+  async #end(): Promise<void> {
+    await this.#test?.done;
+    // A stream that is ended before it has reopened its file never writes its queued lines.
+    if (this.#file === "reopening") this.#stream.once("ready", () => this.#stream.end());
+    else this.#stream.end();
   }
 
   #failed(error: unknown): void {

@@ -1,6 +1,6 @@
 import { StatisticsMap } from "@corosync/cmap/internal";
 import { BARE_ENVELOPE } from "@corosync/crypto/internal";
-import { bigValue } from "@corosync/icmap/internal";
+import { bigValue, plainValue } from "@corosync/icmap/internal";
 import { KnetCore, type KnetTopology } from "@corosync/knet";
 import { createCompression } from "@corosync/knet/internal";
 import { describe, expect, it } from "vitest";
@@ -41,7 +41,10 @@ function open() {
   const core = new KnetCore(topology([1, 2]), BARE_ENVELOPE, compression, {
     now: () => 0,
     fillRandom: () => undefined,
-    send: () => false,
+    send: (link, hostIds, { count }, refused) => {
+      if (link === 1) refused(hostIds[0]!, count, "EPERM");
+      return false;
+    },
     deliver: () => undefined,
     reachable: () => undefined,
     oneWay: () => undefined,
@@ -74,6 +77,23 @@ describe("the statistics of knet (spec knet 14)", () => {
     expect(pings()).toEqual(bigValue("u64", 1n));
     map.set("stats.clear.knet");
     expect(pings()).toEqual(bigValue("u64", 0n));
+  });
+
+  it("count the datagrams that this machine refuses to send", () => {
+    const { core, map } = open();
+    core.tick();
+    expect(map.get("stats.knet.node2.link0.tx_total_errors")).toEqual(bigValue("u64", 0n));
+    expect(map.get("stats.knet.node2.link1.tx_total_errors")).toEqual(bigValue("u64", 1n));
+  });
+
+  it("keep only the state of each link when cleared, as in C", () => {
+    const { core, map } = open();
+    core.tick();
+    core.hosts.get(2)!.links[0]!.answered(0, 5);
+    map.set("stats.clear.knet");
+    const keys = keysOf(map, "").map((line) => line.split(" ")[0]!);
+    const kept = keys.filter((key) => Number(plainValue(map.get(key)!)) !== 0);
+    expect(kept.filter((key) => !/\.(enabled|connected|mtu)$/.test(key))).toEqual([]);
   });
 
   it("are added and removed with the links", () => {

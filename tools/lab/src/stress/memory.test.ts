@@ -18,7 +18,7 @@ describe("checkMemory", () => {
 
   it.each([
     ["a leak", { leakedBytes: 100 }, "100 ± 0 bytes more with each change"],
-    ["too much memory at rest", { residentBytes: 121e6 }, "121.0 MB resident"],
+    ["too much memory at rest", { residentBytes: 157e6 }, "157.0 MB resident"],
     ["a run that is too short", { changes: 1200 }, "1200 membership changes are too few"],
   ])("fails on %s", (_what, run, text) => {
     expect(checkMemory(daemonLog(run))).toEqual({ passed: false, text: expect.stringContaining(text) });

@@ -15,7 +15,8 @@ export const WARM_UP_CHANGES = 1050;
 const MIN_MEASURED_CHANGES = 700;
 /** A leak would cost more than 100 bytes: an object and its table entry. */
 const MAX_BYTES_PER_CHANGE = 60;
-const MAX_IDLE_BYTES = 120e6;
+/** 1.1 times the 142 MB of a C daemon whose memory is locked. */
+const MAX_IDLE_BYTES = 156e6;
 
 interface MemorySample {
   /** The membership changes before the sample. */

@@ -8,7 +8,7 @@ import { checkFile } from "./load-config.ts";
 async function findings(line: string, files: Readonly<Record<string, string>>): Promise<string[]> {
   const hostRoot = mkdtempSync(join(tmpdir(), "sbd-"));
   onTestFinished(() => rmSync(hostRoot, { recursive: true }));
-  const text = `totem {\n${line}\nversion: 2\n}\nnodelist {\nnode {\nname: a\nnodeid: 1\nring0_addr: 127.0.0.1\n}\n}\n`;
+  const text = `totem {\n${line}\nversion: 2\n}\nnodelist {\nnode {\nname: a\nnodeid: 1\nring0_addr: 127.0.0.1\nring1_addr: 127.0.0.2\n}\n}\n`;
   for (const [name, content] of Object.entries({ ...files, "corosync.conf": text })) {
     mkdirSync(dirname(join(hostRoot, name)), { recursive: true });
     writeFileSync(join(hostRoot, name), content);
@@ -35,5 +35,31 @@ describe("trust_port_unreachable beside sbd", () => {
     expect(await findings("trust_port_unreachable: yes", { "proc/77/comm": "usbd\n" })).toEqual([]);
     for (const line of ["trust_port_unreachable: no", ""])
       expect(await findings(line, { "etc/default/sbd": "" })).toEqual([]);
+  });
+});
+
+it("warns of libqb's setting for socket files, unless the daemon creates such files", async () => {
+  const files = { "etc/libqb/force-filesystem-sockets": "" };
+  expect(await findings("", files)).toEqual([expect.stringMatching(/^warning.*force-filesystem-sockets/)]);
+  expect(await findings("}\nsystem {\nipc_socket_dir: /tmp\n}\ntotem {", files)).toEqual([]);
+});
+
+describe("a 0 that selects the default", () => {
+  const priority = (link: number, value: number) =>
+    `interface {\nlinknumber: ${link}\nknet_link_priority: ${value}\n}\n`;
+  const same = "4: totem.interface.0.knet_link_priority is 0, which has the same effect as 1";
+
+  it.each([
+    [
+      "is a warning if it makes two link priorities equal",
+      priority(0, 0) + priority(1, 1),
+      [`warning ${same}`],
+    ],
+    ["is a warning if the other link has the default priority", priority(0, 0), [`warning ${same}`]],
+    ["is a note if the order of the links is kept", priority(0, 0) + priority(1, 2), [`note ${same}`]],
+    ["is a note for a timer", "join: 0", ["note 2: totem.join is 0, which has the same effect as 50"]],
+    ["is told from a 0 that takes effect", "token_warning: 0\ntoken_coefficient: 0\nknet_mtu: 0", []],
+  ])("%s", async (_title, lines, wanted) => {
+    expect(await findings(lines, {})).toEqual(wanted);
   });
 });
