@@ -72,14 +72,16 @@ it("memory levels off under client connections, reloads and link failures, and s
       const now = part();
       anonymous[now] = Math.min(anonymous[now] ?? Number.POSITIVE_INFINITY, megabytes(ours.pid, "RssAnon"));
       await tool("corosync-cfgtool", "-R");
-      for (let i = 0; i < 10; i++) await tool("corosync-quorumtool", "-l");
-      lab.writeConfig({ ...CONFIG, tokenTimeoutMs: 5000 + 100 * (count % 2) }, [1]);
+      await host.run(["sh", "-ec", "for i in 1 2 3 4 5; do /usr/sbin/corosync-quorumtool -l; done"]);
+      lab.writeConfig({ ...CONFIG, tokenTimeoutMs: 3000 + 100 * (count % 2) }, [1]);
     }),
-    repeat(async () => {
-      await host.loseFrom(lab.host(2).address);
-      await waitFor(async () => (await statistic("knet.node2.link0.connected")) === 0);
+    repeat(async (count) => {
+      // A failure of the link in use holds up the clients until C has noticed it.
+      const link = count % 8 === 0 ? 0 : 1;
+      await host.loseFrom(link === 0 ? lab.host(2).address : lab.identity.linkAddress(2, link));
+      await waitFor(async () => (await statistic(`knet.node2.link${link}.connected`)) === 0);
       await host.loseNothing();
-      await waitFor(async () => (await statistic("knet.node2.link0.connected")) === 1);
+      await waitFor(async () => (await statistic(`knet.node2.link${link}.connected`)) === 1);
     }),
   ]);
   const underLoad = resident();
