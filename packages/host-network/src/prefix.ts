@@ -1,4 +1,3 @@
-import { BlockList } from "node:net";
 import { endianness } from "node:os";
 
 /** A range of IP addresses, as in `192.0.2.0/24`. */
@@ -7,15 +6,6 @@ export interface Prefix {
   readonly address: string;
   /** The number of leading bits that all addresses of the range share. */
   readonly prefixBits: number;
-}
-
-/** Whether an address is in a range of its own family. */
-export function covers({ address, prefixBits }: Prefix, other: string): boolean {
-  const family = familyOf(address);
-  if (family !== familyOf(other)) return false;
-  const range = new BlockList();
-  range.addSubnet(address, prefixBits, family);
-  return range.check(other, family);
 }
 
 export function familyOf(address: string): "ipv4" | "ipv6" {
