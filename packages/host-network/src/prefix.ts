@@ -1,4 +1,3 @@
-import { BlockList } from "node:net";
 import { endianness } from "node:os";
 
 /** A range of IP addresses, as in `192.0.2.0/24`. */
@@ -7,15 +6,6 @@ export interface Prefix {
   readonly address: string;
   /** The number of leading bits that all addresses of the range share. */
   readonly prefixBits: number;
-}
-
-/** Whether an address is in a range of its own family. */
-export function covers({ address, prefixBits }: Prefix, other: string): boolean {
-  const family = familyOf(address);
-  if (family !== familyOf(other)) return false;
-  const range = new BlockList();
-  range.addSubnet(address, prefixBits, family);
-  return range.check(other, family);
 }
 
 export function familyOf(address: string): "ipv4" | "ipv6" {
@@ -35,4 +25,18 @@ export function addressOfHex(hex: string): string {
   if (bytes.length === 4) return (endianness() === "LE" ? bytes.reverse() : bytes).join(".");
   // A URL shortens the address as inet_ntop does.
   return new URL(`http://[${hex.match(/.{4}/g)!.join(":")}]`).hostname.slice(1, -1);
+}
+
+/** The 4 or 16 bytes of a numeric address without a zone. */
+export function bytesOf(address: string): Uint8Array {
+  if (familyOf(address) === "ipv4") return Uint8Array.from(address.split("."), Number);
+  // A URL writes an embedded IPv4 address in hexadecimal.
+  const halves = new URL(`http://[${address}]`).hostname.slice(1, -1).split("::");
+  const [head = "", tail = ""] = halves.map((half) =>
+    half
+      .split(":")
+      .map((group) => group.padStart(4, "0"))
+      .join(""),
+  );
+  return Buffer.from(head + tail.padStart(32 - head.length, "0"), "hex");
 }

@@ -1,4 +1,5 @@
 import { closeSync, constants, openSync } from "node:fs";
+import { open } from "node:fs/promises";
 import { resolve } from "node:path";
 import { strerrorWithNumber } from "@corosync/codec/internal";
 import { pino } from "pino";
@@ -12,8 +13,12 @@ export interface LineTarget {
 
 /** The mode that C uses for log files. The umask restricts it. */
 const FILE_MODE = 0o666;
+/** Opens a file for appending, and creates it if necessary. Fails for a pipe that has no reader. */
+const TEST_FLAGS = constants.O_WRONLY | constants.O_APPEND | constants.O_CREAT | constants.O_NONBLOCK;
 /** Bytes that may wait for a slow terminal, pipe or disk. */
 const QUEUE_LIMIT_BYTES = 1024 * 1024;
+/** About as many lines as fill that queue. */
+const HELD_LINES_MAX = 10_000;
 
 /** How long a target that cannot be written waits before it is tried again, in milliseconds. */
 const RETRY_MS = 1_000;
@@ -49,6 +54,8 @@ export class FileTarget implements LineTarget {
   #state: TargetState = "working";
   #file: FileState = "current";
   #retry: NodeJS.Timeout | null = null;
+  /** The test of the path before it is reopened, and the lines that wait for it: logrotate may remove the old file. */
+  #test: { readonly lines: string[]; readonly done: Promise<void> } | null = null;
 
   /** @param file an open descriptor, or a path to append to. @throws when the path cannot be opened */
   constructor(file: number | string, reports: TargetReports, limits: TargetLimits = {}) {
@@ -57,7 +64,7 @@ export class FileTarget implements LineTarget {
     this.#reports = reports;
     this.#retryMs = limits.retryMs ?? RETRY_MS;
     // The stream opens the file asynchronously, but a bad path must be reported at once.
-    if (this.#path !== null) tryOpening(this.#path);
+    if (this.#path !== null) closeSync(openSync(this.#path, TEST_FLAGS, FILE_MODE));
     this.#stream = pino.destination({
       dest: this.#path ?? file,
       mode: FILE_MODE,
@@ -75,16 +82,28 @@ export class FileTarget implements LineTarget {
 
   /** Queues a line. Lines that arrive after `close`, such as another target's status reports, are discarded. */
   write(line: string): void {
-    if (this.#state !== "closed") this.#stream.write(`${line}\n`);
+    if (this.#state === "closed") return;
+    if (this.#test === null) this.#stream.write(`${line}\n`);
+    else if (this.#test.lines.length < HELD_LINES_MAX) this.#test.lines.push(line);
+    else this.#dropped++;
   }
 
   /** Reopens the path, since the file may have been renamed. Until that succeeds, lines go to the old file. */
   reopen(): void {
-    if (this.#path === null || this.#state === "closed") return;
+    if (this.#path === null || this.#state === "closed" || this.#test !== null) return;
     if (this.#file === "current") this.#file = "stale";
+    const lines: string[] = [];
+    const done = this.#reopen(this.#path).then(() => {
+      this.#test = null;
+      for (const line of lines) this.#stream.write(`${line}\n`);
+    });
+    this.#test = { lines, done };
+  }
+
+  async #reopen(path: string): Promise<void> {
     try {
       // Test the path first, because the stream does not survive repeated failures to open it.
-      tryOpening(this.#path);
+      await (await open(path, TEST_FLAGS, FILE_MODE)).close();
     } catch (error) {
       this.#failed(error);
       return;
@@ -94,7 +113,7 @@ export class FileTarget implements LineTarget {
       this.#file = "current";
       this.#succeeded();
     });
-    this.#stream.reopen(this.#path);
+    this.#stream.reopen(path);
   }
 
   async close(deadlineMs: number): Promise<void> {
@@ -103,17 +122,23 @@ export class FileTarget implements LineTarget {
     if (this.#retry !== null) clearTimeout(this.#retry);
     await new Promise<void>((resolve) => {
       const timer = setTimeout(() => {
-        this.#stream.destroy();
+        // A test that is still waiting for the disk needs the stream, and ends it afterwards.
+        if (this.#test === null) this.#stream.destroy();
         resolve();
       }, deadlineMs);
       this.#stream.once("close", () => {
         clearTimeout(timer);
         resolve();
       });
-      // A stream that is ended before it has reopened its file never writes its queued lines.
-      if (this.#file === "reopening") this.#stream.once("ready", () => this.#stream.end());
-      else this.#stream.end();
+      void this.#end();
     });
+  }
+
+  async #end(): Promise<void> {
+    await this.#test?.done;
+    // A stream that is ended before it has reopened its file never writes its queued lines.
+    if (this.#file === "reopening") this.#stream.once("ready", () => this.#stream.end());
+    else this.#stream.end();
   }
 
   #failed(error: unknown): void {
@@ -145,10 +170,4 @@ export class FileTarget implements LineTarget {
     // If the report itself was dropped, keep the count and report it later.
     this.#dropped = this.#dropped > count ? count : 0;
   }
-}
-
-/** Opens a file for appending, creating it if necessary, and closes it. Fails for a pipe that has no reader. */
-function tryOpening(path: string): void {
-  const { O_WRONLY, O_APPEND, O_CREAT, O_NONBLOCK } = constants;
-  closeSync(openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NONBLOCK, FILE_MODE));
 }
