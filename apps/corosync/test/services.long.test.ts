@@ -1,8 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
-import { defineService } from "@corosync/service";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
@@ -53,10 +51,7 @@ describe("a service section", () => {
   it("loads a service that multicasts on the ring, and unloads it at shutdown", async () => {
     const file = join(sandbox.path, "echo.mjs");
     writeFileSync(file, ECHO);
-    sandbox.configure({
-      logging: "to_stderr: yes",
-      more: `service {\nname: ${file}\nword: hello\nstart_wait: 60000\n}`,
-    });
+    sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\nword: hello\n}` });
     const daemon = start();
     await daemon.logged(READY);
     await daemon.logged("notice  [ECHO  ] heard node 1, hello");
@@ -67,34 +62,13 @@ describe("a service section", () => {
     expect(stderr).toContain("notice  [SERV  ] Service engine unloaded: echo service\n");
   });
 
-  it("does not keep the daemon from its ring while it loads, and its calls wait", async () => {
-    const [file, gate] = [join(sandbox.path, "slow.mjs"), join(sandbox.path, "gate")];
-    const common = { name: "slow", id: 20, requireQuorum: true };
-    writeFileSync(
-      file,
-      `import { existsSync } from "node:fs";
-      import { defineService } from "${new URL("../../../packages/service/dist/index.js", import.meta.url)}";
-      while (!existsSync("${gate}")) await new Promise((resolve) => setTimeout(resolve, 10));
-      export const service = defineService({ ...${JSON.stringify(common)}, initial: () => ({}), commands: { one: () => 1 } });`,
-    );
-    sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\nstart_wait: 1\n}` });
-    await start().logged(READY);
-    await using cluster = await connect({ socketDirectory: sandbox.path });
-    const service = defineService({ ...common, initial: () => ({}), commands: { one: () => 0 } });
-    const answer = cluster.service(service).one();
-    const { services } = await cluster.health({ timeoutMs: 60_000 });
-    expect(services).toMatchObject([{ name: "module:1", state: "joining" }]);
-    writeFileSync(gate, "");
-    expect(await answer).toBe(1);
-  });
-
   it("does not block shutdown while it loads", async () => {
     const file = join(sandbox.path, "waits.mjs");
     writeFileSync(
       file,
       'console.error("waits");\nsetInterval(() => {}, 1000);\nawait new Promise(() => {});\n',
     );
-    sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\nstart_wait: 60000\n}` });
+    sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\n}` });
     const daemon = start();
     await daemon.logged("waits");
     daemon.signal("SIGTERM");

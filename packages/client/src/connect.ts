@@ -8,7 +8,6 @@ import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import { Cmap, Pload } from "./cmap.ts";
 import { type ClusterEvent, Connections, type OpenConnection } from "./connections.ts";
 import { Cpg } from "./cpg.ts";
-import { openModuleService } from "./loading-modules.ts";
 import { Membership, type MembershipOptions } from "./membership/membership.ts";
 import { type MembershipRecord, readMembershipHistory } from "./membership/membership-history.ts";
 import { type Health, HealthMonitor, type HealthOptions, type ReadinessCheck } from "./monitoring/health.ts";
@@ -111,10 +110,8 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
   const socketDirectory = options.socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
   const open = options.open ?? streams(socketDirectory);
   const serviceNames = options.services ?? SERVICES;
-  const addedServices = new Set<string>();
   const connections = new Connections({
-    open: (service, signal) =>
-      addedServices.has(service) ? openModuleService(open, service, signal) : open(service, signal),
+    open,
     waitUntilReady,
     reconnect: reconnectOptions(reconnect),
   });
@@ -157,10 +154,7 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     },
     maxReconnectDelayMs: connections.maxReconnectDelayMs,
     connectOptions: options.open ? null : socketOptions,
-    service: ({ ipcName, createClient }) => {
-      addedServices.add(ipcName);
-      return createClient(connections.of(ipcName));
-    },
+    service: ({ ipcName, createClient }) => createClient(connections.of(ipcName)),
     on: (type, listener, listen) => connections.listeners.on(type, listener, listen),
     beforeClose: (hook) => {
       hooks.add(hook);

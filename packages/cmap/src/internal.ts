@@ -9,10 +9,5 @@ export { ClientStatistics } from "./statistics/client-statistics.ts";
 export { ScheduleMisses } from "./statistics/schedule-misses.ts";
 export { type ClearSubject, count, type Statistic, StatisticsMap } from "./statistics/statistics-map.ts";
 export { type NodeStatus, parseExits, parseNodeStatus } from "./status/node-status.ts";
-export {
-  LOADING_MODULE_PREFIX,
-  SERVICE_STATES,
-  SERVICE_STATUS_PREFIX,
-  type ServiceStatus,
-} from "./status/service-status.ts";
+export { SERVICE_STATES, SERVICE_STATUS_PREFIX, type ServiceStatus } from "./status/service-status.ts";
 export { nodesFromMap, STATUS_KEYS, servicesFromMap, statusFromMaps } from "./status/status-from-maps.ts";

@@ -1,7 +1,7 @@
 import { isAbsolute } from "node:path";
 import { pathToFileURL } from "node:url";
 import { CsError, type ServiceEngine, type ServicePackage } from "@corosync/service";
-import { createEngineOf, type LateService } from "@corosync/service/internal";
+import { createEngineOf } from "@corosync/service/internal";
 import { loadServiceModule } from "@corosync/service/internal/load";
 
 /** The URL or absolute path of a module that exports `service`, such as `import.meta.resolve("./votes.js")`. */
@@ -56,7 +56,7 @@ function checkSource(
 }
 
 /**
- * Returns `own`, the engines of the entries, and the entries whose modules are still loading.
+ * Returns `own` and the engines of the entries.
  * @param abandoned aborts if the node fails to start, and ends the processes of its services
  * @throws Error that names the entry which cannot be loaded
  */
@@ -65,22 +65,20 @@ export async function loadServices(
   own: readonly ServiceEngine[],
   builtIn: readonly ServiceEngine[],
   abandoned: AbortSignal,
-): Promise<(ServiceEngine | LateService)[]> {
+): Promise<ServiceEngine[]> {
   const engines = [...own];
-  const late: LateService[] = [];
   for (const [index, { service: source, settings }] of entries.entries()) {
     try {
       const isModule = typeof source === "string";
       const keys = new Map(Object.entries(settings));
-      const loaded = isModule ? await loadServiceModule(source, keys, abandoned) : { service: source };
+      const service = isModule ? await loadServiceModule(source, keys, abandoned) : source;
       const nameInErrors = isModule ? source : "it";
-      if ("late" in loaded) late.push(loaded.late);
-      else engines.push(createEngineOf(loaded.service, nameInErrors, keys, [...builtIn, ...engines]));
+      engines.push(createEngineOf(service, nameInErrors, keys, [...builtIn, ...engines]));
     } catch (cause) {
       throw new Error(`services[${index}]: ${cause instanceof Error ? cause.message : cause}`, { cause });
     }
   }
-  return [...engines, ...late];
+  return engines;
 }
 
 export function notLoaded(service: string): CsError {

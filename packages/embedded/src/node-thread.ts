@@ -99,12 +99,10 @@ export async function connectThread(
   }
   const open = (service: string) => {
     if (!runs) return Promise.reject(ended(`connect to ${service}`));
+    if (!services?.includes(service)) return Promise.reject(notLoaded(service));
     const { port1, port2 } = new MessageChannel();
     post({ type: "connect", service, port: port2 });
-    const connecting = connectPort(port1, service);
-    if (services?.includes(service)) return connecting;
-    // Only the thread knows whether a slow module has provided the service since. If not, it closes the port.
-    return connecting.catch(() => Promise.reject(notLoaded(service)));
+    return connectPort(port1, service);
   };
   return await connectNode(
     { open, ...(signal && { signal }) },

@@ -61,12 +61,8 @@ program.on("message", async (message: ToThread) => {
 
 function serve(node: PeerNode): void {
   program.on("message", (message: ToThread) => {
-    if (message.type === "store") node.serveStore(message.port);
-    else if (message.type === "connect") {
-      const server = servers.get(message.service);
-      if (server === undefined) message.port.close();
-      else server.accept(message.port);
-    }
+    if (message.type === "connect") servers.get(message.service)?.accept(message.port);
+    else if (message.type === "store") node.serveStore(message.port);
   });
   // When the ring has failed there is nothing left to do here, and the thread ends.
   program.unref();

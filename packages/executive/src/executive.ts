@@ -10,7 +10,7 @@ import {
   type ServiceStorage,
   type SyncCallbacks,
 } from "@corosync/service";
-import { ACCEPTED, FLOW_CONTROL, memoryStorage, refuseTaken } from "@corosync/service/internal";
+import { ACCEPTED, FLOW_CONTROL, memoryStorage } from "@corosync/service/internal";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
 import { MemberKeys } from "./map-keys.ts";
@@ -55,8 +55,6 @@ export interface ExecutiveOptions {
   readonly interfaces?: (nodeId: number) => string;
   /** Notified when clients connect and disconnect. */
   readonly clients?: ClientObserver;
-  /** Whether services may yet be added. The other nodes are told so in each synchronization. Default: false. */
-  readonly isLoading?: () => boolean;
 }
 
 /** Opens one transport for a service's listening name. */
@@ -76,12 +74,6 @@ export interface Executive {
   readonly synchronizing: boolean;
   /** Lets clients of all services connect through one more transport. */
   serve(listen: Listen): Promise<void>;
-  /**
-   * Starts a service of `defineService` while the executive is not synchronizing. It takes part from the next ring on.
-   * Resolves when clients can connect to it.
-   * @throws Error at once if it refuses to start, or its id or name is in use
-   */
-  add(engine: ServiceEngine): Promise<void>;
   /** Calls `listener` after each completed synchronization. Returns a function that removes the listener. */
   onSynchronized(listener: (ring: ConfigurationChange) => void): () => void;
   /**
@@ -122,8 +114,6 @@ class RunningExecutive implements Executive {
   /** The loaded engines, sorted by id. */
   readonly #engines: ServiceEngine[] = [];
   readonly #endpoints: ServiceEndpoint[] = [];
-  readonly #transports: Listen[] = [];
-  readonly #syncCallbacks = new Map<number, SyncCallbacks>();
   readonly #listeners = new Set<(ring: ConfigurationChange) => void>();
   #synchronizing = true;
   #queueFull = false;
@@ -156,7 +146,9 @@ class RunningExecutive implements Executive {
       for (const timers of this.#timers.values()) timers.cancelAll();
       throw error;
     }
-    this.#enlistEngines();
+    this.#engines.sort((a, b) => a.id - b.id);
+    const callbacks = new Map<number, SyncCallbacks>();
+    for (const { id, sync } of this.#engines) if (sync !== null) callbacks.set(id, sync);
     const group = totem.join(SYNC_GROUP, {
       deliver: (nodeId, message) => this.#sync.deliver(nodeId, message),
     });
@@ -168,7 +160,7 @@ class RunningExecutive implements Executive {
         malformed: (nodeId, reason) =>
           this.#rareLog.write("SYNC", "warning", `node ${nodeId}`, `from node ${nodeId}: ${reason}`),
       },
-      this.#syncCallbacks,
+      callbacks,
     );
     totem.onQueueLevel(() => this.#updateFlowControl());
     this.#updateFlowControl();
@@ -183,39 +175,11 @@ class RunningExecutive implements Executive {
   }
 
   async serve(listen: Listen): Promise<void> {
-    // The loop also reaches the endpoints that are added while it waits.
-    for (const endpoint of this.#endpoints) await this.#listen(listen, endpoint);
-    this.#transports.push(listen);
-  }
-
-  add(engine: ServiceEngine): Promise<void> {
-    if (this.#synchronizing)
-      invariantViolated(`the service ${engine.name} is added during a synchronization`);
-    refuseTaken(engine, this.#engines);
-    try {
-      this.#start(engine);
-    } catch (error) {
-      this.#router.remove(engine);
-      this.#timers.get(engine)?.cancelAll();
-      this.#timers.delete(engine);
-      throw error;
+    for (const endpoint of this.#endpoints) {
+      const server = await listen(endpoint.name, endpoint);
+      if (this.#closed !== null) await server.close();
+      else endpoint.attach(server);
     }
-    this.#enlistEngines();
-    this.#updateFlowControl();
-    const endpoint = this.#endpoints.find((candidate) => candidate.engine === engine);
-    const listening = this.#transports.map((listen) => endpoint && this.#listen(listen, endpoint));
-    return Promise.all(listening).then(() => undefined);
-  }
-
-  async #listen(listen: Listen, endpoint: ServiceEndpoint): Promise<void> {
-    const server = await listen(endpoint.name, endpoint);
-    if (this.#closed !== null) await server.close();
-    else endpoint.attach(server);
-  }
-
-  #enlistEngines(): void {
-    this.#engines.sort((a, b) => a.id - b.id);
-    for (const { id, sync } of this.#engines) if (sync !== null) this.#syncCallbacks.set(id, sync);
   }
 
   onSynchronized(listener: (ring: ConfigurationChange) => void): () => void {
@@ -318,7 +282,7 @@ class RunningExecutive implements Executive {
       return;
     }
     this.#ring = change;
-    this.#sync.regularConfiguration(change.members, change.ringId, this.#options.isLoading?.());
+    this.#sync.regularConfiguration(change.members, change.ringId);
   }
 
   #synchronized(): void {

@@ -1,7 +1,7 @@
 import { ByteSpan, CodecError, invariantViolated } from "@corosync/codec";
 import type { SyncCallbacks } from "@corosync/service";
 import type { RingId } from "@corosync/virtual-synchrony";
-import { decodeSyncMessage, encodeBarrier, encodeServiceBuild, type SyncMessage } from "./sync-messages.ts";
+import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";
 
 /** The maximum number of distinct services across all nodes. */
 const MAX_SERVICES = 64;
@@ -38,7 +38,7 @@ export class SyncEngine {
   /** The generation of the work that runs after tokens. Incrementing it cancels earlier work. */
   #workGeneration = 0;
 
-  /** @param local the synchronizing services of this node by id. One may be added between synchronizations. */
+  /** @param local the synchronizing services of this node by id */
   constructor(
     readonly environment: SyncEnvironment,
     readonly local: ReadonlyMap<number, SyncCallbacks>,
@@ -55,18 +55,15 @@ export class SyncEngine {
     }
   }
 
-  /**
-   * Starts the synchronization for a newly installed ring.
-   * @param isLoading whether this node may yet add services
-   */
-  regularConfiguration(members: readonly number[], ringId: RingId, isLoading = false): void {
+  /** Starts the synchronization for a newly installed ring. */
+  regularConfiguration(members: readonly number[], ringId: RingId): void {
     this.abort();
     this.#ringId = ringId;
     this.#members = members;
     this.#services = [...this.local.keys()].sort((a, b) => a - b);
     this.#round = 0;
     this.#phase = "build";
-    const build = new ByteSpan(encodeServiceBuild(ringId, this.#services, isLoading));
+    const build = new ByteSpan(encodeServiceBuild(ringId, this.#services));
     this.#work(() => this.environment.multicast(build));
     for (const service of this.#services) {
       const before = this.#transitional.get(service) ?? [];
@@ -99,7 +96,7 @@ export class SyncEngine {
     if (decoded === null) this.environment.malformed(nodeId, "unknown synchronization message");
     else if (!sameRing(decoded.ringId, this.#ringId)) return;
     else if (decoded.kind === "barrier") this.#barrierDelivered(nodeId, decoded.ringId);
-    else this.#buildDelivered(nodeId, decoded);
+    else this.#buildDelivered(nodeId, decoded.ringId, decoded.services);
   }
 
   /** The callbacks of the service whose round it is, if this node has it. */
@@ -108,8 +105,7 @@ export class SyncEngine {
     return id === undefined ? undefined : this.local.get(id);
   }
 
-  #buildDelivered(nodeId: number, build: Extract<SyncMessage, { kind: "serviceBuild" }>): void {
-    const { ringId, services, isLoading } = build;
+  #buildDelivered(nodeId: number, ringId: RingId, services: readonly number[]): void {
     if (this.#phase !== "build") return;
     const union = new Set([...this.#services, ...services]);
     if (union.size > MAX_SERVICES) {
@@ -118,8 +114,6 @@ export class SyncEngine {
       return;
     }
     this.#services = [...union].sort((a, b) => a - b);
-    for (const [id, callbacks] of this.local)
-      if (isLoading && !services.includes(id)) callbacks.memberLoading?.(nodeId);
     this.#noteHeard(nodeId);
     if (this.#hasHeardAll) this.#enterRound(ringId);
   }

@@ -19,8 +19,6 @@ export const serviceBuildLayout = struct("sync service build", 552, {
   count: [32, i32],
 });
 const SERVICES_AT = 40;
-/** A node that is still loading a module writes this mark, "LOAD", into padding that C fills with zeros and ignores. */
-const LOADING = { at: 36, mark: 0x4441_4f4c } as const;
 
 /** Encodes a barrier, which ends this node's part in a round. The total order implies which service it is for. */
 export function encodeBarrier(ringId: RingId): Uint8Array {
@@ -30,14 +28,9 @@ export function encodeBarrier(ringId: RingId): Uint8Array {
 }
 
 /** Encodes the list of this node's synchronizing services, in ascending order of id. */
-export function encodeServiceBuild(
-  ringId: RingId,
-  services: readonly number[],
-  isLoading = false,
-): Uint8Array {
+export function encodeServiceBuild(ringId: RingId, services: readonly number[]): Uint8Array {
   const bytes = serviceBuildLayout.encode({ ringId, count: services.length });
   const view = new DataView(bytes.buffer);
-  if (isLoading) i32.write(view, LOADING.at, LOADING.mark);
   services.forEach((id, i) => {
     i32.write(view, SERVICES_AT + i * i32.size, id);
   });
@@ -47,12 +40,7 @@ export function encodeServiceBuild(
 
 export type SyncMessage =
   | { readonly kind: "barrier"; readonly ringId: RingId }
-  | {
-      readonly kind: "serviceBuild";
-      readonly ringId: RingId;
-      readonly services: readonly number[];
-      readonly isLoading?: true;
-    };
+  | { readonly kind: "serviceBuild"; readonly ringId: RingId; readonly services: readonly number[] };
 
 /**
  * Reads either message; null for one of another kind.
@@ -66,7 +54,5 @@ export function decodeSyncMessage(message: ByteSpan): SyncMessage | null {
   const { ringId, count } = serviceBuildLayout.decodeSpan(message);
   if (count < 0 || count > MAX_LISTED_SERVICES)
     throw new CodecError("sync service build", "count", `${count} is not in 0..${MAX_LISTED_SERVICES}`);
-  const services = list(i32, message.subarray(), SERVICES_AT, count);
-  const isLoading = message.i32(LOADING.at) === LOADING.mark;
-  return { kind: "serviceBuild", ringId, services, ...(isLoading && { isLoading }) };
+  return { kind: "serviceBuild", ringId, services: list(i32, message.subarray(), SERVICES_AT, count) };
 }

@@ -55,8 +55,7 @@ function engineFault(engine: unknown): string | null {
   return null;
 }
 
-/** @throws Error if one of `others` has the id or a name of the engine */
-export function refuseTaken(engine: ServiceEngine, others: readonly ServiceEngine[]): void {
+function refuseTaken(engine: ServiceEngine, others: readonly ServiceEngine[]): void {
   for (const other of others) {
     if (other.id === engine.id) throw new Error(`its id ${engine.id} is already used by ${other.name}`);
     if (other.name === engine.name) throw new Error(`a service named ${other.name} is already loaded`);

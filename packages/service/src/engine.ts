@@ -34,8 +34,6 @@ export interface SyncCallbacks {
   init(start: SyncStart): void;
   /** Multicasts this node's state. Returns false if the queue is full, to be called again after the next token. */
   process(): boolean;
-  /** A member lacks the service, but is still loading a module that may provide it. */
-  memberLoading?(nodeId: number): void;
   /** A member has multicast all its state. Members that lack the service are reported too. */
   memberDone?(nodeId: number): void;
   /** Every member's state has been delivered: make it the new state. */

@@ -42,7 +42,6 @@ function reportProgress(): void {
 }
 
 async function load({ url, settings, commandTimeoutMs }: Load): Promise<void> {
-  await send({ type: "importing" });
   const { service } = await import(/* webpackIgnore: true */ url);
   const definition: ServiceDefinition | undefined = service?.definition;
   if (definition !== undefined)

@@ -3,7 +3,6 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createCpgEngine } from "@corosync/cpg";
-import type { ServiceEngine } from "@corosync/service";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { loadServices } from "./load-services.ts";
 
@@ -18,16 +17,13 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Loads packages by name, with the line of each. */
 async function load(...names: string[]) {
-  return (await loadUntil(new AbortController().signal, ...names)) as readonly ServiceEngine[];
+  return (await loadUntil(new AbortController().signal, ...names))!;
 }
 
 function loadUntil(stopped: AbortSignal, ...names: string[]) {
   const sections = names.map((name, index) => ({
     name,
-    settings: new Map([
-      ["size", "7"],
-      ["start_wait", "60000"],
-    ]),
+    settings: new Map([["size", "7"]]),
     position: { file: "corosync.conf", line: index + 3 },
   }));
   const log = (level: string, text: string) => void lines.push(`${level} ${text}`);

@@ -1,7 +1,7 @@
 import { pathToFileURL } from "node:url";
 import type { ServiceSection } from "@corosync/config";
 import { type ServiceEngine, whenAborted } from "@corosync/service";
-import { createEngineOf, isLate, type LateService } from "@corosync/service/internal";
+import { createEngineOf } from "@corosync/service/internal";
 import { loadServiceModule } from "@corosync/service/internal/load";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { SubsystemLog } from "../logging/log-system.ts";
@@ -23,23 +23,17 @@ export interface LoadServicesOptions {
 /**
  * Loads the packages that the `service` sections name, in order.
  *
- * @returns the built-in and the loaded engines, and then the services whose modules are still loading; or null if the
- *   daemon is asked to stop meanwhile
+ * @returns the built-in and the loaded engines, or null if the daemon is asked to stop before all are loaded
  * @throws DaemonExit 20, with file and line, for a package that is missing or exports no valid service
  */
-export async function loadServices(
-  options: LoadServicesOptions,
-): Promise<readonly (ServiceEngine | LateService)[] | null> {
+export async function loadServices(options: LoadServicesOptions): Promise<readonly ServiceEngine[] | null> {
   const { sections, builtIn, uid, log, stopped } = options;
   const engines = [...builtIn];
-  const late: LateService[] = [];
   const abandon = new AbortController();
   for (const section of sections) {
     const forget = whenAborted(stopped, () => abandon.abort());
     try {
-      const service = await loadEngine(section, engines, uid, abandon.signal);
-      if (isLate(service)) late.push(service);
-      else engines.push(service);
+      engines.push(await loadEngine(section, engines, uid, abandon.signal));
     } catch (error) {
       abandon.abort();
       if (stopped.aborted) return null;
@@ -51,7 +45,7 @@ export async function loadServices(
       forget();
     }
   }
-  return abandon.signal.aborted ? null : [...engines, ...late];
+  return abandon.signal.aborted ? null : engines;
 }
 
 async function loadEngine(
@@ -59,7 +53,7 @@ async function loadEngine(
   others: readonly ServiceEngine[],
   uid: number,
   abandoned: AbortSignal,
-): Promise<ServiceEngine | LateService> {
+): Promise<ServiceEngine> {
   const file = packageModule(name);
   const path = untrustedPath(file, uid);
   if (path !== null) {
@@ -70,11 +64,11 @@ async function loadEngine(
   const url = pathToFileURL(file).href;
   // This project's own services are engines, so no process has to be started to find that out.
   const loading = name.startsWith("@corosync/")
-    ? import(url).then(({ service }) => ({ service }))
+    ? import(url).then(({ service }) => service)
     : loadServiceModule(url, settings, abandoned);
-  const loaded = await loading.catch((error: unknown) => {
+  const service = await loading.catch((error: unknown) => {
     // A syntax error does not name its file.
     throw new Error(`${file}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   });
-  return "late" in loaded ? loaded.late : createEngineOf(loaded.service, file, settings, others);
+  return createEngineOf(service, file, settings, others);
 }

@@ -15,7 +15,6 @@ import {
 import { CompressionError } from "@corosync/knet";
 import type { Native } from "@corosync/native";
 import type { ServiceEngine } from "@corosync/service";
-import { isLate, type LateService } from "@corosync/service/internal";
 import {
   knet,
   type OpenTotemOptions,
@@ -136,7 +135,7 @@ async function loadMoreServices(
   builtIn: readonly ServiceEngine[],
   file: Configuration,
   { logs, stop }: DaemonContext,
-): Promise<readonly (ServiceEngine | LateService)[]> {
+): Promise<readonly ServiceEngine[]> {
   const engines = await loadServices({
     sections: file.services,
     builtIn,
@@ -146,7 +145,7 @@ async function loadMoreServices(
   });
   if (engines === null) throw stop.requested.reason;
   // Check this first: a second daemon would also find the ring's port in use, but would treat that as temporary.
-  const names = engines.flatMap((engine) => (isLate(engine) ? [] : (engine.ipcName ?? [])));
+  const names = engines.flatMap(({ ipcName }) => ipcName ?? []);
   await refuseServedNames(names, file.system.ipcSocketDirectory, logs);
   return engines.slice(builtIn.length);
 }

@@ -56,12 +56,8 @@ export async function readNodes(cmap: Cmap, signal?: AbortSignal): Promise<NodeS
 }
 
 /** Reads the `services` of a status. @throws CsError */
-export async function readDefinedServices(
-  cmap: Cmap,
-  signal: AbortSignal | undefined,
-  prefix = SERVICE_STATUS_PREFIX,
-): Promise<ServiceStatus[]> {
-  const keys = await listKeys(cmap, [prefix], signal);
+export async function readDefinedServices(cmap: Cmap, signal: AbortSignal): Promise<ServiceStatus[]> {
+  const keys = await listKeys(cmap, [SERVICE_STATUS_PREFIX], signal);
   return servicesFromMap(await readValues(cmap, keys, signal));
 }
 

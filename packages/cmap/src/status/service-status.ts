@@ -1,7 +1,5 @@
 /** The engine of a service that was made with `defineService` publishes its status under this prefix and its name. */
 export const SERVICE_STATUS_PREFIX = "runtime.defined_services.";
-/** Followed by a number, it stands for the service of a module that the node has not loaded yet. */
-export const LOADING_MODULE_PREFIX = `${SERVICE_STATUS_PREFIX}module:`;
 
 export const SERVICE_STATES = [
   "serving",
@@ -14,7 +12,7 @@ export const SERVICE_STATES = [
 
 /** The status on one node of a service that was made with `defineService`. */
 export interface ServiceStatus {
-  /** The name in its definition, or `module:1` and so on while its module has not loaded. */
+  /** The name in its definition. */
   readonly name: string;
   /**
    * - `serving`: it answers calls.

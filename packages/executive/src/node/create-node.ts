@@ -15,14 +15,12 @@ import { createQuorumEngine } from "@corosync/quorum";
 import { startYkd } from "@corosync/quorum/internal";
 import { createMonEngine, createWdEngine, type WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine } from "@corosync/service";
-import { isLate } from "@corosync/service/internal";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive } from "../executive.ts";
 import { ServiceLoadError } from "../service-load-error.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
-import { LateServices } from "./late-services.ts";
 import {
   interfacesText,
   isKnet,
@@ -116,7 +114,6 @@ class RunningNode implements ClusterNode {
   readonly #platform: NodePlatform;
   readonly #reloader: Reloader | null;
   #names: MemberNames | null = null;
-  #late: LateServices | null = null;
   #stopReports: () => void = () => undefined;
 
   constructor(configuration: NodeConfiguration, platform: NodePlatform) {
@@ -164,10 +161,7 @@ class RunningNode implements ClusterNode {
     const { nodeId, members, discoverMembers = false, behaviour } = this.#configuration;
     const builtIn = this.#builtInServices();
     const added = (await platform.services?.(builtIn)) ?? [];
-    const services = [...builtIn, ...added.flatMap((service) => (isLate(service) ? [] : service))];
-    const late = new LateServices(added.filter(isLate), this, platform);
-    this.#late = late;
-    const mustGrow = late.isLoading || services.some((service) => service.needsGrowingRingSequence);
+    const services = [...builtIn, ...added];
     this.#ring = await platform.openRing(
       {
         nodeId,
@@ -175,7 +169,7 @@ class RunningNode implements ClusterNode {
         discoverMembers,
         config: this.ringConfig,
         ...(behaviour && { behaviour: behaviour.totem }),
-        ringIds: platform.ringIds(mustGrow),
+        ringIds: platform.ringIds(services.some((service) => service.needsGrowingRingSequence)),
         log: (level, text) => platform.log("TOTEM", level, text),
         onFatal: (error) => platform.stop(error),
         onUnlisted: (address) => this.#names?.heardUnlisted(address),
@@ -189,7 +183,6 @@ class RunningNode implements ClusterNode {
     await this.executive.serve(platform.listen);
     this.#watchKeys();
     this.#stopReports = serveReports(nodeId, this, this.#statistics, platform);
-    late.start();
     this.ring.start();
     this.#names.start();
   }
@@ -213,7 +206,6 @@ class RunningNode implements ClusterNode {
       await step(signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal);
       cancelTimeout();
     };
-    this.#late?.close();
     await within(PREPARE_STOP_TIMEOUT_MS, (ended) => this.executive.prepareClose(ended));
     this.#names?.close();
     this.#stopReports();
@@ -224,7 +216,6 @@ class RunningNode implements ClusterNode {
   }
 
   async close(): Promise<void> {
-    this.#late?.close();
     this.#names?.close();
     this.#stopReports();
     await this.#executive?.close(AbortSignal.abort());
@@ -358,7 +349,6 @@ class RunningNode implements ClusterNode {
     return createExecutive({
       totem: observeGroups?.(groups) ?? groups,
       services,
-      isLoading: () => this.#late?.isLoading === true,
       map: this.map,
       interfaces: (nodeId) => interfacesText(nodeId, this.ring),
       clients: {

@@ -6,7 +6,6 @@ import type { EnvelopeOptions, PacketEnvelope } from "@corosync/crypto";
 import type { PeerCredentials } from "@corosync/ipc";
 import type { MonEnvironment, WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine, ServiceStorage } from "@corosync/service";
-import type { LateService } from "@corosync/service/internal";
 import type { EventLoop, RingIdStore, TotemDriver, TotemDriverOptions } from "@corosync/totem";
 import type { ProcessGroups } from "@corosync/totem/internal";
 import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
@@ -24,8 +23,6 @@ import type { StateDirectory } from "../system/state-directory.ts";
  * - an error: the ring id could not be stored
  */
 export type StopReason = "shutdown" | "killed" | "loadTest" | Error;
-
-type AddedServices = readonly (ServiceEngine | LateService)[];
 
 /** Watches the machine that a node runs on. */
 export interface HostObserver {
@@ -120,7 +117,7 @@ export interface NodePlatform {
   /** The machine's watchdog. Without one, a failed resource stops the node instead of the machine. */
   readonly watchdog?: WdEnvironment;
   /** Returns the services to run beside the built-in ones. It is called before the transport is opened. */
-  services?(builtIn: readonly ServiceEngine[]): AddedServices | Promise<AddedServices>;
+  services?(builtIn: readonly ServiceEngine[]): readonly ServiceEngine[] | Promise<readonly ServiceEngine[]>;
   /** Without it, or without `file` in the configuration, a reload fails with CS_ERR_NOT_SUPPORTED on this node. */
   readonly reload?: ReloadPlatform;
   /** With it and `reload`, a node whose ring is authenticated from the start runs the rollout service. */

@@ -33,7 +33,6 @@ export class DefinedEngine implements ServiceEngine {
   readonly sync: SyncCallbacks = {
     init: (start) => this.#member.ringFormed(start),
     process: () => this.#member.sendHello(),
-    memberLoading: (nodeId) => this.#member.noteLoading(nodeId),
     activate: () => undefined,
     abort: () => undefined,
   };

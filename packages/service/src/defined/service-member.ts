@@ -158,11 +158,6 @@ export class ServiceMember {
     if (isFirstSign) this.#ring.conflicts.add(reason);
   }
 
-  /** The node may have a saved copy, or older code, so it counts as absent and not as one without the service. */
-  noteLoading(nodeId: number): void {
-    this.#ring.noteHasService(nodeId);
-  }
-
   synchronized(): void {
     this.#ring.stage = "running";
     this.#outbox.flush();

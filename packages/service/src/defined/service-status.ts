@@ -76,16 +76,13 @@ export class ServiceStatus {
     this.setProblem(kind, text);
   }
 
+  /** Shortens the text and replaces its control characters, because it may quote an error that the map would refuse. */
   #setText(key: string, text: string | null): void {
     if (!text) {
       this.host.map.delete(this.#prefix + key);
       return;
     }
-    this.host.map.setString(this.#prefix + key, statusText(text));
+    const printable = text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " ");
+    this.host.map.setString(this.#prefix + key, printable);
   }
-}
-
-/** Shortens a text and replaces its control characters, because it may quote an error that the map would refuse. */
-export function statusText(text: string): string {
-  return text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " ");
 }

@@ -25,8 +25,6 @@ export type Report =
   | { readonly type: "uncaught"; readonly text: string };
 
 export type FromProcess =
-  /** Node has started, and the author's code is about to run. */
-  | { readonly type: "importing" }
   /** `outline` is null if the module exports no service of `defineService`. */
   | { readonly type: "loaded"; readonly outline: ServiceOutline | null }
   | { readonly type: "loadFailed"; readonly reason: string }

@@ -46,14 +46,13 @@ export class ProcessRunner implements Runner {
     this.#heapMb = limitOf(settings, "max_heap_mb", DEFAULT_HEAP_MB);
   }
 
-  /** Imports the module in a new process. */
-  load(): Pick<ServiceProcess, "importing" | "loaded"> {
-    const { importing, loaded } = this.#startProcess();
-    const keep = (outline: ServiceOutline | null) => {
-      this.#outline = outline;
-      return outline;
-    };
-    return { importing, loaded: loaded.then(keep) };
+  /**
+   * Imports the module in a process. Resolves with null if it exports no service of `defineService`.
+   * @throws Error with the reason why the module, or its initial state, cannot be loaded
+   */
+  async load(): Promise<ServiceOutline | null> {
+    this.#outline = await this.#startProcess().loaded;
+    return this.#outline;
   }
 
   start(listener: RunnerListener, host: ServiceHost): void {
@@ -167,8 +166,7 @@ export class ProcessRunner implements Runner {
   }
 }
 
-/** @throws RangeError unless the setting is absent or a positive integer */
-export function limitOf(settings: ServiceSettings, key: string, byDefault: number): number {
+function limitOf(settings: ServiceSettings, key: string, byDefault: number): number {
   const text = settings.get(key) ?? `${byDefault}`;
   if (/^[1-9]\d{0,8}$/.test(text)) return Number(text);
   throw new RangeError(`${key} must be a positive integer, but is "${text}"`);

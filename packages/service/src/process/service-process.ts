@@ -1,5 +1,4 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { deferred } from "@corosync/codec/internal";
 import { threadFile } from "@corosync/ipc/internal";
 import type { ServiceOutline } from "../defined/definition.ts";
 import type { FromProcess, Load, Report, ToProcess } from "./process-messages.ts";
@@ -9,8 +8,6 @@ const LOAD_TIMEOUT_MS = 30_000;
 
 /** One child process of a service, from its start until it ends. */
 export class ServiceProcess {
-  /** Resolves when the process begins to import the module. */
-  readonly importing: Promise<void>;
   /**
    * Resolves when the module is imported, with null if it exports no service of `defineService`. Rejects with the reason
    * why the module, or its initial state, cannot be loaded.
@@ -42,16 +39,13 @@ export class ServiceProcess {
       child.on("error", ({ message }) => resolve(`Its process has failed: ${message}.`));
       child.on("exit", (code, signal) => resolve(describeExit(code, signal, heapMb)));
     });
-    const importing = deferred();
-    this.importing = importing.promise;
     let timer: NodeJS.Timeout | undefined;
     this.loaded = new Promise<ServiceOutline | null>((resolve, reject) => {
       const fail = (reason: string) => reject(new Error(reason));
       timer = setTimeout(fail, LOAD_TIMEOUT_MS, `it did not load within ${LOAD_TIMEOUT_MS / 1000} s`);
       void this.ended.then(fail);
       child.on("message", (message: FromProcess) => {
-        if (message.type === "importing") importing.resolve();
-        else if (message.type === "loaded") resolve(message.outline);
+        if (message.type === "loaded") resolve(message.outline);
         else if (message.type === "loadFailed") fail(message.reason);
         else receive(message);
       });
