@@ -14,6 +14,8 @@ export const EXIT = {
   alreadyRunning: 18,
   serviceStart: 20,
   storeRingId: 21,
+  /** A clean stop could not save the state of a service. C has no such code. */
+  serviceNotSaved: 23,
   /** The requested load test has finished. */
   loadTest: 99,
   /** An unexpected error. This is the status that SIGABRT would give in C (spec config 10.4). */

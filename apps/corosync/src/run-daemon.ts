@@ -273,7 +273,8 @@ class Daemon {
       throw reason;
     }
     if (reason.text !== null) this.#log("notice", reason.text);
-    await node?.leave(this.#stop.hurry);
+    const notSaved = await node?.leave(this.#stop.hurry);
+    if (notSaved) throw new DaemonExit(EXIT.serviceNotSaved, notSaved.message);
   }
 
   /** The configuration of this machine, or the first error in it and what is needed to report it. */

@@ -62,6 +62,22 @@ describe("a service section", () => {
     expect(stderr).toContain("notice  [SERV  ] Service engine unloaded: echo service\n");
   });
 
+  it("whose state is not saved makes the daemon exit with 23", async () => {
+    const file = join(sandbox.path, "echo.mjs");
+    writeFileSync(
+      file,
+      ECHO.replace("start(given)", 'prepareStop: () => Promise.reject(new Error("ENOSPC")), $&'),
+    );
+    sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\n}` });
+    const daemon = start();
+    await daemon.logged(READY);
+    daemon.signal("SIGTERM");
+    const { code, stderr } = await daemon.outcome;
+    expect(code).toBe(23);
+    expect(stderr).toContain("Service engine unloaded: echo service");
+    expect(stderr).toContain("The state of the service my_echo was not saved on this node: ENOSPC");
+  });
+
   it("does not block shutdown while it loads", async () => {
     const file = join(sandbox.path, "waits.mjs");
     writeFileSync(

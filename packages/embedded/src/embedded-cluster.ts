@@ -32,12 +32,14 @@ export interface EmbeddedCluster extends Cluster {
    * @throws the registry's error if it has these metrics already
    */
   registerMetrics(registry: MetricsRegistry): () => void;
+  /** Leaves the cluster. @throws Error, once the node has stopped, if the state of a service was not saved */
+  close(): Promise<void>;
 }
 
 /** What a node adds to its client. */
 interface NodeParts {
-  /** Ends the node, when the cluster is closed or cannot be reached. */
-  end(): Promise<unknown>;
+  /** Ends the node, when the cluster is closed or cannot be reached. Resolves with the error if a state was not saved. */
+  end(): Promise<Error | null>;
   readonly stateDirectory?: string | undefined;
   readonly openPeers?: () => Promise<ClientConnection>;
   readonly storeHost?: StoreHost;
@@ -72,7 +74,8 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
   });
   const close = async () => {
     await client.close();
-    await node.end();
+    const notSaved = await node.end();
+    if (notSaved !== null) throw notSaved;
   };
   const gauges = STORE_GAUGES.map(({ name, field, help }) => ({
     name,

@@ -65,12 +65,14 @@ export async function connectThread(
   const children = new Map<string, Logger>();
   /** Null until the node is ready. */
   let services: readonly string[] | null = null;
+  let notSaved: Error | null = null;
   const ready = new Promise<void>((resolve, reject) => {
     worker.on("message", (message: FromThread) => {
       if (message.type === "ready") {
         services = message.services;
         resolve();
       } else if (message.type === "warning") process.emitWarning(message.text, message.name);
+      else if (message.type === "notSaved") notSaved = message.error;
       else if (logger && queuedLines) {
         const { subsys, level, text } = message;
         Atomics.sub(queuedLines, LINE_COUNT_INDEX, 1);
@@ -114,7 +116,7 @@ export async function connectThread(
       },
       end: () => {
         post({ type: "end" });
-        return exited;
+        return exited.then(() => notSaved);
       },
       openPeers: () => open("peers"),
     },

@@ -1,5 +1,6 @@
 import { resolve } from "node:path";
 import { checkSecrets } from "@corosync/crypto/internal";
+import { lockDirectory } from "@corosync/ipc/internal";
 import { storeDirectory, storeSettings } from "@corosync/replica/internal";
 import {
   BOOLEAN,
@@ -17,6 +18,7 @@ import { checkServices, type ServiceModule, type ServiceOption } from "./load-se
 import { connectThread } from "./node-thread.ts";
 import { parsePeer, parsePeers } from "./peer-list.ts";
 import type { NodeOptions, NodeOverrides } from "./start-node.ts";
+import { refusal } from "./state-directory.ts";
 import { portWaitMs } from "./wait-for-port.ts";
 import { watchLoop } from "./watch-loop.ts";
 
@@ -80,7 +82,9 @@ const INITIAL_RING_SEQUENCE = 0;
 const LEASE_MIN_MS = 100;
 const LEASE_MAX_MS = 9_999_999;
 
-type CommonOptions = Pick<OpenClusterOptions, keyof typeof OF_ANY_NODE>;
+type CommonOptions = Pick<OpenClusterOptions, keyof typeof OF_ANY_NODE> & {
+  readonly stateDirectory?: string;
+};
 
 const OF_ANY_NODE = {
   services: CHECKED_LATER,
@@ -120,7 +124,8 @@ const WITH_MEMBERS: OptionSchemas<OpenClusterOptions> = {
  *
  * - `PeerOptions`: the node runs in its own thread, with encryption and the lock service.
  * - nothing, or only options that every node has (`services`, `settings`, `logger`, `socketDirectory`, `signal`): a
- *   cluster of one for development, with the lock service. It uses no port and stores nothing.
+ *   cluster of one for development, with the lock service. It uses no port, and stores nothing unless it is also given
+ *   a `stateDirectory`.
  * - `OpenClusterOptions`: the node shares the program's thread. When the program blocks it for longer than the failure
  *   timeout (0.8 s by default), the other nodes consider it dead, and a process warning is emitted.
  * @throws TypeError or RangeError naming an invalid option; RingIdFileError; the transport's error when it cannot be
@@ -130,12 +135,15 @@ export async function openCluster(
   options:
     | PeerOptions
     | OpenClusterOptions
-    | Pick<OpenClusterOptions, "services" | "settings" | "logger" | "socketDirectory" | "signal"> = {},
+    | (Pick<OpenClusterOptions, "services" | "settings" | "logger" | "socketDirectory" | "signal"> &
+        Partial<Pick<PeerOptions, "stateDirectory">>) = {},
 ): Promise<EmbeddedCluster> {
   checkOptions(options, "members" in Object(options) ? WITH_MEMBERS : WITH_PEERS);
   if ("members" in options) return await openInThisThread(options);
   // An option that is present but undefined counts, so that an unset variable never starts a separate cluster of one.
-  const hasPeerOption = Object.keys(WITH_PEERS).some((name) => name in options && !(name in OF_ANY_NODE));
+  const hasPeerOption = Object.keys(WITH_PEERS).some(
+    (name) => name in options && !(name in OF_ANY_NODE) && name !== "stateDirectory",
+  );
   return hasPeerOption ? await openPeer(options as PeerOptions) : await openAlone(options as CommonOptions);
 }
 
@@ -143,11 +151,7 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
   const self = parsePeer(options.self, "self");
   const peers = parsePeers(options.peers);
   const secret = checkSecrets(options.secret, options.insecure);
-  if (typeof options.stateDirectory !== "string" || options.stateDirectory === "")
-    throw new TypeError(
-      "stateDirectory: is missing. Name a directory that persists when this instance restarts.",
-    );
-  const stateDirectory = resolve(options.stateDirectory);
+  const stateDirectory = checkDirectory(options.stateDirectory);
   const { settings = {}, socketDirectory, leaseMs, maxStoreBytes, tcpPort = self.port } = options;
   if (leaseMs !== undefined) checkLease(leaseMs);
   const storeOptions = { tcpPort, ...(maxStoreBytes !== undefined && { maxStoreBytes }) };
@@ -171,6 +175,13 @@ async function openPeer(options: PeerOptions): Promise<EmbeddedCluster> {
   );
 }
 
+function checkDirectory(path: string | undefined): string {
+  if (typeof path === "string" && path !== "") return resolve(path);
+  throw new TypeError(
+    "stateDirectory: is missing. Name a directory that persists when this instance restarts.",
+  );
+}
+
 function checkLease(leaseMs: number): void {
   if (Number.isInteger(leaseMs) && leaseMs >= LEASE_MIN_MS && leaseMs <= LEASE_MAX_MS) return;
   throw new RangeError(
@@ -188,16 +199,28 @@ async function openAlone(common: CommonOptions): Promise<EmbeddedCluster> {
     transport: createMemoryNetwork().transport,
     ringIdDirectory: NO_DIRECTORY,
   };
-  const ringIds = () => ({ load: () => INITIAL_RING_SEQUENCE, store: () => undefined });
-  return await openInThisThread(options, {
-    engines: [lockService.createEngine(new Map())],
-    platform: { ringIds, serviceStorage: memoryStorage() },
-  });
+  const engines = [lockService.createEngine(new Map())];
+  if (!("stateDirectory" in common)) {
+    const ringIds = () => ({ load: () => INITIAL_RING_SEQUENCE, store: () => undefined });
+    return await openInThisThread(options, {
+      engines,
+      platform: { ringIds, serviceStorage: memoryStorage() },
+    });
+  }
+  const path = checkDirectory(common.stateDirectory);
+  const unlock = await lockDirectory(path).catch((error) => Promise.reject(refusal(path, error)));
+  try {
+    return await openInThisThread({ ...options, ringIdDirectory: path }, { engines }, { path, unlock });
+  } catch (error) {
+    await unlock();
+    throw error;
+  }
 }
 
 async function openInThisThread(
   options: OpenClusterOptions,
   overrides?: NodeOverrides,
+  stateDirectory?: { readonly path: string; readonly unlock: () => Promise<void> },
 ): Promise<EmbeddedCluster> {
   // Imported on demand, so that a program whose node has its own thread does not load the engine in both threads.
   const { startNode } = await import("./start-node.ts");
@@ -210,7 +233,10 @@ async function openInThisThread(
   const unwatch = options.members.length === 1 ? undefined : watchLoop(silenceLimitMs, recordBlock);
   const end = async () => {
     unwatch?.();
-    await leave();
+    return await leave().finally(stateDirectory?.unlock);
   };
-  return await connectNode({ open, ...(signal === undefined ? {} : { signal }) }, { end });
+  return await connectNode(
+    { open, ...(signal === undefined ? {} : { signal }) },
+    { end, stateDirectory: stateDirectory?.path },
+  );
 }

@@ -64,8 +64,8 @@ export interface StartedNode {
   open(service: string): Promise<ClientConnection>;
   /** Stops the node with a warning, as its platform does. */
   stop(reason: StopReason): void;
-  /** Leaves the ring, unless the node has stopped already. */
-  leave(): Promise<void>;
+  /** Leaves the ring, unless the node has stopped already. Resolves with the error if a state was not saved. */
+  leave(): Promise<Error | null>;
 }
 
 /** What a node may take from its owner instead of from this process and machine. */
@@ -146,12 +146,15 @@ export async function startNode(
   warnOfServiceFaults(map, nodeId, warn);
   const sockets = options.socketDirectory === undefined ? null : socketListener(options.socketDirectory);
   const transports = new Map<string, MemoryTransport>();
-  let stopping: Promise<void> | undefined;
+  let stopping: Promise<Error | null> | undefined;
   const stop = (reason: StopReason): void => {
-    stopping ??= starting.then((node) => {
+    stopping ??= starting.then(async (node) => {
       const why = reason instanceof Error ? reason.message : STOP_REASONS[reason];
       warn(`Node ${nodeId} has stopped: ${why}`);
-      return reason === "shutdown" ? node.leave() : node.close();
+      if (reason !== "shutdown") return node.close().then(() => null);
+      const notSaved = await node.leave();
+      if (notSaved !== null) warn(notSaved.message);
+      return notSaved;
     });
   };
   const failed = new AbortController();

@@ -27,7 +27,8 @@ export function stopReason(path: string, { settings, stopped }: StoreLink): Erro
   return new Error(`stateDirectory: ${path} was emptied or removed while in use. ${advice}`);
 }
 
-function refusal(path: string, error: CsError | NodeJS.ErrnoException): Error {
+/** Explains why the directory cannot be opened. */
+export function refusal(path: string, error: CsError | NodeJS.ErrnoException): Error {
   const cause = (error.cause ?? error) as NodeJS.ErrnoException;
   const code = cause.code ?? error.code;
   const problem = error.code === "CS_ERR_BUSY" ? IN_USE : describeProblem(cause, code);

@@ -197,9 +197,9 @@ class MemoryCluster implements TestCluster {
       state.members = members;
     });
     const end = async () => {
-      if (state.hasStopped) return;
+      if (state.hasStopped) return null;
       state.hasStopped = true;
-      await leave();
+      return await leave();
     };
     const cluster = await connectNode({ open }, { end, stateDirectory });
     const client = Object.assign(cluster, { nodeId });

@@ -55,7 +55,8 @@ program.on("message", async (message: ToThread) => {
   if (message.type !== "end") return;
   isEnding = true;
   const node = await startingNode?.catch(() => null);
-  await node?.leave();
+  const error = await node?.leave();
+  if (error) post({ type: "notSaved", error });
   process.exit();
 });
 

@@ -23,5 +23,6 @@ export type LoggerMethod = Exclude<keyof Logger, "child">;
 
 export type FromThread =
   | { readonly type: "ready"; readonly services: readonly string[] }
+  | { readonly type: "notSaved"; readonly error: Error }
   | { readonly type: "warning"; readonly text: string; readonly name: string }
   | { readonly type: "log"; readonly subsys: string; readonly level: LoggerMethod; readonly text: string };

@@ -1,4 +1,4 @@
-import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { processExists } from "@corosync/ipc/internal";
@@ -96,6 +96,19 @@ it("a process that cannot be interrupted is replaced, and the node's other servi
   );
   expect(await node.service(ledger).open(1)).toBe(1);
   expect(await node.service(service).next()).toBe(1);
+});
+
+it("the node of a frozen process withdraws before it kills it, and the others continue", async () => {
+  const services = [{ service: MODULE, settings: { command_timeout: "500" } }];
+  await using cluster = await openTestCluster(3, { services });
+  const [healthy, frozen] = [cluster.nodes[0]!, cluster.nodes[2]!];
+  process.kill(await frozen.service(service).pid(), "SIGSTOP");
+  await healthy.service(service).next();
+  const problem = async () => (await frozen.health()).services[0]?.problem;
+  await waitFor(async () => expect(await problem()).toBeTruthy());
+  expect(await problem()).toContain("has fallen behind");
+  expect(await healthy.service(service).next()).toBe(2);
+  expect(await frozen.service(service).next()).toBe(3);
 });
 
 it("command_timeout applies to each of the timers that are due together", async () => {
@@ -199,23 +212,25 @@ it("many large events of one command arrive in their order", async () => {
 });
 
 it("a cluster of one keeps its state over clean stops", async () => {
-  const { open, errors, snapshot } = singleNode();
+  const { open, errors } = singleNode();
   for (const expected of [1, 2, 3]) {
     await using node = await open();
     expect(await node.service(service).next()).toBe(expected);
-    await waitFor(() => !existsSync(snapshot));
   }
   expect(errors).toEqual([]);
 });
 
-it.each<[string, (newest: Buffer, older: Buffer) => Buffer]>([
+it.each<[string, (newest: Buffer, older: Buffer) => Buffer, string, number]>([
+  ["damaged in its header", (newest) => newest.fill(0, 10, 11), "Its header is damaged", 1],
   [
-    "damaged",
-    (newest) => Buffer.from(newest.toString("latin1").replace('"applied":', '"applied" '), "latin1"),
+    "damaged in its state",
+    (newest) => newest.fill(0, newest.length - 40, newest.length - 39),
+    ".snapshot is damaged",
+    1,
   ],
-  ["truncated", (newest) => newest.subarray(0, -1)],
-  ["outdated", (_, older) => older],
-])("a snapshot that is %s is not used, and the loss is a warning and a problem", async (_, spoil) => {
+  ["truncated", (newest) => newest.subarray(0, -1), ".snapshot is damaged", 1],
+  ["outdated", (_, older) => older, "the newest state that is left", 2],
+])("a saved copy that is %s is a loss, which is a warning and a problem", async (_, spoil, cause, next) => {
   const { open, snapshot } = singleNode();
   const takeNumber = async () => {
     const node = await open();
@@ -229,12 +244,12 @@ it.each<[string, (newest: Buffer, older: Buffer) => Buffer]>([
   onTestFinished(() => warn.mockRestore());
 
   await using node = await open();
-  expect(await node.service(service).next()).toBe(1);
+  expect(await node.service(service).next()).toBe(next);
   expect(warn).toHaveBeenCalledWith(
     expect.stringContaining("The newest state may be lost"),
     "ClusterWarning",
   );
   await waitFor(async () =>
-    expect((await node.health()).services[0]?.problem).toMatch(/may be lost.*\.snapshot is damaged/),
+    expect((await node.health()).services[0]?.problem).toMatch(new RegExp(`may be lost.*${cause}`)),
   );
 });

@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
@@ -68,24 +68,37 @@ describe("the option services", () => {
     const self = peers[0]!;
     const stateDirectory = directory();
     const options = { self, peers, insecure: true, stateDirectory, services: [MODULE] };
-    const snapshot = join(stateDirectory, `service_ledger_${parsePeer(self, "self").nodeId}.snapshot`);
+    const record = join(stateDirectory, `service_ledger_${parsePeer(self, "self").nodeId}`);
     const first = await openCluster(options);
     await first.service(service).open(3);
     await first.close();
-    expect(existsSync(snapshot)).toBe(true);
+    const before = readFileSync(record, "utf8");
+    const isUsed = () => readFileSync(record, "utf8") !== before;
 
     const abort = new AbortController();
     const opening = openCluster({ ...options, signal: abort.signal });
-    // This thread is blocked, so that it cannot hear that the node is ready.
     const neverChanged = new Int32Array(new SharedArrayBuffer(4));
-    for (let polls = 0; polls < 3000 && existsSync(snapshot); polls++) Atomics.wait(neverChanged, 0, 0, 10);
-    const wasUsed = !existsSync(snapshot);
+    // biome-ignore lint/plugin: this thread is blocked, so that it cannot hear that the node is ready
+    for (let polls = 0; polls < 3000 && !isUsed(); polls++) Atomics.wait(neverChanged, 0, 0, 10);
+    const wasUsed = isUsed();
     abort.abort(new Error("aborted"));
     await expect(opening).rejects.toThrow("aborted");
     expect(wasUsed).toBe(true);
 
     await using again = await openCluster(options);
     expect(await again.service(service).summary()).toMatchObject({ size: 3 });
+    expect((await again.health()).services[0]?.problem).toBeNull();
+  });
+
+  it("makes close reject if the state cannot be saved", async () => {
+    const peers = await freePeers(1);
+    const cluster = await openPeer(peers[0]!, peers, [MODULE]);
+    await cluster.service(service).open(1);
+    const inTheWay = `service_ledger_${parsePeer(peers[0]!, "self").nodeId}.snapshot`;
+    mkdirSync(join(cluster.stateDirectory!, inTheWay));
+    await expect(cluster.close()).rejects.toThrow(
+      "The state of the service ledger was not saved on this node: EISDIR",
+    );
   });
 
   it("takes the service itself in a cluster of one", async () => {

@@ -1,5 +1,5 @@
 import { type ByteSpan, invariantViolated } from "@corosync/codec";
-import { deferred, whenAborted } from "@corosync/codec/internal";
+import { abortable, deferred, whenAborted } from "@corosync/codec/internal";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
 import { Errno } from "@corosync/ipc/internal";
@@ -83,8 +83,11 @@ export interface Executive {
   ringStalled(): void;
   /** Resolves after the first synchronization. From then on clients may connect. */
   readonly ready: Promise<void>;
-  /** Lets the services finish their work before a clean stop. Resolves when they have, or when `signal` aborts. */
-  prepareClose(signal?: AbortSignal): Promise<void>;
+  /**
+   * Lets the services save their states before a clean stop, until `signal` aborts. Resolves with null, or with an error
+   * that names those which have not saved them.
+   */
+  prepareClose(signal?: AbortSignal): Promise<Error | null>;
   /**
    * Unloads all services, which disconnects their clients. Resolves when the other nodes are certain to learn that
    * these clients have left, or when `signal` aborts. Leave the ring after that.
@@ -192,10 +195,19 @@ class RunningExecutive implements Executive {
     this.quorum.suspend();
   }
 
-  async prepareClose(signal?: AbortSignal): Promise<void> {
-    if (this.#closed !== null) return;
-    const aborted = new Promise<void>((resolve) => whenAborted(signal, resolve));
-    await Promise.race([Promise.all(this.#engines.map((engine) => engine.prepareStop?.())), aborted]);
+  async prepareClose(signal?: AbortSignal): Promise<Error | null> {
+    if (this.#closed !== null) return null;
+    const failures: string[] = [];
+    const prepare = async (engine: ServiceEngine) => {
+      try {
+        if (engine.prepareStop) await abortable(engine.prepareStop(), signal);
+      } catch (error) {
+        const cause = signal?.aborted ? "the node could not wait any longer" : (error as Error).message;
+        failures.push(`The state of the service ${engine.name} was not saved on this node: ${cause}`);
+      }
+    };
+    await Promise.all(this.#engines.map(prepare));
+    return failures.length === 0 ? null : new Error(failures.join("; "));
   }
 
   close(signal?: AbortSignal): Promise<void> {

@@ -37,8 +37,8 @@ const OPTIONS = [
 
 /**
  * Makes a service whose state is the same on all nodes of a ring, and its client. The daemon, `openCluster` and the
- * simulator can load it. The state is in memory. A node saves it when it stops cleanly, so it is lost only when all
- * nodes that have it crash.
+ * simulator can load it. The state is in memory. A node saves it when it stops cleanly, so changes are lost only when
+ * all nodes that have them crash.
  *
  * @throws TypeError or RangeError that names the invalid option
  */
@@ -48,8 +48,10 @@ export function defineService<
   Event extends TypedEvent = never,
   Queries = unknown,
   const Validators extends Schemas<Commands & Queries> = Record<never, never>,
+  Name extends string = never,
+  TimerName extends string = never,
 >(
-  definition: ServiceDefinition<State, Event, Commands, Queries, Validators>,
+  definition: ServiceDefinition<State, Event, Commands, Queries, Validators, Name, TimerName>,
 ): DefinedService<State, DefinedClient<Commands & Queries, Validators, Event>>;
 export function defineService(definition: ServiceDefinition): DefinedService<object, object> {
   checkDefinition(definition);

@@ -79,8 +79,8 @@ export interface ServiceEngine {
    */
   start(host: ServiceHost): void;
   /**
-   * The node is about to stop cleanly. The ring and the clients keep running until the promise resolves, for at most
-   * 20 s. It must not reject. `stop` follows.
+   * The node is about to stop cleanly. The ring and the clients keep running until the promise settles, for at most
+   * 20 s. Reject it if the state cannot be saved, which the owner of the node is then told. `stop` follows.
    */
   prepareStop?(): Promise<void>;
   /** Ends the service. Its clients are gone already. */

@@ -1,6 +1,7 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import type { SetupContext } from "../src/index.ts";
+import { defineService } from "../src/index.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
 
 describe("a caller", () => {
@@ -253,4 +254,29 @@ describe("a timer", () => {
       "error Service journal: The command fail of a timer failed: The journal is closed.",
     ]);
   });
+});
+
+it("a misspelt timer command does not compile", () => {
+  const service = defineService({
+    name: "seats",
+    id: 20,
+    requireQuorum: true,
+    initial(_settings, { timers }) {
+      timers.set("first", 1, "expire");
+      // @ts-expect-error
+      timers.set("first", 1, "exprie");
+      return { held: 0 };
+    },
+    commands: {
+      hold(state, _argument, { timers }) {
+        timers.set("seat", 1, "expire");
+        timers.set("seat", 1, "hold");
+        // @ts-expect-error
+        timers.set("seat", 1, "exprie");
+        return ++state.held;
+      },
+    },
+    timerCommands: { expire: (state, _argument, { timers }) => timers.set(`${state.held}`, 1, "expire") },
+  });
+  expect(() => service.createEngine(new Map())).toThrow('cannot run "exprie"');
 });

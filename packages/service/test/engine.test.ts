@@ -17,6 +17,7 @@ function withProcess(outline = OUTLINE) {
   const orders: string[] = [];
   const engine = new DefinedEngine(outline, {
     start: (listener) => listeners.push(listener),
+    commandTimeoutMs: 10_000,
     run: () => undefined,
     restart: () => orders.push("restart"),
     stop: () => orders.push("stop"),

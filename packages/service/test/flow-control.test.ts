@@ -41,6 +41,66 @@ describe("while a member is far behind", () => {
   });
 });
 
+describe("a member that falls behind", () => {
+  const COMMAND_TIMEOUT_MS = 10_000;
+
+  function withFullBacklog(nodeIds: number[]): JournalRing {
+    const ring = JournalRing.formed();
+    for (const nodeId of nodeIds) ring.stall(nodeId, "command");
+    const large = `cancel ${serialize("x".repeat(1_000_000))}`;
+    while (connect(ring, 1).ask(encodeCall(REQUEST.command, large, "cancel")) !== "later") ring.settle();
+    return ring;
+  }
+
+  it("holds up the others for command_timeout, and rejoins when it has caught up", async () => {
+    const ring = withFullBacklog([3]);
+    ring.pass(COMMAND_TIMEOUT_MS - 1);
+    expect(connect(ring, 1).ask(add())).toBe("later");
+    ring.pass(1);
+    expect(ring.states).toEqual(["serving", "serving", "joining"]);
+    expect(ring.status(3, "problem")).toContain("has fallen behind");
+    await ring.on(1).add("meanwhile");
+    ring.resume(3);
+    expect(await ring.on(3).all()).toEqual(["meanwhile"]);
+  });
+
+  it("stays as long as most members are behind", () => {
+    const ring = withFullBacklog([2, 3]);
+    ring.pass(COMMAND_TIMEOUT_MS);
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
+    ring.resume(2);
+    ring.pass(COMMAND_TIMEOUT_MS);
+    expect(ring.states).toEqual(["serving", "serving", "joining"]);
+  });
+
+  it.each(["reset", "prepare"] as const)(
+    "in a %s task holds up neither that round nor the next ring",
+    (type) => {
+      const ring = JournalRing.formed();
+      ring.stall(3, type);
+      ring.form(1, 2, 3);
+      ring.reportStall(3);
+      expect(ring.states).toEqual(["serving", "serving", "joining"]);
+      ring.form(1, 2, 3);
+      expect(ring.states).toEqual(["serving", "serving", "joining"]);
+      ring.killProcess(3);
+      ring.pass(1000);
+      ring.form(1, 2, 3);
+      expect(ring.states).toEqual(["serving", "serving", "serving"]);
+    },
+  );
+
+  it("keeps its copy, so nothing is lost if all do", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(1).add("line");
+    for (const nodeId of ring.nodeIds) ring.stall(nodeId, "digest");
+    ring.pass(1000);
+    for (const nodeId of ring.nodeIds) ring.reportStall(nodeId);
+    for (const nodeId of ring.nodeIds) ring.resume(nodeId);
+    expect(await ring.on(3).all()).toEqual(["line"]);
+  });
+});
+
 describe("a node reports its backlog", () => {
   it("again in a new ring, and only if it is full", () => {
     const ring = JournalRing.formed(journal(), [1]);

@@ -4,7 +4,8 @@ import { waitFor } from "@corosync/lab-process";
 import * as v from "valibot";
 import { onTestFinished } from "vitest";
 import { decodeMessage, encodeMessage, type Message, type ProtocolMessage } from "../src/defined/messages.ts";
-import { defineService, type ServiceDefinition } from "../src/index.ts";
+import type { RunnerListener } from "../src/defined/tasks.ts";
+import { defineService, type ServiceDefinition, type ServiceHost } from "../src/index.ts";
 import {
   createDefinedClient,
   DefinedEngine,
@@ -125,7 +126,13 @@ interface StartOptions {
 /** A runner whose state machine can fall behind, as a process does. */
 class StallingRunner extends InlineRunner {
   stallsAt: Task["type"] | null = null;
+  listener: RunnerListener | null = null;
   readonly #held: Task[] = [];
+
+  override start(listener: RunnerListener, host: ServiceHost): void {
+    this.listener = listener;
+    super.start(listener, host);
+  }
 
   override run(task: Task): void {
     if (this.#held.length > 0 || task.type === this.stallsAt) this.#held.push(task);
@@ -157,6 +164,7 @@ export class JournalRing extends TestRing<TestNode> {
   /** By node, the text in a command at which that node's state machine is interrupted before it changes anything. */
   readonly interruptsAt = new Map<number, string>();
   readonly #runners = new Map<number, StallingRunner>();
+  readonly #machines = new Map<number, StateMachine>();
   readonly #connectors = new Map<number, TestConnector>();
   #incarnations = 0;
   #requests = 0;
@@ -188,17 +196,13 @@ export class JournalRing extends TestRing<TestNode> {
     this.setNodelist(nodeId, this.nodeIds);
     const runner = new StallingRunner(() => this.#machine(nodeId, service.definition, settings));
     this.#runners.set(nodeId, runner);
-    const engine = node.start(new DefinedEngine(outlineOf(service.definition), runner));
-    const connector = new TestConnector(engine, () => {
-      this.#requests++;
-      if (this.flows) this.settle();
-    });
-    this.#connectors.set(nodeId, connector);
-    onTestFinished(() => connector.close());
+    node.start(new DefinedEngine(outlineOf(service.definition), runner));
+    this.#connectors.delete(nodeId);
   }
 
   #machine(nodeId: number, definition: ServiceDefinition, settings: ReadonlyMap<string, string>): Machine {
     const machine = new StateMachine(definition, settings);
+    this.#machines.set(nodeId, machine);
     return {
       run: (task) => {
         const text = this.interruptsAt.get(nodeId);
@@ -217,6 +221,12 @@ export class JournalRing extends TestRing<TestNode> {
     return this.#runners.get(nodeId)!.isStalled;
   }
 
+  /** Tells a node that a result is overdue, as the runner of a process does. */
+  reportStall(nodeId: number): void {
+    this.#runners.get(nodeId)!.listener?.stalled();
+    this.settle();
+  }
+
   resume(nodeId: number): void {
     this.#runners.get(nodeId)!.resume();
     this.settle();
@@ -231,12 +241,43 @@ export class JournalRing extends TestRing<TestNode> {
   /** Stops nodes cleanly, at the same time. The test then forms the ring of those that remain. */
   async stop(...nodeIds: number[]): Promise<void> {
     const engines = nodeIds.flatMap((nodeId) => this.node(nodeId).engines);
-    let isSaved = false;
-    void Promise.all(engines.map((engine) => engine.prepareStop?.())).then(() => {
-      isSaved = true;
-    });
-    await this.settleUntil(() => isSaved);
+    await this.during(Promise.all(engines.map((engine) => engine.prepareStop?.())));
     for (const engine of engines) engine.stop?.();
+    this.settle();
+  }
+
+  /** Settles until the promise has. */
+  async during<Result>(promise: Promise<Result>): Promise<Result> {
+    let hasEnded = false;
+    void Promise.allSettled([promise]).then(() => {
+      hasEnded = true;
+    });
+    await this.settleUntil(() => hasEnded);
+    return await promise;
+  }
+
+  /** Like `settle`, and lets the nodes read their saved copies, which takes promises. */
+  async settleWithDisks(): Promise<void> {
+    const isBusy = ({ sent, timers, nowMs }: TestNode) =>
+      sent.length > 0 || timers.some(({ atMs }) => atMs <= nowMs);
+    do {
+      this.settle();
+      await new Promise(setImmediate);
+    } while ([...this.nodes.values()].some(isBusy));
+  }
+
+  async formWithDisks(...members: readonly number[]): Promise<void> {
+    this.form(...members);
+    await this.settleWithDisks();
+  }
+
+  /** What the last state machine of a node holds, whether or not it serves. */
+  linesOf(nodeId: number): unknown[] {
+    return (this.#machines.get(nodeId)!.snapshot.state as Journal).lines;
+  }
+
+  hasSavedCopy(nodeId: number): boolean {
+    return this.node(nodeId).storage("journal").inspect().snapshotHeader !== null;
   }
 
   /** Settles until something is true that depends on promises, as the storage of snapshots does. */
@@ -273,8 +314,14 @@ export class JournalRing extends TestRing<TestNode> {
   }
 
   #connectorOf(nodeId: number): TestConnector {
-    const connector = this.#connectors.get(nodeId);
-    if (connector === undefined) throw new Error(`node ${nodeId} was not started`);
+    const known = this.#connectors.get(nodeId);
+    if (known !== undefined) return known;
+    const connector = new TestConnector(this.node(nodeId).engines[0]!, () => {
+      this.#requests++;
+      if (this.flows) this.settle();
+    });
+    this.#connectors.set(nodeId, connector);
+    onTestFinished(() => connector.close());
     return connector;
   }
 

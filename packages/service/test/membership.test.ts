@@ -282,13 +282,6 @@ describe("a node that sends no hello", () => {
     expect(ring.status(1, "reason")).toContain("It waits for node 2");
   });
 
-  it("is awaited like an absent one while it loads the service, and is no problem", () => {
-    const ring = withSilent(2, 3);
-    for (const _ of ring.change(1, 2, 3)) ring.node(1).engines[0]!.sync?.memberLoading?.(2);
-    expect(ring.status(1, "reason")).toContain("It waits for node 2");
-    expect(ring.status(1, "problem")).toBeUndefined();
-  });
-
   it("does not become a member by a hello after the synchronization", () => {
     const ring = withSilent(3);
     ring.form(1, 2, 3);

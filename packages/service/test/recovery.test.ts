@@ -3,7 +3,7 @@ import { assert, describe, expect, it } from "vitest";
 import { defineService, OutcomeUnknownError } from "../src/index.ts";
 import { TestRing } from "../src/testing/index.ts";
 import { concatenate, eventsOf, JournalRing, journal } from "./journal-ring.ts";
-import { changeStorage, force, restored, startAgain } from "./recovery-steps.ts";
+import { changeStorage, force, startAgain, unreadable } from "./recovery-steps.ts";
 
 const LOSS = "The newest state may be lost";
 const FIRST_DELAY_MS = 250;
@@ -214,6 +214,20 @@ describe("an interrupted command", () => {
     expect(ring.nodeIds.flatMap((nodeId) => losses(ring, nodeId))).toEqual([]);
   });
 
+  it("does not make the majority wait for a node that stops cleanly while it runs", async () => {
+    const ring = interrupting([1, 2, 3]);
+    await ring.on(3).add("before");
+    ring.stall(3, "command");
+    await expect(ring.on(1).add("slow")).rejects.toThrow(OutcomeUnknownError);
+    const stopped = ring.stop(3);
+    ring.resume(3);
+    await stopped;
+    ring.form(1, 2);
+    expect(ring.status(1, "state")).toBe("serving");
+    expect(await ring.on(1).all()).toEqual(["before"]);
+    expect(losses(ring, 1)).toEqual([]);
+  });
+
   it("is reported as a loss if the process of the node that has acknowledged it is killed", async () => {
     const ring = await acknowledgedByNode3();
     ring.killProcess(3);
@@ -268,7 +282,6 @@ describe("after a clean stop of all nodes", () => {
   it("a node with a saved copy is joining until a round has accepted it", async () => {
     const ring = await stoppedInTurn();
     ring.start(1);
-    await restored(ring, [1]);
     for (const _ of ring.change(1)) expect(ring.status(1, "state")).toBe("joining");
   });
 
@@ -282,13 +295,11 @@ describe("after a clean stop of all nodes", () => {
 
   it("a second stop while the saved copy is being read loses nothing", async () => {
     const ring = await stoppedInTurn();
-    ring.start(2);
+    for (const nodeId of [1, 2]) ring.start(nodeId);
     ring.stall(2, "prepare");
+    ring.form(1, 2);
     await ring.settleUntil(() => ring.isStalled(2));
-    await ring.node(2).engines[0]?.prepareStop?.();
-    ring.resume(2);
-    await new Promise(setImmediate);
-    ring.settle();
+    await ring.stop(1, 2);
     await startAgain(ring, [1, 2]);
     expect(await ring.on(1).all()).toEqual(["first", "second"]);
   });
@@ -306,22 +317,11 @@ describe("after a clean stop of all nodes", () => {
 
   it("an older copy does not win if the newer one is unreadable", async () => {
     const ring = await stoppedInTurn();
-    await ring.node(2).storage("journal").removeSnapshot();
+    const real = ring.node(2).storage("journal");
+    ring.node(2).storage = () => ({ ...real, readSnapshot: unreadable });
     await startAgain(ring, [1, 2], "waiting");
     expect(ring.status(2, "problem")).toContain("Its saved copy is not used");
     expect(ring.status(1, "reason")).toContain("It waits for node 3");
-  });
-
-  it("a copy is not used again once its node has served", async () => {
-    const ring = JournalRing.formed(journal(), [1]);
-    changeStorage(ring, 1, () => ({ removeSnapshot: () => Promise.reject(new Error("EIO")) }));
-    await ring.on(1).add("saved");
-    await ring.stop(1);
-    await startAgain(ring, [1]);
-    await ring.on(1).removeLast();
-    await startAgain(ring, [1]);
-    expect(await ring.on(1).all()).toEqual([]);
-    expect(losses(ring, 1)).toHaveLength(1);
   });
 
   it("a node that stops while it still writes the record of its first round keeps its state", async () => {
@@ -335,11 +335,9 @@ describe("after a clean stop of all nodes", () => {
     const writes: (() => void)[] = [];
     held = writes;
     await startAgain(ring, [1], "joining");
-    const stopped = ring.stop(1);
-    await ring.settleUntil(() => writes.length === 2);
+    await ring.stop(1);
     held = null;
     for (const write of writes) write();
-    await stopped;
     await startAgain(ring, [1]);
     expect(await ring.on(1).all()).toEqual(["saved"]);
   });
@@ -364,8 +362,7 @@ describe("after a clean stop of all nodes", () => {
     expect((await ring.on(2).context()).now).toBe(timeOfDayMs);
     await ring.stop(1, 2, 3);
     for (const nodeId of ring.nodeIds) ring.start(nodeId, { timeOfDayMs: timeOfDayMs + 1000 });
-    await restored(ring, ring.nodeIds);
-    ring.form(1, 2, 3);
+    await ring.formWithDisks(1, 2, 3);
     expect((await ring.on(2).context()).now).toBe(timeOfDayMs + 1000);
   });
 
@@ -376,9 +373,8 @@ describe("after a clean stop of all nodes", () => {
       await ring.stop(1, 2, 3);
       for (const nodeId of ring.nodeIds)
         ring.start(nodeId, { timeOfDayMs: nodeId === aheadId ? 86_400_000 : 1000 });
-      await restored(ring, ring.nodeIds);
-      ring.form(aheadId);
-      ring.form(1, 2, 3);
+      await ring.formWithDisks(aheadId);
+      await ring.formWithDisks(1, 2, 3);
       expect((await ring.on(aheadId).context()).now).toBe(1000);
       expect(await ring.on(1).all()).toEqual([]);
     }
@@ -389,8 +385,7 @@ describe("after a clean stop of all nodes", () => {
     await ring.on(1).later({ line: "not due", ms: 60_000 });
     await ring.stop(1, 2, 3);
     ring.start(1, { timeOfDayMs: 7000 });
-    await restored(ring, [1]);
-    ring.form(1);
+    await ring.formWithDisks(1);
     expect((await ring.on(1).context()).now).toBe(7000);
   });
 
@@ -399,16 +394,14 @@ describe("after a clean stop of all nodes", () => {
     const engine = ring.node(1).engines[0];
     const preparing = engine?.prepareStop?.();
     engine?.stop?.();
-    await preparing;
-    expect(ring.errors(1)).toEqual([expect.stringContaining("was not saved: the node did not wait for it")]);
-    expect(ring.node(1).storage("journal").load()).not.toContain("snapshotId");
+    await expect(preparing).rejects.toThrow("the node did not wait for it");
+    expect(ring.hasSavedCopy(1)).toBe(false);
   });
 
   it("a state that cannot be saved is reported, and so is its loss", async () => {
     const ring = JournalRing.formed(journal(), [1]);
     await ring.on(1).addInstance();
-    await ring.stop(1);
-    expect(ring.errors(1)).toEqual([expect.stringContaining("Its copy of the state was not saved")]);
+    await expect(ring.stop(1)).rejects.toThrow("an instance of Seat");
     await startAgain(ring, [1]);
     expect(losses(ring, 1)).toHaveLength(1);
   });
@@ -483,8 +476,7 @@ describe("without requireQuorum, an outdated saved copy", () => {
 
   async function restart(ring: JournalRing, nodeIds: number[], rings: number[][]): Promise<void> {
     for (const nodeId of nodeIds) ring.start(nodeId);
-    await restored(ring, nodeIds);
-    for (const members of [...rings, [1, 2, 3], [1, 2, 3]]) ring.form(...members);
+    for (const members of [...rings, [1, 2, 3], [1, 2, 3]]) await ring.formWithDisks(...members);
   }
 
   const lossCounts = (ring: JournalRing) => ring.nodeIds.map((nodeId) => losses(ring, nodeId).length);

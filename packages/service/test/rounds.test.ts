@@ -344,7 +344,7 @@ describe("a clean stop", () => {
     const stopped = ring.node(1).engines[0]!.prepareStop?.();
     ring.node(1).sent.length = 0;
     ring.form(1, 2, 3);
-    await ring.settleUntil(() => recordOf(ring, 1)?.includes("snapshotId") === true);
+    await ring.settleUntil(() => ring.hasSavedCopy(1));
     await stopped;
     expect(await ring.on(2).context()).toMatchObject({ members: [2, 3] });
   });

@@ -4,26 +4,19 @@ import { describe, expect, it } from "vitest";
 import { encodeCall } from "../src/client/call-queue.ts";
 import { REPLY_CODES, REQUEST } from "../src/defined/protocol.ts";
 import { serialize } from "../src/defined/state-slices.ts";
+import { memoryStorage } from "../src/internal.ts";
 import { TestClient } from "../src/testing/index.ts";
 import { concatenate, JournalRing, journal } from "./journal-ring.ts";
-import { changeStorage, restored, startAgain } from "./recovery-steps.ts";
+import { changeStorage, force, startAgain, unreadable } from "./recovery-steps.ts";
 
 const LONGEST_DELAY_MS = 120_000;
+const WITHDRAWAL_TIMEOUT_MS = 10_000;
 const SHUTTING_DOWN = "The node is shutting down.";
-
-const hasSavedCopy = (ring: JournalRing, nodeId: number) =>
-  ring.node(nodeId).storage("journal").load()?.includes("snapshotId") === true;
 
 /** Begins the clean stop of a node. Returns a function that lets the ring run until that has ended. */
 function beginStop(ring: JournalRing, nodeId: number): () => Promise<void> {
-  let hasEnded = false;
-  void ring
-    .node(nodeId)
-    .engines[0]!.prepareStop?.()
-    .then(() => {
-      hasEnded = true;
-    });
-  return () => ring.settleUntil(() => hasEnded);
+  const stopping = ring.node(nodeId).engines[0]!.prepareStop!();
+  return () => ring.during(stopping);
 }
 
 describe("a node that shuts down", () => {
@@ -80,7 +73,7 @@ describe("a node that shuts down", () => {
     ring.start(1);
     ring.form(1);
     await ring.stop(1);
-    expect([hasSavedCopy(ring, 1), ring.errors(1)]).toEqual([false, []]);
+    expect([ring.hasSavedCopy(1), ring.errors(1)]).toEqual([false, []]);
   });
 
   it("saves nothing and logs no error if it has never recorded a state", async () => {
@@ -89,14 +82,7 @@ describe("a node that shuts down", () => {
     ring.stall(3, "prepare");
     ring.form(1, 2, 3);
     await ring.stop(1);
-    expect([hasSavedCopy(ring, 1), ring.errors(1)]).toEqual([false, []]);
-  });
-
-  it("says why its state cannot be saved", async () => {
-    const ring = JournalRing.formed(journal(), [1]);
-    await ring.on(1).addInstance();
-    await ring.stop(1);
-    expect(ring.errors(1)).toEqual([expect.stringContaining("an instance of Seat")]);
+    expect([ring.hasSavedCopy(1), ring.errors(1)]).toEqual([false, []]);
   });
 });
 
@@ -109,14 +95,14 @@ describe("a saved copy", () => {
   }
 
   it.each<[string, (texts: string[]) => string[], string]>([
-    ["is empty", () => [], "it is empty"],
+    ["is empty", () => [], "it is incomplete"],
     ["lacks the state", (texts) => texts.slice(0, 1), "it is incomplete"],
   ])("is not used if it %s, and the state is reported as lost", async (_, damage, cause) => {
     const ring = await stopped();
     changeStorage(ring, 1, (real) => ({
-      async *readSnapshot(id) {
+      async *readSnapshot() {
         const texts: string[] = [];
-        for await (const text of real.readSnapshot(id)) texts.push(text);
+        for await (const text of real.readSnapshot()) texts.push(text);
         yield* damage(texts);
       },
     }));
@@ -145,8 +131,203 @@ describe("a saved copy", () => {
     await ring.stop(1);
     ring.start(1);
     ring.node(1).pass(700);
-    await restored(ring, [1]);
-    ring.form(1);
+    await ring.formWithDisks(1);
     expect(await ring.on(1).context()).toMatchObject({ now: 5000 });
   });
+});
+
+const hasReportedLoss = (ring: JournalRing, nodeId = 1) => ring.errors(nodeId).join().includes("may be lost");
+const KINDS = [
+  { kind: "with requireQuorum", service: journal() },
+  { kind: "without requireQuorum", service: journal({ merge: concatenate }) },
+];
+
+describe("a node whose withdrawal the ring does not order", () => {
+  async function stopUnheard(ring: JournalRing, nodeId: number): Promise<void> {
+    ring.node(nodeId).room = 0;
+    const ended = beginStop(ring, nodeId);
+    ring.node(nodeId).pass(WITHDRAWAL_TIMEOUT_MS);
+    expect(ring.status(nodeId, "reason")).toBe(SHUTTING_DOWN);
+    await ended();
+  }
+
+  it.each(KINDS)("saves its copy $kind", async ({ service }) => {
+    const ring = JournalRing.formed(service);
+    await ring.on(1).add("line");
+    for (const nodeId of ring.nodeIds) await stopUnheard(ring, nodeId);
+    await startAgain(ring, [1, 2, 3]);
+    expect(await ring.on(2).all()).toEqual(["line"]);
+    expect(ring.errors(1)).toEqual([]);
+  });
+
+  it.each(["serves", "has recorded the epoch"])(
+    "does not vouch for later commands if it %s",
+    async (phase) => {
+      const ring = JournalRing.formed();
+      const writes = ring.startWithSlowDisk(2);
+      const serve = () => {
+        writes.pop()?.();
+        ring.settle();
+      };
+      ring.form(1, 2, 3);
+      if (phase === "serves") serve();
+      await stopUnheard(ring, 1);
+      serve();
+      await ring.on(3).add("acknowledged");
+      ring.form(3);
+      await startAgain(ring, [1, 2], "waiting");
+      ring.form(1, 2, 3);
+      serve();
+      expect(await ring.on(1).all()).toEqual(["acknowledged"]);
+    },
+  );
+
+  it("does not know the outcome of a command that it has sent", async () => {
+    const ring = JournalRing.formed();
+    const client = new TestClient(ring.node(1).engines[0]!);
+    client.ask(encodeCall(REQUEST.command, `add ${serialize("queued")}`, "add"));
+    ring.node(1).sent.length = 0;
+    await stopUnheard(ring, 1);
+    expect(client.error()).toBe(csErrorCode(REPLY_CODES.outcomeUnknown));
+  });
+});
+
+/** All nodes have saved the line "saved", and have then replaced it with "later". */
+async function servedSinceSaving(service = journal({ merge: concatenate })): Promise<JournalRing> {
+  const ring = JournalRing.formed(service);
+  await ring.on(1).add("saved");
+  await ring.stop(1, 2, 3);
+  await startAgain(ring, [1, 2, 3]);
+  await ring.on(1).removeLast();
+  await ring.on(1).add("later");
+  return ring;
+}
+
+describe.each(KINDS)("$kind, the last saved copy", ({ service }) => {
+  it("remains when all processes die, and the loss is reported", async () => {
+    const ring = await servedSinceSaving(service);
+    for (const nodeId of ring.nodeIds) ring.killProcess(nodeId);
+    ring.pass(1000);
+    await ring.settleWithDisks();
+    expect(await ring.on(2).all()).toEqual(["saved"]);
+    expect(hasReportedLoss(ring)).toBe(true);
+  });
+
+  it("outlasts a start at which it cannot be read", async () => {
+    const ring = JournalRing.formed(service, [1]);
+    await ring.on(1).add("saved");
+    await ring.stop(1);
+    const { storage } = ring.node(1);
+    changeStorage(ring, 1, () => ({ readSnapshot: unreadable }));
+    await ring.settleWithDisks();
+    expect(ring.status(1, "problem")).toMatch(/may be lost.*is not used. EIO/);
+    ring.node(1).storage = storage;
+    await startAgain(ring, [1]);
+    expect(await ring.on(1).all()).toEqual(["saved"]);
+  });
+});
+
+describe("without requireQuorum, a saved copy", () => {
+  async function crashAndServeAlone(ring: JournalRing, nodeIds: number[]): Promise<void> {
+    for (const nodeId of nodeIds) {
+      await startAgain(ring, [nodeId]);
+      await ring.on(nodeId).add(nodeId);
+    }
+    await ring.formWithDisks(1, 2, 3);
+  }
+
+  it.each([[[1, 2, 3]], [[3]]])(
+    "is not used after a crash in the ring %j while the state survives",
+    async (members) => {
+      const ring = await servedSinceSaving();
+      ring.form(...members);
+      await crashAndServeAlone(ring, [3]);
+      expect(await ring.on(3).all()).toEqual(["later", 3]);
+    },
+  );
+
+  it("is merged once with what the nodes have done alone after a power cut", async () => {
+    const ring = await servedSinceSaving();
+    await crashAndServeAlone(ring, [1, 2, 3]);
+    await ring.formWithDisks(1, 2, 3);
+    expect(await ring.on(3).all()).toEqual([1, 2, 3, "saved"]);
+    expect(hasReportedLoss(ring)).toBe(true);
+  });
+
+  it("is given up if that merge throws", async () => {
+    const ring = await servedSinceSaving(journal({ merge: () => expect.unreachable() }));
+    await startAgain(ring, [1, 2]);
+    await ring.on(1).add("new");
+    ring.start(3);
+    await ring.formWithDisks(1, 2, 3);
+    // The copy of each node is tried in turn.
+    for (const _ of ring.nodeIds) {
+      ring.pass(LONGEST_DELAY_MS);
+      await ring.settleWithDisks();
+    }
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
+    expect(await ring.on(3).all()).toEqual(["new"]);
+  });
+
+  it.each([
+    ["is not merged if only a timer has run on it", [], ["due"]],
+    ["is merged if a client has run a command on it", ["alone"], ["due", "deleted", "due", "alone"]],
+  ])("that is outdated %s", async (_, commands, expected) => {
+    const ring = JournalRing.formed(journal({ merge: concatenate }));
+    await ring.on(1).add("deleted");
+    await ring.on(1).later({ line: "due", ms: 3000 });
+    await ring.stop(3);
+    await ring.on(1).removeLast();
+    await ring.stop(1, 2);
+    for (const nodeId of ring.nodeIds) ring.start(nodeId, { timeOfDayMs: 5000 });
+    await ring.formWithDisks(3);
+    for (const line of commands) await ring.on(3).add(line);
+    await ring.formWithDisks(1, 2);
+    await ring.formWithDisks(1, 2, 3);
+    expect(await ring.on(1).all()).toEqual(expected);
+  });
+});
+
+describe("a state directory from a backup", () => {
+  /** Returns a function that restores it. */
+  async function backUp(ring: JournalRing, nodeId: number): Promise<() => void> {
+    const [real, copy] = [ring.node(nodeId).storage("journal"), memoryStorage()("journal")];
+    copy.save(real.load()!, () => undefined);
+    await copy.writeSnapshot(real.readSnapshot());
+    return () => {
+      ring.node(nodeId).storage = () => ({ ...copy, inspect: () => ({ ...copy.inspect(), isCopied: true }) });
+    };
+  }
+
+  it("does not make a majority with a node that was down", async () => {
+    const ring = JournalRing.formed();
+    await ring.stop(3, 1);
+    const restore = await backUp(ring, 1);
+    ring.start(1);
+    ring.form(1, 2);
+    await ring.on(1).add("after the backup");
+    await ring.stop(1, 2);
+    restore();
+    await startAgain(ring, [1, 3], "waiting");
+    await startAgain(ring, [1, 2, 3]);
+    expect(await ring.on(1).all()).toEqual(["after the backup"]);
+    expect(ring.errors(1)).toEqual([]);
+  });
+
+  it.each([...KINDS, { kind: 'with onLoss: "wait"', service: journal({ onLoss: "wait" }) }])(
+    "gives its state to nodes without directories $kind, and a loss is reported",
+    async ({ service }) => {
+      const ring = JournalRing.formed(service);
+      await ring.on(1).add("saved");
+      await ring.stop(2);
+      (await backUp(ring, 2))();
+      for (const nodeId of ring.nodeIds) ring.start(nodeId, { hasLostDisk: nodeId !== 2 });
+      await ring.formWithDisks(1, 2, 3);
+      expect(ring.status(1, "state")).toBe(service.definition.onLoss ? "waiting" : "serving");
+      force(ring, 1);
+      await ring.settleWithDisks();
+      expect(await ring.on(1).all()).toEqual(["saved"]);
+      expect(hasReportedLoss(ring)).toBe(true);
+    },
+  );
 });

@@ -264,6 +264,23 @@ describe("the comparison of states", () => {
     expect(await ring.on(1).all()).toEqual(["b", "a"]);
   });
 
+  it("takes a constant of the module for equal to the clone in a received state", async () => {
+    const plan = Object.freeze({ seats: 1 });
+    const ring = JournalRing.formed(
+      journal({ timerCommands: { signUp: ({ lines }) => lines.push({ plan }) } }),
+    );
+    const signUp = async () => {
+      await ring.on(1).later({ line: "user", ms: 1, command: "signUp" });
+      for (const ms of [1, 1000]) ring.pass(ms);
+    };
+    await signUp();
+    ring.start(3);
+    ring.form(1, 2, 3);
+    await signUp();
+    expect(await ring.on(3).count()).toBe(2);
+    expect(ring.errors(1)).toEqual([]);
+  });
+
   /** Returns a ring whose state has 1 MB, at the first step of a walk. */
   async function walking() {
     const ring = JournalRing.formed();
@@ -281,7 +298,7 @@ describe("the comparison of states", () => {
     for (; bytesOf(ring) === 0; steps++) {
       await ring.on(1 + (steps % 3)).removeLast();
       await ring.on(1).add([steps]);
-      ring.pass(150);
+      ring.pass(300);
     }
     expect(steps).toBeGreaterThan(2);
     expect(ring.errors(1)).toEqual([]);
@@ -290,7 +307,7 @@ describe("the comparison of states", () => {
   it("finds a difference that arises behind the walk in the next one", async () => {
     const ring = await walking();
     await expect(ring.on(2).sortInPlace()).rejects.toThrow("It has run");
-    while (ring.status(3, "problem") === undefined && ring.node(1).nowMs < 10_000) ring.pass(150);
+    while (ring.status(3, "problem") === undefined && ring.node(1).nowMs < 10_000) ring.pass(300);
     expect(ring.status(3, "problem")).toContain("The state on node 2 differed from that on nodes 1, 3");
   });
 
@@ -298,7 +315,7 @@ describe("the comparison of states", () => {
     const ring = await walking();
     ring.start(2);
     ring.form(1, 2, 3);
-    while (bytesOf(ring) === 0) ring.pass(150);
+    while (bytesOf(ring) === 0) ring.pass(300);
     expect(ring.errors(1)).toEqual([]);
   });
 

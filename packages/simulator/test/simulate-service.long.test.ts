@@ -97,6 +97,18 @@ describe("the service of the README", () => {
   });
 });
 
+it("a service may store a constant of its module", async () => {
+  const plan = { seats: 1 };
+  const service = defineService({
+    name: "users",
+    id: 20,
+    requireQuorum: true,
+    initial: () => ({ first: plan, last: plan }),
+    commands: { signUp: (state) => void Object.assign(state, { first: state.last, last: plan }) },
+  });
+  await simulateService(service, { seeds: [7], operate: (client) => client.signUp() });
+});
+
 describe("simulateService fails with the seed", () => {
   interface Counter {
     value: number;
@@ -131,6 +143,11 @@ describe("simulateService fails with the seed", () => {
       "a command throws a TypeError",
       { inCommand: pushToMissing },
       /the command suspect threw TypeError.*seeds: \[7\]/s,
+    ],
+    [
+      "a command changes the state and then throws",
+      { inCommand: (state) => [state.value++, refuse()] },
+      'the command suspect has changed the state and then thrown "Error: refused"',
     ],
     ["a command returns a promise", { inCommand: () => Promise.resolve() }, "returned a promise"],
     ["a command reads the clock", { inCommand: () => Date.now() }, "calls Date.now()"],

@@ -3,7 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createCpgEngine } from "@corosync/cpg";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import type { DefinedEngine } from "@corosync/service/internal";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { loadServices } from "./load-services.ts";
 
 const uid = process.getuid?.() ?? 0;
@@ -70,6 +71,19 @@ describe("loadServices", () => {
     await expect(load("@corosync/service")).rejects.toThrow(
       /^corosync\.conf:3: .*\/service\/(dist\/index\.js|src\/index\.ts) exports no "service" with a function "createEngine"$/,
     );
+  });
+
+  it("runs a defined service in a process of its own, even if its name begins with @corosync/", async () => {
+    const definition = '{ name: "jobs", id: 22, initial: () => ({}), commands: {} }';
+    const inThisProcess = 'createEngine() { throw new Error("it is not isolated"); }';
+    const file = moduleFile(
+      "jobs.mjs",
+      `export const service = { definition: ${definition}, ${inThisProcess} };`,
+    );
+    // The name leads out of the folder of services, in which a test must not install anything.
+    const [, jobs] = await load(`@corosync/../../../../..${file}`);
+    onTestFinished(() => (jobs as DefinedEngine).runner.stop());
+    expect(jobs?.name).toBe("jobs");
   });
 
   it("ends with 20 and names file and line when there is no such package", async () => {

@@ -62,11 +62,7 @@ async function loadEngine(
     );
   }
   const url = pathToFileURL(file).href;
-  // This project's own services are engines, so no process has to be started to find that out.
-  const loading = name.startsWith("@corosync/")
-    ? import(url).then(({ service }) => service)
-    : loadServiceModule(url, settings, abandoned);
-  const service = await loading.catch((error: unknown) => {
+  const service = await loadServiceModule(url, settings, abandoned).catch((error: unknown) => {
     // A syntax error does not name its file.
     throw new Error(`${file}: ${error instanceof Error ? error.message : String(error)}`, { cause: error });
   });

@@ -20,6 +20,7 @@ import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive } from "../executive.ts";
 import { ServiceLoadError } from "../service-load-error.ts";
+import { serviceEnvironment, stopServices } from "./host-services.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
 import {
   interfacesText,
@@ -32,17 +33,11 @@ import {
 import { MemberNames } from "./member-names.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
 import { serveReports } from "./node-report.ts";
-import { parseTime } from "./own-status.ts";
 import type { NodePlatform } from "./platform.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
 import { addReplayStatistics, addRingStatistics } from "./ring-statistics.ts";
 import { DUMP_FLIGHT_DATA, followTotemKeys, watchTriggers } from "./runtime-keys.ts";
-
-/** The longest wait for the last messages of a leaving node to reach the others. */
-const LEAVE_TIMEOUT_MS = 2_000;
-/** The longest wait for services to save their states. systemd's unit and Kubernetes kill a process after 30 s. */
-const PREPARE_STOP_TIMEOUT_MS = 20_000;
 
 /** A running node: its ring and, on it, the services. `createNode` returns it. */
 export interface ClusterNode {
@@ -64,9 +59,9 @@ export interface ClusterNode {
   setMemberList(members: readonly Member[]): Promise<void>;
   /**
    * Unloads the services and leaves the ring. It waits up to 20 s for services that save their states and 2 s for its
-   * last messages, or until `signal` aborts.
+   * last messages, or until `signal` aborts. Resolves with null, or with the error if a state was not saved.
    */
-  leave(signal?: AbortSignal): Promise<void>;
+  leave(signal?: AbortSignal): Promise<Error | null>;
   /** Stops without notifying the other nodes, as if the process had died. */
   close(): Promise<void>;
 }
@@ -198,21 +193,13 @@ class RunningNode implements ClusterNode {
     if (this.map.has(key)) this.map.setString(key, interfacesText(nodeId, this.ring));
   }
 
-  async leave(signal?: AbortSignal): Promise<void> {
-    const { log, loop } = this.#platform;
-    const within = async (timeoutMs: number, step: (ended: AbortSignal) => Promise<void>) => {
-      const timeout = new AbortController();
-      const cancelTimeout = loop.setTimer(timeoutMs, () => timeout.abort());
-      await step(signal ? AbortSignal.any([signal, timeout.signal]) : timeout.signal);
-      cancelTimeout();
-    };
-    await within(PREPARE_STOP_TIMEOUT_MS, (ended) => this.executive.prepareClose(ended));
+  async leave(signal?: AbortSignal): Promise<Error | null> {
+    const notSaved = await stopServices(this.executive, this.#platform, signal);
     this.#names?.close();
     this.#stopReports();
-    log("SERV", "notice", "Unloading all Corosync service engines.");
-    await within(LEAVE_TIMEOUT_MS, (ended) => this.executive.close(ended));
     await this.ring.leave();
     this.crypto?.envelope.wipe();
+    return notSaved;
   }
 
   async close(): Promise<void> {
@@ -343,7 +330,7 @@ class RunningNode implements ClusterNode {
   }
 
   #createExecutive(services: readonly ServiceEngine[]): Executive {
-    const { log, loop, access, observeGroups, processName } = this.#platform;
+    const { access, observeGroups, processName } = this.#platform;
     const { groups } = this.ring.totem;
     const clients = new ClientStatistics(this.#statistics, processName);
     return createExecutive({
@@ -355,12 +342,7 @@ class RunningNode implements ClusterNode {
         opened: ({ id }, connection) => clients.opened(id, connection),
         closed: (_service, connection) => clients.closed(connection),
       },
-      log,
-      random: () => loop.random(2 ** 32),
-      nowMs: () => loop.now(),
-      timeOfDayMs: () => parseTime(this.#platform.time()),
-      storage: (service) => this.#platform.serviceStorage(service),
-      setTimer: (ms, expired) => loop.setTimer(ms, expired),
+      ...serviceEnvironment(this.#platform),
       ...(access && { access }),
     });
   }

@@ -1,14 +1,17 @@
-import { readFileSync } from "node:fs";
-import { rm } from "node:fs/promises";
+import { readFileSync, statSync } from "node:fs";
+import type { FileHandle } from "node:fs/promises";
 import { join } from "node:path";
-import { replaceFile } from "@corosync/ipc/internal";
+import { fileIdentity, hasBirthTimes, isSameFile, replaceFile } from "@corosync/ipc/internal";
 import type { ServiceStorage } from "@corosync/service";
-import { readSnapshotFile, writeSnapshotFile } from "./snapshot-file.ts";
+import { readSnapshotFile, readSnapshotHeader, writeSnapshotFile } from "./snapshot-file.ts";
 import type { StateDirectory } from "./state-directory.ts";
 
 const FILE_MODE = 0o600;
 
-/** The storage of a service: the files `service_NAME_NODEID` and `service_NAME_NODEID.snapshot` in the state directory. */
+/**
+ * The storage of a service: the files `service_NAME_NODEID` and `service_NAME_NODEID.snapshot` in the state directory.
+ * The first begins with a line that holds its own inode and birth time.
+ */
 export function serviceFile(directory: StateDirectory, service: string, nodeId: number): ServiceStorage {
   const path = join(directory.path, `service_${encodeURIComponent(service)}_${nodeId}`);
   const snapshotPath = `${path}.snapshot`;
@@ -18,24 +21,38 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
     lastWrite = written.catch(() => undefined);
     return written;
   };
+  let hasBirth: boolean | undefined;
+  const withIdentity = (text: string) => async (file: FileHandle) => {
+    hasBirth ??= await hasBirthTimes(`${path}.new`);
+    const { inode, birth } = fileIdentity(await file.stat({ bigint: true }), hasBirth);
+    await file.writeFile(`${inode} ${birth}\n${text}`);
+  };
+  const isCopied = () => {
+    const [inode = "", birth = ""] = readFileSync(path, "utf8").split(/\s/, 2);
+    // Where there are no birth times the file names none, and only the inodes are compared.
+    return !isSameFile({ inode, birth }, fileIdentity(statSync(path, { bigint: true }), true));
+  };
   return {
-    load() {
-      try {
-        return readFileSync(path, "utf8");
-      } catch (error) {
-        if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
-        throw error;
-      }
-    },
+    load: () => unlessMissing(() => readFileSync(path, "utf8").replace(/^.*\n/, "")),
+    inspect: () => ({
+      isCopied: unlessMissing(isCopied) ?? false,
+      snapshotHeader: unlessMissing(() => readSnapshotHeader(snapshotPath)),
+    }),
     save(text, done) {
-      inOrder(() => directory.write(path, () => replaceFile(path, text, FILE_MODE))).then(
-        () => done(null),
-        done,
-      );
+      const write = () => replaceFile(path, withIdentity(text), FILE_MODE);
+      inOrder(() => directory.write(path, write)).then(() => done(null), done);
     },
     // The directory does not watch this write, because a large snapshot takes seconds on a healthy disk.
     writeSnapshot: (texts) => inOrder(() => writeSnapshotFile(snapshotPath, texts, FILE_MODE)),
-    readSnapshot: (id) => readSnapshotFile(snapshotPath, id),
-    removeSnapshot: () => inOrder(() => rm(snapshotPath, { force: true })),
+    readSnapshot: () => readSnapshotFile(snapshotPath),
   };
+}
+
+function unlessMissing<Result>(read: () => Result): Result | null {
+  try {
+    return read();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+    throw error;
+  }
 }

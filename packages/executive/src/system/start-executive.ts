@@ -2,14 +2,14 @@ import { mkdir } from "node:fs/promises";
 import { abortable } from "@corosync/codec/internal";
 import { Icmap, nodeKey } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
+import { memoryStorage } from "@corosync/service/internal";
 import { type JoinedRing, type Logger, RingError } from "@corosync/totem";
-import { SYSTEM_LOOP, subsystemLogs, takeUnstartedRing } from "@corosync/totem/internal";
+import { subsystemLogs, takeUnstartedRing } from "@corosync/totem/internal";
 import { type AccessPolicy, accessPolicy } from "../access-policy.ts";
 import { createExecutive, type Executive, type ExecutiveOptions, type Listen } from "../executive.ts";
+import { LEAVE_TIMEOUT_MS, serviceEnvironment, stopServices } from "../node/host-services.ts";
 import type { ExecutiveLog } from "../rare-log.ts";
-
-/** The longest wait for the last messages of the services to reach the other nodes. */
-const UNLOAD_TIMEOUT_MS = 2000;
+import { systemPlatform } from "./system-platform.ts";
 
 /** Options of `startExecutive`. */
 export interface StartExecutiveOptions extends Pick<ExecutiveOptions, "services"> {
@@ -36,7 +36,10 @@ export interface StartedExecutive
     AsyncDisposable {
   /** Resolves when the ring has ended and the services are unloaded: with the ring's error, or else with null. */
   readonly closed: Promise<RingError | null>;
-  /** Unloads the services, disconnects their clients, and leaves the ring. */
+  /**
+   * Lets the services save their states in the ring's `ringIdDirectory`, unloads them, and leaves the ring.
+   * @throws Error, after all that, if a state was not saved
+   */
   close(): Promise<void>;
 }
 
@@ -51,6 +54,11 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
   const { ring, services, map, signal } = options;
   const unstarted = takeUnstartedRing(ring);
   const log = subsystemLogs(options.logger);
+  const { directory } = unstarted;
+  const platform = {
+    ...systemPlatform(ring.nodeId, directory ?? "", log),
+    ...(directory === undefined && { serviceStorage: memoryStorage() }),
+  };
   let executive: Executive;
   try {
     signal?.throwIfAborted();
@@ -61,11 +69,7 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
       services,
       map: map ?? mapWithNodelist(unstarted.nodeIds),
       access: options.access ?? accessPolicy({ daemonUid: process.geteuid?.() ?? 0, unidentified: "refuse" }),
-      log,
-      random: () => SYSTEM_LOOP.random(2 ** 32),
-      nowMs: SYSTEM_LOOP.now,
-      timeOfDayMs: Date.now,
-      setTimer: SYSTEM_LOOP.setTimer,
+      ...serviceEnvironment(platform),
     });
   } catch (error) {
     await ring.close();
@@ -79,9 +83,12 @@ export async function startExecutive(options: StartExecutiveOptions): Promise<St
     await executive.close(ringEnded.signal);
     return error;
   });
+  let stopping: Promise<Error | null> | undefined;
   const close = async () => {
-    await executive.close(AbortSignal.timeout(UNLOAD_TIMEOUT_MS));
-    await ring.leave({ timeoutMs: UNLOAD_TIMEOUT_MS });
+    stopping ??= stopServices(executive, platform);
+    const notSaved = await stopping;
+    await ring.leave({ timeoutMs: LEAVE_TIMEOUT_MS });
+    if (notSaved !== null) throw notSaved;
   };
 
   try {

@@ -3,8 +3,13 @@ import * as fs from "node:fs";
 import { mkdir, open, realpath, rename, rm } from "node:fs/promises";
 import { constants, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
-import { setTimeout as delay } from "node:timers/promises";
-import { lockDirectory, syncDirectory } from "@corosync/ipc/internal";
+import {
+  type FileIdentity,
+  fileIdentity,
+  hasBirthTimes,
+  lockDirectory,
+  syncDirectory,
+} from "@corosync/ipc/internal";
 import { CsError } from "@corosync/service";
 import { CheckpointReserve } from "./checkpoint-reserve.ts";
 import { DamageError, PAGE_BYTES } from "./database.ts";
@@ -13,8 +18,6 @@ import { BUSY_MS, type Connection, codeOf, openSqlite } from "./sqlite.ts";
 export const DATABASE = "store.db";
 const WAL = `${DATABASE}-wal`;
 const OWN_FILES = /^(store\.db|stamp|synced$|reserve$|lost\+found$|\.)/;
-/** Longer than a tick of the clock with which the kernel dates files. */
-const FILE_CLOCK_MS = 20;
 const CACHE_KIB = 8192;
 const LEAST_ROOM_BYTES = 256 * 1024;
 const NO_ROOM = ["SQLITE_FULL", "ENOSPC", "EFBIG"];
@@ -31,9 +34,6 @@ export interface Volume {
   readonly roomBytes: number;
   readonly walBytes: number;
 }
-
-/** No copy of a file has both its inode and its birth time, which is "" if unknown. */
-export type FileIdentity = { readonly inode: string; readonly birth: string };
 
 /** All that a `LogStorage` needs of a disk. Simulations have one that loses what was not synced. */
 export interface Directory {
@@ -234,9 +234,7 @@ export class StoreDirectory implements Directory {
 
   identity(name: string): FileIdentity | null {
     const stats = this.#stat(name);
-    return stats
-      ? { inode: `${stats.ino}`, birth: `${(this.hasBirthTimes && stats.birthtimeNs) || ""}` }
-      : null;
+    return stats ? fileIdentity(stats, this.hasBirthTimes) : null;
   }
 
   read(name: string): string | null {
@@ -308,15 +306,6 @@ function saysNoRoom(error: unknown): boolean {
   return (
     NO_ROOM.includes(codeOf(error)) || (error as NodeJS.ErrnoException).errno === -constants.errno.EDQUOT
   );
-}
-
-/** Where the system call statx is missing or forbidden, Node reports the time of the last change as the birth time. */
-async function hasBirthTimes(path: string): Promise<boolean> {
-  const { birthtimeNs, ctimeNs } = fs.statSync(path, { bigint: true });
-  if (birthtimeNs !== ctimeNs) return true;
-  await delay(FILE_CLOCK_MS);
-  fs.utimesSync(path, new Date(), new Date());
-  return fs.statSync(path, { bigint: true }).birthtimeNs === birthtimeNs;
 }
 
 /** For a directory that is not this member's. */

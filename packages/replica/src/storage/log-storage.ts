@@ -10,11 +10,12 @@
 
 import { invariantViolated } from "@corosync/codec";
 import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
+import { type FileIdentity, isSameFile } from "@corosync/ipc/internal";
 import type { Entry, LogPrefix } from "../protocol/log.ts";
 import { decodeEntry, encodeEntry } from "../protocol/messages.ts";
 import type { Persistence, RecordHead } from "../protocol/persistence.ts";
 import { checksumOf, DamageError, type Database } from "./database.ts";
-import { DATABASE, type Directory, type FileIdentity, refusal } from "./directory.ts";
+import { DATABASE, type Directory, refusal } from "./directory.ts";
 
 const SCHEMA = "CREATE TABLE IF NOT EXISTS store.log (id INTEGER PRIMARY KEY, entry BLOB, checksum INTEGER)";
 /** The stamp is about this much older than the last write at most. Replacing it costs two syncs. */
@@ -199,9 +200,4 @@ function parse<Value>(text: string | null): Value | null {
   } catch {
     return null;
   }
-}
-
-function isSameFile(one: FileIdentity | undefined, other: FileIdentity | null): boolean {
-  if (!one || other === null) return false;
-  return one.inode === other.inode && (one.birth === other.birth || one.birth === "" || other.birth === "");
 }

@@ -11,24 +11,27 @@ export const FIRST_VERSION = 1;
  */
 export type Caller = string;
 
-/** The timers of a service. They are part of the replicated state, so they outlive the node that set them. */
-export interface Timers {
+/**
+ * The timers of a service. They are part of the replicated state, so they outlive the node that set them. `Name` is the
+ * union of the names of its commands.
+ */
+export interface Timers<Name extends string = string> {
   /**
    * Runs a command once, when `delayMs` have passed, as if the present caller had called it. It replaces the timer
    * that has the same key. The command may be one of `timerCommands`.
    * @throws RangeError for an invalid delay, or a command that not all nodes have; TypeError for an invalid argument
    */
-  set(key: string, delayMs: number, command: string, argument?: unknown): void;
+  set(key: string, delayMs: number, command: Name, argument?: unknown): void;
   /** Cancels a timer. Returns false if there is none with this key. */
   cancel(key: string): boolean;
 }
 
 /** The second argument of `initial` and of `upgrades`. */
-export interface SetupContext {
+export interface SetupContext<Name extends string = string> {
   /** The agreed time, in ms since 1970. */
   readonly now: number;
   /** The commands of these timers get a `caller` that is no program, and the `nodeId` 0. */
-  readonly timers: Timers;
+  readonly timers: Timers<Name>;
 }
 
 /** The third argument of a query. */
@@ -38,7 +41,7 @@ export interface QueryContext {
 }
 
 /** The third argument of a command and of `callerLeft`. It is the same on all nodes. */
-export interface CommandContext<Event> extends QueryContext {
+export interface CommandContext<Event, Name extends string = string> extends QueryContext {
   readonly caller: Caller;
   /** The id of the caller's node. */
   readonly nodeId: number;
@@ -49,7 +52,7 @@ export interface CommandContext<Event> extends QueryContext {
    * it never goes back. At a membership change it catches up with the time of day of the majority.
    */
   readonly now: number;
-  readonly timers: Timers;
+  readonly timers: Timers<Name>;
   /** Sends an event to the subscribers on all nodes. */
   emit(event: Event): void;
 }
@@ -63,8 +66,8 @@ export interface StatePart<State> {
 }
 
 /** Commands by name. Each changes the state in place, and returns the result for its caller. */
-export type Commands<State, Event> = Readonly<
-  Record<string, (state: State, argument: never, context: CommandContext<Event>) => unknown>
+export type Commands<State, Event, Name extends string = string> = Readonly<
+  Record<string, (state: State, argument: never, context: CommandContext<Event, Name>) => unknown>
 >;
 
 /** Queries by name. Each returns a result, and must not change the state. */
@@ -99,6 +102,8 @@ export interface ServiceDefinition<
   C = Commands<State, Event>,
   Q = Queries<State>,
   S = Schemas<C & Q>,
+  Name extends string = string,
+  TimerName extends string = string,
 > {
   /** 1 to 64 characters from a-z, 0-9, `_` and `-`. */
   readonly name: string;
@@ -111,7 +116,10 @@ export interface ServiceDefinition<
   readonly version?: number;
   /** By version, the function that returns the state of that version for the state of the one before. */
   readonly upgrades?: Readonly<
-    Record<number, (state: NoInfer<State>, context: SetupContext) => NoInfer<State>>
+    Record<
+      number,
+      (state: NoInfer<State>, context: SetupContext<NoInfer<Name | TimerName>>) => NoInfer<State>
+    >
   >;
   /**
    * Whether the service has one history. It then serves only in a quorate ring that has the newest state, and answers
@@ -130,11 +138,12 @@ export interface ServiceDefinition<
    * Returns the first state, as version 1 has it; `upgrades` are applied to it. `settings` has the keys of the service's
    * section in corosync.conf.
    */
-  initial(settings: ServiceSettings, context: SetupContext): State;
-  /** They run on all nodes of the ring, in one order. If one throws, what it has changed by then stays changed. */
-  readonly commands: C & Commands<State, Event>;
+  initial(settings: ServiceSettings, context: SetupContext<NoInfer<Name | TimerName>>): State;
+  /** They run on all nodes of the ring, in one order. An exception undoes nothing, so throw before any change. */
+  readonly commands: C & Record<Name, unknown> & Commands<State, Event, NoInfer<Name | TimerName>>;
   /** Commands that only timers can run. The client has no methods for them, and the nodes refuse calls of them. */
-  readonly timerCommands?: Commands<NoInfer<State>, NoInfer<Event>>;
+  readonly timerCommands?: Record<TimerName, unknown> &
+    Commands<NoInfer<State>, NoInfer<Event>, NoInfer<Name | TimerName>>;
   /** They run on the caller's node, after the commands that the caller has called before. */
   readonly queries?: Q & Queries<State>;
   /** Standard Schema validators, such as those of zod, valibot or arktype. The client applies them before it sends. */
@@ -149,7 +158,7 @@ export interface ServiceDefinition<
    * Runs when a caller of commands has gone: it has disconnected, its process or node has ended, or its node is no longer
    * in the ring. In the last case the caller may come back, and its subscriptions then get `synchronized`.
    */
-  callerLeft?(state: State, caller: Caller, context: CommandContext<Event>): void;
+  callerLeft?(state: State, caller: Caller, context: CommandContext<Event, NoInfer<Name | TimerName>>): void;
 }
 
 /**

@@ -1,7 +1,8 @@
 /**
  * Tells whether one state contains all commands of another, as a version vector does. Such a state has nothing to add
  * to a merge, and could only bring back what the other has changed since. An entry that runs a timer or `callerLeft`
- * counts as a command.
+ * counts as a command, except on a restored copy: there it only repeats what a newer state has done or will do, and
+ * must not make an outdated copy look like one with news.
  *
  * A history lists rounds in which commands were applied or states were merged. Its last entry describes the state
  * itself. An earlier one is kept only while an absent node may still hold a state that it describes.

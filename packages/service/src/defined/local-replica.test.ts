@@ -69,51 +69,6 @@ describe("the record", () => {
   });
 });
 
-describe("a snapshot", () => {
-  const withSnapshot = JSON.stringify({ ...record, snapshotId: "id" });
-
-  it.each([
-    ["is removed once a record no longer names it", withSnapshot, null, 1],
-    ["stays if that record cannot be written", withSnapshot, new Error("EIO"), 0],
-    ["is not looked for if no record has named it", JSON.stringify(record), null, 0],
-  ])("%s", (_, text, error, expectedRemovals) => {
-    const { replica, storage } = setUp(text);
-    let removals = 0;
-    storage.save = (_text, done) => done(error);
-    storage.removeSnapshot = async () => void removals++;
-    replica.accept(copyOf("a"), 0);
-    replica.saveRecord(replica.copy!, [], ignore);
-    expect(removals).toBe(expectedRemovals);
-  });
-
-  it("is current until another copy is accepted", () => {
-    expect(setUp().replica.isSnapshotCurrent).toBe(false);
-    const { replica } = setUp(withSnapshot);
-    expect(replica.isSnapshotCurrent).toBe(true);
-    replica.acceptSaved(copyOf("a"), 0);
-    expect(replica).toMatchObject({ isSnapshotCurrent: true, copy: { baseId: "a" } });
-    replica.accept(copyOf("a"), 0);
-    expect(replica.isSnapshotCurrent).toBe(false);
-    replica.loseMachine("killed");
-    expect(replica.isSnapshotCurrent).toBe(true);
-  });
-
-  it("is added to the record", async () => {
-    const { replica, storage, saved } = setUp(JSON.stringify(record));
-    await replica.recordSnapshot("id");
-    expect(saved()).toEqual(JSON.parse(withSnapshot));
-    storage.save = (_text, done) => done(new Error("EIO"));
-    await expect(replica.recordSnapshot("next")).rejects.toThrow("EIO");
-  });
-
-  it("is not recorded after the node has stopped", async () => {
-    const { replica, saved } = setUp(JSON.stringify(record));
-    replica.loseMachine("stopped");
-    await expect(replica.recordSnapshot("id")).rejects.toThrow("stopped");
-    expect(saved()).toEqual(record);
-  });
-});
-
 it("the time is that of the day until there is a copy, and then only moves forward", () => {
   const { replica, node } = setUp();
   node.startedAtMs = 7000.5;
@@ -146,22 +101,12 @@ it.each<[string, (replica: LocalReplica) => void, string[]]>([
   expect(outputs).toEqual(expected);
 });
 
-describe("the progress of a lost state machine", () => {
-  it("is that of its copy, and outlasts the loss of the next one", () => {
-    const { replica } = setUp();
-    replica.acceptSaved(copyOf("a"), 0);
-    replica.accept(copyOf("a"), 0);
-    replica.completedEntries = 7;
-    for (const reason of ["killed", "killed again"]) replica.loseMachine(reason);
-    expect(replica.lostProgress).toEqual({ epochId: "epoch", completed: 7 });
-  });
-
-  it("is not known for a saved copy, whose commands were answered before the restart", () => {
-    const { replica } = setUp();
-    replica.acceptSaved(copyOf("a"), 0);
-    replica.loseMachine("killed");
-    expect(replica.lostProgress).toBeUndefined();
-  });
+it("the progress of a lost state machine is that of its copy, and outlasts the loss of the next one", () => {
+  const { replica } = setUp();
+  replica.accept(copyOf("a"), 0);
+  replica.completedEntries = 7;
+  for (const reason of ["killed", "killed again"]) replica.loseMachine(reason);
+  expect(replica.finalProgress.get(1)).toEqual({ nodeId: 1, epochId: "epoch", completed: 7 });
 });
 
 describe("tasks", () => {

@@ -2,7 +2,14 @@ import { invariantViolated } from "@corosync/codec";
 import { abortable, FORMATS, unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
 import type { ServiceHost } from "../engine.ts";
-import { type Announcement, type Copy, type EpochRecord, recordSchema, type Voters } from "./messages.ts";
+import {
+  type Announcement,
+  type Copy,
+  type EpochRecord,
+  type Progress,
+  recordSchema,
+  type Voters,
+} from "./messages.ts";
 import { stateIdOf } from "./plan.ts";
 import type { Runner, Task, TaskResult } from "./tasks.ts";
 import { namesAllNodes } from "./voters.ts";
@@ -22,9 +29,12 @@ export class LocalReplica {
   /** Describes the state as it will be when all pending tasks are done. Null if this node has none. */
   copy: Copy | null = null;
   record: EpochRecord | null;
+  /** Describes the copy on the disk. Undefined if there is none, or it cannot be used. */
+  saved: Announcement["saved"];
   /** The entries of the copy's round that the state machine has completed before any interruption. */
   completedEntries = 0;
-  lostProgress: Announcement["lostProgress"];
+  /** By node, how far its last state machine had got when it ended. */
+  readonly finalProgress = new Map<number, Progress>();
   isBacklogFull = false;
   /** The answers and events of entries that were not safe when their ring ended. */
   #withheld: (() => void)[] = [];
@@ -35,8 +45,6 @@ export class LocalReplica {
   #first = 0;
   /** The pending tasks, and the events that wait to be written. */
   #backlogBytes = 0;
-  /** The copy that was restored from the record's snapshot. */
-  #savedCopy: Copy | null = null;
   #machineLost = new AbortController();
 
   /** @throws Error if the record cannot be read */
@@ -54,16 +62,6 @@ export class LocalReplica {
     return Math.max(0, Math.floor(nowMs));
   }
 
-  /** Aborts when the present state machine is lost. */
-  get machineLost(): AbortSignal {
-    return this.#machineLost.signal;
-  }
-
-  /** Whether the record names a snapshot, and this node has no newer copy. */
-  get isSnapshotCurrent(): boolean {
-    return this.record?.snapshotId !== undefined && (this.copy === null || this.copy === this.#savedCopy);
-  }
-
   /** Moves the estimate forward if it is behind the time of an entry. */
   observeTime(nowMs: number): void {
     this.#clockOffsetMs = Math.max(this.#clockOffsetMs, nowMs - this.host.nowMs());
@@ -78,15 +76,22 @@ export class LocalReplica {
 
   /** Runs a task. @throws Error if the state machine is lost before it has the result */
   ask<T extends Task>(task: T): Promise<TaskResult<T>> {
-    return abortable(new Promise<TaskResult<T>>((resolve) => this.run(task, resolve)), this.machineLost);
+    return abortable(
+      new Promise<TaskResult<T>>((resolve) => this.run(task, resolve)),
+      this.#machineLost.signal,
+    );
   }
 
   /** The state machine is gone, and the copy and the pending tasks with it. The record stays. */
   loseMachine(reason: string): void {
     const tasks = this.#pending.slice(this.#first);
-    // How far a restored copy had got before the node's restart is not known.
-    if (this.copy !== null && this.copy !== this.#savedCopy)
-      this.lostProgress = { epochId: this.copy.epoch.id, completed: this.completedEntries };
+    const { nodeId } = this.host;
+    if (this.copy !== null)
+      this.finalProgress.set(nodeId, {
+        nodeId,
+        epochId: this.copy.epoch.id,
+        completed: this.completedEntries,
+      });
     this.copy = null;
     this.#withheld = [];
     this.#pending = [];
@@ -133,18 +138,9 @@ export class LocalReplica {
     this.run({ type: "accept" });
   }
 
-  /** Like `accept`, for the copy in the record's snapshot. */
-  acceptSaved(copy: Copy, clockOffsetMs: number): void {
-    this.#savedCopy = copy;
-    this.accept(copy, clockOffsetMs);
-  }
-
-  /** The new record names no snapshot, because the copy is about to change. */
   saveRecord(copy: Copy, lists: readonly Voters[], done: (error: Error | null) => void): void {
     const { epoch, release, members } = copy;
     if (copy !== this.copy) invariantViolated(`the epoch ${epoch.id} is recorded without its state`);
-    const { storage } = this.host;
-    const hasSnapshot = this.record?.snapshotId !== undefined;
     this.record = {
       format: FORMATS.oldest,
       epoch,
@@ -152,25 +148,13 @@ export class LocalReplica {
       members,
       voterLists: lists.filter(namesAllNodes),
     };
-    storage.save(JSON.stringify(this.record), (error) => {
-      // A snapshot that stays only takes space.
-      if (error === null && hasSnapshot) storage.removeSnapshot().catch(() => undefined);
-      done(error);
-    });
+    this.rewriteRecord(done);
   }
 
   /** Writes the record as it is, if there is one. That also shows whether the disk works. */
   rewriteRecord(done: (error: Error | null) => void): void {
     if (this.record === null) done(null);
     else this.host.storage.save(JSON.stringify(this.record), done);
-  }
-
-  /** Makes a snapshot of the copy valid. @throws the error of the write; Error if the node has stopped meanwhile */
-  async recordSnapshot(snapshotId: string): Promise<void> {
-    this.machineLost.throwIfAborted();
-    this.record = { ...(this.record ?? invariantViolated("a copy is saved without a record")), snapshotId };
-    const error = await new Promise((resolve) => this.rewriteRecord(resolve));
-    if (error !== null) throw error;
   }
 
   /** @param bytes negative for work that is done */

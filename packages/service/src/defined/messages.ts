@@ -29,8 +29,8 @@ export const recordSchema = v.object({
   voterLists: v.array(voters),
   /** The nodes of that round. A record of an earlier release lacks them. */
   members: v.optional(v.array(u32)),
-  /** Names the copy that the node saved when it stopped. A node that serves has a record without it. */
-  snapshotId: v.optional(v.string()),
+  /** Set if the file was copied, as from a backup. The node may then have served in later epochs. */
+  isCopied: v.optional(v.literal(true)),
 });
 
 /** See history.ts. `nodeIds` are the nodes that may hold a state of that round. */
@@ -57,7 +57,14 @@ const copy = v.object({
   lostCopies,
   /** Whether a timer has ever been set. The state then has a past even if no command has run on it. */
   hasTimers: v.boolean(),
-  /** The first entry that was interrupted, counted as in `applied`. From there on the state is that node's own. */
+  /** Without `requireQuorum`: the state was begun anew while absent nodes may still have had the old one. */
+  isProvisional: v.optional(v.boolean()),
+  /** Set from the use of a saved copy until a client runs a command or all nodes have met; see history.ts. */
+  isRestored: v.optional(v.boolean()),
+  /**
+   * The first entry that was interrupted, or that a node has missed because it stopped in a broken ring. It is counted as
+   * in `applied`. From there on the state is that node's own.
+   */
   interruption: v.nullable(v.object({ at: count, nodeId: u32 })),
   /** The last loss in the history of this state, and the round that accepted it. */
   loss: v.nullable(v.object({ epoch, text: v.string() })),
@@ -66,14 +73,18 @@ const copy = v.object({
 /** The first text of a saved copy: its description, and the agreed time when it was saved. */
 export const savedHeaderSchema = v.object({ copy, nowMs: count });
 
+/** The most entries of a round that a node may have answered before its state machine ended. */
+const progress = v.object({ nodeId: u32, epochId: v.string(), completed: count });
+
 const announcement = v.object({
   type: v.literal("announcement"),
   /** What this node's code declares. */
   release,
   copy: v.nullable(copy),
   record: v.nullable(recordSchema),
-  /** Set if the node has lost a copy with its state machine: the most entries of that round that it may have answered. */
-  lostProgress: v.optional(v.object({ epochId: v.string(), completed: count })),
+  saved: v.optional(savedHeaderSchema),
+  /** Its own, and what it has heard in withdrawals. */
+  finalProgress: v.optional(v.array(progress)),
   /** The agreed time by this node's clock, or its time of day if it has no copy. */
   nowMs: count,
   timeOfDayMs: count,
@@ -96,7 +107,7 @@ const control = v.variant("type", [
     incarnation: u32,
     hasStopped: v.boolean(),
   }),
-  v.object({ type: v.literal("withdrawal") }),
+  v.object({ type: v.literal("withdrawal"), progress: v.optional(progress) }),
   v.object({ type: v.literal("rejoin") }),
   v.object({ type: v.literal("backlog"), isFull: v.boolean() }),
   // These agree on the state.
@@ -126,6 +137,7 @@ export type History = v.InferOutput<typeof history>;
 export type LostCopies = v.InferOutput<typeof lostCopies>;
 /** Describes a node's copy of the state. */
 export type Copy = v.InferOutput<typeof copy>;
+export type Progress = v.InferOutput<typeof progress>;
 /** The first message of each member in a round. */
 export type Announcement = v.InferOutput<typeof announcement>;
 
@@ -137,7 +149,7 @@ export interface CommandHeader {
   readonly connection: number;
 }
 
-/** A piece of a compressed block of slices of a state. An empty one ends the state. */
+/** As much of a compressed slice of a state as fits in one message. An empty one ends the state. */
 export interface Piece {
   readonly type: "piece";
   readonly text: string;

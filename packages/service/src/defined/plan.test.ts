@@ -262,9 +262,12 @@ describe("a loss", () => {
     ["is not reported", "the entries before it", { epochId: epochOf(4).id, completed: 2 }],
     ["is reported", "that entry", { epochId: epochOf(4).id, completed: 3 }],
     ["is reported", "nothing of another round", { epochId: epochOf(2).id, completed: 0 }],
-  ])("%s after an interruption if a lost state machine had completed %s", (verdict, _, lostProgress) => {
+  ])("%s after an interruption if a lost state machine had completed %s", (verdict, _, progress) => {
     const interrupted = [1, 2].map((nodeId) => member(nodeId, interruptedAt(3, nodeId)));
-    const { loss } = plan([...interrupted, member(3, null, { lostProgress })]).copy;
+    const { loss } = plan([
+      ...interrupted,
+      member(3, null, { finalProgress: [{ nodeId: 3, ...progress }] }),
+    ]).copy;
     expect(loss === null ? "is not reported" : "is reported").toBe(verdict);
   });
 

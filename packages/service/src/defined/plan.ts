@@ -8,13 +8,14 @@
  *    round's epoch on its disk.
  * 2. A command is answered only when it is safe. So every copy of that epoch has it, and so has every later copy.
  * 3. Any later majority has a member of the last round that served. Its record names the epoch that is needed, even if
- *    it has restarted and has no copy. A node without a record may have lost its disk, and does not count.
+ *    it has restarted and has no copy. A node whose record is missing or copied may have forgotten, and does not count.
  * 4. Majorities of two nodelists need not share a node. So, as in Raft's joint consensus, rounds need a majority of
  *    both until all members of one such round have recorded the new list.
- * 5. A copy is saved only after its node has left the copy's round at a point of the order, so 2 holds for it too.
- * 6. A node answers nothing from its first interrupted entry on. The copy that got furthest before that has every
+ * 5. A node answers nothing from its first interrupted entry on. The copy that got furthest before that has every
  *    answered command, but only if it has been compared with the copies of all members of its round. A member
- *    that has lost only its state machine still knows how far it got.
+ *    whose state machine has ended can still say how far it got.
+ * 6. A copy is saved after its node has left the copy's round at a point of the order, so 2 holds for it however old it
+ *    is. If the ring does not order the withdrawal, the copy counts as interrupted after its last entry, and 5 holds.
  *
  * Epochs grow with the ring's sequence, which a node saves before it joins a ring. So a round that was given up cannot
  * outrank a later one.
@@ -45,6 +46,8 @@ export const NO_QUORUM = "The cluster is not quorate on this node.";
 
 export interface Announced extends Announcement {
   readonly nodeId: number;
+  /** Set by `decide` if `copy` is the one on the node's disk. */
+  readonly isSaved?: true;
 }
 
 export interface RoundFacts {
@@ -61,7 +64,7 @@ export interface RoundFacts {
 export interface Part {
   /** Null for a new initial state. */
   readonly copy: Copy | null;
-  /** The members that have it. */
+  /** The members that have it in memory. If there are none, it is the saved copy of `sender`, or a new state. */
   readonly holders: readonly number[];
   /** The member that multicasts it if any other lacks it. */
   readonly sender: number;
@@ -94,10 +97,16 @@ export function stateIdOf({ applied, baseId, epoch, interruption }: Copy): strin
   return applied === 0 ? baseId : `${epoch.id}/${applied}`;
 }
 
-export function decide(facts: RoundFacts): Decision {
-  const { outline, members } = facts;
+export function decide(announced: RoundFacts): Decision {
+  const { outline } = announced;
+  // With one history an outdated copy loses by its epoch. In a merge it would bring back what has been deleted since.
+  const members = announced.members.map((member) => {
+    const usesSaved = member.copy === null && (outline.requireQuorum || isSavedCopyCurrent(member));
+    return usesSaved ? (savedHolder(member, outline) ?? member) : member;
+  });
+  const facts = { ...announced, members };
   const holders = members.filter((member): member is Holder => member.copy !== null);
-  const chosen = outline.requireQuorum ? newestOf(holders) : partitionsOf(holders);
+  let chosen = outline.requireQuorum ? newestOf(holders) : partitionsOf(holders);
   // A holder's nodelist is preferred, because nodes that have just started may have an outdated one.
   const { voters } = chosen[0] ?? members[0] ?? invariantViolated("a round has no members");
   const formerVoters = recordedVoters(members).filter(
@@ -107,6 +116,7 @@ export function decide(facts: RoundFacts): Decision {
 
   let loss: string | null = null;
   let lostCopies: LostCopies = [];
+  let isProvisional = false;
   if (outline.requireQuorum) {
     const verdict = judgeHistory(facts, chosen[0]?.copy ?? null, voters, formerVoters);
     if ("reason" in verdict)
@@ -115,7 +125,12 @@ export function decide(facts: RoundFacts): Decision {
   } else {
     const { isLoss, undecided } = judgeLostCopies(members);
     const isNoneLeft = isComplete && holders.length === 0 && members.some(({ record }) => record !== null);
-    if (isLoss || isNoneLeft)
+    // An outdated saved copy is the last resort, once a majority knows of no node that may have kept the state.
+    const hasSurvived = holders.some(isEstablished);
+    isProvisional = !hasSurvived && (undecided.length > 0 || !isMajority(voters, idsOf(members)));
+    const fallback = hasSurvived || isProvisional ? [] : newestSavedCopy(facts);
+    if (fallback.length > 0) chosen = [...chosen.filter(hasCommands), ...fallback];
+    if (isLoss || isNoneLeft || fallback.length > 0)
       loss = `${LOSS_NOTICE}: ${ALL_STOPPED}. It continues with ${describeRemainder(chosen.length > 0)}.`;
     lostCopies = undecided;
   }
@@ -124,14 +139,43 @@ export function decide(facts: RoundFacts): Decision {
   if (conflict !== null) return conflict;
   // A part that is left out of a merge has served too, and the time must not go back for its callers.
   const served = outline.requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
+  const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
   return {
     type: "serve",
     parts: [first, ...others],
-    copy: { ...resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss), lostCopies },
+    copy: {
+      ...resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss),
+      lostCopies,
+      isRestored,
+      isProvisional,
+    },
     nowMs: startTimeMs(members, served, voters),
     voters,
     formerVoters,
   };
+}
+
+/** Whether the node has not served since it saved its copy. */
+export function isSavedCopyCurrent({ saved, record }: Pick<Announcement, "saved" | "record">): boolean {
+  if (!saved || record === null || record.isCopied) return false;
+  return compareEpochs(saved.copy.epoch, record.epoch) >= 0;
+}
+
+function savedHolder(member: Announced, { requireQuorum }: ServiceOutline): Holder | null {
+  const { saved, timeOfDayMs } = member;
+  if (saved === undefined) return null;
+  // If the node's clock is ahead, the agreed time of all nodes would follow it and never go back. So the round catches up
+  // with the clocks of the majority. But a service that needs no quorum may run alone first, and `merge` may compare times.
+  const nowMs = requireQuorum ? saved.nowMs : Math.max(saved.nowMs, timeOfDayMs);
+  return { ...member, copy: { ...saved.copy, isRestored: true }, nowMs, isSaved: true };
+}
+
+function newestSavedCopy({ members, outline }: RoundFacts): Holder[] {
+  return newestOf(members.flatMap((member) => savedHolder(member, outline) ?? []).filter(isEstablished));
+}
+
+function isEstablished(holder: Holder): boolean {
+  return hasCommands(holder) && !holder.copy.isProvisional;
 }
 
 /**
@@ -228,7 +272,7 @@ function judgeHistory(
     return {
       reason: "The nodes of the cluster are not known. Configure a nodelist or quorum.expected_votes.",
     };
-  const witnesses = idsOf(members.filter(({ record }) => record !== null));
+  const witnesses = idsOf(members.filter(({ record }) => record !== null && !record.isCopied));
   const isNewerThanState = (epoch: Epoch) => newest === null || compareEpochs(epoch, newest.epoch) > 0;
   const isOutdated = members.some(({ record }) => record !== null && isNewerThanState(record.epoch));
   const listsInDoubt = [voters, ...formerVoters].filter((list) => isOutdated || !isMajority(list, witnesses));
@@ -257,10 +301,15 @@ function judgeHistory(
     return { reason: "It does not run on a majority of the cluster's nodes. Load it on more of them." };
   if (isOutdated) return lost(ALL_STOPPED);
   if (uncompared.length > 0)
-    return lost(`a command was interrupted, and ${describeNodes(uncompared)} may have completed it`);
+    return lost(
+      `a command was interrupted or missed, and ${describeNodes(uncompared)} may have completed it`,
+    );
   if (formerVoters.some((list) => !isMajority(list, idsOf(members))))
     return lost("it no longer runs on a majority of the former nodelist");
-  const empty = members.filter(({ record, copy }) => record === null && copy === null);
+  const copied = idsOf(members.filter(({ record }) => record?.isCopied));
+  if (copied.length > 0)
+    return lost(`the state directory of ${describeNodes(copied)} is a copy, such as a backup`);
+  const empty = members.filter(({ record, copy, isSaved }) => record === null && (copy === null || isSaved));
   const forgetful = idsOf(empty).filter((nodeId) => newest?.members.includes(nodeId));
   if (forgetful.length === 0) return { loss: null };
   return lost(`its file is missing from the state directory of ${describeNodes(forgetful)}`);
@@ -276,17 +325,18 @@ function uncomparedMembers(
   { interruption, epoch, members }: Copy,
 ): number[] {
   if (interruption === null) return [];
-  const isCompared = ({ copy, lostProgress }: Announced) =>
-    copy?.epoch.id === epoch.id ||
-    (lostProgress?.epochId === epoch.id && lostProgress.completed < interruption.at);
-  const compared = idsOf(announced.filter(isCompared));
+  const behind = announced
+    .flatMap(({ finalProgress = [] }) => finalProgress)
+    .filter(({ epochId, completed }) => epochId === epoch.id && completed < interruption.at);
+  const compared = idsOf([...announced.filter(({ copy }) => copy?.epoch.id === epoch.id), ...behind]);
   return members.filter((nodeId) => !compared.includes(nodeId));
 }
 
-function partOf({ nodeId, copy }: Holder, holders: readonly Holder[]): Part {
+function partOf({ nodeId, copy, isSaved }: Holder, holders: readonly Holder[]): Part {
   const isSame = (other: Holder) =>
     stateIdOf(other.copy) === stateIdOf(copy) && other.copy.release.version === copy.release.version;
-  return { copy, holders: idsOf(holders.filter(isSame)), sender: nodeId };
+  const inMemory = idsOf(holders.filter((holder) => !holder.isSaved && isSame(holder)));
+  return { copy, holders: inMemory, sender: isSaved ? (inMemory[0] ?? nodeId) : nodeId };
 }
 
 /** One node makes the initial state for all, because their settings may differ. */
@@ -309,7 +359,7 @@ function versionConflict(
     if (outdated.length === 0) continue;
     return {
       type: "exclude",
-      nodeIds: part === first ? outdated : part.holders,
+      nodeIds: part === first ? outdated : [...new Set([part.sender, ...part.holders])],
       reason: `The state has version ${version}. Install that version of the service on ${describeNodes(outdated)}.`,
     };
   }
@@ -344,8 +394,8 @@ function resultOf(
 ): Omit<Copy, "lostCopies"> {
   let epoch = ofRing;
   // The epoch must be above all known ones, even if the members have lost their ring id files and the sequence is lower.
-  const copiesOrRecords = members.flatMap(({ copy, record }) => copy ?? record ?? []);
-  for (const { epoch: known } of copiesOrRecords)
+  const copiesAndRecords = members.flatMap(({ copy, record }) => [copy ?? [], record ?? []].flat());
+  for (const { epoch: known } of copiesAndRecords)
     if (compareEpochs(known, epoch) >= 0)
       epoch = { ...epoch, sequence: known.sequence, round: known.round + 1 };
   const first = chosen[0]?.copy;

@@ -1,29 +1,44 @@
 /**
- * Saves this node's copy of the state when the node stops cleanly, and restores it at the next start.
- *
- * The snapshot is a header and the pieces of the state. It counts only while the node's record names its id. The node
- * replaces that record before it serves again, so a snapshot that lacks an acknowledged command of this node's rounds is
- * never read.
+ * The copy that a node writes to its disk when it stops cleanly: a header, and the pieces of the state. It stays there
+ * until the next one replaces it. The node announces the header, and multicasts the pieces if a round chooses them.
  */
 import * as v from "valibot";
 import { type Copy, type Piece, savedHeaderSchema } from "./messages.ts";
 import type { ServiceParts } from "./round.ts";
 import { LAST_PIECE } from "./snapshot.ts";
 
-/** The first character of each piece in the snapshot. */
+/** The first character of each piece on the disk. */
 const MARK = { endsSlice: "1", continues: "0" } as const;
 
-/** @throws Error if the state cannot be serialized or written, or the state machine is lost meanwhile */
-export async function saveCopy(parts: ServiceParts): Promise<void> {
+/** Tells the replica what is on the disk. @throws Error if that cannot be read */
+export function inspectStorage(parts: ServiceParts): void {
   const { replica, host } = parts;
-  if (replica.record === null || replica.isSnapshotCurrent) return;
+  const { isCopied, snapshotHeader } = host.storage.inspect();
+  if (isCopied && replica.record !== null) replica.record.isCopied = true;
+  if (snapshotHeader === null) return;
+  const header = v.safeParse(v.pipe(v.string(), v.parseJson(), savedHeaderSchema), snapshotHeader);
+  if (header.success) replica.saved = header.output;
+  else ignoreSavedCopy(parts, "Its header is damaged.");
+}
+
+/** The file stays, because the next start may be able to use it. @param reason a sentence */
+export function ignoreSavedCopy({ replica, status }: ServiceParts, reason: string): void {
+  replica.saved = undefined;
+  status.reportIncident("snapshot", `Its saved copy is not used. ${reason}`);
+}
+
+/**
+ * @param mayMissEntries whether the other members may still acknowledge commands in the copy's round
+ * @throws Error if the state cannot be serialized or written, or the state machine is lost
+ */
+export async function saveCopy(parts: ServiceParts, mayMissEntries: boolean): Promise<void> {
+  const { replica, host } = parts;
   // A pending entry may yet be interrupted, which changes the description of the copy.
   await replica.ask({ type: "reset" });
-  if (replica.copy === null) return;
-  // A record that is still being written then removes the old snapshot, which must not hit the new one.
-  await new Promise((resolve) => replica.rewriteRecord(resolve));
-  const snapshotId = await host.storage.writeSnapshot(textsOf(parts, replica.copy));
-  await replica.recordSnapshot(snapshotId);
+  const { copy, record } = replica;
+  if (copy === null || record === null) return;
+  if (mayMissEntries) copy.interruption ??= { at: copy.applied + 1, nodeId: host.nodeId };
+  await host.storage.writeSnapshot(textsOf(parts, copy));
 }
 
 async function* textsOf({ replica }: ServiceParts, copy: Copy): AsyncGenerator<string> {
@@ -36,35 +51,13 @@ async function* textsOf({ replica }: ServiceParts, copy: Copy): AsyncGenerator<s
   }
 }
 
-/** @throws Error if the snapshot cannot be used, or the state machine is lost meanwhile */
-export async function restoreCopy(parts: ServiceParts, snapshotId: string): Promise<void> {
-  const { replica, host, self, outline } = parts;
-  const { machineLost } = replica;
-  const sender = self.nodeId;
-  let header: v.InferOutput<typeof savedHeaderSchema> | null = null;
-  for await (const text of host.storage.readSnapshot(snapshotId)) {
-    machineLost.throwIfAborted();
-    if (header === null) header = v.parse(v.pipe(v.string(), v.parseJson(), savedHeaderSchema), text);
-    else {
-      const piece: Piece = { type: "piece", text: text.slice(1), endsSlice: text[0] === MARK.endsSlice };
-      await replica.ask({ type: "read", sender, piece });
-    }
+/** @throws Error if the saved copy cannot be read, or is not the one that was announced */
+export async function* savedPieces({ host, replica }: ServiceParts): AsyncGenerator<Piece, void> {
+  let count = 0;
+  for await (const text of host.storage.readSnapshot()) {
+    if (count++ > 0) yield { type: "piece", text: text.slice(1), endsSlice: text[0] === MARK.endsSlice };
+    else if (JSON.parse(text).copy.epoch.id !== replica.saved?.copy.epoch.id)
+      throw new Error("It has been replaced since the node started");
   }
-  machineLost.throwIfAborted();
-  if (header === null) throw new Error("it is empty");
-  const { copy } = header;
-  const { version, operations } = copy.release;
-  const result = await replica.ask({
-    type: "prepare",
-    parts: [{ sender, members: copy.members }],
-    version,
-    startMs: header.nowMs,
-    view: { epochId: copy.epoch.id, members: [], operations },
-  });
-  if ("failure" in result) throw new Error(result.failure);
-  machineLost.throwIfAborted();
-  // If this node's clock is ahead, the agreed time of all nodes would follow it and never go back. So the next round catches
-  // up with the clocks of the majority. But a service that needs no quorum may run alone first, and `merge` may compare times.
-  const nowMs = outline.requireQuorum ? header.nowMs : Math.max(header.nowMs, host.timeOfDayMs());
-  replica.acceptSaved(copy, nowMs - host.nowMs());
+  yield LAST_PIECE;
 }

@@ -15,10 +15,10 @@ import {
   type ProtocolMessage,
 } from "./messages.ts";
 import { type Announced, decide, NO_QUORUM, type Plan } from "./plan.ts";
-import { decodeText, describeThrown, MAX_BYTES, REQUEST } from "./protocol.ts";
+import { decodeText, MAX_BYTES, REQUEST } from "./protocol.ts";
 import { low32Bits, RingView } from "./ring-view.ts";
 import type { Round, ServiceParts } from "./round.ts";
-import { restoreCopy, saveCopy } from "./saved-copy.ts";
+import { inspectStorage, saveCopy } from "./saved-copy.ts";
 import { type Availability, ServiceStatus } from "./service-status.ts";
 import { Serving } from "./serving.ts";
 import { StateExchange } from "./state-exchange.ts";
@@ -31,7 +31,10 @@ const BEFORE_FIRST_RING = 0;
 /** The size that is counted for a call that is answered at once, because its request is not kept. */
 const NO_BYTES_HELD = 0;
 const SHUTTING_DOWN = "The node is shutting down.";
+/** How long a node that stops waits for the ring. The rest of the 20 s of `prepareStop` is for saving its copy. */
+const WITHDRAWAL_TIMEOUT_MS = 10_000;
 
+/** docs/protocol/defined-services.md has a diagram. */
 type Phase =
   /** From the end of a ring until the next one is synchronized. */
   | { readonly name: "betweenRings" }
@@ -43,15 +46,13 @@ type Phase =
   | { readonly name: "withdrawn"; readonly reason: string }
   /** The state machine is lost, and a new one is started after a delay. */
   | { readonly name: "restarting"; readonly reason: string }
-  /** The copy that was saved at the last stop is being read. */
-  | { readonly name: "restoring" }
-  /** It is ready to take part, and waits for its `rejoin` to be delivered. */
+  /** Out of the rounds until its `rejoin` is delivered, which it sends as soon as it is ready. */
   | { readonly name: "rejoining" }
   /** The node is shutting down. Its copy no longer changes. */
   | { readonly name: "left" };
 
 /** The phases in which a node takes no part in a new ring. */
-const ABSENT_PHASES: readonly Phase["name"][] = ["restarting", "restoring", "left"];
+const ABSENT_PHASES: readonly Phase["name"][] = ["restarting", "left"];
 
 /** Leads a service on this node through its rounds, and hands requests and messages to the phase that it is in. */
 export class ServiceMember {
@@ -65,9 +66,12 @@ export class ServiceMember {
   #announcedConditions: string | null = null;
   /** Set while the node shuts down. It is called at the point of the order where the node is out of the rounds. */
   #hasLeft: (() => void) | null = null;
+  /** Whether this node has withdrawn to let its state machine catch up. */
+  #isBehind = false;
+  #cancelBacklogTimer: (() => void) | null = null;
 
   constructor(outline: ServiceOutline, runner: Runner, host: ServiceHost) {
-    const replica = new LocalReplica(host, runner, () => this.#reportBacklog());
+    const replica = new LocalReplica(host, runner, () => this.#backlogChanged());
     // Postponed requests are retried after each token. This empty callback makes an idle ring pass the token.
     const calls = new Calls(() => host.afterToken(() => true));
     const self = { nodeId: host.nodeId, incarnation: low32Bits(host.random()) };
@@ -77,43 +81,54 @@ export class ServiceMember {
     this.#outbox = new Outbox(host);
     this.#runner = runner;
     this.#backOff = new BackOff(host);
+    inspectStorage(this.#parts);
     this.#publish();
     const listener: RunnerListener = {
       completed: (result) => replica.completed(result),
       uncaught: (text) => status.logRarely(`An error was not caught: ${text}`),
+      stalled: () => this.#fallBehind(),
       failed: (reason) => this.#fail(reason),
       restarted: () => {
         replica.machineRestarted();
-        if (this.#phase.name === "restarting") this.#restoreAndRejoin();
+        if (this.#phase.name === "restarting") this.#rejoin();
       },
     };
     runner.start(listener, host);
-    if (replica.record?.snapshotId !== undefined) this.#restoreAndRejoin();
   }
 
   /**
    * Leaves the rounds, and saves the copy. It applies entries until its withdrawal is delivered or the ring ends, because
    * the others acknowledge commands until then.
+   * @throws Error if it has a copy and cannot save it
    */
   async leave(): Promise<void> {
+    const { host, replica, outline } = this.#parts;
+    const hadCopy = replica.copy !== null;
+    let mayMissEntries = false;
+    const cancelTimer = host.setTimer(WITHDRAWAL_TIMEOUT_MS, () => {
+      mayMissEntries = outline.requireQuorum && this.#mayOthersServe();
+      // The ring may yet recover, and order the commands that this node has sent.
+      for (const command of this.#parts.calls.commands.values()) command.isOrdered = true;
+      this.#finishLeaving();
+    });
     await new Promise<void>((resolve) => {
-      this.#hasLeft = resolve;
-      this.#send({ type: "withdrawal" });
+      this.#hasLeft = () => resolve(cancelTimer());
+      this.#sendWithdrawal();
       if (!("round" in this.#phase)) this.#finishLeaving();
     });
-    await saveCopy(this.#parts).catch((error) =>
-      this.#parts.status.reportIncident(
-        "snapshot",
-        `Its copy of the state was not saved: ${describeThrown(error).message}`,
-      ),
-    );
+    if (hadCopy || replica.copy !== null) await saveCopy(this.#parts, mayMissEntries);
+  }
+
+  /** A round serves once all its members have recorded its epoch. */
+  #mayOthersServe(): boolean {
+    const phase = this.#phase;
+    if (phase.name !== "exchanging") return phase.name === "serving";
+    return phase.exchange.plan.copy.epoch.id === this.#parts.replica.record?.epoch.id;
   }
 
   #finishLeaving(): void {
-    // A node that is restoring has no open calls, and a `reset` would drop the state that it is about to accept.
-    const isRestoring = this.#phase.name === "restoring";
     this.#enter({ name: "left" });
-    if (!isRestoring) this.#abandonCalls(SHUTTING_DOWN);
+    this.#abandonCalls(SHUTTING_DOWN);
     this.#hasLeft?.();
   }
 
@@ -122,7 +137,10 @@ export class ServiceMember {
     this.#endPhase();
     this.#phase = { name: "left" };
     this.#parts.replica.loseMachine("the node did not wait for it");
-    this.#hasLeft?.();
+    if (this.#hasLeft === null) return;
+    // Only now is it certain how far this node has got. Members that were interrupted would otherwise wait for it.
+    this.#sendWithdrawal();
+    this.#hasLeft();
   }
 
   // The ring
@@ -147,7 +165,7 @@ export class ServiceMember {
       name: outline.name,
       requireQuorum: outline.requireQuorum,
       incarnation: self.incarnation,
-      hasStopped: ABSENT_PHASES.includes(this.#phase.name),
+      hasStopped: this.#isBehind || ABSENT_PHASES.includes(this.#phase.name),
     });
     return host.multicast(fn, bytes);
   }
@@ -213,6 +231,8 @@ export class ServiceMember {
       this.#membersChanged();
       return;
     }
+    if (message.type === "withdrawal" && message.progress?.nodeId === nodeId)
+      this.#parts.replica.finalProgress.set(nodeId, message.progress);
     if (!members.has(nodeId)) return;
     if (message.type === "withdrawal") {
       members.delete(nodeId);
@@ -238,6 +258,25 @@ export class ServiceMember {
   #send(message: ProtocolMessage): void {
     const { fn, bytes } = encodeMessage(this.#ring.tag, message);
     this.#outbox.post(fn, () => bytes.subarray());
+  }
+
+  #sendWithdrawal(): void {
+    const { replica, self } = this.#parts;
+    this.#send({ type: "withdrawal", progress: replica.finalProgress.get(self.nodeId) });
+  }
+
+  #backlogChanged(): void {
+    this.#reportBacklog();
+    this.#cancelBacklogTimer?.();
+    if (this.#parts.replica.isBacklogFull) this.#watchBacklog();
+  }
+
+  /** While most members have a full backlog, the service is overloaded, and it is the callers who have to wait. */
+  #watchBacklog(): void {
+    this.#cancelBacklogTimer = this.#parts.host.setTimer(this.#runner.commandTimeoutMs, () => {
+      if (2 * this.#ring.congested.size < this.#ring.members.size) this.#fallBehind();
+      this.#watchBacklog();
+    });
   }
 
   #reportBacklog(): void {
@@ -278,7 +317,7 @@ export class ServiceMember {
     return { isQuorate, voters: votersOf(host.map, this.#ring.nodeIds), isForced: this.#ring.isForced };
   }
 
-  /** The members begin a round. A node that is able to take part, but is not one of them yet, has sent `rejoin`. */
+  /** The members begin a round. A node that is able to take part, but is not one of them yet, sends `rejoin`. */
   #membersChanged(): void {
     const { self, replica } = this.#parts;
     if (this.#phase.name === "withdrawn" || ABSENT_PHASES.includes(this.#phase.name)) return;
@@ -315,7 +354,8 @@ export class ServiceMember {
         release: { version: outline.version, operations: [...outline.operations] },
         copy: replica.copy,
         record: replica.record,
-        ...(replica.lostProgress && { lostProgress: replica.lostProgress }),
+        saved: replica.saved,
+        finalProgress: [...replica.finalProgress.values()],
         nowMs: replica.nowMs,
         timeOfDayMs: Math.max(0, Math.floor(host.timeOfDayMs())),
         hasCallers: outline.hasCallerLeft && [...calls.clients.values()].some((each) => each.hasSentCommands),
@@ -366,6 +406,22 @@ export class ServiceMember {
 
   // Recovery
 
+  /** Lets the others continue. The node keeps its copy, and applies entries until its withdrawal is delivered. */
+  #fallBehind(): void {
+    const { replica, status } = this.#parts;
+    if (this.#isBehind || !("round" in this.#phase) || this.#ring.members.size === 1) return;
+    status.reportIncident(
+      "lag",
+      "Its process has fallen behind by more than command_timeout, so this node withdraws until it has caught up. Check the load of this host.",
+    );
+    this.#isBehind = true;
+    this.#sendWithdrawal();
+    replica.run({ type: "ping" }, () => {
+      this.#isBehind = false;
+      if (this.#hasLeft === null && this.#phase.name !== "withdrawn") this.#send({ type: "rejoin" });
+    });
+  }
+
   #withdraw(cause: string): void {
     const reason = `${cause} This node keeps trying. Do not restart the nodes on which the service still runs.`;
     this.#parts.status.log("error", `It has stopped on this node. ${reason}`);
@@ -392,6 +448,7 @@ export class ServiceMember {
     const reason = `${cause} The node starts it again, and fetches the state from the other nodes.`;
     status.reportIncident("restart", reason);
     replica.loseMachine(cause);
+    this.#isBehind = false;
     calls.failQueries(reason);
     calls.abandon(() => true, reason);
     this.#leaveRounds({ name: "restarting", reason });
@@ -399,29 +456,9 @@ export class ServiceMember {
   }
 
   #leaveRounds(phase: Extract<Phase, { name: "withdrawn" | "restarting" }>): void {
-    this.#send({ type: "withdrawal" });
+    this.#sendWithdrawal();
     if (this.#hasLeft !== null) this.#finishLeaving();
     else this.#enter(phase);
-  }
-
-  /** A snapshot that cannot be used leaves the node as it would be after a crash. */
-  #restoreAndRejoin(): void {
-    const { replica, status } = this.#parts;
-    const snapshotId = replica.record?.snapshotId;
-    if (snapshotId === undefined) {
-      this.#rejoin();
-      return;
-    }
-    const phase: Phase = { name: "restoring" };
-    this.#enter(phase);
-    void restoreCopy(this.#parts, snapshotId)
-      .catch((error) => {
-        if (this.#phase !== phase) return;
-        status.reportIncident("snapshot", `Its saved copy is not used: ${describeThrown(error).message}.`);
-      })
-      .then(() => {
-        if (this.#phase === phase) this.#rejoin();
-      });
   }
 
   #rejoin(): void {
@@ -502,8 +539,7 @@ export class ServiceMember {
         return { state: "synchronizing", reason: SHUTTING_DOWN };
       default: {
         const receivesState = phase.name === "exchanging" && !phase.exchange.holdsFirstPart;
-        const mayBeBehind = phase.name === "rejoining" || replica.isSnapshotCurrent;
-        if (replica.copy === null || receivesState || mayBeBehind)
+        if (replica.copy === null || receivesState || phase.name === "rejoining")
           return { state: "joining", reason: "This node does not have the state yet." };
         return { state: "synchronizing", reason: "The members have changed, and are agreeing on the state." };
       }

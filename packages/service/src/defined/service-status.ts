@@ -18,7 +18,13 @@ type ProblemKind = "conflict" | "difference" | "serialization" | "upgrade" | Inc
 
 const HOUR_MS = 3_600_000;
 /** How long each kind of incident is listed as a problem. Nothing else ends it, because the service has recovered. */
-const INCIDENT_MS = { loss: 24 * HOUR_MS, restart: HOUR_MS, interruption: HOUR_MS, snapshot: HOUR_MS };
+const INCIDENT_MS = {
+  loss: 24 * HOUR_MS,
+  restart: HOUR_MS,
+  lag: HOUR_MS,
+  interruption: HOUR_MS,
+  snapshot: HOUR_MS,
+};
 type IncidentKind = keyof typeof INCIDENT_MS;
 
 /** Writes a service's log lines, and its keys in the node's map, from which health, metrics and the doctor are made. */

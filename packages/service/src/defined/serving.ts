@@ -162,7 +162,8 @@ export class Serving {
     this.#comparison.stateUsed();
     replica.observeTime(entry.nowMs);
     replica.run(entry, (effects) => {
-      if (entry.type === "command" || effects.hasRunCallback)
+      if (entry.type === "command") this.copy.isRestored = false;
+      if (entry.type === "command" || (effects.hasRunCallback && !this.copy.isRestored))
         noteCommand(this.copy.history, this.copy.epoch.id, this.copy.members);
       if (effects.interrupted !== undefined) this.#interrupted(position, effects.interrupted, own);
       if (this.copy.interruption === null) replica.completedEntries = position;

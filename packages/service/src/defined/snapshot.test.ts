@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { compress } from "../compression.ts";
 import type { Piece } from "./messages.ts";
-import { cloneSnapshot, digestSteps, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
+import { cloneSnapshot, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
 import { serialize } from "./state-slices.ts";
 import { repairTimers, setTimer } from "./timer-queue.ts";
 
@@ -50,15 +50,6 @@ it.each<[string, Piece[], string]>([
   ],
 ])("no state is read from %s", (_, pieces, reason) => {
   expect(() => read(pieces)).toThrow(new RegExp(`a state cannot be read: .*${reason}`));
-});
-
-it("a digest covers every step so far, and the last one has the size", () => {
-  const stepsOf = (first: string) => [...digestSteps(snapshotOf([first, "x".repeat(300_000), "end"]))];
-  const [one, other] = [stepsOf("ab"), stepsOf("ba")];
-  expect(stepsOf("ab")).toEqual(one);
-  expect(one.map(({ isLast }) => isLast)).toEqual([false, true]);
-  expect(one[1]!.digest).not.toBe(other[1]!.digest);
-  expect(one[1]!.bytes).toBeCloseTo(300_000, -3);
 });
 
 it("timers are put in order again after an interruption", () => {

@@ -3,8 +3,8 @@ import { describeNodes } from "./voters.ts";
 
 /** The pause between two walks over the state. */
 const WALK_PAUSE_MS = 1000;
-/** The pause between the steps of a walk, which limits it to about a twentieth of the time. */
-const STEP_PAUSE_MS = 150;
+/** The pause between the steps of a walk, which limits it to a fiftieth of the time. */
+const STEP_PAUSE_MS = 300;
 
 /**
  * Compares the members' states from time to time, while the service is in use. The members walk over the state in short

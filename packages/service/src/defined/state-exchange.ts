@@ -2,8 +2,10 @@ import { invariantViolated } from "@corosync/codec";
 import { estimateTimeMs } from "./agreed-time.ts";
 import { FIRST_VERSION, type StateLost } from "./definition.ts";
 import type { Copy, Message, Piece } from "./messages.ts";
-import { commonRelease, compareEpochs, type Part, type Plan } from "./plan.ts";
+import { commonRelease, compareEpochs, isSavedCopyCurrent, type Part, type Plan } from "./plan.ts";
+import { describeThrown } from "./protocol.ts";
 import type { Round } from "./round.ts";
+import { ignoreSavedCopy, savedPieces } from "./saved-copy.ts";
 import { LAST_PIECE } from "./snapshot.ts";
 import { serialize } from "./state-slices.ts";
 import { namesAllNodes } from "./voters.ts";
@@ -32,15 +34,17 @@ export interface ExchangeListener {
  *    could leave a record of a state that no other node ever had, and they would wait for it.
  */
 export class StateExchange {
-  /** The members whose last piece has not arrived. */
-  readonly #senders: Set<number>;
+  /** The parts whose last piece has not arrived. A member that has two sends them in this order. */
+  readonly #awaited: Part[];
+  /** Reads nothing unless this node sends its saved copy. */
+  readonly #savedPieces: AsyncGenerator<Piece, void>;
   readonly #accepted = new Set<number>();
   readonly #recorded = new Set<number>();
   /** The agreed time minus this node's monotonic clock. */
   readonly #clockOffsetMs: number;
   /** The new state, once this node has accepted it. */
   #copy: Copy | null = null;
-  #hasSentAll = false;
+  #hasWrittenAll = false;
   #hasEnded = false;
   #cancelRecordTimer: (() => void) | null = null;
 
@@ -49,19 +53,20 @@ export class StateExchange {
     readonly plan: Plan,
     readonly listener: ExchangeListener,
   ) {
-    const lacking = plan.parts.filter(({ holders }) => holders.length < round.members.size);
-    this.#senders = new Set(lacking.map(({ sender }) => sender));
+    this.#awaited = plan.parts.filter(
+      ({ holders }) => holders.length < round.members.size || plan.parts.length > 1,
+    );
+    this.#savedPieces = savedPieces(round);
     const { host, beganAtMs } = round;
     const agreedMs = estimateTimeMs(plan.nowMs, host.nowMs() - beganAtMs, host.timeOfDayMs());
     this.#clockOffsetMs = agreedMs - host.nowMs();
-    if (this.#senders.size === 0) this.#prepare();
-    if (this.#senders.has(round.self.nodeId)) {
-      for (let i = 0; i < PIECES_IN_FLIGHT; i++) this.#sendPiece();
-    }
+    if (this.#awaited.length === 0) this.#prepare();
+    else this.#sendPieces(PIECES_IN_FLIGHT);
   }
 
   end(): void {
     this.#hasEnded = true;
+    this.#savedPieces.return().catch(() => undefined);
     this.#cancelRecordTimer?.();
   }
 
@@ -71,8 +76,7 @@ export class StateExchange {
         this.#receivePiece(nodeId, message);
         break;
       case "failure":
-        // The nodes that have the first part go on in the next round, without the others.
-        if (!this.holdsFirstPart) this.listener.failed(message.reason);
+        this.#receiveFailure(message.reason);
         break;
       case "accepted": {
         const isLast = this.#completesSet(this.#accepted, nodeId);
@@ -102,13 +106,42 @@ export class StateExchange {
     return heard.size === this.round.members.size;
   }
 
+  get #ownSavedPart(): Part | undefined {
+    const { nodeId } = this.round.self;
+    return this.plan.parts.find(
+      ({ sender, copy, holders }) => sender === nodeId && copy !== null && holders.length === 0,
+    );
+  }
+
+  #sendPieces(count: number): void {
+    const part = this.#awaited.find(({ sender }) => sender === this.round.self.nodeId);
+    if (part === undefined) return;
+    for (let i = 0; i < count; i++) {
+      if (part === this.#ownSavedPart) this.#sendSavedPiece();
+      else this.#sendPiece();
+    }
+  }
+
+  #sendSavedPiece(): void {
+    this.#savedPieces.next().then(
+      ({ value }) => value && this.round.send(value),
+      (error) => this.#continueWithoutSavedCopy(`${describeThrown(error).message}.`),
+    );
+  }
+
+  #continueWithoutSavedCopy(reason: string): void {
+    if (this.#hasEnded || this.round.replica.saved === undefined) return;
+    ignoreSavedCopy(this.round, reason);
+    this.round.send({ type: "nextRound" });
+  }
+
   #sendPiece(): void {
-    if (this.#hasSentAll) return;
+    if (this.#hasWrittenAll) return;
     const { replica, send, self } = this.round;
     const { parts, nowMs } = this.plan;
     replica.run({ type: "write", ...(parts[0].copy === null && { initialAtMs: nowMs }) }, (piece) => {
-      if (this.#hasSentAll) return;
-      this.#hasSentAll = "failure" in piece || endsState(piece);
+      if (this.#hasWrittenAll) return;
+      this.#hasWrittenAll = "failure" in piece || endsState(piece);
       if ("failure" in piece)
         send({ type: "failure", reason: `Node ${self.nodeId} cannot send its state. ${piece.failure}.` });
       else send(piece);
@@ -116,21 +149,30 @@ export class StateExchange {
   }
 
   #receivePiece(sender: number, piece: Piece): void {
-    if (!this.#senders.has(sender)) return;
-    if (endsState(piece)) {
-      this.#senders.delete(sender);
-      if (this.#senders.size === 0) this.#prepare();
-      return;
-    }
-    if (sender === this.round.self.nodeId) this.#sendPiece();
-    if (!this.#keepsOwnState) this.round.replica.run({ type: "read", sender, piece });
+    const part = this.#awaited.find((each) => each.sender === sender);
+    if (part === undefined) return;
+    const isLast = endsState(piece);
+    if (isLast) this.#awaited.splice(this.#awaited.indexOf(part), 1);
+    if (sender === this.round.self.nodeId) this.#sendPieces(isLast ? PIECES_IN_FLIGHT : 1);
+    if (this.#awaited.length === 0) this.#prepare();
+    else if (!isLast && !this.#keepsOwnState)
+      this.round.replica.run({ type: "read", source: this.plan.parts.indexOf(part), piece });
+  }
+
+  /** The nodes that have the first part go on in the next round, without the other parts. */
+  #receiveFailure(reason: string): void {
+    const saved = this.#ownSavedPart;
+    if (saved === this.plan.parts[0]) return;
+    if (saved !== undefined && !isSavedCopyCurrent(this.round.replica))
+      this.#continueWithoutSavedCopy(reason);
+    else if (!this.holdsFirstPart) this.listener.failed(reason);
   }
 
   #prepare(): void {
     const { replica, send, members } = this.round;
     const { epoch, release } = this.plan.copy;
-    const parts = this.plan.parts.map(({ sender, copy }: Part) => ({
-      sender: this.#keepsOwnState ? null : sender,
+    const parts = this.plan.parts.map(({ copy }, index) => ({
+      source: this.#keepsOwnState ? null : index,
       members: copy?.members ?? [],
     }));
     const view = { epochId: epoch.id, members: [...members.values()], operations: release.operations };
@@ -139,8 +181,10 @@ export class StateExchange {
       (result) => {
         if (this.#hasEnded) return;
         if (!("failure" in result)) this.#accept(result.upgradeFailure);
-        else if (parts.length === 1) this.listener.failed(`It cannot take the state: ${result.failure}.`);
-        else send({ type: "failure", reason: `The states cannot be merged: ${result.failure}.` });
+        else if (parts.length > 1)
+          send({ type: "failure", reason: `The states cannot be merged: ${result.failure}.` });
+        else if (this.#ownSavedPart) this.#continueWithoutSavedCopy(`It is invalid: ${result.failure}.`);
+        else this.listener.failed(`It cannot take the state: ${result.failure}.`);
       },
     );
   }

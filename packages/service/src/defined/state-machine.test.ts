@@ -75,12 +75,12 @@ class Machine {
 
   /** Prepares a state from these pieces of each part, or without any from its own. */
   prepare(parts: Piece[][], version = 1, startMs = 0) {
-    for (const [sender, pieces] of parts.entries())
-      for (const piece of pieces) this.run({ type: "read", sender, piece });
+    for (const [source, pieces] of parts.entries())
+      for (const piece of pieces) this.run({ type: "read", source, piece });
     const sources =
       parts.length === 0
-        ? [{ sender: null, members: [] }]
-        : parts.map((_, sender) => ({ sender, members: [sender] }));
+        ? [{ source: null, members: [] }]
+        : parts.map((_, source) => ({ source, members: [source] }));
     return this.run({ type: "prepare", parts: sources, version, view: this.view, startMs });
   }
 

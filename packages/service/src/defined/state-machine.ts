@@ -13,15 +13,8 @@ import {
 } from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import { describeThrown, MAX_BYTES, operationOf, type Reply } from "./protocol.ts";
-import {
-  cloneSnapshot,
-  type DigestStep,
-  digestSteps,
-  LAST_PIECE,
-  PieceReader,
-  type Snapshot,
-  writePieces,
-} from "./snapshot.ts";
+import { cloneSnapshot, LAST_PIECE, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
+import { type DigestStep, digestSteps } from "./state-digest.ts";
 import { deserialize, serialize } from "./state-slices.ts";
 import type { Effects, Entry, Failure, Prepare, RoundView, Task, TaskResult } from "./tasks.ts";
 import { cancelTimer, setTimer, takeDueTimer } from "./timer-queue.ts";
@@ -78,13 +71,15 @@ export class StateMachine {
           return this.#writer.next().value ?? LAST_PIECE;
         });
       case "read":
-        this.#readerOf(task.sender).read(task.piece);
+        this.#readerOf(task.source).read(task.piece);
         return null;
       case "prepare":
         return orFailure(() => this.#prepare(task));
       case "accept":
         this.snapshot = this.#prepared ?? invariantViolated("a state is accepted, but none is prepared");
         return this.run({ type: "reset" });
+      case "ping":
+        return null;
       case "reset":
         this.#writer = null;
         this.#walk = null;
@@ -254,16 +249,16 @@ export class StateMachine {
     };
   }
 
-  #readerOf(sender: number): PieceReader {
-    const reader = this.#readers.get(sender) ?? new PieceReader();
-    this.#readers.set(sender, reader);
+  #readerOf(source: number): PieceReader {
+    const reader = this.#readers.get(source) ?? new PieceReader();
+    this.#readers.set(source, reader);
     return reader;
   }
 
   #prepare({ parts, version, view, startMs }: Prepare): TaskResult<Prepare> {
     this.#enter(view);
-    const [first, ...others] = parts.map(({ sender, members }) => ({
-      snapshot: sender === null ? this.snapshot : this.#readerOf(sender).finish(),
+    const [first, ...others] = parts.map(({ source, members }) => ({
+      snapshot: source === null ? this.snapshot : this.#readerOf(source).finish(),
       members,
     }));
     if (first === undefined) return invariantViolated("a state is prepared from no parts");
@@ -290,7 +285,7 @@ export class StateMachine {
     for (const [to, upgrade] of steps)
       snapshot.state = requireObject(upgrade(snapshot.state, this.#setupContext(snapshot)), `upgrades.${to}`);
     // This throws if the converted state could not be sent to another node.
-    Array.from(digestSteps(snapshot));
+    Array.from(writePieces(snapshot));
     return snapshot;
   }
 

@@ -1,7 +1,7 @@
 import { inspect } from "node:util";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { deserialize, SliceReader, SliceWriter, serialize } from "./state-slices.ts";
+import { deserialize, SliceReader, serialize } from "./state-slices.ts";
 
 function copy<Value>(value: Value): Value {
   return deserialize(`${Buffer.from(serialize(value))}`) as Value;
@@ -41,7 +41,7 @@ it("keeps slices short", () => {
   const lengths = serialize(largeState())
     .split("\n")
     .map((slice) => slice.length);
-  expect(Math.max(...lengths)).toBeLessThan(100_000);
+  expect(Math.max(...lengths)).toBeLessThan(300_000);
   expect(lengths.length).toBeLessThan(20);
 });
 
@@ -49,23 +49,8 @@ it.each([
   ["strings", "x".repeat(40_000)],
   ["bytes", Buffer.alloc(40_000)],
 ])("counts the length of %s in a slice", (_, value) => {
-  const values = Array.from({ length: 8 }, () => value.slice(0));
-  for (const slice of serialize(values).split("\n")) expect(slice.length).toBeLessThan(120_000);
-});
-
-it("writes each container as it was when the walk reached it", () => {
-  const state = { queue: ["a", "b", "c"].map((text) => text.repeat(70_000)), later: new Set(["old"]) };
-  const reader = new SliceReader();
-  for (const writer = new SliceWriter(state); !writer.isFinished; ) {
-    reader.read(writer.write());
-    state.queue.push(state.queue.shift()!);
-    state.later.add("new");
-  }
-  const { queue, later } = reader.finish() as typeof state;
-  expect([queue.map((text) => text[0]), [...later]]).toEqual([
-    ["a", "b", "c"],
-    ["old", "new"],
-  ]);
+  const values = Array.from({ length: 32 }, () => value.slice(0));
+  for (const slice of serialize(values).split("\n")) expect(slice.length).toBeLessThan(320_000);
 });
 
 it("keeps references between slices shared", () => {

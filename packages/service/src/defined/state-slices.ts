@@ -15,6 +15,7 @@ import {
   hasKeys,
   type Integrity,
   integrityOf,
+  isJsonPrimitive,
 } from "./value-kinds.ts";
 
 /** A JSON value as it is; a new container; an object met before; or any other value, such as a date, as text. */
@@ -34,7 +35,7 @@ interface FoundContainer {
 }
 
 /** The approximate length of a slice. A single string is never split. */
-const SLICE_CHARACTERS = 64 * 1024;
+const SLICE_CHARACTERS = 256 * 1024;
 /** The estimated length of an item, apart from its text. */
 const ITEM_CHARACTERS = 8;
 const ROOT_NUMBER = 0;
@@ -69,10 +70,7 @@ export function deserialize(text: string): unknown {
   return reader.finish();
 }
 
-/**
- * Writes the slices of a value. If the value changes meanwhile, each container is written as it was when the walk
- * reached it. Such slices are no copy of the value, but are the same wherever the same changes happen between them.
- */
+/** Writes the slices of a value, which must not change meanwhile. */
 export class SliceWriter {
   /** The objects that were met, from number 1 on. Created with the first, since many arguments and results have none. */
   #numbers: Map<object, number> | null = null;
@@ -121,8 +119,7 @@ export class SliceWriter {
 
   #item(value: unknown): Item {
     this.#characters += ITEM_CHARACTERS + (typeof value === "string" ? value.length : 0);
-    if (typeof value === "string" || typeof value === "boolean" || value === null) return value;
-    if (typeof value === "number" && Number.isFinite(value) && !Object.is(value, -0)) return value;
+    if (isJsonPrimitive(value)) return value;
     if (typeof value !== "object") return { value: this.#asText(value) };
     this.#numbers ??= new Map();
     const known = this.#numbers.get(value);

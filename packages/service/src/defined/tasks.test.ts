@@ -16,6 +16,7 @@ function setUp(delayMs?: () => number) {
   runner.start(
     {
       completed: (result) => heard.push((result as Effects).reply?.text),
+      stalled: () => undefined,
       uncaught: (text) => heard.push(text),
       failed: (reason) => heard.push(reason),
       restarted: () => heard.push("restarted"),

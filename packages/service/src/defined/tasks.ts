@@ -4,7 +4,9 @@ import type { Member } from "./caller.ts";
 import type { Caller } from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import type { Reply } from "./protocol.ts";
-import type { DigestStep } from "./snapshot.ts";
+import type { DigestStep } from "./state-digest.ts";
+
+export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
 
 /** What the author's code can see of a round. */
 export interface RoundView {
@@ -44,8 +46,8 @@ export interface Effects {
 /** Makes one state of the parts, without replacing the present state. */
 export interface Prepare {
   readonly type: "prepare";
-  /** `sender` is the node whose pieces were read, or null for this node's own state. */
-  readonly parts: readonly { readonly sender: number | null; readonly members: readonly number[] }[];
+  /** `source` is that of the `read` tasks of the part, or null for this node's own state. */
+  readonly parts: readonly { readonly source: number | null; readonly members: readonly number[] }[];
   readonly version: number;
   readonly view: RoundView;
   /** The agreed time at which the round starts, which `upgrades` see. */
@@ -57,11 +59,13 @@ export type Task =
   | { readonly type: "query"; readonly text: string }
   /** Takes the next step of a walk over the state, or the first step of a new walk. */
   | { readonly type: "digest" }
+  /** Does nothing. Its result shows that the earlier tasks are done. */
+  | { readonly type: "ping" }
   /** Forgets the pieces, the prepared state and the walk of an earlier round. */
   | { readonly type: "reset" }
   /** Returns the next piece of this node's state, or of an initial state that is made at the given agreed time. */
   | { readonly type: "write"; readonly initialAtMs?: number }
-  | { readonly type: "read"; readonly sender: number; readonly piece: Piece }
+  | { readonly type: "read"; readonly source: number; readonly piece: Piece }
   | Prepare
   /** Replaces the state with the prepared one. */
   | { readonly type: "accept" };
@@ -72,7 +76,7 @@ export interface Failure {
 
 interface Results
   extends Record<Entry["type"] | "query", Effects>,
-    Record<"reset" | "read" | "accept", null> {
+    Record<"ping" | "reset" | "read" | "accept", null> {
   digest: DigestStep | Failure;
   write: Piece | Failure;
   /** After a failed upgrade, the prepared state is the old one. */
@@ -83,6 +87,7 @@ export type TaskResult<T extends Task = Task> = Results[T["type"]];
 
 /** Runs the state machine. It reports one result for each task, in order, and never within `run`. */
 export interface Runner {
+  readonly commandTimeoutMs: number;
   start(listener: RunnerListener, host: ServiceHost): void;
   run(task: Task): void;
   /** After `failed`, starts a new state machine without a state. It ends in `restarted`, or in `failed` again. */
@@ -94,6 +99,8 @@ export interface RunnerListener {
   completed(result: TaskResult): void;
   /** The author's code has thrown outside a task, as an unawaited promise does. The state machine goes on. */
   uncaught(text: string): void;
+  /** A result is overdue. It is called again and again, until the result comes or the state machine has failed. */
+  stalled(): void;
   /** The state is gone, and the pending tasks get no results. `reason` is a sentence. */
   failed(reason: string): void;
   restarted(): void;
@@ -105,6 +112,7 @@ export interface Machine {
 
 /** Runs the state machine in the ring's thread. It is for tests and the simulator, where a service is not a module. */
 export class InlineRunner implements Runner {
+  readonly commandTimeoutMs = DEFAULT_COMMAND_TIMEOUT_MS;
   readonly #tasks: Task[] = [];
   /** Null between `fail` and `restart`. */
   #machine: Machine | null;

@@ -13,7 +13,7 @@ export interface Timer {
 export interface TimerQueue {
   readonly byKey: Map<string, Timer>;
   /** By their times, and among equal times by their keys. */
-  readonly inOrder: Timer[];
+  inOrder: Timer[];
 }
 
 export function setTimer(queue: TimerQueue, timer: Timer): void {
@@ -38,18 +38,20 @@ export function takeDueTimer(queue: TimerQueue, nowMs: number): Timer | null {
 
 /** Makes the queue consistent again after one of the functions above was interrupted. */
 export function repairTimers(queue: TimerQueue): void {
-  queue.inOrder.length = 0;
-  for (const timer of queue.byKey.values()) queue.inOrder.splice(positionOf(queue.inOrder, timer), 0, timer);
+  queue.inOrder = [...queue.byKey.values()].sort((a, b) => (isBefore(a, b) ? -1 : 1));
+}
+
+function isBefore(a: Timer, b: Timer): boolean {
+  return a.atMs < b.atMs || (a.atMs === b.atMs && a.key < b.key);
 }
 
 /** Returns the number of timers that come before this one. */
-function positionOf(timers: readonly Timer[], { atMs, key }: Timer): number {
+function positionOf(timers: readonly Timer[], timer: Timer): number {
   let low = 0;
   let high = timers.length;
   while (low < high) {
     const middle = Math.floor((low + high) / 2);
-    const other = timers[middle]!;
-    if (other.atMs < atMs || (other.atMs === atMs && other.key < key)) low = middle + 1;
+    if (isBefore(timers[middle]!, timer)) low = middle + 1;
     else high = middle;
   }
   return low;

@@ -14,6 +14,12 @@ const KINDS = new Map<unknown, ContainerKind>([
   [Set.prototype, "set"],
 ]);
 
+/** Whether JSON gives the value back as it is. */
+export function isJsonPrimitive(value: unknown): value is string | number | boolean | null {
+  if (typeof value === "number") return Number.isFinite(value) && !Object.is(value, -0);
+  return typeof value === "string" || typeof value === "boolean" || value === null;
+}
+
 /** Returns undefined for an object that holds no other values, such as a date, and for an instance of a class. */
 export function containerKindOf(value: object): ContainerKind | undefined {
   const kind = KINDS.get(Object.getPrototypeOf(value));

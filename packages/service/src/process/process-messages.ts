@@ -5,7 +5,13 @@ import type { Task, TaskResult } from "../defined/tasks.ts";
 /** The descriptor of a pipe on which nothing is sent. The operating system closes it when the node ends, in whatever way. */
 export const LIFELINE_FD = 4;
 
-const LONG_TASK_TIMEOUT_MS = 120_000;
+/** The least limits of the tasks whose time depends on the size of the state. Only `prepare` handles all of it at once. */
+const LONG_TASK_TIMEOUTS_MS: Partial<Record<Task["type"], number>> = {
+  digest: 5000,
+  write: 5000,
+  start: 5000,
+  prepare: 120_000,
+};
 
 export interface Load {
   readonly type: "load";
@@ -30,11 +36,10 @@ export type FromProcess =
   | { readonly type: "loadFailed"; readonly reason: string }
   | Report;
 
-/** Whether a task may take a time that depends on the size of the state. It gets a longer limit. */
 export function isLongTask({ type }: Task): boolean {
-  return type === "digest" || type === "prepare" || type === "write" || type === "start";
+  return type in LONG_TASK_TIMEOUTS_MS;
 }
 
-export function timeoutMsOf(task: Task, commandTimeoutMs: number): number {
-  return isLongTask(task) ? Math.max(commandTimeoutMs, LONG_TASK_TIMEOUT_MS) : commandTimeoutMs;
+export function timeoutMsOf({ type }: Task, commandTimeoutMs: number): number {
+  return Math.max(commandTimeoutMs, LONG_TASK_TIMEOUTS_MS[type] ?? 0);
 }

@@ -1,13 +1,14 @@
 import type { ServiceOutline } from "../defined/definition.ts";
 import { describeThrown, operationOf } from "../defined/protocol.ts";
-import type { Runner, RunnerListener, Task } from "../defined/tasks.ts";
+import { DEFAULT_COMMAND_TIMEOUT_MS, type Runner, type RunnerListener, type Task } from "../defined/tasks.ts";
 import type { ServiceHost } from "../engine.ts";
 import type { ServiceSettings } from "../service-package.ts";
 import { type Load, type Report, timeoutMsOf } from "./process-messages.ts";
 import { ServiceProcess } from "./service-process.ts";
 
 const DEFAULT_HEAP_MB = 2048;
-const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
+/** The time that the process has after a limit to report the interruption. */
+const STALL_GRACE_MS = 500;
 /**
  * The process interrupts its own code, and keeps its state. It is killed only if that fails, as in a blocking system
  * call: after twice the limit and this time.
@@ -23,6 +24,7 @@ const LISTED_CALLS_MAX = 5;
  * one runs out of heap, V8 may abort the whole process, and a command does the same on every node.
  */
 export class ProcessRunner implements Runner {
+  readonly commandTimeoutMs: number;
   readonly #load: Load;
   readonly #heapMb: number;
   /** Null before `load`, after a failure and after `stop`. */
@@ -41,8 +43,8 @@ export class ProcessRunner implements Runner {
 
   /** @throws RangeError for an invalid limit in `settings` */
   constructor(url: string, settings: ServiceSettings) {
-    const commandTimeoutMs = limitOf(settings, "command_timeout", DEFAULT_COMMAND_TIMEOUT_MS);
-    this.#load = { type: "load", url, settings: [...settings], commandTimeoutMs };
+    this.commandTimeoutMs = limitOf(settings, "command_timeout", DEFAULT_COMMAND_TIMEOUT_MS);
+    this.#load = { type: "load", url, settings: [...settings], commandTimeoutMs: this.commandTimeoutMs };
     this.#heapMb = limitOf(settings, "max_heap_mb", DEFAULT_HEAP_MB);
   }
 
@@ -145,8 +147,9 @@ export class ProcessRunner implements Runner {
       this.#isWatching = false;
       const oldest = this.#pending[0];
       if (oldest === undefined) return;
-      const limitMs = timeoutMsOf(oldest, this.#load.commandTimeoutMs);
+      const limitMs = timeoutMsOf(oldest, this.commandTimeoutMs);
       this.#silentMs += STEP_MS;
+      if (this.#silentMs > limitMs + STALL_GRACE_MS) this.#node?.listener.stalled();
       if (this.#silentMs <= 2 * limitMs + KILL_GRACE_MS) this.#watch();
       else
         this.#fail(

@@ -32,7 +32,6 @@ export class ServiceProcess {
       env: { ...process.env, NODE_OPTIONS: "" },
       // The last is `LIFELINE_FD`.
       stdio: ["ignore", "inherit", "inherit", "ipc", "pipe"],
-      serialization: "advanced",
     });
     this.#child = child;
     this.ended = new Promise((resolve) => {

@@ -1,5 +1,12 @@
 import type { ServiceDefinition, ServiceSettings } from "@corosync/service";
-import { StateMachine, serialize, type Task, type TaskResult } from "@corosync/service/internal";
+import {
+  deserialize,
+  digestOf,
+  StateMachine,
+  serialize,
+  type Task,
+  type TaskResult,
+} from "@corosync/service/internal";
 import { Violation } from "./violation.ts";
 
 /** The language throws these for mistakes in the code. A service refuses a call with an error of any other class. */
@@ -52,7 +59,8 @@ export class ServiceChecker {
     settings: ServiceSettings,
     interrupts: (task: Task) => boolean,
   ): Pick<StateMachine, "run"> {
-    const machine = new StateMachine(this.#guarded(definition), settings);
+    const changeable = () => serialize([machine.snapshot.state, machine.snapshot.timers]);
+    const machine: StateMachine = new StateMachine(this.#guarded(definition, changeable), settings);
     let epochId = "";
     let applied = 0;
     /** The state then differs from the others until the next round. */
@@ -92,6 +100,8 @@ export class ServiceChecker {
       this.checkState(snapshot.state);
       return;
     }
+    // The texts also differ if one node has the same object twice where another has two equal ones.
+    if (digestOf(deserialize(known) as object) === digestOf(snapshot)) return;
     const difference = excerpts(known, text);
     if (task.type === "query")
       throw new Violation("service", `${describeTask(task)} has changed the state: ${difference}`);
@@ -99,19 +109,43 @@ export class ServiceChecker {
     throw new Violation("service", `the nodes differ after ${describeTask(task)}: ${difference}. ${advice}`);
   }
 
-  #guarded(definition: ServiceDefinition): ServiceDefinition {
+  /** @param changeable serializes what a command can change */
+  #guarded(definition: ServiceDefinition, changeable: () => string): ServiceDefinition {
     const { commands, timerCommands = {}, queries = {}, upgrades = {}, merge, callerLeft } = definition;
     const replicated = <F extends AuthorFunction>(name: string, work: F) =>
       this.#withoutMistakes(name, this.#deterministic(name, work));
     return {
       ...definition,
-      commands: mapValues(commands, (name, work) => replicated(`the command ${name}`, work)),
+      commands: mapValues(commands, (name, work) =>
+        this.#allOrNothing(name, replicated(`the command ${name}`, work), changeable),
+      ),
       timerCommands: mapValues(timerCommands, (name, work) => replicated(`the command ${name}`, work)),
       queries: mapValues(queries, (name, work) => this.#withoutMistakes(`the query ${name}`, work)),
       upgrades: mapValues(upgrades, (version, work) => replicated(`upgrades.${version}`, work)),
       ...(merge && { merge: replicated("merge", merge) }),
       ...(callerLeft && { callerLeft: replicated("callerLeft", callerLeft) }),
     };
+  }
+
+  #allOrNothing<F extends AuthorFunction>(name: string, work: F, changeable: () => string): F {
+    const guarded: AuthorFunction = (...parameters) => {
+      const before = changeable();
+      try {
+        return work(...parameters);
+      } catch (error) {
+        const after = changeable();
+        if (after === before) throw error;
+        const fault = `the command ${name} has changed the state and then thrown "${error}": ${excerpts(before, after)}`;
+        this.fail(
+          new Violation(
+            "service",
+            `${fault}. An exception undoes nothing, so make all checks before the first change.`,
+          ),
+        );
+        throw error;
+      }
+    };
+    return guarded as F;
   }
 
   #withoutMistakes<F extends AuthorFunction>(name: string, work: F): F {

@@ -19,6 +19,8 @@ interface UnstartedRing {
   readonly driver: TotemDriver;
   /** The configured members. */
   readonly nodeIds: readonly number[];
+  /** The option `ringIdDirectory`, in which services keep their files too. */
+  readonly directory: string | undefined;
   /** Replaced by the executive. See `TotemDriverOptions.onStalled`. */
   onStalled: () => void;
 }
@@ -105,6 +107,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   const handover: UnstartedRing = {
     driver,
     nodeIds: members.map((member) => member.nodeId),
+    directory: ringIdDirectory,
     onStalled: () => undefined,
   };
   if (forExecutive) {

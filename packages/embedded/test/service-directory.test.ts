@@ -1,0 +1,111 @@
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import { connect } from "@corosync/client";
+import { startExecutive } from "@corosync/executive";
+import { replicatedMap } from "@corosync/replica";
+import { defineService } from "@corosync/service";
+import { createMemoryNetwork, createRing } from "@corosync/totem";
+import { beforeEach, describe, expect, it, vi } from "vitest";
+import { openCluster } from "../src/index.ts";
+
+const PROBLEM = "runtime.defined_services.counter.problem";
+const service = defineService({
+  name: "counter",
+  id: 20,
+  requireQuorum: true,
+  initial: () => ({ last: 0 }),
+  commands: { next: (state) => ++state.last },
+});
+
+let folder: string;
+let stateDirectory: string;
+beforeEach(() => {
+  folder = mkdtempSync(join(tmpdir(), "service-directory-"));
+  stateDirectory = join(folder, "state");
+  mkdirSync(stateDirectory);
+  const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
+  return () => {
+    warn.mockRestore();
+    rmSync(folder, { recursive: true });
+  };
+});
+
+/** Each starts a node, takes a number, calls `meanwhile`, and stops the node. */
+const RUNS = {
+  async openCluster(meanwhile?: () => void) {
+    await using cluster = await openCluster({ services: [service], stateDirectory });
+    const number = await cluster.service(service).next();
+    meanwhile?.();
+    return { number, problem: (await cluster.health()).services[0]?.problem };
+  },
+  async startExecutive(meanwhile?: () => void) {
+    const ring = await createRing({
+      nodeId: 1,
+      members: [{ nodeId: 1, addresses: ["127.0.0.1"] }],
+      transport: createMemoryNetwork().transport,
+      ringIdDirectory: stateDirectory,
+      forExecutive: true,
+    });
+    const socketDirectory = join(folder, "sockets");
+    await using executive = await startExecutive({
+      ring,
+      services: [service.createEngine(new Map())],
+      socketDirectory,
+    });
+    await using cluster = await connect({ socketDirectory, services: [service.ipcName] });
+    const number = await cluster.service(service).next();
+    meanwhile?.();
+    return { number, problem: executive.map.string(PROBLEM) ?? null };
+  },
+};
+
+describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
+  it("keeps its state over clean stops", async () => {
+    for (const number of [1, 2, 3]) expect(await run()).toEqual({ number, problem: null });
+  });
+
+  it("makes close reject if its state cannot be saved", async () => {
+    const obstruct = () => mkdirSync(join(stateDirectory, "service_counter_1.snapshot"));
+    await expect(run(obstruct)).rejects.toThrow("The state of the service counter was not saved");
+  });
+
+  it.each(["replaces the files", "is written over them"])(
+    "reports a loss once after a backup %s",
+    async (how) => {
+      await run();
+      cpSync(stateDirectory, join(folder, "backup"), { recursive: true });
+      await run();
+      for (const name of ["service_counter_1", "service_counter_1.snapshot"]) {
+        if (how === "replaces the files")
+          renameSync(join(folder, "backup", name), join(stateDirectory, name));
+        else writeFileSync(join(stateDirectory, name), readFileSync(join(folder, "backup", name)));
+      }
+      expect(await run()).toEqual({
+        number: 2,
+        problem: expect.stringContaining("is a copy, such as a backup"),
+      });
+      expect(await run()).toEqual({ number: 3, problem: null });
+    },
+  );
+});
+
+describe("a cluster of one", () => {
+  it("keeps its maps in its directory", async () => {
+    for (const expected of [undefined, 1]) {
+      await using cluster = await openCluster({ stateDirectory });
+      await using map = await replicatedMap<number>(cluster, "seats");
+      expect(await map.get("free")).toBe(expected);
+      await map.set("free", 1);
+    }
+  });
+
+  it("refuses a directory that is unset, missing or in use", async () => {
+    await expect(openCluster({ stateDirectory: undefined } as never)).rejects.toThrow(
+      "stateDirectory: is missing",
+    );
+    await expect(openCluster({ stateDirectory: join(folder, "other") })).rejects.toThrow("does not exist");
+    await using _first = await openCluster({ stateDirectory });
+    await expect(openCluster({ stateDirectory })).rejects.toThrow("is in use by another instance");
+  });
+});
