@@ -63,15 +63,19 @@ export const AREAS = {
   },
   "service-plan": {
     files: ["packages/service/src/defined/{plan,history,lost-copies,voters,agreed-time}.ts"],
-    tests: ["packages/service/src/defined/{plan,history,voters,agreed-time}.test.ts"],
+    tests: [
+      "packages/service/src/defined/{plan,history,voters,agreed-time}.test.ts",
+      "packages/service/test/{saved-copy,recovery}.test.ts",
+    ],
+    maxTurns: 1000,
   },
   "service-machine": {
     files: ["packages/service/src/defined/{state-machine,timer-queue,snapshot,definition,caller}.ts"],
     tests: ["packages/service/src/defined/{state-machine,snapshot,messages,definition,caller}.test.ts"],
   },
   "service-formats": {
-    files: ["packages/service/src/defined/{state-slices,value-kinds,messages,protocol}.ts"],
-    tests: ["packages/service/src/defined/{state-slices,messages,protocol}.test.ts"],
+    files: ["packages/service/src/defined/{state-slices,state-digest,value-kinds,messages,protocol}.ts"],
+    tests: ["packages/service/src/defined/{state-slices,state-digest,messages,protocol}.test.ts"],
   },
   "service-parts": {
     files: [

@@ -56,6 +56,10 @@ export function listSuites(root) {
     { name: "differential-slow", command: [...differential, "--seed", "1002", "--seeds", "23"] },
     { name: "merge", command: ["env", "MERGE_SEEDS=1000", "vitest", ...unit, "merge.long"] },
     { name: "service-history", command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"] },
+    {
+      name: "service-sequences",
+      command: ["env", "SERVICE_DEPTH=4", "vitest", ...unit, "all-sequences", "--testTimeout=1800000"],
+    },
     { name: "replay", command: ["env", "REPLAY_SEEDS=1000", "vitest", ...unit, "replay.long"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
     ...[...OLDEST_NODES, "24", "26"].map((version) => ({

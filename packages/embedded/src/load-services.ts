@@ -71,7 +71,8 @@ export async function loadServices(
     try {
       const isModule = typeof source === "string";
       const keys = new Map(Object.entries(settings));
-      const service = isModule ? await loadServiceModule(source, keys, abandoned) : source;
+      const named = (cause: Error) => Promise.reject(new Error(`${source}: ${cause.message}`, { cause }));
+      const service = isModule ? await loadServiceModule(source, keys, abandoned).catch(named) : source;
       const nameInErrors = isModule ? source : "it";
       engines.push(createEngineOf(service, nameInErrors, keys, [...builtIn, ...engines]));
     } catch (cause) {

@@ -150,7 +150,10 @@ describe("the option services", () => {
   it.each<[services: unknown[], text: string]>([
     [[service], "services[0]: the node runs in a thread of its own"],
     [["./ledger.js"], 'services[0]: "./ledger.js" is not a URL or an absolute path'],
-    [["/no/such/module.js"], "services[0]: Cannot find module '/no/such/module.js'"],
+    [
+      ["/no/such/module.js"],
+      "services[0]: file:///no/such/module.js: Cannot find module '/no/such/module.js'",
+    ],
     [["node:os"], 'services[0]: node:os exports no "service"'],
     [[MODULE, MODULE], "services[1]: its id 20 is already used by ledger"],
   ])("refuses %o", async (services, text) => {

@@ -68,8 +68,8 @@ describe("loadServices", () => {
   });
 
   it("resolves a name from its own installation", async () => {
-    await expect(load("@corosync/service")).rejects.toThrow(
-      /^corosync\.conf:3: .*\/service\/(dist\/index\.js|src\/index\.ts) exports no "service" with a function "createEngine"$/,
+    await expect(load("valibot")).rejects.toThrow(
+      /^corosync\.conf:3: .*\/node_modules\/valibot\/\S+ exports no "service" with a function "createEngine"$/,
     );
   });
 

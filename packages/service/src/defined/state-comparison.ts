@@ -94,7 +94,7 @@ export class StateComparison {
     const replaced = nodeIds.filter((nodeId) => !kept.includes(nodeId));
     status.setProblem(
       "difference",
-      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it; callers may have got wrong answers. A query changes the state, a command depends on more than its arguments, or the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
+      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it; callers may have got wrong answers. A query changes the state, a command depends on more than its arguments or stores a large constant of its module, or the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
     );
     if (replaced.includes(self.nodeId)) replica.copy = null;
     this.differed();
