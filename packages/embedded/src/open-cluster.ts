@@ -209,12 +209,9 @@ async function openAlone(common: CommonOptions): Promise<EmbeddedCluster> {
   }
   const path = checkDirectory(common.stateDirectory);
   const unlock = await lockDirectory(path).catch((error) => Promise.reject(refusal(path, error)));
-  try {
-    return await openInThisThread({ ...options, ringIdDirectory: path }, { engines }, { path, unlock });
-  } catch (error) {
-    await unlock();
-    throw error;
-  }
+  const opening = openInThisThread({ ...options, ringIdDirectory: path }, { engines }, { path, unlock });
+  await opening.catch(unlock);
+  return await opening;
 }
 
 async function openInThisThread(

@@ -180,7 +180,7 @@ describe("a state transfer", () => {
     ring.startWithSlowDisk(3);
     ring.form(1, 2, 3);
     expect(ring.messages(1, "piece")).toHaveLength(2);
-    ring.forge(1, { type: "piece", text: "", endsSlice: true });
+    ring.forge(1, { type: "piece", text: "" });
     expect(ring.errors(3)).toEqual([]);
   });
 
@@ -189,7 +189,7 @@ describe("a state transfer", () => {
     ring.start(3);
     ring.stall(1, "write");
     ring.form(1, 2, 3);
-    ring.forge(1, { type: "piece", text: "damaged", endsSlice: true });
+    ring.forge(1, { type: "piece", text: "damaged\n" });
     ring.resume(1);
     expect(ring.states).toEqual(["serving", "serving", "stopped"]);
     expect(ring.status(3, "reason")).toContain("It cannot take the state");

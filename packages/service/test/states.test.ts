@@ -5,8 +5,8 @@ import { concatenate, ignoringCallers, JournalRing, journal } from "./journal-ri
 
 const mergingRing = () => JournalRing.formed(journal({ merge: concatenate }));
 
-function slicesSent(ring: JournalRing): number {
-  return ring.ringOf(1).log.filter(({ message }) => message.fn === MESSAGE.slice).length;
+function piecesSent(ring: JournalRing): number {
+  return ring.ringOf(1).log.filter(({ message }) => message.fn === MESSAGE.piece).length;
 }
 
 describe("when the members change", () => {
@@ -25,15 +25,15 @@ describe("when the members change", () => {
     const ring = JournalRing.formed();
     await ring.on(1).add("line");
     ring.start(3);
-    for (const _ of ring.change(1, 2, 3)) expect(slicesSent(ring)).toBe(0);
-    expect(slicesSent(ring)).toBeGreaterThan(0);
+    for (const _ of ring.change(1, 2, 3)) expect(piecesSent(ring)).toBe(0);
+    expect(piecesSent(ring)).toBeGreaterThan(0);
   });
 
   it("no state is sent if no node lacks it", async () => {
     const ring = JournalRing.formed();
     await ring.on(1).add("line");
     ring.form(1, 2);
-    expect(slicesSent(ring)).toBe(0);
+    expect(piecesSent(ring)).toBe(0);
   });
 
   it.each<[which: string, isQuorate: JournalRing["isQuorate"], lines: string[]]>([

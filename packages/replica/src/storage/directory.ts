@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto";
 import * as fs from "node:fs";
-import { mkdir, open, realpath, rename, rm } from "node:fs/promises";
+import { mkdir, realpath } from "node:fs/promises";
 import { constants, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import {
@@ -8,6 +8,7 @@ import {
   fileIdentity,
   hasBirthTimes,
   lockDirectory,
+  replaceFile,
   syncDirectory,
 } from "@corosync/ipc/internal";
 import { CsError } from "@corosync/service";
@@ -251,17 +252,8 @@ export class StoreDirectory implements Directory {
   }
 
   async replace(name: string, text: (identity: FileIdentity) => string): Promise<void> {
-    const next = `${name}.new`;
-    await rm(join(this.path, next), { force: true });
-    const file = await open(join(this.path, next), "w", 0o600);
-    try {
-      await file.writeFile(text(this.identity(next)!));
-      await file.datasync();
-    } finally {
-      await file.close();
-    }
-    await rename(join(this.path, next), join(this.path, name));
-    await syncDirectory(this.path);
+    const content = () => text(this.identity(`${name}.new`)!);
+    await replaceFile(join(this.path, name), (file) => file.writeFile(content()), 0o600);
   }
 
   async close(): Promise<void> {

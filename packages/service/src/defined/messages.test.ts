@@ -70,7 +70,7 @@ it.each<ProtocolMessage>([
   { type: "compare", number: 1 },
   { type: "digest", digest: 1 },
   LAST_PIECE,
-  { type: "piece", text: "text", endsSlice: false },
+  { type: "piece", text: "text" },
 ])("the message $type arrives as it was sent", (message) => {
   expect(roundTrip(message)).toEqual({ ...tag, message });
 });
@@ -96,7 +96,7 @@ it.each([{ type: "other" }, { type: "tick", nowMs: -1 }, { type: "digest", diges
 
 it.each([
   [MESSAGE.command, 43],
-  [MESSAGE.slice, 23],
+  [MESSAGE.piece, 23],
 ])("a message of kind %i with %i bytes is too short", (fn, length) => {
   expect(decodeMessage(fn, new ByteSpan(new Uint8Array(length)))).toBeNull();
 });

@@ -3,7 +3,7 @@ import { ByteSpan } from "@corosync/codec";
 import * as v from "valibot";
 import { decodeText } from "./protocol.ts";
 
-export const MESSAGE = { command: 0, control: 1, slice: 2, slicePiece: 3 } as const;
+export const MESSAGE = { command: 0, control: 1, piece: 2 } as const;
 
 /** The `quorateSequence` of a state that no quorate ring has had. It sorts below every ring. */
 export const NEVER_QUORATE = 0;
@@ -149,11 +149,10 @@ export interface CommandHeader {
   readonly connection: number;
 }
 
-/** As much of a compressed slice of a state as fits in one message. An empty one ends the state. */
+/** As much of a compressed slice as fits in one message. A newline ends the slice, and an empty piece the state. */
 export interface Piece {
   readonly type: "piece";
   readonly text: string;
-  readonly endsSlice: boolean;
 }
 
 export interface CommandMessage extends CommandHeader {
@@ -179,8 +178,7 @@ export function encodeMessage(tag: RoundTag, message: ProtocolMessage): { fn: nu
   const bytes = new ByteSpan(new Uint8Array(TEXT_AT + text.length));
   writeTag(bytes, tag);
   bytes.write(TEXT_AT, text);
-  if (message.type !== "piece") return { fn: MESSAGE.control, bytes };
-  return { fn: message.endsSlice ? MESSAGE.slice : MESSAGE.slicePiece, bytes };
+  return { fn: message.type === "piece" ? MESSAGE.piece : MESSAGE.control, bytes };
 }
 
 /** Returns what precedes the text of a command, in memory that the next call overwrites. */
@@ -218,7 +216,7 @@ function decodeCommand(bytes: ByteSpan): CommandMessage | null {
 
 function decodeOther(fn: number, bytes: ByteSpan): ProtocolMessage | null {
   const text = decodeText(bytes.subarray(TEXT_AT));
-  if (fn !== MESSAGE.control) return { type: "piece", text, endsSlice: fn === MESSAGE.slice };
+  if (fn !== MESSAGE.control) return { type: "piece", text };
   const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), control), text);
   return parsed.success ? parsed.output : null;
 }

@@ -139,16 +139,12 @@ export function decide(announced: RoundFacts): Decision {
   if (conflict !== null) return conflict;
   // A part that is left out of a merge has served too, and the time must not go back for its callers.
   const served = outline.requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
+  const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
   return {
     type: "serve",
     parts: [first, ...others],
-    copy: {
-      ...resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss),
-      lostCopies,
-      isRestored,
-      isProvisional,
-    },
+    copy: { ...result, lostCopies, isRestored, isProvisional },
     nowMs: startTimeMs(members, served, voters),
     voters,
     formerVoters,
@@ -156,7 +152,7 @@ export function decide(announced: RoundFacts): Decision {
 }
 
 /** Whether the node has not served since it saved its copy. */
-export function isSavedCopyCurrent({ saved, record }: Pick<Announcement, "saved" | "record">): boolean {
+export function isSavedCopyCurrent({ saved, record }: Pick<Announced, "saved" | "record">): boolean {
   if (!saved || record === null || record.isCopied) return false;
   return compareEpochs(saved.copy.epoch, record.epoch) >= 0;
 }

@@ -7,9 +7,6 @@ import { type Copy, type Piece, savedHeaderSchema } from "./messages.ts";
 import type { ServiceParts } from "./round.ts";
 import { LAST_PIECE } from "./snapshot.ts";
 
-/** The first character of each piece on the disk. */
-const MARK = { endsSlice: "1", continues: "0" } as const;
-
 /** Tells the replica what is on the disk. @throws Error if that cannot be read */
 export function inspectStorage(parts: ServiceParts): void {
   const { replica, host } = parts;
@@ -47,7 +44,7 @@ async function* textsOf({ replica }: ServiceParts, copy: Copy): AsyncGenerator<s
     const piece = await replica.ask({ type: "write" });
     if ("failure" in piece) throw new Error(piece.failure);
     if (piece.text === LAST_PIECE.text) return;
-    yield (piece.endsSlice ? MARK.endsSlice : MARK.continues) + piece.text;
+    yield piece.text;
   }
 }
 
@@ -55,7 +52,7 @@ async function* textsOf({ replica }: ServiceParts, copy: Copy): AsyncGenerator<s
 export async function* savedPieces({ host, replica }: ServiceParts): AsyncGenerator<Piece, void> {
   let count = 0;
   for await (const text of host.storage.readSnapshot()) {
-    if (count++ > 0) yield { type: "piece", text: text.slice(1), endsSlice: text[0] === MARK.endsSlice };
+    if (count++ > 0) yield { type: "piece", text };
     else if (JSON.parse(text).copy.epoch.id !== replica.saved?.copy.epoch.id)
       throw new Error("It has been replaced since the node started");
   }

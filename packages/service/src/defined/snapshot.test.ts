@@ -16,7 +16,7 @@ const snapshotOf = (state: object): Snapshot => ({
 
 /** Text that cannot be compressed. */
 const noise = (bytes: number) => createHash("shake128", { outputLength: bytes }).digest("base64");
-const pieceOf = (text: string): Piece => ({ type: "piece", text, endsSlice: true });
+const pieceOf = (text: string): Piece => ({ type: "piece", text: `${text}\n` });
 
 function read(pieces: readonly Piece[]): Snapshot {
   const reader = new PieceReader();
@@ -27,7 +27,7 @@ function read(pieces: readonly Piece[]): Snapshot {
 it("a state is sent in pieces that are short, but not empty", () => {
   const snapshot = snapshotOf([noise(200_000), "😀", noise(10)]);
   const pieces = [...writePieces(snapshot)];
-  for (const { text } of pieces) expect(text).toMatch(/^.{1,81920}$/);
+  for (const { text } of pieces) expect(text).toMatch(/^.{1,81920}$/s);
   expect(read(pieces)).toEqual(snapshot);
 });
 

@@ -2,7 +2,7 @@ import { compress, decompress } from "../compression.ts";
 import type { Caller } from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import { describeThrown } from "./protocol.ts";
-import { SliceReader, SliceWriter } from "./state-slices.ts";
+import { SliceReader, writeSlices } from "./state-slices.ts";
 import type { TimerQueue } from "./timer-queue.ts";
 
 /** Everything that is replicated: the author's state, and what the state machine keeps beside it. */
@@ -21,7 +21,7 @@ const PIECE_CHARACTERS = 80 * 1024;
 const MAX_CHARACTERS = 256 * 1024 * 1024;
 const UTF8_BYTES_PER_CHARACTER = 3;
 
-export const LAST_PIECE: Piece = { type: "piece", text: "", endsSlice: true };
+export const LAST_PIECE: Piece = { type: "piece", text: "" };
 
 /** @throws RangeError if a state of this serialized length is too large */
 export function checkLength(characters: number): void {
@@ -34,16 +34,12 @@ export function checkLength(characters: number): void {
  */
 export function* writePieces(snapshot: Snapshot): Generator<Piece, undefined, undefined> {
   let characters = 0;
-  for (const writer = new SliceWriter(snapshot); !writer.isFinished; ) {
-    const slice = writer.write();
+  for (const slice of writeSlices(snapshot)) {
     characters += slice.length;
     checkLength(characters);
-    const text = compress(slice);
-    const count = Math.ceil(text.length / PIECE_CHARACTERS);
-    for (let index = 0; index < count; index++) {
-      const piece = text.slice(index * PIECE_CHARACTERS, (index + 1) * PIECE_CHARACTERS);
-      yield { type: "piece", text: piece, endsSlice: index === count - 1 };
-    }
+    const line = `${compress(slice)}\n`;
+    for (let at = 0; at < line.length; at += PIECE_CHARACTERS)
+      yield { type: "piece", text: line.slice(at, at + PIECE_CHARACTERS) };
   }
 }
 
@@ -53,11 +49,11 @@ export class PieceReader {
   #compressed = "";
   #failure: string | null = null;
 
-  read({ text, endsSlice }: Piece): void {
+  read({ text }: Piece): void {
     if (this.#failure !== null) return;
     try {
       this.#compressed += text;
-      if (!endsSlice) return;
+      if (!text.endsWith("\n")) return;
       this.#slices.read(decompress(this.#compressed, UTF8_BYTES_PER_CHARACTER * MAX_CHARACTERS));
       this.#compressed = "";
     } catch (error) {

@@ -141,7 +141,7 @@ export class StateExchange {
     const { parts, nowMs } = this.plan;
     replica.run({ type: "write", ...(parts[0].copy === null && { initialAtMs: nowMs }) }, (piece) => {
       if (this.#hasWrittenAll) return;
-      this.#hasWrittenAll = "failure" in piece || endsState(piece);
+      this.#hasWrittenAll = "failure" in piece || piece.text === LAST_PIECE.text;
       if ("failure" in piece)
         send({ type: "failure", reason: `Node ${self.nodeId} cannot send its state. ${piece.failure}.` });
       else send(piece);
@@ -151,7 +151,7 @@ export class StateExchange {
   #receivePiece(sender: number, piece: Piece): void {
     const part = this.#awaited.find((each) => each.sender === sender);
     if (part === undefined) return;
-    const isLast = endsState(piece);
+    const isLast = piece.text === LAST_PIECE.text;
     if (isLast) this.#awaited.splice(this.#awaited.indexOf(part), 1);
     if (sender === this.round.self.nodeId) this.#sendPieces(isLast ? PIECES_IN_FLIGHT : 1);
     if (this.#awaited.length === 0) this.#prepare();
@@ -252,8 +252,4 @@ export class StateExchange {
       this.round.replica.saveRecord(copy, [voters], () => undefined);
     this.listener.completed(copy, isSafe);
   }
-}
-
-function endsState(piece: Piece): boolean {
-  return piece.text === LAST_PIECE.text;
 }

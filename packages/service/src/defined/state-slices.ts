@@ -27,13 +27,6 @@ type Item =
   | [kindOrNumber: ContainerKind | number, integrity?: Integrity]
   | { readonly value: string; readonly integrity?: Integrity | undefined };
 
-/** A container whose items are to be written. */
-interface FoundContainer {
-  readonly container: object;
-  readonly kind: ContainerKind;
-  readonly number: number;
-}
-
 /** The approximate length of a slice. A single string is never split. */
 const SLICE_CHARACTERS = 256 * 1024;
 /** The estimated length of an item, apart from its text. */
@@ -57,10 +50,7 @@ const RESTRICT = new Map<unknown, (value: object) => object>([
 
 /** Returns well-formed Unicode. @throws TypeError for a value that `deserialize` would not give back as it is */
 export function serialize(value: unknown): string {
-  const writer = new SliceWriter(value);
-  let text = writer.write();
-  while (!writer.isFinished) text += `\n${writer.write()}`;
-  return text;
+  return [...writeSlices(value)].join("\n");
 }
 
 /** @throws Error if the text is malformed */
@@ -70,78 +60,56 @@ export function deserialize(text: string): unknown {
   return reader.finish();
 }
 
-/** Writes the slices of a value, which must not change meanwhile. */
-export class SliceWriter {
+/** Yields the slices of a value, which must not change meanwhile. @throws as `serialize` does */
+export function* writeSlices(root: unknown): Generator<string, undefined, undefined> {
   /** The objects that were met, from number 1 on. Created with the first, since many arguments and results have none. */
-  #numbers: Map<object, number> | null = null;
-  readonly #containers: FoundContainer[];
-  /** The position of the walk: an index into `#containers`, that container's contents, and an index into them. */
-  #current = 0;
-  #contents: unknown[];
-  #at = 0;
-  #characters = 0;
-
-  constructor(value: unknown) {
-    this.#contents = [value];
-    this.#containers = [{ container: this.#contents, kind: "array", number: ROOT_NUMBER }];
-  }
-
-  get isFinished(): boolean {
-    return this.#current === this.#containers.length;
-  }
-
-  /** Returns the next slice. @throws as `serialize` does */
-  write(): string {
-    const runs: Item[][] = [];
-    this.#characters = 0;
-    do {
-      const { kind, number } = this.#containers[this.#current]!;
-      const contents = this.#contents;
-      const isKeyed = hasKeys(kind);
-      const run: Item[] = [number];
-      runs.push(run);
-      while (this.#at < contents.length) {
-        if (isKeyed) run.push(this.#item(contents[this.#at++]));
-        run.push(this.#item(contents[this.#at++]));
-        if (this.#characters >= SLICE_CHARACTERS) return JSON.stringify(runs);
-      }
-    } while (this.#enterNextContainer());
-    return JSON.stringify(runs);
-  }
-
-  #enterNextContainer(): boolean {
-    const next = this.#containers[++this.#current];
-    if (next === undefined) return false;
-    this.#contents = contentsOf(next.container, next.kind);
-    this.#at = 0;
-    return true;
-  }
-
-  #item(value: unknown): Item {
-    this.#characters += ITEM_CHARACTERS + (typeof value === "string" ? value.length : 0);
+  let numbers: Map<object, number> | null = null;
+  const containers = [{ container: [root] as object, kind: "array" as ContainerKind, number: ROOT_NUMBER }];
+  let characters = 0;
+  const asText = (value: unknown): string => {
+    const text = VALUES.stringify(value);
+    characters += text.length;
+    return text;
+  };
+  const itemOf = (value: unknown): Item => {
+    characters += ITEM_CHARACTERS + (typeof value === "string" ? value.length : 0);
     if (isJsonPrimitive(value)) return value;
-    if (typeof value !== "object") return { value: this.#asText(value) };
-    this.#numbers ??= new Map();
-    const known = this.#numbers.get(value);
+    if (typeof value !== "object") return { value: asText(value) };
+    numbers ??= new Map();
+    const known = numbers.get(value);
     if (known !== undefined) return [known];
-    const number = this.#numbers.size + 1;
-    this.#numbers.set(value, number);
+    const number = numbers.size + 1;
+    numbers.set(value, number);
     const kind = containerKindOf(value);
     const integrity = integrityOf(value);
     if (kind === undefined) {
-      const text = this.#asText(value);
+      const text = asText(value);
       assertOnlyValue(value);
       return { value: text, integrity };
     }
-    this.#containers.push({ container: value, kind, number });
+    containers.push({ container: value, kind, number });
     return integrity === undefined ? [kind] : [kind, integrity];
-  }
+  };
 
-  #asText(value: unknown): string {
-    const text = VALUES.stringify(value);
-    this.#characters += text.length;
-    return text;
+  const runs: Item[][] = [];
+  // The loop also reaches the containers that `itemOf` adds.
+  for (const { container, kind, number } of containers) {
+    const contents = contentsOf(container, kind);
+    let at = 0;
+    do {
+      if (characters >= SLICE_CHARACTERS) {
+        yield JSON.stringify(runs.splice(0));
+        characters = 0;
+      }
+      const run: Item[] = [number];
+      runs.push(run);
+      while (at < contents.length && characters < SLICE_CHARACTERS) {
+        if (hasKeys(kind)) run.push(itemOf(contents[at++]));
+        run.push(itemOf(contents[at++]));
+      }
+    } while (at < contents.length);
   }
+  yield JSON.stringify(runs);
 }
 
 /** Builds a value from its slices. */

@@ -6,12 +6,7 @@ import type { Task, TaskResult } from "../defined/tasks.ts";
 export const LIFELINE_FD = 4;
 
 /** The least limits of the tasks whose time depends on the size of the state. Only `prepare` handles all of it at once. */
-const LONG_TASK_TIMEOUTS_MS: Partial<Record<Task["type"], number>> = {
-  digest: 5000,
-  write: 5000,
-  start: 5000,
-  prepare: 120_000,
-};
+const LONG_TASK_MS: Record<string, number> = { digest: 5000, write: 5000, start: 5000, prepare: 120_000 };
 
 export interface Load {
   readonly type: "load";
@@ -37,9 +32,9 @@ export type FromProcess =
   | Report;
 
 export function isLongTask({ type }: Task): boolean {
-  return type in LONG_TASK_TIMEOUTS_MS;
+  return type in LONG_TASK_MS;
 }
 
 export function timeoutMsOf({ type }: Task, commandTimeoutMs: number): number {
-  return Math.max(commandTimeoutMs, LONG_TASK_TIMEOUTS_MS[type] ?? 0);
+  return Math.max(commandTimeoutMs, LONG_TASK_MS[type] ?? 0);
 }

@@ -59,8 +59,7 @@ export class ServiceChecker {
     settings: ServiceSettings,
     interrupts: (task: Task) => boolean,
   ): Pick<StateMachine, "run"> {
-    const changeable = () => serialize([machine.snapshot.state, machine.snapshot.timers]);
-    const machine: StateMachine = new StateMachine(this.#guarded(definition, changeable), settings);
+    const machine = new StateMachine(this.#guarded(definition), settings);
     let epochId = "";
     let applied = 0;
     /** The state then differs from the others until the next round. */
@@ -109,15 +108,14 @@ export class ServiceChecker {
     throw new Violation("service", `the nodes differ after ${describeTask(task)}: ${difference}. ${advice}`);
   }
 
-  /** @param changeable serializes what a command can change */
-  #guarded(definition: ServiceDefinition, changeable: () => string): ServiceDefinition {
+  #guarded(definition: ServiceDefinition): ServiceDefinition {
     const { commands, timerCommands = {}, queries = {}, upgrades = {}, merge, callerLeft } = definition;
     const replicated = <F extends AuthorFunction>(name: string, work: F) =>
       this.#withoutMistakes(name, this.#deterministic(name, work));
     return {
       ...definition,
       commands: mapValues(commands, (name, work) =>
-        this.#allOrNothing(name, replicated(`the command ${name}`, work), changeable),
+        replicated(`the command ${name}`, this.#atomic(name, work)),
       ),
       timerCommands: mapValues(timerCommands, (name, work) => replicated(`the command ${name}`, work)),
       queries: mapValues(queries, (name, work) => this.#withoutMistakes(`the query ${name}`, work)),
@@ -127,25 +125,18 @@ export class ServiceChecker {
     };
   }
 
-  #allOrNothing<F extends AuthorFunction>(name: string, work: F, changeable: () => string): F {
-    const guarded: AuthorFunction = (...parameters) => {
-      const before = changeable();
+  #atomic(name: string, command: ServiceDefinition["commands"][string]): typeof command {
+    return (state, argument, context) => {
+      const before = serialize(state);
       try {
-        return work(...parameters);
+        return command(state, argument, context);
       } catch (error) {
-        const after = changeable();
-        if (after === before) throw error;
-        const fault = `the command ${name} has changed the state and then thrown "${error}": ${excerpts(before, after)}`;
-        this.fail(
-          new Violation(
-            "service",
-            `${fault}. An exception undoes nothing, so make all checks before the first change.`,
-          ),
-        );
+        const fault = `the command ${name} has changed the state and then thrown "${error}"`;
+        const advice = "An exception undoes nothing, so make all checks before the first change.";
+        if (serialize(state) !== before) this.fail(new Violation("service", `${fault}. ${advice}`));
         throw error;
       }
     };
-    return guarded as F;
   }
 
   #withoutMistakes<F extends AuthorFunction>(name: string, work: F): F {
