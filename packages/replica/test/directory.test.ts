@@ -122,6 +122,7 @@ it("does not take a clean restart for a restored backup where the system has no 
     const stats = real(name, options);
     return stats && Object.assign(stats, { birthtimeNs: stats.ctimeNs });
   }) as never);
+  vi.spyOn(fs.promises, "stat").mockImplementation(async (name) => fs.statSync(name, { bigint: true }));
   syncBuiltinESMExports();
   const { directory, member } = await open();
   await member.append(3);
@@ -349,7 +350,8 @@ it.each([
       const stats = real(name, options);
       return stats && options.bigint ? Object.assign(stats, { birthtimeNs: 1n, ctimeNs: changedNs }) : stats;
     }) as never);
-    const touch = vi.spyOn(fs, "utimesSync");
+    vi.spyOn(fs.promises, "stat").mockImplementation(async (name) => fs.statSync(name, { bigint: true }));
+    const touch = vi.spyOn(fs.promises, "utimes");
     syncBuiltinESMExports();
     const { directory } = await openForTest();
     expect(directory.identity("store.db")?.birth).toBe("1");

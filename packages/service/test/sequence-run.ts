@@ -104,8 +104,11 @@ export class SequenceRun {
       .messages(1, "announcement")
       .sort((a, b) => a.sender - b.sender)
       .map(({ message }) => message);
-    const ignored = this.#requiresQuorum ? [...IGNORED_FIELDS, ...MERGE_FIELDS] : [...IGNORED_FIELDS, "baseId", "finalProgress"];
-    if (this.#requiresQuorum && !JSON.stringify(announced).includes('"interruption":{')) ignored.push(...PROGRESS_FIELDS);
+    const ignored = this.#requiresQuorum
+      ? [...IGNORED_FIELDS, ...MERGE_FIELDS]
+      : [...IGNORED_FIELDS, "baseId", "finalProgress"];
+    if (this.#requiresQuorum && !JSON.stringify(announced).includes('"interruption":{'))
+      ignored.push(...PROGRESS_FIELDS);
     const epochs = new Map<string, Parameters<typeof compareEpochs>[0]>();
     const text = JSON.stringify(announced, (key, value) => {
       if (key === "epoch") epochs.set(value.id, value);
