@@ -152,7 +152,6 @@ describe("simulateService fails with the seed", () => {
     ["a command returns a promise", { inCommand: () => Promise.resolve() }, "returned a promise"],
     ["a command reads the clock", { inCommand: () => Date.now() }, "calls Date.now()"],
     ["a command makes a date of the present", { inCommand: () => new Date() }, "calls new Date()"],
-    // biome-ignore lint/plugin: this is the mistake under test, and no timer is set
     ["a command sets a real timer", { inCommand: () => setTimeout(refuse, 1) }, "calls setTimeout()"],
     ["a command uses random numbers", { inCommand: () => Math.random() }, "calls Math.random()"],
     [
