@@ -17,7 +17,6 @@ export {
   QUARANTINES_KEY,
 } from "./status/node-status.ts";
 export {
-  LOADING_MODULE_PREFIX,
   SERVICE_STATES,
   SERVICE_STATUS_PREFIX,
   type ServiceStatus,

@@ -65,12 +65,14 @@ export async function connectThread(
   const children = new Map<string, Logger>();
   /** Null until the node is ready. */
   let services: readonly string[] | null = null;
+  let notSaved: Error | null = null;
   const ready = new Promise<void>((resolve, reject) => {
     worker.on("message", (message: FromThread) => {
       if (message.type === "ready") {
         services = message.services;
         resolve();
       } else if (message.type === "warning") process.emitWarning(message.text, message.name);
+      else if (message.type === "notSaved") notSaved = message.error;
       else if (logger && queuedLines) {
         const { subsys, level, text } = message;
         Atomics.sub(queuedLines, LINE_COUNT_INDEX, 1);
@@ -99,12 +101,10 @@ export async function connectThread(
   }
   const open = (service: string) => {
     if (!runs) return Promise.reject(ended(`connect to ${service}`));
+    if (!services?.includes(service)) return Promise.reject(notLoaded(service));
     const { port1, port2 } = new MessageChannel();
     post({ type: "connect", service, port: port2 });
-    const connecting = connectPort(port1, service);
-    if (services?.includes(service)) return connecting;
-    // Only the thread knows whether a slow module has provided the service since. If not, it closes the port.
-    return connecting.catch(() => Promise.reject(notLoaded(service)));
+    return connectPort(port1, service);
   };
   return await connectNode(
     { open, ...(signal && { signal }) },
@@ -116,7 +116,7 @@ export async function connectThread(
       },
       end: () => {
         post({ type: "end" });
-        return exited;
+        return exited.then(() => notSaved);
       },
       openPeers: () => open("peers"),
     },

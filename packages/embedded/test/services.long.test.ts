@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { existsSync, mkdirSync, mkdtempSync, rmSync } from "node:fs";
+import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
@@ -12,11 +12,6 @@ import { openTestCluster } from "../src/testing.ts";
 import { service } from "./ledger-service.mjs";
 
 const MODULE = new URL("./ledger-service.mjs", import.meta.url);
-
-/** For tests in which a module must have loaded, or failed, before the node starts. */
-function awaited(module = MODULE.href) {
-  return { service: module, settings: { start_wait: "60000" } };
-}
 
 function directory(): string {
   const path = mkdtempSync(join(tmpdir(), "services-"));
@@ -52,7 +47,7 @@ describe("the option services", () => {
     for (let step = 0; step < 10; step++) await ledger.open(10_000);
     const rings = await ringCount(first);
 
-    await using second = await openPeer(peers[1]!, peers, [awaited()]);
+    await using second = await openPeer(peers[1]!, peers, [MODULE]);
     const summary = () => second.service(service).summary();
     await waitFor(async () => expect(await summary()).toEqual({ title: "first", size: 100_000 }));
     expect(await second.service(service).open(1)).toBe(100_001);
@@ -73,25 +68,37 @@ describe("the option services", () => {
     const self = peers[0]!;
     const stateDirectory = directory();
     const options = { self, peers, insecure: true, stateDirectory, services: [MODULE] };
-    const snapshot = join(stateDirectory, `service_ledger_${parsePeer(self, "self").nodeId}.snapshot`);
+    const record = join(stateDirectory, `service_ledger_${parsePeer(self, "self").nodeId}`);
     const first = await openCluster(options);
     await first.service(service).open(3);
     await first.close();
-    expect(existsSync(snapshot)).toBe(true);
+    const before = readFileSync(record, "utf8");
+    const isUsed = () => readFileSync(record, "utf8") !== before;
 
     const abort = new AbortController();
     const opening = openCluster({ ...options, signal: abort.signal });
-    // This thread is blocked, so that it cannot hear that the node is ready.
     const neverChanged = new Int32Array(new SharedArrayBuffer(4));
-    // biome-ignore lint/plugin: waitFor would let the event loop run
-    for (let polls = 0; polls < 3000 && existsSync(snapshot); polls++) Atomics.wait(neverChanged, 0, 0, 10);
-    const wasUsed = !existsSync(snapshot);
+    // biome-ignore lint/plugin: this thread is blocked, so that it cannot hear that the node is ready
+    for (let polls = 0; polls < 3000 && !isUsed(); polls++) Atomics.wait(neverChanged, 0, 0, 10);
+    const wasUsed = isUsed();
     abort.abort(new Error("aborted"));
     await expect(opening).rejects.toThrow("aborted");
     expect(wasUsed).toBe(true);
 
     await using again = await openCluster(options);
     expect(await again.service(service).summary()).toMatchObject({ size: 3 });
+    expect((await again.health()).services[0]?.problem).toBeNull();
+  });
+
+  it("makes close reject if the state cannot be saved", async () => {
+    const peers = await freePeers(1);
+    const cluster = await openPeer(peers[0]!, peers, [MODULE]);
+    await cluster.service(service).open(1);
+    const inTheWay = `service_ledger_${parsePeer(peers[0]!, "self").nodeId}.snapshot`;
+    mkdirSync(join(cluster.stateDirectory!, inTheWay));
+    await expect(cluster.close()).rejects.toThrow(
+      "The state of the service ledger was not saved on this node: EISDIR",
+    );
   });
 
   it("takes the service itself in a cluster of one", async () => {
@@ -136,16 +143,19 @@ describe("the option services", () => {
     const stateDirectory = directory();
     const unreadableRecord = `service_ledger_${parsePeer(self, "self").nodeId}`;
     mkdirSync(join(stateDirectory, unreadableRecord));
-    const opening = openCluster({ self, peers, insecure: true, stateDirectory, services: [awaited()] });
+    const opening = openCluster({ self, peers, insecure: true, stateDirectory, services: [MODULE] });
     await expect(opening).rejects.toBeInstanceOf(ServiceLoadError);
   });
 
   it.each<[services: unknown[], text: string]>([
     [[service], "services[0]: the node runs in a thread of its own"],
     [["./ledger.js"], 'services[0]: "./ledger.js" is not a URL or an absolute path'],
-    [[awaited("/no/such/module.js")], "services[0]: Cannot find module '/no/such/module.js'"],
-    [[awaited("node:os")], 'services[0]: node:os exports no "service"'],
-    [[awaited(), awaited()], "services[1]: its id 20 is already used by ledger"],
+    [
+      ["/no/such/module.js"],
+      "services[0]: file:///no/such/module.js: Cannot find module '/no/such/module.js'",
+    ],
+    [["node:os"], 'services[0]: node:os exports no "service"'],
+    [[MODULE, MODULE], "services[1]: its id 20 is already used by ledger"],
   ])("refuses %o", async (services, text) => {
     const peers = await freePeers(1);
     await expect(openPeer(peers[0]!, peers, services as string[])).rejects.toThrow(text);

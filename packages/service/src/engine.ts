@@ -34,8 +34,6 @@ export interface SyncCallbacks {
   init(start: SyncStart): void;
   /** Multicasts this node's state. Returns false if the queue is full, to be called again after the next token. */
   process(): boolean;
-  /** A member lacks the service, but is still loading a module that may provide it. */
-  memberLoading?(nodeId: number): void;
   /** A member has multicast all its state. Members that lack the service are reported too. */
   memberDone?(nodeId: number): void;
   /** Every member's state has been delivered: make it the new state. */
@@ -81,8 +79,8 @@ export interface ServiceEngine {
    */
   start(host: ServiceHost): void;
   /**
-   * The node is about to stop cleanly. The ring and the clients keep running until the promise resolves, for at most
-   * 20 s. It must not reject. `stop` follows.
+   * The node is about to stop cleanly. The ring and the clients keep running until the promise settles, for at most
+   * 20 s. Reject it if the state cannot be saved, which the owner of the node is then told. `stop` follows.
    */
   prepareStop?(): Promise<void>;
   /** Ends the service. Its clients are gone already. */

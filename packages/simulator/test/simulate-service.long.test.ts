@@ -97,6 +97,18 @@ describe("the service of the README", () => {
   });
 });
 
+it("a service may store a constant of its module", async () => {
+  const plan = { seats: 1 };
+  const service = defineService({
+    name: "users",
+    id: 20,
+    requireQuorum: true,
+    initial: () => ({ first: plan, last: plan }),
+    commands: { signUp: (state) => void Object.assign(state, { first: state.last, last: plan }) },
+  });
+  await simulateService(service, { seeds: [7], operate: (client) => client.signUp() });
+});
+
 describe("simulateService fails with the seed", () => {
   interface Counter {
     value: number;
@@ -132,10 +144,14 @@ describe("simulateService fails with the seed", () => {
       { inCommand: pushToMissing },
       /the command suspect threw TypeError.*seeds: \[7\]/s,
     ],
+    [
+      "a command changes the state and then throws",
+      { inCommand: (state) => [state.value++, refuse()] },
+      'the command suspect has changed the state and then thrown "Error: refused"',
+    ],
     ["a command returns a promise", { inCommand: () => Promise.resolve() }, "returned a promise"],
     ["a command reads the clock", { inCommand: () => Date.now() }, "calls Date.now()"],
     ["a command makes a date of the present", { inCommand: () => new Date() }, "calls new Date()"],
-    // biome-ignore lint/plugin: this is the mistake under test, and no timer is set
     ["a command sets a real timer", { inCommand: () => setTimeout(refuse, 1) }, "calls setTimeout()"],
     ["a command uses random numbers", { inCommand: () => Math.random() }, "calls Math.random()"],
     [

@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { createCpgEngine } from "@corosync/cpg";
-import type { ServiceEngine } from "@corosync/service";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import type { DefinedEngine } from "@corosync/service/internal";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { loadServices } from "./load-services.ts";
 
 const uid = process.getuid?.() ?? 0;
@@ -18,16 +18,13 @@ afterEach(() => rmSync(folder, { recursive: true }));
 
 /** Loads packages by name, with the line of each. */
 async function load(...names: string[]) {
-  return (await loadUntil(new AbortController().signal, ...names)) as readonly ServiceEngine[];
+  return (await loadUntil(new AbortController().signal, ...names))!;
 }
 
 function loadUntil(stopped: AbortSignal, ...names: string[]) {
   const sections = names.map((name, index) => ({
     name,
-    settings: new Map([
-      ["size", "7"],
-      ["start_wait", "60000"],
-    ]),
+    settings: new Map([["size", "7"]]),
     position: { file: "corosync.conf", line: index + 3 },
   }));
   const log = (level: string, text: string) => void lines.push(`${level} ${text}`);
@@ -71,9 +68,22 @@ describe("loadServices", () => {
   });
 
   it("resolves a name from its own installation", async () => {
-    await expect(load("@corosync/service")).rejects.toThrow(
-      /^corosync\.conf:3: .*\/service\/(dist\/index\.js|src\/index\.ts) exports no "service" with a function "createEngine"$/,
+    await expect(load("valibot")).rejects.toThrow(
+      /^corosync\.conf:3: .*\/node_modules\/valibot\/\S+ exports no "service" with a function "createEngine"$/,
     );
+  });
+
+  it("runs a defined service in a process of its own, even if its name begins with @corosync/", async () => {
+    const definition = '{ name: "jobs", id: 22, initial: () => ({}), commands: {} }';
+    const inThisProcess = 'createEngine() { throw new Error("it is not isolated"); }';
+    const file = moduleFile(
+      "jobs.mjs",
+      `export const service = { definition: ${definition}, ${inThisProcess} };`,
+    );
+    // The name leads out of the folder of services, in which a test must not install anything.
+    const [, jobs] = await load(`@corosync/../../../../..${file}`);
+    onTestFinished(() => (jobs as DefinedEngine).runner.stop());
+    expect(jobs?.name).toBe("jobs");
   });
 
   it("ends with 20 and names file and line when there is no such package", async () => {

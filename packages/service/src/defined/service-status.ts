@@ -18,7 +18,13 @@ type ProblemKind = "conflict" | "difference" | "serialization" | "upgrade" | Inc
 
 const HOUR_MS = 3_600_000;
 /** How long each kind of incident is listed as a problem. Nothing else ends it, because the service has recovered. */
-const INCIDENT_MS = { loss: 24 * HOUR_MS, restart: HOUR_MS, interruption: HOUR_MS, snapshot: HOUR_MS };
+const INCIDENT_MS = {
+  loss: 24 * HOUR_MS,
+  restart: HOUR_MS,
+  lag: HOUR_MS,
+  interruption: HOUR_MS,
+  snapshot: HOUR_MS,
+};
 type IncidentKind = keyof typeof INCIDENT_MS;
 
 /** Writes a service's log lines, and its keys in the node's map, from which health, metrics and the doctor are made. */
@@ -76,16 +82,13 @@ export class ServiceStatus {
     this.setProblem(kind, text);
   }
 
+  /** Shortens the text and replaces its control characters, because it may quote an error that the map would refuse. */
   #setText(key: string, text: string | null): void {
     if (!text) {
       this.host.map.delete(this.#prefix + key);
       return;
     }
-    this.host.map.setString(this.#prefix + key, statusText(text));
+    const printable = text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " ");
+    this.host.map.setString(this.#prefix + key, printable);
   }
-}
-
-/** Shortens a text and replaces its control characters, because it may quote an error that the map would refuse. */
-export function statusText(text: string): string {
-  return text.slice(0, TEXT_CHARACTERS_MAX).replace(/\p{Cc}/gu, " ");
 }

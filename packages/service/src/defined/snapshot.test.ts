@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { expect, it } from "vitest";
 import { compress } from "../compression.ts";
 import type { Piece } from "./messages.ts";
-import { cloneSnapshot, digestSteps, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
+import { cloneSnapshot, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
 import { serialize } from "./state-slices.ts";
 import { repairTimers, setTimer } from "./timer-queue.ts";
 
@@ -16,7 +16,7 @@ const snapshotOf = (state: object): Snapshot => ({
 
 /** Text that cannot be compressed. */
 const noise = (bytes: number) => createHash("shake128", { outputLength: bytes }).digest("base64");
-const pieceOf = (text: string): Piece => ({ type: "piece", text, endsSlice: true });
+const pieceOf = (text: string): Piece => ({ type: "piece", text: `${text}\n` });
 
 function read(pieces: readonly Piece[]): Snapshot {
   const reader = new PieceReader();
@@ -27,7 +27,7 @@ function read(pieces: readonly Piece[]): Snapshot {
 it("a state is sent in pieces that are short, but not empty", () => {
   const snapshot = snapshotOf([noise(200_000), "😀", noise(10)]);
   const pieces = [...writePieces(snapshot)];
-  for (const { text } of pieces) expect(text).toMatch(/^.{1,81920}$/);
+  for (const { text } of pieces) expect(text).toMatch(/^.{1,81920}$/s);
   expect(read(pieces)).toEqual(snapshot);
 });
 
@@ -50,15 +50,6 @@ it.each<[string, Piece[], string]>([
   ],
 ])("no state is read from %s", (_, pieces, reason) => {
   expect(() => read(pieces)).toThrow(new RegExp(`a state cannot be read: .*${reason}`));
-});
-
-it("a digest covers every step so far, and the last one has the size", () => {
-  const stepsOf = (first: string) => [...digestSteps(snapshotOf([first, "x".repeat(300_000), "end"]))];
-  const [one, other] = [stepsOf("ab"), stepsOf("ba")];
-  expect(stepsOf("ab")).toEqual(one);
-  expect(one.map(({ isLast }) => isLast)).toEqual([false, true]);
-  expect(one[1]!.digest).not.toBe(other[1]!.digest);
-  expect(one[1]!.bytes).toBeCloseTo(300_000, -3);
 });
 
 it("timers are put in order again after an interruption", () => {

@@ -3,8 +3,8 @@ import { describeNodes } from "./voters.ts";
 
 /** The pause between two walks over the state. */
 const WALK_PAUSE_MS = 1000;
-/** The pause between the steps of a walk, which limits it to about a twentieth of the time. */
-const STEP_PAUSE_MS = 150;
+/** The pause between the steps of a walk, which limits it to a fiftieth of the time. */
+const STEP_PAUSE_MS = 300;
 
 /**
  * Compares the members' states from time to time, while the service is in use. The members walk over the state in short
@@ -94,7 +94,7 @@ export class StateComparison {
     const replaced = nodeIds.filter((nodeId) => !kept.includes(nodeId));
     status.setProblem(
       "difference",
-      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it; callers may have got wrong answers. A query changes the state, a command depends on more than its arguments, or the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
+      `The state on ${describeNodes(replaced)} differed from that on ${describeNodes(kept)}, which replaced it; callers may have got wrong answers. A query changes the state, a command depends on more than its arguments or stores a large constant of its module, or the nodes run different code under one version. Correct the service, and restart the nodes one by one.`,
     );
     if (replaced.includes(self.nodeId)) replica.copy = null;
     this.differed();

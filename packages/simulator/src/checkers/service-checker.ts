@@ -1,5 +1,12 @@
 import type { ServiceDefinition, ServiceSettings } from "@corosync/service";
-import { StateMachine, serialize, type Task, type TaskResult } from "@corosync/service/internal";
+import {
+  deserialize,
+  digestOf,
+  StateMachine,
+  serialize,
+  type Task,
+  type TaskResult,
+} from "@corosync/service/internal";
 import { Violation } from "./violation.ts";
 
 /** The language throws these for mistakes in the code. A service refuses a call with an error of any other class. */
@@ -92,6 +99,8 @@ export class ServiceChecker {
       this.checkState(snapshot.state);
       return;
     }
+    // The texts also differ if one node has the same object twice where another has two equal ones.
+    if (digestOf(deserialize(known) as object) === digestOf(snapshot)) return;
     const difference = excerpts(known, text);
     if (task.type === "query")
       throw new Violation("service", `${describeTask(task)} has changed the state: ${difference}`);
@@ -105,12 +114,28 @@ export class ServiceChecker {
       this.#withoutMistakes(name, this.#deterministic(name, work));
     return {
       ...definition,
-      commands: mapValues(commands, (name, work) => replicated(`the command ${name}`, work)),
+      commands: mapValues(commands, (name, work) =>
+        replicated(`the command ${name}`, this.#atomic(name, work)),
+      ),
       timerCommands: mapValues(timerCommands, (name, work) => replicated(`the command ${name}`, work)),
       queries: mapValues(queries, (name, work) => this.#withoutMistakes(`the query ${name}`, work)),
       upgrades: mapValues(upgrades, (version, work) => replicated(`upgrades.${version}`, work)),
       ...(merge && { merge: replicated("merge", merge) }),
       ...(callerLeft && { callerLeft: replicated("callerLeft", callerLeft) }),
+    };
+  }
+
+  #atomic(name: string, command: ServiceDefinition["commands"][string]): typeof command {
+    return (state, argument, context) => {
+      const before = serialize(state);
+      try {
+        return command(state, argument, context);
+      } catch (error) {
+        const fault = `the command ${name} has changed the state and then thrown "${error}"`;
+        const advice = "An exception undoes nothing, so make all checks before the first change.";
+        if (serialize(state) !== before) this.fail(new Violation("service", `${fault}. ${advice}`));
+        throw error;
+      }
     };
   }
 
