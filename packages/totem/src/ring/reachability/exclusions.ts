@@ -59,9 +59,10 @@ export function isFalseAccuser(author: number, evidence: Evidence): boolean {
   if (join === null || join.leave || join.failed.length === 0) return false;
   const others = without(gather.processors, [...gather.failed, author]);
   const hasGivenUp = !isMajority(1 + without(others, join.failed).length, evidence);
-  // A single node that the author does not call unheard may have sent a leave message, which has yet to arrive here.
-  const isAlive = (id: number) =>
-    observe(id).heardMs > joinsSinceMs || ((hasGivenUp || join.unheard.includes(id)) && isAnswering(id));
+  // A join that ends the ring may have overtaken the leave message that caused it.
+  const mayHaveLeft = (id: number) =>
+    evidence.state === "operational" && !hasGivenUp && !join.unheard.includes(id);
+  const isAlive = (id: number) => observe(id).heardMs > joinsSinceMs || (isAnswering(id) && !mayHaveLeft(id));
   const isHealthy = (id: number) => others.includes(id) && isAlive(id) && !isSuspect(id);
   return (
     (hasGivenUp || isSuspect(author)) && join.failed.some(isHealthy) && isMajority(others.length, evidence)
