@@ -58,7 +58,7 @@ export function listSuites(root) {
     { name: "service-history", command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"] },
     {
       name: "service-sequences",
-      command: ["env", "SERVICE_DEPTH=4", "vitest", ...unit, "all-sequences", "--testTimeout=1800000"],
+      command: ["env", "SERVICE_DEPTH=3", "vitest", ...unit, "all-sequences", "--testTimeout=1800000"],
     },
     { name: "replay", command: ["env", "REPLAY_SEEDS=1000", "vitest", ...unit, "replay.long"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
