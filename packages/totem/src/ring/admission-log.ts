@@ -19,7 +19,7 @@ interface Warning {
   readonly delayMs: number;
 }
 
-interface LogEnvironment extends Pick<RingEnvironment, "log" | "portOf"> {
+interface LogEnvironment extends Pick<RingEnvironment, "log" | "portOf" | "sendError"> {
   /** Receives each quarantine event that is logged. */
   quarantineChanged?(event: QuarantineEvent): void;
 }
