@@ -100,4 +100,16 @@ export const AREAS = {
     files: ["packages/totem/src/ring/failure-detector.ts"],
     tests: ["packages/totem/src/ring/failure-detector.test.ts"],
   },
+  reachability: {
+    files: ["packages/totem/src/ring/reachability/{reachability,peer,exclusions}.ts"],
+    tests: ["packages/totem/src/ring/reachability/{reachability,exclusions}.test.ts"],
+  },
+  blame: {
+    files: ["packages/totem/src/ring/reachability/{blame,harm-record,probe-history}.ts"],
+    tests: ["packages/totem/src/ring/reachability/{blame,harm-record,probe-history}.test.ts"],
+  },
+  quarantine: {
+    files: ["packages/totem/src/ring/reachability/{quarantine,opposition,withdrawal,situation}.ts"],
+    tests: ["packages/totem/src/ring/reachability/{quarantine,opposition,withdrawal}.test.ts"],
+  },
 };
