@@ -1,0 +1,278 @@
+import { describe, expect, it } from "vitest";
+import { byNodeId, FAILOVER_MS, type Facts, failTwice, opinion, probe, START_MS, situation } from "../../../test/situation.ts";
+import type { Opinion } from "../../wire/stability-probe.ts";
+import { Peer } from "./peer.ts";
+import { Quarantine } from "./quarantine.ts";
+
+const FIVE_NODES = { peers: [2, 3, 4, 5] };
+const SUSPECT = opinion({ isSuspect: true });
+const OPPOSED = opinion({ isOpposed: true });
+const IGNORED = opinion({ isIgnored: true });
+const ACCUSED = opinion({ accusation: "stalls", isOpposed: true });
+const QUARANTINED = opinion({ isOpposed: true, quarantine: "stalls", isIgnored: true });
+
+/** Node 1, of three unless the facts differ. It decides anew after each event. */
+class Node {
+  readonly #peers = new Map<number, Peer>();
+  readonly quarantine = new Quarantine(1, (id) => this.#peers.get(id) ?? new Peer("ours"));
+  hasNews = false;
+
+  constructor(private facts: Facts = {}) {}
+
+  get now() {
+    return situation(this.facts);
+  }
+
+  decide(changes: Facts = {}): this {
+    this.facts = { ...this.facts, ...changes };
+    this.hasNews = this.quarantine.decide(this.now);
+    return this;
+  }
+
+  observe(id: number, fields: Partial<Peer>): this {
+    this.#peers.set(id, Object.assign(new Peer("ours"), fields));
+    return this.decide();
+  }
+
+  hear(author: number, opinions: Record<number, Opinion>): this {
+    this.quarantine.opinionsReceived(author, byNodeId(opinions), this.now.nowMs);
+    return this.decide();
+  }
+
+  probe(count: number, silent: readonly number[]): this {
+    probe(this.quarantine.blame, count, silent, this.now);
+    return this.decide();
+  }
+
+  accuse(id: number): this {
+    failTwice(this.quarantine.blame, id, this.now);
+    return this.decide();
+  }
+
+  split(from: readonly number[]): this {
+    this.probe(8, from).quarantine.withdrawal.review(2 * FAILOVER_MS, this.now);
+    return this.decide();
+  }
+
+  install(members: readonly number[], failed: readonly number[] = []): this {
+    this.quarantine.installed(members, failed, this.now);
+    return this.decide({ members });
+  }
+
+  get separations() {
+    return Object.fromEntries(this.quarantine.separations);
+  }
+
+  get ignored() {
+    return [...this.quarantine.separations.keys()];
+  }
+
+  get opinions() {
+    return Object.fromEntries(this.quarantine.opinions);
+  }
+
+  get exclusions() {
+    return this.quarantine.exclusions(this.now);
+  }
+
+  get needsProbes() {
+    return this.quarantine.needsProbes(this.now);
+  }
+}
+
+const quarantining3 = (facts: Facts = {}) => new Node(facts).accuse(3).hear(2, { 3: OPPOSED });
+
+describe("a quarantine (spec totem 6.8)", () => {
+  it("begins when a majority opposes a node that has failed twice", () => {
+    const node = new Node().install([1, 2, 3]).install([1, 2], [3]).install([1, 2, 3]).install([1, 2], [3]);
+    expect(node.hear(2, { 3: SUSPECT }).separations).toEqual({});
+    expect(node.hear(2, { 3: OPPOSED }).separations).toEqual({ 3: { kind: "quarantined", harm: "failures" } });
+  });
+
+  it("may rest on the accusation of another node, and ends with it", () => {
+    const node = new Node().hear(2, { 3: ACCUSED });
+    expect(node.ignored).toEqual([3]);
+    expect(node.hear(2, { 3: OPPOSED }).ignored).toEqual([]);
+  });
+
+  it("does not rest on the accusation of a suspect", () => {
+    expect(new Node().probe(4, [2]).hear(2, { 3: ACCUSED }).opinions).toEqual({ 2: SUSPECT });
+  });
+
+  it("is not steered by the suspicions of an accused node", () => {
+    const node = new Node(FIVE_NODES).accuse(5).hear(5, { 2: SUSPECT });
+    node.hear(2, { 3: ACCUSED }).hear(3, { 2: ACCUSED });
+    expect([...node.quarantine.opinions.keys()]).toEqual([3, 5]);
+  });
+
+  it("is not reversed when the node accuses its accuser", () => {
+    expect(new Node().hear(3, { 2: ACCUSED }).hear(2, { 3: ACCUSED }).ignored).toEqual([2]);
+  });
+
+  it("needs more than half of the nodes, even if fewer are quorate", () => {
+    const node = quarantining3({ peers: [2, 3, 4], wouldBeQuorate: () => true });
+    expect(node.ignored).toEqual([]);
+    expect(node.hear(4, { 3: OPPOSED }).ignored).toEqual([3]);
+  });
+
+  it("does not count an opponent that is itself opposed", () => {
+    const node = quarantining3(FIVE_NODES).hear(4, { 3: OPPOSED });
+    expect(node.ignored).toEqual([3]);
+    expect(node.accuse(4).ignored).toEqual([]);
+  });
+
+  it("ends when the node's votes are needed", () => {
+    expect(quarantining3().decide({ wouldBeQuorate: (ids) => ids.includes(3) }).ignored).toEqual([]);
+  });
+
+  it("ends when a needed opponent fails, leaves the ring or is no longer listed", () => {
+    expect(quarantining3().decide({ gather: { failed: [2] } }).ignored).toEqual([]);
+    expect(quarantining3().install([1]).ignored).toEqual([]);
+    expect(quarantining3().decide({ peers: [3, 4] }).ignored).toEqual([]);
+  });
+
+  it("ends when that opponent's opinion is one failover old", () => {
+    const node = quarantining3().install([1, 2]);
+    expect(node.decide({ nowMs: START_MS + FAILOVER_MS - 1 }).ignored).toEqual([3]);
+    expect(node.decide({ nowMs: START_MS + FAILOVER_MS }).ignored).toEqual([]);
+  });
+
+  it("is prevented by a C member, but not by a C node outside the ring", () => {
+    const node = quarantining3(FIVE_NODES).hear(4, { 3: OPPOSED }).observe(5, { kind: "c" });
+    expect(node.ignored).toEqual([]);
+    expect(node.install([1, 2, 3, 4]).ignored).toEqual([3]);
+  });
+
+  it("may keep a C node out", () => {
+    expect(quarantining3().observe(3, { kind: "c" }).ignored).toEqual([3]);
+  });
+});
+
+describe("an accusation of partition (spec totem 6.8)", () => {
+  const inquorate = () => new Node({ peers: [2, 3, 4], members: [1, 2] });
+  const due = { nowMs: START_MS + FAILOVER_MS / 4 };
+  const PARTITIONED = opinion({ isSuspect: true, accusation: "partition", isOpposed: true });
+
+  it("is made of a suspect that is down, after a quarter of a failover without quorum", () => {
+    const node = inquorate().probe(5, [4]);
+    expect(node.decide({ nowMs: due.nowMs - 1 }).opinions).toEqual({ 4: SUSPECT });
+    expect(node.decide(due).opinions).toEqual({ 4: PARTITIONED });
+  });
+
+  it("ends with quorum, or with an answer", () => {
+    expect(inquorate().probe(5, [4]).decide(due).install([1, 2, 3]).opinions).toEqual({ 4: SUSPECT });
+    expect(inquorate().probe(5, [4]).decide(due).probe(1, []).opinions).toEqual({ 4: SUSPECT });
+  });
+
+  it("is not made by a node that reaches no majority", () => {
+    expect(inquorate().probe(5, [3, 4]).decide(due).opinions).toEqual({});
+  });
+
+  it("is followed only by a node without quorum", () => {
+    const node = inquorate().hear(3, { 4: PARTITIONED });
+    expect(node.opinions).toEqual({ 4: OPPOSED });
+    expect(node.install([1, 2, 4]).opinions).toEqual({});
+  });
+});
+
+describe("a node that is kept out (spec totem 6.8)", () => {
+  it("ignores the nodes that have told it, also in its next ring, and says so", () => {
+    const node = new Node().hear(2, { 1: QUARANTINED }).hear(3, { 1: OPPOSED }).install([1]);
+    expect(node.separations).toEqual({ 2: { kind: "quarantinedBy", harm: "stalls" } });
+    expect(node.opinions).toEqual({ 2: IGNORED });
+  });
+
+  it("gives up a split once a majority has decided", () => {
+    const node = new Node().split([2, 3]);
+    const split = { kind: "split", harm: "stalls" };
+    expect(node.separations).toEqual({ 2: split, 3: split });
+    expect(node.hear(2, { 1: QUARANTINED }).hear(2, {}).separations).toEqual({});
+  });
+
+  it("withdraws by itself only from C nodes", () => {
+    const node = new Node().accuse(1);
+    expect(node.separations).toEqual({});
+    node.observe(2, { kind: "c" }).observe(3, { kind: "c" });
+    const withdrawn = { kind: "withdrawn", harm: "failures" };
+    expect(node.separations).toEqual({ 2: withdrawn, 3: withdrawn });
+  });
+
+  it("asserts that it does not ignore itself", () => {
+    expect(() => new Node({ peers: [1, 2] }).split([1, 2])).toThrow("ignores itself");
+  });
+});
+
+describe("a node excludes without a timeout (spec totem 6.8)", () => {
+  it("a quarantined member only when that ignores it too", () => {
+    const node = quarantining3();
+    expect(node.exclusions).toEqual([]);
+    expect(node.decide({ wouldBeQuorate: () => true }).hear(3, { 1: SUSPECT }).exclusions).toEqual([]);
+    expect(node.hear(3, { 1: IGNORED }).exclusions).toEqual([3]);
+  });
+
+  it("a quarantined candidate from outside the ring, once", () => {
+    const node = quarantining3({ members: [1, 2], gather: { processors: [1, 2, 3] } });
+    expect(node.exclusions).toEqual([3]);
+    expect(node.decide({ gather: { processors: [1, 2, 3], failed: [3] } }).exclusions).toEqual([]);
+  });
+
+  it("all others when a member has quarantined it", () => {
+    expect(new Node().hear(2, { 1: QUARANTINED }).exclusions).toEqual([2, 3]);
+    expect(new Node({ members: [1, 3] }).hear(2, { 1: QUARANTINED }).exclusions).toEqual([]);
+  });
+
+  it.each([
+    { quorateAlone: [], excluded: [2] },
+    { quorateAlone: [2], excluded: [2] },
+    { quorateAlone: [1, 2], excluded: [2] },
+    { quorateAlone: [1], excluded: [] },
+  ])("$excluded in a split of two, if $quorateAlone would be quorate alone", ({ quorateAlone, excluded }) => {
+    const node = new Node({ peers: [2], wouldBeQuorate: (ids) => quorateAlone.some((id) => ids.includes(id)) });
+    expect(node.split([2]).exclusions).toEqual(excluded);
+  });
+});
+
+describe("opinions (spec totem 6.8)", () => {
+  it("tell each step towards a quarantine, at once and once", () => {
+    const node = new Node().accuse(3);
+    const accused = opinion({ accusation: "failures", isOpposed: true });
+    expect(node.opinions).toEqual({ 3: accused });
+    expect(node.hasNews).toBe(true);
+    expect(node.decide().hasNews).toBe(false);
+    node.hear(2, { 3: OPPOSED });
+    expect(node.opinions).toEqual({ 3: { ...accused, quarantine: "failures", isIgnored: true } });
+    expect(node.hasNews).toBe(true);
+  });
+
+  it.each<Partial<Opinion>>([{ accusation: "stalls" }, { isOpposed: true }, { quarantine: "stalls" }, { isIgnored: true }])(
+    "call for a decision when %j comes or goes, but not for a suspicion", (fields) => {
+    const { quarantine } = new Node();
+    const isNews = (opinions: Record<number, Opinion>) => quarantine.opinionsReceived(2, byNodeId(opinions), START_MS);
+    expect(isNews({ 1: SUSPECT, 3: opinion(fields) })).toBe(true);
+    expect(isNews({ 3: opinion(fields) })).toBe(false);
+    expect(isNews({})).toBe(true);
+  });
+});
+
+describe("probes continue without a stall (spec totem 6.8)", () => {
+  it("not for a mere suspect, or for a lack of quorum alone", () => {
+    expect(new Node().probe(4, [3]).needsProbes).toBe(false);
+    expect(new Node().install([1]).needsProbes).toBe(false);
+  });
+
+  it("while a node is accused, opposed or ignored", () => {
+    expect(new Node().accuse(1).needsProbes).toBe(true);
+    expect(new Node(FIVE_NODES).hear(2, { 3: ACCUSED }).needsProbes).toBe(true);
+    expect(new Node().hear(2, { 1: QUARANTINED }).needsProbes).toBe(true);
+  });
+
+  it.each<Partial<Peer> & { path: string }>([
+    { path: "is unheard", state: { name: "unheard", untilMs: Infinity } },
+    { path: "is behind a one-way path", state: { name: "oneWay", untilMs: Infinity } },
+    { path: "does not hear this one", report: byNodeId({ 1: "unheard" }) },
+  ])("while quorum is lacking and a node $path", (peer) => {
+    const node = new Node().observe(3, peer);
+    expect(node.needsProbes).toBe(false);
+    expect(node.install([1]).needsProbes).toBe(true);
+  });
+});

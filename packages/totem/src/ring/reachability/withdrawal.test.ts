@@ -1,0 +1,110 @@
+import { describe, expect, it } from "vitest";
+import { FAILOVER_MS, failTwice, joinOf, probe, situation } from "../../../test/situation.ts";
+import type { Situation } from "./situation.ts";
+import { Blame } from "./blame.ts";
+import { Withdrawal } from "./withdrawal.ts";
+
+const SPLIT_MS = 1.5 * FAILOVER_MS;
+
+/** Node 1, of three unless the situation differs. */
+class Node extends Withdrawal {
+  constructor(readonly now: Situation = situation(), readonly blame = new Blame(1)) {
+    super(1, blame);
+  }
+
+  probe(count: number, silent: readonly number[] = []): this {
+    probe(this.blame, count, silent, this.now);
+    return this.stall(0);
+  }
+
+  stall(ms: number): this {
+    this.review(ms, this.now);
+    return this;
+  }
+
+  accuseItself(): this {
+    failTwice(this.blame, 1, this.now);
+    return this;
+  }
+
+  joinOfNode2(failed: readonly number[]): this {
+    this.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed, unlisted: null }));
+    return this;
+  }
+
+  reason(cNodes = this.now.peers) {
+    return this.reasonForSilence(cNodes, this.now);
+  }
+}
+
+describe("a split (spec totem 6.8)", () => {
+  it("follows a stall of 1.5 failovers", () => {
+    const node = new Node(situation({ peers: [2] })).probe(8, [2]);
+    expect(node.stall(SPLIT_MS - 1).splitFrom).toEqual([]);
+    expect(node.stall(SPLIT_MS).splitFrom).toEqual([2]);
+  });
+
+  it("is from the nodes that have missed at least 8 probes", () => {
+    const node = new Node(situation({ peers: [2, 3, 4] })).probe(7, [2, 3, 4]).probe(1, [3, 4]);
+    expect(node.stall(SPLIT_MS).splitFrom).toEqual([3, 4]);
+  });
+
+  it("does not happen while the good paths make a majority", () => {
+    expect(new Node().probe(8, [3]).stall(SPLIT_MS).splitFrom).toEqual([]);
+  });
+
+  it("ends when one node has answered ten probes in a row, and is not repeated for old misses", () => {
+    const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
+    expect(node.probe(9, [3]).splitFrom).toEqual([2, 3]);
+    expect(node.probe(1, [3]).splitFrom).toEqual([]);
+    expect(node.stall(SPLIT_MS).splitFrom).toEqual([]);
+  });
+});
+
+describe("a node that accuses itself (spec totem 6.8)", () => {
+  it("withdraws from C nodes that are quorate by themselves", () => {
+    expect(new Node().probe(10).reason()).toBeNull();
+    expect(new Node().probe(10).accuseItself().reason()).toBe("failures");
+  });
+
+  it("stays if they need its vote", () => {
+    expect(new Node(situation({ peers: [2, 3, 4] })).accuseItself().reason([2, 3])).toBeNull();
+  });
+
+  it("stays with a single C node, even if that would be quorate", () => {
+    expect(new Node(situation({ wouldBeQuorate: () => true })).accuseItself().reason([2])).toBeNull();
+  });
+
+  it("returns when a join shows that they have lost a node that they need", () => {
+    const node = new Node().accuseItself();
+    expect(node.joinOfNode2([1]).reason()).toBe("failures");
+    expect(node.joinOfNode2([3]).reason()).toBeNull();
+  });
+
+  it("returns when such a node misses all probes while another one answers", () => {
+    const node = new Node().accuseItself();
+    expect(node.probe(31, [3]).reason()).toBe("failures");
+    expect(node.probe(1, [3]).reason()).toBeNull();
+  });
+
+  it("stays away while none of them answers", () => {
+    expect(new Node().accuseItself().probe(32, [2, 3]).reason()).toBe("failures");
+  });
+});
+
+describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", () => {
+  const cutOff = () => new Node().joinOfNode2([1]).probe(5, [3]);
+
+  it("withdraws while it does not reach one of them", () => {
+    expect(cutOff().reason()).toBe("partition");
+    expect(cutOff().probe(1).reason()).toBeNull();
+  });
+
+  it("returns when it is proposed", () => {
+    expect(cutOff().joinOfNode2([]).reason()).toBeNull();
+  });
+
+  it("forgets the join when it may have missed a later one", () => {
+    expect(cutOff().probe(5, [2, 3]).reason()).toBeNull();
+  });
+});
