@@ -50,7 +50,14 @@ export function joinOf(systemFrom: number, fields: Partial<Join> = {}): Join {
 }
 
 export function opinion(fields: Partial<Opinion> = {}): Opinion {
-  return { isSuspect: false, accusation: null, isOpposed: false, quarantine: null, isIgnored: false, ...fields };
+  return {
+    isSuspect: false,
+    accusation: null,
+    isOpposed: false,
+    quarantine: null,
+    isIgnored: false,
+    ...fields,
+  };
 }
 
 export function byNodeId<T>(values: Readonly<Record<number, T>>): Map<number, T> {

@@ -1,5 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { FAILOVER_MS, type Facts, failTwice, INTERVAL_MS, probe, QUARANTINE_MS, START_MS, situation } from "../../../test/situation.ts";
+import {
+  FAILOVER_MS,
+  type Facts,
+  failTwice,
+  INTERVAL_MS,
+  probe,
+  QUARANTINE_MS,
+  START_MS,
+  situation,
+} from "../../../test/situation.ts";
 import { Blame } from "./blame.ts";
 
 const FIVE_NODES = { peers: [2, 3, 4, 5] };
@@ -145,9 +154,21 @@ describe("after the quarantine time (spec totem 6.8)", () => {
     { accused: 3, who: "a suspect that misses a probe", misses: { 3: 3 }, silent: [3], stays: true },
     { accused: 3, who: "a suspect that answers", misses: { 3: 9 }, silent: [], stays: false },
     { accused: 3, who: "a node that misses one by chance", misses: { 3: 2 }, silent: [3], stays: false },
-    { accused: 1, who: "this node, missing the majority,", misses: { 2: 3, 3: 3 }, silent: [2, 3], stays: true },
+    {
+      accused: 1,
+      who: "this node, missing the majority,",
+      misses: { 2: 3, 3: 3 },
+      silent: [2, 3],
+      stays: true,
+    },
     { accused: 1, who: "this node, reaching a majority,", misses: { 2: 9, 3: 9 }, silent: [3], stays: false },
-    { accused: 1, who: "this node, missing it by chance,", misses: { 2: 2, 3: 2 }, silent: [2, 3], stays: false },
+    {
+      accused: 1,
+      who: "this node, missing it by chance,",
+      misses: { 2: 2, 3: 2 },
+      silent: [2, 3],
+      stays: false,
+    },
   ])("$who stays accused: $stays", ({ accused, misses, silent, stays }) => {
     const blame = afterMisses({ 2: 0, ...misses });
     failTwice(blame, accused);

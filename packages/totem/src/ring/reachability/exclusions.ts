@@ -1,3 +1,4 @@
+import { invariantViolated } from "@corosync/codec";
 import { addAll, without } from "../node-set.ts";
 import { isPathFault, type Observation } from "./peer.ts";
 import { isMajority, type Situation } from "./situation.ts";
@@ -26,6 +27,8 @@ export function chooseExclusions(evidence: Evidence): readonly number[] {
   const excluded: number[] = [];
   for (const rule of [separatedFromThisNode, refusingThisNode, falseAccusers, inConflict, disputed])
     addAll(excluded, rule(without(candidates, excluded), evidence));
+  if (excluded.includes(evidence.nodeId))
+    invariantViolated(`node ${evidence.nodeId} excludes itself, among nodes ${excluded.join(", ")}`);
   return excluded;
 }
 

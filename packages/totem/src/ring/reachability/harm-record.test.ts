@@ -17,7 +17,10 @@ class Node extends HarmRecord {
   pass(elapsedMs: number, interval: Partial<Interval> = {}): this {
     this.nowMs += elapsedMs;
     const { nowMs } = this;
-    this.record({ elapsedMs, stalledMs: 0, isFaulty: false, heardMs: nowMs, ...interval }, situation({ nowMs }));
+    this.record(
+      { elapsedMs, stalledMs: 0, isFaulty: false, heardMs: nowMs, ...interval },
+      situation({ nowMs }),
+    );
     return this;
   }
 
@@ -47,13 +50,19 @@ class Node extends HarmRecord {
 
 describe("the penalty for stalls (spec totem 6.8)", () => {
   it("leads to an accusation at three failovers in a single outage", () => {
-    const node = new Node().answer().stall(1000).stall(SINGLE_LIMIT_MS - 1001);
+    const node = new Node()
+      .answer()
+      .stall(1000)
+      .stall(SINGLE_LIMIT_MS - 1001);
     expect(node.accusation).toBeNull();
     expect(node.stall(1).accusation).toBe("stalls");
   });
 
   it("leads to an accusation at 9/8 of a failover in repeated outages", () => {
-    const node = new Node().stall(1000).answer().stall(REPEATED_LIMIT_MS - 1001);
+    const node = new Node()
+      .stall(1000)
+      .answer()
+      .stall(REPEATED_LIMIT_MS - 1001);
     expect(node.accusation).toBeNull();
     expect(node.answer().pass(1, { stalledMs: 1 }).accusation).toBe("stalls");
   });
@@ -85,7 +94,10 @@ describe("the penalty for stalls (spec totem 6.8)", () => {
   });
 
   it("is not cut by a failure that follows repeated outages", () => {
-    const node = new Node().stall(1).answer().stall(REPEATED_LIMIT_MS - 2);
+    const node = new Node()
+      .stall(1)
+      .answer()
+      .stall(REPEATED_LIMIT_MS - 2);
     expect(node.fail().stall(1).accusation).toBe("stalls");
   });
 

@@ -1,5 +1,14 @@
 import { describe, expect, it } from "vitest";
-import { byNodeId, FAILOVER_MS, type Facts, failTwice, opinion, probe, START_MS, situation } from "../../../test/situation.ts";
+import {
+  byNodeId,
+  FAILOVER_MS,
+  type Facts,
+  failTwice,
+  opinion,
+  probe,
+  START_MS,
+  situation,
+} from "../../../test/situation.ts";
 import type { Opinion } from "../../wire/stability-probe.ts";
 import { Peer } from "./peer.ts";
 import { Quarantine } from "./quarantine.ts";
@@ -86,7 +95,9 @@ describe("a quarantine (spec totem 6.8)", () => {
   it("begins when a majority opposes a node that has failed twice", () => {
     const node = new Node().install([1, 2, 3]).install([1, 2], [3]).install([1, 2, 3]).install([1, 2], [3]);
     expect(node.hear(2, { 3: SUSPECT }).separations).toEqual({});
-    expect(node.hear(2, { 3: OPPOSED }).separations).toEqual({ 3: { kind: "quarantined", harm: "failures" } });
+    expect(node.hear(2, { 3: OPPOSED }).separations).toEqual({
+      3: { kind: "quarantined", harm: "failures" },
+    });
   });
 
   it("may rest on the accusation of another node, and ends with it", () => {
@@ -227,7 +238,10 @@ describe("a node excludes without a timeout (spec totem 6.8)", () => {
     { quorateAlone: [1, 2], excluded: [2] },
     { quorateAlone: [1], excluded: [] },
   ])("$excluded in a split of two, if $quorateAlone would be quorate alone", ({ quorateAlone, excluded }) => {
-    const node = new Node({ peers: [2], wouldBeQuorate: (ids) => quorateAlone.some((id) => ids.includes(id)) });
+    const node = new Node({
+      peers: [2],
+      wouldBeQuorate: (ids) => quorateAlone.some((id) => ids.includes(id)),
+    });
     expect(node.split([2]).exclusions).toEqual(excluded);
   });
 });
@@ -244,10 +258,15 @@ describe("opinions (spec totem 6.8)", () => {
     expect(node.hasNews).toBe(true);
   });
 
-  it.each<Partial<Opinion>>([{ accusation: "stalls" }, { isOpposed: true }, { quarantine: "stalls" }, { isIgnored: true }])(
-    "call for a decision when %j comes or goes, but not for a suspicion", (fields) => {
+  it.each<Partial<Opinion>>([
+    { accusation: "stalls" },
+    { isOpposed: true },
+    { quarantine: "stalls" },
+    { isIgnored: true },
+  ])("call for a decision when %j comes or goes, but not for a suspicion", (fields) => {
     const { quarantine } = new Node();
-    const isNews = (opinions: Record<number, Opinion>) => quarantine.opinionsReceived(2, byNodeId(opinions), START_MS);
+    const isNews = (opinions: Record<number, Opinion>) =>
+      quarantine.opinionsReceived(2, byNodeId(opinions), START_MS);
     expect(isNews({ 1: SUSPECT, 3: opinion(fields) })).toBe(true);
     expect(isNews({ 3: opinion(fields) })).toBe(false);
     expect(isNews({})).toBe(true);

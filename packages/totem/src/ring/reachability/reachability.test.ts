@@ -1,67 +1,51 @@
 import { describe, expect, it } from "vitest";
-import type { Join } from "../../wire/join.ts";
+import {
+  byNodeId,
+  JOINS_LOST_MS,
+  joinOf,
+  LIFETIME_MS,
+  START_MS,
+  situation,
+} from "../../../test/situation.ts";
+import { type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus } from "../../wire/merge-detect.ts";
 import { Reachability } from "./reachability.ts";
 import type { Situation } from "./situation.ts";
 
-const LIFETIME_MS = 4000;
-const JOINS_LOST_MS = 200;
-
 /** Node 1, in a ring with node 2 unless other members are given. */
 class Node {
   readonly reachability = new Reachability(1);
-  nowMs = 100_000;
+  nowMs = START_MS;
   state: Situation["state"] = "operational";
   unlisted: readonly number[] = [];
+  suspects: readonly number[] = [];
+  answering: readonly number[] = [];
   gather: Situation["gather"];
 
   constructor(public members = [1, 2]) {
-    this.gather = {
-      processors: members,
-      failed: [],
-      leavers: new Set(),
-      startedMs: 0,
-      changedMs: 0,
-      lastTokenMs: 0,
-    };
+    this.gather = situation({ members }).gather;
   }
 
   get now(): Situation {
     const { nowMs, state, members, gather } = this;
-    return {
-      ...{ nowMs, state, members, gather, ringSequence: 8, lifetimeMs: LIFETIME_MS },
-      joinsSinceMs: nowMs - JOINS_LOST_MS,
-      isGatherNew: false,
-      peers: [2, 3, 4, 5],
-      wouldBeQuorate: (ids) => ids.length > 2,
-      isSuspect: () => false,
-      isAnswering: () => false,
-      failoverMs: 2 * LIFETIME_MS,
-      quarantineMs: 25_000,
+    return situation({
+      ...{ nowMs, state, members, gather, peers: [2, 3, 4, 5] },
+      isSuspect: (id) => this.suspects.includes(id),
+      isAnswering: (id) => this.answering.includes(id),
       isListed: (id) => !this.unlisted.includes(id),
-    };
+    });
   }
 
   hello(from: number, statuses: Record<number, PeerStatus> = {}): this {
     if (!this.members.includes(from)) this.reachability.heard(from, 4, this.now);
-    const report = new Map(Object.entries(statuses).map(([id, status]) => [Number(id), status]));
-    this.reachability.helloReceived(from, report, this.now);
+    this.reachability.helloReceived(from, byNodeId(statuses), this.now);
     return this;
   }
 
   join(systemFrom: number, fields: Partial<Join> = {}): this {
     const { processors } = this.gather;
     const ringSequence = this.members.includes(systemFrom) ? 8 : 4;
-    const join = {
-      systemFrom,
-      leave: false,
-      processors,
-      failed: [],
-      ringSequence,
-      unlisted: [],
-      unheard: [],
-    };
-    this.reachability.joinReceived({ ...join, ...fields }, this.now);
+    this.reachability.joinReceived(joinOf(systemFrom, { processors, ringSequence, ...fields }), this.now);
     return this;
   }
 
@@ -71,8 +55,35 @@ class Node {
     return this;
   }
 
-  install(): this {
-    this.reachability.installed(this.members, this.now);
+  fail(...failed: number[]): this {
+    this.gather = { ...this.gather, failed };
+    return this;
+  }
+
+  timeOut(...ids: number[]): this {
+    this.fail(...ids).reachability.timedOut(ids, this.now);
+    return this;
+  }
+
+  hearLeave(id: number): this {
+    this.gather = { ...this.gather, leavers: new Set([id]) };
+    return this;
+  }
+
+  unlist(id: number): this {
+    this.unlisted = [id];
+    this.reachability.notListed(id, this.now);
+    return this;
+  }
+
+  sendJoin() {
+    this.reachability.failedListSent(this.now);
+    return this.reachability.joinReport(this.now);
+  }
+
+  install(members = this.members): this {
+    this.reachability.installed(members, this.now);
+    this.members = members;
     this.state = "operational";
     this.gather = { ...this.gather, processors: this.members, failed: [] };
     return this;
@@ -81,8 +92,7 @@ class Node {
   /** Tries in vain to form a ring with nodes that it does not hear. Node 2 names `unheardBy2` in its last join. */
   missNodes(ids: readonly number[], unheardBy2: readonly number[] = []): this {
     this.enterGather([...this.members, ...ids]).pass(LIFETIME_MS);
-    this.gather = { ...this.gather, failed: ids };
-    this.reachability.timedOut(ids, this.now);
+    this.timeOut(...ids);
     return this.join(2, { failed: ids, unheard: unheardBy2 }).install();
   }
 
@@ -100,6 +110,18 @@ class Node {
     return this.reachability.mayAdmit(id, this.now);
   }
 
+  reportOf(id: number) {
+    return Object.fromEntries(this.reachability.observe(id).report);
+  }
+
+  get verdicts() {
+    return Object.fromEntries(this.reachability.verdicts);
+  }
+
+  get nextHello() {
+    return Object.fromEntries(this.reachability.hello(this.now));
+  }
+
   get exclusions(): readonly number[] {
     return this.reachability.exclusions(this.now);
   }
@@ -109,7 +131,106 @@ class Node {
   }
 }
 
+const FROM_C = { unlisted: null };
+const proposing3 = () => new Node().enterGather([1, 2, 3]);
+
+describe("a timeout (spec totem 6.7)", () => {
+  it("leaves no verdict on a node that has answered, or has left", () => {
+    expect(proposing3().join(3).timeOut(3).verdicts).toEqual({});
+    expect(proposing3().hearLeave(3).timeOut(3).verdicts).toEqual({});
+  });
+
+  it("finds a path one-way if the node was heard in this GATHER, or within a lifetime", () => {
+    const heardBefore = () => new Node().hello(3).pass(1).enterGather([1, 2, 3]);
+    expect(
+      proposing3()
+        .hello(3)
+        .pass(2 * LIFETIME_MS)
+        .timeOut(3).verdicts,
+    ).toEqual({ 3: "oneWay" });
+    expect(
+      heardBefore()
+        .pass(LIFETIME_MS - 1)
+        .timeOut(3).verdicts,
+    ).toEqual({ 3: "oneWay" });
+    expect(heardBefore().pass(LIFETIME_MS).timeOut(3).verdicts).toEqual({ 3: "unheard" });
+  });
+
+  it("accepts an answer from before this GATHER only of a member", () => {
+    const node = new Node().join(2).join(3).pass(1).enterGather([1, 2, 3]);
+    expect(node.timeOut(2, 3).verdicts).toEqual({ 3: "oneWay" });
+  });
+
+  it("disregards an answer that a later report has withdrawn", () => {
+    const answered = () => proposing3().join(3);
+    expect(answered().hello(3).timeOut(3).verdicts).toEqual({});
+    expect(answered().hello(3, { 1: "unlisted" }).timeOut(3).verdicts).toEqual({ 3: "oneWay" });
+    expect(
+      answered()
+        .join(3, { unheard: [1] })
+        .timeOut(3).verdicts,
+    ).toEqual({ 3: "oneWay" });
+  });
+
+  it("takes a join for an answer if it names this node, but not as failed by C", () => {
+    expect(
+      proposing3()
+        .pass(LIFETIME_MS)
+        .join(3, { failed: [1] })
+        .timeOut(3).verdicts,
+    ).toEqual({});
+    expect(proposing3().pass(LIFETIME_MS).join(3, FROM_C).timeOut(3).verdicts).toEqual({});
+    expect(
+      proposing3()
+        .join(3, { ...FROM_C, failed: [1] })
+        .timeOut(3).verdicts,
+    ).toEqual({ 3: "oneWay" });
+    expect(
+      proposing3()
+        .join(3, { processors: [3] })
+        .timeOut(3).verdicts,
+    ).toEqual({ 3: "oneWay" });
+  });
+
+  it("does not replace a verdict", () => {
+    expect(proposing3().unlist(3).timeOut(3).verdicts).toEqual({ 3: "unlisted" });
+  });
+});
+
 describe("a verdict (spec totem 6.7)", () => {
+  it("of unheard ends with any join that does not call this node unheard", () => {
+    expect(new Node().missNodes([3]).join(3, { processors: [3] }).verdicts).toEqual({});
+    const node = new Node().missNodes([3]).join(3, { unheard: [1] });
+    expect(node.verdicts).toEqual({ 3: "oneWay" });
+    expect(node.join(3, { processors: [3] }).verdicts).toEqual({ 3: "oneWay" });
+  });
+
+  it("of one-way becomes unheard after a lifetime of silence", () => {
+    const node = new Node()
+      .missNodes([3])
+      .hello(3)
+      .pass(LIFETIME_MS - 1)
+      .hello(2, { 3: "refused" });
+    expect(node.verdicts).toEqual({ 3: "oneWay" });
+    expect(node.pass(1).verdicts).toEqual({ 3: "unheard" });
+  });
+
+  it("of unlisted is news once, and lasts while the node is not listed", () => {
+    const node = new Node();
+    node.unlisted = [3];
+    expect(node.whyKeptOut(3)).toBe("unlisted");
+    expect(node.reachability.notListed(3, node.now)).toBe(true);
+    expect(node.reachability.notListed(3, node.now)).toBe(false);
+    expect(node.pass(1).verdicts).toEqual({ 3: "unlisted" });
+  });
+
+  it("is asserted to be about another node, and to expire", () => {
+    const node = proposing3();
+    expect(() => node.timeOut(1)).toThrow("about itself");
+    node.reachability.timedOut([3], situation({ lifetimeMs: Number.NaN }));
+    expect(() => node.reachability.expire(node.now)).toThrow("lasts until NaN");
+  });
+
   it("ends only when the node is heard and answers", () => {
     const node = new Node().missNodes([3]);
     expect(node.whyKeptOut(3)).toBe("unheard");
@@ -141,7 +262,8 @@ describe("a verdict (spec totem 6.7)", () => {
 
   it("is not kept about a node that nobody hears", () => {
     const node = new Node().missNodes([3], [3]);
-    expect([node.mayAdmit(3), node.needsHellos]).toEqual([true, false]);
+    expect(node.mayAdmit(3)).toBe(true);
+    expect(node.needsHellos).toBe(false);
   });
 
   it("about an unlisted node waits for its answer once it is listed", () => {
@@ -155,8 +277,8 @@ describe("a verdict (spec totem 6.7)", () => {
   });
 
   it.each([
-    { afterMs: 100, verdicts: [] },
-    { afterMs: LIFETIME_MS, verdicts: ["oneWay"] },
+    { afterMs: LIFETIME_MS / 2 - 1, verdicts: [] },
+    { afterMs: LIFETIME_MS / 2, verdicts: ["oneWay"] },
   ])(
     "on a C node that answers, and excludes this node after $afterMs ms, is $verdicts",
     ({ afterMs, verdicts }) => {
@@ -178,12 +300,46 @@ describe("a verdict (spec totem 6.7)", () => {
 });
 
 describe("a report (spec totem 6.7)", () => {
+  it.each(["unlisted", "oneWay"] as const)(
+    "of %s keeps a node out, unless its author has failed",
+    (status) => {
+      const node = new Node().hello(2, { 3: status });
+      expect(node.whyKeptOut(3)).toBe("reported");
+      expect(node.fail(2).whyKeptOut(3)).toBeNull();
+    },
+  );
+
+  it("never keeps a member out", () => {
+    expect(new Node().hello(2, { 1: "unheard" }).mayAdmit(2)).toBe(true);
+  });
+
+  it("is implied by the lists of a join", () => {
+    const node = new Node().join(3, { processors: [], failed: [1], unheard: [4], unlisted: [5] });
+    expect(node.reportOf(3)).toEqual({ 1: "refused", 4: "unheard", 5: "unlisted" });
+    expect(node.join(4, { ...FROM_C, processors: [4] }).reportOf(4)).toEqual({});
+  });
+
+  it("that has led to an exclusion outlasts an older join", () => {
+    const node = proposing3()
+      .join(2, { unheard: [3, 4] })
+      .fail(3, 5);
+    expect(node.join(2).reportOf(2)).toEqual({ 3: "unheard" });
+    expect(node.join(2, { failed: [3] }).reportOf(2)).toEqual({});
+  });
+
+  it("is not to be had from a C member, which therefore decides who is proposed", () => {
+    const node = new Node().join(2, FROM_C);
+    expect(node.whyKeptOut(3)).toBe("leftToC");
+    expect(node.enterGather([1, 2]).whyKeptOut(3)).toBeNull();
+  });
+
   it.each([
     { from: 2, about: 3 },
     { from: 3, about: 2 },
   ])("of node $from keeps node 3 out until it is withdrawn or expires", ({ from, about }) => {
     const reported = () => new Node().hello(from, { [about]: "unheard" });
-    expect([reported().whyKeptOut(3), reported().needsHellos]).toEqual(["reported", true]);
+    expect(reported().whyKeptOut(3)).toBe("reported");
+    expect(reported().needsHellos).toBe(true);
     expect(reported().hello(from).whyKeptOut(3)).toBeNull();
     expect(
       reported()
@@ -195,7 +351,8 @@ describe("a report (spec totem 6.7)", () => {
 
   it("of a refusal keeps its author out, but is not returned as a refusal, which would never end", () => {
     const node = new Node([1]).hello(3, { 1: "refused" });
-    expect([node.mayAdmit(3), node.needsHellos]).toEqual([false, true]);
+    expect(node.mayAdmit(3)).toBe(false);
+    expect(node.needsHellos).toBe(true);
     expect(node.reachability.hello(node.now).get(3)).toBe("reachable");
     expect(node.pass(LIFETIME_MS).mayAdmit(3)).toBe(true);
   });
@@ -214,6 +371,18 @@ describe("a path that comes back (spec totem 6.7)", () => {
     const node = afterFirstPath();
     expect(node.whyKeptOut(3)).toBe("holdDown");
     expect(node.hello(4, { 1: "reachable" }).whyKeptOut(3)).toBeNull();
+  });
+
+  it("waits also if it is a member's path", () => {
+    const node = new Node().hello(3, { 4: "member" }).hello(2, { 4: "unheard", 5: "reachable" });
+    expect(node.hello(2, { 4: "unheard", 5: "reachable" }).whyKeptOut(3)).toBeNull();
+    node.hello(2, { 3: "unheard", 4: "unheard" });
+    expect(node.hello(2, { 3: "reachable", 4: "unheard" }).whyKeptOut(3)).toBe("holdDown");
+  });
+
+  it("does not wait for a node that the other ring only hears, or for a member", () => {
+    expect(afterFirstPath().hello(3, { 4: "reachable" }).whyKeptOut(3)).toBeNull();
+    expect(afterFirstPath().unlist(2).hello(3, { 2: "member" }).whyKeptOut(3)).toBeNull();
   });
 
   it("waits for half a lifetime at most", () => {
@@ -272,5 +441,126 @@ describe("the exclusions (spec totem 6.7)", () => {
     const node = new Node([1]).enterGather([1, 3, 4]).pass(LIFETIME_MS / 4);
     expect(node.hello(3, { 1: "refused" }).hello(4, { 1: "refused" }).exclusions).toEqual([]);
     expect(node.pass(1).hello(3, { 1: "refused" }).exclusions).toEqual([3, 4]);
+  });
+});
+
+describe("a join that excludes this node (spec totem 6.7)", () => {
+  const WITHOUT_1 = { processors: [1, 2, 3, 4], failed: [1] };
+  const gathering = (members: number[]) => new Node(members).enterGather([1, 2, 3, 4]);
+
+  it("counts as a refusal by all that it proposes, and keeps their reports", () => {
+    const node = new Node([1]).hello(2, { 5: "unheard" }).hello(4, { 1: "unheard" }).join(3, WITHOUT_1);
+    expect(node.reportOf(2)).toEqual({ 1: "refused", 5: "unheard" });
+    expect(node.reportOf(4)).toEqual({ 1: "unheard" });
+  });
+
+  it("excludes nobody if it arrives in OPERATIONAL, or from a failed node", () => {
+    expect(new Node().join(3, WITHOUT_1).exclusions).toEqual([]);
+    expect(gathering([1, 2]).fail(3).join(3, WITHOUT_1).exclusions).toEqual([]);
+  });
+
+  it.each([
+    { sender: "a healthy member", members: [1, 2, 3], suspects: [], excluded: [2, 3, 4] },
+    { sender: "a suspect", members: [1, 2, 3], suspects: [3], excluded: [3, 4] },
+    { sender: "a newcomer", members: [1, 2], suspects: [], excluded: [3, 4] },
+  ])("from $sender excludes $excluded, while member 2 answers probes", ({ members, suspects, excluded }) => {
+    const node = gathering(members);
+    node.state = "commit";
+    node.suspects = suspects;
+    node.answering = [2, 3, 4];
+    expect(node.join(3, WITHOUT_1).exclusions).toEqual(excluded);
+  });
+});
+
+describe("a new ring (spec totem 6.7)", () => {
+  it("ends the verdicts on its members, and their reports about each other", () => {
+    const node = proposing3()
+      .timeOut(3)
+      .join(2, { unheard: [3, 5] })
+      .hello(4, { 3: "unheard" })
+      .install([1, 2, 3]);
+    expect(node.verdicts).toEqual({});
+    expect(node.reportOf(2)).toEqual({ 5: "unheard" });
+    expect(node.reportOf(4)).toEqual({ 3: "unheard" });
+  });
+
+  it("forgets a node that has left, but not one that is heard here", () => {
+    const oneWay = () =>
+      proposing3()
+        .hello(3)
+        .timeOut(3)
+        .join(2, { unheard: [3] });
+    expect(oneWay().install().verdicts).toEqual({ 3: "oneWay" });
+    expect(oneWay().hearLeave(3).install().verdicts).toEqual({});
+  });
+
+  it("with a C member forgets an unheard member, but not a newcomer, which C may hear", () => {
+    const node = new Node([1, 2, 3]).enterGather([1, 2, 3, 4]).join(2, FROM_C).timeOut(3, 4);
+    expect(node.install([1, 2]).verdicts).toEqual({ 4: "unheard" });
+  });
+
+  it("remembers an unheard node that a reachable one prefers to this node", () => {
+    expect(
+      proposing3()
+        .join(2, { failed: [1] })
+        .timeOut(3)
+        .install([1]).verdicts,
+    ).toEqual({ 3: "unheard" });
+    expect(proposing3().timeOut(3).install([1]).verdicts).toEqual({});
+    const oneWay = proposing3()
+      .join(2, { failed: [1], unheard: [1] })
+      .timeOut(2, 3);
+    expect(oneWay.install([1]).verdicts).toEqual({ 2: "oneWay" });
+  });
+});
+
+describe("a node tells the others (spec totem 6.7)", () => {
+  it("in a hello its members, its verdicts, and the nodes that it has heard within a lifetime", () => {
+    const node = new Node().hello(5).missNodes([3]).hello(4);
+    expect(node.nextHello).toEqual({ 2: "member", 3: "unheard", 4: "reachable" });
+  });
+
+  it("in a join its verdicts, and as unlisted only what still is", () => {
+    const node = new Node().missNodes([3]).unlist(4).unlist(5);
+    node.unlisted = [3, 5];
+    expect(node.sendJoin()).toEqual({ unheard: [3, 4], unlisted: [5] });
+  });
+
+  it("which nodes of an adopted failed list it does not hear, unless they have left", () => {
+    const node = proposing3().join(3).pass(LIFETIME_MS).hearLeave(5).fail(1, 3, 4, 5);
+    expect(node.sendJoin().unheard).toEqual([4]);
+  });
+
+  it("that a failed node was behind a one-way path, even after its answer", () => {
+    const node = proposing3().hello(3).timeOut(3);
+    node.sendJoin();
+    expect(node.join(3).sendJoin().unheard).toEqual([3]);
+  });
+
+  it("a proposal, if they are ours, do not answer and send no hellos", () => {
+    const node = new Node().join(2).join(3).join(4, FROM_C).join(5).hello(5, { 1: "unheard" });
+    node.pass(1).enterGather([1, 2, 3, 4, 5]).timeOut(3, 4, 5);
+    expect(node.reachability.needProposal).toEqual([3]);
+  });
+});
+
+describe("the record of a node (spec totem 6.7)", () => {
+  it("shows whether its latest join makes it a false accuser", () => {
+    const node = new Node()
+      .enterGather([1, 2, 3, 4])
+      .join(3)
+      .join(2, { failed: [3, 4] });
+    expect(node.reachability.isFalseAccuser(2, node.now)).toBe(true);
+    expect(node.reachability.isFalseAccuser(3, node.now)).toBe(false);
+  });
+
+  it("is dropped when more nodes are heard than two rings can have, unless it is a member", () => {
+    const { reachability, now } = new Node();
+    const lastId = 1 + 2 * PROCESSOR_COUNT_MAX;
+    for (let id = 2; id <= lastId; id++) reachability.heard(id, 4, now);
+    expect(reachability.observe(3).isHeard(now)).toBe(true);
+    reachability.heard(lastId + 1, 4, now);
+    expect(reachability.observe(3).isHeard(now)).toBe(false);
+    expect(reachability.observe(2).isHeard(now)).toBe(true);
   });
 });

@@ -20,6 +20,7 @@
  * C nodes answer a hello with a join, as they do any merge detect. So do our earlier releases once they get a proposal.
  */
 
+import { invariantViolated } from "@corosync/codec";
 import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
 import { without } from "../node-set.ts";
@@ -181,6 +182,7 @@ export class Reachability {
       if (peer.reportUntilMs <= now.nowMs) peer.report = STRANGER.report;
       if (peer.state.name === "reachable") continue;
       const { name, untilMs } = peer.state;
+      if (!Number.isFinite(untilMs)) invariantViolated(`the verdict on node ${id} lasts until ${untilMs}`);
       const becomesUnheard = name === "unlisted" ? now.isListed(id) : !peer.isHeard(now);
       if (untilMs <= now.nowMs) peer.state = REACHABLE;
       else if (becomesUnheard) peer.state = { name: "unheard", untilMs };
@@ -253,6 +255,8 @@ export class Reachability {
   #record(nodeId: number, { members }: Situation): Peer {
     const known = this.#peers.get(nodeId);
     if (known !== undefined) return known;
+    // A verdict on this node would put it on its own failed list.
+    if (nodeId === this.#nodeId) invariantViolated(`node ${nodeId} records evidence about itself`);
     // Limit the map, because packets can carry any number of different node ids.
     if (this.#peers.size >= 2 * PROCESSOR_COUNT_MAX)
       for (const id of this.#peers.keys()) if (!members.includes(id)) this.#peers.delete(id);

@@ -1,14 +1,17 @@
 import { describe, expect, it } from "vitest";
 import { FAILOVER_MS, failTwice, joinOf, probe, situation } from "../../../test/situation.ts";
-import type { Situation } from "./situation.ts";
 import { Blame } from "./blame.ts";
+import type { Situation } from "./situation.ts";
 import { Withdrawal } from "./withdrawal.ts";
 
 const SPLIT_MS = 1.5 * FAILOVER_MS;
 
 /** Node 1, of three unless the situation differs. */
 class Node extends Withdrawal {
-  constructor(readonly now: Situation = situation(), readonly blame = new Blame(1)) {
+  constructor(
+    readonly now: Situation = situation(),
+    readonly blame = new Blame(1),
+  ) {
     super(1, blame);
   }
 

@@ -1,0 +1,169 @@
+import { describe, expect, it } from "vitest";
+import {
+  byNodeId,
+  type Facts,
+  JOINS_LOST_MS,
+  joinOf,
+  LIFETIME_MS,
+  START_MS,
+  situation,
+} from "../../../test/situation.ts";
+import type { Join } from "../../wire/join.ts";
+import { chooseExclusions, type Evidence, isFalseAccuser, isResponsive } from "./exclusions.ts";
+import { Attempt, Peer } from "./peer.ts";
+
+type Peers = Record<number, Partial<Peer>>;
+
+const ALL = [1, 2, 3, 4, 5];
+const SILENT = { heardMs: START_MS - JOINS_LOST_MS };
+
+/** What node 1 of five knows. Unless the arguments differ, all are members and candidates, and send joins. */
+function evidence(peers: Peers, facts: Facts = {}): Evidence {
+  return {
+    ...situation({ peers: [2, 3, 4, 5], ...facts, gather: { processors: ALL, ...facts.gather } }),
+    nodeId: 1,
+    observe: (id) => Object.assign(new Peer("ours"), id === 1 ? {} : { heardMs: START_MS }, peers[id]),
+  };
+}
+
+const excluded = (peers: Peers, facts?: Facts) => chooseExclusions(evidence(peers, facts));
+const suspecting = (...ids: number[]): Facts => ({ isSuspect: (id) => ids.includes(id) });
+
+/** A peer whose latest join has this failed list. */
+function failing(failed: readonly number[], fields: Partial<Join> = {}): Partial<Peer> {
+  return { attempt: { ...new Attempt(), join: joinOf(0, { failed, ...fields }) } };
+}
+
+function reporting(...unheard: number[]): Partial<Peer> {
+  return { report: new Map(unheard.map((id) => [id, "unheard"])) };
+}
+
+/** A peer that reports broken paths, and has acted on them. */
+const cutFrom = (...ids: number[]) => ({ ...reporting(...ids), ...failing(ids) });
+
+describe("a candidate (spec totem 6.7)", () => {
+  const UNHEARD: Partial<Peer> = { state: { name: "unheard", untilMs: Infinity } };
+
+  it("with a verdict is excluded once, and its reports no longer count", () => {
+    expect(excluded({ 2: { ...UNHEARD, ...cutFrom(3) } })).toEqual([2]);
+    expect(excluded({ 2: UNHEARD }, { gather: { failed: [2] } })).toEqual([]);
+  });
+
+  it("is asserted to be another node if it is excluded", () => {
+    expect(() => excluded({ 1: UNHEARD })).toThrow("excludes itself");
+  });
+
+  it("is excluded for a refusal only if it has repeated that since the lists changed", () => {
+    const report = byNodeId({ 1: "refused" } as const);
+    const peers = {
+      2: { report, helloMs: 0 },
+      3: { report, helloMs: LIFETIME_MS },
+      4: { helloMs: LIFETIME_MS },
+    };
+    expect(excluded(peers)).toEqual([3]);
+  });
+
+  it("need not have sent a join at the start of GATHER, if it is a member", () => {
+    expect(isResponsive(2, evidence({ 2: SILENT }))).toBe(false);
+    expect(isResponsive(2, evidence({ 2: SILENT }, { isGatherNew: true }))).toBe(true);
+    expect(isResponsive(2, evidence({ 2: SILENT }, { isGatherNew: true, members: [1] }))).toBe(false);
+  });
+});
+
+describe("a false accuser (spec totem 6.7 and 6.8)", () => {
+  const isSuspect2False = (peers: Peers, facts: Facts = {}) =>
+    isFalseAccuser(2, evidence(peers, { ...suspecting(2), ...facts }));
+
+  it("is a suspect whose failed list has a healthy node", () => {
+    expect(excluded({ 2: failing([3, 4]), 4: SILENT }, suspecting(2))).toEqual([2]);
+  });
+
+  it("is any node whose failed list leaves it without a majority", () => {
+    expect(excluded({ 2: failing([3, 4]) })).toEqual([]);
+    expect(excluded({ 2: failing([3, 4, 5]) })).toEqual([2]);
+  });
+
+  it("is not a node that leaves, or names nobody", () => {
+    expect(isSuspect2False({ 2: failing([3, 2], { leave: true }) })).toBe(false);
+    expect(isSuspect2False({ 2: failing([]) })).toBe(false);
+    expect(isSuspect2False({})).toBe(false);
+  });
+
+  it("is not one that names a suspect, or a node that has failed here too", () => {
+    expect(isSuspect2False({ 2: failing([3]) }, suspecting(2, 3))).toBe(false);
+    expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [3] } })).toBe(false);
+  });
+
+  it("may name a node that sends no joins, if it calls that unheard although it answers here", () => {
+    const answering = { isAnswering: () => true };
+    expect(isSuspect2False({ 2: failing([3], { unheard: [3] }), 3: SILENT }, answering)).toBe(true);
+    expect(isSuspect2False({ 2: failing([3], { unheard: [3] }), 3: SILENT })).toBe(false);
+    expect(isSuspect2False({ 2: failing([3]), 3: SILENT }, answering)).toBe(false);
+  });
+
+  it("exists only if the other candidates are a majority", () => {
+    expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [5] } })).toBe(true);
+    expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [4, 5] } })).toBe(false);
+  });
+});
+
+describe("of the two ends of a broken path, a node excludes (spec totem 6.7)", () => {
+  it("first the one that sends no joins", () => {
+    expect(excluded({ 2: SILENT, 3: cutFrom(2) }, { members: [1, 3], ...suspecting(3) })).toEqual([2]);
+    expect(excluded({ 3: SILENT, 2: cutFrom(3) }, { members: [1, 2], ...suspecting(2) })).toEqual([3]);
+  });
+
+  it("then a suspect", () => {
+    expect(excluded({ 3: cutFrom(2) }, { members: [1, 2, 4], ...suspecting(2) })).toEqual([2]);
+    expect(excluded({ 2: cutFrom(3) }, { members: [1, 3, 4], ...suspecting(3) })).toEqual([3]);
+  });
+
+  it("then the one outside a ring of the majority", () => {
+    expect(excluded({ 3: cutFrom(2, 4) }, { members: [1, 3, 5] })).toEqual([4, 2]);
+  });
+
+  it("then the one with more broken paths", () => {
+    expect(excluded({ 3: cutFrom(2, 4) }, { members: [1, 3] })).toEqual([3]);
+  });
+
+  it("then the one from the smaller ring, which a restarted member is too", () => {
+    expect(excluded({ 2: { ringSequence: 4 }, 3: cutFrom(2) }, { members: [1] })).toEqual([2]);
+    expect(excluded({ 2: cutFrom(3) }, { members: [1, 2] })).toEqual([2]);
+    expect(excluded({ 2: { ringSequence: 12 }, 3: cutFrom(2) })).toEqual([2]);
+  });
+
+  it("then the one with the higher id", () => {
+    expect(excluded({ 2: cutFrom(3) })).toEqual([3]);
+    expect(excluded({ 3: cutFrom(2) }, { gather: { processors: ALL.toReversed() } })).toEqual([3]);
+  });
+
+  it("never itself", () => {
+    expect(excluded({ 2: cutFrom(1), 3: reporting(1) })).toEqual([3, 2]);
+  });
+
+  it("neither, until a reporter has acted on a path between two candidates", () => {
+    expect(excluded({ 2: reporting(3), 4: cutFrom(9) })).toEqual([]);
+  });
+
+  it("neither for a report that is no verdict", () => {
+    expect(excluded({ 2: { ...failing([3]), report: byNodeId({ 3: "refused" }) } })).toEqual([]);
+  });
+});
+
+describe("a failed list from another ring (spec totem 6.7)", () => {
+  const inPair = { members: [1, 2] };
+
+  it("is not adopted if it has this node, or its author has fallen silent", () => {
+    expect(excluded({ 3: failing([1, 4]) }, inPair)).toEqual([]);
+    expect(excluded({ 3: { ...failing([4]), ...SILENT } }, inPair)).toEqual([]);
+  });
+
+  it("is not adopted from a node that another such list has excluded", () => {
+    expect(excluded({ 3: failing([4]), 4: failing([3]) }, inPair)).toEqual([4]);
+  });
+
+  it("excludes its author for a single member, unless that is silent", () => {
+    expect(excluded({ 3: failing([2, 4]) }, inPair)).toEqual([3]);
+    expect(excluded({ 3: failing([2, 4]), 2: SILENT }, inPair)).toEqual([4]);
+  });
+});
