@@ -3,9 +3,10 @@ import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "
 import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
-import { assert, describe, expect, it, onTestFinished } from "vitest";
+import { assert, describe, expect, it, onTestFinished, vi } from "vitest";
 import { knet, openTotem, type TotemDriver, totemConfig } from "../src/index.ts";
 import type { KnetTransport } from "../src/transport/knet.ts";
+import { HEADER_BYTES, NO_NODE, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../src/wire/header.ts";
 import { freePort } from "./socket-ring.ts";
 
 const openDatagramSocket = (await loadNative())?.openDatagramSocket ?? null;
@@ -105,6 +106,19 @@ describe("a ring over knet", () => {
     await waitFor(() => nodes.every(({ messages }) => messages.length === 180));
     expect(nodes[1]!.messages).toEqual(nodes[0]!.messages);
     expect(nodes[2]!.messages).toEqual(nodes[0]!.messages);
+  });
+
+  it("addresses a token to its receiver, but a mcast to all, because it may be retransmitted", async () => {
+    const [node] = await openNodes({ count: 1, links: 1 });
+    const transport = node!.driver.transport as KnetTransport;
+    const send = vi.spyOn(transport.knet, "send");
+    const targetOf = (type: number) => {
+      transport.sendToken(2, new Uint8Array(HEADER_BYTES).with(TYPE_AT, type), HEADER_BYTES);
+      const [, packet] = send.mock.lastCall!;
+      return new ByteSpan(packet).u32(TARGET_NODE_ID_AT);
+    };
+    expect(targetOf(PacketType.orfToken)).toBe(2);
+    expect(targetOf(PacketType.mcast)).toBe(NO_NODE);
   });
 
   it("suspects the key, not the port, when a link is one-way during a change of key", async () => {

@@ -55,6 +55,19 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(deviceFlags(two, 1)).toBe(64 | 128 | 256);
   });
 
+  it("counts towards the quorum of a smaller ring only while it casts its vote", () => {
+    const { cluster, one } = pair();
+    const client = one.client();
+    register(client, "QD");
+    cluster.settle();
+    poll(client, "QD", 1, RING);
+    cluster.settle();
+    expect(one.engine.wouldBeQuorate([1])).toBe(true);
+    poll(client, "QD", 0, RING);
+    cluster.settle();
+    expect(one.engine.wouldBeQuorate([1])).toBe(false);
+  });
+
   it("answers in the order of requests while it registers, and registers one at a time", () => {
     const { cluster, one } = pair();
     const client = one.client();

@@ -1,0 +1,40 @@
+import { createVotequorumEngine } from "@corosync/votequorum";
+import { describe, expect, it } from "vitest";
+import { VoteCluster } from "./vote-cluster.ts";
+
+/** The engine of node 1 in a ring of `members`. Node 1 has three votes, and nodes 2 to 4 have one each. */
+function engineIn(members: readonly number[], { waitForAll = false } = {}) {
+  const cluster = new VoteCluster();
+  for (const nodeId of members)
+    cluster.start(nodeId, (map) => {
+      for (const [position, votes] of [3, 1, 1, 1].entries()) {
+        map.setNumber(`nodelist.node.${position}.nodeid`, "u32", position + 1);
+        map.setNumber(`nodelist.node.${position}.quorum_votes`, "u32", votes);
+      }
+      map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
+      map.setNumber("quorum.wait_for_all", "u8", Number(waitForAll));
+    });
+  cluster.form(members);
+  return cluster.nodes.get(1)!.engine;
+}
+
+describe("whether some nodes would be quorate", () => {
+  it("depends on their votes, and not on their number", () => {
+    const engine = engineIn([1, 2, 3, 4]);
+    expect(engine.wouldBeQuorate([1, 2])).toBe(true);
+    expect(engine.wouldBeQuorate([2, 3, 4])).toBe(false);
+  });
+
+  it("counts no votes for a node that has never been a member", () => {
+    expect(engineIn([1, 2]).wouldBeQuorate([1, 3])).toBe(false);
+  });
+
+  it("is the actual decision for the present ring", () => {
+    expect(engineIn([1, 2]).wouldBeQuorate([2, 1])).toBe(true);
+    expect(engineIn([1, 2], { waitForAll: true }).wouldBeQuorate([2, 1])).toBe(false);
+  });
+
+  it("is unknown before the engine starts", () => {
+    expect(createVotequorumEngine().wouldBeQuorate([1])).toBeUndefined();
+  });
+});
