@@ -27,7 +27,8 @@ function cutOffNode3Twice(network: VirtualNetwork): void {
 }
 
 function reconfigure(network: VirtualNetwork, quarantineMs: number): void {
-  for (const { totem } of network.nodes.values()) totem.reconfigure(totemConfig(ALL.length, { quarantineMs }));
+  for (const { totem } of network.nodes.values())
+    totem.reconfigure(totemConfig(ALL.length, { quarantineMs }));
   network.run(MERGE_MS);
 }
 

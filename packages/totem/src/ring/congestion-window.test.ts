@@ -42,15 +42,18 @@ describe("the congestion window (spec totem 10.8)", () => {
   it.each([
     { eachBytes: 8192, cause: "the path", windowBytes: PACKET_BYTES },
     { eachBytes: 8193, cause: "load", windowBytes: 4096 },
-  ])("blames a slow rotation on $cause after $eachBytes bytes for each member", ({ eachBytes, windowBytes }) => {
-    const window = idleWindow();
-    // What arrived before this visit does not count.
-    window.received(PACKET_BYTES, 4);
-    window.open(true, TIMEOUT_MS, 0);
-    for (let i = 0; i < 4; i++) window.received(eachBytes, 4);
-    window.returned(400, true, TIMEOUT_MS, 0);
-    expect(window.open(true, TIMEOUT_MS, 0)).toBe(windowBytes);
-  });
+  ])(
+    "blames a slow rotation on $cause after $eachBytes bytes for each member",
+    ({ eachBytes, windowBytes }) => {
+      const window = idleWindow();
+      // What arrived before this visit does not count.
+      window.received(PACKET_BYTES, 4);
+      window.open(true, TIMEOUT_MS, 0);
+      for (let i = 0; i < 4; i++) window.received(eachBytes, 4);
+      window.returned(400, true, TIMEOUT_MS, 0);
+      expect(window.open(true, TIMEOUT_MS, 0)).toBe(windowBytes);
+    },
+  );
 
   it("shrinks to parts of a packet, but not below 4 KiB", () => {
     const packets = visits(idleWindow(), { packetMs: 1e6, count: 6 });

@@ -2,7 +2,12 @@ import { ByteSpan, CodecError } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { byNodeId, opinion } from "../../test/situation.ts";
 import { HEADER_BYTES } from "./header.ts";
-import { decodeStabilityProbe, encodeStabilityProbe, isStabilityProbe, type StabilityProbe } from "./stability-probe.ts";
+import {
+  decodeStabilityProbe,
+  encodeStabilityProbe,
+  isStabilityProbe,
+  type StabilityProbe,
+} from "./stability-probe.ts";
 
 const ANSWER: StabilityProbe = {
   sender: 7,

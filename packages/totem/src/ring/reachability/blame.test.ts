@@ -138,22 +138,22 @@ describe("the blame for failures (spec totem 6.8)", () => {
     expect(blame.isClear).toBe(true);
   });
 
-it("is cleared without a new ring when the node is no longer listed", () => {
-const blame = new Blame(1);
-failTwice(blame, 3);
-probe(blame, 1, [], situation({ peers: [2] }));
-expect(blame.isClear).toBe(true);
-});
+  it("is cleared without a new ring when the node is no longer listed", () => {
+    const blame = new Blame(1);
+    failTwice(blame, 3);
+    probe(blame, 1, [], situation({ peers: [2] }));
+    expect(blame.isClear).toBe(true);
+  });
 
-it("ends with a pardon, which costs other nodes nothing", () => {
-const blame = new Blame(1);
-probe(blame, 1, []);
-for (const id of [2, 9]) blame.pardon(id, situation());
-expect(blame.isClear).toBe(true);
-failTwice(blame, 3);
-blame.pardon(3, situation());
-expect(blame.accusationOf(3)).toBeNull();
-});
+  it("ends with a pardon, which costs other nodes nothing", () => {
+    const blame = new Blame(1);
+    probe(blame, 1, []);
+    for (const id of [2, 9]) blame.pardon(id, situation());
+    expect(blame.isClear).toBe(true);
+    failTwice(blame, 3);
+    blame.pardon(3, situation());
+    expect(blame.accusationOf(3)).toBeNull();
+  });
 
   it.each<Facts & { event: string }>([
     { event: "a leave message", gather: { leavers: new Set([3]) } },

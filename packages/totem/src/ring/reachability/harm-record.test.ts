@@ -138,12 +138,12 @@ describe("an accusation (spec totem 6.8)", () => {
     expect(node.pass(1)).toMatchObject({ accusation: null, isClear: true });
   });
 
-it("ends with a pardon, which leaves a penalty of half a failover", () => {
-const node = accused();
-node.pardon(situation());
-expect(node.stall(SINGLE_LIMIT_MS - FAILOVER_MS / 2 - 1).accusation).toBeNull();
-expect(node.stall(1).accusation).toBe("stalls");
-});
+  it("ends with a pardon, which leaves a penalty of half a failover", () => {
+    const node = accused();
+    node.pardon(situation());
+    expect(node.stall(SINGLE_LIMIT_MS - FAILOVER_MS / 2 - 1).accusation).toBeNull();
+    expect(node.stall(1).accusation).toBe("stalls");
+  });
 
   it("keeps its first reason", () => {
     expect(accused().fail().join().fail().accusation).toBe("stalls");

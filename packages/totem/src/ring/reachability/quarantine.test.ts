@@ -63,10 +63,10 @@ class Node {
     return this.decide();
   }
 
-commit(members: readonly number[]): this {
-this.quarantine.committed(members, this.now);
-return this.decide();
-}
+  commit(members: readonly number[]): this {
+    this.quarantine.committed(members, this.now);
+    return this.decide();
+  }
 
   install(members: readonly number[], failed: readonly number[] = []): this {
     this.quarantine.installed(members, failed, this.now);
@@ -115,15 +115,15 @@ describe("a quarantine (spec totem 6.8)", () => {
     expect(new Node().probe(4, [2]).hear(2, { 3: ACCUSED }).opinions).toEqual({ 2: SUSPECT });
   });
 
-it("does not break up a quorate ring for a node outside it", () => {
-expect(new Node({ members: [1, 3] }).hear(2, { 3: ACCUSED }).opinions).toEqual({});
-});
+  it("does not break up a quorate ring for a node outside it", () => {
+    expect(new Node({ members: [1, 3] }).hear(2, { 3: ACCUSED }).opinions).toEqual({});
+  });
 
-it("needs new harm once a ring with the node has been agreed on", () => {
-const node = new Node().accuse(3).hear(2, { 3: ACCUSED });
-expect(node.commit([1, 2]).ignored).toEqual([3]);
-expect(node.commit([1, 3]).opinions).toEqual({});
-});
+  it("needs new harm once a ring with the node has been agreed on", () => {
+    const node = new Node().accuse(3).hear(2, { 3: ACCUSED });
+    expect(node.commit([1, 2]).ignored).toEqual([3]);
+    expect(node.commit([1, 3]).opinions).toEqual({});
+  });
 
   it("is not steered by the suspicions of an accused node", () => {
     const node = new Node(FIVE_NODES).accuse(5).hear(5, { 2: SUSPECT });
@@ -208,9 +208,9 @@ describe("a node that is kept out (spec totem 6.8)", () => {
     expect(node.opinions).toEqual({ 2: IGNORED });
   });
 
-it("is not pardoned by its own ring of one", () => {
-expect(new Node().hear(2, { 1: QUARANTINED }).commit([1]).ignored).toEqual([2]);
-});
+  it("is not pardoned by its own ring of one", () => {
+    expect(new Node().hear(2, { 1: QUARANTINED }).commit([1]).ignored).toEqual([2]);
+  });
 
   it("gives up a split once a majority has decided", () => {
     const node = new Node().split([2, 3]);

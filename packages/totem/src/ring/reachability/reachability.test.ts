@@ -388,6 +388,11 @@ describe("a path that comes back (spec totem 6.7)", () => {
   it("waits for half a lifetime at most", () => {
     expect(
       afterFirstPath()
+        .pass(LIFETIME_MS / 2 - 1)
+        .whyKeptOut(3),
+    ).toBe("holdDown");
+    expect(
+      afterFirstPath()
         .pass(LIFETIME_MS / 2)
         .whyKeptOut(3),
     ).toBeNull();

@@ -56,11 +56,11 @@ describe("a split (spec totem 6.8)", () => {
     expect(new Node().probe(8, [3]).stall(SPLIT_MS).splitFrom).toEqual([]);
   });
 
-it("ends when one of the nodes is no longer listed", () => {
-const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
-node.review(0, situation({ peers: [2] }));
-expect(node.splitFrom).toEqual([]);
-});
+  it("ends when one of the nodes is no longer listed", () => {
+    const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
+    node.review(0, situation({ peers: [2] }));
+    expect(node.splitFrom).toEqual([]);
+  });
 
   it("ends when one node has answered ten probes in a row, and is not repeated for old misses", () => {
     const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
