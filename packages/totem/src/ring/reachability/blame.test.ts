@@ -101,6 +101,33 @@ describe("the blame for a stall (spec totem 6.8)", () => {
     expect(stall(afterMisses({ 2: 8, 3: 8 }), LONG_STALL_MS)).toEqual([1]);
   });
 
+  it.each([
+    { culprit: 3, misses: { 2: 0, 3: 20 }, silent: [] },
+    { culprit: 1, misses: { 2: 20, 3: 20 }, silent: [3] },
+  ])("no longer falls on node $culprit after five answers in a row", ({ culprit, misses, silent }) => {
+    const accusedAfter = (answers: number) => {
+      const blame = afterMisses(misses);
+      probe(blame, answers - 1, silent);
+      return stall(blame, LONG_STALL_MS, silent);
+    };
+    expect(accusedAfter(4)).toEqual([culprit]);
+    expect(accusedAfter(5)).toEqual([]);
+  });
+
+  it.each([
+    { culprit: 3, misses: { 2: 0, 3: 8 }, ring: [1, 2] },
+    { culprit: 1, misses: { 2: 8, 3: 8 }, ring: [1] },
+  ])("is reduced when node $culprit drops out of the ring", ({ culprit, misses, ring }) => {
+    const accusedAfter = (members: readonly number[]) => {
+      const blame = afterMisses(misses);
+      stall(blame, LONG_STALL_MS - 1);
+      blame.installed(members, [], situation());
+      return stall(blame, 1);
+    };
+    expect(accusedAfter([1, 2, 3])).toEqual([culprit]);
+    expect(accusedAfter(ring)).toEqual([]);
+  });
+
   it("counts a second outage of a node after even a late answer", () => {
     const blame = afterMisses({ 3: 4 });
     expect(stall(blame, 2 * FAILOVER_MS, [3])).toEqual([]);

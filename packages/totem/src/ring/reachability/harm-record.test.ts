@@ -43,6 +43,7 @@ class Node extends HarmRecord {
   }
 
   fail(lastTokenMs = this.nowMs): this {
+    this.left(situation());
     this.failed(lastTokenMs, situation({ nowMs: this.nowMs }));
     return this;
   }
