@@ -18,7 +18,7 @@ class Node extends HarmRecord {
     this.nowMs += elapsedMs;
     const { nowMs } = this;
     this.record(
-      { elapsedMs, stalledMs: 0, isFaulty: false, heardMs: nowMs, ...interval },
+      { elapsedMs, stalledMs: 0, isFaulty: false, misses: 0, heardMs: nowMs, ...interval },
       situation({ nowMs }),
     );
     return this;
@@ -145,6 +145,12 @@ describe("an accusation (spec totem 6.8)", () => {
     expect(node.stall(SINGLE_LIMIT_MS - FAILOVER_MS / 2 - 1).accusation).toBeNull();
     expect(node.stall(1).accusation).toBe("stalls");
   });
+
+it("is prolonged only by at least half of the worst loss", () => {
+const lossy = () => accused().pass(1, { isFaulty: true, misses: 20 });
+expect(lossy().pass(QUARANTINE_MS, { isFaulty: true, misses: 10 }).accusation).toBe("stalls");
+expect(lossy().pass(QUARANTINE_MS, { isFaulty: true, misses: 9 }).accusation).toBeNull();
+});
 
   it("keeps its first reason", () => {
     expect(accused().fail().join().fail().accusation).toBe("stalls");

@@ -31,9 +31,9 @@ describe("the history of probes (spec totem 6.8)", () => {
     expect(after("900").misses).toBe(1);
   });
 
-  it("shows a path as failing after two misses in a row", () => {
-    expect(after("010").isFailing).toBe(false);
-    expect(after("100").isFailing).toBe(true);
+  it("shows a path as failing after two misses among the last five", () => {
+    expect(after("011110").isFailing).toBe(false);
+    expect(after("01110").isFailing).toBe(true);
   });
 
   it("shows a path as down after five misses in a row", () => {
