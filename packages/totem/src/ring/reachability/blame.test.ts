@@ -232,20 +232,23 @@ describe("after the quarantine time (spec totem 6.8)", () => {
     expect(blame.accusationOf(accused)).toBeNull();
   });
 
-it.each([
-{ accused: 3, lossy: [3], down: [3], stays: false },
-{ accused: 1, lossy: [2, 3], down: [2, 3], stays: false },
-{ accused: 1, lossy: [2, 3], down: [3], stays: true },
-])("light loss keeps node $accused accused after $down were down: $stays", ({ accused, lossy, down, stays }) => {
-const blame = new Blame(1);
-failTwice(blame, accused);
-probe(blame, 5, down);
-probe(blame, 1, []);
-probe(blame, 3, lossy);
-blame.heard(3, LATER.nowMs);
-probe(blame, 1, lossy, LATER);
-expect(blame.accusationOf(accused)).toBe(stays ? "failures" : null);
-});
+  it.each([
+    { accused: 3, lossy: [3], down: [3], stays: false },
+    { accused: 1, lossy: [2, 3], down: [2, 3], stays: false },
+    { accused: 1, lossy: [2, 3], down: [3], stays: true },
+  ])(
+    "light loss keeps node $accused accused after $down were down: $stays",
+    ({ accused, lossy, down, stays }) => {
+      const blame = new Blame(1);
+      failTwice(blame, accused);
+      probe(blame, 5, down);
+      probe(blame, 1, []);
+      probe(blame, 3, lossy);
+      blame.heard(3, LATER.nowMs);
+      probe(blame, 1, lossy, LATER);
+      expect(blame.accusationOf(accused)).toBe(stays ? "failures" : null);
+    },
+  );
 
   it("this node stays accused if its process has just paused", () => {
     const blame = new Blame(1);

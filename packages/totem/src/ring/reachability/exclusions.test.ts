@@ -101,10 +101,10 @@ describe("a false accuser (spec totem 6.7 and 6.8)", () => {
     expect(isSuspect2False({ 2: failing([3]), 3: SILENT }, answering)).toBe(false);
   });
 
-it("need not call such nodes unheard if it has given up on the majority", () => {
-const peers = { 2: failing([3, 4, 5]), 3: SILENT, 4: SILENT, 5: SILENT };
-expect(excluded(peers, { isAnswering: () => true })).toEqual([2]);
-});
+  it("need not call such nodes unheard if it has given up on the majority", () => {
+    const peers = { 2: failing([3, 4, 5]), 3: SILENT, 4: SILENT, 5: SILENT };
+    expect(excluded(peers, { isAnswering: () => true })).toEqual([2]);
+  });
 
   it("exists only if the other candidates are a majority", () => {
     expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [5] } })).toBe(true);

@@ -146,11 +146,11 @@ describe("an accusation (spec totem 6.8)", () => {
     expect(node.stall(1).accusation).toBe("stalls");
   });
 
-it("is prolonged only by at least half of the worst loss", () => {
-const lossy = () => accused().pass(1, { isFaulty: true, misses: 20 });
-expect(lossy().pass(QUARANTINE_MS, { isFaulty: true, misses: 10 }).accusation).toBe("stalls");
-expect(lossy().pass(QUARANTINE_MS, { isFaulty: true, misses: 9 }).accusation).toBeNull();
-});
+  it("is prolonged only by at least half of the worst loss", () => {
+    const lossy = () => accused().pass(1, { isFaulty: true, misses: 20 });
+    expect(lossy().pass(QUARANTINE_MS, { isFaulty: true, misses: 10 }).accusation).toBe("stalls");
+    expect(lossy().pass(QUARANTINE_MS, { isFaulty: true, misses: 9 }).accusation).toBeNull();
+  });
 
   it("keeps its first reason", () => {
     expect(accused().fail().join().fail().accusation).toBe("stalls");

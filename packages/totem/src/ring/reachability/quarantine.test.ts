@@ -246,10 +246,10 @@ describe("a node excludes without a timeout (spec totem 6.8)", () => {
     expect(node.decide({ gather: { processors: [1, 2, 3], failed: [3] } }).exclusions).toEqual([]);
   });
 
-it("no candidate from outside the ring that has yet to say that the quarantine is over", () => {
-const node = new Node({ members: [1], gather: { processors: [1, 2, 3] } });
-expect(node.hear(2, { 1: QUARANTINED }).exclusions).toEqual([]);
-});
+  it("no candidate from outside the ring that has yet to say that the quarantine is over", () => {
+    const node = new Node({ members: [1], gather: { processors: [1, 2, 3] } });
+    expect(node.hear(2, { 1: QUARANTINED }).exclusions).toEqual([]);
+  });
 
   it("all others when a member has quarantined it", () => {
     expect(new Node().hear(2, { 1: QUARANTINED }).exclusions).toEqual([2, 3]);

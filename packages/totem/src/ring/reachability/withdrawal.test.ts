@@ -1,5 +1,13 @@
 import { describe, expect, it } from "vitest";
-import { FAILOVER_MS, failTwice, joinOf, probe, QUARANTINE_MS, START_MS, situation } from "../../../test/situation.ts";
+import {
+  FAILOVER_MS,
+  failTwice,
+  joinOf,
+  probe,
+  QUARANTINE_MS,
+  START_MS,
+  situation,
+} from "../../../test/situation.ts";
 import { Blame } from "./blame.ts";
 import type { Situation } from "./situation.ts";
 import { Withdrawal } from "./withdrawal.ts";
@@ -62,13 +70,13 @@ describe("a split (spec totem 6.8)", () => {
     expect(node.splitFrom).toEqual([]);
   });
 
-it("ends after the quarantine time", () => {
-const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
-node.review(0, situation({ nowMs: START_MS + QUARANTINE_MS - 1 }));
-expect(node.splitFrom).toEqual([2, 3]);
-node.review(0, situation({ nowMs: START_MS + QUARANTINE_MS }));
-expect(node.splitFrom).toEqual([]);
-});
+  it("ends after the quarantine time", () => {
+    const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
+    node.review(0, situation({ nowMs: START_MS + QUARANTINE_MS - 1 }));
+    expect(node.splitFrom).toEqual([2, 3]);
+    node.review(0, situation({ nowMs: START_MS + QUARANTINE_MS }));
+    expect(node.splitFrom).toEqual([]);
+  });
 
   it("ends when one node has answered ten probes in a row, and is not repeated for old misses", () => {
     const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
@@ -104,16 +112,16 @@ describe("a node that accuses itself (spec totem 6.8)", () => {
     expect(node.probe(1, [3]).reason()).toBeNull();
   });
 
-it("returns when they have formed further rings without it, once it reaches a majority", () => {
-const hearing = (ahead: number) => {
-const node = new Node().accuseItself();
-node.ringHeard(node.now.ringSequence + ahead);
-return node;
-};
-expect(hearing(0).probe(10).reason()).toBe("failures");
-expect(hearing(4).probe(9).reason()).toBe("failures");
-expect(hearing(4).probe(10, [3]).reason()).toBeNull();
-});
+  it("returns when they have formed further rings without it, once it reaches a majority", () => {
+    const hearing = (ahead: number) => {
+      const node = new Node().accuseItself();
+      node.ringHeard(node.now.ringSequence + ahead);
+      return node;
+    };
+    expect(hearing(0).probe(10).reason()).toBe("failures");
+    expect(hearing(4).probe(9).reason()).toBe("failures");
+    expect(hearing(4).probe(10, [3]).reason()).toBeNull();
+  });
 
   it("stays away while none of them answers", () => {
     expect(new Node().accuseItself().probe(32, [2, 3]).reason()).toBe("failures");
