@@ -106,6 +106,11 @@ describe("a false accuser (spec totem 6.7 and 6.8)", () => {
     expect(excluded(peers, { isAnswering: () => true })).toEqual([2]);
   });
 
+  it("need not do so either once the ring has ended", () => {
+    const gathering: Facts = { state: "gather", isAnswering: () => true };
+    expect(isSuspect2False({ 2: failing([3]), 3: SILENT }, gathering)).toBe(true);
+  });
+
   it("exists only if the other candidates are a majority", () => {
     expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [5] } })).toBe(true);
     expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [4, 5] } })).toBe(false);
