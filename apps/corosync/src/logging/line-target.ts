@@ -53,6 +53,7 @@ export class FileTarget implements LineTarget {
   #dropped = 0;
   #state: TargetState = "working";
   #file: FileState = "current";
+  #hasLastWriteFailed = false;
   #retry: NodeJS.Timeout | null = null;
   /** The test of the path before it is reopened, and the lines that wait for it: logrotate may remove the old file. */
   #test: { readonly lines: string[]; readonly done: Promise<void> } | null = null;
@@ -74,10 +75,15 @@ export class FileTarget implements LineTarget {
     this.#stream.on("drop", () => this.#dropped++);
     this.#stream.on("drain", () => this.#reportDropped());
     this.#stream.on("write", (lengthBytes: number) => {
-      if (lengthBytes > 0 && this.#file === "current") this.#succeeded();
+      if (lengthBytes === 0) return;
+      this.#hasLastWriteFailed = false;
+      if (this.#file === "current") this.#succeeded();
     });
     // A full disk or a closed pipe must not end the daemon.
-    this.#stream.on("error", (error: Error) => this.#failed(error));
+    this.#stream.on("error", (error: NodeJS.ErrnoException) => {
+      if (error.syscall === "write") this.#hasLastWriteFailed = true;
+      this.#failed(error);
+    });
   }
 
   /** Queues a line. Lines that arrive after `close`, such as another target's status reports, are discarded. */
@@ -111,7 +117,8 @@ export class FileTarget implements LineTarget {
     this.#file = "reopening";
     this.#stream.once("ready", () => {
       this.#file = "current";
-      this.#succeeded();
+      // A file on a full disk can be opened too.
+      if (!this.#hasLastWriteFailed) this.#succeeded();
     });
     this.#stream.reopen(path);
   }
