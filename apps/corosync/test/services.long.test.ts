@@ -59,6 +59,7 @@ describe("a service section", () => {
     const { code, stderr } = await daemon.outcome;
     expect(code).toBe(0);
     expect(stderr).toContain("notice  [SERV  ] Service engine loaded: echo service [40]\n");
+    expect(stderr).toContain("Service engine loaded: corosync watchdog service");
     expect(stderr).toContain("notice  [SERV  ] Service engine unloaded: echo service\n");
   });
 
@@ -76,6 +77,18 @@ describe("a service section", () => {
     expect(code).toBe(23);
     expect(stderr).toContain("Service engine unloaded: echo service");
     expect(stderr).toContain("The state of the service my_echo was not saved on this node: ENOSPC");
+  });
+
+  it("whose service does not start ends the daemon before it opens the watchdog", async () => {
+    const [file, device] = [join(sandbox.path, "echo.mjs"), join(sandbox.path, "watchdog")];
+    writeFileSync(file, ECHO.replace("host = given", 'throw new Error("EIO")'));
+    writeFileSync(device, "");
+    const more = `service {\nname: ${file}\n}\nresources {\nwatchdog_device: ${device}\n}`;
+    sandbox.configure({ logging: "to_stderr: yes", more });
+    const { code, stderr } = await start().outcome;
+    expect(code).toBe(20);
+    expect(stderr).toContain("'my_echo' failed to load for reason 'EIO'");
+    expect(stderr).not.toContain("[WD ");
   });
 
   it("does not block shutdown while it loads", async () => {

@@ -1,4 +1,13 @@
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
@@ -63,6 +72,15 @@ const RUNS = {
 describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
   it("keeps its state over clean stops", async () => {
     for (const number of [1, 2, 3]) expect(await run()).toEqual({ number, problem: null });
+  });
+
+  it("keeps a damaged saved copy beside the next one", async () => {
+    await run();
+    writeFileSync(join(stateDirectory, "service_counter_1.snapshot"), "damaged");
+    await run();
+    expect(await run()).toEqual({ number: 2, problem: null });
+    const kept = readdirSync(stateDirectory).filter((name) => name.includes(".snapshot.unused-"));
+    expect(kept.map((name) => readFileSync(join(stateDirectory, name), "utf8"))).toEqual(["damaged"]);
   });
 
   it("makes close reject if its state cannot be saved", async () => {

@@ -15,6 +15,8 @@ export interface ServiceStorage {
   save(text: string, done: (error: Error | null) => void): void;
   /** Replaces the snapshot atomically with a sequence of texts. Resolves when it would survive a power cut. */
   writeSnapshot(texts: AsyncIterable<string>): Promise<void>;
+  /** Renames the snapshot, so that the next one does not replace it. Resolves with its new name, or null if it is missing. */
+  setSnapshotAside(): Promise<string | null>;
   /** Yields the texts of the snapshot. @throws before the first text if it is missing or damaged */
   readSnapshot(): AsyncIterable<string>;
 }
@@ -34,6 +36,13 @@ export function memoryStorage(): (service: string) => ServiceStorage {
       const snapshot: string[] = [];
       for await (const text of source) snapshot.push(text);
       snapshots.set(service, snapshot);
+    },
+    async setSnapshotAside() {
+      const snapshot = snapshots.get(service);
+      if (snapshot === undefined) return null;
+      const name = `${service}.unused-${snapshots.size}`;
+      snapshots.set(name, snapshot).delete(service);
+      return name;
     },
     async *readSnapshot() {
       const snapshot = snapshots.get(service);

@@ -90,6 +90,20 @@ describe("a member that falls behind", () => {
     },
   );
 
+  it("withdraws command_timeout after most members have announced, although no result is overdue", () => {
+    const ring = JournalRing.formed();
+    for (const nodeId of [2, 3]) ring.stall(nodeId, "reset");
+    ring.form(1, 2, 3);
+    ring.pass(COMMAND_TIMEOUT_MS);
+    ring.resume(2);
+    ring.pass(COMMAND_TIMEOUT_MS - 1);
+    expect(ring.messages(1, "withdrawal")).toEqual([]);
+    ring.pass(1);
+    expect(ring.states).toEqual(["serving", "serving", "joining"]);
+    ring.resume(3);
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
+  });
+
   it("keeps its copy, so nothing is lost if all do", async () => {
     const ring = JournalRing.formed();
     await ring.on(1).add("line");

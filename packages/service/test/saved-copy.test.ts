@@ -137,6 +137,12 @@ describe("a saved copy", () => {
 });
 
 const hasReportedLoss = (ring: JournalRing, nodeId = 1) => ring.errors(nodeId).join().includes("may be lost");
+/** Stops a node. Returns the name under which it has kept its former saved copy, or null. */
+async function keptAtStop(ring: JournalRing, nodeId: number): Promise<string | null> {
+  await ring.stop(nodeId);
+  return /is kept as (\S+)\./.exec(ring.node(nodeId).log.join())?.[1] ?? null;
+}
+
 const KINDS = [
   { kind: "with requireQuorum", service: journal() },
   { kind: "without requireQuorum", service: journal({ merge: concatenate }) },
@@ -211,9 +217,32 @@ describe.each(KINDS)("$kind, the last saved copy", ({ service }) => {
     await ring.settleWithDisks();
     expect(await ring.on(2).all()).toEqual(["saved"]);
     expect(hasReportedLoss(ring)).toBe(true);
+    expect(await keptAtStop(ring, 1)).toBeNull();
   });
 
-  it("outlasts a start at which it cannot be read", async () => {
+  it("is simply replaced after a crash that the state has survived", async () => {
+    const ring = await servedSinceSaving(service);
+    ring.form(1, 2, 3);
+    ring.start(1);
+    ring.form(1);
+    await ring.formWithDisks(1, 2, 3);
+    expect(await keptAtStop(ring, 1)).toBeNull();
+  });
+
+  it("is set aside if it could not be read, and commands have run since", async () => {
+    const ring = JournalRing.formed(service, [1]);
+    await ring.on(1).add("saved");
+    await ring.stop(1);
+    const { storage } = ring.node(1);
+    const before = storage("journal").inspect();
+    changeStorage(ring, 1, () => ({ readSnapshot: unreadable }));
+    await ring.settleWithDisks();
+    await ring.on(1).add("new");
+    expect(storage(`${await keptAtStop(ring, 1)}`).inspect()).toEqual(before);
+    expect(ring.hasSavedCopy(1)).toBe(true);
+  });
+
+  it.each(["crash", "clean stop"])("outlasts a start at which it cannot be read, and a %s", async (end) => {
     const ring = JournalRing.formed(service, [1]);
     await ring.on(1).add("saved");
     await ring.stop(1);
@@ -221,6 +250,7 @@ describe.each(KINDS)("$kind, the last saved copy", ({ service }) => {
     changeStorage(ring, 1, () => ({ readSnapshot: unreadable }));
     await ring.settleWithDisks();
     expect(ring.status(1, "problem")).toMatch(/may be lost.*is not used. EIO/);
+    if (end === "clean stop") await ring.stop(1);
     ring.node(1).storage = storage;
     await startAgain(ring, [1]);
     expect(await ring.on(1).all()).toEqual(["saved"]);
@@ -252,6 +282,86 @@ describe("without requireQuorum, a saved copy", () => {
     await ring.formWithDisks(1, 2, 3);
     expect(await ring.on(3).all()).toEqual([1, 2, 3, "saved"]);
     expect(hasReportedLoss(ring)).toBe(true);
+  });
+
+  it("outlasts nodes that start alone after a power cut, and stop", async () => {
+    const ring = await servedSinceSaving();
+    for (const nodeId of ring.nodeIds) {
+      await startAgain(ring, [nodeId]);
+      await ring.stop(nodeId);
+    }
+    await startAgain(ring, [1, 2, 3]);
+    expect(await ring.on(1).all()).toEqual(["saved"]);
+  });
+
+  it("that no majority has ever had is set aside after a loss, which is then not reported again", async () => {
+    const ring = new JournalRing(journal({ merge: concatenate }));
+    ring.form(1);
+    await ring.on(1).add("alone");
+    await ring.stop(1);
+    await startAgain(ring, [1]);
+    await startAgain(ring, [1]);
+    expect(await keptAtStop(ring, 1)).not.toBeNull();
+    await startAgain(ring, [1]);
+    expect(ring.errors(1)).toEqual([]);
+  });
+
+  it("is set aside if such a node has run a command", async () => {
+    const ring = await servedSinceSaving();
+    await startAgain(ring, [1]);
+    await ring.on(1).add("alone");
+    expect(await keptAtStop(ring, 1)).not.toBeNull();
+  });
+
+  it("is reported while it waits for a dead node, until an administrator forces its use", async () => {
+    const ring = await servedSinceSaving();
+    await startAgain(ring, [1, 2]);
+    expect(ring.status(1, "problem")).toMatch(/reconnect node 3.*force_service.journal/);
+    await ring.on(1).add("new");
+    force(ring, 2);
+    await ring.settleWithDisks();
+    expect(await ring.on(1).all()).toEqual(["new", "saved"]);
+    expect(ring.status(1, "problem")).not.toContain("node 3");
+    expect(hasReportedLoss(ring)).toBe(true);
+  });
+
+  /** Node 3 has saved "old". The others have saved "newest" too, have served again, and have crashed. */
+  async function savedAtDifferentTimes(): Promise<JournalRing> {
+    const ring = JournalRing.formed(journal({ merge: concatenate }));
+    await ring.on(1).add("old");
+    await ring.stop(3);
+    await ring.on(1).add("newest");
+    await ring.stop(1, 2);
+    await startAgain(ring, [1, 2]);
+    for (const nodeId of ring.nodeIds) ring.start(nodeId);
+    return ring;
+  }
+
+  it.each([[[]], [[[1], [2], [3]]], [[[3], [1, 3]]], [[[3], [1, 2]]]])(
+    "wins over an older one after a loss and the rings %j",
+    async (rings) => {
+      const ring = await savedAtDifferentTimes();
+      for (const members of [...rings, [1, 2, 3]]) await ring.formWithDisks(...members);
+      expect(await ring.on(3).all()).toEqual(["old", "newest"]);
+      expect(hasReportedLoss(ring)).toBe(true);
+    },
+  );
+
+  it("wins over an older one that was saved again later", async () => {
+    const ring = await savedAtDifferentTimes();
+    await ring.formWithDisks(3);
+    await ring.stop(3);
+    await startAgain(ring, [1, 2, 3]);
+    expect(await ring.on(3).all()).toEqual(["old", "newest"]);
+  });
+
+  it("is set aside if a client has changed the older one", async () => {
+    const ring = await savedAtDifferentTimes();
+    await ring.formWithDisks(3);
+    await ring.on(3).add("alone");
+    await ring.formWithDisks(1, 2, 3);
+    expect(hasReportedLoss(ring)).toBe(true);
+    expect(await keptAtStop(ring, 1)).not.toBeNull();
   });
 
   it("is given up if that merge throws", async () => {
@@ -298,6 +408,20 @@ describe("a state directory from a backup", () => {
       ring.node(nodeId).storage = () => ({ ...copy, inspect: () => ({ ...copy.inspect(), isCopied: true }) });
     };
   }
+
+  it("is reported and kept if the other nodes have begun anew", async () => {
+    const ring = JournalRing.formed(journal({ merge: concatenate }));
+    await ring.on(1).add("saved");
+    await ring.stop(2);
+    (await backUp(ring, 2))();
+    for (const nodeId of ring.nodeIds) ring.start(nodeId, { hasLostDisk: nodeId !== 2 });
+    await ring.formWithDisks(1, 3);
+    await ring.on(1).add("new");
+    await ring.formWithDisks(2);
+    await ring.formWithDisks(1, 2, 3);
+    expect(ring.status(2, "problem")).toContain("comes from a backup and is not used");
+    expect(await keptAtStop(ring, 2)).not.toBeNull();
+  });
 
   it("does not make a majority with a node that was down", async () => {
     const ring = JournalRing.formed();

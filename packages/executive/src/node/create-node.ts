@@ -156,9 +156,12 @@ class RunningNode implements ClusterNode {
   async start(): Promise<void> {
     const platform = this.#platform;
     const { nodeId, members, discoverMembers = false, behaviour } = this.#configuration;
-    const builtIn = this.#builtInServices();
+    const watchdog = createWdEngine(platform.watchdog ?? this.#withoutWatchdog());
+    const builtIn = this.#builtInServices(watchdog);
     const added = (await platform.services?.(builtIn)) ?? [];
-    const services = [...builtIn, ...added];
+    // An added service that failed after the watchdog had been opened would reset the host at every boot.
+    const services =
+      added.length === 0 ? builtIn : [...builtIn.filter((each) => each !== watchdog), ...added, watchdog];
     this.#ring = await platform.openRing(
       {
         nodeId,
@@ -226,7 +229,7 @@ class RunningNode implements ClusterNode {
   }
 
   /** Corosync's services, in the order in which C starts them. The quorum service starts the configured provider. */
-  #builtInServices(): readonly ServiceEngine[] {
+  #builtInServices(watchdog: ServiceEngine): readonly ServiceEngine[] {
     const platform = this.#platform;
     const cfg = createCfgEngine(this.#cfgEnvironment());
     const rollout = this.#createRollout(cfg);
@@ -243,7 +246,7 @@ class RunningNode implements ClusterNode {
       this.cpg,
       createPloadEngine({ endHard: () => platform.stop("loadTest") }),
       createMonEngine(platform.machine),
-      createWdEngine(platform.watchdog ?? this.#withoutWatchdog()),
+      watchdog,
       createQuorumEngine({
         providers: {
           corosync_votequorum: () => this.votequorum,

@@ -1,5 +1,6 @@
+import { randomBytes } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
-import type { FileHandle } from "node:fs/promises";
+import { type FileHandle, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { fileIdentity, hasBirthTimes, isSameFile, replaceFile } from "@corosync/ipc/internal";
 import type { ServiceStorage } from "@corosync/service";
@@ -44,6 +45,10 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
     },
     // The directory does not watch this write, because a large snapshot takes seconds on a healthy disk.
     writeSnapshot: (texts) => inOrder(() => writeSnapshotFile(snapshotPath, texts, FILE_MODE)),
+    setSnapshotAside() {
+      const keptPath = `${snapshotPath}.unused-${randomBytes(4).toString("hex")}`;
+      return inOrder(() => rename(snapshotPath, keptPath)).then(() => keptPath, nullIfMissing);
+    },
     readSnapshot: () => readSnapshotFile(snapshotPath),
   };
 }
@@ -52,7 +57,11 @@ function unlessMissing<Result>(read: () => Result): Result | null {
   try {
     return read();
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
-    throw error;
+    return nullIfMissing(error);
   }
+}
+
+function nullIfMissing(error: unknown): null {
+  if ((error as NodeJS.ErrnoException).code === "ENOENT") return null;
+  throw error;
 }

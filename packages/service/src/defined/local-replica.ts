@@ -19,6 +19,18 @@ const BACKLOG_BYTES = 16 * 1024 * 1024;
 /** What each task counts towards the backlog, besides its text. */
 const TASK_BYTES = 512;
 
+/** What has become of the saved copy since the node started. */
+type SavedUse =
+  /** Nothing suggests that the service has continued without its commands. */
+  | "ordinary"
+  /** It was copied here, and no round has decided on it yet. */
+  | "backup"
+  /** The state in memory has its commands. */
+  | "used"
+  /** The service has continued with a state that may lack them. */
+  | "passedOver"
+  | "unusable";
+
 interface PendingTask {
   readonly bytes: number;
   done(result: TaskResult): void;
@@ -29,8 +41,9 @@ export class LocalReplica {
   /** Describes the state as it will be when all pending tasks are done. Null if this node has none. */
   copy: Copy | null = null;
   record: EpochRecord | null;
-  /** Describes the copy on the disk. Undefined if there is none, or it cannot be used. */
-  saved: Announcement["saved"];
+  /** Describes the copy on the disk. Undefined if there is none, or its header is damaged. */
+  savedHeader: Announcement["saved"];
+  savedUse: SavedUse = "ordinary";
   /** The entries of the copy's round that the state machine has completed before any interruption. */
   completedEntries = 0;
   /** By node, how far its last state machine had got when it ended. */
@@ -54,6 +67,11 @@ export class LocalReplica {
     readonly backlogChanged: () => void,
   ) {
     this.record = parseRecord(host.storage.load());
+  }
+
+  /** The saved copy that this node announces. */
+  get saved(): Announcement["saved"] {
+    return this.savedUse === "unusable" ? undefined : this.savedHeader;
   }
 
   /** The agreed time as this node estimates it. */

@@ -80,6 +80,8 @@ export interface Plan {
   readonly voters: Voters;
   /** The other nodelists under which the service may have served last. */
   readonly formerVoters: readonly Voters[];
+  /** Without `requireQuorum`: why a saved copy is not used yet, and what to do. */
+  readonly postponement: string | null;
 }
 
 export type Decision =
@@ -117,6 +119,7 @@ export function decide(announced: RoundFacts): Decision {
   let loss: string | null = null;
   let lostCopies: LostCopies = [];
   let isProvisional = false;
+  let postponement: string | null = null;
   if (outline.requireQuorum) {
     const verdict = judgeHistory(facts, chosen[0]?.copy ?? null, voters, formerVoters);
     if ("reason" in verdict)
@@ -126,10 +129,15 @@ export function decide(announced: RoundFacts): Decision {
     const { isLoss, undecided } = judgeLostCopies(members);
     const isNoneLeft = isComplete && holders.length === 0 && members.some(({ record }) => record !== null);
     // An outdated saved copy is the last resort, once a majority knows of no node that may have kept the state.
-    const hasSurvived = holders.some(isEstablished);
-    isProvisional = !hasSurvived && (undecided.length > 0 || !isMajority(voters, idsOf(members)));
-    const fallback = hasSurvived || isProvisional ? [] : newestSavedCopy(facts);
-    if (fallback.length > 0) chosen = [...chosen.filter(hasCommands), ...fallback];
+    const saved = newestSavedCopy(facts);
+    const isBehind = ({ copy }: Holder) => saved.some((newest) => isAhead(newest.copy, copy));
+    const hasSurvived = holders.some((holder) => isEstablished(holder) && !isBehind(holder));
+    const mayBeElsewhere = undecided.length > 0 || !isMajority(voters, idsOf(members));
+    isProvisional = !hasSurvived && mayBeElsewhere && !members.some(({ isForced }) => isForced);
+    if (isProvisional && saved.length > 0) postponement = describePostponement(facts, voters, undecided);
+    const fallback = hasSurvived || isProvisional ? [] : saved;
+    const addsToSaved = (part: Holder) => hasCommands(part) && (!isBehind(part) || hasCallers(part, holders));
+    if (fallback.length > 0) chosen = [...chosen.filter(addsToSaved), ...fallback];
     if (isLoss || isNoneLeft || fallback.length > 0)
       loss = `${LOSS_NOTICE}: ${ALL_STOPPED}. It continues with ${describeRemainder(chosen.length > 0)}.`;
     lostCopies = undecided;
@@ -148,7 +156,24 @@ export function decide(announced: RoundFacts): Decision {
     nowMs: startTimeMs(members, served, voters),
     voters,
     formerVoters,
+    postponement,
   };
+}
+
+function describePostponement(facts: RoundFacts, voters: Voters, undecided: LostCopies): string {
+  const absent = new Set([...absentOf(facts, voters), ...undecided.flatMap((lost) => lost.otherNodeIds)]);
+  const nodes = absent.size > 0 ? describeNodes([...absent]) : "the other nodes";
+  return `It serves without its saved copy, because ${nodes} may have a newer state. Start or reconnect ${nodes}. If that is impossible, continue from the saved copy with: ${forceCommand(facts.outline)}`;
+}
+
+function forceCommand({ name }: ServiceOutline): string {
+  return `corosync-cmapctl -s ${FORCE_PREFIX}${name} str yes`;
+}
+
+/** Whether a copy is known to have all commands of another, and more. */
+export function isAhead({ history, interruption }: Copy, other: Copy): boolean {
+  if (other.history.length === 0) return history.length > 0;
+  return interruption === null && contains(history, historyOf(other)) && !contains(other.history, history);
 }
 
 /** Whether the node has not served since it saved its copy. */
@@ -167,7 +192,9 @@ function savedHolder(member: Announced, { requireQuorum }: ServiceOutline): Hold
 }
 
 function newestSavedCopy({ members, outline }: RoundFacts): Holder[] {
-  return newestOf(members.flatMap((member) => savedHolder(member, outline) ?? []).filter(isEstablished));
+  const saved = members.flatMap((member) => savedHolder(member, outline) ?? []).filter(isEstablished);
+  // An old state gets a high epoch if its node merely runs alone.
+  return newestOf(saved.filter(({ copy }) => !saved.some((other) => isAhead(other.copy, copy))));
 }
 
 function isEstablished(holder: Holder): boolean {
@@ -221,7 +248,7 @@ function compareForMerge({ copy: a }: Holder, { copy: b }: Holder): number {
 }
 
 /** After an interruption, a copy's commands of that round are not those of any other copy. */
-function historyOf(copy: Copy): History {
+export function historyOf(copy: Copy): History {
   if (copy.interruption === null) return copy.history;
   return [
     ...copy.history.filter(({ epochId }) => epochId !== copy.epoch.id),
@@ -240,8 +267,6 @@ function partitionsOf(holders: readonly Holder[]): Holder[] {
   // Merging the initial state of a restarted node would bring back what commands have deleted from it.
   const withCommands = ranked.filter(hasCommands);
   if (withCommands.length === 0) return ranked.filter(({ copy }) => copy.hasTimers).slice(0, 1);
-  const isSamePart = ({ copy: a }: Holder, { copy: b }: Holder) =>
-    a.epoch.id === b.epoch.id || stateIdOf(a) === stateIdOf(b);
   const parts: Holder[] = [];
   for (const holder of withCommands) if (!parts.some((part) => isSamePart(part, holder))) parts.push(holder);
 
@@ -249,10 +274,16 @@ function partitionsOf(holders: readonly Holder[]): Holder[] {
   // Of parts with the same commands, the first one stays.
   const isIdle = (part: Holder, rank: number) =>
     parts.some((other, otherRank) => covers(other, part) && (otherRank < rank || !covers(part, other)));
-  // The other parts have run `callerLeft` for its callers, so it alone still has their data.
-  const hasCallers = (part: Holder) =>
-    holders.some((holder) => holder.hasCallers && isSamePart(part, holder));
-  return parts.filter((part, rank) => !isIdle(part, rank) || hasCallers(part));
+  return parts.filter((part, rank) => !isIdle(part, rank) || hasCallers(part, holders));
+}
+
+function isSamePart({ copy: a }: Holder, { copy: b }: Holder): boolean {
+  return a.epoch.id === b.epoch.id || stateIdOf(a) === stateIdOf(b);
+}
+
+/** The other parts have run `callerLeft` for its callers, so it alone still has their data. */
+function hasCallers(part: Holder, holders: readonly Holder[]): boolean {
+  return holders.some((holder) => holder.hasCallers && isSamePart(part, holder));
 }
 
 /** Decides whether `newest` has all answered commands. Returns why the service waits, or else what may be lost. */
@@ -278,7 +309,7 @@ function judgeHistory(
   const absent = absentOf(facts, [...listsInDoubt.flat(), ...uncompared.map((nodeId) => ({ nodeId }))]);
   const isForced = members.some((member) => member.isForced);
   const remainder = describeRemainder(newest !== null);
-  const command = `corosync-cmapctl -s ${FORCE_PREFIX}${outline.name} str yes`;
+  const command = forceCommand(outline);
   const lost = (cause: string) => {
     if (isForced || !members.some(({ waitsAfterLoss }) => waitsAfterLoss))
       return { loss: `${LOSS_NOTICE}: ${cause}. It continues with ${remainder}.` };

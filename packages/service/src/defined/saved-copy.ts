@@ -3,7 +3,9 @@
  * until the next one replaces it. The node announces the header, and multicasts the pieces if a round chooses them.
  */
 import * as v from "valibot";
+import { contains } from "./history.ts";
 import { type Copy, type Piece, savedHeaderSchema } from "./messages.ts";
+import { compareEpochs, historyOf, isAhead } from "./plan.ts";
 import type { ServiceParts } from "./round.ts";
 import { LAST_PIECE } from "./snapshot.ts";
 
@@ -14,14 +16,33 @@ export function inspectStorage(parts: ServiceParts): void {
   if (isCopied && replica.record !== null) replica.record.isCopied = true;
   if (snapshotHeader === null) return;
   const header = v.safeParse(v.pipe(v.string(), v.parseJson(), savedHeaderSchema), snapshotHeader);
-  if (header.success) replica.saved = header.output;
+  if (isCopied || replica.record === null) replica.savedUse = "backup";
+  if (header.success) replica.savedHeader = header.output;
   else ignoreSavedCopy(parts, "Its header is damaged.");
 }
 
 /** The file stays, because the next start may be able to use it. @param reason a sentence */
 export function ignoreSavedCopy({ replica, status }: ServiceParts, reason: string): void {
-  replica.saved = undefined;
+  replica.savedUse = "unusable";
   status.reportIncident("snapshot", `Its saved copy is not used. ${reason}`);
+}
+
+/** Notes whether the state that this node is about to accept has the saved commands. Later its history forgets that. */
+export function compareWithSavedCopy({ replica, status, outline }: ServiceParts, copy: Copy): void {
+  const saved = replica.saved?.copy;
+  if (saved === undefined) return;
+  if (replica.savedUse === "used" && replica.copy === null) replica.savedUse = "ordinary";
+  if (contains(copy.history, historyOf(saved))) replica.savedUse = "used";
+  else if (replica.savedUse === "backup" && !copy.isProvisional) {
+    replica.savedUse = "passedOver";
+    // With `requireQuorum`, the other state follows from the backup, or a loss has been reported.
+    if (!outline.requireQuorum)
+      status.reportIncident(
+        "snapshot",
+        "Its saved copy comes from a backup and is not used, because other nodes have a state. To return to the backup, stop all nodes, restore it again, and start this node first.",
+      );
+  } else if (replica.savedUse === "ordinary" && copy.loss && compareEpochs(copy.loss.epoch, saved.epoch) > 0)
+    replica.savedUse = "passedOver";
 }
 
 /**
@@ -29,11 +50,29 @@ export function ignoreSavedCopy({ replica, status }: ServiceParts, reason: strin
  * @throws Error if the state cannot be serialized or written, or the state machine is lost
  */
 export async function saveCopy(parts: ServiceParts, mayMissEntries: boolean): Promise<void> {
-  const { replica, host } = parts;
+  const { replica, host, status, outline } = parts;
   // A pending entry may yet be interrupted, which changes the description of the copy.
   await replica.ask({ type: "reset" });
-  const { copy, record } = replica;
+  const { copy, record, savedHeader, savedUse } = replica;
   if (copy === null || record === null) return;
+  // With `requireQuorum`, a usable copy can be ahead only by commands that a round has decided against.
+  const mayBeAhead = savedHeader !== undefined && (!outline.requireQuorum || savedUse === "unusable");
+  // No round would return to a provisional one.
+  if (mayBeAhead && !savedHeader.copy.isProvisional && isAhead(savedHeader.copy, copy)) {
+    status.log(
+      "notice",
+      "Its saved copy is not replaced, because it has all commands of the present state, and more.",
+    );
+    return;
+  }
+  const mayBeNeeded =
+    savedUse === "ordinary" ? savedHeader !== undefined && copy.isProvisional : savedUse !== "used";
+  const keptAs = mayBeNeeded ? await host.storage.setSnapshotAside() : null;
+  if (keptAs !== null)
+    status.log(
+      "warning",
+      `Its former saved copy was not used, and is kept as ${keptAs}. Delete it if you do not need its data.`,
+    );
   if (mayMissEntries) copy.interruption ??= { at: copy.applied + 1, nodeId: host.nodeId };
   await host.storage.writeSnapshot(textsOf(parts, copy));
 }

@@ -69,6 +69,9 @@ export class ServiceMember {
   /** Whether this node has withdrawn to let its state machine catch up. */
   #isBehind = false;
   #cancelBacklogTimer: (() => void) | null = null;
+  /** The last round for which this node has described its copy. */
+  #announcedRound: Round | null = null;
+  #cancelAnnouncementTimer: (() => void) | null = null;
 
   constructor(outline: ServiceOutline, runner: Runner, host: ServiceHost) {
     const replica = new LocalReplica(host, runner, () => this.#backlogChanged());
@@ -251,6 +254,7 @@ export class ServiceMember {
       else if (phase.name === "announcing" && message.type === "announcement") {
         phase.heard.set(nodeId, { ...message, nodeId });
         if (phase.heard.size === members.size) this.#decide(phase.round, [...phase.heard.values()]);
+        else if (2 * phase.heard.size > members.size) this.#watchAnnouncement(phase.round);
       }
     }
   }
@@ -279,6 +283,14 @@ export class ServiceMember {
     });
   }
 
+  /** Most members are ready. A slow process would make them wait for its whole queue, although no result is overdue. */
+  #watchAnnouncement(round: Round): void {
+    if (this.#announcedRound === round) return;
+    this.#cancelAnnouncementTimer ??= round.host.setTimer(this.#runner.commandTimeoutMs, () => {
+      if (this.#announcedRound !== round) this.#fallBehind();
+    });
+  }
+
   #reportBacklog(): void {
     this.#send({ type: "backlog", isFull: this.#parts.replica.isBacklogFull });
   }
@@ -298,7 +310,8 @@ export class ServiceMember {
   /** Makes a service that waits for absent nodes go on without them, until the members change. */
   force(): void {
     const { host, status } = this.#parts;
-    if (this.#phase.name !== "waiting" || !host.quorum.quorate) {
+    const isWaiting = this.#phase.name === "waiting" && host.quorum.quorate;
+    if (!isWaiting && !status.hasProblem("postponement")) {
       status.log(
         "warning",
         "The request to continue is ignored, because the service is not waiting in a quorate ring.",
@@ -348,7 +361,8 @@ export class ServiceMember {
     const conditions = this.#conditions();
     this.#announcedConditions = JSON.stringify(conditions);
     // A pending entry may yet be interrupted, so the copy is described only when all have been applied.
-    replica.run({ type: "reset" }, () =>
+    replica.run({ type: "reset" }, () => {
+      this.#announcedRound = round;
       round.send({
         type: "announcement",
         release: { version: outline.version, operations: [...outline.operations] },
@@ -361,8 +375,8 @@ export class ServiceMember {
         hasCallers: outline.hasCallerLeft && [...calls.clients.values()].some((each) => each.hasSentCommands),
         waitsAfterLoss: outline.waitsAfterLoss,
         ...conditions,
-      }),
-    );
+      });
+    });
   }
 
   #decide(round: Round, announced: Announced[]): void {
@@ -476,6 +490,8 @@ export class ServiceMember {
 
   #endPhase(): void {
     this.#backOff.cancel();
+    this.#cancelAnnouncementTimer?.();
+    this.#cancelAnnouncementTimer = null;
     if (this.#phase.name === "exchanging") this.#phase.exchange.end();
     if (this.#phase.name === "serving") this.#phase.serving.end();
   }

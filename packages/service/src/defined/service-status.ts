@@ -14,7 +14,7 @@ export type Availability =
       readonly reason: string;
     };
 
-type ProblemKind = "conflict" | "difference" | "serialization" | "upgrade" | IncidentKind;
+type ProblemKind = "conflict" | "difference" | "postponement" | "serialization" | "upgrade" | IncidentKind;
 
 const HOUR_MS = 3_600_000;
 /** How long each kind of incident is listed as a problem. Nothing else ends it, because the service has recovered. */
@@ -59,6 +59,10 @@ export class ServiceStatus {
   setAvailability(availability: Availability): void {
     this.#setText("reason", availability.state === "serving" ? null : availability.reason);
     this.#setText("state", availability.state);
+  }
+
+  hasProblem(kind: ProblemKind): boolean {
+    return this.#problems.has(kind);
   }
 
   /** Lists and logs a problem, or with null ends the one of this kind. */

@@ -5,7 +5,7 @@ import type { Copy, Message, Piece } from "./messages.ts";
 import { commonRelease, compareEpochs, isSavedCopyCurrent, type Part, type Plan } from "./plan.ts";
 import { describeThrown } from "./protocol.ts";
 import type { Round } from "./round.ts";
-import { ignoreSavedCopy, savedPieces } from "./saved-copy.ts";
+import { compareWithSavedCopy, ignoreSavedCopy, savedPieces } from "./saved-copy.ts";
 import { LAST_PIECE } from "./snapshot.ts";
 import { serialize } from "./state-slices.ts";
 import { namesAllNodes } from "./voters.ts";
@@ -212,6 +212,8 @@ export class StateExchange {
     else if (copy.release.version > before.version)
       status.log("notice", `It now runs at version ${copy.release.version}.`);
     status.setNumber("version", copy.release.version);
+    status.setProblem("postponement", this.plan.postponement);
+    compareWithSavedCopy(this.round, copy);
     replica.accept(copy, this.#clockOffsetMs);
     this.#copy = copy;
     send({ type: "accepted" });
