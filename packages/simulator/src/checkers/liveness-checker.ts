@@ -56,7 +56,9 @@ async function reaches(cluster: WatchedCluster, endMs: number, done: () => boole
   if (done() || (await scheduler.runUntil(endMs, done))) return true;
   if (!wasKeptOut && !isKeptOut()) return false;
   const quarantineMs = Math.max(...cluster.ringConfigs.map((config) => config.quarantineMs));
-  return scheduler.runUntil(endMs + quarantineMs * (1 + 2 * profile.clockSkew), done);
+  // The last fault and the end of the quarantine are each noticed at the end of a probe interval (spec totem 6.8).
+  const probeIntervalMs = Math.max(200, 40 * cluster.ids.length);
+  return scheduler.runUntil(endMs + (quarantineMs + 2 * probeIntervalMs) * (1 + 2 * profile.clockSkew), done);
 }
 
 /** L1: each component becomes one ring within the time that the membership protocol needs at most. */

@@ -43,6 +43,11 @@ export class ProbeHistory {
     return this.#endsWith(true, DOWN_PROBES);
   }
 
+  /** Whether an answer lies between two misses, so that the path has not simply been cut or repaired. */
+  get isIntermittent(): boolean {
+    return this.#results.slice(this.#results.indexOf(false), this.#results.lastIndexOf(false)).includes(true);
+  }
+
   get isUp(): boolean {
     return this.#endsWith(true, UP_PROBES);
   }

@@ -59,7 +59,10 @@ class Node {
   }
 
   split(from: readonly number[]): this {
-    this.probe(8, from).quarantine.withdrawal.review(2 * FAILOVER_MS, this.now);
+    this.probe(1, from)
+      .probe(1, [])
+      .probe(7, from)
+      .quarantine.withdrawal.review(2 * FAILOVER_MS, this.now);
     return this.decide();
   }
 

@@ -28,6 +28,13 @@ class Node extends Withdrawal {
     return this.stall(0);
   }
 
+  /** Lets these nodes miss so many probes, with one answer in between. */
+  lose(count: number, lossy: readonly number[]): this {
+    return this.probe(1, lossy)
+      .probe(1)
+      .probe(count - 1, lossy);
+  }
+
   stall(ms: number): this {
     this.review(ms, this.now);
     return this;
@@ -50,28 +57,34 @@ class Node extends Withdrawal {
 
 describe("a split (spec totem 6.8)", () => {
   it("follows a stall of 1.5 failovers", () => {
-    const node = new Node(situation({ peers: [2] })).probe(8, [2]);
+    const node = new Node(situation({ peers: [2] })).lose(8, [2]);
     expect(node.stall(SPLIT_MS - 1).splitFrom).toEqual([]);
     expect(node.stall(SPLIT_MS).splitFrom).toEqual([2]);
   });
 
   it("is from the nodes that have missed at least 8 probes", () => {
-    const node = new Node(situation({ peers: [2, 3, 4] })).probe(7, [2, 3, 4]).probe(1, [3, 4]);
+    const node = new Node(situation({ peers: [2, 3, 4] })).lose(7, [2, 3, 4]).probe(1, [3, 4]);
     expect(node.stall(SPLIT_MS).splitFrom).toEqual([3, 4]);
   });
 
+  it("needs a path that is lossy, and not merely cut or repaired", () => {
+    const node = new Node().probe(2).probe(8, [2, 3]).probe(1, [3]);
+    expect(node.stall(SPLIT_MS).splitFrom).toEqual([]);
+    expect(node.probe(1, [2, 3]).stall(SPLIT_MS).splitFrom).toEqual([2, 3]);
+  });
+
   it("does not happen while the good paths make a majority", () => {
-    expect(new Node().probe(8, [3]).stall(SPLIT_MS).splitFrom).toEqual([]);
+    expect(new Node().lose(8, [3]).stall(SPLIT_MS).splitFrom).toEqual([]);
   });
 
   it("ends when one of the nodes is no longer listed", () => {
-    const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
+    const node = new Node().lose(8, [2, 3]).stall(SPLIT_MS);
     node.review(0, situation({ peers: [2] }));
     expect(node.splitFrom).toEqual([]);
   });
 
   it("ends after the quarantine time", () => {
-    const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
+    const node = new Node().lose(8, [2, 3]).stall(SPLIT_MS);
     node.review(0, situation({ nowMs: START_MS + QUARANTINE_MS - 1 }));
     expect(node.splitFrom).toEqual([2, 3]);
     node.review(0, situation({ nowMs: START_MS + QUARANTINE_MS }));
@@ -79,7 +92,7 @@ describe("a split (spec totem 6.8)", () => {
   });
 
   it("ends when one node has answered ten probes in a row, and is not repeated for old misses", () => {
-    const node = new Node().probe(8, [2, 3]).stall(SPLIT_MS);
+    const node = new Node().lose(8, [2, 3]).stall(SPLIT_MS);
     expect(node.probe(9, [3]).splitFrom).toEqual([2, 3]);
     expect(node.probe(1, [3]).splitFrom).toEqual([]);
     expect(node.stall(SPLIT_MS).splitFrom).toEqual([]);
