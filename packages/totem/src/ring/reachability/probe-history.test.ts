@@ -50,3 +50,19 @@ describe("the history of probes (spec totem 6.8)", () => {
     expect(after(`0${"1".repeat(10)}`).isUp).toBe(true);
   });
 });
+
+it.each([
+  { path: "clean", answers: [true, true, true], isIntermittent: false },
+  { path: "cut and repaired", answers: [true, true, false, false, true, true], isIntermittent: false },
+  { path: "lossy", answers: [false, true, false], isIntermittent: true },
+])(
+  "a path that is $path is intermittent: $isIntermittent (spec totem 6.8)",
+  ({ answers, isIntermittent }) => {
+    const probes = new ProbeHistory();
+    for (const isAnswered of answers) {
+      if (isAnswered) probes.answered();
+      probes.endInterval();
+    }
+    expect(probes.isIntermittent).toBe(isIntermittent);
+  },
+);
