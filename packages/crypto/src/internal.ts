@@ -16,6 +16,7 @@ export { suiteFingerprint } from "./envelope/suite-fingerprint.ts";
 export { withoutLabels } from "./envelope/without-labels.ts";
 export { encryptAuthkey, KeyRecipient } from "./key-transfer.ts";
 export { CounterWindow } from "./replay/counter-window.ts";
-export { MESSAGE_LANE, NONCE_BYTES, RECEIPT_BYTES, SHORT_NONCE_BYTES } from "./replay/guarded-peer.ts";
+export { MESSAGE_LANE, NONCE_BYTES, RECEIPT_BYTES } from "./replay/guarded-peer.ts";
+export { ReceivedLabel } from "./replay/received-label.ts";
 export { ALL_RECEIVERS, ReplayGuard, type Verdict } from "./replay/replay-guard.ts";
 export { checkSecrets, secretEnvelope } from "./secret.ts";

@@ -61,7 +61,7 @@ export class FrameReceiver {
     }
     const startMs = this.#environment.now();
     const frame = this.#received;
-    frame.length = this.#guard.open(bytes, offset, length, frame.bytes, 0);
+    frame.length = this.#guard.open(bytes, offset, length, frame.bytes, 0, frame.label);
     const openedMs = this.#environment.now();
     if (frame.length < 0) {
       this.#environment.undecryptable?.(from);
@@ -110,7 +110,7 @@ export class FrameReceiver {
       return;
     }
     count(link.counters.rx.data, frame.length);
-    if (!this.#admits(link, nowMs)) return;
+    if (!this.#applyReplayProtection(link, nowMs)) return;
     // A host that sends messages hears us, so the link is up before all pings are answered, as with libknet 1.27.
     if (!host.reachable && link.answers) this.#monitor.linkUp(host, link);
     if (!host.reachable) {
@@ -137,9 +137,9 @@ export class FrameReceiver {
     else this.#decompress(message, host.id, from);
   }
 
-  /** Whether replay protection lets a data frame pass. All links share one window, since any of them may carry it. */
-  #admits(link: Link, nowMs: number): boolean {
-    const verdict = this.#guard.judge(link.hostId, MESSAGE_LANE);
+  /** Returns whether the data frame passes. All links share one window, since any of them may carry it. */
+  #applyReplayProtection(link: Link, nowMs: number): boolean {
+    const verdict = this.#guard.judge(this.#received.label, link.hostId, MESSAGE_LANE);
     if (verdict === "fresh") return true;
     if (verdict === "unproven") this.#monitor.challenge(link, nowMs);
     if (!this.#guard.isEnforced) return true;

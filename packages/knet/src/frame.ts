@@ -1,3 +1,5 @@
+import { ReceivedLabel } from "@corosync/crypto/internal";
+
 /**
  * The frames of knet as they are before they are sealed (spec knet 2). Numbers are big-endian.
  *
@@ -46,6 +48,7 @@ const SIZE_AT = 7;
 export class ReceivedFrame {
   readonly bytes: Uint8Array;
   readonly view: DataView;
+  readonly label = new ReceivedLabel();
   length = 0;
 
   constructor(capacityBytes: number) {

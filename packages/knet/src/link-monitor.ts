@@ -55,8 +55,8 @@ export class LinkMonitor {
     const nowMs = this.#environment.now();
     const isPing = frame.type === FrameType.Ping || frame.type === FrameType.Pong;
     if (frame.length < (isPing ? PING_BYTES : PROBE_HEADER_BYTES)) return;
-    if (!this.#admits(frame, host, link, nowMs)) return;
-    const isProven = this.#guard.isLabelled && this.#guard.labels(host.id);
+    if (!this.#applyReplayProtection(frame, host, link, nowMs)) return;
+    const isProven = frame.label.kind === "labelled" && this.#guard.labels(host.id);
     switch (frame.type) {
       case FrameType.Ping:
         this.#answerPing(frame, link, nowMs);
@@ -101,31 +101,35 @@ export class LinkMonitor {
   }
 
   /**
-   * Whether replay protection lets a frame pass (spec replay 4). A ping is the challenge, and its pong the answer. Each
+   * Returns whether the frame passes (spec replay 4). A ping is the challenge, and its pong the answer. Each
    * link has a window of its own, or the messages on a fast link would push the pings of a slow one out of it.
    */
-  #admits(frame: ReceivedFrame, host: Host, link: Link, nowMs: number): boolean {
+  #applyReplayProtection(frame: ReceivedFrame, host: Host, link: Link, nowMs: number): boolean {
     const guard = this.#guard;
     const lane = 1 + link.number;
     const isPong = frame.type === FrameType.Pong;
     if (isPong) this.#takeProof(frame, host, nowMs);
     const hasReceipt = frame.type === FrameType.Ping && frame.length >= PING_BYTES + RECEIPT_BYTES;
-    if (hasReceipt && guard.takeReceipt(frame.view, PING_BYTES) === "restored")
+    if (hasReceipt && guard.takeReceipt(frame.label, frame.view, PING_BYTES) === "restored")
       this.#replays.restored(host.id);
-    const verdict = guard.judge(host.id, lane);
+    const verdict = guard.judge(frame.label, host.id, lane);
     // The challenge goes before the pong, so that its answer arrives before the MTU probe that the pong causes.
     if (verdict === "unproven") this.challenge(link, nowMs);
     if (verdict === "fresh" || !guard.isEnforced)
-      return !isPong || guard.isAnswer(host.id, frame.nonce, nowMs);
+      return !isPong || guard.isAnswer(frame.label, host.id, frame.nonce, nowMs);
     // Otherwise two new processes would each wait for the other's answer.
-    if (frame.type === FrameType.Ping && verdict === "unproven" && guard.mayAnswer(host.id, lane, nowMs))
+    if (
+      frame.type === FrameType.Ping &&
+      verdict === "unproven" &&
+      guard.takeAnswerAllowance(frame.label, host.id, lane, nowMs)
+    )
       this.#answerPing(frame, link, nowMs);
     this.#replays.refused(host.id, verdict, link.address, nowMs);
     return false;
   }
 
   #takeProof(pong: ReceivedFrame, host: Host, nowMs: number): void {
-    const proof = this.#guard.prove(host.id, pong.nonce, nowMs);
+    const proof = this.#guard.prove(pong.label, host.id, pong.nonce, nowMs);
     if (proof !== null) this.#replays.proven(host.id);
     if (proof !== "replaced") return;
     host.restarted();
@@ -135,7 +139,7 @@ export class LinkMonitor {
 
   /** Pings a host now, at a limited rate, because a packet came from a process that has not answered a ping. */
   challenge(link: Link, nowMs: number): void {
-    if (this.#guard.mayChallenge(link.hostId, nowMs)) this.#ping(link, true, "checked");
+    if (this.#guard.takeChallengeAllowance(link.hostId, nowMs)) this.#ping(link, true, "checked");
   }
 
   #answerPing(frame: ReceivedFrame, link: Link, nowMs: number): void {
@@ -219,7 +223,7 @@ export class LinkMonitor {
       this.#sender.sequence,
       true,
       this.#sender.compression.kind,
-      this.#guard.nonce(hostId, this.#environment.now()),
+      this.#guard.issueNonce(hostId, this.#environment.now()),
     );
     sendConnected(number, hostId, this.#sender.sealControl(hostId, frame));
   }
@@ -253,7 +257,7 @@ export class LinkMonitor {
     const sequence = isNew ? 0 : this.#sender.sequence;
     // An additional ping has no receipt, so that C gets one of the usual length when it has replaced this project.
     const receipt = timed && record === "pinged" ? this.#guard.receipt(link.hostId) : null;
-    const nonce = this.#guard.nonce(link.hostId, nowMs);
+    const nonce = this.#guard.issueNonce(link.hostId, nowMs);
     const { kind } = this.#sender.compression;
     const frame = pingFrame(hostId, link.number, nowMs, sequence, timed || isNew, kind, nonce, receipt ?? []);
     this.#sender.sendControl(link, "ping", frame);

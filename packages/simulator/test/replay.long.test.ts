@@ -168,10 +168,9 @@ describe("packets that the network sends again (spec replay)", () => {
         ? vi.spyOn(CounterWindow.prototype, "take").mockReturnValue("fresh")
         : vi.spyOn(ReplayGuard.prototype, "judge").mockImplementation(function (
             this: ReplayGuard,
-            sender,
-            lane,
+            ...packet
           ) {
-            const verdict = judge.call(this, sender, lane);
+            const verdict = judge.call(this, ...packet);
             return verdict === "unproven" ? "fresh" : verdict;
           });
     onTestFinished(() => spy.mockRestore());

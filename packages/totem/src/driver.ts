@@ -1,4 +1,3 @@
-import { randomInt } from "node:crypto";
 import { ByteSpan } from "@corosync/codec";
 import {
   type LogLevel,
@@ -10,6 +9,10 @@ import {
 } from "@corosync/codec/internal";
 import type { QuarantineEvent } from "@corosync/virtual-synchrony";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
+import { type EventLoop, SYSTEM_LOOP } from "./driver/event-loop.ts";
+import { OutdatedPackets } from "./driver/outdated-packets.ts";
+import { RingIdPause, type RingIdStore } from "./driver/ring-id-pause.ts";
+import { TokenPacer } from "./driver/token-pacer.ts";
 import type { TransitionPolicy } from "./group/totem-groups.ts";
 import { memberList, withSender } from "./member-list.ts";
 import type { PacketBatch, RingEnvironment } from "./ring/environment.ts";
@@ -18,69 +21,8 @@ import type { TotemConfig } from "./ring/totem-config.ts";
 import { Totem } from "./totem.ts";
 import type { TotemBehaviour } from "./totem-behaviour.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport/transport.ts";
-import { senderInEarlierRing } from "./wire/earlier-ring.ts";
-import { introduces, NO_NODE, PacketType, TYPE_AT } from "./wire/header.ts";
+import { introduces, PacketType, TYPE_AT } from "./wire/header.ts";
 import { decodeOutOfBand, encodeOutOfBand, OUT_OF_BAND_BYTES } from "./wire/out-of-band.ts";
-
-/** The most tokens that are queued. Any more would be duplicates. */
-const WAITING_TOKENS_MAX = 8;
-/** The most packets that wait for the ring id store, in each direction. Further ones are dropped, as by a socket. */
-const HELD_PACKETS_MAX = 256;
-/** How long `close` waits for a write of the ring id, in milliseconds. */
-const STORE_AT_CLOSE_MS = 1000;
-/** The interval at which a congested transport is checked, in milliseconds. */
-const CONGESTION_POLL_MS = 1;
-/**
- * The pause before a visit that has room for more messages. A token that returns at once finds only a message or two,
- * yet costs every node as much as one that finds thirty, and takes CPU time from the programs that multicast.
- */
-const BATCHING_PAUSE_MS = 0.05;
-
-/** The clock, timers and random numbers, either real or simulated. */
-export interface EventLoop {
-  /** Milliseconds of a monotonic clock. */
-  now(): number;
-  /** Runs `task` in a later turn, after the tasks that are already scheduled. */
-  schedule(task: () => void): void;
-  /** Runs `task` after `delayMs`, or a little later. Returns a function that cancels it. */
-  setTimer(delayMs: number, task: () => void): () => void;
-  /** Returns a random integer in 0..limit-1. */
-  random(limit: number): number;
-}
-
-/** The real clock, timers and random numbers. */
-export const SYSTEM_LOOP: EventLoop = {
-  now: () => performance.now(),
-  schedule: (task) => void setImmediate(task),
-  setTimer: (delayMs, task) => {
-    const timer = setTimeout(task, Math.max(1, Math.ceil(delayMs)));
-    return () => clearTimeout(timer);
-  },
-  random: (limit) => randomInt(limit),
-};
-
-/** Stores the last ring sequence, so that none is used twice. Usually a `RingIdFile`. */
-export interface RingIdStore {
-  /** The stored sequence, 0 when there is none. */
-  load(): number;
-  /**
-   * Stores the sequence, and returns or resolves once it would survive the process. The ring pauses until then.
-   * @throws when it cannot be stored
-   */
-  store(sequence: number): void | Promise<void>;
-}
-
-/** A packet that waits for its turn. */
-interface WaitingPacket {
-  readonly packet: ByteSpan;
-  readonly from: string;
-}
-
-/** What waits for a write of the ring sequence. */
-interface Held {
-  readonly incoming: WaitingPacket[];
-  readonly outgoing: { readonly nodeId: number; readonly token: Uint8Array }[];
-}
 
 /** The parts and settings of a ring member, besides its transport. */
 export interface TotemDriverOptions {
@@ -143,14 +85,6 @@ export async function openTotem(options: OpenTotemOptions): Promise<TotemDriver>
  * Runs a `Totem`: provides its clock, timers, transport and ring id store, and passes it packets one at a time. A
  * packet that the node sends to itself arrives in a later turn of the event loop, never within the call that sent it
  * (spec totem 6.2).
- *
- * At most one ORF token is handled per turn, and the packets that follow it are handled before the next token.
- * Otherwise a saturated ring would visit a node up to 32 times in one turn, starving timers and clients. Tokens also
- * wait until the kernel has accepted the packets of the last visit. This applies the network's back-pressure. While other
- * programs multicast a stream of small messages, the driver pauses briefly before each token.
- *
- * While the ring sequence is being written, the ring is paused: it gets no packets and no timers, and its commit token
- * is held back. To the protocol this is a pause of the process, but the event loop goes on serving everything else.
  */
 export class TotemDriver implements RingEnvironment, TransportReceiver {
   /** The protocol: groups to join, the state of the ring, its counters. */
@@ -163,22 +97,9 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   #wakeAtMs = Number.POSITIVE_INFINITY;
   #cancelWake: () => void = () => undefined;
   #toSelf: Uint8Array[] = [];
-  /** A token was let through in this turn, or the transport is congested. */
-  #tokensWait = false;
-  /** Whether the waiting token has had its batching pause. */
-  #hasPaused = false;
-  readonly #tokens: WaitingPacket[] = [];
-  /** Null unless the ring sequence is being written. */
-  #held: Held | null = null;
-  /** Settles when the latest write of the ring sequence has ended. */
-  #storing: Promise<void> | undefined;
-  /** The packets that arrived during the last such write, while they are handed to the ring. */
-  #backlog: WaitingPacket[] = [];
-  /** The nodes that have restarted since this node last installed a ring. */
-  readonly #restarted = new Set<number>();
-  /** Whether this node has committed to a ring and not installed one since. */
-  #isInstalling = false;
-  #closed = false;
+  readonly #pacer: TokenPacer;
+  readonly #pause: RingIdPause;
+  readonly #outdated: OutdatedPackets;
   readonly #options: TotemDriverOptions;
 
   /** @param transport opened for the same members */
@@ -192,6 +113,29 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.#listed = options.members;
     const { packetBytes } = transport;
     this.totem = new Totem(nodeId, config, this, { packetBytes, transitions, behaviour });
+    this.#outdated = new OutdatedPackets(this.totem, transport);
+    this.#pacer = new TokenPacer({
+      loop,
+      sleep: options.sleep,
+      isCongested: () => transport.congested,
+      couldSendMore: () => this.totem.couldSendMore,
+      hasLeftRing: () => this.#pause.isPaused,
+      visit: (token, from) => this.handOver(token, from),
+    });
+    this.#pause = new RingIdPause({
+      loop,
+      ringIds: options.ringIds,
+      silenceLimitMs: () => this.totem.silenceLimitMs,
+      hasPeers: () => this.#listed.length > 1,
+      stalled: () => options.onStalled?.(),
+      failed: (error) => {
+        this.totem.stop();
+        options.onFatal(error);
+      },
+      send: (to, token) => this.sendToken(to, token, token.length),
+      wake: this.wake,
+      receive: (packet, from) => this.#take(packet, from),
+    });
     this.channel = new OutOfBandChannel({
       datagramBytes: packetBytes - OUT_OF_BAND_BYTES - STAMP_BYTES,
       now: () => loop.now(),
@@ -249,17 +193,12 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   /** Stops without notifying the others, as if the process had died, and closes the transport. */
   async close(): Promise<void> {
-    this.#closed = true;
+    this.#pause.close();
     this.totem.stop();
     this.channel.close();
     this.#cancelWake();
     await this.transport.close();
-    if (this.#held === null) return;
-    // Wait for the write of the ring id, because the caller may use its directory next. Give up if the disk stalls.
-    await new Promise<void>((resolve) => {
-      const cancel = this.#loop.setTimer(STORE_AT_CLOSE_MS, resolve);
-      void this.#storing?.then(cancel).then(resolve);
-    });
+    await this.#pause.writeEnded();
   }
 
   // Calls from the transport
@@ -282,20 +221,9 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       else this.channel.receive(outOfBand.sender, outOfBand.payload.subarray(STAMP_BYTES), from);
       return;
     }
-    if (this.#isOutdated(packet)) return;
+    if (this.#outdated.includes(packet)) return;
     if (this.#options.discoverMembers) this.#discover(packet, from);
     this.#take(packet, from);
-  }
-
-  /**
-   * Whether a member has sent the packet before it joined this ring. The ring would take it for a sign of a restart,
-   * and end. With replay protection a restart is proven, so this one is merely late (spec replay 2).
-   */
-  #isOutdated(packet: ByteSpan): boolean {
-    const { totem } = this;
-    const sender = senderInEarlierRing(packet, totem.ringId);
-    if (sender === NO_NODE || totem.state !== "operational" || !totem.members.includes(sender)) return false;
-    return this.transport.isProven?.(sender) === true && !this.#restarted.has(sender);
   }
 
   refused(from: string, reason: string): void {
@@ -307,7 +235,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   suspect(nodeId: number, evidence: Evidence): void {
-    if (evidence === "restarted") this.#restarted.add(nodeId);
+    if (evidence === "restarted") this.#outdated.restarted(nodeId);
     this.totem.suspect(nodeId, evidence);
   }
 
@@ -385,9 +313,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    if (this.#held !== null) {
-      const { outgoing } = this.#held;
-      if (outgoing.length < HELD_PACKETS_MAX) outgoing.push({ nodeId, token: token.slice(0, length) });
+    if (this.#pause.isPaused) {
+      this.#pause.holdOutgoing(nodeId, token.slice(0, length));
       return this.isListed(nodeId);
     }
     if (nodeId !== this.#options.nodeId) return this.transport.sendToken(nodeId, token, length);
@@ -403,19 +330,12 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   persistRingSequence(sequence: number): void {
-    // A packet that this node has missed could end the new ring, if someone delivered it later.
-    this.transport.dropOvertaken?.();
-    this.#isInstalling = true;
-    try {
-      const write = this.#options.ringIds.store(sequence);
-      if (write instanceof Promise) this.#storing = this.#pauseFor(write, sequence);
-    } catch (error) {
-      this.#storeFailed(error);
-    }
+    this.#outdated.committed();
+    this.#pause.store(sequence);
   }
 
   discardPending(): void {
-    this.#backlog.length = 0;
+    this.#pause.discardIncoming();
     this.transport.discardPending();
   }
 
@@ -432,59 +352,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   readonly wake = (): void => {
     this.#cancelWake();
     this.#wakeAtMs = Number.POSITIVE_INFINITY;
-    if (this.#held === null) this.totem.wake();
+    if (!this.#pause.isPaused) this.totem.wake();
   };
-
-  async #pauseFor(write: Promise<void>, sequence: number): Promise<void> {
-    const held: Held = { incoming: [], outgoing: [] };
-    this.#held = held;
-    try {
-      let isInTime = await this.#awaitWrite(write);
-      // A node whose every write is too slow would stop the others each time it rejoins. It waits for a fast one.
-      while (!isInTime && !this.#closed && this.#listed.length > 1)
-        isInTime = await this.#awaitWrite(this.#options.ringIds.store(sequence));
-    } catch (error) {
-      if (!this.#closed) this.#storeFailed(error);
-      return;
-    }
-    // An error of the ring must be an uncaught exception, as with any other packet, not a rejection.
-    this.#loop.schedule(() => this.#resume(held));
-  }
-
-  /** @returns whether the write ended before the other nodes could exclude this one */
-  async #awaitWrite(write: void | Promise<void>): Promise<boolean> {
-    let isInTime = true;
-    const cancel = this.#loop.setTimer(this.totem.silenceLimitMs, () => {
-      isInTime = false;
-      if (!this.#closed) this.#options.onStalled?.();
-    });
-    try {
-      await write;
-    } finally {
-      cancel();
-    }
-    return isInTime;
-  }
-
-  #resume({ incoming, outgoing }: Held): void {
-    if (this.#closed) return;
-    this.#held = null;
-    for (const { nodeId, token } of outgoing) this.sendToken(nodeId, token, token.length);
-    // Timers come first, as after a pause of the process: they decide whether the packets are too old.
-    this.#backlog = incoming;
-    this.wake();
-    // `discardPending` may empty the list while a packet is handled.
-    for (;;) {
-      const next = incoming.shift();
-      if (next === undefined) return;
-      this.#take(next.packet, next.from);
-    }
-  }
-
-  #storeFailed(error: unknown): void {
-    this.totem.stop();
-    this.#options.onFatal(error as Error);
-  }
 
   #sendToEach(nodeIds: readonly number[], packet: Uint8Array): void {
     for (const id of nodeIds) this.transport.sendToken(id, packet, packet.length);
@@ -502,65 +371,17 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   };
 
   #take(packet: ByteSpan, from: string): void {
-    if (this.#held !== null) {
-      const { incoming } = this.#held;
-      if (incoming.length < HELD_PACKETS_MAX) incoming.push({ packet: new ByteSpan(packet.copy()), from });
-      return;
-    }
     const isToken =
       packet.length > TYPE_AT && packet.view.getInt8(packet.offset + TYPE_AT) === PacketType.orfToken;
-    if (!isToken) {
-      this.handOver(packet, from);
-      return;
-    }
-    const isAdmitted = this.#letThrough();
-    if (isAdmitted) {
-      this.handOver(packet, from);
-    } else if (this.#tokens.length < WAITING_TOKENS_MAX) {
-      this.#tokens.push({ packet: new ByteSpan(packet.copy()), from });
-    }
+    if (this.#pause.isPaused) this.#pause.holdIncoming(packet, from);
+    else if (isToken) this.#pacer.take(packet, from);
+    else this.handOver(packet, from);
   }
-
-  /** Whether a token may be handled now. If not, `nextToken` tries again later. */
-  #letThrough(): boolean {
-    if (this.#tokensWait) return false;
-    this.#tokensWait = true;
-    if (this.transport.congested) {
-      this.#loop.setTimer(CONGESTION_POLL_MS, this.#nextToken);
-      return false;
-    }
-    const { sleep } = this.#options;
-    if (sleep !== undefined && !this.#hasPaused && this.totem.couldSendMore) {
-      this.#hasPaused = true;
-      sleep(BATCHING_PAUSE_MS);
-      // Wait two turns: the first reads the messages that programs sent during the pause.
-      this.#loop.schedule(() => this.#loop.schedule(this.#nextToken));
-      return false;
-    }
-    this.#hasPaused = false;
-    this.#loop.schedule(this.#nextToken);
-    return true;
-  }
-
-  readonly #nextToken = (): void => {
-    this.#tokensWait = false;
-    // These tokens belong to the ring that the node has left for COMMIT.
-    if (this.#held !== null) this.#tokens.length = 0;
-    const token = this.#tokens[0];
-    if (token === undefined) return;
-    const isAdmitted = this.#letThrough();
-    if (!isAdmitted) return;
-    this.#tokens.shift();
-    this.handOver(token.packet, token.from);
-  };
 
   /** Passes a packet to the ring. Simulations override this to observe the packet's effects. */
   protected handOver(packet: ByteSpan, from: string): void {
     this.totem.receive(packet, from);
-    if (!this.#isInstalling || this.totem.state !== "operational") return;
-    this.#isInstalling = false;
-    this.#restarted.clear();
-    this.transport.doubtOthers?.(this.totem.members);
+    this.#outdated.packetHandled();
   }
 
   #discover(packet: ByteSpan, from: string): void {

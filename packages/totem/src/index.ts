@@ -5,14 +5,9 @@ export { type CreateRingOptions, createRing } from "./create-ring/create-ring.ts
 export type { RingEvent, RingEvents, RingMembership, RingMessage } from "./create-ring/event-queue.ts";
 export { JoinedRing } from "./create-ring/joined-ring.ts";
 export { RingError, type RingErrorCode } from "./create-ring/ring-error.ts";
-export {
-  type EventLoop,
-  type OpenTotemOptions,
-  openTotem,
-  type RingIdStore,
-  TotemDriver,
-  type TotemDriverOptions,
-} from "./driver.ts";
+export type { EventLoop } from "./driver/event-loop.ts";
+export type { RingIdStore } from "./driver/ring-id-pause.ts";
+export { type OpenTotemOptions, openTotem, TotemDriver, type TotemDriverOptions } from "./driver.ts";
 export type { Logger } from "./logger.ts";
 export type { PacketBatch } from "./ring/environment.ts";
 export { type TotemConfig, type TotemSettings, totemConfig } from "./ring/totem-config.ts";

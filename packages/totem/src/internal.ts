@@ -2,7 +2,7 @@
 export type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 export { takeUnstartedRing } from "./create-ring/create-ring.ts";
 export { ringConfig } from "./create-ring/ring-settings.ts";
-export { SYSTEM_LOOP } from "./driver.ts";
+export { SYSTEM_LOOP } from "./driver/event-loop.ts";
 export type { GroupCounters } from "./group/totem-groups.ts";
 export { subsystemLogs } from "./logger.ts";
 export type { RingCounters } from "./ring/counters.ts";

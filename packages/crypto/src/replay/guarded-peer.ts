@@ -1,12 +1,10 @@
 import type { FillRandom } from "../authkey.ts";
 import { CounterWindow } from "./counter-window.ts";
+import type { ReceivedLabel } from "./received-label.ts";
 
 export const NONCE_BYTES = 8;
-export const SHORT_NONCE_BYTES = 4;
 /** A receipt is an index and a counter. */
 export const RECEIPT_BYTES = 12;
-/** Stands for the index of a packet without a label. Real ones are not negative. */
-export const UNLABELLED = -1;
 /** The lane of messages, whichever link they take. A transport may number further lanes from 1. */
 export const MESSAGE_LANE = 0;
 
@@ -20,7 +18,7 @@ const ANSWERED_MAX = 32;
 /** Which process is known to run on a peer. Only the answer to a fresh challenge changes it. */
 type Process =
   | { readonly kind: "unknown" }
-  /** C Corosync, or an earlier version of this project. */
+  /** C Corosync. */
   | { readonly kind: "unlabelled" }
   | {
       readonly kind: "labelled";
@@ -57,10 +55,13 @@ export class GuardedPeer {
   }
 
   /** Records a packet, and says whether it is fresh. */
-  take(index: number, counter: number, lane: number): "fresh" | "repeated" | "overtaken" | "unproven" {
+  take(
+    { kind, index, counter }: ReceivedLabel,
+    lane: number,
+  ): "fresh" | "repeated" | "overtaken" | "unproven" {
     const process = this.#process;
-    if (process.kind !== "labelled") return index === UNLABELLED ? "fresh" : "unproven";
-    if (index !== process.index) return "unproven";
+    if (process.kind !== "labelled") return kind === "unlabelled" ? "fresh" : "unproven";
+    if (kind !== "labelled" || index !== process.index) return "unproven";
     if (counter > process.highestCounter) process.highestCounter = counter;
     const verdict = windowOf(process, lane).take(counter);
     return process.isDoubted && verdict === "fresh" ? "unproven" : verdict;
@@ -79,8 +80,8 @@ export class GuardedPeer {
     this.#drawnMs = Number.NEGATIVE_INFINITY;
   }
 
-  /** The nonce for a challenge that is sent now. */
-  nonce(nowMs: number): Uint8Array {
+  /** Returns the nonce for a challenge that is sent now, and first replaces one that has expired. */
+  issueNonce(nowMs: number): Uint8Array {
     if (nowMs - this.#drawnMs >= NONCE_LIFETIME_MS) this.#drawNonce(nowMs);
     return this.#nonce;
   }
@@ -103,18 +104,18 @@ export class GuardedPeer {
    * Takes an answer as proof of its process, if it has the current nonce and there is something to prove. That nonce is
    * then replaced, so that no answer that was sent before can undo this.
    */
-  prove(index: number, counter: number, nonce: Uint8Array, nowMs: number): Proof | null {
+  prove({ kind, index, counter }: ReceivedLabel, nonce: Uint8Array, nowMs: number): Proof | null {
     if (nowMs - this.#drawnMs >= NONCE_LIFETIME_MS || !repeats(nonce, this.#nonce)) return null;
     const before = this.#process;
     const floor = counter - 1;
-    if (before.kind === "unlabelled" && index === UNLABELLED) return null;
-    const isSame = before.kind === "labelled" && index === before.index;
+    if (before.kind === "unlabelled" && kind === "unlabelled") return null;
+    const isSame = before.kind === "labelled" && kind === "labelled" && index === before.index;
     if (isSame) {
       if (!before.isDoubted) return null;
       before.isDoubted = false;
       before.floor = Math.max(before.floor, floor);
       for (const window of before.windows) window?.raiseFloor(floor);
-    } else if (index === UNLABELLED) this.#process = { kind: "unlabelled" };
+    } else if (kind === "unlabelled") this.#process = { kind: "unlabelled" };
     else
       this.#process = {
         kind: "labelled",
@@ -129,27 +130,31 @@ export class GuardedPeer {
     return before.kind === "unknown" ? "first" : "replaced";
   }
 
-  /** Whether a refused packet may cause a challenge now. */
-  mayChallenge(nowMs: number): boolean {
+  /** Uses up the allowance for a challenge that a refused packet causes. Returns false if there is none. */
+  takeChallengeAllowance(nowMs: number): boolean {
     if (nowMs - this.#challengedMs < RATE_LIMIT_MS) return false;
     this.#challengedMs = nowMs;
     return true;
   }
 
-  /** Whether an unproven packet has a higher counter than all that were given for its index and lane. */
-  isLatest(index: number, counter: number, lane: number): boolean {
-    const last = this.#answered.get(`${lane} ${index}`);
-    return (last === undefined || counter > last.counter) && this.mayAnswer(index, counter, lane, 0);
+  /** Records an unproven packet if its counter is the highest so far for its index and lane, and returns whether it is. */
+  takeIfLatest(label: ReceivedLabel, lane: number): boolean {
+    return this.#takeUnproven(label, lane, 0, Number.POSITIVE_INFINITY);
   }
 
   /**
-   * Whether to answer a challenge of an unproven process. One limit for all would let a flood of recorded challenges
-   * crowd out those of a new process. So each index has its own, and a higher counter than before always passes.
+   * Uses up the allowance for an answer to an unproven process. Returns false if there is none. One limit for all would
+   * let a flood of recorded challenges crowd out those of a new process, so each index has its own.
    */
-  mayAnswer(index: number, counter: number, lane: number, nowMs: number): boolean {
+  takeAnswerAllowance(label: ReceivedLabel, lane: number, nowMs: number): boolean {
+    return this.#takeUnproven(label, lane, nowMs, RATE_LIMIT_MS);
+  }
+
+  /** A higher counter than before always passes, and any other once in `intervalMs`. */
+  #takeUnproven({ index, counter }: ReceivedLabel, lane: number, nowMs: number, intervalMs: number): boolean {
     const key = `${lane} ${index}`;
     const last = this.#answered.get(key);
-    if (last !== undefined && counter <= last.counter && nowMs - last.atMs < RATE_LIMIT_MS) return false;
+    if (last !== undefined && counter <= last.counter && nowMs - last.atMs < intervalMs) return false;
     this.#answered.delete(key);
     this.#answered.set(key, { counter: Math.max(counter, last?.counter ?? counter), atMs: nowMs });
     if (this.#answered.size > ANSWERED_MAX) this.#answered.delete(this.#answered.keys().next().value!);
@@ -162,7 +167,6 @@ function windowOf(process: Extract<Process, { kind: "labelled" }>, lane: number)
   return process.windows[lane];
 }
 
-/** Whether an answer repeats a nonce. An earlier version of this project can only repeat its start (spec replay 5). */
 function repeats(answer: Uint8Array, nonce: Uint8Array): boolean {
-  return answer.length >= SHORT_NONCE_BYTES && answer.every((byte, i) => byte === nonce[i]);
+  return answer.length === NONCE_BYTES && answer.every((byte, i) => byte === nonce[i]);
 }

@@ -6,6 +6,7 @@ import { createEnvelope } from "../envelope/openssl-envelope.ts";
 import { withoutLabels } from "../envelope/without-labels.ts";
 import { fillSystemRandom } from "../system-random.ts";
 import { MESSAGE_LANE } from "./guarded-peer.ts";
+import { ReceivedLabel } from "./received-label.ts";
 import { ALL_RECEIVERS, ReplayGuard } from "./replay-guard.ts";
 
 const KEY = Uint8Array.from({ length: 256 }, (_, i) => i);
@@ -32,15 +33,17 @@ function seal(sender: ReplayGuard, receiver = ALL_RECEIVERS): Uint8Array {
   return packet;
 }
 
-function opened(receiver: ReplayGuard, packet: Uint8Array): ReplayGuard {
-  expect(receiver.open(packet, 0, packet.length, new Uint8Array(16), 0)).toBe(1);
-  return receiver;
+function open(receiver: ReplayGuard, packet: Uint8Array): ReceivedLabel {
+  const label = new ReceivedLabel();
+  expect(receiver.open(packet, 0, packet.length, new Uint8Array(16), 0, label)).toBe(1);
+  return label;
 }
 
 /** In these tests node 1 sends to node 2. */
-const judge = (receiver: ReplayGuard, packet: Uint8Array) => opened(receiver, packet).judge(1, MESSAGE_LANE);
-const prove = (receiver: ReplayGuard, answer: Uint8Array, nonce = receiver.nonce(1, 0), nowMs = 0) =>
-  opened(receiver, answer).prove(1, nonce, nowMs);
+const judge = (receiver: ReplayGuard, packet: Uint8Array) =>
+  receiver.judge(open(receiver, packet), 1, MESSAGE_LANE);
+const prove = (receiver: ReplayGuard, answer: Uint8Array, nonce = receiver.issueNonce(1, 0), nowMs = 0) =>
+  receiver.prove(open(receiver, answer), 1, nonce, nowMs);
 
 describe("a label (spec replay 1)", () => {
   it.each(Object.entries(CRYPTO_LIBRARIES))(
@@ -82,11 +85,11 @@ describe("the guard (spec replay 2, 3)", () => {
     expect([judge(two, missed), judge(two, seal(one))]).toEqual(["overtaken", "fresh"]);
   });
 
-  it("takes no answer as proof that has a wrong or expired nonce, or is for another node", () => {
+  it("takes no answer as proof that has a wrong, short or expired nonce, or is for another node", () => {
     const [one, two] = [start(1), start(2)];
-    const nonce = two.nonce(1, 0);
-    expect(prove(two, seal(one, 2), two.nonce(3, 0))).toBeNull();
-    expect(prove(two, seal(one, 2), nonce.subarray(0, 0))).toBeNull();
+    const nonce = two.issueNonce(1, 0);
+    expect(prove(two, seal(one, 2), two.issueNonce(3, 0))).toBeNull();
+    expect(prove(two, seal(one, 2), nonce.subarray(0, 4))).toBeNull();
     expect(prove(two, seal(one, 2), nonce, 30_000)).toBeNull();
     expect(prove(two, seal(one, 3), nonce)).toBeNull();
     expect(prove(two, seal(one, 2), nonce, 29_999)).toBe("first");
@@ -94,7 +97,7 @@ describe("the guard (spec replay 2, 3)", () => {
 
   it("does not go back to an earlier process whose answer comes late", () => {
     const [earlier, later, two] = [start(1), start(1), start(2)];
-    const nonce = two.nonce(1, 0);
+    const nonce = two.issueNonce(1, 0);
     expect([prove(two, seal(later, 2), nonce), prove(two, seal(earlier, 2), nonce)]).toEqual(["first", null]);
     expect([judge(two, seal(earlier)), judge(two, seal(later))]).toEqual(["unproven", "fresh"]);
   });
@@ -117,9 +120,13 @@ describe("the guard (spec replay 2, 3)", () => {
     const [one, two] = [start(1), start(2)];
     prove(two, seal(one, 2));
     const receipt = new DataView(two.receipt(1)!.buffer);
-    expect(opened(one, seal(two, 1)).takeReceipt(receipt, 0)).toBe("current");
+    const challenge = open(one, seal(two, 1));
+    expect(one.takeReceipt(challenge, receipt, 0)).toBe("current");
     receipt.setUint8(11, receipt.getUint8(11) + 1);
-    expect([one.takeReceipt(receipt, 0), one.takeReceipt(receipt, 0)]).toEqual(["restored", "other"]);
+    expect([one.takeReceipt(challenge, receipt, 0), one.takeReceipt(challenge, receipt, 0)]).toEqual([
+      "restored",
+      "other",
+    ]);
     expect(judge(two, seal(one))).toBe("unproven");
   });
 });

@@ -1,15 +1,14 @@
 import type { FillRandom } from "../authkey.ts";
 import { getUint48, setUint48 } from "../envelope/label-cipher.ts";
 import type { PacketEnvelope, PacketLabel } from "../envelope/packet-envelope.ts";
-import { GuardedPeer, type Proof, RECEIPT_BYTES, UNLABELLED } from "./guarded-peer.ts";
+import { GuardedPeer, type Proof, RECEIPT_BYTES } from "./guarded-peer.ts";
+import type { ReceivedLabel } from "./received-label.ts";
 
 /** The receiver in the label of a multicast. */
 export const ALL_RECEIVERS = 0;
 
 const INDEX_BYTES = 6;
 const COUNTER_LIMIT = 2 ** 48;
-/** Stands for the receiver of a packet that was not encrypted. */
-const NO_CIPHER = -1;
 /** The most peers that are remembered. Only holders of the key can name one. */
 const PEERS_MAX = 1024;
 
@@ -33,7 +32,7 @@ export interface GuardHost {
 
 /**
  * Replay protection after RFC 8967 and RFC 9467 (spec replay). It seals and opens the packets of one node, and judges
- * the packet that it opened last. The transport carries the challenges and answers.
+ * them by their labels. The transport carries the challenges and answers.
  *
  * A packet is accepted at most once. Its index is accepted only after an answer that repeats a nonce, which this process
  * has drawn since it last accepted an index of that peer. So that answer was sealed later than every packet that was
@@ -46,7 +45,6 @@ export class ReplayGuard {
   readonly #host: GuardHost;
   readonly #peers = new Map<number, GuardedPeer>();
   readonly #own: PacketLabel = { receiver: ALL_RECEIVERS, index: 0, counter: 0 };
-  readonly #opened: PacketLabel = { receiver: NO_CIPHER, index: UNLABELLED, counter: 0 };
 
   constructor(host: GuardHost) {
     this.#host = host;
@@ -80,16 +78,25 @@ export class ReplayGuard {
     return this.#host.envelope.seal(plain, offset, length, out, outOffset, label);
   }
 
-  /** Opens as `PacketEnvelope.open` does. */
-  open(packet: Uint8Array, offset: number, length: number, out: Uint8Array, outOffset: number): number {
-    const label = this.#opened;
-    label.receiver = NO_CIPHER;
+  /** Opens as `PacketEnvelope.open` does, and fills in `label`. */
+  open(
+    packet: Uint8Array,
+    offset: number,
+    length: number,
+    out: Uint8Array,
+    outOffset: number,
+    label: ReceivedLabel,
+  ): number {
+    // Only an encrypted packet overwrites this.
+    label.receiver = -1;
     const opened = this.#host.envelope.open(packet, offset, length, out, outOffset, label);
     const { receiver } = label;
     // A random IV names one of these receivers about once in 2^32 packets for each. That packet is lost.
-    if (receiver !== ALL_RECEIVERS && receiver !== this.#host.nodeId && !this.#host.isPeer(receiver)) {
-      label.index = UNLABELLED;
-      label.counter = 0;
+    if (receiver === ALL_RECEIVERS || receiver === this.#host.nodeId || this.#host.isPeer(receiver)) {
+      label.kind = "labelled";
+    } else {
+      label.kind = receiver < 0 ? "unencrypted" : "unlabelled";
+      label.receiver = label.index = label.counter = 0;
     }
     return opened;
   }
@@ -99,26 +106,19 @@ export class ReplayGuard {
     return this.#host.envelope.carriesLabels === true;
   }
 
-  /** Whether the opened packet has a label. */
-  get isLabelled(): boolean {
-    return this.#opened.index !== UNLABELLED;
+  /** Whether this process has sealed a packet. */
+  isOwn({ kind, index }: ReceivedLabel): boolean {
+    return kind === "labelled" && index === this.#own.index;
   }
 
-  /** Whether this process has sealed the opened packet. */
-  get isOwn(): boolean {
-    return this.#opened.index === this.#own.index;
+  /** Whether a packet was sealed for another node. */
+  isMisdirected({ receiver }: ReceivedLabel): boolean {
+    return receiver !== ALL_RECEIVERS && receiver !== this.#host.nodeId;
   }
 
-  /** Whether the opened packet was sealed for another node. */
-  get isMisdirected(): boolean {
-    const { receiver } = this.#opened;
-    return this.isLabelled && receiver !== ALL_RECEIVERS && receiver !== this.#host.nodeId;
-  }
-
-  /** The node whose proven process has sealed the opened packet, or `likelyId` if there is none. */
-  senderOr(likelyId: number): number {
-    const { index } = this.#opened;
-    if (index === UNLABELLED || this.#peers.get(likelyId)?.proven?.index === index) return likelyId;
+  /** The node whose proven process has sealed a packet, or `likelyId` if there is none. */
+  senderOr({ kind, index }: ReceivedLabel, likelyId: number): number {
+    if (kind !== "labelled" || this.#peers.get(likelyId)?.proven?.index === index) return likelyId;
     for (const [nodeId, peer] of this.#peers) if (peer.proven?.index === index) return nodeId;
     return likelyId;
   }
@@ -134,13 +134,12 @@ export class ReplayGuard {
   }
 
   /**
-   * Judges and records the opened packet. Call it once for each.
+   * Judges and records a packet. Call it once for each.
    * @param lane packets of different lanes may overtake each other by any number
    */
-  judge(sender: number, lane: number): Verdict {
-    const { receiver, index, counter } = this.#opened;
-    if (receiver === NO_CIPHER) return "fresh";
-    return this.isMisdirected ? "misdirected" : this.#peer(sender).take(index, counter, lane);
+  judge(label: ReceivedLabel, sender: number, lane: number): Verdict {
+    if (label.kind === "unencrypted") return "fresh";
+    return this.isMisdirected(label) ? "misdirected" : this.#peer(sender).take(label, lane);
   }
 
   /** Refuses from now on the messages that have not arrived although a later packet of their sender has. */
@@ -153,36 +152,35 @@ export class ReplayGuard {
     for (const [nodeId, peer] of this.#peers) if (!nodeIds.includes(nodeId)) peer.doubt();
   }
 
-  /** Whether the opened packet, which was judged "unproven", is later than all of its process on this lane so far. */
-  isLatest(sender: number, lane: number): boolean {
-    return this.#peer(sender).isLatest(this.#opened.index, this.#opened.counter, lane);
+  /** Records a packet that was judged "unproven". Returns whether it is later than all of its process on this lane. */
+  takeIfLatest(label: ReceivedLabel, sender: number, lane: number): boolean {
+    return this.#peer(sender).takeIfLatest(label, lane);
   }
 
-  /** Whether a refused packet may cause a challenge now. */
-  mayChallenge(nodeId: number, nowMs: number): boolean {
-    return this.#peer(nodeId).mayChallenge(nowMs);
+  /** Limits the rate of the challenges that refused packets cause. Send one if it returns true. */
+  takeChallengeAllowance(nodeId: number, nowMs: number): boolean {
+    return this.#peer(nodeId).takeChallengeAllowance(nowMs);
   }
 
-  /** The `NONCE_BYTES` that a challenge carries and its answer repeats. Do not modify them. */
-  nonce(nodeId: number, nowMs: number): Uint8Array {
-    return this.#peer(nodeId).nonce(nowMs);
+  /** Returns the `NONCE_BYTES` that a challenge carries and its answer repeats. Do not modify them. */
+  issueNonce(nodeId: number, nowMs: number): Uint8Array {
+    return this.#peer(nodeId).issueNonce(nowMs);
   }
 
-  /** Whether to answer the opened challenge, which was judged "unproven". */
-  mayAnswer(sender: number, lane: number, nowMs: number): boolean {
-    return this.#peer(sender).mayAnswer(this.#opened.index, this.#opened.counter, lane, nowMs);
+  /** Limits the rate of the answers to challenges that were judged "unproven". Send one if it returns true. */
+  takeAnswerAllowance(label: ReceivedLabel, sender: number, lane: number, nowMs: number): boolean {
+    return this.#peer(sender).takeAnswerAllowance(label, lane, nowMs);
   }
 
-  /** Takes the opened answer as proof of its process, if it is one. Call it before `judge`. */
-  prove(sender: number, nonce: Uint8Array, nowMs: number): Proof | null {
-    const { receiver, index, counter } = this.#opened;
-    if (receiver === NO_CIPHER || this.isMisdirected) return null;
-    return this.#peer(sender).prove(index, counter, nonce, nowMs);
+  /** Takes an answer as proof of its process, if it is one. Only then can the answer itself be judged "fresh". */
+  prove(label: ReceivedLabel, sender: number, nonce: Uint8Array, nowMs: number): Proof | null {
+    if (label.kind === "unencrypted" || this.isMisdirected(label)) return null;
+    return this.#peer(sender).prove(label, nonce, nowMs);
   }
 
-  /** Whether the opened answer belongs to a recent challenge of this process. Without a cipher, every answer does. */
-  isAnswer(sender: number, nonce: Uint8Array, nowMs: number): boolean {
-    return this.#opened.receiver === NO_CIPHER || this.#peer(sender).isAnswer(nonce, nowMs);
+  /** Whether an answer belongs to a recent challenge of this process. Without a cipher, every answer does. */
+  isAnswer(label: ReceivedLabel, sender: number, nonce: Uint8Array, nowMs: number): boolean {
+    return label.kind === "unencrypted" || (this.#peers.get(sender)?.isAnswer(nonce, nowMs) ?? false);
   }
 
   /** The `RECEIPT_BYTES` that tell a node the highest counter that came from it, or null unless it labels its packets. */
@@ -196,12 +194,12 @@ export class ReplayGuard {
   }
 
   /**
-   * Takes the receipt in the opened challenge, whatever its verdict: an old receipt is as true as a new one. If it names
+   * Takes the receipt in a challenge, whatever its verdict: an old receipt is as true as a new one. If it names
    * a packet that this process has not sealed yet, the machine was restored from a snapshot, and a new index is drawn.
    * @returns whether the receipt is about this process, and if so, whether it showed that
    */
-  takeReceipt(view: DataView, at: number): "other" | "current" | "restored" {
-    if (!this.isLabelled || getUint48(view, at) !== this.#own.index) return "other";
+  takeReceipt(label: ReceivedLabel, view: DataView, at: number): "other" | "current" | "restored" {
+    if (label.kind !== "labelled" || getUint48(view, at) !== this.#own.index) return "other";
     if (getUint48(view, at + INDEX_BYTES) <= this.#own.counter) return "current";
     this.#drawIndex();
     // The windows and nonces are those of the snapshot, too.

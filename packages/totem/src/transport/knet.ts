@@ -147,7 +147,8 @@ export class KnetTransport implements Transport {
   }
 
   #receive(packet: ByteSpan, from: number): void {
-    if (this.#receiver === null || this.#discard.takes()) return;
+    this.#discard.packetArrived();
+    if (this.#receiver === null || this.#discard.isActive) return;
     const target = packet.length < HEADER_BYTES ? ALL_NODES : packet.u32(TARGET_NODE_ID_AT);
     if (target !== ALL_NODES && target !== this.#nodeId) return;
     this.#receiver.receive(packet, this.#nameOf(from));

@@ -6,7 +6,8 @@ import { PendingDiscard } from "./packet-receiver.ts";
 async function countDiscarded(discard: PendingDiscard, turns: number): Promise<number> {
   let count = 0;
   for (let turn = 0; turn < turns; turn++) {
-    if (discard.takes()) count++;
+    discard.packetArrived();
+    if (discard.isActive) count++;
     await nextTurn();
   }
   return count;

@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { isOpenFailure, openFailureReason } from "@corosync/crypto/internal";
+import { isOpenFailure, openFailureReason, ReceivedLabel } from "@corosync/crypto/internal";
 import { HEADER_BYTES, NODE_ID_AT } from "../wire/header.ts";
 import { FRAME_BYTES_MAX } from "../wire/mcast.ts";
 import { decodeOutOfBand } from "../wire/out-of-band.ts";
@@ -18,6 +18,7 @@ const REMOVED_MAX = 1024;
 export class PacketReceiver {
   readonly #span = new ByteSpan(new Uint8Array(0));
   readonly #opened: ByteSpan | null;
+  readonly #label = new ReceivedLabel();
   #blocked: readonly number[] = [];
   readonly #removed = new Set<string>();
   /** The last address of each former member. */
@@ -115,7 +116,7 @@ export class PacketReceiver {
       this.#pass(receiver, this.#span, from, reachesRing);
       return;
     }
-    const openedLength = this.#filter.guard.open(bytes, offset, length, this.#opened.bytes, 0);
+    const openedLength = this.#filter.guard.open(bytes, offset, length, this.#opened.bytes, 0, this.#label);
     if (isOpenFailure(openedLength)) {
       const reason = openFailureReason(openedLength, bytes, offset, length);
       this.#onRefused?.(from, reason);
@@ -129,7 +130,7 @@ export class PacketReceiver {
   #pass(receiver: TransportReceiver, packet: ByteSpan, from: string, reachesRing: boolean): void {
     const mayBeUnheard = this.#unheardNodes.size > 0 && packet.length >= HEADER_BYTES;
     if (mayBeUnheard && this.#unheardNodes.get(packet.u32(NODE_ID_AT)) === from) return;
-    if (this.#filter?.admits(packet, from) === false) return;
+    if (this.#filter?.judge(packet, this.#label, from) === "drop") return;
     if (reachesRing || decodeOutOfBand(packet) !== null) receiver.receive(packet, from);
   }
 }
@@ -161,9 +162,12 @@ export class PendingDiscard {
   }
 
   /** Whether a packet that comes in now is to be thrown away. */
-  takes(): boolean {
-    this.#quiet = 0;
+  get isActive(): boolean {
     return this.#turnsLeft > 0;
+  }
+
+  packetArrived(): void {
+    this.#quiet = 0;
   }
 
   #nextTurn(): void {

@@ -1,8 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import { Authkey, createEnvelope, fillSystemRandom } from "@corosync/crypto";
-import { ALL_RECEIVERS } from "@corosync/crypto/internal";
+import { ALL_RECEIVERS, ReceivedLabel } from "@corosync/crypto/internal";
 import { describe, expect, it } from "vitest";
-import { decodeChallenge, encodeChallenge } from "../wire/challenge.ts";
 import { HEADER_BYTES, PacketType, writeHeader } from "../wire/header.ts";
 import { encodeOutOfBand } from "../wire/out-of-band.ts";
 import { ReplayFilter } from "./replay-filter.ts";
@@ -71,8 +70,9 @@ class Network {
   admits(to: number, sealed: Uint8Array, from = 1): boolean {
     const filter = this.filters.get(to)!;
     const opened = new ByteSpan(new Uint8Array(200));
-    opened.length = filter.guard.open(sealed, 0, sealed.length, opened.bytes, 0);
-    return filter.admits(opened, `10.0.0.${from}`);
+    const label = new ReceivedLabel();
+    opened.length = filter.guard.open(sealed, 0, sealed.length, opened.bytes, 0, label);
+    return filter.judge(opened, label, `10.0.0.${from}`) === "pass";
   }
 
   /** Returns how many packets node 2 has admitted in each step, until the network is empty. */
@@ -184,23 +184,7 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
     expect(network.events).toContain("1 has restarted");
   });
 
-  it("admits an earlier version of this project only after it has answered an echo", () => {
-    const network = proven();
-    const join = unlabelled(packetOf(PacketType.join, 1));
-    expect(network.admits(2, join)).toBe(false);
-    const echo = network.inTransit.at(-1)!.sealed;
-    const opened = new ByteSpan(new Uint8Array(200));
-    opened.length = envelope.open(echo, 0, echo.length, opened.bytes, 0);
-    const { kind, nonce } = decodeChallenge(opened)!;
-    const reply = (bytes: Uint8Array) =>
-      network.admits(2, unlabelled(encodeChallenge(1, "echoReply", bytes)));
-    reply(nonce.map((byte) => byte ^ 1));
-    expect([kind, network.admits(2, join)]).toEqual(["echo", false]);
-    reply(nonce);
-    expect(network.admits(2, join)).toBe(true);
-  });
-
-  it("names the remedy when it keeps out an earlier version that answers no echo", () => {
+  it("names the remedy when it keeps out an unlabelled process that has replaced a labelled one", () => {
     const network = proven();
     network.filters.delete(1);
     for (let i = 0; i < 20; i++) {
@@ -208,7 +192,7 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
       network.run();
     }
     expect(network.events.filter((line) => line.startsWith("Node 1"))).toEqual([
-      expect.stringContaining("upgrade it again, or restart the other nodes one at a time"),
+      expect.stringContaining("If it now runs C Corosync, restart the other nodes one at a time"),
     ]);
   });
 

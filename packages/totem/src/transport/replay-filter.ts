@@ -1,7 +1,13 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/codec/internal";
-import { type FillRandom, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
-import { ALL_RECEIVERS, MESSAGE_LANE, ReplayGuard, type Verdict } from "@corosync/crypto/internal";
+import type { FillRandom, PacketEnvelope } from "@corosync/crypto";
+import {
+  ALL_RECEIVERS,
+  MESSAGE_LANE,
+  type ReceivedLabel,
+  ReplayGuard,
+  type Verdict,
+} from "@corosync/crypto/internal";
 import { ReplayReport } from "@corosync/knet/internal";
 import { sendRefusalText } from "../ring/send-refusal.ts";
 import {
@@ -20,7 +26,7 @@ import {
   PacketType,
   TYPE_AT,
 } from "../wire/header.ts";
-import type { Peer, UdpOptions } from "./udp-options.ts";
+import type { Peer } from "./udp-options.ts";
 
 /** For how long a join is sent again to a node that has refused it for lack of proof. */
 const JOIN_REPEAT_MS = 500;
@@ -52,22 +58,6 @@ interface FilterHost {
   log(level: LogLevel, text: string): void;
 }
 
-/** Returns the filter for a transport on real sockets, or null if it has no envelope. */
-export function replayFilter(
-  { nodeId, envelope, log }: UdpOptions,
-  transport: Pick<FilterHost, "peers" | "send" | "sendError" | "sendsToAll" | "restarted">,
-): ReplayFilter | null {
-  if (envelope === null) return null;
-  return new ReplayFilter({
-    ...transport,
-    nodeId,
-    envelope,
-    log,
-    fillRandom: fillSystemRandom,
-    now: () => performance.now(),
-  });
-}
-
 /** Replay protection on udpu and udp, which have no pings: it sends and answers the challenges (spec replay 5). */
 export class ReplayFilter {
   /** Seals and opens all packets. */
@@ -97,37 +87,36 @@ export class ReplayFilter {
     return count >= ONE_WAY_CHALLENGES && this.#host.now() - lastMs < SILENT_MS;
   }
 
-  /** Whether the packet that the guard has just opened is to be passed on. */
-  admits(packet: ByteSpan, from: string): boolean {
+  /** Records a packet that the guard has opened, challenges or answers its sender, and says what to do with it. */
+  judge(packet: ByteSpan, label: ReceivedLabel, from: string): "pass" | "drop" {
     const { guard } = this;
     const type = checkHeader(packet.view, packet.offset, packet.length);
     // The ring only reports these.
-    if (isHeaderFault(type)) return true;
-    const sender = this.#senderOf(packet, type, from);
-    if (sender === this.#host.nodeId) return !guard.isOwn && introduces(packet, sender);
+    if (isHeaderFault(type)) return "pass";
+    const sender = this.#senderOf(packet, label, type, from);
+    if (sender === this.#host.nodeId)
+      return !guard.isOwn(label) && introduces(packet, sender) ? "pass" : "drop";
     const control = type === PacketType.holdCancel ? decodeChallenge(packet) : null;
-    const isForFilter = control?.kind === "challenge" || control?.kind === "answer";
     // These are what the filters of other nodes send to each other.
-    if (control !== null && guard.isMisdirected && this.#host.sendsToAll) return false;
-    const isProof = guard.isLabelled ? control?.kind === "answer" : control?.kind === "echoReply";
-    if (control !== null && isProof) this.#takeProof(sender, control.nonce);
-    const verdict = guard.judge(sender, MESSAGE_LANE);
+    if (control !== null && guard.isMisdirected(label) && this.#host.sendsToAll) return "drop";
+    if (control?.kind === "answer" && label.kind === "labelled")
+      this.#takeProof(label, sender, control.nonce);
+    const verdict = guard.judge(label, sender, MESSAGE_LANE);
     if (control?.kind === "challenge" && verdict !== "misdirected")
-      this.#answer(sender, from, packet, control.nonce, verdict);
+      this.#answer(label, sender, from, packet, control.nonce, verdict);
     if (verdict === "fresh") {
       if (this.#unanswered.size > 0) this.#heard(sender);
-      return !isForFilter;
-    }
-    if (verdict !== "misdirected" && guard.mayChallenge(sender, this.#host.now())) {
+    } else if (verdict !== "misdirected" && guard.takeChallengeAllowance(sender, this.#host.now())) {
       // Any member may retransmit a mcast, so its address says nothing about the node that it names.
       this.#challenge(sender, type === PacketType.mcast ? null : from);
       // A packet that has arrived before is no sign that its sender is still running.
-      if (verdict === "unproven") this.#countUnanswered(sender);
+      if (verdict === "unproven") this.#countUnanswered(label, sender);
     }
-    if (!guard.isEnforced) return !isForFilter;
-    if (verdict === "unproven" && this.#introduces(packet, type, sender, from)) return true;
+    if (verdict === "fresh" || !guard.isEnforced) return control === null ? "pass" : "drop";
+    const isIntroduction = verdict === "unproven" && this.#introduces(packet, type, sender, from);
+    if (isIntroduction && guard.takeIfLatest(label, sender, INTRODUCTION_LANE)) return "pass";
     this.report.refused(sender, verdict, from, this.#host.now());
-    return false;
+    return "drop";
   }
 
   /**
@@ -139,7 +128,7 @@ export class ReplayFilter {
       type === PacketType.join &&
       !this.#host.sendsToAll &&
       !this.#host.peers().some(({ nodeId, address }) => nodeId === sender || address === from);
-    return (isStranger || isAnnouncement(packet)) && this.guard.isLatest(sender, INTRODUCTION_LANE);
+    return isStranger || isAnnouncement(packet);
   }
 
   /**
@@ -153,28 +142,35 @@ export class ReplayFilter {
   }
 
   /** The node that has sealed a packet. A leave message has no id in its header, and a mcast that of its originator. */
-  #senderOf(packet: ByteSpan, type: number, from: string): number {
+  #senderOf(packet: ByteSpan, label: ReceivedLabel, type: number, from: string): number {
     const { guard } = this;
     const hasSystemFrom = type === PacketType.join && packet.length >= HEADER_BYTES + 4;
     const named = packet.u32(hasSystemFrom ? HEADER_BYTES : NODE_ID_AT);
-    if (guard.isLabelled) return guard.senderOr(named);
+    if (label.kind === "labelled") return guard.senderOr(label, named);
     if (type !== PacketType.mcast) return named;
     for (const { nodeId, address } of this.#host.peers())
       if (address === from && nodeId !== this.#host.nodeId && !guard.labels(nodeId)) return nodeId;
     return named;
   }
 
-  #takeProof(sender: number, nonce: Uint8Array): void {
-    const proof = this.guard.prove(sender, nonce, this.#host.now());
+  #takeProof(label: ReceivedLabel, sender: number, nonce: Uint8Array): void {
+    const proof = this.guard.prove(label, sender, nonce, this.#host.now());
     if (proof !== null) this.report.proven(sender);
     if (proof === "replaced") this.#host.restarted(sender);
   }
 
-  #answer(sender: number, from: string, challenge: ByteSpan, nonce: Uint8Array, verdict: Verdict): void {
+  #answer(
+    label: ReceivedLabel,
+    sender: number,
+    from: string,
+    challenge: ByteSpan,
+    nonce: Uint8Array,
+    verdict: Verdict,
+  ): void {
     const nowMs = this.#host.now();
-    const receipt = this.guard.takeReceipt(challenge.view, challenge.offset + RECEIPT_AT);
+    const receipt = this.guard.takeReceipt(label, challenge.view, challenge.offset + RECEIPT_AT);
     if (receipt === "restored") this.report.restored(sender);
-    if (verdict !== "fresh" && !this.guard.mayAnswer(sender, MESSAGE_LANE, nowMs)) return;
+    if (verdict !== "fresh" && !this.guard.takeAnswerAllowance(label, sender, MESSAGE_LANE, nowMs)) return;
     this.#sendControl(sender, from, "answer", nonce);
     // The challenger has refused the join, and a node that is alone would send its next packet only after `merge`.
     const join = this.#lastJoin;
@@ -185,14 +181,12 @@ export class ReplayFilter {
 
   #challenge(nodeId: number, from: string | null): void {
     const { guard } = this;
-    const nonce = guard.nonce(nodeId, this.#host.now());
+    const nonce = guard.issueNonce(nodeId, this.#host.now());
     this.#sendControl(nodeId, from, "challenge", nonce, guard.receipt(nodeId));
-    // An earlier version of this project may have replaced the process, and answers only this.
-    if (guard.labels(nodeId)) this.#sendControl(nodeId, from, "echo", nonce);
   }
 
-  /** Counts a challenge that the opened packet has caused, and logs when too many have had no answer. */
-  #countUnanswered(nodeId: number): void {
+  /** Counts a challenge that a packet has caused, and logs when too many have had no answer. */
+  #countUnanswered(label: ReceivedLabel, nodeId: number): void {
     const port = this.#host.peers().find((peer) => peer.nodeId === nodeId)?.port;
     if (port === undefined) return;
     const nowMs = this.#host.now();
@@ -202,10 +196,10 @@ export class ReplayFilter {
     if (count !== ONE_WAY_CHALLENGES) return;
     this.#host.log(
       "warning",
-      this.guard.isLabelled
+      label.kind === "labelled"
         ? (sendRefusalText(nodeId, this.#host.sendError?.(nodeId)) ??
             `Node ${nodeId} reaches this node but does not receive our packets. Check that UDP port ${port} is open there, and that it lists this node.`)
-        : `Node ${nodeId} is kept out: its packets no longer have replay protection, and it answers no challenge. If it now runs an older version, upgrade it again, or restart the other nodes one at a time. Otherwise its old packets are being replayed.`,
+        : `Node ${nodeId} is kept out: its packets no longer have replay protection, and it answers no challenge. If it now runs C Corosync, restart the other nodes one at a time. Otherwise its old packets are being replayed.`,
     );
   }
 

@@ -1,26 +1,17 @@
 import type { RemoteInfo } from "node:dgram";
 import { isIP, isIPv4, isIPv6 } from "node:net";
-import {
-  type AddressBinding,
-  hasLinkScope,
-  isCongested,
-  trafficClassOf,
-  withoutZone,
-} from "@corosync/knet/internal";
+import { hasLinkScope, isCongested, trafficClassOf, withoutZone } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
 import { bindWhenPossible } from "./bind-when-possible.ts";
+import { DatagramTransport } from "./datagram-transport.ts";
 import { type GroupOptions, GroupSockets, SENDER_PORT_BELOW } from "./group-sockets.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
 import { MulticastFirst } from "./multicast-first.ts";
-import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
-import { type ReplayFilter, replayFilter } from "./replay-filter.ts";
-import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
-import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
+import type { Member, OpenTransport, Transport } from "./transport.ts";
 import {
   checkPort,
   DEFAULT_DSCP,
   nextPeers,
-  type Peer,
   PORT_MIN,
   refuseMemberPorts,
   type SocketSettings,
@@ -88,47 +79,24 @@ function isMulticastAddress(address: string): boolean {
 
 /**
  * Multicast or broadcast UDP (spec totem 15.2): packets for all members are sent once to a group, and tokens go to the
- * successor's own address. Any host of the group is heard, configured or not, as in C.
+ * successor's own address. Any host of the group is heard, configured or not, as in C. A blocked node still receives
+ * this node's multicasts, so it must block this node too.
  */
-class UdpTransport implements Transport {
-  readonly port: number;
-  readonly packetBytes: number;
-  readonly replays: Transport["replays"];
-  readonly #filter: ReplayFilter | null;
-  readonly #packets: PacketReceiver;
-  readonly #seal: PacketSeal;
+class UdpTransport extends DatagramTransport<GroupSockets> implements Transport {
   readonly #interfaceWatch: InterfaceWatch;
-  readonly #discard = new PendingDiscard();
   readonly #multicastFirst: MulticastFirst;
   readonly #options: GroupOptions;
-  /** Null while it is being opened, and after `close`. */
-  #binding: AddressBinding<GroupSockets> | null = null;
-  #peers: readonly Peer[];
   /** The result of the latest control packet to the group. */
   #sendError: string | null = null;
-  #blocked: readonly number[] = [];
 
   private constructor(options: GroupOptions) {
-    this.#peers = options.peers;
+    super(options, { sendsToAll: true, blocksRemoved: true });
     this.#options = options;
     const { bindAddress, log } = options;
-    this.port = options.port;
-    this.packetBytes = options.packetBytes;
-    this.#filter = replayFilter(options, {
-      peers: () => this.#peers,
-      // The group also reaches a node that is not listed, and the address that a packet came from may be forged.
-      send: (_nodeId, sealed) => this.#sockets?.sender.send(sealed, this.port, this.#sockets.groupAddress),
-      sendError: () => this.sendError(),
-      sendsToAll: true,
-      restarted: (nodeId) => this.#packets.receiver?.suspect(nodeId, "restarted"),
-    });
-    this.replays = this.#filter?.report;
-    this.#packets = new PacketReceiver(options.peers, this.#filter, true, options.onRefused);
-    this.#seal = packetSeal(this.#filter?.guard ?? null, options.batchPackets, options.packetBytes);
-    const sent = (ok: boolean) => this.#packets.receiver?.multicastSent(ok);
-    this.#interfaceWatch = new InterfaceWatch(bindAddress, log, sent, () => this.#sockets?.refresh());
+    const sent = (ok: boolean) => this.packets.receiver?.multicastSent(ok);
+    this.#interfaceWatch = new InterfaceWatch(bindAddress, log, sent, () => this.sockets?.refresh());
     this.#multicastFirst = new MulticastFirst((token, from) =>
-      this.#packets.take(token, 0, token.length, withoutZone(from.address)),
+      this.packets.take(token, 0, token.length, withoutZone(from.address)),
     );
   }
 
@@ -145,15 +113,10 @@ class UdpTransport implements Transport {
     return sockets;
   }
 
-  /** Null while the address cannot be bound, and after `close`. */
-  get #sockets(): GroupSockets | null {
-    return this.#binding?.sockets ?? null;
-  }
-
   /** Binds the sockets and joins the group. @throws the system's error when that is not possible */
   static async open(options: GroupOptions): Promise<UdpTransport> {
     const transport = new UdpTransport(options);
-    transport.#binding = await bindWhenPossible(options, {
+    transport.binding = await bindWhenPossible(options, {
       open: () => transport.#openSockets(),
       needsZone: hasLinkScope(options.group),
     });
@@ -167,30 +130,31 @@ class UdpTransport implements Transport {
   }
 
   get congested(): boolean {
-    return this.#sockets !== null && isCongested(this.#sockets.sender);
+    return this.sockets !== null && isCongested(this.sockets.sender);
   }
 
-  start(receiver: TransportReceiver): void {
-    this.#packets.receiver = receiver;
+  /** The group also reaches a node that is not listed, and the address that a packet came from may be forged. */
+  protected sendForFilter(_nodeId: number, sealed: Uint8Array): void {
+    this.sockets?.sender.send(sealed, this.port, this.sockets.groupAddress);
   }
 
   multicast(batch: PacketBatch): void {
-    const sockets = this.#sockets;
+    const sockets = this.sockets;
     if (sockets === null) return;
-    const { bytes, offsets, lengths, count } = this.#seal.sealBatch(batch);
+    const { bytes, offsets, lengths, count } = this.seal.sealBatch(batch);
     for (let i = 0; i < count; i++)
       sockets.sender.send(bytes, offsets[i]!, lengths[i]!, this.port, sockets.groupAddress);
   }
 
   multicastControl(packet: Uint8Array): void {
-    if (this.#sockets === null) return;
-    this.#filter?.multicasts(packet);
-    const bytes = this.#seal.seal(packet, packet.length);
+    if (this.sockets === null) return;
+    this.filter?.multicasts(packet);
+    const bytes = this.seal.seal(packet, packet.length);
     const outcome = this.#interfaceWatch.round(1);
-    this.#sockets.sender.send(
+    this.sockets.sender.send(
       bytes,
       this.port,
-      this.#sockets.groupAddress,
+      this.sockets.groupAddress,
       (error: NodeJS.ErrnoException | null) => {
         this.#sendError = error?.code ?? null;
         outcome(error);
@@ -203,63 +167,31 @@ class UdpTransport implements Transport {
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    const peer = this.#peers.find((one) => one.nodeId === nodeId);
+    const peer = this.peers.find((one) => one.nodeId === nodeId);
     if (peer === undefined || nodeId === this.#options.nodeId) return false;
-    if (this.#sockets === null || this.#blocked.includes(nodeId)) return true;
+    if (this.sockets === null || this.blocked.includes(nodeId)) return true;
     // The caller patches the token next, and the socket may still hold it: send a copy.
-    const bytes = this.#seal.seal(token, length, nodeId);
-    this.#sockets.sender.send(bytes, this.port, this.#sockets.local.zoned(peer.address));
+    const bytes = this.seal.seal(token, length, nodeId);
+    this.sockets.sender.send(bytes, this.port, this.sockets.local.zoned(peer.address));
     return true;
   }
 
   /** A removed node still receives this node's multicasts. It should stop, or remove this node too. */
   async setMemberList(members: readonly Member[]): Promise<void> {
-    if (this.#binding === null) return;
+    if (this.binding === null) return;
     refuseMemberPorts(members, "udp");
     const peers = nextPeers(this.#options, members);
-    this.#packets.setPeers(peers);
-    this.#peers = peers;
-  }
-
-  /** Blocked nodes still receive this node's multicasts, so they must block this node too. */
-  block(nodeIds: readonly number[]): void {
-    this.#blocked = nodeIds;
-    this.#packets.block(nodeIds);
-  }
-
-  /** Discards multicasts only, not tokens (spec totem 13.3). */
-  discardPending(): void {
-    this.#discard.start();
-  }
-
-  isOneWay(nodeId: number): boolean {
-    return this.#filter?.isOneWay(nodeId) ?? false;
-  }
-
-  isProven(nodeId: number): boolean {
-    return this.#filter?.guard.isProven(nodeId) ?? false;
-  }
-
-  doubtOthers(members: readonly number[]): void {
-    this.#filter?.guard.doubtOthers(members);
-  }
-
-  dropOvertaken(): void {
-    this.#filter?.guard.dropOvertaken();
-  }
-
-  async close(): Promise<void> {
-    const binding = this.#binding;
-    this.#binding = null;
-    this.#packets.close();
-    await binding?.close();
+    this.packets.setPeers(peers);
+    this.peers = peers;
   }
 
   #groupDatagram(bytes: Buffer, from: RemoteInfo): void {
     this.#multicastFirst.multicastArrived();
-    if (this.#discard.takes()) return;
+    // Only multicasts are discarded, not tokens (spec totem 13.3).
+    this.discard.packetArrived();
+    if (this.discard.isActive) return;
     const address = withoutZone(from.address);
     // Broadcasts, and multicasts on the loopback interface, come back whatever IP_MULTICAST_LOOP says.
-    if (address !== this.#options.bindAddress) this.#packets.take(bytes, 0, bytes.length, address);
+    if (address !== this.#options.bindAddress) this.packets.take(bytes, 0, bytes.length, address);
   }
 }

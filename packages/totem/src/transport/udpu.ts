@@ -1,5 +1,4 @@
 import {
-  type AddressBinding,
   type OpenDatagramSocket,
   openPeerSocket,
   type PeerSocket,
@@ -7,10 +6,8 @@ import {
 } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
 import { bindWhenPossible } from "./bind-when-possible.ts";
+import { DatagramTransport } from "./datagram-transport.ts";
 import { InterfaceWatch } from "./interface-watch.ts";
-import { PacketReceiver, PendingDiscard } from "./packet-receiver.ts";
-import { type ReplayFilter, replayFilter } from "./replay-filter.ts";
-import { type PacketSeal, packetSeal } from "./sealed-sender.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport.ts";
 import {
   checkPort,
@@ -78,56 +75,31 @@ interface UdpuOptions extends UdpOptions {
 }
 
 /** Unicast UDP (spec totem 15): every packet is sent separately to each configured member. */
-class UdpuTransport implements Transport {
-  readonly port: number;
-  readonly packetBytes: number;
-  readonly replays: Transport["replays"];
-  readonly #filter: ReplayFilter | null;
-  readonly #packets: PacketReceiver;
-  readonly #seal: PacketSeal;
+class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
   readonly #interfaceWatch: InterfaceWatch;
-  readonly #discard = new PendingDiscard();
-  /** Null while it is being opened, and after `close`. */
-  #binding: AddressBinding<PeerSocket> | null = null;
-  #blocked: readonly number[] = [];
   /** The ids of the other members that are not blocked. */
   #recipients: readonly number[] = [];
   /** The result of the latest control packet to each member. */
   readonly #sendErrors = new Map<number, string | undefined>();
   #members: readonly Member[];
-  #peers: readonly Peer[];
   #listedAddresses: ReadonlySet<string>;
   readonly #options: UdpuOptions;
 
   private constructor(options: UdpuOptions) {
+    super(options, { sendsToAll: false, blocksRemoved: !options.hearsAll });
     this.#options = options;
     const { peers, bindAddress, log } = options;
-    this.port = options.defaultPort;
-    this.packetBytes = options.packetBytes;
     this.#members = options.members;
-    this.#peers = peers;
     this.#listedAddresses = addressesOf(peers);
-    this.#filter = replayFilter(options, {
-      peers: () => this.#peers,
-      send: (nodeId, sealed) => {
-        if (!this.#blocked.includes(nodeId)) this.#socket?.send(nodeId, sealed);
-      },
-      sendError: (nodeId) => this.sendError(nodeId),
-      sendsToAll: false,
-      restarted: (nodeId) => this.#packets.receiver?.suspect(nodeId, "restarted"),
-    });
-    this.replays = this.#filter?.report;
-    this.#packets = new PacketReceiver(peers, this.#filter, !options.hearsAll, options.onRefused);
-    this.#seal = packetSeal(this.#filter?.guard ?? null, options.batchPackets, options.packetBytes);
     this.#interfaceWatch = new InterfaceWatch(bindAddress, log, (ok) =>
-      this.#packets.receiver?.multicastSent(ok),
+      this.packets.receiver?.multicastSent(ok),
     );
   }
 
   /** Binds the sockets. @throws the system's error when the address or port cannot be bound */
   static async open(options: UdpuOptions): Promise<UdpuTransport> {
     const transport = new UdpuTransport(options);
-    transport.#binding = await bindWhenPossible(options, {
+    transport.binding = await bindWhenPossible(options, {
       open: () => transport.#openSocket(),
       opened: () => {
         transport.#applyPeers().catch((error: Error) => {
@@ -162,31 +134,30 @@ class UdpuTransport implements Transport {
     );
   }
 
-  /** Null while the address cannot be bound, and after `close`. */
-  get #socket(): PeerSocket | null {
-    return this.#binding?.sockets ?? null;
-  }
-
   get congested(): boolean {
-    return this.#socket?.congested ?? false;
+    return this.sockets?.congested ?? false;
   }
 
-  start(receiver: TransportReceiver): void {
-    this.#logPeers("adding new", this.#peers);
-    this.#packets.receiver = receiver;
+  protected sendForFilter(nodeId: number, sealed: Uint8Array): void {
+    if (!this.blocked.includes(nodeId)) this.sockets?.send(nodeId, sealed);
+  }
+
+  override start(receiver: TransportReceiver): void {
+    this.#logPeers("adding new", this.peers);
+    super.start(receiver);
   }
 
   multicast(batch: PacketBatch): void {
-    this.#socket?.multicast(this.#recipients, this.#seal.sealBatch(batch));
+    this.sockets?.multicast(this.#recipients, this.seal.sealBatch(batch));
   }
 
   multicastControl(packet: Uint8Array): void {
-    if (this.#socket === null) return;
-    this.#filter?.multicasts(packet);
-    const bytes = this.#seal.seal(packet, packet.length);
+    if (this.sockets === null) return;
+    this.filter?.multicasts(packet);
+    const bytes = this.seal.seal(packet, packet.length);
     const outcome = this.#interfaceWatch.round(this.#recipients.length);
     for (const nodeId of this.#recipients)
-      this.#socket?.send(nodeId, bytes, (error) => {
+      this.sockets?.send(nodeId, bytes, (error) => {
         this.#sendErrors.set(nodeId, error?.code);
         outcome(error);
       });
@@ -197,70 +168,42 @@ class UdpuTransport implements Transport {
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    if (this.#socket === null) return true;
+    if (this.sockets === null) return true;
     // The caller patches the token next, and the socket may still hold it: send a copy.
-    if (!this.#blocked.includes(nodeId)) this.#socket.send(nodeId, this.#seal.seal(token, length, nodeId));
+    if (!this.blocked.includes(nodeId)) this.sockets.send(nodeId, this.seal.seal(token, length, nodeId));
     return this.#members.some((member) => member.nodeId === nodeId);
   }
 
   async setMemberList(members: readonly Member[]): Promise<void> {
-    if (this.#binding === null) return;
+    if (this.binding === null) return;
     const peers = nextPeers(this.#options, members);
-    this.#logPeers("removing", unlisted(this.#peers, peers));
-    this.#logPeers("adding new", unlisted(peers, this.#peers));
+    this.#logPeers("removing", unlisted(this.peers, peers));
+    this.#logPeers("adding new", unlisted(peers, this.peers));
     this.#members = members;
     this.#sendErrors.clear();
-    this.#peers = peers;
+    this.peers = peers;
     this.#listedAddresses = addressesOf(peers);
-    this.#packets.setPeers(peers);
+    this.packets.setPeers(peers);
     await this.#applyPeers();
   }
 
   async #applyPeers(): Promise<void> {
     this.#chooseRecipients();
-    await this.#socket?.setPeers(new Map(this.#otherPeers().map((peer) => [peer.nodeId, peer])));
+    await this.sockets?.setPeers(new Map(this.#otherPeers().map((peer) => [peer.nodeId, peer])));
   }
 
   #otherPeers(): readonly Peer[] {
-    return this.#peers.filter(({ nodeId }) => nodeId !== this.#options.nodeId);
+    return this.peers.filter(({ nodeId }) => nodeId !== this.#options.nodeId);
   }
 
   #chooseRecipients(): void {
     const others = this.#otherPeers().map(({ nodeId }) => nodeId);
-    this.#recipients = others.filter((nodeId) => !this.#blocked.includes(nodeId));
+    this.#recipients = others.filter((nodeId) => !this.blocked.includes(nodeId));
   }
 
-  block(nodeIds: readonly number[]): void {
-    this.#blocked = nodeIds;
+  override block(nodeIds: readonly number[]): void {
+    super.block(nodeIds);
     this.#chooseRecipients();
-    this.#packets.block(nodeIds);
-  }
-
-  discardPending(): void {
-    this.#discard.start();
-  }
-
-  isOneWay(nodeId: number): boolean {
-    return this.#filter?.isOneWay(nodeId) ?? false;
-  }
-
-  isProven(nodeId: number): boolean {
-    return this.#filter?.guard.isProven(nodeId) ?? false;
-  }
-
-  doubtOthers(members: readonly number[]): void {
-    this.#filter?.guard.doubtOthers(members);
-  }
-
-  dropOvertaken(): void {
-    this.#filter?.guard.dropOvertaken();
-  }
-
-  async close(): Promise<void> {
-    const binding = this.#binding;
-    this.#binding = null;
-    this.#packets.close();
-    await binding?.close();
   }
 
   #logPeers(action: string, peers: readonly Peer[]): void {
@@ -269,16 +212,17 @@ class UdpuTransport implements Transport {
   }
 
   readonly #portUnreachable = (address: string, port: number): void => {
-    const peer = this.#peers.find((one) => one.address === address && one.port === port);
-    if (peer !== undefined && this.#socket !== null) this.#packets.receiver?.suspect(peer.nodeId, "refused");
+    const peer = this.peers.find((one) => one.address === address && one.port === port);
+    if (peer !== undefined && this.sockets !== null) this.packets.receiver?.suspect(peer.nodeId, "refused");
   };
 
   readonly #datagram = (bytes: Uint8Array, offset: number, length: number, from: string): void => {
-    if (this.#discard.takes()) return;
+    this.discard.packetArrived();
+    if (this.discard.isActive) return;
     const isListed = this.#listedAddresses.has(from);
-    if (!isListed) this.#packets.receiver?.unlisted?.(from);
-    if (isListed || this.#options.hearsAll) this.#packets.take(bytes, offset, length, from, isListed);
-    else if (!this.#options.blockUnlistedIps) this.#packets.take(bytes, offset, length, from);
+    if (!isListed) this.packets.receiver?.unlisted?.(from);
+    if (isListed || this.#options.hearsAll) this.packets.take(bytes, offset, length, from, isListed);
+    else if (!this.#options.blockUnlistedIps) this.packets.take(bytes, offset, length, from);
   };
 }
 

@@ -1,17 +1,15 @@
 import type { ByteSpan } from "@corosync/codec";
 import { STAMP_BYTES, withStamp } from "@corosync/codec/internal";
-import { NONCE_BYTES, RECEIPT_BYTES, SHORT_NONCE_BYTES } from "@corosync/crypto/internal";
+import { NONCE_BYTES, RECEIPT_BYTES } from "@corosync/crypto/internal";
 import { decodeOutOfBand, encodeOutOfBand, OUT_OF_BAND_BYTES } from "./out-of-band.ts";
 
 /**
  * The out-of-band datagrams of replay protection on udpu and udp (spec replay 5), by the byte that names their kind and
- * the length of what follows it. The transport handles the first two itself. The others are the channel's.
+ * the length of what follows it. The transport handles them itself.
  */
 const KINDS = {
   challenge: { code: 16, bytes: NONCE_BYTES + RECEIPT_BYTES },
   answer: { code: 17, bytes: NONCE_BYTES },
-  echo: { code: 1, bytes: SHORT_NONCE_BYTES },
-  echoReply: { code: 2, bytes: SHORT_NONCE_BYTES },
 } as const;
 const ANNOUNCEMENT_CODE = 5;
 
@@ -32,7 +30,7 @@ export function encodeChallenge(
   const { code, bytes } = KINDS[kind];
   const datagram = new Uint8Array(1 + bytes);
   datagram[0] = code;
-  datagram.set(nonce.subarray(0, bytes), 1);
+  datagram.set(nonce, 1);
   if (receipt !== null) datagram.set(receipt, 1 + NONCE_BYTES);
   return encodeOutOfBand(sender, withStamp(datagram));
 }
@@ -43,7 +41,7 @@ export function decodeChallenge(packet: ByteSpan): { kind: ChallengeKind; nonce:
   if (code === undefined) return null;
   const kind = (Object.keys(KINDS) as ChallengeKind[]).find((name) => KINDS[name].code === code);
   if (kind === undefined || packet.length < NONCE_AT + KINDS[kind].bytes) return null;
-  return { kind, nonce: packet.subarray(NONCE_AT, NONCE_AT + Math.min(KINDS[kind].bytes, NONCE_BYTES)) };
+  return { kind, nonce: packet.subarray(NONCE_AT, NONCE_AT + NONCE_BYTES) };
 }
 
 /** Whether a packet announces the names and addresses of embedded nodes. */
