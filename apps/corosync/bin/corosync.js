@@ -7,4 +7,4 @@
 // busy. The option, which V8 reads only at startup, makes it collect garbage and compile on the main thread. Without
 // it, the main thread would spin until the other threads have done their part of a collection, and would run
 // unoptimized code for minutes.
-import "../dist/main.js";
+import "../programs/corosync.js";

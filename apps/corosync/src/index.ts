@@ -1,7 +1,4 @@
 import { fileURLToPath } from "node:url";
 
-export type { Starter } from "./process/background.ts";
-export { runDaemon } from "./run-daemon.ts";
-
 /** The daemon's program, to be run by itself or with node: `node ENTRY -f -c corosync.conf`. */
 export const daemonEntryPath: string = fileURLToPath(new URL("../bin/corosync.js", import.meta.url));

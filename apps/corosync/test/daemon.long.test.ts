@@ -225,6 +225,13 @@ describe("the running daemon", () => {
     expect(existsSync(sandbox.pidPath)).toBe(true);
   });
 
+  it("names the TypeScript sources in its log when Node reads source maps", async () => {
+    sandbox.configure({ logging: "fileline: on" });
+    const daemon = start(["-f", ...sandbox.args], { NODE_OPTIONS: "--enable-source-maps" });
+    await daemon.logged(READY);
+    expect(daemon.errors.text).toMatch(new RegExp(`\\.ts:\\d+ ${READY}`));
+  });
+
   it("writes JSON when asked", async () => {
     sandbox.configure({ logging: "json: yes" });
     const daemon = start(["-f", ...sandbox.args]);

@@ -168,7 +168,7 @@ describe("corosync-sam run", () => {
 });
 
 describe("corosync-sam as a process", () => {
-  const MAIN = fileURLToPath(new URL("../dist/sam/main.js", import.meta.url));
+  const MAIN = fileURLToPath(new URL("../bin/corosync-sam.cjs", import.meta.url));
 
   it("keeps supervising when its output is closed", async () => {
     const args = [MAIN, "run", "-d", "0", "-n", "3", ...shell(`echo up >> ${folder}/starts; exit 4`)];

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { LabProcess } from "@corosync/lab-process";
 
-const DAEMON = fileURLToPath(new URL("../../corosync/dist/main.js", import.meta.url));
+const DAEMON = fileURLToPath(new URL("../../corosync/bin/corosync.js", import.meta.url));
 const READY = "Completed service synchronization, ready to provide service.";
 
 /** One daemon of a pair, as a process that can be started and stopped. */

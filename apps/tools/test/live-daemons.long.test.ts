@@ -29,8 +29,7 @@ afterAll(() => Promise.all([first.remove(), second.remove()]));
 
 const logFile = () => join(first.socketDirectory, "corosync.log");
 
-const programPath = (name: string) =>
-  fileURLToPath(new URL(`../dist/${name.replace("corosync-", "")}/main.js`, import.meta.url));
+const programPath = (name: string) => fileURLToPath(new URL(`../bin/${name}.cjs`, import.meta.url));
 
 interface Outcome {
   readonly code: number | null;

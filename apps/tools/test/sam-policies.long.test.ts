@@ -45,7 +45,7 @@ const STATES: Readonly<Record<string, string>> = {
 /** The health check interval is generous, because many programs start at once here. */
 const INTERVAL_MS = 3_000;
 
-const TOOL = fileURLToPath(new URL("../dist/sam/main.js", import.meta.url));
+const TOOL = fileURLToPath(new URL("../bin/corosync-sam.cjs", import.meta.url));
 
 let folder = "";
 let node: PairedDaemon;

@@ -49,7 +49,7 @@ describe("the schema of what the tools print with --json", () => {
 
   it("accepts the findings of corosync -t", () => {
     // This test file serves as a configuration that is wrong.
-    const command = [join(BIN, "../../corosync/dist/main.js"), "-t", "--json", "-c", import.meta.filename];
+    const command = [join(BIN, "../../corosync/bin/corosync.js"), "-t", "--json", "-c", import.meta.filename];
     const { stdout } = spawnSync(process.execPath, command, { encoding: "utf8", timeout: 20_000 });
     checkLine("corosync", stdout);
     expect(JSON.parse(stdout).findings).not.toEqual([]);

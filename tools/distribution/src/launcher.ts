@@ -2,12 +2,7 @@
  * The first lines of a program, which start Node. They are `#!/usr/bin/env node`, or, where Node needs an option,
  * `#!/usr/bin/env sh` and a JavaScript comment that the shell runs.
  */
-const LAUNCHER = /^#!\/usr\/bin\/env (?:node|sh\n(?<command>\/\/.*; exec node(?<option> \S+) "\$0" "\$@"))$/m;
-
-/** Returns the comment with which the shell starts Node for a program, or "" if it has none. */
-export function shellCommandOf(program: string): string {
-  return LAUNCHER.exec(program)?.groups?.["command"] ?? "";
-}
+const LAUNCHER = /^#!\/usr\/bin\/env (?:node|sh\n\/\/.*; exec node(?<option> \S+) "\$0" "\$@")$/m;
 
 /**
  * Makes a program start the given Node directly. Without `env`, the shebang line has room for the option.

@@ -1,17 +1,18 @@
 import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
-import { join, relative } from "node:path";
-import { bundle } from "./bundle.ts";
+import { join, normalize } from "node:path";
+import { build } from "rolldown";
 import { copyReadme } from "./copy-readme.ts";
 import { copyrightText } from "./copyright.ts";
 import { type ClosurePackage, packageClosure } from "./package-closure.ts";
 
 /** The name under which daemon and tools are published together. */
 const PACKAGE_NAME = "corosync";
-const DAEMON = "@corosync/daemon";
-const TOOLS = "@corosync/tools";
-/** The folders to copy unchanged from the tools' package, which is already bundled. */
-const TOOL_FOLDERS = ["bin", "programs", "dist/page"];
+/** The packages with programs, and the folders to copy from each. The build has bundled them. */
+const PROGRAM_FOLDERS = new Map([
+  ["@corosync/daemon", ["bin", "programs"]],
+  ["@corosync/tools", ["bin", "programs", "dist/page"]],
+]);
 /** Packages that no code imports: the daemon loads them when a `service` section of corosync.conf names them. */
 const SERVICE_PACKAGES = ["@corosync/lock"];
 
@@ -40,14 +41,13 @@ export async function layOutNpmPackage(
 ): Promise<NpmPackage> {
   rmSync(folder, { recursive: true, force: true });
   mkdirSync(folder, { recursive: true });
-  const packages = packageClosure(root, [DAEMON, TOOLS, ...SERVICE_PACKAGES]);
-  const daemon = programsOf(packages, DAEMON);
-  const serviceProcess = join(root, "packages/service/dist/service-main.js");
-  await bundle(new Map([...daemon, ["corosync-service", serviceProcess]]), join(folder, "dist"));
-  const tools = join(root, "apps/tools");
-  for (const part of TOOL_FOLDERS) cpSync(join(tools, part), join(folder, part), { recursive: true });
-  const programs = new Map([...daemon.keys()].map((name) => [name, `dist/${name}.js`]));
-  for (const [name, file] of programsOf(packages, TOOLS)) programs.set(name, relative(tools, file));
+  const packages = packageClosure(root, [...PROGRAM_FOLDERS.keys(), ...SERVICE_PACKAGES]);
+  const programs = new Map<string, string>();
+  for (const [name, parts] of PROGRAM_FOLDERS) {
+    const app = packages.find(({ manifest }) => manifest.name === name)!;
+    for (const part of parts) cpSync(join(app.folder, part), join(folder, part), { recursive: true });
+    for (const [program, file] of Object.entries(app.manifest.bin!)) programs.set(program, normalize(file));
+  }
   for (const file of programs.values()) chmodSync(join(folder, file), 0o755);
   for (const service of packages) {
     if (SERVICE_PACKAGES.includes(service.manifest.name))
@@ -73,7 +73,15 @@ export async function layOutNpmPackage(
 }
 
 async function layOutService({ folder, manifest }: ClosurePackage, target: string): Promise<void> {
-  await bundle(new Map([["index", join(folder, "dist/index.js")]]), target);
+  await build({
+    input: join(folder, "dist/index.js"),
+    platform: "node",
+    external: ["koffi"],
+    onLog: (_level, { message }) => {
+      throw new Error(message);
+    },
+    output: { dir: target, chunkFileNames: "[name].js" },
+  });
   cpSync(join(folder, "LICENSE"), join(target, "LICENSE"));
   const { name, version } = manifest;
   const own = { name, version, license: "BSD-3-Clause", type: "module", exports: "./index.js" };
@@ -92,12 +100,6 @@ export function packFolders(folders: readonly string[], destination: string): st
   );
   const reports = JSON.parse(output) as ReadonlyArray<{ readonly filename: string }>;
   return reports.map(({ filename }) => join(destination, filename));
-}
-
-/** Maps the name of each program in a package to its entry file. */
-function programsOf(packages: readonly ClosurePackage[], name: string): Map<string, string> {
-  const { folder, manifest } = packages.find((one) => one.manifest.name === name)!;
-  return new Map(Object.entries(manifest.bin ?? {}).map(([program, file]) => [program, join(folder, file)]));
 }
 
 function manifestText(

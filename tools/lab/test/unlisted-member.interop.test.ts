@@ -1,7 +1,7 @@
-import { resolve } from "node:path";
 import { describe, expect, it } from "vitest";
 import type { InteropCluster, Mix } from "./interop-cluster.ts";
 import { withCluster } from "./interop-cluster.ts";
+import { toolCommand } from "./node-tools.ts";
 
 const CONFIG = { tokenTimeoutMs: 1000, votequorum: true } as const;
 const ALL = [1, 2, 3];
@@ -11,11 +11,7 @@ const ANSWER_MS = 15_000;
 
 /** Runs the tool that belongs to a host's daemon. */
 function tool(cluster: InteropCluster, number: number, name: string, ...args: string[]): Promise<string> {
-  const ours = resolve(
-    import.meta.dirname,
-    `../../../apps/tools/dist/${name.replace("corosync-", "")}/main.js`,
-  );
-  const program = cluster.mix[number - 1] === "ts" ? [process.execPath, ours] : [`/usr/sbin/${name}`];
+  const program = toolCommand(cluster.mix[number - 1]!, name);
   return cluster.lab.host(number).run([...program, ...args], { timeoutMs: ANSWER_MS });
 }
 

@@ -1,5 +1,5 @@
 import { spawnSync } from "node:child_process";
-import { runDaemon, type Starter } from "@corosync/daemon";
+import { runDaemon, type Starter } from "@corosync/daemon/internal";
 import { C_DAEMON_FILE } from "@corosync/lab";
 
 /** The result of `corosync -t` for one file. */
