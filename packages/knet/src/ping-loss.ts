@@ -39,7 +39,9 @@ export class PingLoss {
 
   /** The shortest round trip of these pings, which shows the distance and not the load. Infinite if there is none. */
   get minRttMs(): number {
-    return Math.min(...this.#rttMs);
+    let minMs = Number.POSITIVE_INFINITY;
+    for (let i = 0; i < this.#count; i++) minMs = Math.min(minMs, this.#rttMs[i]!);
+    return minMs;
   }
 
   /** Records that the host has answered a ping of `sentMs` on some link. Earlier ones are lost from `dueMs` on. */
