@@ -67,9 +67,10 @@ export function isFalseAccuser(author: number, evidence: Evidence): boolean {
     evidence.state === "operational" && !hasGivenUp && !join.unheard.includes(id);
   const isAlive = (id: number) => observe(id).heardMs > joinsSinceMs || (isAnswering(id) && !mayHaveLeft(id));
   const isHealthy = (id: number) => others.includes(id) && isAlive(id) && !isSuspect(id);
-  return (
-    (hasGivenUp || isSuspect(author)) && join.failed.some(isHealthy) && isMajority(others.length, evidence)
-  );
+  if (!join.failed.some(isHealthy)) return false;
+  if (isSuspect(author)) return isMajority(others.length, evidence);
+  // A node that seems healthy is not given up for a majority that depends on suspects.
+  return hasGivenUp && isMajority(others.filter((id) => !isSuspect(id)).length, evidence);
 }
 
 /**
