@@ -14,10 +14,6 @@ const UNANSWERED_CHECK_MS = 100;
 const UNANSWERED_CHECK_MAX_MS = 1000;
 /** The answer to an older ping of `KnetCore.ping` is too late to count. */
 const REQUESTED_PINGS_KEPT = 3;
-/** A link becomes lossy when it has lost this many of its recent pings. */
-const LOSSY_PINGS = 4;
-/** A lossy link is clean again when it has lost at most this many. */
-const CLEAN_PINGS = 1;
 /** How much round trips vary within a local network. */
 const LOCAL_RTT_MS = 2;
 
@@ -118,15 +114,12 @@ export class Host {
   }
 
   /**
-   * Compares the loss of the links that are up. A link is avoided when it has lost far more than another, and until it
-   * has lost about as little. The gap between the two limits keeps links of similar quality from taking turns. Slower
-   * links do not count: a loss delays a few messages by a few round trips, but a slower link delays all.
+   * Compares the loss of the links that are up. A slower link is no alternative: a loss delays a few messages by a few
+   * round trips, but a slower link delays all.
    * @returns the links that have become lossy or clean
    */
   judgeLoss(nowMs: number, avoids: boolean): readonly Link[] {
-    for (const link of this.links) {
-      if (link !== undefined) link.lossPercent = link.loss.percent(nowMs);
-    }
+    for (const link of this.links) link?.measureLoss(nowMs);
     const measured = this.#connectedLinks.map((link) => ({
       link,
       lost: link.loss.lost(nowMs),
@@ -136,14 +129,9 @@ export class Host {
     for (const { link, lost, rttMs } of measured) {
       const alternatives = measured.filter((other) => isAsFast(other.rttMs, rttMs));
       const leastLost = Math.min(...alternatives.map((other) => other.lost));
-      const isSomewhatWorse = lost > leastLost + CLEAN_PINGS;
-      const isFarWorse = lost >= 2 * leastLost + LOSSY_PINGS;
-      const isWorse = link.isAvoided ? isSomewhatWorse : isFarWorse;
-      link.isAvoided = avoids && isWorse;
-
-      const isLossy = link.isLossy ? lost > CLEAN_PINGS : lost >= LOSSY_PINGS;
-      if (isLossy !== link.isLossy) changed.push(link);
-      link.isLossy = isLossy;
+      const wasLossy = link.isLossy;
+      link.judgeLoss(lost, leastLost, avoids);
+      if (link.isLossy !== wasLossy) changed.push(link);
     }
     return changed;
   }

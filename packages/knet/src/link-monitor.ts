@@ -18,8 +18,6 @@ import type { ReplayReport } from "./replay-report.ts";
 
 /** The time in a ping from a connected socket. It marks the answer, which says nothing about the link's own socket. */
 const CONNECTED_PING_MS = Number.POSITIVE_INFINITY;
-/** The number of a link's failures whose times are kept. */
-const FAILURES_KEPT = 32;
 /** With more hosts than this, they take turns in having their path MTU confirmed. */
 const FEW_HOSTS = 5;
 /** What each further host adds to the wait before a ping is repeated. All hosts repeat theirs to one that is busy. */
@@ -70,7 +68,7 @@ export class LinkMonitor {
       case FrameType.Pong:
         count(rx.pong, frame.length);
         if (frame.timeMs === CONNECTED_PING_MS) {
-          link.acceptsConnected = true;
+          link.connectedPingAnswered();
           break;
         }
         this.#answered.add(host.id);
@@ -151,8 +149,7 @@ export class LinkMonitor {
     const link = host.links[number]!;
     if (this.#environment.sendConnected !== undefined && !link.acceptsConnected) return;
     const isNews = link.connected && !link.isRefused;
-    // The link stays up, because ICMP is not authenticated. The next answer to a ping ends the refusal.
-    link.isRefused = true;
+    link.refused();
     if (isNews) {
       if (host.refuses) excuseSilence(host);
       this.#table.reroute([host]);
@@ -291,8 +288,7 @@ export class LinkMonitor {
   }
 
   #linkDown(link: Link): void {
-    if (!link.down()) return;
-    if (link.failuresMs.push(this.#environment.now()) > FAILURES_KEPT) link.failuresMs.shift();
+    if (!link.down(this.#environment.now())) return;
     this.#environment.log("info", `link: host: ${link.hostId} link: ${link.number} is down`);
     this.#table.reroute([this.#table.hosts.get(link.hostId)!]);
   }

@@ -1,11 +1,17 @@
+import { invariantViolated } from "@corosync/codec";
+import { OneWayWatch } from "./one-way-watch.ts";
 import type { PathMtu } from "./path-mtu.ts";
 import { PingLoss } from "./ping-loss.ts";
 
 /** The interval at which `KnetCore.tick` must be called to check the links. */
 export const TICK_MS = 200;
 
-/** A link is one-way when the host pings us but ignores this many of our pings, or twice as many if it is lossy. */
-const ONE_WAY_PINGS = 8;
+/** The number of a link's failures whose times are kept. */
+const FAILURES_KEPT = 32;
+/** A link becomes lossy when it has lost this many of its recent pings. */
+const LOSSY_PINGS = 4;
+/** A lossy link is clean again when it has lost at most this many. */
+const CLEAN_PINGS = 1;
 
 /** The priority of a link and the settings for monitoring it. They are the same for all hosts (spec knet 4.2). */
 export interface LinkTimes {
@@ -91,6 +97,12 @@ export interface Route {
   readonly hostIds: readonly number[];
 }
 
+/** A link is probing from the host's first answer until enough have come. `answeredMs` is the time of the last one. */
+type LinkState =
+  | { readonly name: "down" }
+  | { readonly name: "probing"; answeredMs: number; answers: number }
+  | { readonly name: "up"; answeredMs: number };
+
 /**
  * One path to one host (spec knet 5). Pings are sent at an interval. Several answers in a row bring the link up, and it
  * goes down when none arrives within the timeout. The timeout is the same from the start. C multiplies it by ten in the
@@ -100,33 +112,22 @@ export class Link {
   readonly counters = new LinkCounters();
   /** The route that reaches only this host. */
   readonly route: Route;
-  connected = false;
-  /** When the link last went down, the oldest first. */
-  readonly failuresMs: number[] = [];
-  /** The mean round-trip time of a ping. */
-  latencyUs = 0;
-  samples = 0;
   readonly loss = new PingLoss();
-  /** The loss of the recent pings in percent, as of the host's last answer. It counts both directions together. */
-  lossPercent = 0;
-  /** Whether the log has named the link as lossy. */
-  isLossy = false;
-  /** Whether the link carries no messages although it is up, because it loses far more than another that is as fast. */
-  isAvoided = false;
-  /** Whether the host has said "port unreachable" here since its last answer. */
-  isRefused = false;
-  /** Whether a ping from the connected socket has been answered, so that no firewall rejects that socket's port. */
-  acceptsConnected = false;
+  readonly #oneWay = new OneWayWatch();
+  readonly #failuresMs: number[] = [];
+  #state: LinkState = { name: "down" };
+  #latencyUs = 0;
+  #samples = 0;
+  #lossPercent = 0;
+  #isLossy = false;
+  #isAvoided = false;
+  #isRefused = false;
+  #acceptsConnected = false;
   #pingedMs = Number.NEGATIVE_INFINITY;
   #unanswered = false;
-  /** The time of the last answer, or -1 if there has been none since the link went down. */
-  #answeredMs = -1;
-  #answers = 0;
-  /** When the ping of the last of these answers was sent. */
+  /** When the last ping was sent whose answer counted towards bringing the link up. */
   #countedMs = Number.NEGATIVE_INFINITY;
-  /** The number of our pings that the host has ignored while pinging us, or -1 while it answers. */
-  #ignoredPings = -1;
-  #oneWay = false;
+  /** When the host last pinged us. */
   #heardMs = Number.NEGATIVE_INFINITY;
 
   constructor(
@@ -140,45 +141,86 @@ export class Link {
     this.route = { link: number, links: [this], hostIds: [hostId] };
   }
 
+  get connected(): boolean {
+    return this.#state.name === "up";
+  }
+
   /** Whether the host has answered recently. The path can be probed only if it has. */
   get answers(): boolean {
-    return this.#answeredMs >= 0;
+    return this.#state.name !== "down";
+  }
+
+  /** When the link last went down, the oldest first. */
+  get failuresMs(): readonly number[] {
+    return this.#failuresMs;
+  }
+
+  /** The mean round-trip time of a ping. */
+  get latencyUs(): number {
+    return this.#latencyUs;
+  }
+
+  /** The loss of the recent pings in percent, as of the host's last answer. It counts both directions together. */
+  get lossPercent(): number {
+    return this.#lossPercent;
+  }
+
+  /** Whether the log has named the link as lossy. */
+  get isLossy(): boolean {
+    return this.#isLossy;
+  }
+
+  /** Whether the link carries no messages although it is up, because it loses far more than another that is as fast. */
+  get isAvoided(): boolean {
+    return this.#isAvoided;
+  }
+
+  /** Whether the host has said "port unreachable" here since its last answer. */
+  get isRefused(): boolean {
+    return this.#isRefused;
+  }
+
+  /** Whether a ping from the connected socket has been answered, so that no firewall rejects that socket's port. */
+  get acceptsConnected(): boolean {
+    return this.#acceptsConnected;
   }
 
   /** Whether the host has pinged us recently but does not hear us. */
   isOneWay(nowMs: number): boolean {
-    return this.#oneWay && this.#isHeard(nowMs);
+    return this.#oneWay.isOneWay && this.#isHeard(nowMs);
   }
 
   #isHeard(nowMs: number): boolean {
     return nowMs - this.#heardMs < 3 * this.times.pingIntervalMs + TICK_MS;
   }
 
-  /**
-   * Records a ping from the host, which should therefore hear our pings too. Returns true at the moment when the link
-   * turns out to be one-way.
-   */
+  /** Records a ping from the host. Returns true at the moment when the link turns out to be one-way. */
   pingReceived(nowMs: number): boolean {
-    // A host that was silent itself may not have been there to answer.
-    if (this.#ignoredPings < 0 || !this.#isHeard(nowMs)) this.#ignoredPings = 0;
+    if (!this.#isHeard(nowMs)) this.#oneWay.excuseSilence();
     this.#heardMs = nowMs;
-    if (this.#oneWay || this.#ignoredPings < ONE_WAY_PINGS * (this.isLossy ? 2 : 1)) return false;
-    this.#oneWay = true;
-    return true;
+    return this.#oneWay.pingReceived(this.#isLossy);
   }
 
   /** Forgets the unanswered pings, because the host had no process that could have answered them. */
   excuseSilence(): void {
-    this.#ignoredPings = -1;
+    this.#oneWay.excuseSilence();
     this.loss.forgetOutage();
   }
 
   /** Records that the host has answered, and returns whether the link counted as one-way until now. */
   pongReceived(): boolean {
-    const wasOneWay = this.#oneWay;
-    this.#oneWay = false;
-    this.#ignoredPings = -1;
+    const wasOneWay = this.#oneWay.isOneWay;
+    this.#oneWay.pongReceived();
     return wasOneWay;
+  }
+
+  connectedPingAnswered(): void {
+    this.#acceptsConnected = true;
+  }
+
+  /** Records "port unreachable". The link stays up, because ICMP is not authenticated. */
+  refused(): void {
+    this.#isRefused = true;
   }
 
   /**
@@ -190,8 +232,8 @@ export class Link {
   isPingDue(nowMs: number, repeatMs: number): boolean {
     const waitedMs = nowMs - this.#pingedMs;
     if (this.#unanswered && waitedMs < Math.min(repeatMs, this.times.pingIntervalMs / 3)) return false;
-    if (!this.connected && this.#answers > 0 && this.counters.ups === 0) return true;
-    if (this.connected && this.#unanswered && waitedMs > (2 * this.latencyUs) / 1000) return true;
+    if (this.#state.name === "probing" && this.#state.answers > 0 && this.counters.ups === 0) return true;
+    if (this.connected && this.#unanswered && waitedMs > (2 * this.#latencyUs) / 1000) return true;
     return waitedMs + TICK_MS > this.times.pingIntervalMs;
   }
 
@@ -200,7 +242,7 @@ export class Link {
     this.#pingedMs = nowMs;
     this.#unanswered = true;
     this.checked(nowMs);
-    if (this.#ignoredPings >= 0) this.#ignoredPings++;
+    this.#oneWay.pingSent();
   }
 
   /** Records an additional ping. Many of these fit into a short pause of the host, so they do not count as ignored. */
@@ -213,33 +255,49 @@ export class Link {
     const latencyMs = nowMs - sentMs;
     // An impossible timestamp comes from an earlier process at this address, or is forged.
     if (!(latencyMs >= 0 && Number.isFinite(latencyMs))) return false;
-    this.#answeredMs = nowMs;
+    if (this.#state.name === "down") this.#state = { name: "probing", answeredMs: nowMs, answers: 0 };
+    const state = this.#state;
+    state.answeredMs = nowMs;
     this.#unanswered = false;
-    this.isRefused = false;
+    this.#isRefused = false;
     this.loss.answered(sentMs, nowMs);
     const { pongTimeoutMs, latencySamples, pongCount, pingIntervalMs } = this.times;
     if (latencyMs > pongTimeoutMs) return false;
     this.#measure(latencyMs * 1000, latencySamples);
-    if (this.connected) return false;
+    if (state.name === "up") return false;
     // After a failure, `pongCount` stands for a time, which additional pings must not shorten.
     const isAdditional = sentMs - this.#countedMs + TICK_MS <= pingIntervalMs;
-    if (isAdditional && this.failuresMs.length > 0) return false;
+    if (isAdditional && this.#failuresMs.length > 0) return false;
     this.#countedMs = sentMs;
-    this.#answers++;
-    return this.#answers > pongCount;
+    state.answers++;
+    return state.answers > pongCount;
   }
 
   #measure(latencyUs: number, latencySamples: number): void {
-    const { counters } = this;
-    this.samples = Math.min(this.samples + 1, latencySamples);
-    this.latencyUs += (latencyUs - this.latencyUs) / this.samples;
-    counters.addLatency(latencyUs, latencySamples);
+    this.#samples = Math.min(this.#samples + 1, latencySamples);
+    this.#latencyUs += (latencyUs - this.#latencyUs) / this.#samples;
+    this.counters.addLatency(latencyUs, latencySamples);
+  }
+
+  measureLoss(nowMs: number): void {
+    this.#lossPercent = this.loss.percent(nowMs);
+  }
+
+  /**
+   * A link is avoided when it has lost far more pings than the best alternative, and until it has lost about as few. The
+   * gap between the two limits keeps links of similar quality from taking turns.
+   */
+  judgeLoss(lost: number, leastLost: number, avoids: boolean): void {
+    const isSomewhatWorse = lost > leastLost + CLEAN_PINGS;
+    const isFarWorse = lost >= 2 * leastLost + LOSSY_PINGS;
+    this.#isAvoided = avoids && (this.#isAvoided ? isSomewhatWorse : isFarWorse);
+    this.#isLossy = this.#isLossy ? lost > CLEAN_PINGS : lost >= LOSSY_PINGS;
   }
 
   /** Whether the host has not answered for too long. */
   isLost(nowMs: number): boolean {
-    const timeoutMs = Math.max(this.times.pongTimeoutMs, 2 * TICK_MS) + (2 * this.latencyUs) / 1000;
-    return this.#answeredMs >= 0 && nowMs - this.#answeredMs >= timeoutMs;
+    const timeoutMs = Math.max(this.times.pongTimeoutMs, 2 * TICK_MS) + (2 * this.#latencyUs) / 1000;
+    return this.#state.name !== "down" && nowMs - this.#state.answeredMs >= timeoutMs;
   }
 
   /**
@@ -247,24 +305,27 @@ export class Link {
    * has been read since then has already restarted it.
    */
   extendTimeouts(pauseMs: number, nowMs: number): void {
-    if (this.#answeredMs >= 0) this.#answeredMs = Math.min(nowMs, this.#answeredMs + pauseMs);
+    const state = this.#state;
+    if (state.name !== "down") state.answeredMs = Math.min(nowMs, state.answeredMs + pauseMs);
   }
 
-  /** Marks the link as up. */
+  /** Marks a link that `answers` as up. */
   up(): void {
-    this.connected = true;
+    if (this.#state.name === "down")
+      invariantViolated(`link ${this.number} to host ${this.hostId} comes up without an answer`);
+    this.#state = { name: "up", answeredMs: this.#state.answeredMs };
     this.counters.ups++;
   }
 
-  /** Marks the link as down and resets the count of answers. Returns whether the link was up. */
-  down(): boolean {
+  /** Marks the link as down, and returns whether it was up. */
+  down(nowMs: number): boolean {
     const wasUp = this.connected;
-    this.connected = false;
-    this.#answeredMs = -1;
-    this.#answers = 0;
+    this.#state = { name: "down" };
     this.mtu.restart();
     this.loss.forgetOutage();
-    if (wasUp) this.counters.downs++;
-    return wasUp;
+    if (!wasUp) return false;
+    this.counters.downs++;
+    if (this.#failuresMs.push(nowMs) > FAILURES_KEPT) this.#failuresMs.shift();
+    return true;
   }
 }

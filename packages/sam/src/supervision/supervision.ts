@@ -1,5 +1,6 @@
 import type { CommandReceiver } from "../protocol/commands.ts";
 import { NO_ERROR } from "../protocol/replies.ts";
+import { Escalation } from "./escalation.ts";
 import {
   type FailureReason,
   type InstanceExit,
@@ -10,7 +11,6 @@ import {
   type SupervisionTimer,
 } from "./supervision-environment.ts";
 
-const SIGKILL = 9;
 const SIGTERM = 15;
 /** Highest number of a signal on Linux. */
 const MAX_SIGNAL = 64;
@@ -24,16 +24,17 @@ const SPAWN_RETRY_MS = 1_000;
  */
 const MAX_HELD_REPLIES = 64;
 
+/** Whether there is a process. Only a plain program waits for quorum before it gets one. */
+type Lifecycle = "betweenInstances" | "awaitingQuorum" | "spawned" | "ended";
+
 /**
- * - idle: not begun
- * - awaitingSpawn: a plain program waits for quorum before it has a process
- * - stopped: the process runs, but its health checks are not started
- * - quorum, publishing: a start waits for quorum, then for cmap
- * - running: health checks run
- * - pause: between two instances
- * - ended
+ * The health checks of the process. A start waits for quorum, and is then "starting" until cmap has confirmed the new
+ * state. A stop is "stopping" for the same reason.
  */
-type Phase = "idle" | "awaitingSpawn" | "stopped" | "quorum" | "publishing" | "running" | "pause" | "ended";
+type Checks = "stopped" | "awaitingQuorum" | "starting" | "running" | "stopping";
+
+/** What the exit of the process leads to. `markFailed` and `terminate` overrule the recovery policy. */
+type OnExit = "applyPolicy" | "fail" | "terminate";
 
 /**
  * The state machine of SAM's parent process, without any I/O (spec services 10.4, 10.5). Its inputs are the commands
@@ -42,19 +43,15 @@ type Phase = "idle" | "awaitingSpawn" | "stopped" | "quorum" | "publishing" | "r
 export class Supervision implements CommandReceiver {
   readonly #settings: SupervisionSettings;
   readonly #environment: SupervisionEnvironment;
-  #phase: Phase = "idle";
+  #lifecycle: Lifecycle = "betweenInstances";
+  #checks: Checks = "stopped";
+  #onExit: OnExit = "applyPolicy";
+  #escalation: Escalation;
   #quorate: boolean;
   #instanceId = 0;
   #restarts = 0;
-  /** Whether the current instance has been warned, so that the next signal is SIGKILL. */
-  #warned = false;
-  /** Whether SIGKILL is pending. The warning sets this, and stopping the health checks clears it. */
-  #killPending = false;
-  #killed = false;
-  #markedFailed = false;
-  #terminating = false;
-  /** Whether the reply to a stop is waiting for cmap. */
-  #stopPublication = false;
+  /** Whether the instance has failed since it last stopped its checks. Signs of life then no longer count. */
+  #hasFailed = false;
   /** The number of the latest state that cmap has to confirm. Confirmations of earlier states are ignored. */
   #publication = 0;
   #heldReplies: number[] = [];
@@ -68,6 +65,7 @@ export class Supervision implements CommandReceiver {
   ) {
     this.#settings = settings;
     this.#environment = environment;
+    this.#escalation = new Escalation(environment, settings.killAfterMs);
     this.#quorate = before.quorate;
     this.#data = before.data ?? new Uint8Array(0);
     this.#warnSignal = before.warnSignal ?? SIGTERM;
@@ -84,7 +82,7 @@ export class Supervision implements CommandReceiver {
 
   /** Whether the health checks of the current instance are running. */
   get running(): boolean {
-    return this.#phase === "running";
+    return this.#checks === "running";
   }
 
   /** Starts the first instance. */
@@ -95,20 +93,19 @@ export class Supervision implements CommandReceiver {
 
   start(): void {
     this.#commandReceived();
-    if (this.#phase !== "stopped" || this.#stopPublication || this.#terminating) return;
-    if (this.#settings.policy.quorum && !this.#quorate) {
-      this.#phase = "quorum";
+    if (this.#lifecycle !== "spawned" || this.#checks !== "stopped" || this.#onExit === "terminate") return;
+    if (this.#lacksQuorum) {
+      this.#checks = "awaitingQuorum";
       this.#environment.publish("waiting for quorum", null);
     } else this.#continueStart();
   }
 
   stop(): void {
     this.#commandReceived();
-    if (this.#phase !== "running") return;
-    this.#phase = "stopped";
-    if (!this.#terminating) this.#clearTimers();
-    this.#killPending = false;
-    this.#stopPublication = this.#settings.policy.cmap;
+    if (this.#checks !== "running") return;
+    this.#checks = this.#settings.policy.cmap ? "stopping" : "stopped";
+    if (this.#onExit !== "terminate") this.#clearTimers();
+    this.#hasFailed = false;
     this.#publishConfirmed("stopped");
   }
 
@@ -131,9 +128,8 @@ export class Supervision implements CommandReceiver {
 
   markFailed(): void {
     this.#environment.touch();
-    if (this.#phase === "ended" || this.#phase === "pause") return;
-    this.#markedFailed = true;
-    this.#warned = true;
+    if (this.#lifecycle !== "spawned" || this.#onExit === "terminate") return;
+    this.#onExit = "fail";
     this.#fail("marked failed");
   }
 
@@ -144,17 +140,16 @@ export class Supervision implements CommandReceiver {
    */
   statePublished(publication: number, error: number): void {
     if (publication !== this.#publication) return;
-    if (this.#phase === "publishing") {
+    if (this.#checks === "starting") {
       if (error === NO_ERROR) this.#run(this.#settings.intervalMs);
-      else this.#phase = "stopped";
-    } else if (this.#stopPublication) {
-      this.#stopPublication = false;
+      else this.#checks = "stopped";
+    } else if (this.#checks === "stopping") {
       // As in C, the instance stays started if cmap refuses the new state.
       if (error !== NO_ERROR) this.#run(this.#settings.intervalMs);
+      else this.#checks = "stopped";
     } else return;
     this.#replyAll(error);
-    if (this.#phase === "running" && this.#settings.policy.quorum && !this.#quorate)
-      this.#fail("quorum lost");
+    if (this.running && this.#lacksQuorum) this.#fail("quorum lost");
   }
 
   /** Called when the partition gains or loses quorum. A lost daemon counts as lost quorum. */
@@ -162,9 +157,9 @@ export class Supervision implements CommandReceiver {
     if (this.#quorate === quorate) return;
     this.#quorate = quorate;
     if (!this.#settings.policy.quorum) return;
-    if (!quorate && this.#phase === "running") this.#fail("quorum lost");
-    else if (quorate && this.#phase === "quorum") this.#continueStart();
-    else if (quorate && this.#phase === "awaitingSpawn") this.#spawn();
+    if (!quorate && this.#checks === "running") this.#fail("quorum lost");
+    else if (quorate && this.#checks === "awaitingQuorum") this.#continueStart();
+    else if (quorate && this.#lifecycle === "awaitingQuorum") this.#spawn();
   }
 
   /** Called when the instance closes its end of the channel but keeps running. */
@@ -176,12 +171,12 @@ export class Supervision implements CommandReceiver {
   /** Called when the process has exited and all its output has been read. */
   exited(exit: InstanceExit): void {
     const { policy, maxRestarts, plain } = this.#settings;
-    const started = this.#started || this.#markedFailed;
+    const started = this.#started;
     this.#forgetInstance();
-    if (this.#phase === "ended") return;
+    if (this.#lifecycle === "ended") return;
     const hasCompleted = plain && exit.code === 0;
-    if (this.#terminating || !started) this.#finish({ failed: false, exit });
-    else if (this.#markedFailed) this.#finish({ failed: true, exit });
+    if (this.#onExit === "fail") this.#finish({ failed: true, exit });
+    else if (this.#onExit === "terminate" || !started) this.#finish({ failed: false, exit });
     else if (policy.recovery === "quit") this.#finish({ failed: !hasCompleted, exit });
     else if (this.#restarts >= maxRestarts) this.#finish({ failed: true, exit });
     else this.#recover();
@@ -195,29 +190,29 @@ export class Supervision implements CommandReceiver {
   spawnFailed(outOfResources: boolean): void {
     this.#forgetInstance();
     const isRestart = this.#restarts > 0;
-    const mayRestart = this.#restarts < this.#settings.maxRestarts && !this.#terminating;
+    const mayRestart = this.#restarts < this.#settings.maxRestarts && this.#onExit !== "terminate";
     if (outOfResources && isRestart && mayRestart) this.#recover(SPAWN_RETRY_MS);
     else this.#finish({ failed: isRestart, exit: null });
   }
 
   timerExpired(timer: SupervisionTimer): void {
     if (timer === "check") this.#fail("missed health check");
-    else if (timer === "kill") this.#kill("warning ignored");
+    else if (timer === "kill") this.#escalation.kill("warning ignored");
     else if (timer === "request") this.#environment.requestCheck();
     else this.#launch();
   }
 
   /** Ends the supervision. The instance gets the signal, and then SIGKILL if it does not exit. */
   terminate(signal: number): void {
-    if (this.#phase === "ended") return;
-    if (this.#terminating) {
+    if (this.#lifecycle === "ended") return;
+    if (this.#onExit === "terminate") {
       // A repeated request must not postpone SIGKILL.
       this.#environment.signal(signal, "shutdown");
       return;
     }
-    this.#terminating = true;
+    this.#onExit = "terminate";
     this.#clearTimers();
-    if (this.#phase === "idle" || this.#phase === "pause" || this.#phase === "awaitingSpawn") {
+    if (this.#lifecycle !== "spawned") {
       this.#finish({ failed: false, exit: null });
       return;
     }
@@ -226,23 +221,23 @@ export class Supervision implements CommandReceiver {
   }
 
   get #started(): boolean {
-    return this.#phase === "running" || this.#phase === "quorum" || this.#phase === "publishing";
+    return this.#checks === "running" || this.#checks === "awaitingQuorum" || this.#checks === "starting";
+  }
+
+  get #lacksQuorum(): boolean {
+    return this.#settings.policy.quorum && !this.#quorate;
   }
 
   #launch(): void {
     this.#instanceId++;
-    this.#warned = false;
-    this.#killPending = false;
-    this.#killed = false;
-    const { plain, policy } = this.#settings;
-    if (plain && policy.quorum && !this.#quorate) {
-      this.#phase = "awaitingSpawn";
+    if (this.#settings.plain && this.#lacksQuorum) {
+      this.#lifecycle = "awaitingQuorum";
       this.#environment.publish("waiting for quorum", null);
     } else this.#spawn();
   }
 
   #spawn(): void {
-    this.#phase = "stopped";
+    this.#lifecycle = "spawned";
     this.#environment.spawn(this.#instanceId);
     if (!this.#settings.plain) return;
     this.#environment.publish("running", null);
@@ -252,7 +247,7 @@ export class Supervision implements CommandReceiver {
 
   #continueStart(): void {
     const { cmap } = this.#settings.policy;
-    if (cmap) this.#phase = "publishing";
+    if (cmap) this.#checks = "starting";
     this.#publishConfirmed("running");
     if (cmap) return;
     this.#run(this.#settings.intervalMs);
@@ -267,7 +262,7 @@ export class Supervision implements CommandReceiver {
   }
 
   #run(firstCheckMs: number): void {
-    this.#phase = "running";
+    this.#checks = "running";
     this.#awaitCheck(firstCheckMs);
   }
 
@@ -278,34 +273,23 @@ export class Supervision implements CommandReceiver {
   }
 
   #awaitCheck(ms: number): void {
-    if (this.#phase !== "running" || this.#killPending || this.#terminating || ms === NO_TIME_LIMIT) return;
+    if (this.#checks !== "running" || this.#hasFailed || this.#onExit === "terminate" || ms === NO_TIME_LIMIT)
+      return;
     this.#environment.setTimer("check", ms);
     if (this.#settings.onDemand) this.#environment.setTimer("request", Math.floor(ms / 2));
   }
 
-  /** Sends the warning first and SIGKILL next, as C does. Here the time between the two is bounded. */
   #fail(reason: FailureReason): void {
-    if (this.#terminating) return;
+    if (this.#onExit === "terminate") return;
     this.#clearTimers();
-    this.#killPending = true;
-    if (this.#warned) {
-      this.#kill(reason);
-      return;
-    }
-    this.#warned = true;
-    this.#environment.signal(this.#warnSignal, reason);
-    this.#environment.setTimer("kill", this.#settings.killAfterMs);
-  }
-
-  #kill(reason: FailureReason): void {
-    if (this.#killed) return;
-    this.#killed = true;
-    this.#environment.signal(SIGKILL, reason);
+    this.#hasFailed = true;
+    if (reason === "marked failed") this.#escalation.kill(reason);
+    else this.#escalation.escalate(this.#warnSignal, reason);
   }
 
   /** Replies in the order of the commands, so a pending start or stop holds back later replies. */
   #reply(error: number): void {
-    if (this.#phase !== "quorum" && this.#phase !== "publishing" && !this.#stopPublication) {
+    if (this.#checks === "stopped" || this.#checks === "running") {
       this.#environment.reply(error);
     } else if (this.#heldReplies.length < MAX_HELD_REPLIES) {
       this.#heldReplies.push(error);
@@ -321,13 +305,15 @@ export class Supervision implements CommandReceiver {
   #forgetInstance(): void {
     this.#clearTimers();
     this.#heldReplies = [];
-    this.#stopPublication = false;
+    this.#checks = "stopped";
+    this.#hasFailed = false;
+    this.#escalation = new Escalation(this.#environment, this.#settings.killAfterMs);
     this.#publication++;
   }
 
   #recover(shortestPauseMs = 0): void {
     this.#restarts++;
-    this.#phase = "pause";
+    this.#lifecycle = "betweenInstances";
     this.#environment.publish("stopped", null);
     const pauseMs = Math.max(shortestPauseMs, this.#settings.restartDelayMs);
     if (pauseMs === 0) this.#launch();
@@ -335,7 +321,7 @@ export class Supervision implements CommandReceiver {
   }
 
   #finish({ failed, exit }: Omit<SupervisionEnd, "restarts">): void {
-    this.#phase = "ended";
+    this.#lifecycle = "ended";
     this.#clearTimers();
     this.#environment.finish({ failed, exit, restarts: this.#restarts });
   }
