@@ -1,3 +1,5 @@
+import { getopt } from "@corosync/codec/internal";
+
 /** The action that the command line asks for (spec config 10.1). */
 export type CommandLine =
   | {
@@ -25,11 +27,10 @@ const USAGE = `usage:
         -v     : Display version, git revision and some useful information about Corosync and exit.
 `;
 
+const SYNTAX = { short: "c:fl:tv", words: ["--help", "--explain", "--json"] };
+
 /**
- * Reads the options as getopt does with "c:fl:tv": options may be bundled (`-ft`), a value may
- * follow its letter directly, other arguments are ignored, `--` ends the options, `-v` acts at once. Our own
- * `--explain` and `--json` ask for a test of the configuration, with or without `-t`.
- *
+ * Reads the options, and ignores other arguments. Our own `--explain` and `--json` imply `-t`.
  * @param args the arguments after the program's own path
  */
 export function parseCommandLine(args: readonly string[]): CommandLine {
@@ -39,35 +40,16 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   let lockPath: string | null = null;
   let report: "explain" | "json" | null = null;
 
-  for (let index = 0; index < args.length; index++) {
-    const arg = args[index]!;
-    if (arg === "--") break;
-    if (arg === "--help") return { kind: "help", text: USAGE };
-    if (arg === "--explain" || arg === "--json") {
-      report = arg === "--json" ? "json" : "explain";
-      testOnly = true;
-      continue;
-    }
-    if (!arg.startsWith("-") || arg === "-") continue;
-    const letters = [...arg.slice(1)];
-    for (let position = 0; position < letters.length; position++) {
-      const letter = letters[position]!;
-      if (letter === "f") foreground = true;
-      else if (letter === "t") testOnly = true;
-      else if (letter === "v") return { kind: "version" };
-      else if (letter === "c" || letter === "l") {
-        const attached = letters.slice(position + 1).join("");
-        const value = attached !== "" ? attached : args[++index];
-        if (value === undefined) return wrong(`option requires an argument -- '${letter}'`);
-        if (letter === "c") configPath = value;
-        else lockPath = value;
-        break;
-      } else return wrong(`invalid option -- '${letter}'`);
-    }
+  for (const { option, argument, error } of getopt("corosync", args, SYNTAX).options) {
+    if (error !== null)
+      return { kind: "wrong", reason: error.replace("corosync: ", ""), text: `${error}\n${USAGE}` };
+    if (option === "v") return { kind: "version" };
+    if (option === "--help") return { kind: "help", text: USAGE };
+    if (option === "f") foreground = true;
+    else if (option === "t") testOnly = true;
+    else if (option === "c") configPath = argument;
+    else if (option === "l") lockPath = argument;
+    else report = option === "--json" ? "json" : "explain";
   }
-  return { kind: "run", foreground, testOnly, configPath, lockPath, report };
-}
-
-function wrong(reason: string): CommandLine {
-  return { kind: "wrong", reason, text: `corosync: ${reason}\n${USAGE}` };
+  return { kind: "run", foreground, testOnly: testOnly || report !== null, configPath, lockPath, report };
 }

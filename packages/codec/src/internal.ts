@@ -9,6 +9,7 @@ export {
   withStamp,
   writeStamp,
 } from "./format-version.ts";
+export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
 export { InvariantError } from "./invariant.ts";
 export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
 export { LogLimiter, type PeerError } from "./log-limiter.ts";

@@ -3,10 +3,9 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { FlightDataError, flightDataText, readFlightData } from "@corosync/blackbox";
 import { levelName } from "@corosync/blackbox/internal";
-import { strerrorWithNumber } from "@corosync/codec/internal";
+import { getopt, type OptionSyntax, strerrorWithNumber } from "@corosync/codec/internal";
 import { processName } from "@corosync/ipc/internal";
 import { isCProgram } from "../c-program.ts";
-import { getopt, type OptionSyntax } from "../getopt.ts";
 import { ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-blackbox";

@@ -1,6 +1,6 @@
 import { type Cluster, CsError } from "@corosync/client";
+import { type FoundOption, getopt, type OptionSyntax } from "@corosync/codec/internal";
 import { attempt } from "../daemon-call.ts";
-import { type FoundOption, getopt, type OptionSyntax } from "../getopt.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { awaitRing } from "./ring-timeout.ts";
 import { readNodes, statusJson, statusLines } from "./status.ts";

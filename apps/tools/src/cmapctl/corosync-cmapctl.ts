@@ -1,7 +1,6 @@
 import { type Cluster, type CmapClient, CsError, type CsErrorName } from "@corosync/client";
-import { strerror } from "@corosync/codec/internal";
+import { getopt, strerror } from "@corosync/codec/internal";
 import { attempt } from "../daemon-call.ts";
-import { getopt } from "../getopt.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { type Action, type CmapctlCommand, readCommand, SYNTAX } from "./options.ts";
 import { settingsIn } from "./settings-file.ts";

@@ -1,7 +1,7 @@
 import { isUtf8 } from "node:buffer";
 import { type Cluster, CsError, type GroupEntry } from "@corosync/client";
+import { type FoundOption, getopt } from "@corosync/codec/internal";
 import { attempt } from "../daemon-call.ts";
-import { type FoundOption, getopt } from "../getopt.ts";
 import { ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-cpgtool";

@@ -1,4 +1,4 @@
-import { getopt } from "../getopt.ts";
+import { getopt } from "@corosync/codec/internal";
 import { ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-quorumtool";

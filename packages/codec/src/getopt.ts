@@ -16,6 +16,11 @@ export interface OptionSyntax {
    */
   readonly short: string;
   readonly long?: readonly LongOption[];
+  /**
+   * Instead of `long`, for a program whose C counterpart has no long options: whole arguments, such as `--help`, that are
+   * options. As with plain getopt, any other `--word` is the invalid option `-`.
+   */
+  readonly words?: readonly string[];
 }
 
 /** One option of a command line, or what is wrong with it. */
@@ -45,7 +50,9 @@ export function getopt(program: string, args: readonly string[], syntax: OptionS
       operands.push(...rest);
       break;
     }
-    if (arg.startsWith("--")) {
+    if (syntax.words?.includes(arg)) {
+      options.push({ option: arg, argument: null, error: null });
+    } else if (arg.startsWith("--") && syntax.words === undefined) {
       options.push(longOption(program, arg.slice(2), rest, syntax.long ?? []));
     } else if (arg.startsWith("-") && arg !== "-") {
       options.push(...shortOptions(program, arg.slice(1), rest, syntax.short));
