@@ -54,10 +54,9 @@ export class LogLimiter {
     record.reason = reason;
     record.atMs = nowMs;
     const { suppressed } = record;
-    if (
-      this.#isFull(record, this.#linesPerSubject, nowMs) ||
-      this.#isFull(this.#all, this.#linesInAll, nowMs)
-    ) {
+    this.#expire(record, nowMs);
+    this.#expire(this.#all, nowMs);
+    if (record.lines >= this.#linesPerSubject || this.#all.lines >= this.#linesInAll) {
       const name = suppressed.has(reason) || suppressed.size < REASONS_MAX ? reason : "other reasons";
       suppressed.set(name, (suppressed.get(name) ?? 0) + 1);
       return null;
@@ -78,9 +77,8 @@ export class LogLimiter {
   }
 
   /** Empties a window that is over. A clock that was set back ends it too, or nothing would be logged for long. */
-  #isFull(window: Window, linesMax: number, nowMs: number): boolean {
+  #expire(window: Window, nowMs: number): void {
     if (nowMs < window.startMs || nowMs - window.startMs >= this.#intervalMs) window.lines = 0;
-    return window.lines >= linesMax;
   }
 
   #add(subject: string): Subject {

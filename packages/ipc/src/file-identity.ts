@@ -9,7 +9,7 @@ const FILE_CLOCK_MS = 20;
 /** No copy of a file has both its inode and its birth time, which is "" if unknown. */
 export type FileIdentity = { readonly inode: string; readonly birth: string };
 
-/** @param hasBirth the result of `hasBirthTimes` */
+/** @param hasBirth the result of `probeBirthTimes` */
 export function fileIdentity(stats: BigIntStats, hasBirth: boolean): FileIdentity {
   return { inode: `${stats.ino}`, birth: `${(hasBirth && stats.birthtimeNs) || ""}` };
 }
@@ -19,8 +19,11 @@ export function isSameFile(one: FileIdentity | undefined, other: FileIdentity | 
   return one.inode === other.inode && (one.birth === other.birth || one.birth === "" || other.birth === "");
 }
 
-/** Where the system call statx is missing or forbidden, Node reports the time of the last change as the birth time. */
-export async function hasBirthTimes(path: string): Promise<boolean> {
+/**
+ * Finds out whether birth times are real, and may touch the file to do so. Where the system call statx is missing or
+ * forbidden, Node reports the time of the last change instead.
+ */
+export async function probeBirthTimes(path: string): Promise<boolean> {
   const { birthtimeNs, ctimeNs } = await stat(path, { bigint: true });
   if (birthtimeNs !== ctimeNs) return true;
   await delay(FILE_CLOCK_MS);

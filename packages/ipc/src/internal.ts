@@ -1,7 +1,7 @@
 // For the other packages of this project. Any release may change these.
 export { replaceFile, replaceFileSync, syncDirectory, writeNewFile } from "./atomic-write.ts";
 export { lockDirectory } from "./directory-lock.ts";
-export { type FileIdentity, fileIdentity, hasBirthTimes, isSameFile } from "./file-identity.ts";
+export { type FileIdentity, fileIdentity, isSameFile, probeBirthTimes } from "./file-identity.ts";
 export { processExists, processName } from "./processes.ts";
 export { type ConnectionCounters, newConnectionCounters } from "./protocol/connection.ts";
 export { CS_OK, type CsErrorName, csErrorCode } from "./protocol/cs-error.ts";

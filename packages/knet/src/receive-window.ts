@@ -33,7 +33,8 @@ export class ReceiveWindow {
    * Whether to pass on a message that came in one piece. The second call for the same number returns false.
    */
   takeMessage(sequence: number): boolean {
-    if (!this.#isNew(sequence, this.#passed)) return false;
+    this.#advanceTo(sequence);
+    if (this.#passed[sequence % WINDOW] !== 0) return false;
     this.#pass(sequence);
     return true;
   }
@@ -49,10 +50,12 @@ export class ReceiveWindow {
     fragment: number,
     payload: Uint8Array,
   ): Uint8Array | null {
-    if (!this.#isNew(sequence, this.#passed)) return null;
+    this.#advanceTo(sequence);
+    if (this.#passed[sequence % WINDOW] !== 0) return null;
     if (!this.#reassembly.has(sequence)) {
+      this.#reassembly.expire(this.#newest);
       // A message that was begun and is no longer there has expired: its other fragments are lost.
-      if (!this.#isNew(sequence, this.#begun)) return null;
+      if (this.#begun[sequence % WINDOW] !== 0) return null;
       this.#begun[sequence % WINDOW] = 1;
     }
     const message = this.#reassembly.add(sequence, fragments, fragment, payload);
@@ -67,7 +70,7 @@ export class ReceiveWindow {
       this.#reassembly.clear();
       this.#newest = sequence;
     }
-    this.#isNew(sequence, this.#passed);
+    this.#advanceTo(sequence);
   }
 
   /** Resets the window when the sender is gone. */
@@ -83,17 +86,17 @@ export class ReceiveWindow {
     this.#passed[sequence % WINDOW] = 1;
   }
 
-  #isNew(sequence: number, messages: Uint8Array): boolean {
+  /** Makes a number the newest one, and clears its slot, unless it is within the window. */
+  #advanceTo(sequence: number): void {
     if (this.#newest === 0) this.#newest = sequence;
     const newest = this.#newest;
     this.#reassembly.expire(newest);
     // The distance behind the newest message. It is taken modulo 65536, so a message that is ahead seems far behind.
     const behind = sequence < newest ? newest - sequence - 1 : (newest - sequence) & 0xffff;
-    if (behind < WINDOW) return messages[sequence % WINDOW] === 0;
+    if (behind < WINDOW) return;
     if (behind <= 0xffff - WINDOW) this.#forgetMessages();
     else this.#forgetBetween((newest + 1) % WINDOW, sequence % WINDOW);
     this.#newest = sequence;
-    return true;
   }
 
   #forgetMessages(): void {

@@ -2,7 +2,7 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { type FileHandle, rename } from "node:fs/promises";
 import { join } from "node:path";
-import { fileIdentity, hasBirthTimes, isSameFile, replaceFile } from "@corosync/ipc/internal";
+import { fileIdentity, isSameFile, probeBirthTimes, replaceFile } from "@corosync/ipc/internal";
 import type { ServiceStorage } from "@corosync/service";
 import { readSnapshotFile, readSnapshotHeader, writeSnapshotFile } from "./snapshot-file.ts";
 import type { StateDirectory } from "./state-directory.ts";
@@ -24,7 +24,7 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
   };
   let hasBirth: boolean | undefined;
   const withIdentity = (text: string) => async (file: FileHandle) => {
-    hasBirth ??= await hasBirthTimes(`${path}.new`);
+    hasBirth ??= await probeBirthTimes(`${path}.new`);
     const { inode, birth } = fileIdentity(await file.stat({ bigint: true }), hasBirth);
     await file.writeFile(`${inode} ${birth}\n${text}`);
   };

@@ -258,7 +258,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     const reader = this.#reader;
     while (reader.peek()) {
       if (this.#deferred) return "waiting";
-      if (this.#throttle.holds(this.#output.pendingBytes)) return "waiting";
+      if (this.#throttle.holdIfBacklogged(this.#output.pendingBytes)) return "waiting";
       if (this.#requestsLeft <= 0 || this.#bytesLeft <= 0) return "more";
       const request = reader.body;
       this.#checkRequest(reader.type, request);

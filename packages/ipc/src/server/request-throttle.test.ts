@@ -28,34 +28,34 @@ function throttled() {
 
 it("delays requests while a reading client's queue exceeds the limit", () => {
   const { throttle, expire, releases } = throttled();
-  expect(throttle.holds(LIMIT_BYTES)).toBe(false);
+  expect(throttle.holdIfBacklogged(LIMIT_BYTES)).toBe(false);
   for (let i = 0; i < 3; i++) {
-    expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
+    expect(throttle.holdIfBacklogged(LIMIT_BYTES + 1)).toBe(true);
     throttle.taken();
     expect(releases()).toBe(i + 1);
-    expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
+    expect(throttle.holdIfBacklogged(LIMIT_BYTES + 1)).toBe(true);
     expire();
     expect(releases()).toBe(i + 1);
   }
   throttle.taken();
-  expect(throttle.holds(LIMIT_BYTES)).toBe(false);
+  expect(throttle.holdIfBacklogged(LIMIT_BYTES)).toBe(false);
 });
 
 it("stops delaying a client that has not read for a second, until it reads again", () => {
   const { throttle, expire, releases } = throttled();
-  expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
+  expect(throttle.holdIfBacklogged(LIMIT_BYTES + 1)).toBe(true);
   expire();
   expect(releases()).toBe(1);
-  expect(throttle.holds(LIMIT_BYTES + 50)).toBe(false);
+  expect(throttle.holdIfBacklogged(LIMIT_BYTES + 50)).toBe(false);
   throttle.taken();
-  expect(throttle.holds(LIMIT_BYTES + 1)).toBe(true);
+  expect(throttle.holdIfBacklogged(LIMIT_BYTES + 1)).toBe(true);
 });
 
 it("has no timer while nothing is delayed, or after the client disconnects", () => {
   const { throttle, hasTimer } = throttled();
-  throttle.holds(LIMIT_BYTES);
+  throttle.holdIfBacklogged(LIMIT_BYTES);
   expect(hasTimer()).toBe(false);
-  throttle.holds(LIMIT_BYTES + 1);
+  throttle.holdIfBacklogged(LIMIT_BYTES + 1);
   expect(hasTimer()).toBe(true);
   throttle.end();
   expect(hasTimer()).toBe(false);

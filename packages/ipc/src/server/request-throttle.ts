@@ -29,8 +29,8 @@ export class RequestThrottle {
     this.#release = release;
   }
 
-  /** Whether requests must wait, given the number of bytes queued for the client. */
-  holds(queuedBytes: number): boolean {
+  /** Starts or stops delaying requests, given the number of bytes queued for the client. Returns whether they wait. */
+  holdIfBacklogged(queuedBytes: number): boolean {
     this.#holding = queuedBytes > this.#limitBytes && !this.#isStalled;
     if (this.#holding) this.#watch();
     return this.#holding;

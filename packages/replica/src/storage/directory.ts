@@ -6,8 +6,8 @@ import { dirname, join } from "node:path";
 import {
   type FileIdentity,
   fileIdentity,
-  hasBirthTimes,
   lockDirectory,
+  probeBirthTimes,
   replaceFile,
   syncDirectory,
 } from "@corosync/ipc/internal";
@@ -95,7 +95,7 @@ export class StoreDirectory implements Directory {
     const path = await realpath(wanted);
     const last = firstCreated === undefined ? path : dirname(await realpath(firstCreated));
     for (let child = path; child !== last; child = dirname(child)) await syncDirectory(dirname(child));
-    const hasBirth = await hasBirthTimes(path);
+    const hasBirth = await probeBirthTimes(path);
     const unlock = await lockDirectory(path);
     try {
       const names = fs.readdirSync(path);

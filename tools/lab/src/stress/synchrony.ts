@@ -140,9 +140,9 @@ class SharedEvents {
    * Whether the other client may have missed a message legitimately. First, a node that misses the start of a
    * fragmented message ignores the sender up to the next packet that ends with a whole message. Second, C counts a
    * duplicated token twice and frees messages that others still lack; if the sender is gone, or is a C node too, nobody
-   * can retransmit them (docs/compatibility.md).
+   * can retransmit them (docs/compatibility.md). Such a loss is recorded for the other's `mayHave`.
    */
-  mayBeMissedBy(line: string | undefined, other: SharedEvents): boolean {
+  excuseMissAt(line: string | undefined, other: SharedEvents): boolean {
     if (line === undefined || other.#known.has(line)) return false;
     const sender = seenMessage(line)?.sender;
     if (sender === undefined) return false;
@@ -198,8 +198,8 @@ function differentEvents(left: SharedEvents, right: SharedEvents): string | unde
   while (i < left.lines.length || j < right.lines.length) {
     const [ofLeft, ofRight] = [left.lines[i], right.lines[j]];
     const same = ofLeft === ofRight && left.mayHave(ofLeft) && right.mayHave(ofRight);
-    const takeLeft = same || (ofLeft !== ofRight && left.mayBeMissedBy(ofLeft, right));
-    const takeRight = same || (ofLeft !== ofRight && right.mayBeMissedBy(ofRight, left));
+    const takeLeft = same || (ofLeft !== ofRight && left.excuseMissAt(ofLeft, right));
+    const takeRight = same || (ofLeft !== ofRight && right.excuseMissAt(ofRight, left));
     if (!takeLeft && !takeRight) return `${excerpt(left, i)}${excerpt(right, j)}`;
     if (takeLeft) left.hear(left.lines[i++]!);
     if (takeRight) right.hear(right.lines[j++]!);
