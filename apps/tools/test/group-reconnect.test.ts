@@ -1,58 +1,11 @@
 import { type Cluster, type CpgGroup, connect } from "@corosync/client";
-import type { OpenConnection } from "@corosync/client/internal";
-import { createCpgEngine } from "@corosync/cpg";
-import { createExecutive, type Executive, LocalRing } from "@corosync/executive";
-import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { SingleNode } from "./single-node.ts";
 
-/** An executive in this process that is stopped, killed and started again. */
-class Node {
-  #ring: LocalRing | null = null;
-  #executive: Executive | null = null;
-  readonly #transports = new Map<string, MemoryTransport>();
-
-  readonly open: OpenConnection = (service) =>
-    this.#transports.get(service)?.connect() ??
-    Promise.reject(new CsError("CS_ERR_LIBRARY", `connect to ${service}`));
-
-  async start(nodeId = 1): Promise<void> {
-    this.#ring = new LocalRing({ nodeId, schedule: (turn) => setImmediate(turn) });
-    this.#executive = createExecutive({
-      totem: this.#ring,
-      services: [createCpgEngine()],
-      log: () => undefined,
-      random: () => 1,
-      nowMs: () => 0,
-      setTimer: () => () => undefined,
-    });
-    await this.#executive.serve((service: string, handler: ConnectionHandler) => {
-      const transport = memoryTransport(handler);
-      this.#transports.set(service, transport);
-      return transport.server;
-    });
-  }
-
-  /** Stops the executive cleanly, as SIGTERM would. */
-  async stop(): Promise<void> {
-    this.#transports.clear();
-    await this.#executive?.close();
-    this.#ring?.leave();
-  }
-
-  /** Ends the executive abruptly, as SIGKILL would. */
-  async kill(): Promise<void> {
-    const transports = [...this.#transports.values()];
-    this.#transports.clear();
-    this.#ring?.leave();
-    await Promise.all(transports.map(({ server }) => server.close()));
-  }
-}
-
-let node: Node;
+let node: SingleNode;
 const clusters: Cluster[] = [];
 beforeEach(async () => {
-  node = new Node();
-  await node.start();
+  node = await SingleNode.start();
 });
 afterEach(async () => {
   for (const cluster of clusters.splice(0)) await cluster.close();
@@ -60,7 +13,10 @@ afterEach(async () => {
 });
 
 async function cluster(reconnect: boolean): Promise<Cluster> {
-  const made = await connect({ open: node.open, reconnect: reconnect && { initialMs: 1, maxMs: 4 } });
+  const made = await connect({
+    open: (service, signal) => node.open(service, signal),
+    reconnect: reconnect && { initialMs: 1, maxMs: 4 },
+  });
   clusters.push(made);
   return made;
 }
@@ -99,7 +55,7 @@ describe("a group whose executive is restarted", () => {
       const before = ["members 1:7", "ring 1", "members 1:7,1:8", "before"];
       expect(await eventsUntil(group, "before")).toEqual(before);
       await node[end]();
-      await node.start();
+      node = await SingleNode.start();
       const seen = await eventsUntil(group, "members 1:7,1:8");
       expect(seen.slice(0, 2)).toEqual(["disconnected", "reconnected"]);
       expect(await eventsUntil(other, "reconnected")).toContain("disconnected");
@@ -111,7 +67,7 @@ describe("a group whose executive is restarted", () => {
     const group = await (await cluster(true)).cpg.join("g", { pid: 7 });
     await eventsUntil(group, "ring 1");
     await node.kill();
-    await node.start(5);
+    node = await SingleNode.start({ nodeId: 5 });
     expect(await eventsUntil(group, "ring 5")).toEqual([
       "disconnected",
       "reconnected",
@@ -132,7 +88,7 @@ describe("a group whose executive is restarted", () => {
     const back = new Promise<void>((resolve) => {
       group.on("reconnected", () => resolve());
     });
-    await node.start();
+    node = await SingleNode.start();
     await back;
     const message = new Promise<string>((resolve) => {
       group.on("message", ({ data }) => resolve(new TextDecoder().decode(data)));
@@ -159,7 +115,7 @@ describe("a group whose executive is restarted", () => {
       },
     });
     await node.kill();
-    await node.start();
+    node = await SingleNode.start();
     await joinedTwice;
     expect(seen).toEqual(["members 1", "disconnected CS_ERR_LIBRARY", "reconnected", "members 1"]);
     await group.leave();
@@ -176,7 +132,7 @@ describe("a group whose executive is restarted", () => {
     await left.leave();
     await closed.close();
     expect(await Promise.all([left.closed, closed.closed])).toEqual([null, null]);
-    await node.start();
+    node = await SingleNode.start();
     expect(await made.cpg.membership("g")).toEqual([]);
   });
 

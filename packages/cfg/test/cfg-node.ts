@@ -36,11 +36,6 @@ export class CfgTestClient extends TestClient {
     return this.request(encodeRequest(protocol.REQUEST_ID.killNode, protocol.killNodeRequest, fields));
   }
 
-  /** Bytes of the latest response. */
-  last(): Uint8Array {
-    return this.responses.at(-1)!.copy();
-  }
-
   /** Flags of the test-shutdown events so far. */
   asked(): number[] {
     return this.events.map((event) => protocol.testShutdownEvent.decode(event.copy()).flags);

@@ -11,19 +11,19 @@ describe("status requests (spec services-quorum-cmap-cfg 6.1)", () => {
   it("return this node's links and id", () => {
     const client = new CfgNode().client();
     expect(client.bare(REQUEST_ID.ringStatus)).toBe(OK);
-    expect(protocol.decodeRingStatus(client.last())).toEqual([{ name: "0 192.0.2.1", status: "OK" }]);
+    expect(protocol.decodeRingStatus(client.lastResponse())).toEqual([{ name: "0 192.0.2.1", status: "OK" }]);
     expect(client.bare(REQUEST_ID.localGet)).toBe(OK);
-    expect(protocol.localGetResponse.decode(client.last())).toEqual({ nodeId: 1 });
+    expect(protocol.localGetResponse.decode(client.lastResponse())).toEqual({ nodeId: 1 });
   });
 
   it("answer links that do not fit with CS_ERR_NAME_TOO_LONG, and nothing of them", () => {
     const long = new CfgNode({ ringStatus: () => [{ name: "0", status: "3".repeat(512) }] }).client();
     expect(long.bare(REQUEST_ID.ringStatus)).toBe(13);
-    expect(protocol.decodeRingStatus(long.last())).toEqual([]);
+    expect(protocol.decodeRingStatus(long.lastResponse())).toEqual([]);
     const most = { name: "0".repeat(127), status: "3".repeat(511) };
     const client = new CfgNode({ ringStatus: () => [most] }).client();
     expect(client.bare(REQUEST_ID.ringStatus)).toBe(OK);
-    expect(protocol.decodeRingStatus(client.last())).toEqual([most]);
+    expect(protocol.decodeRingStatus(client.lastResponse())).toEqual([most]);
   });
 
   it("return the status of a node, in version 1 only", () => {
@@ -49,18 +49,18 @@ describe("status requests (spec services-quorum-cmap-cfg 6.1)", () => {
         encodeRequest(REQUEST_ID.nodeStatus, protocol.nodeStatusRequest, { nodeId: 7, version }),
       );
     expect(ask(1)).toBe(OK);
-    const { links, ...node } = protocol.decodeNodeStatus(client.last());
+    const { links, ...node } = protocol.decodeNodeStatus(client.lastResponse());
     expect({ ...node, links: links.slice(0, 1) }).toEqual(status(7));
     expect(ask(2)).toBe(19);
-    expect(client.last()).toHaveLength(32);
+    expect(client.lastResponse()).toHaveLength(32);
   });
 
   it("answer with the environment's error for a node that it does not know", () => {
     const client = new CfgNode().client();
     const fields = { nodeId: 7, version: 1 };
     expect(client.request(encodeRequest(REQUEST_ID.nodeStatus, protocol.nodeStatusRequest, fields))).toBe(21);
-    expect(client.last()).toHaveLength(32);
-    expect(client.last().subarray(24)).toEqual(new Uint8Array(8));
+    expect(client.lastResponse()).toHaveLength(32);
+    expect(client.lastResponse().subarray(24)).toEqual(new Uint8Array(8));
   });
 
   it("return the addresses of a node, or of this one for node 0", () => {
@@ -75,10 +75,10 @@ describe("status requests (spec services-quorum-cmap-cfg 6.1)", () => {
     const ask = (nodeId: number) =>
       client.request(encodeRequest(REQUEST_ID.nodeAddresses, protocol.nodeAddressesRequest, { nodeId }));
     expect(ask(0)).toBe(OK);
-    expect(protocol.decodeNodeAddresses(client.last())).toEqual({ family: "ipv4", addresses });
-    expect(client.last()).toHaveLength(32 + 2 * 16);
+    expect(protocol.decodeNodeAddresses(client.lastResponse())).toEqual({ family: "ipv4", addresses });
+    expect(client.lastResponse()).toHaveLength(32 + 2 * 16);
     expect(ask(9)).toBe(12);
-    expect(client.last().subarray(24)).toEqual(new Uint8Array(8));
+    expect(client.lastResponse().subarray(24)).toEqual(new Uint8Array(8));
     expect(asked).toEqual([1, 9]);
   });
 

@@ -67,7 +67,7 @@ export class RolloutNode extends TestNode {
 
   state(): RolloutState {
     const request = requestHeader.encode({ id: REQUEST_ID.state, size: requestHeader.size });
-    return decodeJson(responseHeader.size, new TestClient(this.engine).ask(request) as Uint8Array, STATE);
+    return decodeJson(responseHeader.size, new TestClient(this.engine).responseTo(request), STATE);
   }
 
   /** Proposes a file. Returns a function that gives the outcome, or null while there is none. */
@@ -110,10 +110,6 @@ export class RolloutCluster extends TestRing<RolloutNode> {
       this.restart(id);
     }
     this.split(ids);
-  }
-
-  node(id: number): RolloutNode {
-    return this.nodes.get(id)!;
   }
 
   /** Starts a node from its disk, in a ring of its own. */

@@ -1,48 +1,20 @@
 import { connect } from "@corosync/client";
 import type { OpenConnection } from "@corosync/client/internal";
 import { protocol } from "@corosync/cpg/internal";
-import { type ConnectionHandler, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
+import { CsError } from "@corosync/ipc";
 import { Errno } from "@corosync/ipc/internal";
-import { ACCEPTED, encodeBareRequest, writeResponseHeader } from "@corosync/service/internal";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
+import { FakeExecutive } from "./fake-executive.ts";
 
 const NODE_ID_AT = protocol.localGetResponse.at.nodeId;
-const NODE_ID = 42;
+/** What `FakeExecutive` answers until it is restarted. */
+const NODE_ID = 1;
 const COUNT_REQUEST_ID = 0;
-
-/** A service that answers local_get with its node id, over a memory transport. */
-class NodeIdService implements ConnectionHandler {
-  readonly transport: MemoryTransport = memoryTransport(this);
-  /** Errors to refuse the next clients with. */
-  readonly refusals: number[] = [];
-  opened = 0;
-  closed = 0;
-
-  readonly open: OpenConnection = () => this.transport.connect();
-
-  accept(): number {
-    return this.refusals.shift() ?? ACCEPTED;
-  }
-
-  connectionOpened(): void {
-    this.opened++;
-  }
-
-  connectionClosed(): void {
-    this.closed++;
-  }
-
-  request(connection: Parameters<ConnectionHandler["request"]>[0]): "done" {
-    const response = connection.respond(protocol.localGetResponse.size);
-    writeResponseHeader(response, protocol.RESPONSE_ID.localGet, null);
-    response.setU32(NODE_ID_AT, NODE_ID);
-    return "done";
-  }
-}
 
 describe("connect", () => {
   it("shares one connection for requests", async () => {
-    const service = new NodeIdService();
+    const service = new FakeExecutive();
     await using cluster = await connect({ open: service.open });
     expect(await Promise.all([cluster.cpg.localNodeId(), cluster.cpg.localNodeId()])).toEqual([
       NODE_ID,
@@ -52,7 +24,7 @@ describe("connect", () => {
   });
 
   it("closes its connection with the cluster", async () => {
-    const service = new NodeIdService();
+    const service = new FakeExecutive();
     const cluster = await connect({ open: service.open });
     await cluster.close();
     expect(service.closed).toBe(1);
@@ -60,7 +32,7 @@ describe("connect", () => {
   });
 
   it("rejects invalid reconnect delays immediately", async () => {
-    const { open } = new NodeIdService();
+    const { open } = new FakeExecutive();
     const connecting = connect({ open, reconnect: { initialMs: 0 } });
     await expect(connecting).rejects.toThrow(
       new RangeError("reconnect.initialMs must be above 0 and at most maxMs (5000), but is 0"),
@@ -68,14 +40,14 @@ describe("connect", () => {
   });
 
   it("waits for an executive that does not accept clients yet", async () => {
-    const service = new NodeIdService();
+    const service = new FakeExecutive();
     service.refusals.push(-Errno.EAGAIN, -Errno.EAGAIN);
     await using cluster = await connect({ open: service.open });
     expect(await cluster.cpg.localNodeId()).toBe(NODE_ID);
   });
 
   it("does not wait if waitUntilReady is false", async () => {
-    const service = new NodeIdService();
+    const service = new FakeExecutive();
     service.refusals.push(-Errno.EAGAIN);
     await expect(connect({ open: service.open, waitUntilReady: false })).rejects.toMatchObject({
       code: "CS_ERR_TRY_AGAIN",
@@ -83,12 +55,12 @@ describe("connect", () => {
   });
 
   it("creates the client of any service, whose connections close with the cluster", async () => {
-    const service = new NodeIdService();
+    const service = new FakeExecutive();
     const names: string[] = [];
     const cluster = await connect({
-      open: (name) => {
+      open: (name, signal) => {
         names.push(name);
-        return service.transport.connect();
+        return service.open(name, signal);
       },
     });
     const request = encodeBareRequest(COUNT_REQUEST_ID);
@@ -119,13 +91,13 @@ describe("connect", () => {
   });
 
   it("fails with the executive's error", async () => {
-    const service = new NodeIdService();
+    const service = new FakeExecutive();
     service.refusals.push(-Errno.EACCES);
     await expect(connect({ open: service.open })).rejects.toMatchObject({ code: "CS_ERR_ACCESS" });
   });
 
   it("keeps connecting for other callers when the first one aborts", async () => {
-    const service = new NodeIdService();
+    const service = new FakeExecutive();
     await using cluster = await connect({ open: service.open, services: ["other"] });
     service.refusals.push(-Errno.EAGAIN);
     const abort = new AbortController();
@@ -137,13 +109,13 @@ describe("connect", () => {
   });
 
   it("reconnects for the next request after the connection broke", async () => {
-    let service = new NodeIdService();
-    const cluster = await connect({ open: () => service.transport.connect() });
-    await service.transport.server.close();
+    const service = new FakeExecutive();
+    const cluster = await connect({ open: service.open });
+    await service.stop();
     const first = await cluster.cpg.localNodeId().catch((error: unknown) => error);
     expect(first).toBeInstanceOf(CsError);
-    service = new NodeIdService();
-    expect(await cluster.cpg.localNodeId()).toBe(NODE_ID);
+    service.start();
+    expect(await cluster.cpg.localNodeId()).toBe(service.incarnation);
     await cluster.close();
   });
 });

@@ -2,27 +2,32 @@ import { readFileSync } from "node:fs";
 import { createCmapEngine } from "@corosync/cmap";
 import { createPloadEngine } from "@corosync/pload";
 import { createMonEngine } from "@corosync/resources";
+import type { ServiceEngine } from "@corosync/service";
+import { TestRing } from "@corosync/service/testing";
 import { assert, expect, it } from "vitest";
 import { connect } from "../src/index.ts";
-import { DaemonRing } from "./daemon-ring.ts";
+import { startDaemon } from "./start-daemon.ts";
 
 const README = readFileSync(new URL("../README.md", import.meta.url), "utf8");
 
-it("starts no load if the signal has aborted", async () => {
-  const ring = new DaemonRing([]);
-  const node = ring.start(1, createCmapEngine(), createPloadEngine({ endHard: () => undefined }));
+function daemonWith(service: ServiceEngine) {
+  const ring = new TestRing();
+  const daemon = startDaemon(ring, 1, { services: [createCmapEngine(), service] });
   ring.form(1);
-  await using cluster = await connect({ open: node.open });
+  return daemon;
+}
+
+it("starts no load if the signal has aborted", async () => {
+  const { node, open } = daemonWith(createPloadEngine({ endHard: () => undefined }));
+  await using cluster = await connect({ open });
   const aborted = cluster.pload.start({ count: 4, signal: AbortSignal.abort(new Error("enough")) });
   await expect(aborted).rejects.toThrow("enough");
   expect(node.log.splice(0)).not.toContain("warning Starting pload!");
 });
 
 it("starts a load", async () => {
-  const ring = new DaemonRing([]);
-  const node = ring.start(1, createCmapEngine(), createPloadEngine({ endHard: () => undefined }));
-  ring.form(1);
-  await using cluster = await connect({ open: node.open });
+  const { node, open } = daemonWith(createPloadEngine({ endHard: () => undefined }));
+  await using cluster = await connect({ open });
   await cluster.pload.start({ count: 3, bytes: 100 });
   expect(node.log.splice(0)).toContain("info node 1 starts a load of 3 messages of 100 bytes");
 });
@@ -30,10 +35,8 @@ it("starts a load", async () => {
 it("tracks the node's resources as in the README", async () => {
   let free = 50;
   const machine = { memory: () => ({ total: 100, free }), load15: () => 0, monotonicNs: () => 0n };
-  const ring = new DaemonRing([]);
-  const node = ring.start(1, createCmapEngine(), createMonEngine(machine));
-  ring.form(1);
-  await using cluster = await connect({ open: node.open });
+  const { node, open } = daemonWith(createMonEngine(machine));
+  await using cluster = await connect({ open });
   const example = /## Watch memory and load.*?```ts[^\n]*\n(.*?)```/s.exec(README)?.[1];
   assert(example, "the README has no such example");
   const AsyncFunction = (async () => undefined).constructor as FunctionConstructor;

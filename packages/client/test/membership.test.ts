@@ -1,3 +1,5 @@
+import type { ServiceEngine } from "@corosync/service";
+import { TestRing } from "@corosync/service/testing";
 import { afterEach, describe, expect, it } from "vitest";
 import {
   type Cluster,
@@ -7,7 +9,7 @@ import {
   type Membership,
   type MembershipEvent,
 } from "../src/index.ts";
-import { DaemonRing } from "./daemon-ring.ts";
+import { startDaemon } from "./start-daemon.ts";
 
 const clusters: Cluster[] = [];
 afterEach(async () => {
@@ -47,9 +49,9 @@ async function take(membership: Membership, count: number): Promise<string[]> {
 
 describe("membership events", () => {
   it("follow the documented order, and groups the order in which they were given", async () => {
-    const ring = new DaemonRing([1, 2]);
-    const here = ring.start(1);
-    const there = ring.start(2);
+    const ring = new TestRing();
+    const here = startDaemon(ring, 1, { voters: [1, 2] });
+    const there = startDaemon(ring, 2, { voters: [1, 2] });
     ring.form(1, 2);
     const cluster = await connected({ open: here.open });
     const other = await connected({ open: there.open });
@@ -66,7 +68,7 @@ describe("membership events", () => {
       "quorum quorate",
       "votequorum quorate",
     ]);
-    await ring.kill(2);
+    await there.kill();
     ring.form(1);
     expect(await take(membership, 8)).toEqual([
       "b 2 nodeDown",
@@ -81,9 +83,9 @@ describe("membership events", () => {
   });
 
   it("include only members and groups without a quorum provider", async () => {
-    const ring = new DaemonRing([]);
-    const { open } = ring.start(1);
-    ring.start(2);
+    const ring = new TestRing();
+    const { open } = startDaemon(ring, 1);
+    startDaemon(ring, 2);
     ring.form(1, 2);
     const cluster = await connected({ open });
     const groups = [await cluster.cpg.join("g", { pid: 1 })];
@@ -103,7 +105,7 @@ describe("membership events", () => {
 
   it("do not wait for the decision of a provider other than votequorum", async () => {
     let decide: (ring: number) => void = () => undefined;
-    const ring = new DaemonRing([1], () => ({
+    const provider = (): ServiceEngine => ({
       id: 9,
       name: "other",
       description: "another provider",
@@ -117,8 +119,9 @@ describe("membership events", () => {
         quorum.provide();
         decide = (sequence) => quorum.report([1], true, { representative: 1, sequence });
       },
-    }));
-    const { open } = ring.start(1);
+    });
+    const ring = new TestRing();
+    const { open } = startDaemon(ring, 1, { voters: [1], provider });
     ring.form(1);
     const cluster = await connected({ open });
     const groups = [await cluster.cpg.join("g", { pid: 1 })];
@@ -136,8 +139,8 @@ describe("membership events", () => {
   });
 
   it("keep their order after the daemon restarts", async () => {
-    const ring = new DaemonRing([1]);
-    let node = ring.start(1);
+    const ring = new TestRing();
+    let node = startDaemon(ring, 1, { voters: [1] });
     ring.form(1);
     const cluster = await connected({
       open: (service, signal) => node.open(service, signal),
@@ -154,17 +157,17 @@ describe("membership events", () => {
       "votequorum quorate",
     ];
     expect(await take(membership, 6)).toEqual(all(4));
-    await ring.kill(1);
+    await node.kill();
     expect(await take(membership, 1)).toEqual(["disconnected"]);
-    node = ring.start(1);
+    node = startDaemon(ring, 1, { voters: [1] });
     ring.form(1);
     expect(await take(membership, 7)).toEqual(["reconnected", ...all(8)]);
   });
 
   it("are yielded before the error when the daemon dies during a change", async () => {
-    const ring = new DaemonRing([1, 2]);
-    const { open } = ring.start(1);
-    const there = ring.start(2);
+    const ring = new TestRing();
+    const { open, kill } = startDaemon(ring, 1, { voters: [1, 2] });
+    const there = startDaemon(ring, 2, { voters: [1, 2] });
     const other = await connected({ open: there.open });
     ring.form(1, 2);
     await other.cpg.join("g", { pid: 2 });
@@ -172,18 +175,18 @@ describe("membership events", () => {
     const groups = [await cluster.cpg.join("g", { pid: 1 })];
     await using membership = await cluster.membership({ groups });
     await take(membership, 6);
-    await ring.kill(2);
+    await there.kill();
     // The services after cpg never finish synchronizing.
     for (const { service } of ring.change(1)) if (service === "corosync_quorum") break;
-    await ring.kill(1);
+    await kill();
     expect(await take(membership, 2)).toEqual(["g 2 nodeDown", "g configuration 8 [1]"]);
     await expect(take(membership, 1)).rejects.toThrow("CS_ERR_LIBRARY");
   });
 
   it("include the previous ring's decision when tracking starts during a change", async () => {
-    const ring = new DaemonRing([1, 2]);
-    const { open } = ring.start(1);
-    ring.start(2);
+    const ring = new TestRing();
+    const { open } = startDaemon(ring, 1, { voters: [1, 2] });
+    startDaemon(ring, 2, { voters: [1, 2] });
     ring.form(1);
     // The change takes a step each time that it is iterated.
     const change = ring.change(1, 2);

@@ -7,13 +7,6 @@ import { TestClient, TestNode } from "@corosync/service/testing";
 
 /** A client with a method for each cmap request. */
 export class CmapTestClient extends TestClient {
-  /** Sends a request. @returns the bytes of the response, which cmap always sends at once */
-  respondTo(bytes: Uint8Array): Uint8Array {
-    const response = this.ask(bytes);
-    if (!(response instanceof Uint8Array)) throw new Error(`${response} instead of a response`);
-    return response;
-  }
-
   set(key: string, value: IcmapValue) {
     return this.request(protocol.encodeSetRequest(key, value));
   }
@@ -28,14 +21,14 @@ export class CmapTestClient extends TestClient {
 
   iterate(prefix: string | null): bigint {
     const { REQUEST_ID, iterInitRequest, handleResponse } = protocol;
-    const response = this.respondTo(encodeRequest(REQUEST_ID.iterInit, iterInitRequest, { prefix }));
+    const response = this.responseTo(encodeRequest(REQUEST_ID.iterInit, iterInitRequest, { prefix }));
     return decodeResponse(response, handleResponse, "iter_init").handle;
   }
 
   /** The next key, or the error. */
   next(handle: bigint): string | number {
     const { REQUEST_ID, handleRequest, iterNextResponse } = protocol;
-    const response = this.respondTo(encodeRequest(REQUEST_ID.iterNext, handleRequest, { handle }));
+    const response = this.responseTo(encodeRequest(REQUEST_ID.iterNext, handleRequest, { handle }));
     const error = responseError(response);
     return error === 1 ? iterNextResponse.decode(response).key : error;
   }

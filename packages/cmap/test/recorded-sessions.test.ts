@@ -41,7 +41,7 @@ class Replay {
   play(messages: readonly Recorded[], between: (index: number) => void = () => {}): void {
     messages.forEach((message, index) => {
       between(index);
-      if (message.dir === "request") this.#response = this.client.respondTo(this.#withHandle(message));
+      if (message.dir === "request") this.#response = this.client.responseTo(this.#withHandle(message));
       else if (message.dir === "response") this.#compare(index, message, this.#response);
     });
     const reported = this.client.events.map((span) => hex(span.copy()));

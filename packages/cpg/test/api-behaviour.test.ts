@@ -92,7 +92,7 @@ describe("responses match those of C", () => {
       name: nameBytes("h"),
     });
     expect(client.request(request)).toBe(recorded("fresh", "cpg_membership_get(unknown group) -> 0 members"));
-    expect(protocol.decodeMembership(client.lastResponseBytes())).toEqual([]);
+    expect(protocol.decodeMembership(client.lastResponse())).toEqual([]);
   });
 
   it("for names of every length", () => {
@@ -168,7 +168,7 @@ describe("responses match those of C", () => {
   it("at the end of an iteration", () => {
     const { client } = joined();
     expect(openIteration(client, ITERATION_TYPE.all)).toBe(OK);
-    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponseBytes());
+    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponse());
     const next = encodeRequest(REQUEST_ID.iterationNext, protocol.iterationRequest, { handle });
     expect(client.request(next)).toBe(OK);
     expect(client.request(next)).toBe(recorded("bad handles", "cpg_iteration_next at the end"));

@@ -51,12 +51,6 @@ export class CpgTestClient extends TestClient {
     return this.request(protocol.encodePartialMcastRequest({ guarantee: AGREED, messageLength, type }, data));
   }
 
-  lastResponseBytes(): Uint8Array {
-    const response = this.responses.at(-1);
-    if (response === undefined) throw new Error("the client has received no response");
-    return response.copy();
-  }
-
   lastEventBytes(): Uint8Array {
     const event = this.events.at(-1);
     if (event === undefined) throw new Error("the client has received no event");
@@ -65,7 +59,7 @@ export class CpgTestClient extends TestClient {
 
   /** Header of the latest response. */
   response() {
-    return responseHeader.decode(this.lastResponseBytes());
+    return responseHeader.decode(this.lastResponse());
   }
 
   /** Describes the latest event, with its lists as text. */

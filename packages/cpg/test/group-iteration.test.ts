@@ -1,40 +1,23 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import { type GroupIterationOptions, iterateGroups, protocol, readMembership } from "@corosync/cpg/internal";
+import type { ClientConnection } from "@corosync/ipc";
+import { TestConnector } from "@corosync/service/testing";
 import { describe, expect, it } from "vitest";
-import { CpgNode, type CpgTestClient } from "./cpg-node.ts";
-import { FakeConnection } from "./fake-connection.ts";
+import { CpgNode } from "./cpg-node.ts";
 
 /** More iterations than a connection may have open. */
 const MANY = 150;
 
-/** A connection whose requests an engine answers. */
-class EngineConnection extends FakeConnection {
-  readonly #client: CpgTestClient;
-
-  constructor(node: CpgNode) {
-    super();
-    this.#client = node.client(5);
-  }
-
-  override async request(bytes: Uint8Array): Promise<Uint8Array> {
-    this.#client.request(bytes);
-    const response = this.#client.lastResponseBytes();
-    await nextTurn();
-    return response;
-  }
-}
-
 /** A connection to a node that knows two remote processes in group a, and one in group b. */
-function connection(): EngineConnection {
+function connection(): Promise<ClientConnection> {
   const node = new CpgNode();
   const { RING_FN, REASON } = protocol;
   node.remote(2, RING_FN.procJoin, "a", 20, REASON.join);
   node.remote(2, RING_FN.procJoin, "a", 21, REASON.join);
   node.remote(3, RING_FN.procJoin, "b", 30, REASON.join);
-  return new EngineConnection(node);
+  return new TestConnector(node.engine).connect();
 }
 
-async function listed(from: EngineConnection, options?: GroupIterationOptions): Promise<string[]> {
+async function listed(from: ClientConnection, options?: GroupIterationOptions): Promise<string[]> {
   const entries: string[] = [];
   for await (const { name, nodeId, pid } of iterateGroups(from, options))
     entries.push(`${Buffer.from(name)} ${nodeId}:${pid}`);
@@ -51,7 +34,7 @@ describe("the membership of a group", () => {
       members.push({ nodeId, pid });
     }
     node.remote(2, protocol.RING_FN.procJoin, "other", 401, protocol.REASON.join);
-    const executive = new EngineConnection(node);
+    const executive = await new TestConnector(node.engine).connect();
     members.sort((a, b) => a.nodeId - b.nodeId || a.pid - b.pid);
     expect(await readMembership(executive, "crowd")).toEqual(members);
     expect(await readMembership(executive, "other")).toEqual([{ nodeId: 2, pid: 401 }]);
@@ -60,29 +43,29 @@ describe("the membership of a group", () => {
 
 describe("group iteration", () => {
   it("lists all processes in reverse group order", async () => {
-    const executive = connection();
+    const executive = await connection();
     expect(await listed(executive)).toEqual(["b 3:30", "a 2:20", "a 2:21"]);
   });
 
   it("lists the processes of one group", async () => {
-    const executive = connection();
+    const executive = await connection();
     expect(await listed(executive, { group: "a" })).toEqual(["a 2:20", "a 2:21"]);
     expect(await listed(executive, { group: "c" })).toEqual([]);
   });
 
   it("lists only the names if asked to", async () => {
-    const executive = connection();
+    const executive = await connection();
     expect(await listed(executive, { namesOnly: true })).toEqual(["b 0:0", "a 0:0"]);
   });
 
   it("is closed when the loop exits early", async () => {
-    const executive = connection();
+    const executive = await connection();
     for (let i = 0; i < MANY; i++) for await (const _ of iterateGroups(executive)) break;
     expect(await listed(executive)).toHaveLength(3);
   });
 
   it("is closed when its signal aborts, before or after the executive responds", async () => {
-    const executive = connection();
+    const executive = await connection();
     for (let i = 0; i < MANY; i++) {
       const stop = new AbortController();
       const iteration = iterateGroups(executive, { signal: stop.signal });
@@ -96,7 +79,7 @@ describe("group iteration", () => {
   });
 
   it("ends immediately when its signal aborts, even if the executive never responds", async () => {
-    const executive = connection();
+    const executive = await connection();
     const stop = new AbortController();
     const iteration = iterateGroups(executive, { signal: stop.signal });
     await iteration.next();

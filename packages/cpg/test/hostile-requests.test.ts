@@ -294,7 +294,7 @@ describe("iterations", () => {
     const node = new CpgNode();
     const client = member(node);
     open(client, ITERATION_TYPE.all);
-    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponseBytes());
+    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponse());
     const next = (who: CpgTestClient, value: bigint) =>
       who.request(encodeRequest(REQUEST_ID.iterationNext, protocol.iterationRequest, { handle: value }));
     expect(next(node.client(9), handle)).toBe(LIBRARY);

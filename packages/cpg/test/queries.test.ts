@@ -25,13 +25,13 @@ describe("queries", () => {
     const layout = protocol.iterationInitializeName;
     const opening = encodeRequest(REQUEST_ID.iterationInitialize, layout, fields);
     expect(client.request(opening)).toBe(OK);
-    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponseBytes());
+    const { handle } = protocol.iterationInitializeResponse.decode(client.lastResponse());
     const step = (id: number) => encodeRequest(id, protocol.iterationRequest, { handle });
     const entries: string[] = [];
     for (;;) {
       const result = client.request(step(REQUEST_ID.iterationNext));
       if (result !== OK) break;
-      const next = protocol.iterationNextResponse.decode(client.lastResponseBytes());
+      const next = protocol.iterationNextResponse.decode(client.lastResponse());
       entries.push(`${Buffer.from(next.name)} ${next.nodeId} ${next.pid}`);
     }
     expect(client.response().error).toBe(NO_SECTIONS);
@@ -67,7 +67,7 @@ describe("queries", () => {
       const layout = protocol.membershipGetRequest;
       const request = encodeRequest(REQUEST_ID.membershipGet, layout, { name: nameBytes(group) });
       expect(client.request(request)).toBe(OK);
-      const members = protocol.decodeMembership(client.lastResponseBytes());
+      const members = protocol.decodeMembership(client.lastResponse());
       return members.map(({ nodeId, pid }) => ({ nodeId, pid }));
     };
     expect(ask("g1")).toEqual([

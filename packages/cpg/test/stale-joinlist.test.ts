@@ -19,7 +19,7 @@ function membersAfterAbort(behaviour: CpgBehaviour): string[] {
   sync.init({ transitional: [1], members: [1], ringId: { representative: 1, sequence: 8 } });
   sync.activate();
   client.request(encodeRequest(REQUEST_ID.membershipGet, membershipGetRequest, { name }));
-  const members = protocol.decodeMembership(client.lastResponseBytes());
+  const members = protocol.decodeMembership(client.lastResponse());
   return members.map(({ nodeId, pid }) => `${nodeId}:${pid}`);
 }
 

@@ -1,3 +1,4 @@
+import { setImmediate as nextTurn } from "node:timers/promises";
 import { createExecutive, type Executive, type ExecutiveOptions } from "@corosync/executive";
 import {
   type ConnectionHandler,
@@ -24,6 +25,8 @@ export class BusCluster {
   readonly bus = new TotalOrderBus();
   readonly executives = new Map<number, Executive>();
   readonly #transports = new Map<number, Map<string, Served>>();
+  /** The rotations that `during`, `until` and `turns` have made. */
+  rounds = 0;
 
   /** Starts an executive, which is in no ring and has no clients yet. */
   add(nodeId: number, { queueBytes, ...options }: NodeOptions): Executive {
@@ -56,14 +59,8 @@ export class BusCluster {
     return executive;
   }
 
-  busNode(nodeId: number): BusNode {
-    const node = this.bus.nodes.get(nodeId);
-    if (node === undefined) throw new Error(`node ${nodeId} is not running`);
-    return node;
-  }
-
   ringOf(nodeId: number): OrderedRing<GroupMessage> {
-    const { ring } = this.busNode(nodeId);
+    const { ring } = this.bus.node(nodeId);
     if (ring === null) throw new Error(`node ${nodeId} is in no ring`);
     return ring;
   }
@@ -94,5 +91,35 @@ export class BusCluster {
     this.bus.remove(nodeId);
     this.executives.delete(nodeId);
     for (const { transport } of this.#transports.get(nodeId)?.values() ?? []) void transport.server.close();
+  }
+
+  /** Rotates the tokens until `promise` settles. */
+  async during<T>(promise: Promise<T>): Promise<T> {
+    let settled = false;
+    const settle = () => {
+      settled = true;
+    };
+    promise.then(settle, settle);
+    await this.until(() => settled);
+    return promise;
+  }
+
+  async until(condition: () => boolean): Promise<void> {
+    for (let turns = 0; !condition(); turns++) {
+      if (turns > 50_000) throw new Error("what was waited for did not happen");
+      await this.#rotate(turns);
+    }
+  }
+
+  async turns(count: number): Promise<void> {
+    for (let turn = 0; turn < count; turn++) await this.#rotate(turn);
+  }
+
+  /** Runs one round, which nodes 1 to 3 begin in turn, and yields to the event loop so that the clients can run. */
+  #rotate(turn: number): Promise<void> {
+    const firstNode = 1 + (turn % 3);
+    this.bus.rotate(firstNode);
+    this.rounds++;
+    return nextTurn();
   }
 }

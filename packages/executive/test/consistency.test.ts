@@ -40,14 +40,13 @@ class Run {
 
   async start(): Promise<void> {
     await this.cluster.start(...NODES);
-    this.cluster.bus.install(NODES);
-    this.cluster.settle();
+    this.cluster.form(NODES);
   }
 
   act(action: Action): void {
     const { bus } = this.cluster;
     if (action.kind === "rotate") bus.rotate(action.first);
-    else if (action.kind === "catchUp") bus.catchUp(this.cluster.busNode(action.node), action.count);
+    else if (action.kind === "catchUp") bus.catchUp(this.cluster.bus.node(action.node), action.count);
     else if (action.kind === "heal") bus.install(NODES, action.safe);
     else if (action.kind === "split") {
       bus.install([action.alone], action.safe);
@@ -97,16 +96,14 @@ describe("whatever happens to the ring and its clients", () => {
         const run = new Run();
         await run.start();
         for (const step of actions) run.act(step);
-        run.cluster.bus.install(NODES);
-        run.cluster.settle();
+        run.cluster.form(NODES);
         run.cluster.take();
         // For the comparison, add one permanent client per node, then repeat the actions without partitions.
         for (const id of NODES) run.cluster.connect(`watch${id}`, id).join("g");
         run.cluster.settle();
         run.cluster.take();
         for (const step of actions) if (step.kind !== "split" && step.kind !== "heal") run.act(step);
-        run.cluster.bus.install(NODES);
-        run.cluster.settle();
+        run.cluster.form(NODES);
         const events = run.cluster.take();
         expect(events["watch2"]).toEqual(events["watch1"]);
         expect(events["watch3"]).toEqual(events["watch1"]);

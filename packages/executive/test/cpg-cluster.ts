@@ -1,16 +1,21 @@
-import { ByteSpan } from "@corosync/codec";
-import { createCpgEngine } from "@corosync/cpg";
+import { CpgGroup, type CpgServiceEngine, createCpgEngine, type JoinOptions } from "@corosync/cpg";
 import { type CpgBehaviour, protocol } from "@corosync/cpg/internal";
 import type { Executive } from "@corosync/executive";
-import type { ConnectionHandler, ServerConnection, TransportServer } from "@corosync/ipc";
-import { encodeRequest, responseHeader, type ServiceEngine, type SyncCallbacks } from "@corosync/service";
+import type { ConnectionHandler, MemoryTransportOptions, TransportServer } from "@corosync/ipc";
+import {
+  encodeRequest,
+  responseHeader,
+  type ServiceEngine,
+  type SyncCallbacks,
+  soleConnection,
+} from "@corosync/service";
 import {
   encodeBareRequest,
   FLOW_CONTROL,
   type FlowControlWord,
   writeRequestHeader,
 } from "@corosync/service/internal";
-import type { BusNode } from "@corosync/service/testing";
+import { type BusNode, TestClient } from "@corosync/service/testing";
 import { BusCluster } from "./bus-cluster.ts";
 
 const { EVENT_ID, REASON, REQUEST_ID } = protocol;
@@ -23,25 +28,12 @@ const nameText = (bytes: Uint8Array) => Buffer.from(bytes).toString();
 /** Clients by pid, to name them in events. */
 export type Names = ReadonlyMap<number, string>;
 
-/** Responses and events start at an odd offset of their buffer, to catch an engine that assumes 0. */
-const ODD_OFFSET = 3;
-const STALE_BYTE = 0xcc;
 /** The delivery guarantee `CPG_TYPE_AGREED` of libcpg. */
 export const AGREED_ORDER = 2;
 export const NO_JOIN_FLAGS = 0;
 
-let nextConnection = 1;
-
 /** Simulates the connection of a libcpg program. It makes requests, and records the responses and events. */
-export class TestClient implements ServerConnection {
-  readonly id = nextConnection++;
-  readonly credentials = null;
-  open = true;
-  /** Errors of the responses so far. */
-  readonly results: number[] = [];
-  readonly responses: Uint8Array[] = [];
-  readonly events: string[] = [];
-  readonly #reserved: { kind: "response" | "event"; span: ByteSpan }[] = [];
+export class LibcpgClient extends TestClient {
   readonly #waiting: Uint8Array[] = [];
 
   constructor(
@@ -49,33 +41,24 @@ export class TestClient implements ServerConnection {
     readonly pid: number,
     readonly names: Names,
   ) {
+    super(server.handler);
     server.clients.add(this);
-    server.handler.connectionOpened(this);
   }
 
-  respond(length: number): ByteSpan {
-    return this.#reserve("response", length);
-  }
-
-  event(length: number): ByteSpan {
-    return this.#reserve("event", length);
-  }
-
-  close(): void {
+  override close(): void {
     if (!this.open) return;
-    this.open = false;
     this.server.clients.delete(this);
-    this.server.handler.connectionClosed(this);
+    super.close();
   }
 
   join(group: string, flags: number = NO_JOIN_FLAGS): void {
     const value = { name: nameBytes(group), pid: this.pid, flags };
-    this.request(encodeRequest(REQUEST_ID.join, protocol.joinRequest, value));
+    this.submit(encodeRequest(REQUEST_ID.join, protocol.joinRequest, value));
   }
 
   leave(group: string): void {
     const value = { name: nameBytes(group), pid: this.pid };
-    this.request(encodeRequest(REQUEST_ID.leave, protocol.leaveRequest, value));
+    this.submit(encodeRequest(REQUEST_ID.leave, protocol.leaveRequest, value));
   }
 
   send(text: string): void {
@@ -89,23 +72,23 @@ export class TestClient implements ServerConnection {
     );
     bytes.set(data, protocol.mcastRequest.size);
     writeRequestHeader(bytes, REQUEST_ID.mcast);
-    this.request(bytes);
+    this.submit(bytes);
   }
 
   finalize(): void {
-    this.request(encodeBareRequest(REQUEST_ID.finalize));
+    this.submit(encodeBareRequest(REQUEST_ID.finalize));
     this.close();
   }
 
   /** Requests wait while the handler defers them or an earlier one, as on a real connection. */
-  request(bytes: Uint8Array): void {
+  submit(bytes: Uint8Array): void {
     this.#waiting.push(bytes);
     this.offer();
   }
 
   offer(): void {
     while (this.#waiting.length > 0) {
-      const outcome = this.server.handler.request(this, new ByteSpan(this.#waiting[0]!));
+      const outcome = this.request(this.#waiting[0]!);
       if (outcome === "later") return;
       this.#waiting.shift();
     }
@@ -115,29 +98,13 @@ export class TestClient implements ServerConnection {
     return this.#waiting.length;
   }
 
-  /** Decodes the responses and events that the engine has written. */
-  read(): void {
-    for (const { kind, span } of this.#reserved.splice(0)) {
-      const bytes = span.copy();
-      const { id, size, error } = responseHeader.decode(bytes);
-      if (size !== bytes.length) throw new Error(`${kind} ${id} of ${bytes.length} bytes claims ${size}`);
-      if (kind === "response") {
-        this.results.push(error);
-        this.responses.push(bytes);
-      } else this.events.push(this.#describe(id, bytes));
-    }
+  /** Errors of the responses so far. */
+  get results(): number[] {
+    return this.responses.map((response) => responseHeader.decode(response.copy()).error);
   }
 
-  #reserve(kind: "response" | "event", length: number): ByteSpan {
-    // Only the header is zeroed, as in a reused buffer, so that a field that the engine fails to write is noticed.
-    const buffer = new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE);
-    const span = new ByteSpan(buffer, ODD_OFFSET, length);
-    span.bytes.fill(0, ODD_OFFSET, ODD_OFFSET + responseHeader.size);
-    if (this.open) this.#reserved.push({ kind, span });
-    return span;
-  }
-
-  #describe(id: number, bytes: Uint8Array): string {
+  describe(bytes: Uint8Array): string {
+    const { id } = responseHeader.decode(bytes);
     if (id === EVENT_ID.deliver) {
       const { name, pid, messageLength } = protocol.deliverHeader.decode(bytes);
       const data = bytes.subarray(protocol.deliverHeader.size);
@@ -164,7 +131,7 @@ export class TestClient implements ServerConnection {
 /** A transport whose clients are objects of the test. */
 export class TestServer implements TransportServer {
   word: FlowControlWord = FLOW_CONTROL.open;
-  readonly clients = new Set<TestClient>();
+  readonly clients = new Set<LibcpgClient>();
 
   constructor(readonly handler: ConnectionHandler) {}
 
@@ -188,9 +155,10 @@ export class TestServer implements TransportServer {
   }
 }
 
-export interface TestNode {
+export interface CpgNode {
   readonly totem: BusNode;
   readonly executive: Executive;
+  readonly cpg: CpgServiceEngine;
   readonly server: TestServer;
   readonly log: string[];
 }
@@ -217,13 +185,15 @@ export interface CpgClusterOptions {
   readonly services?: (nodeId: number) => readonly ServiceEngine[];
   /** The size of a node's send queue, in bytes. */
   readonly queueBytes?: number;
+  /** For the clients of `join`. */
+  readonly limits?: MemoryTransportOptions["limits"];
 }
 
-/** Executives with CPG, whose clients speak its protocol without a transport. */
+/** Executives with CPG. Clients of `connect` act at once and without a transport; those of `join` are the real ones. */
 export class CpgCluster extends BusCluster {
-  readonly nodes = new Map<number, TestNode>();
+  readonly nodes = new Map<number, CpgNode>();
   readonly names = new Map<number, string>();
-  readonly clients = new Map<string, TestClient>();
+  readonly clients = new Map<string, LibcpgClient>();
   nowMs = 0;
   #nextPid = 1000;
 
@@ -231,9 +201,17 @@ export class CpgCluster extends BusCluster {
     super();
   }
 
+  /** Starts these nodes, and lets them form one ring. */
+  static async running(ids: readonly number[], options?: CpgClusterOptions): Promise<CpgCluster> {
+    const cluster = new CpgCluster(options);
+    await cluster.start(...ids);
+    cluster.form(ids);
+    return cluster;
+  }
+
   async start(...ids: number[]): Promise<void> {
     for (const id of ids) {
-      const { behaviour, services, queueBytes } = this.options;
+      const { behaviour, services, queueBytes, limits = {} } = this.options;
       const log: string[] = [];
       const cpg = createCpgEngine(behaviour === undefined ? {} : { behaviour });
       const otherServices = services?.(id) ?? [];
@@ -246,9 +224,10 @@ export class CpgCluster extends BusCluster {
       });
       await executive.serve((_service, handler) => {
         const server = new TestServer(handler);
-        this.nodes.set(id, { totem: this.busNode(id), executive, server, log });
+        this.nodes.set(id, { totem: this.bus.node(id), executive, cpg, server, log });
         return server;
       });
+      await this.serve(id, { limits, log: (level, text) => log.push(`IPC ${level} ${text}`) });
     }
   }
 
@@ -261,20 +240,27 @@ export class CpgCluster extends BusCluster {
   }
 
   /** Connects a client, by default with the next pid. */
-  connect(name: string, nodeId: number, pid = this.#nextPid++): TestClient {
+  connect(name: string, nodeId: number, pid = this.#nextPid++): LibcpgClient {
     this.names.set(pid, name);
-    const client = new TestClient(this.node(nodeId).server, pid, this.names);
+    const client = new LibcpgClient(this.node(nodeId).server, pid, this.names);
     this.clients.set(name, client);
     return client;
   }
 
-  node(nodeId: number): TestNode {
+  async join(nodeId: number, name: string, options: Partial<JoinOptions> = {}): Promise<CpgGroup> {
+    const connection = await this.transport(nodeId).connect();
+    const pid = this.#nextPid++;
+    const joining = CpgGroup.join(soleConnection(connection), name, { pid, ...options });
+    return this.during(joining);
+  }
+
+  node(nodeId: number): CpgNode {
     const node = this.nodes.get(nodeId);
     if (node === undefined) throw new Error(`node ${nodeId} is not running`);
     return node;
   }
 
-  client(name: string): TestClient {
+  client(name: string): LibcpgClient {
     const client = this.clients.get(name);
     if (client === undefined) throw new Error(`no client is named ${name}`);
     return client;
@@ -283,15 +269,13 @@ export class CpgCluster extends BusCluster {
   /** Lets the ring run until it is idle. */
   settle(first?: number): void {
     this.bus.settle(first);
-    for (const client of this.clients.values()) client.read();
   }
 
   /** Takes the events since the last call, of clients that had any. */
   take(): Record<string, string[]> {
     const taken: Record<string, string[]> = {};
     for (const [name, client] of this.clients) {
-      client.read();
-      const events = client.events.splice(0);
+      const events = client.takeEvents().map((event) => client.describe(event));
       if (events.length > 0) taken[name] = events;
     }
     return taken;

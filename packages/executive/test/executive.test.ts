@@ -13,21 +13,13 @@ const CS_ERR_INVALID_PARAM = csErrorCode("CS_ERR_INVALID_PARAM");
 /** The first id after those of CPG's requests, and one far beyond it. */
 const UNKNOWN_REQUEST_IDS = [13, 1_000_000];
 
-async function running(options?: ConstructorParameters<typeof CpgCluster>[0], ...nodes: number[]) {
-  const cluster = new CpgCluster(options);
-  await cluster.start(...nodes);
-  cluster.bus.install(nodes);
-  cluster.settle();
-  return cluster;
-}
-
 describe("executive", () => {
   it("logs loading, synchronization and unloading with C's wording, by priority and id", async () => {
     const services = () => [
       { ...silentService(5, "votequorum"), unloadPriority: 2 },
       silentService(0, "cmap"),
     ];
-    const cluster = await running({ services }, 1);
+    const cluster = await CpgCluster.running([1], { services });
     const node = cluster.node(1);
     const closing = node.executive.close();
     cluster.settle();
@@ -76,7 +68,7 @@ describe("executive", () => {
   });
 
   it("stops clients while it synchronizes and loses none of their requests", async () => {
-    const cluster = await running({}, 1, 2);
+    const cluster = await CpgCluster.running([1, 2]);
     const a = cluster.connect("A", 1);
     a.join("g");
     cluster.settle();
@@ -100,13 +92,12 @@ describe("executive", () => {
   });
 
   it("answers what needs no ring while services synchronize, however long that takes", async () => {
-    const cluster = await running({}, 1, 2);
+    const cluster = await CpgCluster.running([1, 2]);
     const before = cluster.connect("A", 1);
     cluster.bus.install([1, 2]);
     for (const client of [before, cluster.connect("B", 1)]) {
-      client.request(encodeBareRequest(protocol.REQUEST_ID.localGet));
+      client.submit(encodeBareRequest(protocol.REQUEST_ID.localGet));
       client.join("g");
-      client.read();
       expect(client.results).toEqual([CS_OK]);
       expect(client.waiting).toBe(1);
     }
@@ -114,10 +105,7 @@ describe("executive", () => {
   });
 
   it("defers requests while the send queue is full, and delivers them all", async () => {
-    const cluster = new CpgCluster({ queueBytes: 60_000 });
-    await cluster.start(1);
-    cluster.bus.install([1]);
-    cluster.settle();
+    const cluster = await CpgCluster.running([1], { queueBytes: 60_000 });
     const a = cluster.connect("A", 1);
     a.join("g");
     cluster.settle();
@@ -132,7 +120,7 @@ describe("executive", () => {
   });
 
   it("throttles clients as the queue fills, and stops reading at 75 %", async () => {
-    const cluster = await running({}, 1);
+    const cluster = await CpgCluster.running([1]);
     const { totem, server } = cluster.node(1);
     const group = totem.join("other", { deliver: () => {} });
     const shares = new Set([server.share]);
@@ -148,15 +136,14 @@ describe("executive", () => {
   });
 
   it("answers unknown requests with id 0 and CS_ERR_INVALID_PARAM", async () => {
-    const cluster = await running({}, 1);
+    const cluster = await CpgCluster.running([1]);
     const a = cluster.connect("A", 1);
-    for (const id of UNKNOWN_REQUEST_IDS) a.request(encodeBareRequest(id));
-    a.read();
+    for (const id of UNKNOWN_REQUEST_IDS) a.submit(encodeBareRequest(id));
     expect(a.results).toEqual([CS_ERR_INVALID_PARAM, CS_ERR_INVALID_PARAM]);
   });
 
   it("reports the clients of a stopping node as left on every other node, newest connection first", async () => {
-    const cluster = await running({}, 1, 2);
+    const cluster = await CpgCluster.running([1, 2]);
     for (const [name, node] of Object.entries({ A: 1, C0: 2, C1: 2, C2: 2 })) {
       cluster.connect(name, node).join("g");
       cluster.settle();
@@ -179,7 +166,7 @@ describe("executive", () => {
   });
 
   it("gives up waiting for the ring when the signal aborts", async () => {
-    const cluster = await running({}, 1);
+    const cluster = await CpgCluster.running([1]);
     cluster.connect("A", 1).join("g");
     cluster.settle();
     const abort = new AbortController();
@@ -201,7 +188,7 @@ describe("executive", () => {
   it("starts a dependency before the service that needs it", async () => {
     const below = silentService(5, "below");
     const above: ServiceEngine = { ...silentService(3, "above"), start: (host) => host.load(below) };
-    const cluster = await running({ services: () => [above] }, 1);
+    const cluster = await CpgCluster.running([1], { services: () => [above] });
     const loaded = cluster.node(1).log.filter((line) => line.includes("loaded"));
     expect(loaded.slice(-2)).toEqual([
       "SERV notice Service engine loaded: below [5]",
@@ -226,7 +213,7 @@ describe("executive", () => {
   });
 
   it("notifies listeners of each completed synchronization", async () => {
-    const cluster = await running({}, 1);
+    const cluster = await CpgCluster.running([1]);
     const seen: string[] = [];
     const { executive } = cluster.node(1);
     const stop = executive.onSynchronized((ring) => seen.push(String(ring.members)));
@@ -236,8 +223,7 @@ describe("executive", () => {
     cluster.settle();
     expect(executive.synchronizing).toBe(false);
     stop();
-    cluster.bus.install([1]);
-    cluster.settle();
+    cluster.form([1]);
     expect(seen).toEqual(["1,2"]);
   });
 });

@@ -3,7 +3,7 @@ import { type ChangeReason, CpgGroup } from "@corosync/cpg";
 import { waitFor } from "@corosync/lab-process";
 import { soleConnection } from "@corosync/service";
 import { assert, describe, expect, it } from "vitest";
-import { StackCluster } from "./stack-cluster.ts";
+import { CpgCluster } from "./cpg-cluster.ts";
 
 const LIMIT_BYTES = 8 * 1024 * 1024;
 const MESSAGE_BYTES = 10_000;
@@ -53,19 +53,12 @@ function batchEvents(pid: number, count: number): SeenEvent[] {
 }
 
 /** Two nodes in one ring, whose daemons queue up to 8 MiB for their clients. */
-async function pair(): Promise<StackCluster> {
-  const cluster = new StackCluster({
-    limits: { queuedBytes: LIMIT_BYTES },
-    log: (_level, text) => cluster.log.push(text),
-  });
-  await cluster.start(1, 2);
-  cluster.bus.install([1, 2]);
-  await cluster.untilReady();
-  return cluster;
+function pair(): Promise<CpgCluster> {
+  return CpgCluster.running([1, 2], { limits: { queuedBytes: LIMIT_BYTES } });
 }
 
 /** A member on node 1 that stops reading from its connection once it has joined. */
-async function sleeper(cluster: StackCluster, pid: number): Promise<void> {
+async function sleeper(cluster: CpgCluster, pid: number): Promise<void> {
   const connection = await cluster.transport(1).connect();
   const joining = CpgGroup.join(soleConnection(connection), "g", { pid });
   await cluster.during(joining);
@@ -76,7 +69,7 @@ async function sleeper(cluster: StackCluster, pid: number): Promise<void> {
  * Sends from node 2 to a reader on node 1, and counts the rotations that this takes.
  * @param others creates the other clients, which may stay active during the transfer
  */
-async function send(messages: number, others: (cluster: StackCluster) => Promise<void> = async () => {}) {
+async function send(messages: number, others: (cluster: CpgCluster) => Promise<void> = async () => {}) {
   const cluster = await pair();
   const reader = new Member(await cluster.join(1, "g", { pid: 1 }));
   const sender = await cluster.join(2, "g", { pid: 2 });
@@ -101,8 +94,8 @@ describe("clients that never read", () => {
     const fromSender = reader.seen.filter(({ kind, pid }) => pid === 2 && kind !== "join");
     expect(fromSender).toEqual(batchEvents(2, MESSAGES));
     for (let i = 0; i < 10; i++) await cluster.until(() => reader.deadPids.includes(100 + i));
-    expect(cluster.log.filter((line) => /does not read/.test(line)).length).toBeGreaterThan(0);
-    expect(cluster.engine(1).sizes).toMatchObject({
+    expect(cluster.node(1).log.filter((line) => /does not read/.test(line)).length).toBeGreaterThan(0);
+    expect(cluster.node(1).cpg.sizes).toMatchObject({
       connections: 1,
       processes: 2,
       groups: 1,
@@ -115,7 +108,7 @@ describe("a client that joins and dies in a loop", () => {
   it("is seen to come and go each time, and leaves nothing behind", async () => {
     const cluster = await pair();
     const witness = new Member(await cluster.join(2, "g", { pid: 2 }));
-    const sizes = cluster.engine(1).sizes;
+    const sizes = cluster.node(1).cpg.sizes;
     const times = 300;
     for (let i = 0; i < times; i++) {
       const connection = await cluster.transport(1).connect();
@@ -129,14 +122,14 @@ describe("a client that joins and dies in a loop", () => {
     ];
     const expected = Array.from({ length: times }, () => joinAndDeath).flat();
     expect(witness.seen).toEqual([{ kind: "join", pid: 2 }, ...expected]);
-    expect(cluster.engine(1).sizes).toEqual({ ...sizes, processes: 1, groups: 1 });
+    expect(cluster.node(1).cpg.sizes).toEqual({ ...sizes, processes: 1, groups: 1 });
   });
 
   it("does not slow down the ring, and neither do ten such clients", async () => {
     const alone = await send(3 * MESSAGES);
     let going = true;
     let deaths = 0;
-    const liveAndDie = async (cluster: StackCluster, pid: number) => {
+    const liveAndDie = async (cluster: CpgCluster, pid: number) => {
       while (going) {
         const connection = await cluster.transport(1 + (pid % 2)).connect();
         await CpgGroup.join(soleConnection(connection), "g", { pid });
@@ -175,13 +168,13 @@ describe("a thousand clients", () => {
       assert(first);
       expect(messages(member), `member ${i}`).toEqual(messages(first));
     }
-    expect(cluster.engine(1).sizes).toMatchObject({ connections: 1000, processes: 1000, groups: 50 });
-    expect(cluster.engine(2).sizes).toMatchObject({ connections: 0, processes: 1000, groups: 50 });
+    expect(cluster.node(1).cpg.sizes).toMatchObject({ connections: 1000, processes: 1000, groups: 50 });
+    expect(cluster.node(2).cpg.sizes).toMatchObject({ connections: 0, processes: 1000, groups: 50 });
     const closing = members.map(({ group }) => group.close());
     await cluster.during(Promise.all(closing));
-    await cluster.until(() => cluster.engine(2).sizes.processes === 0);
+    await cluster.until(() => cluster.node(2).cpg.sizes.processes === 0);
     for (const node of [1, 2])
-      expect(cluster.engine(node).sizes).toEqual({
+      expect(cluster.node(node).cpg.sizes).toEqual({
         connections: 0,
         processes: 0,
         groups: 0,
@@ -242,7 +235,7 @@ describe("while the ring's queue is nearly full", () => {
     const total = 900;
     const sending = member.group.multicastBatch(numberedBatch(total));
     await waitFor(() => member.group.flowControlled);
-    expect(cluster.busNode(1).queueLevel).toBe("critical");
+    expect(cluster.bus.node(1).queueLevel).toBe("critical");
     expect(member.messages).toBe(0);
     expect(cluster.executive(1).synchronizing).toBe(false);
     await cluster.during(sending);

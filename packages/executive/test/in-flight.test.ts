@@ -51,10 +51,7 @@ const withoutRingIds = (line: string) =>
 
 /** Four nodes with one sender each send before, during and after a partition into two halves. */
 async function run(): Promise<Map<string, string[]>> {
-  const cluster = new CpgCluster();
-  await cluster.start(1, 2, 3, 4);
-  cluster.bus.install([1, 2, 3, 4]);
-  cluster.settle();
+  const cluster = await CpgCluster.running([1, 2, 3, 4]);
   for (const [index, name] of NAMES.entries()) {
     cluster.connect(name, index + 1).join("g");
     cluster.settle();

@@ -5,10 +5,7 @@ import { CpgCluster } from "./cpg-cluster.ts";
 
 /** The events that a member sees when the daemon reads its multicast during a synchronization. */
 async function eventsOfSender(behaviour: CpgBehaviour): Promise<string[] | undefined> {
-  const cluster = new CpgCluster({ behaviour });
-  await cluster.start(1);
-  cluster.bus.install([1]);
-  cluster.settle();
+  const cluster = await CpgCluster.running([1], { behaviour });
   const sender = cluster.connect("sender", 1);
   sender.join("g");
   cluster.settle();

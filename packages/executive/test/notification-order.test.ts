@@ -1,13 +1,12 @@
 import { readFileSync } from "node:fs";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { ByteSpan } from "@corosync/codec";
 import { createCpgEngine } from "@corosync/cpg";
 import { protocol as cpg } from "@corosync/cpg/internal";
 import { Icmap } from "@corosync/icmap";
-import type { ConnectionHandler, ServerConnection } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
 import { protocol as quorum } from "@corosync/quorum/internal";
 import { encodeRequest, responseHeader } from "@corosync/service";
+import { TestClient } from "@corosync/service/testing";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import { protocol as votes } from "@corosync/votequorum/internal";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -72,43 +71,6 @@ function recordedNotification(event: RecordedCallback): Notification | null {
 const JOIN = { name: new TextEncoder().encode("g"), pid: 7, flags: cpg.DELIVER_INITIAL_TOTEM_CONF };
 
 const stepOf = ({ connection, kind }: Notification) => `${connection} ${kind}`;
-
-let nextId = 1;
-
-/** A client whose events go to a log that it shares with others, in the order in which they are written. */
-class LoggingClient implements ServerConnection {
-  readonly id = nextId++;
-  readonly credentials = null;
-  readonly open = true;
-
-  constructor(
-    readonly handler: ConnectionHandler,
-    readonly decode: DecodeEvent,
-    readonly log: (() => Notification)[],
-  ) {
-    handler.connectionOpened(this);
-  }
-
-  respond(length: number): ByteSpan {
-    return new ByteSpan(new Uint8Array(length));
-  }
-
-  event(length: number): ByteSpan {
-    const span = new ByteSpan(new Uint8Array(length));
-    // The engine fills the span after this call, so it is decoded only when the log is read.
-    this.log.push(() => this.decode(span.copy()));
-    return span;
-  }
-
-  close(): void {
-    this.handler.connectionClosed(this);
-  }
-
-  ask(bytes: Uint8Array): void {
-    const outcome = this.handler.request(this, new ByteSpan(bytes));
-    if (outcome !== "done") throw new Error("the request was deferred");
-  }
-}
 
 function quorumNotification(event: Uint8Array): Notification {
   const { id } = responseHeader.decode(event);
@@ -177,8 +139,10 @@ class QuorumCluster extends BusCluster {
     this.kill(nodeId);
   }
 
-  client(service: string, decode: DecodeEvent): LoggingClient {
-    return new LoggingClient(this.handler(1, service), decode, this.#log);
+  client(service: string, decode: DecodeEvent): TestClient {
+    const client = new TestClient(this.handler(1, service));
+    client.onEvent = (event) => this.#log.push(() => decode(event.copy()));
+    return client;
   }
 
   /** Returns the events written to all clients since the last call, in order. */
@@ -187,18 +151,20 @@ class QuorumCluster extends BusCluster {
   }
 }
 
-const trackQuorum = (client: LoggingClient, model: number) => {
+const trackQuorum = (client: TestClient, model: number) => {
   const { modelGetTypeRequest, REQUEST_ID, trackStartRequest } = quorum;
-  client.ask(encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model }));
-  client.ask(encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { trackFlags: quorum.TRACK.changes }));
+  client.responseTo(encodeRequest(REQUEST_ID.modelGetType, modelGetTypeRequest, { model }));
+  client.responseTo(
+    encodeRequest(REQUEST_ID.trackStart, trackStartRequest, { trackFlags: quorum.TRACK.changes }),
+  );
 };
-const trackVotes = (client: LoggingClient) => {
+const trackVotes = (client: TestClient) => {
   const fields = { context: new Uint8Array(8), flags: votes.TRACK.changes };
-  client.ask(encodeRequest(votes.REQUEST_ID.trackStart, votes.trackStartRequest, fields));
+  client.responseTo(encodeRequest(votes.REQUEST_ID.trackStart, votes.trackStartRequest, fields));
 };
 
 /** Adds trackers on node 1 for both quorum models and votequorum. Asking twice gives two notifications, as in C. */
-function trackAll(cluster: QuorumCluster): LoggingClient {
+function trackAll(cluster: QuorumCluster): TestClient {
   const old = cluster.client("quorum", quorumNotification);
   const voter = cluster.client("votequorum", votesNotification);
   trackQuorum(cluster.client("quorum", quorumNotification), quorum.MODEL.v1);
@@ -246,7 +212,9 @@ const RUNS: readonly (() => Promise<QuorumCluster>)[] = [
     await cluster.start(3);
     cluster.form([1, 2, 3]);
     for (const expectedVotes of [5, 3]) {
-      voter.ask(encodeRequest(votes.REQUEST_ID.setExpected, votes.setExpectedRequest, { expectedVotes }));
+      voter.responseTo(
+        encodeRequest(votes.REQUEST_ID.setExpected, votes.setExpectedRequest, { expectedVotes }),
+      );
       cluster.bus.settle();
     }
     cluster.form([1], [2, 3]);
@@ -290,7 +258,7 @@ describe("notifications of one change (spec services-quorum-cmap-cfg 2.5)", () =
         () => trackVotes(cluster.client("votequorum", votesNotification)),
       ];
       const member = cluster.client("cpg", cpgNotification);
-      member.ask(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, JOIN));
+      member.responseTo(encodeRequest(cpg.REQUEST_ID.join, cpg.joinRequest, JOIN));
       if (!isQuorumFirst) clients.reverse();
       for (const track of clients) track();
       cluster.bus.settle();

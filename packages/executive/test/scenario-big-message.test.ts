@@ -7,8 +7,7 @@ import { waitFor } from "@corosync/lab-process";
 import { encodeRequest, requestHeader, responseHeader } from "@corosync/service";
 import { CS_OK, csErrorCode, functionOf } from "@corosync/service/internal";
 import { assert, describe, expect, it } from "vitest";
-import { AGREED_ORDER, NO_JOIN_FLAGS } from "./cpg-cluster.ts";
-import { StackCluster } from "./stack-cluster.ts";
+import { AGREED_ORDER, CpgCluster, NO_JOIN_FLAGS } from "./cpg-cluster.ts";
 
 const { PARTIAL_TYPE, REQUEST_ID, RING_FN } = protocol;
 const MAX_ATOMIC = 1_047_552;
@@ -65,7 +64,7 @@ class Member {
     readonly events: readonly MemberEvent[],
   ) {}
 
-  static async join(cluster: StackCluster, nodeId: number, pid?: number): Promise<Member> {
+  static async join(cluster: CpgCluster, nodeId: number, pid?: number): Promise<Member> {
     const events: MemberEvent[] = [];
     const receiver = {
       message: (sender: number, senderPid: number, data: { copy(): Uint8Array }) => {
@@ -83,11 +82,11 @@ class Member {
 /** A libcpg program on node 1 that fragments its own messages, as `cpg_mcast_joined` does. */
 class Program {
   constructor(
-    readonly cluster: StackCluster,
+    readonly cluster: CpgCluster,
     readonly connection: ClientConnection,
   ) {}
 
-  static async join(cluster: StackCluster): Promise<Program> {
+  static async join(cluster: CpgCluster): Promise<Program> {
     const program = new Program(cluster, await cluster.transport(1).connect());
     const fields = { name: Uint8Array.from(Buffer.from("g")), pid: PID, flags: NO_JOIN_FLAGS };
     const error = await program.#ask(encodeRequest(REQUEST_ID.join, protocol.joinRequest, fields));
@@ -110,7 +109,7 @@ class Program {
 }
 
 /** The data messages on the current ring. */
-function onRing(cluster: StackCluster): RingMessage[] {
+function onRing(cluster: CpgCluster): RingMessage[] {
   return cluster.ringOf(1).log.flatMap(({ message: { bytes } }): RingMessage[] => {
     const { id, size } = requestHeader.decode(bytes);
     const fn = functionOf(id);
@@ -133,19 +132,11 @@ function onRing(cluster: StackCluster): RingMessage[] {
   });
 }
 
-async function three(): Promise<StackCluster> {
-  const cluster = new StackCluster();
-  await cluster.start(1, 2, 3);
-  cluster.bus.install([1, 2, 3]);
-  await cluster.untilReady();
-  return cluster;
-}
-
 const deliveries = ({ events }: Member) => events.filter(({ type }) => type === "message");
 
 describe("big messages (8.6)", () => {
   it("go in the recorded fragments, and each is one delivery everywhere", async () => {
-    const cluster = await three();
+    const cluster = await CpgCluster.running([1, 2, 3]);
     const sender = await Member.join(cluster, 1, PID);
     const members = [sender, await Member.join(cluster, 2), await Member.join(cluster, 3)];
     const sizes = [TWO_MIB, MAX_ATOMIC, MAX_ATOMIC + 1];
@@ -159,7 +150,7 @@ describe("big messages (8.6)", () => {
   });
 
   it("cut elsewhere, as libcpg does with several buffers, are one delivery too", async () => {
-    const cluster = await three();
+    const cluster = await CpgCluster.running([1, 2, 3]);
     const members = [await Member.join(cluster, 2), await Member.join(cluster, 3)];
     const program = await Program.join(cluster);
     const fragments = ofLength(1_100_000);
@@ -178,7 +169,7 @@ describe("big messages (8.6)", () => {
 
   for (const afterFragments of [1, 2])
     it(`are interrupted by a join after ${afterFragments} of three fragments, and can be sent again`, async () => {
-      const cluster = await three();
+      const cluster = await CpgCluster.running([1, 2, 3]);
       const members = [await Member.join(cluster, 1), await Member.join(cluster, 2)];
       const program = await Program.join(cluster);
       const bytes = body(TWO_MIB);
@@ -202,14 +193,14 @@ describe("big messages (8.6)", () => {
     });
 
   it("our client begins again, so that all get the message once, the new member too", async () => {
-    const cluster = await three();
+    const cluster = await CpgCluster.running([1, 2, 3]);
     const sender = await Member.join(cluster, 1, PID);
     const members = [sender, await Member.join(cluster, 2)];
     await cluster.turns(5);
     // The fragments do not all fit into the queue, so the message is still being sent when the join arrives.
     const bytes = body(12 * MAX_ATOMIC);
     const sent = sender.group.multicast(bytes);
-    const node = cluster.busNode(1);
+    const node = cluster.bus.node(1);
     await waitFor(() => expect(node.queueLevel).toBe("critical"));
     members.push(await Member.join(cluster, 3));
     await cluster.during(sent);

@@ -8,8 +8,7 @@ async function merge(behaviour?: CpgBehaviour): Promise<CpgCluster> {
   const cluster = new CpgCluster(behaviour === undefined ? {} : { behaviour });
   await cluster.start(1, 2, 3);
   cluster.bus.install([1, 2]);
-  cluster.bus.install([3]);
-  cluster.settle();
+  cluster.form([3]);
   for (const [name, node] of Object.entries({ A: 1, B: 2, X: 2, C: 3 })) {
     cluster.connect(name, node).join("g");
     cluster.settle();
@@ -61,10 +60,7 @@ describe("a process dies while two partitions merge (8.5)", () => {
 
 describe("a daemon ends while clients are connected (8.1)", () => {
   it("each of them leaves, the newest first, and then the node", async () => {
-    const cluster = new CpgCluster();
-    await cluster.start(1, 2, 3);
-    cluster.bus.install([1, 2, 3]);
-    cluster.settle();
+    const cluster = await CpgCluster.running([1, 2, 3]);
     for (const [name, node] of Object.entries({ A: 1, C0: 3, C1: 3, C2: 3 })) {
       cluster.connect(name, node).join("g");
       cluster.settle();
@@ -74,17 +70,13 @@ describe("a daemon ends while clients are connected (8.1)", () => {
     cluster.settle();
     await closing;
     cluster.kill(3);
-    cluster.bus.install([1, 2]);
-    cluster.settle();
+    cluster.form([1, 2]);
     const scenario = new RecordedScenario("api-behaviour.json");
     expect(cluster.take()["A"]).toEqual(scenario.last("SIGTERM of a daemon")["A"]);
   });
 
   it("one that dies and is back within the token timeout: one change of processes, none of nodes", async () => {
-    const cluster = new CpgCluster();
-    await cluster.start(1, 2, 3);
-    cluster.bus.install([1, 2, 3]);
-    cluster.settle();
+    const cluster = await CpgCluster.running([1, 2, 3]);
     for (const [name, node] of Object.entries({ A: 1, C: 3 })) {
       cluster.connect(name, node).join("g");
       cluster.settle();
@@ -92,8 +84,7 @@ describe("a daemon ends while clients are connected (8.1)", () => {
     cluster.take();
     cluster.kill(3);
     await cluster.start(3);
-    cluster.bus.install([1, 2, 3]);
-    cluster.settle();
+    cluster.form([1, 2, 3]);
     expect(cluster.take()["A"]).toEqual(["confchg[g] m[A] l[C/NODEDOWN] j[]", "totem 1,2,3"]);
   });
 });

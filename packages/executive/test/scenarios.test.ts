@@ -18,10 +18,7 @@ function join(cluster: CpgCluster, name: string, node: number, group: string, fl
 describe("recorded scenarios", () => {
   it("processes join, send, leave and die (8.1)", async () => {
     const recorded = new RecordedScenario("scenario-basic.json");
-    const cluster = new CpgCluster();
-    await cluster.start(1, 2);
-    cluster.bus.install([1, 2]);
-    cluster.settle();
+    const cluster = await CpgCluster.running([1, 2]);
     const check = (step: string) => {
       cluster.settle();
       expect(cluster.take(), step).toEqual(recorded.step(step));
@@ -33,8 +30,7 @@ describe("recorded scenarios", () => {
     cluster.client("A").send("a1");
     check("A send a1");
     await cluster.start(3);
-    cluster.bus.install([3]);
-    cluster.settle();
+    cluster.form([3]);
     cluster.bus.install([1, 2, 3]);
     check("node 3 starts");
     join(cluster, "C", 3, "g", WITH_TOTEM);
@@ -78,10 +74,7 @@ describe("recorded scenarios", () => {
 
   it("a cluster splits, heals, falls apart and merges (8.2)", async () => {
     const recorded = new RecordedScenario("scenario-partition-merge.json");
-    const cluster = new CpgCluster();
-    await cluster.start(1, 2, 3, 4);
-    cluster.bus.install([1, 2, 3, 4]);
-    cluster.settle();
+    const cluster = await CpgCluster.running([1, 2, 3, 4]);
     const check = (step: string, firstSender?: number) => {
       cluster.settle(firstSender);
       expect(cluster.take(), step).toEqual(recorded.step(step));
@@ -133,10 +126,7 @@ describe("recorded scenarios", () => {
 
   it("a node changes sides in one step, and another restarts unnoticed by the token (8.3)", async () => {
     const recorded = new RecordedScenario("scenario-shift-and-fast-restart.json");
-    const cluster = new CpgCluster();
-    await cluster.start(1, 2, 3);
-    cluster.bus.install([1, 2, 3]);
-    cluster.settle();
+    const cluster = await CpgCluster.running([1, 2, 3]);
     const check = (step: string, firstSender?: number) => {
       cluster.settle(firstSender);
       expect(cluster.take(), step).toEqual(recorded.step(step));
@@ -166,8 +156,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
   /** Nodes 1 and 2 with A, B and X lose node 3 with C. Stops after the first rotation of the synchronization. */
   async function loseNode3(cluster: CpgCluster, beforeLoss?: () => void) {
     await cluster.start(1, 2, 3);
-    cluster.bus.install([1, 2, 3]);
-    cluster.settle();
+    cluster.form([1, 2, 3]);
     for (const [name, node] of Object.entries({ A: 1, B: 2, X: 2, C: 3 })) {
       join(cluster, name, node, "g");
       cluster.settle();
@@ -191,8 +180,7 @@ describe("a process dies while a synchronization runs (8.5)", () => {
     expect(withoutC(cluster.take())).toEqual(recorded.step("nodes {1,2,3}; X dies"));
     await cluster.start(3);
     join(cluster, "C", 3, "g", NO_JOIN_FLAGS, cluster.client("C").pid);
-    cluster.bus.install([3]);
-    cluster.settle();
+    cluster.form([3]);
     cluster.client("C").join("g");
     cluster.settle();
     cluster.take();

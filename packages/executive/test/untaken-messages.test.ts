@@ -12,15 +12,6 @@ const UNKNOWN_FN = 99;
 
 const messageFor = (service: number, fn = 0) => encodeBareRequest(messageId(service, fn));
 
-/** A ring of node 1 alone. */
-async function alone(options?: ConstructorParameters<typeof CpgCluster>[0]) {
-  const cluster = new CpgCluster(options);
-  await cluster.start(1);
-  cluster.bus.install([1]);
-  cluster.settle();
-  return cluster;
-}
-
 /** Puts raw bytes on the ring as a message from node 1 to group `a`, and delivers them. */
 function inject(cluster: CpgCluster, bytes: Uint8Array): void {
   cluster.ringOf(1).log.push({ sender: 1, message: { group: "a", bytes } });
@@ -29,7 +20,7 @@ function inject(cluster: CpgCluster, bytes: Uint8Array): void {
 
 describe("messages on the ring that no service handles", () => {
   it("are logged once for each absent service, and never for those of C", async () => {
-    const cluster = await alone();
+    const cluster = await CpgCluster.running([1]);
     const { log } = cluster.node(1);
     const before = log.length;
     const passedOver = (service: number) =>
@@ -53,7 +44,7 @@ describe("messages on the ring that no service handles", () => {
   });
 
   it("are logged for at most 64 absent services", async () => {
-    const cluster = await alone();
+    const cluster = await CpgCluster.running([1]);
     const { log } = cluster.node(1);
     const before = log.length;
     for (let service = 1000; service < 2000; service++) inject(cluster, messageFor(service));
@@ -61,7 +52,7 @@ describe("messages on the ring that no service handles", () => {
   });
 
   it("are not logged for a service that was unloaded", async () => {
-    const cluster = await alone({ services: () => [silentService(ADDED_SERVICE, "gone")] });
+    const cluster = await CpgCluster.running([1], { services: () => [silentService(ADDED_SERVICE, "gone")] });
     const node = cluster.node(1);
     const closing = node.executive.close();
     cluster.settle();
@@ -72,7 +63,7 @@ describe("messages on the ring that no service handles", () => {
   });
 
   it("are logged when the function is unknown or the header is missing", async () => {
-    const cluster = await alone();
+    const cluster = await CpgCluster.running([1]);
     const { log } = cluster.node(1);
     const before = log.length;
     for (let i = 0; i < 5; i++) inject(cluster, messageFor(protocol.CPG_SERVICE_ID, UNKNOWN_FN));

@@ -2,7 +2,7 @@ import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { CpgGroup, CpgMember } from "@corosync/cpg";
 import { assert, describe, expect, it } from "vitest";
-import { StackCluster } from "./stack-cluster.ts";
+import { CpgCluster } from "./cpg-cluster.ts";
 
 /** Message sizes from one byte up to three fragments. */
 const SIZES = [1, 64, 1600, 8192, 70_000, 900_000, 2_500_000];
@@ -90,10 +90,7 @@ class Recorder {
 
 describe("three executives with CPG", () => {
   it("show all members the same order through splits, merges and deaths", async () => {
-    const cluster = new StackCluster();
-    await cluster.start(1, 2, 3);
-    cluster.bus.install([1, 2, 3]);
-    await cluster.untilReady();
+    const cluster = await CpgCluster.running([1, 2, 3]);
     const options = { initialConfiguration: false, maxQueuedBytes: 100_000 };
     const join = async (label: string, nodeId: number) =>
       new Recorder(label, await cluster.join(nodeId, "orders", options));

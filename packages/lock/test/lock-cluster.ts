@@ -67,7 +67,7 @@ export class LockClient extends TestClient {
   }
 
   override ask(bytes: Uint8Array): Uint8Array | "later" | null {
-    if (this.engine.requests[bytes[0]!]!.flowControl && this.node.synchronizing) return "later";
+    if (this.node.engine.requests[bytes[0]!]!.flowControl && this.node.synchronizing) return "later";
     const response = super.ask(bytes);
     this.hear();
     return response;
@@ -201,10 +201,6 @@ export class LockCluster extends TotalOrder<RingMessage, LockNode> {
   constructor(readonly size: number) {
     super();
     for (let id = 1; id <= size; id++) this.add(new LockNode(id, size));
-  }
-
-  node(id: number): LockNode {
-    return this.nodes.get(id)!;
   }
 
   /** Restarts a node, which keeps only the state on its disk. */

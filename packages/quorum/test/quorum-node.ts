@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import { createQuorumEngine, type QuorumEngineOptions } from "@corosync/quorum";
 import { protocol } from "@corosync/quorum/internal";
-import { encodeRequest, responseHeader, type ServiceEngine } from "@corosync/service";
+import { encodeRequest, responseHeader } from "@corosync/service";
 import { TestClient, TestNode } from "@corosync/service/testing";
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 
@@ -11,25 +11,9 @@ interface Written {
 }
 
 export class QuorumTestClient extends TestClient {
-  constructor(
-    engine: ServiceEngine,
-    readonly name: string,
-    /** The events of all clients of the test, in the order in which they were written. */
-    readonly written: Written[],
-  ) {
-    super(engine);
-  }
-
-  override event(length: number): ByteSpan {
-    const event = super.event(length);
-    this.written.push({ client: this.name, event });
-    return event;
-  }
-
   /** Sends a request and returns the response. */
   answer(bytes: Uint8Array): { id: number; error: number; value: number | null } {
-    const response = this.ask(bytes);
-    if (!(response instanceof Uint8Array)) throw new Error(`${response} instead of a response`);
+    const response = this.responseTo(bytes);
     const { id, error } = responseHeader.decode(response);
     return { id, error, value: response.length > 24 ? this.responses.at(-1)!.u32(24) : null };
   }
@@ -63,6 +47,7 @@ function eventText(bytes: Uint8Array): string {
 
 /** A node with the quorum engine and a provider that the test controls. */
 export class QuorumNode extends TestNode {
+  /** The events of all clients, in the order in which they were written. */
   readonly written: Written[] = [];
   readonly engine;
   #sequence = 0;
@@ -84,7 +69,9 @@ export class QuorumNode extends TestNode {
   }
 
   client(name: string): QuorumTestClient {
-    return new QuorumTestClient(this.engine, name, this.written);
+    const client = new QuorumTestClient(this.engine);
+    client.onEvent = (event) => this.written.push({ client: name, event });
+    return client;
   }
 
   /** A ring forms, and the provider reports. */

@@ -291,10 +291,6 @@ export class JournalRing extends TestRing<TestNode> {
     for (const [position, id] of listed.entries()) map.setNumber(nodeKey(position, "nodeid"), "u32", id);
   }
 
-  node(nodeId: number): TestNode {
-    return this.addedNode(nodeId);
-  }
-
   ringOf(nodeId: number): OrderedRing<RingMessage> {
     const { ring } = this.node(nodeId);
     if (ring === null) throw new Error(`node ${nodeId} is in no ring`);

@@ -9,14 +9,8 @@ import { VoteCluster } from "./vote-cluster.ts";
 
 /** Two nodes with one vote each, and a device that is allowed one vote. */
 function pair() {
-  const cluster = new VoteCluster();
-  for (const nodeId of [1, 2])
-    cluster.start(nodeId, (map) => {
-      for (const other of [1, 2]) map.setNumber(`nodelist.node.${other - 1}.nodeid`, "u32", other);
-      map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
-      map.setString("quorum.device.model", "net");
-      map.setNumber("quorum.device.votes", "u32", 1);
-    });
+  const cluster = new VoteCluster(2, { "device.model": "net", "device.votes": 1 });
+  cluster.boot(1, 2);
   cluster.form([1, 2]);
   const { engine } = cluster.nodes.get(1)!;
   const connector = new TestConnector(engine, () => cluster.settle());

@@ -1,31 +1,13 @@
-import type { Icmap } from "@corosync/icmap";
 import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
-import { VoteNode } from "./vote-node.ts";
+import { configuration, type QuorumKeys, VoteNode } from "./vote-node.ts";
 
-type Keys = Readonly<Record<string, string | number>>;
-
-const U32 = ["expected_votes", "votes", "last_man_standing_window", "device.votes", "device.timeout"];
-
-/** Writes the keys of the quorum section, and a list of nodes with these votes; the first is this one. */
-function write(map: Icmap, quorum: Keys, votes: readonly number[]): void {
-  votes.forEach((own, position) => {
-    map.setNumber(`nodelist.node.${position}.nodeid`, "u32", position + 1);
-    if (own !== 1) map.setNumber(`nodelist.node.${position}.quorum_votes`, "u32", own);
-  });
-  if (votes.length > 0) map.setNumber("nodelist.local_node_pos", "u32", 0);
-  for (const [key, value] of Object.entries(quorum)) {
-    if (typeof value === "string") map.setString(`quorum.${key}`, value);
-    else map.setNumber(`quorum.${key}`, U32.includes(key) ? "u32" : "u8", value);
-  }
-}
-
-const start = (quorum: Keys, votes: readonly number[]) => new VoteNode(1, (map) => write(map, quorum, votes));
+const start = (quorum: QuorumKeys, votes: readonly number[]) => new VoteNode(1, configuration(votes, quorum));
 const device = { "device.model": "net" };
 
 describe("a configuration that votequorum refuses to start with (spec services-quorum-cmap-cfg 3.3)", () => {
-  it.each<[string, Keys, number[], string]>([
+  it.each<[string, QuorumKeys, number[], string]>([
     ["E1", {}, [], "nodelist or quorum.expected_votes must be configured!"],
     [
       "E2",
@@ -77,7 +59,7 @@ describe("a configuration that votequorum refuses to start with (spec services-q
       save: () => undefined,
     };
     const create = () =>
-      new VoteNode(1, (map) => write(map, { expected_votes_tracking: 1 }, [1]), { expectedVotesStore });
+      new VoteNode(1, configuration([1], { expected_votes_tracking: 1 }), { expectedVotesStore });
     expect(create).toThrow("Unable to load ev_tracking file!");
   });
 });
@@ -146,13 +128,9 @@ describe("the configuration at startup", () => {
 
 describe("changes at run time (spec services-quorum-cmap-cfg 3.10)", () => {
   /** Two nodes in a ring. */
-  function pair(quorum: Keys = {}) {
-    const cluster = new VoteCluster();
-    for (const nodeId of [1, 2])
-      cluster.start(nodeId, (map) => {
-        write(map, quorum, [1, 1]);
-        map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
-      });
+  function pair(quorum: QuorumKeys = {}) {
+    const cluster = new VoteCluster(2, quorum);
+    cluster.boot(1, 2);
     cluster.form([1, 2]);
     return { cluster, one: cluster.nodes.get(1)!, two: cluster.nodes.get(2)! };
   }
@@ -211,12 +189,8 @@ describe("changes at run time (spec services-quorum-cmap-cfg 3.10)", () => {
   });
 
   it("that give a node more than one vote switch last_man_standing off, and its open window closes", () => {
-    const cluster = new VoteCluster();
-    for (const nodeId of [1, 2, 3])
-      cluster.start(nodeId, (map) => {
-        write(map, { last_man_standing: 1 }, [1, 1, 1]);
-        map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
-      });
+    const cluster = new VoteCluster(3, { last_man_standing: 1 });
+    cluster.boot(1, 2, 3);
     cluster.form([1, 2, 3]);
     cluster.kill(3);
     cluster.form([1, 2]);
@@ -239,12 +213,8 @@ describe("changes at run time (spec services-quorum-cmap-cfg 3.10)", () => {
   });
 
   it("cancel wait_for_all on all nodes, and reset the key", () => {
-    const cluster = new VoteCluster();
-    for (const nodeId of [1, 2])
-      cluster.start(nodeId, (map) => {
-        write(map, { wait_for_all: 1 }, [1, 1, 1]);
-        map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
-      });
+    const cluster = new VoteCluster(3, { wait_for_all: 1 });
+    cluster.boot(1, 2);
     cluster.form([1, 2]);
     const two = cluster.nodes.get(2)!;
     expect(two.quorum.quorate).toBe(false);

@@ -4,52 +4,11 @@ import { C_VOTEQUORUM_BEHAVIOUR, protocol } from "@corosync/votequorum/internal"
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 
-/** Nodes that can start again and again with one configuration. */
-class Cluster extends VoteCluster {
-  constructor(
-    readonly nodeIds: readonly number[],
-    readonly quorumKeys: Readonly<Record<string, number>> = {},
-    readonly optionsOf: (nodeId: number) => VotequorumEngineOptions = () => ({}),
-  ) {
-    super();
-  }
-
-  boot(...nodeIds: readonly number[]): void {
-    for (const nodeId of nodeIds)
-      this.start(
-        nodeId,
-        (map) => {
-          for (const [position, id] of this.nodeIds.entries())
-            map.setNumber(`nodelist.node.${position}.nodeid`, "u32", id);
-          map.setNumber("nodelist.local_node_pos", "u32", this.nodeIds.indexOf(nodeId));
-          for (const [key, value] of Object.entries(this.quorumKeys))
-            map.setNumber(`quorum.${key}`, "u8", value);
-        },
-        this.optionsOf(nodeId),
-      );
-  }
-
-  restart(nodeId: number): void {
-    this.kill(nodeId);
-    this.form(this.nodeIds.filter((id) => id !== nodeId));
-    this.boot(nodeId);
-    this.form(this.nodeIds);
-  }
-
-  says(...nodeIds: readonly number[]): boolean[] {
-    return nodeIds.map((nodeId) => this.nodes.get(nodeId)!.quorum.quorate);
-  }
-
-  expireWindows(...nodeIds: readonly number[]): void {
-    for (const nodeId of nodeIds) this.nodes.get(nodeId)!.expireTimers();
-  }
-}
-
 const FOUR = [1, 2, 3, 4];
 
 /** Splits four nodes into halves, then restarts a node of the quorate half. */
-function halvesAndRestart(optionsOf?: (nodeId: number) => VotequorumEngineOptions): Cluster {
-  const cluster = new Cluster(FOUR, { auto_tie_breaker: 1 }, optionsOf);
+function halvesAndRestart(optionsOf?: (nodeId: number) => VotequorumEngineOptions): VoteCluster {
+  const cluster = new VoteCluster(4, { auto_tie_breaker: 1 }, optionsOf);
   cluster.boot(...FOUR);
   cluster.form(FOUR);
   cluster.form([3, 4]);
@@ -67,7 +26,7 @@ describe("members of one ring", () => {
   });
 
   it("form the next ring, too, when their votes together exceed 32 bits", () => {
-    const cluster = new Cluster([1, 2, 3], { last_man_standing: 1, wait_for_all: 1 });
+    const cluster = new VoteCluster(3, { last_man_standing: 1, wait_for_all: 1 });
     cluster.boot(1, 2, 3);
     cluster.form([1, 2, 3]);
     const votes = { nodeId: 2, parameter: protocol.RECONFIGURE.nodeVotes, value: 2 ** 32 - 1 };
@@ -89,7 +48,7 @@ describe("members of one ring", () => {
   it.each([[[1, 2, 3]], [[2, 3, 1]], [[3, 1, 2]], [[3, 2, 1]]])(
     "have the expected votes of C after two restarts, whichever node sends first: %s",
     (order) => {
-      const cluster = new Cluster([1, 2, 3]);
+      const cluster = new VoteCluster(3);
       cluster.boot(...order);
       cluster.form([1, 2, 3]);
       const request = protocol.setExpectedRequest;
@@ -132,13 +91,13 @@ describe("last_man_standing among nodes that decide together", () => {
   const five = [1, 2, 3, 4, 5];
 
   /** 4 and 5 are cut off, the others lower their expected votes; then 3 is cut off from 1 and 2. */
-  function shrunk(): Cluster {
-    const cluster = new Cluster(five, { last_man_standing: 1 });
+  function shrunk(): VoteCluster {
+    const cluster = new VoteCluster(5, { last_man_standing: 1 });
     cluster.boot(...five);
     cluster.form(five);
     cluster.form([4, 5]);
     cluster.form([1, 2, 3]);
-    cluster.expireWindows(1, 2, 3);
+    for (const nodeId of [1, 2, 3]) cluster.nodes.get(nodeId)!.expireTimers();
     cluster.form([1, 2]);
     return cluster;
   }
@@ -160,7 +119,7 @@ describe("last_man_standing among nodes that decide together", () => {
   });
 
   it("lets a briefly partitioned majority continue", () => {
-    const cluster = new Cluster(five, { last_man_standing: 1 });
+    const cluster = new VoteCluster(5, { last_man_standing: 1 });
     cluster.boot(...five);
     cluster.form(five);
     for (const ring of [[1, 2], [3], [4, 5]]) cluster.form(ring);
@@ -170,7 +129,7 @@ describe("last_man_standing among nodes that decide together", () => {
   });
 
   it("continues without all nodes when an administrator cancels the wait", () => {
-    const cluster = new Cluster(five, { last_man_standing: 1 });
+    const cluster = new VoteCluster(5, { last_man_standing: 1 });
     cluster.boot(2, 3, 4);
     cluster.form([2, 3, 4]);
     expect(cluster.says(2, 3, 4)).toEqual([false, false, false]);
@@ -180,7 +139,7 @@ describe("last_man_standing among nodes that decide together", () => {
   });
 
   it("lets each of two nodes continue with two_node, also with last_man_standing", () => {
-    const cluster = new Cluster([1, 2], { two_node: 1, last_man_standing: 1 });
+    const cluster = new VoteCluster(2, { two_node: 1, last_man_standing: 1 });
     cluster.boot(1, 2);
     cluster.form([1, 2]);
     cluster.form([1]);

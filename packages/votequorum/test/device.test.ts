@@ -13,17 +13,9 @@ const EXIST = 14;
 const MESSAGE_ERROR = 22;
 
 /** A ring of two nodes, each of which can register a device with one vote. */
-function pair(device: Readonly<Record<string, number>> = {}) {
-  const cluster = new VoteCluster();
-  for (const nodeId of [1, 2])
-    cluster.start(nodeId, (map) => {
-      map.setNumber("nodelist.node.0.nodeid", "u32", 1);
-      map.setNumber("nodelist.node.1.nodeid", "u32", 2);
-      map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
-      map.setString("quorum.device.model", "net");
-      map.setNumber("quorum.device.votes", "u32", 1);
-      for (const [key, value] of Object.entries(device)) map.setNumber(`quorum.device.${key}`, "u32", value);
-    });
+function pair(keys: Readonly<Record<string, number>> = {}) {
+  const cluster = new VoteCluster(2, { "device.model": "net", "device.votes": 1, ...keys });
+  cluster.boot(1, 2);
   cluster.form([1, 2]);
   return { cluster, one: cluster.nodes.get(1)!, two: cluster.nodes.get(2)! };
 }
@@ -224,7 +216,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
   });
 
   it("uses the configured timeouts, also during a synchronization", () => {
-    const { cluster, one } = pair({ timeout: 700, sync_timeout: 900 });
+    const { cluster, one } = pair({ "device.timeout": 700, "device.sync_timeout": 900 });
     const client = one.client();
     register(client, "QD");
     cluster.settle();

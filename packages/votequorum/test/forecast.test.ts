@@ -79,7 +79,7 @@ class Engines extends TestRing<VoteNode> {
   situation(members: readonly number[]): VoteSituation {
     const voting = this.rules.has("quorum.device.model") ? members : [];
     const clients = voting.map((id) => {
-      const node = this.nodes.get(id)!;
+      const node = this.node(id);
       const client = node.client();
       client.request(encodeRequest(REQUEST_ID.deviceRegister, protocol.deviceNameRequest, DEVICE));
       this.settle();
@@ -89,7 +89,7 @@ class Engines extends TestRing<VoteNode> {
       this.settle();
       return client;
     });
-    const first = this.nodes.get(members[0]!)!;
+    const first = this.node(members[0]!);
     const situation = {
       configuration: this.rules,
       members: members.map((id) => voteInformation(first.client().info(id))),
@@ -108,12 +108,12 @@ class Engines extends TestRing<VoteNode> {
   }
 
   quorate(members: readonly number[]): number[] {
-    return members.filter((id) => this.nodes.get(id)!.quorum.quorate);
+    return members.filter((id) => this.node(id).quorum.quorate);
   }
 
   reload(members: readonly number[], rules: VoteRules): void {
     for (const id of members) {
-      const { map } = this.nodes.get(id)!;
+      const { map } = this.node(id);
       map.setNumber("config.totemconfig_reload_in_progress", "u8", 1);
       for (const key of [...map.keys("quorum."), ...map.keys("nodelist.node.")]) map.delete(key);
       configure(map, id, rules);

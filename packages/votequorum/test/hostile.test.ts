@@ -2,21 +2,13 @@ import type { RingMessage } from "@corosync/service/testing";
 import { protocol } from "@corosync/votequorum/internal";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { VoteNode } from "./vote-node.ts";
+import { configuration, VoteNode } from "./vote-node.ts";
 
 const { deviceReconfigure, deviceRegistration, NODE_FLAG, nodeInfo, RECONFIGURE, RING_FN, reconfigure } =
   protocol;
 
 function startNode(options: ConstructorParameters<typeof VoteNode>[2] = {}): VoteNode {
-  const node = new VoteNode(
-    1,
-    (map) => {
-      for (let position = 0; position < 3; position++)
-        map.setNumber(`nodelist.node.${position}.nodeid`, "u32", position + 1);
-      map.setNumber("nodelist.local_node_pos", "u32", 0);
-    },
-    options,
-  );
+  const node = new VoteNode(1, configuration([1, 1, 1]), options);
   node.sent.splice(0);
   return node;
 }

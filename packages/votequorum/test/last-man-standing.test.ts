@@ -3,15 +3,8 @@ import { VoteCluster } from "./vote-cluster.ts";
 
 /** Four nodes that have not met yet. */
 function four({ tieBreaker = false } = {}): VoteCluster {
-  const cluster = new VoteCluster();
-  for (const nodeId of [1, 2, 3, 4])
-    cluster.start(nodeId, (map) => {
-      for (const position of [0, 1, 2, 3])
-        map.setNumber(`nodelist.node.${position}.nodeid`, "u32", position + 1);
-      map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
-      map.setNumber("quorum.last_man_standing", "u8", 1);
-      if (tieBreaker) map.setNumber("quorum.auto_tie_breaker", "u8", 1);
-    });
+  const cluster = new VoteCluster(4, { last_man_standing: 1, ...(tieBreaker && { auto_tie_breaker: 1 }) });
+  cluster.boot(1, 2, 3, 4);
   return cluster;
 }
 

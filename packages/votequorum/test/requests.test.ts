@@ -3,7 +3,7 @@ import { encodeBareRequest } from "@corosync/service/internal";
 import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
-import { type VoteClient, VoteNode } from "./vote-node.ts";
+import { configuration, type VoteClient, VoteNode } from "./vote-node.ts";
 
 const { EVENT_ID, REQUEST_ID, TRACK } = protocol;
 const INVALID_PARAM = 7;
@@ -12,13 +12,9 @@ const EXIST = 14;
 const NAME_NOT_FOUND = 17;
 
 function ring(size: number): VoteCluster {
-  const cluster = new VoteCluster();
+  const cluster = new VoteCluster(size);
   const members = Array.from({ length: size }, (_, i) => i + 1);
-  for (const nodeId of members)
-    cluster.start(nodeId, (map) => {
-      for (const other of members) map.setNumber(`nodelist.node.${other - 1}.nodeid`, "u32", other);
-      map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
-    });
+  cluster.boot(...members);
   cluster.form(members);
   return cluster;
 }
@@ -127,12 +123,7 @@ describe("trackers of votequorum", () => {
 
 describe("a node that leaves (spec services-quorum-cmap-cfg 3.6)", () => {
   it("and is quorate sends its expected votes to those that are not", () => {
-    const node = new VoteNode(1, (map) => {
-      for (const position of [0, 1, 2])
-        map.setNumber(`nodelist.node.${position}.nodeid`, "u32", position + 1);
-      map.setNumber("nodelist.local_node_pos", "u32", 0);
-      map.setNumber("quorum.allow_downscale", "u8", 1);
-    });
+    const node = new VoteNode(1, configuration([1, 1, 1], { allow_downscale: 1 }));
     const flags = protocol.NODE_FLAG.quorate | protocol.NODE_FLAG.leaving;
     const bytes = protocol.nodeInfo.encode({ nodeId: 2, votes: 1, expectedVotes: 7, flags });
     node.deliver(2, { fn: protocol.RING_FN.nodeInfo, bytes });

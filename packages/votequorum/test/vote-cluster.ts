@@ -1,7 +1,6 @@
-import type { Icmap } from "@corosync/icmap";
 import { TestRing } from "@corosync/service/testing";
 import type { VotequorumEngineOptions } from "@corosync/votequorum";
-import { VoteNode } from "./vote-node.ts";
+import { configuration, type QuorumKeys, VoteNode, type WriteKeys } from "./vote-node.ts";
 
 /** Nodes with votequorum alone, which may make a synchronization wait. */
 export class VoteCluster {
@@ -9,8 +8,26 @@ export class VoteCluster {
   readonly nodes = this.#ring.nodes;
   #change = this.#ring.change();
 
+  /** The arguments configure the nodes of `boot`: nodes 1 to `size` have one vote each. */
+  constructor(
+    readonly size = 0,
+    readonly quorumKeys: QuorumKeys = {},
+    readonly optionsOf?: (nodeId: number) => VotequorumEngineOptions,
+  ) {}
+
+  /** Starts these nodes with the cluster's configuration. */
+  boot(...nodeIds: readonly number[]): void {
+    const keys = configuration(new Array(this.size).fill(1), this.quorumKeys);
+    for (const nodeId of nodeIds) this.start(nodeId, keys, this.optionsOf?.(nodeId));
+  }
+
+  /** Whether each of these nodes is quorate. */
+  says(...nodeIds: readonly number[]): boolean[] {
+    return nodeIds.map((nodeId) => this.#ring.node(nodeId).quorum.quorate);
+  }
+
   /** A node boots and forms a ring alone. */
-  start(nodeId: number, keys: (map: Icmap) => void, options: VotequorumEngineOptions = {}): VoteNode {
+  start(nodeId: number, keys: WriteKeys, options: VotequorumEngineOptions = {}): VoteNode {
     const node = this.#ring.add(new VoteNode(nodeId, keys, options));
     this.form([nodeId]);
     return node;

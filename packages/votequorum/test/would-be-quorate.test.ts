@@ -1,19 +1,13 @@
 import { createVotequorumEngine } from "@corosync/votequorum";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
+import { configuration } from "./vote-node.ts";
 
 /** The engine of node 1 in a ring of `members`. Node 1 has three votes, and nodes 2 to 4 have one each. */
 function engineIn(members: readonly number[], { waitForAll = false } = {}) {
   const cluster = new VoteCluster();
-  for (const nodeId of members)
-    cluster.start(nodeId, (map) => {
-      for (const [position, votes] of [3, 1, 1, 1].entries()) {
-        map.setNumber(`nodelist.node.${position}.nodeid`, "u32", position + 1);
-        map.setNumber(`nodelist.node.${position}.quorum_votes`, "u32", votes);
-      }
-      map.setNumber("nodelist.local_node_pos", "u32", nodeId - 1);
-      map.setNumber("quorum.wait_for_all", "u8", Number(waitForAll));
-    });
+  const keys = configuration([3, 1, 1, 1], { wait_for_all: Number(waitForAll) });
+  for (const nodeId of members) cluster.start(nodeId, keys);
   cluster.form(members);
   return cluster.nodes.get(1)!.engine;
 }

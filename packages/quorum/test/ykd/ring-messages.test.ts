@@ -40,8 +40,8 @@ describe("messages of ykd, as three C daemons sent them", () => {
 
   it("are byte-identical to those of our nodes with the same history", () => {
     const cluster = new YkdCluster(3);
-    cluster.settle([1, 2], [3]);
-    expect(cluster.settle([1, 2, 3])).toEqual([1, 2, 3]);
+    cluster.decide([1, 2], [3]);
+    expect(cluster.decide([1, 2, 3])).toEqual([1, 2, 3]);
     const inOrder = recorded.toSorted((a, b) => a.id - b.id || a.sender - b.sender);
     const ours = cluster.carried(1).toSorted((a, b) => a.message[0]! - b.message[0]! || a.sender - b.sender);
     expect(ours.map(({ sender, message }) => `${sender} ${hex(message)}`)).toEqual(
@@ -94,10 +94,10 @@ describe("a malformed message is dropped and logged", () => {
     ],
   ])("%s", (_title, message, reason) => {
     const cluster = new YkdCluster(2);
-    cluster.form([1, 2]);
+    cluster.install([1, 2]);
     cluster.deliver(2, message);
     expect(cluster.node(1).log).toEqual([`warning from node 2: ykd ${reason}`]);
-    cluster.bus.settle();
+    cluster.settle();
     expect(cluster.quorate).toEqual([1, 2]);
   });
 });

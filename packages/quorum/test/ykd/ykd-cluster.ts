@@ -19,20 +19,10 @@ export class YkdNode extends BusNode {
 }
 
 /** Nodes whose rings form as the test says. */
-export class YkdCluster {
-  readonly bus = new TotalOrderBus<YkdNode>();
-
+export class YkdCluster extends TotalOrderBus<YkdNode> {
   constructor(size: number) {
-    for (let nodeId = 1; nodeId <= size; nodeId++) this.bus.add(new YkdNode(nodeId));
-  }
-
-  node(nodeId: number): YkdNode {
-    return this.bus.nodes.get(nodeId)!;
-  }
-
-  /** Forms these rings without delivering any messages in them. */
-  form(...rings: readonly (readonly number[])[]): void {
-    for (const members of rings) this.bus.install(members);
+    super();
+    for (let nodeId = 1; nodeId <= size; nodeId++) this.add(new YkdNode(nodeId));
   }
 
   /** Returns the messages of a node's ring, with their senders. */
@@ -44,17 +34,17 @@ export class YkdCluster {
   deliver(sender: number, bytes: Uint8Array): void {
     const { log, members } = this.node(sender).ring!;
     log.push({ sender, message: { group: "ykd", bytes } });
-    for (const nodeId of members) this.bus.catchUp(this.node(nodeId));
+    for (const nodeId of members) this.catchUp(this.node(nodeId));
   }
 
   /** Forms these rings and lets them decide. @returns the nodes that are quorate, in all rings */
-  settle(...rings: readonly (readonly number[])[]): number[] {
-    this.form(...rings);
-    this.bus.settle();
+  decide(...rings: readonly (readonly number[])[]): number[] {
+    for (const members of rings) this.install(members);
+    this.settle();
     return this.quorate;
   }
 
   get quorate(): number[] {
-    return [...this.bus.nodes.values()].filter(({ quorum }) => quorum.quorate).map(({ nodeId }) => nodeId);
+    return [...this.nodes.values()].filter(({ quorum }) => quorum.quorate).map(({ nodeId }) => nodeId);
   }
 }

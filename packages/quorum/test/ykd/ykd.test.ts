@@ -11,7 +11,7 @@ describe("the primary component (spec services-quorum-cmap-cfg 2.6)", () => {
     const reports: string[] = [];
     quorum.subscribe(() => reports.push(`${quorum.quorate} ${quorum.view} ${quorum.ringId.sequence}`));
     expect([quorum.hasProvider, quorum.quorate]).toEqual([true, false]);
-    cluster.settle([1, 2]);
+    cluster.decide([1, 2]);
     expect(reports).toEqual(["false 1,2 4", "true 1,2 4"]);
     expect(log).toEqual(["notice This processor is within the primary component."]);
   });
@@ -30,45 +30,45 @@ describe("the primary component (spec services-quorum-cmap-cfg 2.6)", () => {
     const cluster = new YkdCluster(5);
     const settled = rings
       .split(" ")
-      .map((step) => cluster.settle(...step.split("|").map((ring) => [...ring].map(Number))).join(""));
+      .map((step) => cluster.decide(...step.split("|").map((ring) => [...ring].map(Number))).join(""));
     expect(settled.join(" ")).toBe(quorate);
   });
 
   it("is not formed when the ring ends before all are ready, and the next ring forms it", () => {
     const cluster = new YkdCluster(3);
-    cluster.settle([1, 2, 3]);
-    cluster.form([1, 2, 3]);
-    for (let rotations = 0; rotations < 2; rotations++) cluster.bus.rotate();
+    cluster.decide([1, 2, 3]);
+    cluster.install([1, 2, 3]);
+    for (let rotations = 0; rotations < 2; rotations++) cluster.rotate();
     expect(cluster.quorate).toEqual([]);
-    expect(cluster.settle([1], [2, 3])).toEqual([2, 3]);
+    expect(cluster.decide([1], [2, 3])).toEqual([2, 3]);
   });
 
   it("is not formed by a ring that is too large for C's messages", () => {
     const cluster = new YkdCluster(33);
-    expect(cluster.settle(upTo(33))).toEqual([]);
+    expect(cluster.decide(upTo(33))).toEqual([]);
     expect(cluster.carried(1)).toEqual([]);
     expect(cluster.node(33).log).toEqual([
       "error No primary component: the ring has 33 members, but ykd supports at most 32",
     ]);
-    expect(cluster.settle(upTo(32), [33])).toEqual(upTo(33));
+    expect(cluster.decide(upTo(32), [33])).toEqual(upTo(33));
   });
 });
 
 describe("an attempt left over from the last ring", () => {
   it("counts for the state of its sender, as in C", () => {
     const cluster = new YkdCluster(2);
-    cluster.form([1, 2]);
+    cluster.install([1, 2]);
     cluster.deliver(2, ATTEMPT);
     // Node 1 sends its state and then an attempt, although node 2 has not sent its state.
-    for (let visits = 0; visits < 3; visits++) cluster.bus.visit(cluster.node(1));
+    for (let visits = 0; visits < 3; visits++) cluster.visit(cluster.node(1));
     expect(cluster.carried(1).map(({ sender }) => sender)).toEqual([2, 1, 1]);
     expect(cluster.carried(1)[2]!.message).toEqual(ATTEMPT);
   });
 
   it("does not make a minority primary", () => {
     const cluster = new YkdCluster(3);
-    cluster.settle([1, 2, 3]);
-    cluster.settle([1], [2, 3]);
+    cluster.decide([1, 2, 3]);
+    cluster.decide([1], [2, 3]);
     cluster.deliver(1, ATTEMPT);
     expect(cluster.quorate).toEqual([2, 3]);
   });

@@ -1,7 +1,8 @@
 import { ByteSpan } from "@corosync/codec";
-import type { PeerCredentials, ServerConnection } from "@corosync/ipc";
+import type { ConnectionHandler, PeerCredentials, ServerConnection } from "@corosync/ipc";
 import type { ServiceEngine } from "../engine.ts";
-import { requestHeader, responseHeader } from "../message-header.ts";
+import { responseHeader } from "../message-header.ts";
+import { engineHandler } from "./engine-handler.ts";
 
 /** Messages start at an odd offset of their buffer, to catch an engine that assumes 0 or an alignment. */
 const ODD_OFFSET = 3;
@@ -18,9 +19,14 @@ export class TestClient implements ServerConnection {
   open = true;
   readonly responses: ByteSpan[] = [];
   readonly events: ByteSpan[] = [];
+  /** Is called for each event before the engine fills it. Use it to see the order of events across clients. */
+  onEvent: ((event: ByteSpan) => void) | null = null;
+  readonly #handler: ConnectionHandler;
 
-  constructor(readonly engine: ServiceEngine) {
-    engine.connectionOpened?.(this);
+  /** @param service an engine, or the handler through which an executive serves it */
+  constructor(service: ServiceEngine | ConnectionHandler) {
+    this.#handler = "accept" in service ? service : engineHandler(service);
+    this.#handler.connectionOpened(this);
   }
 
   respond(length: number): ByteSpan {
@@ -28,12 +34,14 @@ export class TestClient implements ServerConnection {
   }
 
   event(length: number): ByteSpan {
-    return reserve(this.events, length);
+    const event = reserve(this.events, length);
+    this.onEvent?.(event);
+    return event;
   }
 
   close(): void {
     this.open = false;
-    this.engine.connectionClosed?.(this);
+    this.#handler.connectionClosed(this);
   }
 
   /** Sends a request. @returns the bytes of the response, "later", or null when there is none yet */
@@ -41,13 +49,17 @@ export class TestClient implements ServerConnection {
     const before = this.responses.length;
     const borrowed = new ByteSpan(new Uint8Array(bytes.length + ODD_OFFSET), ODD_OFFSET);
     borrowed.write(0, bytes);
-    const { id } = requestHeader.decode(bytes);
-    const handler = this.engine.requests[id];
-    if (handler === undefined) throw new Error(`${this.engine.name} has no request ${id}`);
-    const outcome = handler.handle(this, borrowed);
+    const outcome = this.#handler.request(this, borrowed);
     borrowed.bytes.fill(RELEASED_BYTE);
     if (outcome === "later") return "later";
-    return this.responses.length === before ? null : this.#latestResponse();
+    return this.responses.length === before ? null : this.lastResponse();
+  }
+
+  /** Sends a request that must be answered at once. */
+  responseTo(bytes: Uint8Array): Uint8Array {
+    const response = this.ask(bytes);
+    if (!(response instanceof Uint8Array)) throw new Error(`${response} instead of a response`);
+    return response;
   }
 
   /** Sends a request. @returns the `cs_error_t` of the response, "later", or null when there is none yet */
@@ -58,10 +70,11 @@ export class TestClient implements ServerConnection {
 
   /** The error of the latest response. */
   error(): number {
-    return checkedHeader(this.#latestResponse()).error;
+    return checkedHeader(this.lastResponse()).error;
   }
 
-  #latestResponse(): Uint8Array {
+  /** The bytes of the latest response. */
+  lastResponse(): Uint8Array {
     const response = this.responses.at(-1);
     if (response === undefined) throw new Error("the engine has not responded");
     return response.copy();

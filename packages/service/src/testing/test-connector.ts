@@ -1,9 +1,8 @@
 import { type ClientConnection, CsError, type MemoryTransport, memoryTransport } from "@corosync/ipc";
 import type { ServiceConnector, Session, SessionHandler } from "../client/service-connector.ts";
 import { soleConnection } from "../client/service-connector.ts";
-import { ACCEPTED } from "../connection-codes.ts";
 import type { ServiceEngine } from "../engine.ts";
-import { requestHeader } from "../message-header.ts";
+import { engineHandler } from "./engine-handler.ts";
 
 /** A connector to an engine in the same process. The test can break its connections. */
 export class TestConnector implements ServiceConnector {
@@ -27,7 +26,7 @@ export class TestConnector implements ServiceConnector {
   }
 
   shared(): Promise<ClientConnection> {
-    this.#shared ??= this.#connect();
+    this.#shared ??= this.connect();
     return this.#shared;
   }
 
@@ -40,7 +39,7 @@ export class TestConnector implements ServiceConnector {
       },
     };
     const open = async () => {
-      const connection = await this.#connect();
+      const connection = await this.connect();
       return soleConnection(connection).session(untilClosed, signal);
     };
     let session = await open();
@@ -78,29 +77,14 @@ export class TestConnector implements ServiceConnector {
     await this.#transport.server.close();
   }
 
-  async #connect(): Promise<ClientConnection> {
+  /** Opens a connection that is not shared. */
+  async connect(): Promise<ClientConnection> {
     const connection = await this.#transport.connect();
     this.#connections.push(connection);
     return connection;
   }
 
   #serve(): MemoryTransport {
-    const engine = this.#engine;
-    return memoryTransport({
-      accept: () => ACCEPTED,
-      connectionOpened: (connection) => engine.connectionOpened?.(connection),
-      request: (connection, request) => {
-        const id = request.i32(requestHeader.at.id);
-        const handler = engine.requests[id];
-        if (handler === undefined) throw new Error(`${engine.name} has no request ${id}`);
-        const outcome = handler.handle(connection, request);
-        this.#handled(id);
-        return outcome;
-      },
-      connectionClosed: (connection) => {
-        engine.connectionClosed?.(connection);
-        this.#handled(null);
-      },
-    });
+    return memoryTransport(engineHandler(this.#engine, (requestId) => this.#handled(requestId)));
   }
 }

@@ -23,7 +23,7 @@ export class TestRing<Node extends TestNode> extends TotalOrder<RingMessage, Nod
   /** Like `form`, but pauses once for each service. */
   *change(...members: readonly number[]): Generator<Exchanged, void, undefined> {
     const ring = this.install(members);
-    const nodes = members.map((nodeId) => this.addedNode(nodeId));
+    const nodes = members.map((nodeId) => this.node(nodeId));
     for (const { engines, transitional } of nodes) {
       for (const { sync } of engines) sync?.init({ transitional, members: ring.members, ringId: ring.id });
     }

@@ -57,7 +57,7 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
    */
   install(nodeIds: readonly number[], safe = Number.POSITIVE_INFINITY): OrderedRing<Message> {
     const members = [...nodeIds].sort((a, b) => a - b);
-    const nodes = members.map((nodeId) => this.addedNode(nodeId));
+    const nodes = members.map((nodeId) => this.node(nodeId));
     const lastSequences = members.map((nodeId) => this.#sequences.get(nodeId) ?? 0);
     const sequence = Math.max(...lastSequences) + RING_SEQUENCE_STEP;
     for (const nodeId of members) this.#sequences.set(nodeId, sequence);
@@ -78,7 +78,7 @@ export class TotalOrder<Message, Node extends OrderedNode<Message>> {
   }
 
   /** @throws Error for a node that was not added */
-  protected addedNode(nodeId: number): Node {
+  node(nodeId: number): Node {
     const node = this.nodes.get(nodeId);
     if (node === undefined) throw new Error(`node ${nodeId} was not added`);
     return node;
