@@ -83,6 +83,11 @@ describe("a false accuser (spec totem 6.7 and 6.8)", () => {
     expect(excluded({ 2: failing([3, 4, 5]) })).toEqual([2]);
   });
 
+  it("is not a healthy node if the majority without it needs a suspect", () => {
+    expect(excluded({ 2: failing([3, 4, 5]) }, suspecting(5))).toEqual([2]);
+    expect(excluded({ 2: failing([3, 4, 5]) }, suspecting(4, 5))).toEqual([]);
+  });
+
   it("is not a node that leaves, or names nobody", () => {
     expect(isSuspect2False({ 2: failing([3, 2], { leave: true }) })).toBe(false);
     expect(isSuspect2False({ 2: failing([]) })).toBe(false);
