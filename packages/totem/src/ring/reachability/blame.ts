@@ -55,7 +55,7 @@ export class Blame {
   answered(nodeId: number, when: "inTime" | "late"): void {
     const { probes, harm } = this.#record(nodeId);
     harm.answered();
-    if (when === "inTime") probes.answered();
+    probes.answered(when);
   }
 
   /** Forgets the results of probes, because no more are sent and they would become outdated. */

@@ -88,6 +88,13 @@ describe("a false accuser (spec totem 6.7 and 6.8)", () => {
     expect(excluded({ 2: failing([3, 4, 5]) }, suspecting(4, 5))).toEqual([]);
   });
 
+  it("is a node that has adopted the list of a suspect", () => {
+    const facts = { ...suspecting(5), gather: { failed: [5] } };
+    expect(excluded({ 2: failing([3]), 5: failing([3]) }, facts)).toEqual([2]);
+    expect(excluded({ 2: failing([3]), 5: failing([4]) }, facts)).toEqual([]);
+    expect(excluded({ 2: failing([3]), 5: failing([3]) }, { gather: facts.gather })).toEqual([]);
+  });
+
   it("is not a node that leaves, or names nobody", () => {
     expect(isSuspect2False({ 2: failing([3, 2], { leave: true }) })).toBe(false);
     expect(isSuspect2False({ 2: failing([]) })).toBe(false);

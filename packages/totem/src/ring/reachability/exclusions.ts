@@ -53,8 +53,8 @@ function falseAccusers(candidates: readonly number[], evidence: Evidence): reado
 }
 
 /**
- * Whether a candidate's failed list has a node that seems healthy here, while it is itself a suspect or has given up on
- * the majority. Totem would adopt that list, and so exclude the wrong node.
+ * Whether a candidate's failed list has a node that seems healthy here, while it is itself a suspect, repeats the list of
+ * one, or has given up on the majority. Totem would adopt that list, and so exclude the wrong node.
  */
 export function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const { observe, isSuspect, isAnswering, gather, joinsSinceMs } = evidence;
@@ -67,8 +67,12 @@ export function isFalseAccuser(author: number, evidence: Evidence): boolean {
     evidence.state === "operational" && !hasGivenUp && !join.unheard.includes(id);
   const isAlive = (id: number) => observe(id).heardMs > joinsSinceMs || (isAnswering(id) && !mayHaveLeft(id));
   const isHealthy = (id: number) => others.includes(id) && isAlive(id) && !isSuspect(id);
-  if (!join.failed.some(isHealthy)) return false;
-  if (isSuspect(author)) return isMajority(others.length, evidence);
+  const wronged = join.failed.filter(isHealthy);
+  if (wronged.length === 0) return false;
+  const repeatsSuspect = without(gather.failed, join.failed).some(
+    (id) => isSuspect(id) && without(wronged, observe(id).attempt.join?.failed ?? []).length === 0,
+  );
+  if (isSuspect(author) || repeatsSuspect) return isMajority(others.length, evidence);
   // A node that seems healthy is not given up for a majority that depends on suspects.
   return hasGivenUp && isMajority(others.filter((id) => !isSuspect(id)).length, evidence);
 }

@@ -13,10 +13,12 @@ export class ProbeHistory {
   /** Whether each probe was answered, the newest first. */
   readonly #results: boolean[] = [];
   #credit = 0;
+  #lastAnswer: "inTime" | "late" = "inTime";
 
-  /** Records an answer that has arrived in time. */
-  answered(): void {
-    this.#credit = Math.min(this.#credit + 1, CREDIT_MAX);
+  /** Records an answer. A late one leaves its probe missed. */
+  answered(when: "inTime" | "late" = "inTime"): void {
+    this.#lastAnswer = when;
+    if (when === "inTime") this.#credit = Math.min(this.#credit + 1, CREDIT_MAX);
   }
 
   /** Ends the interval of one probe. */
@@ -46,6 +48,11 @@ export class ProbeHistory {
   /** Whether an answer lies between two misses, so that the path has not simply been cut or repaired. */
   get isIntermittent(): boolean {
     return this.#results.slice(this.#results.indexOf(false), this.#results.lastIndexOf(false)).includes(true);
+  }
+
+  /** Whether its packets arrive, but are too old to be of use. Totem takes them for signs of life. */
+  get isLagging(): boolean {
+    return this.#lastAnswer === "late";
   }
 
   get isUp(): boolean {

@@ -73,6 +73,12 @@ describe("a split (spec totem 6.8)", () => {
     expect(node.probe(1, [2, 3]).stall(SPLIT_MS).splitFrom).toEqual([2, 3]);
   });
 
+  it("also follows when all answers come late, as on a node that cannot read its packets fast enough", () => {
+    const node = new Node().probe(8, [2, 3]);
+    node.blame.answered(2, "late");
+    expect(node.stall(SPLIT_MS).splitFrom).toEqual([2, 3]);
+  });
+
   it("does not happen while the good paths make a majority", () => {
     expect(new Node().lose(8, [3]).stall(SPLIT_MS).splitFrom).toEqual([]);
   });

@@ -56,7 +56,7 @@ export class Withdrawal {
     const bad = now.peers.filter((id) => probesOf(id).misses >= BAD_PATH_MISSES && !probesOf(id).isUp);
     if (isMajority(1 + now.peers.length - bad.length, now)) return;
     // Totem deals with clean cuts by itself, even if several in a row take this long.
-    if (!bad.some((id) => probesOf(id).isIntermittent)) return;
+    if (!bad.some((id) => probesOf(id).isIntermittent || probesOf(id).isLagging)) return;
     this.#splitFrom = bad;
     this.#splitUntilMs = now.nowMs + now.quarantineMs;
   }
