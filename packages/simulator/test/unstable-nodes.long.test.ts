@@ -58,6 +58,13 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
     expect((await checkUnstableCase(unstableCase(seed))).deliveries).toBeGreaterThan(0);
   });
 
+  it.each([
+    { seed: 445, seconds: 4, when: "a lossy node finds by chance that it does not answer" },
+    { seed: 469, seconds: 22, when: "it waits in COMMIT for a lossy node" },
+  ])("with a failure timeout, a healthy node stays when $when", async ({ seed, seconds }) => {
+    await checkUnstableCase({ ...unstableCase(seed), seconds });
+  });
+
   describe.each([
     { transport: "knet", links: 1 },
     { transport: "udpu", links: 0 },

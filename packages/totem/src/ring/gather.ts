@@ -126,9 +126,27 @@ export function consensusExpired(core: RingCore): void {
     return;
   }
   const silent = gather.processors.filter((id) => !gather.consensus.has(id));
+  // A node in COMMIT sends no joins until its token timeout, which only the full consensus timeout outlasts.
+  const fullTimeoutMs = gather.changedMs + core.config.consensusMs;
+  if (
+    core.nowMs < fullTimeoutMs &&
+    without(silent, gather.failed).every((id) => mayHaveCommitted(core, id))
+  ) {
+    core.deadlines.arm(Timer.consensus, fullTimeoutMs);
+    return;
+  }
   addAll(gather.failed, silent);
   noteTimedOut(core, silent);
   core.transitions.gather(GatherReason.consensusTimeout);
+}
+
+/** Whether the latest join of a node proposes the same members as this node does. */
+function mayHaveCommitted({ gather, reachability }: RingCore, nodeId: number): boolean {
+  const { join } = reachability.observe(nodeId).attempt;
+  return (
+    join !== null &&
+    sameNodes(without(join.processors, join.failed), without(gather.processors, gather.failed))
+  );
 }
 
 /** Handles a join or leave message in any state (spec totem 6.3). */

@@ -122,10 +122,17 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
  */
 function separateFromUnanswering(core: RingCore): void {
   const { detector, gather, nowMs } = core;
-  const failures = detector.unanswering(nowMs).map((nodeId) => ({ nodeId, kind: "silent" }) as const);
+  const unanswering = detector.unanswering(nowMs);
+  const failures = unanswering.map((nodeId) => ({ nodeId, kind: "silent" }) as const);
   if (failures.length === 0) return;
+  // If most of the others miss probes too, the fault is this node's, and it would name healthy nodes by chance.
+  const failing = without(core.members, unanswering).filter(
+    (id) => core.quarantine.blame.probesOf(id).isFailing,
+  );
+  const doubtsItself = 2 * failing.length > core.members.length;
   if (core.state === "operational") endRing(core, failures);
-  else if (nowMs - gather.startedMs >= GATHER_PART * detector.timeoutMs) exclude(core, failures);
+  else if (!doubtsItself && nowMs - gather.startedMs >= GATHER_PART * detector.timeoutMs)
+    exclude(core, failures);
 }
 
 function endRing(core: RingCore, failures: readonly Failure[]): void {
