@@ -1,14 +1,13 @@
-import { CPG_BEHAVIOUR, type CpgBehaviour, protocol } from "@corosync/cpg/internal";
+import { protocol } from "@corosync/cpg/internal";
 import { encodeRequest } from "@corosync/service";
-import { describe, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";
 
 const { encodeJoinlist, membershipGetRequest, REQUEST_ID, RING_FN } = protocol;
 const name = nameBytes("g");
 
-/** The members that node 1 sees after node 2 listed its process 7 and died before the synchronization ended. */
-function membersAfterAbort(behaviour: CpgBehaviour): string[] {
-  const node = new CpgNode(behaviour);
+it("the joinlist of a node that died during an aborted synchronization is discarded (D5)", () => {
+  const node = new CpgNode();
   const client = node.client(5);
   client.join("g");
   node.flush();
@@ -20,15 +19,5 @@ function membersAfterAbort(behaviour: CpgBehaviour): string[] {
   sync.activate();
   client.request(encodeRequest(REQUEST_ID.membershipGet, membershipGetRequest, { name }));
   const members = protocol.decodeMembership(client.lastResponseBytes());
-  return members.map(({ nodeId, pid }) => `${nodeId}:${pid}`);
-}
-
-describe("the joinlist of an aborted synchronization (D5)", () => {
-  it("adds a process of a dead node to the group with C's behaviour", () => {
-    expect(membersAfterAbort({ ...CPG_BEHAVIOUR, clearJoinlistAtSyncStart: false })).toEqual(["1:5", "2:7"]);
-  });
-
-  it("is discarded with ours", () => {
-    expect(membersAfterAbort(CPG_BEHAVIOUR)).toEqual(["1:5"]);
-  });
+  expect(members).toMatchObject([{ nodeId: 1, pid: 5 }]);
 });

@@ -1,11 +1,9 @@
-import { CPG_BEHAVIOUR, type CpgBehaviour } from "@corosync/cpg/internal";
 import { FLOW_CONTROL } from "@corosync/service/internal";
-import { describe, expect, it } from "vitest";
+import { expect, it } from "vitest";
 import { CpgCluster } from "./cpg-cluster.ts";
 
-/** The events that a member sees when the daemon reads its multicast during a synchronization. */
-async function eventsOfSender(behaviour: CpgBehaviour): Promise<string[] | undefined> {
-  const cluster = new CpgCluster({ behaviour });
+it("a multicast that is read while a synchronization runs is delivered after it (D9)", async () => {
+  const cluster = new CpgCluster();
   await cluster.start(1);
   cluster.bus.install([1]);
   cluster.settle();
@@ -18,16 +16,5 @@ async function eventsOfSender(behaviour: CpgBehaviour): Promise<string[] | undef
   sender.server.word = FLOW_CONTROL.open;
   sender.send("hello");
   cluster.settle();
-  return cluster.take()["sender"];
-}
-
-describe("a multicast that is read while a synchronization runs (D9)", () => {
-  it("is lost with C's behaviour", async () => {
-    const behaviour = { ...CPG_BEHAVIOUR, keepMulticastsWhileSynchronizing: false };
-    expect(await eventsOfSender(behaviour)).toEqual(["totem 1"]);
-  });
-
-  it("is delivered after it by ours", async () => {
-    expect(await eventsOfSender(CPG_BEHAVIOUR)).toEqual(["totem 1", "deliver[g] sender: hello"]);
-  });
+  expect(cluster.take()["sender"]).toEqual(["totem 1", "deliver[g] sender: hello"]);
 });

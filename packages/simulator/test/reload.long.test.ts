@@ -55,19 +55,6 @@ describe("configurations that change", () => {
     }
   });
 
-  it("leave too many expected votes in C, which the checker detects", async () => {
-    const profile = { ...PROFILES.calm, load: 0, tokenTimeoutMs: 300, reloads: 3, cNodes: 4 };
-    const found: string[] = [];
-    const quorum = PLAIN_QUORUM;
-    for (let seed = 1; seed <= 30; seed++) {
-      const options = { seed, nodeCount: 4, durationMs: seconds(4), profile, quorum };
-      const { violation } = await runSimulation(options);
-      if (violation !== null) found.push(violation.message);
-    }
-    expect(found.length).toBeGreaterThan(0);
-    for (const text of found) expect(text).toContain("expectedVotes");
-  });
-
   it("change the key of encrypted links without a new ring", async () => {
     const profile = { ...PROFILES.reload, links: 2, encryption: 1, tokenTimeoutMs: 1200 };
     for (let seed = 1; seed <= 3; seed++) {

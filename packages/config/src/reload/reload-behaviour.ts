@@ -1,4 +1,4 @@
-/** Selects which defects of the C daemon's reload are corrected (spec config 8, "Known defects"). */
+/** Switches for the defects that recorded reloads of the C daemon show (spec config 8, "Known defects"). */
 export interface ReloadBehaviour {
   /** Nothing is changed until everything has been validated. C deletes keys before it finds the error. */
   readonly atomic: boolean;
@@ -8,8 +8,6 @@ export interface ReloadBehaviour {
   readonly pingTimesFromNewToken: boolean;
   /** The keys that are added to `totem.interface` at startup are kept. C loses them in the first reload. */
   readonly keepsInterfaceKeys: boolean;
-  /** Keys that were removed from the file are deleted in every section. C keeps some, such as those in `resources`. */
-  readonly removesFromAllSections: boolean;
   /**
    * Every setting that could not be changed is named in the log and under `config.reload_error_message`. C does not
    * mention removed keys or interface keys, and reports nothing to the requesting program.
@@ -23,7 +21,6 @@ export const RELOAD_BEHAVIOUR: ReloadBehaviour = {
   endsUnreadable: true,
   pingTimesFromNewToken: true,
   keepsInterfaceKeys: true,
-  removesFromAllSections: true,
   reportsUnapplied: true,
 };
 
@@ -33,6 +30,5 @@ export const C_RELOAD_BEHAVIOUR: ReloadBehaviour = {
   endsUnreadable: false,
   pingTimesFromNewToken: false,
   keepsInterfaceKeys: false,
-  removesFromAllSections: false,
   reportsUnapplied: false,
 };

@@ -171,8 +171,7 @@ function deletions(live: Icmap, kept: (key: string) => boolean): string[] {
 }
 
 /** Returns the keys that were removed from the file in sections that C does not check. */
-function deletionsElsewhere({ files, running, behaviour, live }: ReloadInput): string[] {
-  if (!behaviour.removesFromAllSections) return [];
+function deletionsElsewhere({ files, running, live }: ReloadInput): string[] {
   const { cmap } = running;
   return cmap.keys().filter((key) => {
     if (cmap.position(key) === undefined || files.get(key) !== undefined || !live.has(key)) return false;

@@ -61,7 +61,6 @@ export class ClientRequests {
   handlers(): readonly RequestHandler[] {
     const waitsForRing = { flowControl: true };
     const atOnce = { flowControl: false };
-    const mcastFlow = this.membership.behaviour.keepMulticastsWhileSynchronizing ? waitsForRing : atOnce;
     const handlers: RequestHandler[] = [];
     handlers[REQUEST_ID.join] = this.#handler(waitsForRing, (connection, request) =>
       this.#join(connection, request),
@@ -69,7 +68,7 @@ export class ClientRequests {
     handlers[REQUEST_ID.leave] = this.#handler(waitsForRing, (connection, request) =>
       this.#leave(connection, request),
     );
-    handlers[REQUEST_ID.mcast] = this.#handler(mcastFlow, (connection, request) =>
+    handlers[REQUEST_ID.mcast] = this.#handler(waitsForRing, (connection, request) =>
       this.multicast.request(connection, request),
     );
     handlers[REQUEST_ID.membershipGet] = this.#handler(atOnce, (connection, request) =>

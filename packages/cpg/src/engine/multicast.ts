@@ -31,7 +31,7 @@ export class Multicast {
 
   /** Handles an mcast request. It has no response, so an invalid message is logged and dropped, as in C. */
   request(connection: GroupConnection, request: ByteSpan): RequestOutcome {
-    const { host, behaviour } = this.membership;
+    const { host } = this.membership;
     const dataBytes = request.length - mcastRequest.size;
     if (dataBytes < 0 || request.u32(mcastRequest.at.messageLength) > dataBytes) {
       host.logRarely("warning", "mcast request", `mcast request of ${request.length} bytes is malformed`);
@@ -48,10 +48,6 @@ export class Multicast {
     const length = request.u32(mcastRequest.at.messageLength);
     if (length > MAX_ATOMIC_MESSAGE_BYTES || mcastHeader.size + length > host.maxMessageBytes) {
       host.logRarely("warning", "mcast length", `mcast of ${length} bytes is too long and was dropped`);
-      return "done";
-    }
-    if (host.synchronizing && !behaviour.keepMulticastsWhileSynchronizing) {
-      host.logRarely("warning", "mcast sync", "mcast during a synchronization was dropped");
       return "done";
     }
     connection.mcast.setU32(mcastHeader.at.messageLength, length);

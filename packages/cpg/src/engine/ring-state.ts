@@ -36,7 +36,8 @@ export class RingState implements SyncCallbacks {
     const old = this.membership.viewMembers;
     this.#leftNodes = old.filter((nodeId) => !start.transitional.includes(nodeId));
     this.#unsent = null;
-    if (this.membership.behaviour.clearJoinlistAtSyncStart) this.#joinlists.clear();
+    // An aborted synchronization may have left entries (spec services-cpg-sam 11, D5).
+    this.#joinlists.clear();
   }
 
   process(): boolean {

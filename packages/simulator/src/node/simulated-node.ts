@@ -89,7 +89,7 @@ export interface NodeParts {
   readonly disk: NodeDisk;
   /** The time that a write of the ring id takes without a fault. At 0 it is synchronous. */
   readonly ringIdWriteMs: number;
-  /** A node of the kind "c" behaves as corosync 3.1.7 does, defects included. */
+  /** A node of the kind "c" has every switch set as in corosync 3.1.7, defects included. */
   readonly kind: keyof typeof BEHAVIOURS;
 }
 

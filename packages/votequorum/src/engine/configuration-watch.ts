@@ -29,7 +29,6 @@ export class ConfigurationWatch {
   constructor(
     readonly state: VoteState,
     readonly sender: RingSender,
-    readonly restateExpectedVotes: boolean,
     tracksNodeList: boolean,
   ) {
     const { map } = state.host;
@@ -57,7 +56,8 @@ export class ConfigurationWatch {
       this.sender.reconfigure(RECONFIGURE.cancelWaitForAll, this.state.us.id, 0);
       return;
     }
-    this.readAgain(this.restateExpectedVotes && key === RELOADING);
+    // Restating clears the sums from the period in which some nodes had the new file and others the old. C keeps them.
+    this.readAgain(key === RELOADING);
   }
 
   /** @param restates whether to announce the expected votes even if they have not changed */

@@ -16,7 +16,6 @@ import {
   type NodeStatement,
   reconfigure,
 } from "../protocol/ring-messages.ts";
-import type { VotequorumBehaviour } from "../votequorum-behaviour.ts";
 import type { Decision } from "./decision.ts";
 import type { Notifications } from "./notifications.ts";
 import type { QuorumDevice } from "./quorum-device.ts";
@@ -31,7 +30,6 @@ export interface DeliveryParts {
   readonly notifications: Notifications;
   readonly device: QuorumDevice;
   readonly synchronization: Synchronization;
-  readonly behaviour: VotequorumBehaviour;
 }
 
 /** Handles the messages of the ring (spec services-quorum-cmap-cfg 3.6). */
@@ -93,9 +91,9 @@ export class Deliveries {
   }
 
   #nodeInfo(sender: number, info: NodeStatement): void {
-    const { state, decision, behaviour } = this.#parts;
+    const { state, decision } = this.#parts;
     const { host } = state;
-    if (info.nodeId !== sender && behaviour.ignoreForeignNodeInfo) {
+    if (info.nodeId !== sender) {
       host.logRarely(
         "warning",
         `foreign ${sender}`,
@@ -137,8 +135,9 @@ export class Deliveries {
 
   /** @returns whether the node is leaving */
   #take(node: VoterRecord, info: NodeInfo): boolean {
-    const { state, behaviour } = this.#parts;
-    const keptFlags = node === state.us && behaviour.keepOwnDeviceFlags ? DEVICE_FLAGS : 0;
+    const { state } = this.#parts;
+    // This node's own message may be older than what it knows about its device.
+    const keptFlags = node === state.us ? DEVICE_FLAGS : 0;
     node.flags = ((info.flags & ~keptFlags) | (node.flags & keptFlags)) >>> 0;
     node.votes = info.votes;
     const leaving = node.has(NODE_FLAG.leaving);

@@ -1,7 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import type { CsErrorName } from "@corosync/service";
 import { DEVICE_OPERATION, NODE_FLAG } from "../protocol/message-ids.ts";
-import type { VotequorumBehaviour } from "../votequorum-behaviour.ts";
 import type { RingSender } from "./ring-sender.ts";
 import type { VoteState } from "./vote-state.ts";
 
@@ -18,7 +17,6 @@ export class QuorumDevice {
   constructor(
     readonly state: VoteState,
     readonly sender: RingSender,
-    readonly behaviour: VotequorumBehaviour,
     readonly answer: Answer,
   ) {}
 
@@ -57,7 +55,7 @@ export class QuorumDevice {
     if (this.registered) return;
     const { state } = this;
     const registering = this.#registering;
-    if (registering === null || (registering.name !== name && this.behaviour.dropOrphanedRegistration)) {
+    if (registering?.name !== name) {
       const text = "Unable to determine origin of the qdevice register call!";
       state.host.logRarely("warning", "origin", text);
       return;
@@ -77,7 +75,7 @@ export class QuorumDevice {
   /** Frees the device name if the client disconnects while its registration is on the ring, as nobody will poll. */
   connectionClosed(server: ServerConnection): void {
     const registering = this.#registering;
-    if (registering?.server !== server || !this.behaviour.dropOrphanedRegistration) return;
+    if (registering?.server !== server) return;
     this.#registering = null;
     this.sender.deviceRegistration(DEVICE_OPERATION.unregister, registering.name);
   }

@@ -14,6 +14,8 @@ import { Synchronization } from "./synchronization.ts";
 import type { ExpectedVotesStore } from "./vote-settings.ts";
 import { VoteState } from "./vote-state.ts";
 
+const NO_STORE: ExpectedVotesStore = { load: () => 0, save: () => undefined };
+
 /** Options of the engine. */
 export interface VotequorumEngineOptions {
   /** The store for tracked expected votes. Without one, they are lost when the engine stops. */
@@ -91,8 +93,8 @@ class VotequorumEngine implements VotequorumServiceEngine {
 
   start(host: ServiceHost): void {
     host.quorum.provide();
-    const behaviour = this.#options.behaviour ?? VOTEQUORUM_BEHAVIOUR;
-    const state = new VoteState(host, this.#store(behaviour), behaviour.decideTogether);
+    const { behaviour = VOTEQUORUM_BEHAVIOUR, expectedVotesStore = NO_STORE } = this.#options;
+    const state = new VoteState(host, expectedVotesStore, behaviour.decideTogether);
     const notifications = new Notifications(state);
     host.quorum.subscribe(() => {
       if (host.quorum.suspended) notifications.notifyQuorum();
@@ -101,14 +103,13 @@ class VotequorumEngine implements VotequorumServiceEngine {
     readConfiguration(state, "start", this.#options.onConfigurationFault);
     decision.recalculate();
     const sender = new RingSender(state);
-    const device = new QuorumDevice(state, sender, behaviour, respondStatus);
+    const device = new QuorumDevice(state, sender, respondStatus);
     const synchronization = new Synchronization({ state, decision, notifications, sender, device });
     this.sync = synchronization;
     this.requests = new ClientRequests({ state, notifications, sender, device }).handlers();
-    const parts = { state, decision, notifications, device, synchronization, behaviour };
-    this.messages = new Deliveries(parts).handlers();
+    this.messages = new Deliveries({ state, decision, notifications, device, synchronization }).handlers();
     const tracksNodeList = this.#options.isQuorate === undefined;
-    const watch = new ConfigurationWatch(state, sender, behaviour.restateExpectedVotes, tracksNodeList);
+    const watch = new ConfigurationWatch(state, sender, tracksNodeList);
     this.#parts = { state, notifications, sender, device, watch };
     // The first message of the first ring, before any synchronization.
     sender.ownNodeInfo();
@@ -147,13 +148,6 @@ class VotequorumEngine implements VotequorumServiceEngine {
   connectionClosed(connection: ServerConnection): void {
     this.#parts?.notifications.remove(connection);
     this.#parts?.device.connectionClosed(connection);
-  }
-
-  #store(behaviour: VotequorumBehaviour): ExpectedVotesStore {
-    const { expectedVotesStore } = this.#options;
-    if (expectedVotesStore === undefined) return { load: () => 0, save: () => undefined };
-    if (behaviour.storeExpectedVotes) return expectedVotesStore;
-    return { load: () => expectedVotesStore.load(), save: () => undefined };
   }
 }
 
