@@ -181,13 +181,6 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
     }
   });
 
-  it("rejoins if it answers only joins, as earlier releases do", () => {
-    const network = filteredNetwork(3, (id) => id !== 3);
-    network.run(30_000);
-    network.filter = ({ to, bytes }) => to !== 3 || bytes[TYPE_AT] !== PacketType.mergeDetect;
-    network.runUntil(() => network.isRing([1, 2, 3]), 2000, "a ring of all");
-  });
-
   it("does not delay other nodes that leave and join", () => {
     const network = filteredNetwork(5, (id) => id !== 5);
     network.run(30_000);

@@ -17,7 +17,7 @@
  * 2. So every verdict gets its answer, and ends. Only a failed attempt to form a ring makes a new one.
  * 3. Each further row depends only on the rows above it, so they end in turn. What remains is plain Totem.
  *
- * C nodes answer a hello with a join, as they do any merge detect. So do our earlier releases once they get a proposal.
+ * C nodes answer a hello with a join, as they do any merge detect.
  */
 
 import { invariantViolated } from "@corosync/codec";
@@ -219,15 +219,6 @@ export class Reachability {
       .map(([id]) => id);
     const unlisted = named.filter((id) => this.observe(id).state.name === "unlisted" && !now.isListed(id));
     return { unlisted, unheard: without(named, unlisted) };
-  }
-
-  /** The nodes of ours that do not answer and send no hellos. An earlier release answers only a join that proposes it. */
-  get needProposal(): readonly number[] {
-    return [...this.#peers]
-      .filter(
-        ([, { kind, state, report }]) => kind === "ours" && state.name === "oneWay" && report.size === 0,
-      )
-      .map(([id]) => id);
   }
 
   // ---- explanations
