@@ -153,7 +153,7 @@ export class OutOfBandChannel {
     const kind = kindOf(DATAGRAM_KINDS, datagram[0]);
     if (kind !== undefined) {
       const { isAnswered, isFromAnyone } = DATAGRAM_KINDS[kind];
-      if (isFromAnyone || (isPeer && (!isAnswered || this.#mayAnswer(nodeId))))
+      if (isFromAnyone || (isPeer && (!isAnswered || this.#takeAnswerAllowance(nodeId))))
         this.#handlers.get(kind)?.(nodeId, datagram.subarray(1), address);
       return;
     }
@@ -205,7 +205,7 @@ export class OutOfBandChannel {
     if (this.#transfers.get(id) === transfer) this.#transfers.delete(id);
   }
 
-  #mayAnswer(nodeId: number): boolean {
+  #takeAnswerAllowance(nodeId: number): boolean {
     const nowMs = this.#host.now();
     if (nowMs >= this.#secondEndMs) {
       this.#secondEndMs = nowMs + 1000;
@@ -218,7 +218,7 @@ export class OutOfBandChannel {
 
   #answer(nodeId: number, kind: BlobKind, id: number, first: number): void {
     const source = this.#sources.get(kind);
-    if (source === undefined || !this.#mayAnswer(nodeId)) return;
+    if (source === undefined || !this.#takeAnswerAllowance(nodeId)) return;
     const { make, copies } = source;
     const known = copies.get(nodeId);
     if (known?.id === id) {

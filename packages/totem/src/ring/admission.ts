@@ -3,7 +3,7 @@ import { encodeMergeDetect, type MergeDetect, type Report } from "../wire/merge-
 import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { joinSpacingMs } from "./join-pacing.ts";
-import { without } from "./node-set.ts";
+import { addAll, without } from "./node-set.ts";
 import { isMajority, type Situation } from "./reachability/situation.ts";
 import type { RingCore } from "./ring-core.ts";
 
@@ -133,7 +133,7 @@ export function isFutile({ behaviour, members }: RingCore, { systemFrom, failed 
  * still be quorate in its old ring, and would otherwise stay so until its consensus timeout.
  */
 export function tellExcluded(core: RingCore, nodeId: number): void {
-  const { unlisted, unheard } = joinReport(core);
+  const { unlisted, unheard } = recordJoinReport(core);
   const join = encodeJoin({
     systemFrom: core.nodeId,
     leave: false,
@@ -148,18 +148,19 @@ export function tellExcluded(core: RingCore, nodeId: number): void {
   core.environment.sendToken(nodeId, join, join.length);
 }
 
-/** The candidates that have to be added to the failed list. */
-export function exclusions(core: RingCore): readonly number[] {
+/** Adds the candidates that cannot be in the next ring to the failed list. Returns whether the list has changed. */
+export function excludeCandidates(core: RingCore): boolean {
   const now = situation(core);
   for (const id of core.gather.processors.filter((one) => isRemoved(core, one))) {
-    const isNews = core.reachability.notListed(id, now);
+    const isNews = core.reachability.judgeUnlisted(id, now);
     if (isNews && !core.members.includes(id)) core.admissionLog.notListed(id);
   }
-  return [...core.quarantine.exclusions(now), ...core.reachability.exclusions(now)];
+  const excluded = [...core.quarantine.exclusions(now), ...core.reachability.exclusions(now)];
+  return addAll(core.gather.failed, excluded);
 }
 
 /** Returns the lists to append to a join that is being sent, and records them as the reasons of its failed list. */
-export function joinReport(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
+export function recordJoinReport(core: RingCore): Pick<Join, "unlisted" | "unheard"> {
   if (!core.behaviour.handlePartialPartitions) return { unlisted: null, unheard: [] };
   const now = situation(core);
   core.reachability.failedListSent(now);

@@ -71,41 +71,41 @@ describe("the time of the next poll (spec totem 13.6)", () => {
     { ptoMs: 100, overdueMs: 250 },
   ])("is when the token is overdue: with a PTO of $ptoMs ms, at $overdueMs", ({ ptoMs, overdueMs }) => {
     const detector = detectorOf(NO_TIMEOUT);
-    expect(detector.nextPollMs(0)).toBe(NEVER);
+    expect(detector.schedulePoll(0)).toBe(NEVER);
     detector.tokenReturned(0, 0);
     detector.tokenPassed(100, 100, ptoMs);
-    expect(detector.nextPollMs(0)).toBe(overdueMs);
+    expect(detector.schedulePoll(0)).toBe(overdueMs);
     expect(detector.isTokenOverdue(overdueMs - 1)).toBe(false);
     expect(detector.isTokenOverdue(overdueMs)).toBe(true);
   });
 
   it("is 20 ms after the last one from then on, however often it is asked for", () => {
     const detector = probing();
-    expect(detector.nextPollMs(100)).toBe(120);
-    expect(detector.nextPollMs(110)).toBe(120);
+    expect(detector.schedulePoll(100)).toBe(120);
+    expect(detector.schedulePoll(110)).toBe(120);
   });
 
   it("is brought forward, but never put off, when a token is needed", () => {
     const detector = detectorOf(NO_TIMEOUT);
     detector.tokenPassed(1000, 1000, 0);
     for (const ms of [50, 70]) detector.tokenNeeded(ms);
-    expect(detector.nextPollMs(80)).toBe(90);
+    expect(detector.schedulePoll(80)).toBe(90);
   });
 
   it("is 0.45 failure timeouts after the last rotation began", () => {
     const detector = detectorOf(TIMEOUT_MS);
-    expect(detector.nextPollMs(0)).toBe(20);
+    expect(detector.schedulePoll(0)).toBe(20);
     detector.tokenReturned(10, 15);
-    expect(detector.nextPollMs(15)).toBe(550);
+    expect(detector.schedulePoll(15)).toBe(550);
   });
 
   it("is never when no node is watched, so that no poll is late", () => {
     const detector = probing();
-    detector.nextPollMs(100);
+    detector.schedulePoll(100);
     detector.watch([member(2)], 100);
     expect(detector.report(500).size).toBe(0);
     detector.watch([], 100);
-    expect(detector.nextPollMs(100)).toEqual(NEVER);
+    expect(detector.schedulePoll(100)).toEqual(NEVER);
     expect(detector.report(500).size).toBe(2);
   });
 });
@@ -165,16 +165,16 @@ describe("the failure timeout in effect (spec totem 13.6)", () => {
   it("is announced to our nodes in a new ring, until each has answered", () => {
     const detector = detectorOf(TIMEOUT_MS, [member(2), member(3), cNode(4)]);
     detector.tokenPassed(5000, 5000, 0);
-    detector.nextPollMs(0);
+    detector.schedulePoll(0);
     detector.installed(10);
-    expect(detector.nextPollMs(10)).toBe(10);
+    expect(detector.schedulePoll(10)).toBe(10);
     expect(probedAt(detector, 10)).toEqual([2, 3]);
     detector.answered(2, 10, 11);
     expect(probedAt(detector, 30)).toEqual([3]);
-    expect(detector.nextPollMs(30)).toBe(50);
+    expect(detector.schedulePoll(30)).toBe(50);
     detector.answered(3, 30, 31);
     expect(probedAt(detector, 50)).toEqual([]);
-    expect(detector.nextPollMs(50)).toBe(5040);
+    expect(detector.schedulePoll(50)).toBe(5040);
   });
 
   it("is announced again when it changes, whatever was answered before", () => {
@@ -351,7 +351,7 @@ describe("a process that was not running (spec totem 13.6)", () => {
   it("reports and excludes nobody once its poll is more than 20 ms late", () => {
     const detector = probing(NO_TIMEOUT, members(1));
     detector.suspect(2, "refused", 100);
-    expect(detector.nextPollMs(180)).toBe(200);
+    expect(detector.schedulePoll(180)).toBe(200);
     expect(detector.report(220).size).toBe(1);
     expect(detector.failures(220)).toHaveLength(1);
     expect(detector.report(221).size).toBe(0);
@@ -365,7 +365,7 @@ describe("a process that was not running (spec totem 13.6)", () => {
     const detector = probing();
     detector.answered(3, 100, 100);
     detector.tokenPassed(60, 60, 0);
-    detector.nextPollMs(100);
+    detector.schedulePoll(100);
     detector.tokenPassed(5000, 60, 0);
     detector.poll(pollMs);
     expectReportedAt(detector, atMs);

@@ -134,8 +134,8 @@ export class FailureDetector {
     this.#ownTimeoutMs = timeoutMs;
   }
 
-  /** When to call `poll`. Any input may bring it forward. */
-  nextPollMs(nowMs: number): number {
+  /** Sets and returns the time at which to call `poll`. Any input may bring it forward. */
+  schedulePoll(nowMs: number): number {
     if (this.#watched.length === 0) return NEVER;
     let dueMs = Math.min(this.#overdueMs, this.#announcesSinceMs);
     if (this.timeoutMs !== NO_FAILURE_TIMEOUT)
@@ -297,7 +297,7 @@ export class FailureDetector {
 
   // ---- decisions
 
-  /** Returns the nodes to probe now. Call it at `nextPollMs`, and `failures` after it. */
+  /** Returns the nodes to probe now. Call it at the scheduled time, and `failures` after it. */
   poll(nowMs: number): readonly Probe[] {
     this.#applyRotation();
     if (this.#isPollLate(nowMs)) this.#excusePause(nowMs);

@@ -22,14 +22,13 @@ export function repairFlowControl(core: RingCore, token: DataView): void {
   if (flow.wrongCounts > QUIET_ROTATIONS) token.setUint32(OrfToken.fccAt, 0, true);
 }
 
-/** Returns how many packets this visit may send, including retransmissions. Also records the backlog. */
+/** Returns how many packets this visit may send, including retransmissions. */
 export function allowedPackets(core: RingCore, token: DataView, backlog: number): number {
   const { flow } = core;
   const { maxMessagesPackets, windowSizePackets } = core.config;
   const fcc = token.getUint32(OrfToken.fccAt, true);
   // A member with a larger window may have overdrawn this node's (spec totem Q12).
   let allowed = Math.min(maxMessagesPackets, Math.max(0, windowSizePackets - fcc));
-  flow.currentBacklog = backlog;
   const ringBacklog = toUint32(token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog);
   if (ringBacklog > 0) {
     const share = Math.floor((windowSizePackets * flow.previousBacklog) / ringBacklog);

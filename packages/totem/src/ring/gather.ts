@@ -3,13 +3,13 @@ import { invariantViolated } from "@corosync/codec";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import {
-  exclusions,
+  excludeCandidates,
   isFutile,
   isRemoved,
-  joinReport,
   mayAdmit,
   noteJoin,
   noteTimedOut,
+  recordJoinReport,
   situation,
   tellExcluded,
 } from "./admission.ts";
@@ -25,8 +25,8 @@ import { noteJoinDuringHold } from "./token-timing.ts";
 
 /**
  * GATHER: nodes exchange joins until all that answer agree on the members of the ring (spec totem section 6). To
- * Totem's rules it adds two questions: `mayAdmit` before a node becomes a candidate, and `exclusions` whenever there is
- * new evidence about the candidates. The `note` functions pass that evidence on.
+ * Totem's rules it adds two steps: `mayAdmit` before a node becomes a candidate, and `excludeCandidates` whenever there
+ * is new evidence about the candidates. The `note` functions pass that evidence on.
  */
 
 /** By how much a new ring's sequence exceeds the highest that its representative has heard of. */
@@ -44,7 +44,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   gather.changedMs = nowMs;
   if (core.state === "operational") endRing(core, reason, by);
   proposeNeeded(core);
-  if (addAll(gather.failed, exclusions(core))) proposeNeeded(core);
+  if (excludeCandidates(core)) proposeNeeded(core);
   core.detector.tokenNeeded(nowMs);
   watchNodes(core, without(gather.processors, gather.failed));
   sendJoinSoon(core);
@@ -85,7 +85,7 @@ export function sendJoin(core: RingCore): void {
       processors,
       failed,
       ringSequence: core.ringId.sequence,
-      ...joinReport(core),
+      ...recordJoinReport(core),
     }),
   );
 }
@@ -134,7 +134,11 @@ export function consensusExpired(core: RingCore): void {
 /** Handles a join or leave message in any state (spec totem 6.3). */
 export function receiveJoin(core: RingCore, packet: ByteSpan): void {
   const join = decodeJoin(packet);
-  if (wasPaused(core)) return;
+  const pausedMs = core.nowMs - core.pause.checkedMs;
+  if (pausedMs > core.config.tokenTimeoutMs / 2) {
+    discardStalePackets(core, pausedMs);
+    return;
+  }
   noteJoinOfC(core, join);
   if (core.ignores(join.systemFrom) && !join.leave) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
@@ -180,7 +184,7 @@ function isRelevant(core: RingCore, { systemFrom, failed }: Join): boolean {
 
 /** Enters GATHER again if new evidence excludes a candidate. */
 function excludeMore(core: RingCore): void {
-  if (addAll(core.gather.failed, exclusions(core))) core.transitions.gather(GatherReason.mergeDuringJoin);
+  if (excludeCandidates(core)) core.transitions.gather(GatherReason.mergeDuringJoin);
 }
 
 /** Handles a join in OPERATIONAL, where only some are reason enough to end the ring. */
@@ -284,16 +288,13 @@ export function dropUnlisted(core: RingCore): void {
 }
 
 /**
- * Whether this process was stopped so long that the packets on its sockets are stale (spec totem 13.3). The join that
- * showed it is dropped along with the rest; its sender repeats it.
+ * Drops the packets that have waited on the sockets while this process was stopped (spec totem 13.3). The join that
+ * showed the pause is dropped along with the rest; its sender repeats it.
  */
-function wasPaused(core: RingCore): boolean {
-  const elapsedMs = core.nowMs - core.pause.checkedMs;
-  if (elapsedMs <= core.config.tokenTimeoutMs / 2) return false;
-  core.log("notice", `Process pause detected for ${Math.round(elapsedMs)} ms, flushing membership messages.`);
+function discardStalePackets(core: RingCore, pausedMs: number): void {
+  core.log("notice", `Process pause detected for ${Math.round(pausedMs)} ms, flushing membership messages.`);
   notePause(core);
   core.environment.discardPending();
-  return true;
 }
 
 /** Handles a mcast or merge detect of another ring (spec totem 6.6), whose sender may become a member. */
@@ -331,7 +332,7 @@ export function sendLeave(core: RingCore): void {
       processors: without(core.gather.processors, [core.nodeId]),
       failed: core.gather.failed,
       ringSequence: core.ringId.sequence,
-      ...joinReport(core),
+      ...recordJoinReport(core),
     }),
   );
 }

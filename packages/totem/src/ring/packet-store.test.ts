@@ -71,17 +71,17 @@ describe("PacketStore", () => {
 
   it("counts the misses of each sequence, and keeps the counts when it grows", () => {
     const store = new PacketStore(8);
-    expect(store.missed(5)).toBe(1);
-    expect(store.missed(5)).toBe(2);
-    expect(store.missed(6)).toBe(1);
-    expect(store.missed(5)).toBe(3);
+    expect(store.countMiss(5)).toBe(1);
+    expect(store.countMiss(5)).toBe(2);
+    expect(store.countMiss(6)).toBe(1);
+    expect(store.countMiss(5)).toBe(3);
     store.ensure(2000);
-    expect(store.missed(5)).toBe(4);
+    expect(store.countMiss(5)).toBe(4);
   });
 
   it("frees a packet that arrived after it was missed", () => {
     const store = new PacketStore(8);
-    store.missed(5);
+    store.countMiss(5);
     store.ensure(2000);
     store.add(5, packet(5, 3), 0, 3);
     store.release(5);

@@ -178,7 +178,7 @@ export class PacketStore {
   }
 
   /** Counts one more token visit that missed `seq`, and returns the count. */
-  missed(seq: number): number {
+  countMiss(seq: number): number {
     const slot = this.#slotOf(seq);
     if (this.#missSeqColumn[slot] !== seq) {
       this.#missSeqColumn[slot] = seq;

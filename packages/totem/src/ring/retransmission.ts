@@ -27,7 +27,7 @@ export function answerRequests(core: RingCore, token: DataView, store: PacketSto
     const seq = token.getUint32(at + RING_ID_BYTES, true);
     if (!isOpen(core, token, at, seq)) continue;
     if (sent < allowed && core.congestion.roomBytes > 0 && store.locate(seq)) {
-      if (sent === 0) copies = fragmentCopies(core, seq);
+      if (sent === 0 && core.behaviour.repairEarly) copies = fragmentCopies(countAttempt(core, seq));
       sendStored(core, store, copies);
       sent++;
       // A request that keeps failing stays in the token, because the next member may have a better path to the requester.
@@ -63,11 +63,13 @@ const SILENT_ROTATIONS = 5;
 const UNANSWERED_MIN_MS = 15_000;
 
 /**
+ * Counts this visit towards the wait for a retransmission.
+ *
  * Returns why to give up on the first message that this node lacks, or null to go on waiting. A sender keeps its
  * messages until all have them, but a damaged token can count one that was never sent. Without this check, the members
  * would then wait until all have failed to receive, which takes an idle ring 20 minutes (spec totem 13.2).
  */
-export function unansweredRequest(core: RingCore, token: DataView): string | null {
+export function trackUnansweredRequest(core: RingCore, token: DataView): string | null {
   const { messages, rotation, config } = core;
   const entries = token.getInt32(OrfToken.rtrEntriesAt, true);
   const missing = sequenceAfter(messages.aru);
@@ -87,15 +89,21 @@ export function unansweredRequest(core: RingCore, token: DataView): string | nul
 }
 
 /**
- * How often to send each fragment in a visit whose first retransmission is `seq`. Over knet a packet is up to 47
- * datagrams and is lost if any of them is, so with 10 % loss it would take over a hundred attempts. Only the first
- * packet is judged: a full queue drops the later ones, and copies would make that worse.
+ * Records the first retransmission of a visit, and returns how many of the same packet have failed. Only the first is
+ * judged: a full queue drops the later ones, and copies would make that worse.
  */
-function fragmentCopies({ repair, behaviour }: RingCore, seq: number): number {
-  if (!behaviour.repairEarly) return 1;
+function countAttempt({ repair }: RingCore, seq: number): number {
   repair.failedAttempts = seq === repair.resentSeq ? repair.failedAttempts + 1 : 0;
   repair.resentSeq = seq;
-  const extraCopies = Math.floor(repair.failedAttempts / ATTEMPTS_PER_COPY);
+  return repair.failedAttempts;
+}
+
+/**
+ * How often to send each fragment. Over knet a packet is up to 47 datagrams and is lost if any of them is, so with 10 %
+ * loss it would take over a hundred attempts.
+ */
+function fragmentCopies(failedAttempts: number): number {
+  const extraCopies = Math.floor(failedAttempts / ATTEMPTS_PER_COPY);
   return Math.min(1 + extraCopies, COPIES_MAX);
 }
 
@@ -135,7 +143,7 @@ export function requestMissing(core: RingCore, token: DataView, store: PacketSto
   for (let seq = sequenceAfter(core.messages.aru); sequenceAtMost(seq, last); seq = sequenceAfter(seq)) {
     if (entries === RTR_ENTRIES_MAX || !store.inRange(seq)) break;
     if (store.has(seq)) continue;
-    const misses = store.missed(seq);
+    const misses = store.countMiss(seq);
     const isLost = misses >= config.missCountConst || isOverdue(core, seq);
     if (!isLost || isRequested(token, entries, seq)) continue;
     const at = OrfToken.rtrListAt + entries * RTR_ENTRY_BYTES;

@@ -294,7 +294,7 @@ export class RingCore {
   }
 
   armProbe(): void {
-    this.deadlines.arm(Timer.probe, this.detector.nextPollMs(this.nowMs));
+    this.deadlines.arm(Timer.probe, this.detector.schedulePoll(this.nowMs));
   }
 
   /** Discards the progress of an unfinished recovery (spec totem 8.5). */

@@ -10,7 +10,7 @@ import { abandonRecovery } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
-import { answerRequests, requestMissing, unansweredRequest } from "./retransmission.ts";
+import { answerRequests, requestMissing, trackUnansweredRequest } from "./retransmission.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceAtMost, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { noteVisit } from "./stability.ts";
@@ -81,7 +81,7 @@ function visit(core: RingCore, token: DataView): void {
   const { rotation, hold } = core;
   const lastAru = rotation.lastAru;
   rotation.lastAru = token.getUint32(OrfToken.aruAt, true);
-  const unanswered = unansweredRequest(core, token);
+  const unanswered = trackUnansweredRequest(core, token);
   if (unanswered !== null) {
     reformRing(core, unanswered);
     return;
@@ -92,8 +92,11 @@ function visit(core: RingCore, token: DataView): void {
   const isRepairing = sent.retransmitted > 0 || token.getInt32(OrfToken.rtrEntriesAt, true) > 0;
   updateFlowControl(core, token, sent.retransmitted + sent.fresh);
   updateAru(core, token, lastAru);
-  if (hasFailedToReceive(core, token)) return;
   const lacking = token.getUint32(OrfToken.aruAddrAt, true);
+  if (rotation.aruCount > core.config.failRecvConst && lacking === core.nodeId) {
+    declareFailedToReceive(core);
+    return;
+  }
   if (rotation.aruCount >= LOSS_ROTATIONS && lacking !== core.nodeId && core.behaviour.repairEarly)
     core.environment.checkLinks?.(lacking);
 
@@ -155,6 +158,7 @@ function sendPackets(core: RingCore, token: DataView): typeof sent {
   if (recovering) dropRecovered(core);
   const store = recovering ? messages.recovery : messages.regular;
   const backlog = recovering ? core.recovery.queueLength : core.upper.backlogPackets();
+  core.flow.currentBacklog = backlog;
   const limit = allowedPackets(core, token, backlog);
   core.tokenTimes.received(core.nowMs, backlog);
   const tokenSeq = token.getUint32(OrfToken.seqAt, true);
@@ -196,16 +200,13 @@ function updateAru(core: RingCore, token: DataView, lastAru: number): void {
   rotation.aruCount = stuck ? rotation.aruCount + 1 : 0;
 }
 
-/** Makes this node leave the ring if its own aru has not moved for too long (spec totem 13.2). */
-function hasFailedToReceive(core: RingCore, token: DataView): boolean {
+/** Makes this node leave the ring, because its own aru has not moved for too long (spec totem 13.2). */
+function declareFailedToReceive(core: RingCore): void {
   const { gather } = core;
-  if (core.rotation.aruCount <= core.config.failRecvConst) return false;
-  if (token.getUint32(OrfToken.aruAddrAt, true) !== core.nodeId) return false;
   core.log("error", "FAILED TO RECEIVE");
   gather.failedToReceive = true;
   if (!gather.failed.includes(core.nodeId)) gather.failed.push(core.nodeId);
   core.transitions.gather(GatherReason.failedToReceive);
-  return true;
 }
 
 /** Forms a new ring with the same members, to get past messages that no node has. */

@@ -72,7 +72,7 @@ class Node {
 
   unlist(id: number): this {
     this.unlisted = [id];
-    this.reachability.notListed(id, this.now);
+    this.reachability.judgeUnlisted(id, this.now);
     return this;
   }
 
@@ -219,8 +219,8 @@ describe("a verdict (spec totem 6.7)", () => {
     const node = new Node();
     node.unlisted = [3];
     expect(node.whyKeptOut(3)).toBe("unlisted");
-    expect(node.reachability.notListed(3, node.now)).toBe(true);
-    expect(node.reachability.notListed(3, node.now)).toBe(false);
+    expect(node.reachability.judgeUnlisted(3, node.now)).toBe(true);
+    expect(node.reachability.judgeUnlisted(3, node.now)).toBe(false);
     expect(node.pass(1).verdicts).toEqual({ 3: "unlisted" });
   });
 
@@ -269,7 +269,7 @@ describe("a verdict (spec totem 6.7)", () => {
   it("about an unlisted node waits for its answer once it is listed", () => {
     const node = new Node();
     node.unlisted = [3];
-    node.reachability.notListed(3, node.now);
+    node.reachability.judgeUnlisted(3, node.now);
     expect(node.hello(3, { 1: "reachable" }).whyKeptOut(3)).toBe("unlisted");
     node.unlisted = [];
     expect(node.pass(1).whyKeptOut(3)).toBe("unheard");

@@ -145,7 +145,7 @@ export class Reachability {
   }
 
   /** Records a candidate that is not in this node's member list. Returns whether that is news. */
-  notListed(nodeId: number, now: Situation): boolean {
+  judgeUnlisted(nodeId: number, now: Situation): boolean {
     const peer = this.#record(nodeId, now);
     const isNews = peer.state.name !== "unlisted";
     peer.judge("unlisted", now);
