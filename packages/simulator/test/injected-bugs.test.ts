@@ -48,3 +48,19 @@ it("the final checks fail if CPG keeps entries of a finished synchronization", a
   });
   expect(violation).toBe("memory: node 1: CPG holds 1 joinlist, should be 0");
 });
+
+it("the reload workload fails if a node expects more votes after a reload than after a restart", async () => {
+  const start = (cluster: Cluster) => {
+    const { votequorum } = cluster.node(1).daemon;
+    const realView = () => Reflect.get(Object.getPrototypeOf(votequorum), "view", votequorum);
+    Object.defineProperty(votequorum, "view", { get: () => ({ ...realView(), expectedVotes: 99 }) });
+  };
+  const { violation } = await runSimulation({
+    seed: 1,
+    nodeCount: 2,
+    durationMs: 500,
+    profile: { ...PROFILES.calm, load: 0, tokenTimeoutMs: 300, reloads: 1 },
+    workload: { engines: () => [], start, end: () => undefined, settled: async () => undefined },
+  });
+  expect(violation?.message).toContain('"expectedVotes":99');
+});

@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 import { PROFILES, runSimulation } from "../src/index.ts";
-import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectSeedPasses } from "./run-cluster.ts";
 

@@ -1,14 +1,7 @@
 import { describe, expect, it } from "vitest";
-import type { TotemSettings } from "../src/index.ts";
-import { VirtualNetwork } from "../src/testing/virtual-network.ts";
+import type { VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
-
-function ring(ids: readonly number[], settings: TotemSettings = {}): VirtualNetwork {
-  const network = new VirtualNetwork(1);
-  for (const id of ids) network.add(id, ids, settings).start();
-  network.runUntil(() => network.isRing(ids), 8000);
-  return network;
-}
+import { ring } from "./node-states.ts";
 
 const countersOf = (network: VirtualNetwork, id: number) => network.nodes.get(id)!.totem.counters;
 

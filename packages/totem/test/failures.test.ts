@@ -3,7 +3,6 @@ import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { type TotemSettings, totemConfig } from "../src/index.ts";
 import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeHoldCancel } from "../src/wire/hold-cancel.ts";
 import { decodeLivenessProbe, encodeLivenessProbe, isLivenessProbe } from "../src/wire/liveness-probe.ts";
@@ -18,7 +17,7 @@ const TRUST = { trustPortUnreachable: true };
 /** An idle ring of three, with the settings of each node. */
 function ringOf(settings: readonly TotemSettings[] = [], cNodes: readonly number[] = []) {
   const network = new VirtualNetwork();
-  network.behaviourOf = (id) => (cNodes.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+  network.cNodes = cNodes;
   const nodes = IDS.map((id) => network.add(id, IDS, settings[id - 1]));
   for (const node of nodes) node.start();
   network.runUntil(() => network.isRing(IDS));
@@ -218,7 +217,7 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
   it("needs no confirmation from a C member whose joins have all been lost", () => {
     const ids = [1, 2, 3, 4];
     const network = new VirtualNetwork();
-    network.behaviourOf = (id) => (id === 2 ? TOTEM_BEHAVIOUR : C_TOTEM_BEHAVIOUR);
+    network.cNodes = [1, 3, 4];
     // Only the representative has to hear all nodes, so the ring can form before this link is up.
     network.filter = ({ from, to }) => from !== 4 || to !== 2;
     const nodes = ids.map((id) => network.add(id, ids, TRUST));

@@ -2,7 +2,6 @@ import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import type { TotemSettings } from "../src/ring/totem-config.ts";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeLivenessProbe, isLivenessProbe } from "../src/wire/liveness-probe.ts";
 
@@ -14,7 +13,7 @@ const TIMEOUTS = { tokenTimeoutMs: 5000, consensusMs: 6000 };
 /** A ring of all, whose last node has just died. */
 function afterCrash(cNodes: readonly number[] = [], settings: TotemSettings = {}): VirtualNetwork {
   const network = new VirtualNetwork(1);
-  network.behaviourOf = (id) => (cNodes.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+  network.cNodes = cNodes;
   const nodes = ALL.map((id) => network.add(id, ALL, { ...TIMEOUTS, ...settings }));
   for (const node of nodes) node.start();
   network.runUntil(() => network.isRing(ALL));

@@ -1,7 +1,6 @@
 import type { MembershipReason } from "@corosync/virtual-synchrony";
 import { assert, describe, expect, it } from "vitest";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { join, mcast } from "./protocol/scripted-packets.ts";
 import { RETRANSMIT_MS, ringIn, type ScriptedRing, TOKEN_MS } from "./protocol/scripted-ring.ts";
 
@@ -161,7 +160,7 @@ describe("the reason for a membership change", () => {
 
   it("is the same for a C member", () => {
     const network = ring(IDS, (made) => {
-      made.behaviourOf = (id) => (id === 2 ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+      made.cNodes = [2];
     });
     network.nodes.get(2)!.crash();
     const [first] = reasons(network, [1, 3]);

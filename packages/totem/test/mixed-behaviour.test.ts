@@ -1,7 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { totemConfig } from "../src/index.ts";
 import { VirtualNetwork } from "../src/testing/virtual-network.ts";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 
 const IDS = [1, 2, 3, 4];
@@ -15,7 +14,7 @@ const MIXES = [
 
 function cluster(seed: number, likeC: readonly number[]): VirtualNetwork {
   const network = new VirtualNetwork(seed);
-  network.behaviourOf = (id) => (likeC.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+  network.cNodes = likeC;
   for (const id of IDS) network.add(id, IDS, { tokenTimeoutMs: 300, tokenWarningPercent: 0 }).start();
   network.runUntil(() => network.isRing(IDS), 5000, `seed ${seed}: one ring`);
   // In C a message from before the end of the synchronization would wait for the next change (spec totem Q10).
@@ -90,7 +89,7 @@ describe("a node that starts while two others agree on a ring", () => {
   function formationMs(likeC: readonly number[]): number {
     const ids = [1, 2, 3];
     const network = new VirtualNetwork();
-    network.behaviourOf = (id) => (likeC.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+    network.cNodes = likeC;
     network.add(3, ids).start();
     network.run(10);
     const first = network.add(1, ids);

@@ -34,3 +34,11 @@ export function stopAt(state: "commit" | "recovery"): { network: VirtualNetwork;
   }
   return { network, node };
 }
+
+/** A network on which these nodes have just formed a ring. */
+export function ring(ids: readonly number[], settings: TotemSettings = {}, seed = 1): VirtualNetwork {
+  const network = new VirtualNetwork(seed);
+  for (const id of ids) network.add(id, ids, settings).start();
+  network.runUntil(() => network.isRing(ids), 2000);
+  return network;
+}

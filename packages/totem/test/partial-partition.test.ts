@@ -1,7 +1,5 @@
 import { assert, describe, expect, it } from "vitest";
 import { VirtualNetwork, type VirtualNode } from "../src/testing/virtual-network.ts";
-import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
-import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 
 /** Starts a node for each key of `lists`, with the value as its member list. */
 function cluster(lists: Readonly<Record<number, readonly number[]>>, seed = 1): VirtualNetwork {
@@ -80,7 +78,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
 
   it("is proposed only by a C member, which names only the nodes that it hears", () => {
     const network = new VirtualNetwork(1);
-    network.behaviourOf = (id) => (id === 2 ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+    network.cNodes = [2];
     network.add(1, [1, 2, 3]).start();
     network.add(2, [1, 2]).start();
     network.runUntil(() => network.isRing([1, 2]));
@@ -99,7 +97,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
 
   it("disrupts a ring less when a member behaves like C and keeps retrying", () => {
     const network = new VirtualNetwork(1);
-    network.behaviourOf = (id) => (id === 1 ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+    network.cNodes = [1];
     network.add(1, [1, 2, 3]).start();
     network.add(2, [1, 2]).start();
     network.runUntil(() => network.isRing([1, 2]));
@@ -153,7 +151,7 @@ function filteredNetwork(count: number, hears: Hears, likeC: readonly number[] =
   const ids = Array.from({ length: count }, (_, i) => i + 1);
   const network = new VirtualNetwork(1);
   network.jitterMs = 0.3;
-  network.behaviourOf = (id) => (likeC.includes(id) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR);
+  network.cNodes = likeC;
   // Stagger the timeouts: the node whose timeout expires first decides for all.
   for (const id of ids) {
     const expiryRank = (id * 2) % 5;

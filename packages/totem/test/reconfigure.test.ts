@@ -1,17 +1,11 @@
 import { describe, expect, it } from "vitest";
 import { type TotemSettings, totemConfig } from "../src/index.ts";
-import { VirtualNetwork } from "../src/testing/virtual-network.ts";
+import type { VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
+import { ring } from "./node-states.ts";
 
 /** The value of heartbeatFailuresAllowed that turns the heartbeat off. */
 const NO_HEARTBEAT = 0;
-
-function ring(ids: readonly number[], settings: TotemSettings = {}): VirtualNetwork {
-  const network = new VirtualNetwork(1);
-  for (const id of ids) network.add(id, ids, settings).start();
-  network.runUntil(() => network.isRing(ids), 4000);
-  return network;
-}
 
 function reconfigure(network: VirtualNetwork, settings: TotemSettings): void {
   for (const { totem } of network.nodes.values()) totem.reconfigure(totemConfig(3, settings));

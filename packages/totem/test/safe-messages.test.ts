@@ -1,7 +1,7 @@
 import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
 import { createMemoryNetwork, createRing, type JoinedRing } from "../src/index.ts";
-import { VirtualNetwork } from "../src/testing/virtual-network.ts";
+import { ring } from "./node-states.ts";
 
 /** The token timeout is so long that a ring ends only when the test ends it. */
 async function ringOfTwo() {
@@ -46,13 +46,9 @@ it("whenSafe resolves with false when the node is closed", async () => {
 });
 
 function idleRingOfThree(seed: number) {
-  const network = new VirtualNetwork(seed);
-  const ids = [1, 2, 3];
-  const nodes = ids.map((id) => network.add(id, ids));
-  for (const node of nodes) node.start();
-  network.runUntil(() => network.isRing(ids));
+  const network = ring([1, 2, 3], {}, seed);
   network.run(1000);
-  return { network, nodes };
+  return { network, nodes: [...network.nodes.values()] };
 }
 
 it("a message that a cut-off holder of the token delivers to itself is not safe", () => {

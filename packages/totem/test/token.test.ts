@@ -3,13 +3,7 @@ import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.
 import { ENCAPSULATED_AT, PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { Encapsulated } from "../src/wire/mcast.ts";
 import { OrfToken } from "../src/wire/orf-token.ts";
-
-function ring(ids: readonly number[], settings = {}, seed = 1): VirtualNetwork {
-  const network = new VirtualNetwork(seed);
-  for (const id of ids) network.add(id, ids, settings).start();
-  network.runUntil(() => network.isRing(ids), 2000);
-  return network;
-}
+import { ring } from "./node-states.ts";
 
 /** Records the sent packets of one type without changing them. */
 function watch(network: VirtualNetwork, type: number): SentPacket[] {

@@ -4,7 +4,7 @@ import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-sy
 import type { PacketBatch, RingEnvironment } from "../ring/environment.ts";
 import { type TotemConfig, type TotemSettings, totemConfig } from "../ring/totem-config.ts";
 import { Totem } from "../totem.ts";
-import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../totem-behaviour.ts";
+import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../totem-behaviour.ts";
 
 /** A small seeded generator (mulberry32): the same seed gives the same run. */
 export function seededRandom(seed: number): () => number {
@@ -53,8 +53,8 @@ export class VirtualNetwork {
   /** The delay of a packet that a node sends to itself. */
   ownDelayMs = 0.001;
   readonly nodes = new Map<number, VirtualNode>();
-  /** Selects each node's behaviour where ours differs from C's. */
-  behaviourOf: (nodeId: number) => TotemBehaviour = () => TOTEM_BEHAVIOUR;
+  /** The nodes that behave as C does. Set it before they are added. */
+  cNodes: readonly number[] = [];
   /** Sees every packet that leaves a node, and returns false to drop it. */
   filter: (packet: SentPacket) => boolean = () => true;
   /** How many events have run: packets that arrived, and timers. */
@@ -194,7 +194,8 @@ export class VirtualNode implements RingEnvironment {
   ) {
     network.nodes.set(nodeId, this);
     this.config = totemConfig(memberIds.length, settings);
-    this.totem = new Totem(nodeId, this.config, this, { behaviour: network.behaviourOf(nodeId) });
+    const behaviour = network.cNodes.includes(nodeId) ? C_TOTEM_BEHAVIOUR : TOTEM_BEHAVIOUR;
+    this.totem = new Totem(nodeId, this.config, this, { behaviour });
     this.#group = this.totem.groups.join("a", {
       deliver: (from, message) => {
         this.seen.push({ kind: "message", from, text: Buffer.from(message.copy()).toString("latin1") });
