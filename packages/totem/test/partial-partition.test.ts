@@ -179,6 +179,14 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
     }
   });
 
+  it("rejoins at once if a member's message reaches it before any hello", () => {
+    const network = filteredNetwork(3, (id) => id !== 3);
+    network.run(30_000);
+    network.filter = () => true;
+    network.nodes.get(1)!.send("first");
+    network.runUntil(() => network.isRing([1, 2, 3]), 500, "a ring of all");
+  });
+
   it("does not delay other nodes that leave and join", () => {
     const network = filteredNetwork(5, (id) => id !== 5);
     network.run(30_000);

@@ -133,12 +133,17 @@ export function isFutile({ behaviour, members }: RingCore, { systemFrom, failed 
  * still be quorate in its old ring, and would otherwise stay so until its consensus timeout.
  */
 export function tellExcluded(core: RingCore, nodeId: number): void {
+  sendJoinOutsideRing(core, nodeId, [nodeId]);
+}
+
+/** Sends one node a join that names it and the members, without entering GATHER. */
+function sendJoinOutsideRing(core: RingCore, nodeId: number, failed: readonly number[]): void {
   const { unlisted, unheard } = recordJoinReport(core);
   const join = encodeJoin({
     systemFrom: core.nodeId,
     leave: false,
     processors: [...core.members, nodeId],
-    failed: [nodeId],
+    failed,
     ringSequence: core.ringId.sequence,
     unlisted,
     // The node is heard, whatever the verdict on it.
@@ -189,6 +194,7 @@ export function helloTimerExpired(core: RingCore): void {
   hello.checkedMs = nowMs;
   if (hasNews || nowMs >= hello.dueMs) {
     sendMergeDetect(core, report);
+    if (!hasNews) for (const id of reachability.needProposal) sendJoinOutsideRing(core, id, []);
     hello.report = report;
     hello.dueMs = nowMs + helloIntervalMs(core);
   }

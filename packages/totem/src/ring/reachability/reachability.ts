@@ -221,6 +221,18 @@ export class Reachability {
     return { unlisted, unheard: without(named, unlisted) };
   }
 
+  /**
+   * The nodes of ours that do not answer and send no hellos. When its path returns, such a node may hear one member's
+   * message first and enter GATHER. There it answers no hellos, but it does answer a join that proposes it.
+   */
+  get needProposal(): readonly number[] {
+    return [...this.#peers]
+      .filter(
+        ([, { kind, state, report }]) => kind === "ours" && state.name === "oneWay" && report.size === 0,
+      )
+      .map(([id]) => id);
+  }
+
   // ---- explanations
 
   /** This node's own verdicts, by node id. */
