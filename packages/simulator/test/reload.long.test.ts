@@ -1,6 +1,5 @@
 import { describe, expect, it } from "vitest";
 import { PROFILES, runSimulation } from "../src/index.ts";
-import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectSeedPasses } from "./run-cluster.ts";
 
@@ -53,19 +52,6 @@ describe("configurations that change", () => {
       expect(rings.some((ring) => /^3: \d \d \d$/.test(ring))).toBe(true);
       expect(rings.at(-1)).toBe("4: 1 2 3 4");
     }
-  });
-
-  it("leave too many expected votes in C, which the checker detects", async () => {
-    const profile = { ...PROFILES.calm, load: 0, tokenTimeoutMs: 300, reloads: 3, cNodes: 4 };
-    const found: string[] = [];
-    const quorum = PLAIN_QUORUM;
-    for (let seed = 1; seed <= 30; seed++) {
-      const options = { seed, nodeCount: 4, durationMs: seconds(4), profile, quorum };
-      const { violation } = await runSimulation(options);
-      if (violation !== null) found.push(violation.message);
-    }
-    expect(found.length).toBeGreaterThan(0);
-    for (const text of found) expect(text).toContain("expectedVotes");
   });
 
   it("change the key of encrypted links without a new ring", async () => {

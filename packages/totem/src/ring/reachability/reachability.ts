@@ -17,7 +17,7 @@
  * 2. So every verdict gets its answer, and ends. Only a failed attempt to form a ring makes a new one.
  * 3. Each further row depends only on the rows above it, so they end in turn. What remains is plain Totem.
  *
- * C nodes answer a hello with a join, as they do any merge detect. So do our earlier releases once they get a proposal.
+ * C nodes answer a hello with a join, as they do any merge detect.
  */
 
 import { invariantViolated } from "@corosync/codec";
@@ -145,7 +145,7 @@ export class Reachability {
   }
 
   /** Records a candidate that is not in this node's member list. Returns whether that is news. */
-  notListed(nodeId: number, now: Situation): boolean {
+  judgeUnlisted(nodeId: number, now: Situation): boolean {
     const peer = this.#record(nodeId, now);
     const isNews = peer.state.name !== "unlisted";
     peer.judge("unlisted", now);
@@ -221,7 +221,10 @@ export class Reachability {
     return { unlisted, unheard: without(named, unlisted) };
   }
 
-  /** The nodes of ours that do not answer and send no hellos. An earlier release answers only a join that proposes it. */
+  /**
+   * The nodes of ours that do not answer and send no hellos. When its path returns, such a node may hear one member's
+   * message first and enter GATHER. There it answers no hellos, but it does answer a join that proposes it.
+   */
   get needProposal(): readonly number[] {
     return [...this.#peers]
       .filter(
