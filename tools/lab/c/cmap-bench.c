@@ -9,7 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
+
+#include "clock.h"
 
 /* These declarations avoid a dependency on Debian's libcmap-dev. */
 typedef uint64_t cmap_handle_t;
@@ -25,14 +26,6 @@ extern int cmap_get_uint32(cmap_handle_t handle, const char *key, uint32_t *valu
 
 static cmap_handle_t handle;
 static uint32_t value;
-
-static double now(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
-}
 
 static void check(const char *what, int error)
 {

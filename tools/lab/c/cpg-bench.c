@@ -15,6 +15,8 @@
 
 #include <corosync/cpg.h>
 
+#include "clock.h"
+
 #define CONNECT_ATTEMPTS 200
 #define CONNECT_PAUSE_US 50000
 #define MAX_SIZE 1000000u
@@ -24,14 +26,6 @@ static double seconds;
 static double warmup = 0.3;
 static atomic_ullong delivered;
 static cpg_handle_t handle;
-
-static double now(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
-}
 
 static void deliver(cpg_handle_t from, const struct cpg_name *name, uint32_t nodeid, uint32_t pid,
 	void *message, size_t length)

@@ -17,10 +17,11 @@
 #include <semaphore.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <corosync/cpg.h>
+
+#include "clock.h"
 
 #define RETRY_PAUSE_US 100000
 #define ATTEMPTS 100
@@ -41,14 +42,6 @@ static uint32_t sent, received;
 static size_t received_files, received_bytes, received_writes;
 /* Posted when the end of the files, or a write, has been delivered. */
 static sem_t delivered;
-
-static double now(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (double)time.tv_sec + (double)time.tv_nsec / 1e9;
-}
 
 static void check(const char *what, cs_error_t error)
 {

@@ -7,10 +7,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <corosync/cpg.h>
+
+#include "clock.h"
 
 #define CONNECT_ATTEMPTS 200
 #define CONNECT_PAUSE_US 50000
@@ -18,14 +19,6 @@
 #define MAX_COUNT 100000
 
 static int delivered;
-
-static double now_us(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (double)time.tv_sec * 1e6 + (double)time.tv_nsec / 1e3;
-}
 
 static void deliver(cpg_handle_t handle, const struct cpg_name *name, uint32_t nodeid, uint32_t pid,
 	void *message, size_t length)

@@ -11,10 +11,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <unistd.h>
 
 #include <corosync/cpg.h>
+
+#include "clock.h"
 
 #define MAX_DELAYS 1000000
 #define MAX_BYTES 1000000
@@ -27,14 +28,6 @@ static size_t received;
 static double ready_ms;
 static double last_ms;
 static double stall_ms;
-
-static double now_ms(void)
-{
-	struct timespec time;
-
-	clock_gettime(CLOCK_MONOTONIC, &time);
-	return (double)time.tv_sec * 1e3 + (double)time.tv_nsec / 1e6;
-}
 
 static void note_gap(void)
 {

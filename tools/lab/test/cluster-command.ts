@@ -17,7 +17,8 @@ export function runCluster(host: Host, args: readonly string[], input = ""): Pro
   return host.run(clusterCommand(host, args), { input, timeoutMs: 90_000 });
 }
 
-export const etc = (host: Host, name: string) => readFileSync(join(host.directory, "etc", name), "latin1");
+export const etc = (host: Host, name = "corosync.conf") =>
+  readFileSync(join(host.directory, "etc", name), "latin1");
 
 /** Checks that the hosts are the whole of a quorate cluster, with one file that C accepts. Returns that file. */
 export async function expectCluster(lab: Lab, numbers: readonly number[]): Promise<string> {

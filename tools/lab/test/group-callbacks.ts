@@ -13,7 +13,7 @@ export function sorted(clients: readonly StressClient[]): StressClient[] {
 }
 
 /** `address:reason` of each, as the lists of those that left or joined have them. */
-function withReason(clients: readonly StressClient[], reason: Reason): string[] {
+export function withReason(clients: readonly StressClient[], reason: Reason): string[] {
   return clients.map(({ address }) => `${address}:${REASON[reason]}`);
 }
 

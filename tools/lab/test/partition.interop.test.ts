@@ -1,19 +1,13 @@
 import { describe, expect, it } from "vitest";
 import type { StressClient } from "../src/index.ts";
 import { expectSameLines } from "./delivery-check.ts";
+import { withReason } from "./group-callbacks.ts";
 import { MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
-
-const REASON_NODEDOWN = 3;
-const REASON_NODEUP = 4;
 
 /** The addresses that a line names as left or joined, sorted, with their reason. */
 function changed(line: string | undefined, what: "left" | "joined"): string[] {
   const list = (what === "left" ? / left(.*) joined/ : / joined(.*)$/).exec(line ?? "")?.[1] ?? "";
   return list.trim().split(" ").filter(Boolean).sort();
-}
-
-function withReason(clients: readonly StressClient[], reason: number): string[] {
-  return clients.map((client) => `${client.address}:${reason}`).sort();
 }
 
 function messagesOf(receiver: StressClient, sender: StressClient): number {
@@ -38,7 +32,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
           await Promise.all(side.map((client) => client.waitForGroup(side)));
           for (const client of side) {
             const last = client.configurationChanges.at(-1);
-            expect(changed(last, "left")).toEqual(withReason(gone, REASON_NODEDOWN));
+            expect(changed(last, "left")).toEqual(withReason(gone, "nodeDown").sort());
           }
         }
 
@@ -54,7 +48,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, 
           const back = clients.filter((client) => !side.includes(client));
           for (const client of side) {
             const last = client.configurationChanges.at(-1);
-            expect(changed(last, "joined")).toEqual(withReason(back, REASON_NODEUP));
+            expect(changed(last, "joined")).toEqual(withReason(back, "nodeUp").sort());
           }
         }
         const before = new Map(clients.map((client) => [client, client.messages.length]));

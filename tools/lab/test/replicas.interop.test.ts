@@ -8,13 +8,6 @@ const MEMBER = resolve(import.meta.dirname, "../dist/replica-member.js");
 const KINDS: readonly DaemonKind[] = ["c", "ts", "c"];
 const ALL = [1, 2, 3];
 
-/** Types a line, and waits for the next output that matches. */
-function ask(member: LabProcess, line: string, answer: RegExp): Promise<string> {
-  const from = member.log.lines.length;
-  member.write(line);
-  return member.waitForLog(answer, { from });
-}
-
 /** Waits until another write of this member is acknowledged, which shows that the cluster is making progress. */
 function goesOn(member: LabProcess): Promise<string> {
   return member.waitForLog(/^added/, { from: member.log.lines.length });
@@ -41,9 +34,9 @@ async function startAll(lab: Lab) {
 async function expectOneList(members: readonly LabProcess[], livingCount: number): Promise<void> {
   const living = members.filter(({ running }) => running);
   expect(living).toHaveLength(livingCount);
-  const lists = async () => new Set(await Promise.all(living.map((member) => ask(member, "show", /^list /))));
+  const lists = async () => new Set(await Promise.all(living.map((member) => member.ask("show", /^list /))));
   await waitFor(async () => expect((await lists()).size).toBe(1));
-  const list: string[] = JSON.parse((await ask(living[0]!, "show", /^list /)).slice(5));
+  const list: string[] = JSON.parse((await living[0]!.ask("show", /^list /)).slice(5));
   const there = new Set(list);
   expect(there.size).toBe(list.length);
   const added = members.flatMap(({ log }) => log.lines.filter((line) => line.startsWith("added ")));
@@ -76,7 +69,7 @@ it("keeps replicas equal and every acknowledged write on C and our daemons, what
   startDaemon(1);
   await goesOn(one!);
 
-  for (const member of members) if (member.running) await ask(member, "stop", /^stopped/);
+  for (const member of members) if (member.running) await member.ask("stop", /^stopped/);
   await expectOneList(members, 3);
 });
 

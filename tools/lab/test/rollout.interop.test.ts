@@ -1,8 +1,9 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { C_DAEMON_FILE, type ConfigOptions, type Host } from "../src/index.ts";
+import { etc } from "./cluster-command.ts";
 import { sharedCluster } from "./interop-cluster.ts";
 import { cmapctl } from "./map-keys.ts";
 import { toolCommand } from "./node-tools.ts";
@@ -16,7 +17,6 @@ const CONFIG: ConfigOptions = {
 };
 const NEW_FILE = "/etc/corosync/new.conf";
 
-const etc = (host: Host, name = "corosync.conf") => readFileSync(join(host.directory, "etc", name), "utf8");
 const command = (...args: string[]) => [...toolCommand("ts", "corosync-cluster"), ...args];
 const withTotem = (line: string) => (text: string) => text.replace("totem {", `totem {\n  ${line}`);
 
