@@ -13,14 +13,18 @@ import { AREAS } from "./mutation-areas.mjs";
  * @property {boolean} [nightly] whether `npm test -- nightly` runs it
  */
 
-/** The first release of each line of Node that the `engines` of all packages allow. The store needs `crc32` of 22.2. */
-const OLDEST_NODES = ["20.19.0", "22.2.0", "23.0.0", "24.0.0", "25.0.0", "26.0.0"];
+/**
+ * The oldest supported releases of Node 20, 22 and 24, and the newest of 24 and 26; the other releases lie between these.
+ * The store needs `crc32` of 22.2.
+ */
+const NODES = ["20.19.0", "22.2.0", "24.0.0", "24", "26"];
 const SCENARIOS = ".scenarios.ts";
 /** @type {Record<string, string[]>} */
 const PROGRAMS = {
   newest: ["debootstrap"],
   "debian-12": ["debootstrap"],
   "debian-13-node": ["debootstrap"],
+  release: ["rpm"],
   "rpm-package": ["rpm", "rpmlint"],
   containers: ["debootstrap", "dockerd", "docker-compose"],
 };
@@ -63,7 +67,7 @@ export function listSuites(root) {
     },
     { name: "replay", command: ["env", "REPLAY_SEEDS=1000", "vitest", ...unit, "replay.long"] },
     { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
-    ...[...OLDEST_NODES, "24", "26"].map((version) => ({
+    ...NODES.map((version) => ({
       name: `node-${version}`,
       command: [
         ...withoutLong,

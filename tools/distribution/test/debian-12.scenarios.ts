@@ -34,6 +34,7 @@ const machines: MachineCopy[] = [];
 let alpha: MachineCopy;
 let beta: MachineCopy;
 let gamma: MachineCopy;
+let delta: MachineCopy;
 
 const sh = (machine: MachineCopy, script: string) => machine.run(["sh", "-ec", script]);
 const keys = () => [
@@ -45,6 +46,12 @@ const pacemakerShows = (text: string) =>
 const resourceStart = () => sh(alpha, "find /run -name Dummy-dummy.state -printf %T@");
 const daemonOf = (machine: MachineCopy) =>
   sh(machine, "readlink /proc/$(systemctl show -P MainPID corosync)/exe");
+/** Runs the line that `init`, `join` or `invite` has printed, and returns what that prints. */
+const joinBy = (printed: string, machine: MachineCopy) =>
+  sh(
+    machine,
+    /corosync-cluster join .*/.exec(printed)![0].replace("ADDRESS", `192.0.2.${machines.indexOf(machine)}`),
+  );
 
 beforeAll(async () => {
   const built = await buildDistribution(true, { compress: true });
@@ -58,10 +65,10 @@ beforeAll(async () => {
   const boot = async (name: string) => {
     const machine = await MachineCopy.startWithSystemd(name, system);
     machine.plugInto(network, "bridge", `192.0.2.${machines.push(machine) - 1}/24`);
-    await waitFor(() => expect(sh(machine, "systemctl is-active multi-user.target")).toMatch(/^active/));
     return machine;
   };
   [alpha, beta, gamma] = [await boot("alpha"), await boot("beta"), await boot("gamma")];
+  delta = await boot("delta");
 }, 1_200_000);
 
 // This deletes a whole Debian system.
@@ -81,11 +88,7 @@ describe("the Debian package on hosts with Debian 12 and without Node", { timeou
     // From here on, gamma is a host that has never had Debian's corosync.
     sh(gamma, "dpkg --purge corosync");
     let printed = sh(alpha, "corosync-cluster init shop --link 192.0.2.1");
-    for (const [index, machine] of [beta, gamma].entries())
-      printed = sh(
-        machine,
-        /corosync-cluster join .*/.exec(printed)![0].replace("ADDRESS", `192.0.2.${index + 2}`),
-      );
+    for (const machine of [beta, gamma]) printed = joinBy(printed, machine);
     expect(printed).toContain("Members: alpha, beta, gamma. The cluster is quorate.");
     for (const machine of [alpha, beta, gamma]) sh(machine, "systemctl start pacemaker");
     await pacemakerShows("Online: [ alpha beta gamma ]");
@@ -136,5 +139,28 @@ describe("the Debian package on hosts with Debian 12 and without Node", { timeou
     }
     expect(sh(gamma, "corosync-cluster rotate-key --yes")).toContain("All nodes run with the new key");
     expect([keys().length, resourceStart()]).toEqual([1, started]);
+  });
+
+  it("adds a host, changes a setting and removes a host, without a restart of the resource", async () => {
+    const started = resourceStart();
+    expect(started).not.toBe("");
+    install(delta, file);
+    expect(joinBy(sh(gamma, "corosync-cluster invite"), delta)).toContain(
+      "Members: alpha, beta, gamma, delta.",
+    );
+    sh(delta, "systemctl start pacemaker");
+    await pacemakerShows("Online: [ alpha beta delta gamma ]");
+
+    sh(beta, "sed '/^totem {/a token: 5000' /etc/corosync/corosync.conf >/tmp/new.conf");
+    sh(beta, "corosync-cluster apply /tmp/new.conf --yes");
+    for (const machine of [alpha, beta, gamma, delta])
+      expect(sh(machine, "corosync-cmapctl -g totem.token")).toContain("= 5000");
+
+    sh(gamma, "systemctl stop pacemaker");
+    await pacemakerShows("OFFLINE: [ gamma ]");
+    sh(alpha, "corosync-cluster remove gamma --yes; crm_node --force --remove gamma");
+    for (const text of ["3 nodes configured", "Online: [ alpha beta delta ]", "partition with quorum"])
+      await pacemakerShows(text);
+    expect(resourceStart()).toBe(started);
   });
 });

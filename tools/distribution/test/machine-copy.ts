@@ -2,6 +2,7 @@ import { type ChildProcess, execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { mkdtempSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { waitFor } from "@corosync/lab-process";
 
 /**
  * Makes the files of the copy. Its writes go to a separate tmpfs, because an overlay's upper folder cannot be part of
@@ -52,18 +53,25 @@ export class MachineCopy {
   }
 
   /**
-   * Like `start`, with systemd as the first process. It is still starting when this resolves.
+   * Like `start`, with systemd as the first process. Resolves when it has booted.
    * @param system the root folder to copy, if it is not this machine's
    */
-  static startWithSystemd(hostName: string, system = "/"): Promise<MachineCopy> {
+  static async startWithSystemd(hostName: string, system = "/"): Promise<MachineCopy> {
     const mounts = execFileSync("findmnt", ["-n", "-t", "cgroup2", "-o", "TARGET"], { encoding: "utf8" });
     const cgroup = mkdtempSync(join(mounts.split("\n")[0]!, "machine-copy-"));
-    return MachineCopy.#start(
+    const machine = await MachineCopy.#start(
       hostName,
       readFileSync(join(import.meta.dirname, "boot-systemd.sh"), "utf8"),
       cgroup,
       system,
     );
+    try {
+      await waitFor(() => machine.run(["systemctl", "is-active", "multi-user.target"]) === "active\n");
+    } catch (error) {
+      await machine.end();
+      throw error;
+    }
+    return machine;
   }
 
   static async #start(

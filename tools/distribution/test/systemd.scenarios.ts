@@ -7,16 +7,25 @@ import { install } from "./apt.ts";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
 
+let debianPackage: string;
+/** The package of Debian's corosync. */
+let original: string;
+
+beforeAll(async () => {
+  const { folder, ...built } = await buildDistribution(true);
+  debianPackage = built.debianPackage!;
+  execFileSync("apt-get", ["download", "corosync"], { cwd: folder, stdio: "pipe" });
+  original = join(folder, readdirSync(folder).find((name) => name.startsWith("corosync_"))!);
+  return () => rmSync(folder, { recursive: true });
+}, 300_000);
+
 it("under systemd and without real-time scheduling, the daemon starts, logs, and replaces its file and key", {
   timeout: 300_000,
 }, async () => {
-  const { folder, debianPackage } = await buildDistribution(true);
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const machine = await MachineCopy.startWithSystemd("alpha");
   onTestFinished(() => machine.end());
-  await waitFor(() => expect(machine.run(["systemctl", "is-active", "multi-user.target"])).toBe("active\n"));
   machine.run(["ip", "address", "add", "192.0.2.1/24", "dev", "lo"]);
-  install(machine, debianPackage!);
+  install(machine, debianPackage);
 
   machine.run(["corosync-cluster", "init", "shop", "--link", "192.0.2.1", "--no-invite"]);
   expect(machine.run(["systemctl", "is-active", "corosync"])).toBe("active\n");
@@ -57,7 +66,6 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
 
 describe("a daemon under its unit", { timeout: 120_000 }, () => {
   const LOG = "/var/log/corosync/corosync.log";
-  let folder: string;
   let machine: MachineCopy;
   const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
   const pid = () => sh("systemctl show -P MainPID corosync");
@@ -70,19 +78,13 @@ logging {\n to_logfile: yes\n logfile: ${LOG}\n}\n`,
     );
 
   beforeAll(async () => {
-    const built = await buildDistribution(true);
-    folder = built.folder;
     machine = await MachineCopy.startWithSystemd("alpha");
-    await waitFor(() => expect(sh("systemctl is-active multi-user.target")).toBe("active"));
-    install(machine, built.debianPackage!);
+    install(machine, debianPackage);
     configure("");
     sh("systemctl restart corosync");
   }, 300_000);
 
-  afterAll(async () => {
-    await machine?.end();
-    rmSync(folder, { recursive: true, force: true });
-  });
+  afterAll(() => machine?.end());
 
   it("reloads its file with systemctl, which fails if the file is refused", () => {
     const before = pid();
@@ -147,14 +149,9 @@ logging {\n to_logfile: yes\n logfile: ${LOG}\n}\n`,
 it("the daemon runs after each change between Debian's corosync and this package, and after a purge of the other", {
   timeout: 600_000,
 }, async () => {
-  const { folder, debianPackage } = await buildDistribution(true);
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  execFileSync("apt-get", ["download", "corosync"], { cwd: folder, stdio: "pipe" });
-  const original = join(folder, readdirSync(folder).find((name) => name.startsWith("corosync_"))!);
   const machine = await MachineCopy.startWithSystemd("alpha");
   onTestFinished(() => machine.end());
   const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
-  await waitFor(() => expect(sh("systemctl is-active multi-user.target")).toBe("active"));
   sh("systemctl enable corosync; echo '# Edited' >>/etc/corosync/corosync.conf");
   const pid = () => sh("systemctl show -P MainPID corosync");
   const expectRunning = (program: string) => {
@@ -165,13 +162,13 @@ it("the daemon runs after each change between Debian's corosync and this package
   };
   const ours = "/usr/lib/corosync-js/runtime/node";
 
-  const printed = install(machine, debianPackage!);
+  const printed = install(machine, debianPackage);
   expect(printed).toContain("Start it with: systemctl start dlm");
   expect(printed).not.toContain("systemctl start corosync");
   expectRunning(ours);
   install(machine, original);
   expectRunning("/usr/sbin/corosync");
-  install(machine, debianPackage!);
+  install(machine, debianPackage);
   expectRunning(ours);
 
   const before = pid();
@@ -192,25 +189,18 @@ it("the daemon runs after each change between Debian's corosync and this package
 it("says how to start the daemon when it replaces one that was disabled, as pcs leaves it", {
   timeout: 300_000,
 }, async () => {
-  const { folder, debianPackage } = await buildDistribution(true);
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const machine = await MachineCopy.startWithSystemd("alpha");
   onTestFinished(() => machine.end());
   const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
-  await waitFor(() => expect(sh("systemctl is-active multi-user.target")).toBe("active"));
   sh("systemctl disable corosync");
 
-  expect(install(machine, debianPackage!)).toContain("Start it with: systemctl start corosync");
+  expect(install(machine, debianPackage)).toContain("Start it with: systemctl start corosync");
   expect(sh("systemctl start corosync; systemctl is-enabled corosync || true")).toBe("disabled");
 });
 
 it("two nodes with a quorum device stay quorate while the migration guide is followed, in both directions", {
   timeout: 900_000,
 }, async () => {
-  const { folder, debianPackage } = await buildDistribution(true);
-  onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  execFileSync("apt-get", ["download", "corosync"], { cwd: folder, stdio: "pipe" });
-  const original = join(folder, readdirSync(folder).find((name) => name.startsWith("corosync_"))!);
   const guide = readFileSync(new URL("../../../docs/migration.md", import.meta.url), "utf8");
   const blocksFrom = (heading: string) =>
     [...guide.slice(guide.indexOf(heading)).matchAll(/```sh\n(.*?)```/gs)].map(([, commands]) => commands!);
@@ -238,7 +228,6 @@ device {\nmodel: net\nvotes: 1\nnet {\nhost: 192.0.2.3\ntls: off\nalgorithm: ffs
     const machine = await MachineCopy.startWithSystemd(name);
     onTestFinished(() => machine.end());
     machine.plugInto(network, "bridge", `192.0.2.${machines.push(machine)}/24`);
-    await waitFor(() => expect(sh(machine, "systemctl is-active multi-user.target")).toBe("active"));
     machine.run(["tee", "/etc/corosync/corosync.conf"], configuration);
     sh(machine, "systemctl start corosync corosync-qdevice pacemaker");
   }
@@ -257,7 +246,7 @@ device {\nmodel: net\nvotes: 1\nnet {\nhost: 192.0.2.3\ntls: off\nalgorithm: ffs
   sh(alpha, "systemctl start corosync-qdevice");
 
   for (const [file, commands] of [
-    [debianPackage!, migrate!],
+    [debianPackage, migrate!],
     [original, goBack!],
   ] as const) {
     for (const [machine, other] of [
