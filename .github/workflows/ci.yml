@@ -15,7 +15,8 @@ jobs:
     timeout-minutes: 60
     container:
       # The tests compare with Corosync 3.1.7, which Debian 12 has, and make hosts in network namespaces.
-      image: node:20-bookworm
+      # Node is the release that the .deb and the .rpm carry.
+      image: node:24.24.0-bookworm
       options: --privileged --init --shm-size 2g
     steps:
       - uses: actions/checkout@v5

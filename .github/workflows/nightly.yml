@@ -13,6 +13,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 300
     container:
+      # The oldest supported line of Node, since CI has the one that the packages carry.
       image: node:20-bookworm
       options: --privileged --init --shm-size 2g
     steps:

@@ -7,6 +7,8 @@ on:
 permissions:
   contents: read
 
+concurrency: release-${{ github.ref }}
+
 jobs:
   test:
     uses: ./.github/workflows/ci.yml
@@ -25,7 +27,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 24
+          node-version: 24.24.0
           package-manager-cache: false
       - run: sudo apt-get update -q && sudo apt-get install -q -y --no-install-recommends rpm
       - run: npm ci
@@ -39,6 +41,13 @@ jobs:
         env:
           NODE_AUTH_TOKEN: ${{ secrets.NPM_TOKEN }}
           NPM_CONFIG_PROVENANCE: "true"
-      - run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file CHANGELOG.md tools/distribution/dist/packages/release/*
+      # gh keeps a release as a draft until it has all files, so a published one is complete.
+      - name: Create the GitHub release, unless an earlier run has completed it
+        working-directory: tools/distribution/dist/packages/release
+        run: |
+          draft=$(gh release list --json tagName,isDraft --jq '.[] | select(.tagName == env.GITHUB_REF_NAME).isDraft')
+          if [ "$draft" = false ]; then exit 0; fi
+          if [ "$draft" = true ]; then gh release delete "$GITHUB_REF_NAME" --yes; fi
+          gh release create "$GITHUB_REF_NAME" --verify-tag --notes-file NOTES.md ./*
         env:
           GH_TOKEN: ${{ github.token }}

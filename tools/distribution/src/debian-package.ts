@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { lstatSync, readdirSync } from "node:fs";
 import { join } from "node:path";
+import { ARCHITECTURES } from "./architectures.ts";
 import { copyrightText } from "./copyright.ts";
 import { NODE_VERSION } from "./node-runtime.ts";
 import {
@@ -27,8 +28,7 @@ import {
  */
 export function buildDebianPackage(options: SystemPackageOptions, stage: string): string {
   const { npmPackage, destination, epoch, compress } = options;
-  // The architecture of this machine, for whose processor npm has installed koffi.
-  const architecture = execFileSync("dpkg", ["--print-architecture"], { encoding: "utf8" }).trim();
+  const architecture = ARCHITECTURES[options.architecture].debian;
   layOutSystemFiles(options, stage, "lib/systemd/system");
   stageFile(stage, LOGROTATE_RULE, template("deployment/corosync.logrotate"));
   // The installation copies this example on a new host. If the package owned corosync.conf, dpkg would ask

@@ -1,11 +1,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { parseArchitecture } from "./architectures.ts";
 import { buildDebianPackage } from "./debian-package.ts";
 import { renderManPages } from "./man-page.ts";
-import { nodeRuntime } from "./node-runtime.ts";
+import { koffiPackages, nodeRuntime } from "./node-runtime.ts";
 import { layOutNpmPackage, packFolders } from "./npm-package.ts";
-import { packageClosure, readManifest } from "./package-closure.ts";
+import { readManifest } from "./package-closure.ts";
 import { buildRpmPackage } from "./rpm-package.ts";
 
 export interface DistributionOptions {
@@ -19,6 +20,8 @@ export interface DistributionOptions {
   readonly debian: boolean;
   /** Whether to make an RPM package too, which needs `rpmbuild`. */
   readonly rpm: boolean;
+  /** The processor of these two, as in `process.arch`, which is the default. */
+  readonly arch?: string;
   /** Whether to compress these two, which takes longer than all the rest because of the runtime. */
   readonly compress: boolean;
 }
@@ -40,6 +43,7 @@ export async function makeDistribution({
   epoch,
   debian,
   rpm,
+  arch = process.arch,
   compress,
 }: DistributionOptions): Promise<Distribution> {
   const work = mkdtempSync(join(tmpdir(), "distribution-"));
@@ -50,9 +54,20 @@ export async function makeDistribution({
     const npmPackage = await layOutNpmPackage(root, join(work, "npm"), manPages);
     const [tarball] = packFolders([npmPackage.folder], out);
     if (!debian && !rpm) return { tarball: tarball!, debianPackage: null, rpmPackage: null };
-    const koffi = packageClosure(join(root, "packages/native"), ["koffi"], true);
-    const runtime = nodeRuntime(root);
-    const options = { root, npmPackage, koffi, runtime, manPages, destination: out, epoch, compress };
+    const architecture = parseArchitecture(arch);
+    const koffi = koffiPackages(root, architecture);
+    const runtime = nodeRuntime(root, architecture);
+    const options = {
+      root,
+      npmPackage,
+      architecture,
+      koffi,
+      runtime,
+      manPages,
+      destination: out,
+      epoch,
+      compress,
+    };
     return {
       tarball: tarball!,
       debianPackage: debian ? buildDebianPackage(options, join(work, "deb")) : null,

@@ -8,10 +8,11 @@ import { makeDistribution } from "./index.ts";
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const command = new Command("package")
   .option("--out <directory>", "where to put the packages", join(root, "tools/distribution/dist/packages"))
+  .option("--arch <name>", "the processor of the .deb and the .rpm: x64 or arm64", process.arch)
   .option("--npm-only", "make neither the .deb nor the .rpm")
   .option("--no-rpm", "make no .rpm")
   .parse();
-const values = command.opts<{ out: string; npmOnly?: true; rpm: boolean }>();
+const values = command.opts<{ out: string; arch: string; npmOnly?: true; rpm: boolean }>();
 
 /** SOURCE_DATE_EPOCH if it is set, or else the time of the last commit (reproducible-builds.org). */
 function sourceDateEpoch(): number {
@@ -31,6 +32,7 @@ const { tarball, debianPackage, rpmPackage } = await makeDistribution({
   epoch: sourceDateEpoch(),
   debian: !values.npmOnly,
   rpm,
+  arch: values.arch,
   compress: true,
 });
 for (const file of [tarball, debianPackage, rpmPackage]) if (file !== null) console.log(file);

@@ -1,12 +1,14 @@
 import { execFileSync } from "node:child_process";
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
+import type { Architecture } from "./architectures.ts";
+import { type ClosurePackage, packageClosure, readManifest } from "./package-closure.ts";
 
-/** The release of Node that the .deb and the .rpm carry. CONTRIBUTING.md says how to change it. */
+/** The release of Node that the .deb and the .rpm carry. docs/releasing.md says how to change it. */
 export const NODE_VERSION = "24.24.0";
 /** The SHA-256 of its executable for Linux, by processor. */
-const NODE_DIGESTS: Partial<Record<NodeJS.Architecture, string>> = {
+export const NODE_DIGESTS: Readonly<Record<Architecture, string>> = {
   x64: "33a44002e9325102d5c6b62ded489d780fa5de598991538bc3c83187718ce48f",
   arm64: "b8f5804352b9aa4f85b08680b5f0f9d98b3fa1f8962ba6666b81bc9d4e1bc04d",
 };
@@ -29,26 +31,14 @@ export interface NodeRuntime {
 }
 
 /**
- * Returns the SHA-256 of the pinned executable for this machine's processor, in hexadecimal.
- * @throws Error when none is pinned for it
- */
-export function nodeDigest(): string {
-  const digest = NODE_DIGESTS[process.arch];
-  if (digest !== undefined) return digest;
-  throw new Error(`No Node is pinned for ${process.arch} processors. Add --npm-only.`);
-}
-
-/**
- * Returns the pinned Node for this machine's processor. npm fetches it once into `node_modules/.cache`.
+ * Returns the pinned Node for a processor.
  * @param root the root folder of the workspace
  * @throws Error when it cannot be fetched, or has another hash
  */
-export function nodeRuntime(root: string): NodeRuntime {
-  const digest = nodeDigest();
-  const name = `node-linux-${process.arch}@${NODE_VERSION}`;
-  const folder = join(root, "node_modules/.cache", name);
+export function nodeRuntime(root: string, architecture: Architecture): NodeRuntime {
+  const digest = NODE_DIGESTS[architecture];
+  const folder = fetchPackage(root, `node-linux-${architecture}@${NODE_VERSION}`);
   const program = join(folder, "bin/node");
-  if (!existsSync(program)) fetchNode(name, folder);
   const found = createHash("sha256").update(readFileSync(program)).digest("hex");
   if (found !== digest)
     throw new Error(
@@ -58,21 +48,47 @@ export function nodeRuntime(root: string): NodeRuntime {
   return { program, licence, debianDependencies: debianDependenciesOf(program) };
 }
 
-/** Unpacks the executable and the licence of an npm package. Several builds may do so at once. */
-function fetchNode(name: string, folder: string): void {
-  mkdirSync(folder, { recursive: true });
-  const cwd = mkdtempSync(join(folder, "fetching-"));
+/** The lock file's entry for koffi's binary. npm installs only the one for this machine's processor. */
+export function lockedKoffiBinary(
+  root: string,
+  architecture: string,
+): { name: string; version: string; license: string; integrity: string } {
+  const name = `@koromix/koffi-linux-${architecture}`;
+  const { packages } = JSON.parse(readFileSync(join(root, "package-lock.json"), "utf8"));
+  return { name, ...packages[`node_modules/${name}`] };
+}
+
+/**
+ * Returns koffi, and its binary for a processor.
+ * @throws Error when that cannot be fetched, or has another hash than in the lock file
+ */
+export function koffiPackages(root: string, architecture: Architecture): ClosurePackage[] {
+  const { name, version, integrity } = lockedKoffiBinary(root, architecture);
+  const folder = fetchPackage(root, `${name}@${version}`, integrity);
+  return [...packageClosure(root, ["koffi"]), { folder, manifest: readManifest(folder), own: false }];
+}
+
+/** Unpacks an npm package once into `node_modules/.cache`, without C headers, and returns its folder. */
+function fetchPackage(root: string, name: string, lockedIntegrity?: string): string {
+  const folder = join(root, "node_modules/.cache", name);
+  if (existsSync(folder)) return folder;
+  mkdirSync(dirname(folder), { recursive: true });
+  const cwd = mkdtempSync(`${folder}-`);
   try {
     const pack = ["pack", "--prefer-offline", "--ignore-scripts", "--json", "--pack-destination", cwd, name];
     const output = execFileSync("npm", pack, { encoding: "utf8", stdio: "pipe", maxBuffer: 64 << 20 });
-    const [{ filename }] = JSON.parse(output) as [{ readonly filename: string }];
-    execFileSync("tar", ["-xzf", filename, "package/LICENSE", "package/bin/node"], { cwd });
-    mkdirSync(join(folder, "bin"), { recursive: true });
-    // The executable comes last, because it marks the folder as complete.
-    for (const file of ["LICENSE", "bin/node"]) renameSync(join(cwd, "package", file), join(folder, file));
+    const [{ filename, integrity }] = JSON.parse(output) as [{ filename: string; integrity: string }];
+    if (lockedIntegrity !== undefined && integrity !== lockedIntegrity)
+      throw new Error(`${name} has the hash ${integrity}, but package-lock.json has ${lockedIntegrity}.`);
+    execFileSync("tar", ["-xzf", filename, "--exclude=package/include"], { cwd });
+    renameSync(join(cwd, "package"), folder);
+  } catch (error) {
+    // Another build may have fetched it meanwhile.
+    if (!existsSync(folder)) throw error;
   } finally {
     rmSync(cwd, { recursive: true });
   }
+  return folder;
 }
 
 /** @throws Error when the program needs a library that not every host has */

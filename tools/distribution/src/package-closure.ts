@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, realpathSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 /** The part of a package.json that a distribution needs. */
@@ -59,6 +59,14 @@ export function packageClosure(
   };
   for (const name of names) visit(name, root);
   return [...found.values()];
+}
+
+/** The folders of the packages that are published to npm: the libraries, the daemon and the tools. */
+export function publishedFolders(root: string): string[] {
+  const libraries = readdirSync(join(root, "packages")).map((name) => `packages/${name}`);
+  return [...libraries, "apps/corosync", "apps/tools"]
+    .map((path) => join(root, path))
+    .filter((folder) => existsSync(join(folder, "package.json")));
 }
 
 export function readManifest(folder: string): Manifest {

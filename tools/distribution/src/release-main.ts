@@ -4,6 +4,8 @@ import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Command } from "commander";
+import { ARCHITECTURES } from "./architectures.ts";
+import { releaseNotes } from "./release-notes.ts";
 import { billOfMaterials } from "./sbom.ts";
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
@@ -25,9 +27,11 @@ const bill = billOfMaterials(root);
 const { version } = bill.metadata.component;
 if (tag !== undefined && tag !== `v${version}`)
   command.error(`The tag is ${tag}, but the packages have version ${version}. Correct one of them.`);
+const notes = releaseNotes(readFileSync(join(root, "CHANGELOG.md"), "utf8"), version);
 
 rmSync(out, { recursive: true, force: true });
-run("main.js", "--out", out);
+for (const architecture of Object.keys(ARCHITECTURES)) run("main.js", "--out", out, "--arch", architecture);
+writeFileSync(join(out, "NOTES.md"), notes);
 writeFileSync(join(out, `corosync-${version}.cdx.json`), `${JSON.stringify(bill, null, 2)}\n`);
 const checksums = readdirSync(out)
   .sort()

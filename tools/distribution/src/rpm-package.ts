@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { copyFileSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { ARCHITECTURES } from "./architectures.ts";
 import { copyrightText } from "./copyright.ts";
 import { NODE_VERSION } from "./node-runtime.ts";
 import {
@@ -55,7 +56,8 @@ export function buildRpmPackage(options: SystemPackageOptions, work: string): st
     stage,
   };
   const defines = Object.entries(macros).flatMap(([name, value]) => ["--define", `${name} ${value}`]);
-  execFileSync("rpmbuild", ["-bb", "--quiet", ...defines, spec], {
+  const target = `${ARCHITECTURES[options.architecture].rpm}-linux`;
+  execFileSync("rpmbuild", ["-bb", "--quiet", "--target", target, ...defines, spec], {
     env: { ...process.env, SOURCE_DATE_EPOCH: String(epoch) },
     stdio: ["ignore", "ignore", "inherit"],
   });

@@ -6,7 +6,14 @@ it("lists what runs, with Node, and none of the developers' tools", () => {
   const { components } = billOfMaterials(fileURLToPath(new URL("../../..", import.meta.url)));
   const names = components.map(({ name }) => name);
   expect(names).toEqual(
-    expect.arrayContaining(["@corosync/embedded", "pino", "sonic-boom", "koffi", "node"]),
+    expect.arrayContaining([
+      "@corosync/embedded",
+      "pino",
+      "sonic-boom",
+      "@koromix/koffi-linux-arm64",
+      "koffi",
+      "node",
+    ]),
   );
   expect(names.filter((name) => ["vitest", "rolldown", "@corosync/lab-process"].includes(name))).toEqual([]);
   expect(components).toContainEqual(

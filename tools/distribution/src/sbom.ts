@@ -1,7 +1,6 @@
-import { existsSync, readdirSync } from "node:fs";
-import { join } from "node:path";
-import { NODE_VERSION, nodeDigest } from "./node-runtime.ts";
-import { packageClosure, readManifest } from "./package-closure.ts";
+import { ARCHITECTURES } from "./architectures.ts";
+import { lockedKoffiBinary, NODE_DIGESTS, NODE_VERSION } from "./node-runtime.ts";
+import { packageClosure, publishedFolders, readManifest } from "./package-closure.ts";
 
 /**
  * A software bill of materials in CycloneDX 1.6: the published packages, all that they need at run time, and the Node
@@ -11,33 +10,33 @@ import { packageClosure, readManifest } from "./package-closure.ts";
  * @param root the root folder of the workspace
  */
 export function billOfMaterials(root: string) {
-  const libraries = readdirSync(join(root, "packages"))
-    .map((name) => join(root, "packages", name))
-    .filter((folder) => existsSync(join(folder, "package.json")))
-    .map((folder) => readManifest(folder).name);
-  const packages = packageClosure(root, ["@corosync/daemon", "@corosync/tools", ...libraries], true);
-  const components = packages.map(({ manifest: { name, version, license } }) => ({
+  const names = publishedFolders(root).map((folder) => readManifest(folder).name);
+  const installed = packageClosure(root, names, true).map(({ manifest }) => manifest);
+  const otherBinaries = Object.keys(ARCHITECTURES)
+    .filter((architecture) => architecture !== process.arch)
+    .map((architecture) => lockedKoffiBinary(root, architecture));
+  const components = [...installed, ...otherBinaries].map(({ name, version, license }) => ({
     type: "library",
     name,
     version,
     purl: `pkg:npm/${name.replace("@", "%40")}@${version}`,
     ...(license !== undefined && { licenses: [{ expression: license }] }),
   }));
-  const node = {
+  const nodes = Object.entries(NODE_DIGESTS).map(([architecture, digest]) => ({
     type: "platform",
     name: "node",
     version: NODE_VERSION,
-    cpe: `cpe:2.3:a:nodejs:node.js:${NODE_VERSION}:*:*:*:*:*:*:*`,
-    hashes: [{ alg: "SHA-256", content: nodeDigest() }],
+    cpe: `cpe:2.3:a:nodejs:node.js:${NODE_VERSION}:*:*:*:*:*:${architecture}:*`,
+    hashes: [{ alg: "SHA-256", content: digest }],
     licenses: [{ expression: "MIT" }],
-  };
+  }));
   return {
     bomFormat: "CycloneDX",
     specVersion: "1.6",
     version: 1,
     metadata: {
-      component: { type: "application", name: "corosync", version: packages[0]!.manifest.version },
+      component: { type: "application", name: "corosync", version: installed[0]!.version },
     },
-    components: [...components, node],
+    components: [...components, ...nodes],
   };
 }

@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
+import type { Architecture } from "./architectures.ts";
 import { withInterpreter } from "./launcher.ts";
 import type { NodeRuntime } from "./node-runtime.ts";
 import type { NpmPackage } from "./npm-package.ts";
@@ -32,7 +33,8 @@ export interface SystemPackageOptions {
   /** Folder of the workspace's package.json. */
   readonly root: string;
   readonly npmPackage: NpmPackage;
-  /** koffi, and its binary for this machine's processor. */
+  readonly architecture: Architecture;
+  /** koffi, and its binary for that processor. */
   readonly koffi: readonly ClosurePackage[];
   readonly runtime: NodeRuntime;
   readonly manPages: readonly string[];

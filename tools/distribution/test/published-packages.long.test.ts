@@ -13,15 +13,12 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import type { LabProcess } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
-import { packageClosure, readManifest } from "../src/package-closure.ts";
+import { packageClosure, publishedFolders, readManifest } from "../src/package-closure.ts";
 import { root } from "./build-distribution.ts";
 import { type LocalRegistry, mirror, startRegistry } from "./local-registry.ts";
 import { startDaemon } from "./start-daemon.ts";
 
-const LIBRARIES = readdirSync(join(root, "packages")).filter((name) =>
-  existsSync(join(root, "packages", name, "package.json")),
-);
-const PUBLISHED = [...LIBRARIES, "daemon", "tools"];
+const PUBLISHED = publishedFolders(root).map((folder) => readManifest(folder).name.replace("@corosync/", ""));
 
 let folder: string;
 let registry: LocalRegistry;

@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { basename, dirname, join } from "node:path";
 import { promisify } from "node:util";
 import { debootstrap, LabProcess } from "@corosync/lab-process";
+import { parseArchitecture } from "../../src/architectures.ts";
 import { NODE_VERSION, nodeRuntime } from "../../src/node-runtime.ts";
 import { packageClosure, readManifest } from "../../src/package-closure.ts";
 import { root } from "../build-distribution.ts";
@@ -74,7 +75,7 @@ export class DockerEngine {
     const image = join(this.folder, "image");
     await debootstrap(image, "bookworm", ["libstdc++6", "libatomic1"]);
     await run(["chroot", image, "useradd", "--uid", "1000", "--create-home", "node"]);
-    cpSync(nodeRuntime(root).program, join(image, "usr/local/bin/node"));
+    cpSync(nodeRuntime(root, parseArchitecture(process.arch)).program, join(image, "usr/local/bin/node"));
     const npm = dirname(dirname(realpathSync((await run(["sh", "-c", "command -v npm"])).trim())));
     cpSync(npm, join(image, "usr/local/lib/node_modules/npm"), { recursive: true, verbatimSymlinks: true });
     await run(["ln", "-s", "../lib/node_modules/npm/bin/npm-cli.js", join(image, "usr/local/bin/npm")]);
