@@ -20,13 +20,13 @@ function alreadyPublished(cwd: string): string[] {
   const { error, ...hashes } = JSON.parse(spawnSync("npm", view, options).stdout);
   // npm lists the missing packages in `error` by name. Any other failure has a summary there instead.
   if (error?.summary) throw new Error(`npm view failed: ${error.summary}`);
-  const names = Object.keys(hashes);
+  const names = Object.keys(hashes).map((id) => id.replace(`@${version}`, ""));
   if (names.length === 0) return [];
   const pack = ["pack", "--dry-run", "--json", ...selecting(names)];
-  for (const { name, integrity } of JSON.parse(execFileSync("npm", pack, options)))
-    if (integrity !== hashes[name])
+  for (const { id, integrity } of JSON.parse(execFileSync("npm", pack, options)))
+    if (integrity !== hashes[id])
       throw new Error(
-        `The registry has ${name}@${version} with other contents. Resume with the commit and the Node that published it, or release a new version.`,
+        `The registry has ${id} with other contents. Resume with the commit and the Node that published it, or release a new version.`,
       );
   return names;
 }
