@@ -16,15 +16,15 @@ const selecting = (names: readonly string[]) => names.map((name) => `--workspace
  */
 function alreadyPublished(cwd: string): string[] {
   const options = { cwd, encoding: "utf8", maxBuffer: 64 << 20 } as const;
-  const view = ["view", `.@${version}`, "dist.integrity", "--workspaces", "--json", ...args];
+  const view = ["view", `.@${version}`, "dist.shasum", "--workspaces", "--json", ...args];
   const { error, ...hashes } = JSON.parse(spawnSync("npm", view, options).stdout);
   // npm lists the missing packages in `error` by name. Any other failure has a summary there instead.
   if (error?.summary) throw new Error(`npm view failed: ${error.summary}`);
   const names = Object.keys(hashes).map((id) => id.replace(`@${version}`, ""));
   if (names.length === 0) return [];
   const pack = ["pack", "--dry-run", "--json", ...selecting(names)];
-  for (const { id, integrity } of JSON.parse(execFileSync("npm", pack, options)))
-    if (integrity !== hashes[id])
+  for (const { id, shasum } of JSON.parse(execFileSync("npm", pack, options)))
+    if (shasum !== hashes[id])
       throw new Error(
         `The registry has ${id} with other contents. Resume with the commit and the Node that published it, or release a new version.`,
       );
