@@ -1,26 +1,26 @@
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { defineConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { defineConfig, mergeConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { FROM_BUILD } from "./tools/test-run/from-build.ts";
 
 const PARENTS = ["packages", "apps", "tools"];
 const ALL = `{${PARENTS}}/*/**/*.test.ts`;
 /** These replace modules with `vi.mock` or `vi.doMock`, which other files must not see. */
-const MOCKING =
-  "**/{openssl-lacking,datagram-watch,cluster-setup.long,peer-lists.long,peers-restart}.test.ts";
+const MOCKING = "**/{openssl-lacking,datagram-watch,cluster-setup.long}.test.ts";
 /** These run in virtual time and only compute, so CI gives them the processor time that other tests leave. */
 const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
+
+/** Mocks and the watch mode need the sources. */
+const FROM_SOURCES = { ssr: { resolve: { conditions: ["@corosync/source"] } } };
 
 /** What `npm test` leaves out; set by tools/test-run. */
 const leftOut = process.env["TESTS_LEFT_OUT"] ?? "";
 
 function project(name: string, include: string, exclude: string[] = []): TestProjectInlineConfiguration {
-  // Simulations import the other packages from the build, which takes a quarter less time than transformed sources.
   const simulates = name === "simulations" || name === "simulator";
-  return {
-    ssr: { resolve: { conditions: simulates ? [] : ["@corosync/source"] } },
+  return mergeConfig(name === "shared" || simulates ? FROM_BUILD : FROM_SOURCES, {
     test: {
       name,
-      server: { deps: { external: simulates ? [/\/dist\//] : [] } },
       include: [include],
       exclude: ["**/*.interop.test.ts", "**/{dist,node_modules,template}/**", leftOut, ...exclude],
       // Loading all modules anew for each file took more than half of the time. A test leaves no state in one.
@@ -31,7 +31,7 @@ function project(name: string, include: string, exclude: string[] = []): TestPro
       testTimeout: simulates ? 600_000 : 60_000,
       hookTimeout: 60_000,
     },
-  };
+  } satisfies TestProjectInlineConfiguration);
 }
 
 /** Projects share neither workers nor transformed modules, so a run of everything has as few as possible. */
@@ -50,8 +50,8 @@ const byFolder = () =>
 
 /**
  * The unit tests. With `--project`, every package, app and tool is a project, named after its folder:
- * `npx vitest run --config vitest.workspace.ts --project totem`. Workspace packages resolve to their sources, by the
- * "@corosync/source" export condition; simulations and tests that start programs use the build, which is brought up to date.
+ * `npx vitest run --config vitest.workspace.ts --project totem`. It then imports the sources. Otherwise tests use
+ * the build, which is brought up to date; so do simulations, and the programs that tests start.
  */
 export default defineConfig({
   test: {

@@ -19,7 +19,14 @@ const SECTIONS = [
   {
     text: "How-to guides",
     // A new file in docs/ appears here, until it is named in another section.
-    entries: ["docs/deployment.md", /^docs\/(?!protocol\/)/, "docs/writing-a-service.md", "CONTRIBUTING.md"],
+    entries: [
+      "docs/deployment.md",
+      /^docs\/(?!protocol\/)/,
+      "docs/writing-a-service.md",
+      "CONTRIBUTING.md",
+      "docs/testing.md",
+      "docs/development.md",
+    ],
   },
   {
     text: "Reference",

@@ -20,6 +20,7 @@ export function vitestOnNode(version) {
  * @typedef {object} RunOptions
  * @property {NodeJS.ProcessEnv} [env] further environment variables
  * @property {boolean} [background] whether it runs beside another command; its output is then printed when it ends
+ * @property {boolean} [quiet] whether its output is printed only if it fails
  * @property {boolean} [idle] whether it gets only the processor time that others leave
  */
 
@@ -31,7 +32,7 @@ export function vitestOnNode(version) {
  * @param {RunOptions} [options]
  * @returns {Promise<number>} the exit code; 1 when the command did not end by itself
  */
-export function run(title, command, { env, background = false, idle = false } = {}) {
+export function run(title, command, { env, background = false, quiet = false, idle = false } = {}) {
   const [program = "", ...args] = idle ? ["nice", "-n", "19", ...command] : command;
   const PATH = `${join(root, "node_modules", ".bin")}${delimiter}${process.env["PATH"]}`;
   const startMs = performance.now();
@@ -40,7 +41,7 @@ export function run(title, command, { env, background = false, idle = false } = 
   const child = spawn(program, args, {
     cwd: root,
     env: { ...process.env, PATH, TURBO_TELEMETRY_DISABLED: "1", ...env },
-    stdio: background ? ["ignore", "pipe", "pipe"] : "inherit",
+    stdio: background || quiet ? ["ignore", "pipe", "pipe"] : "inherit",
   });
   for (const stream of [child.stdout, child.stderr])
     stream?.setEncoding("utf8").on("data", (text) => {
@@ -49,6 +50,7 @@ export function run(title, command, { env, background = false, idle = false } = 
   child.on("error", (error) => console.error(`${program}: ${error.message}`));
   return new Promise((resolve) =>
     child.on("close", (code) => {
+      if (quiet && code === 0) output = "";
       console.log(`${output}--- ${title}: ${Math.round((performance.now() - startMs) / 1000)} s`);
       resolve(code ?? 1);
     }),

@@ -10,7 +10,7 @@ import { listSuites, selectSuites } from "./suites.mjs";
 
 const suites = suitesOrUsage();
 installPackages(root);
-if ((await run("build", ["turbo", "run", "build"])) !== 0) process.exit(1);
+if ((await run("build", ["turbo", "run", "build"], { quiet: true })) !== 0) process.exit(1);
 
 // What is missing is said at once, and not hours later.
 const labLacks = suites.some(({ needsLab }) => needsLab) ? await interopLacks(root) : [];

@@ -7,20 +7,25 @@ import { AREAS } from "./mutation-areas.mjs";
 /**
  * @typedef {object} Suite
  * @property {string} name
+ * @property {string} about one line for `npm test -- --help`
  * @property {string[]} command
  * @property {boolean} [needsLab] whether it needs root and the packages of the interop tests
  * @property {string[]} [programs] what it needs besides, each from the Debian package of that name, or from docker.io
  * @property {boolean} [nightly] whether `npm test -- nightly` runs it
  */
 
-/** The first release of each line of Node that the `engines` of all packages allow. The store needs `crc32` of 22.2. */
-const OLDEST_NODES = ["20.19.0", "22.2.0", "23.0.0", "24.0.0", "25.0.0", "26.0.0"];
+/**
+ * The oldest supported releases of Node 20, 22 and 24, and the newest of 24 and 26; the other releases lie between these.
+ * The store needs `crc32` of 22.2.
+ */
+const NODES = ["20.19.0", "22.2.0", "24.0.0", "24", "26"];
 const SCENARIOS = ".scenarios.ts";
 /** @type {Record<string, string[]>} */
 const PROGRAMS = {
   newest: ["debootstrap"],
   "debian-12": ["debootstrap"],
   "debian-13-node": ["debootstrap"],
+  release: ["rpm"],
   "rpm-package": ["rpm", "rpmlint"],
   containers: ["debootstrap", "dockerd", "docker-compose"],
 };
@@ -33,38 +38,79 @@ const PROGRAMS = {
  */
 export function listSuites(root) {
   const unit = ["run", "--config", "vitest.workspace.ts"];
-  const interop = ["vitest", "run", "--config", "vitest.interop.ts"];
+  const interop = ["vitest", "run", "--config", "tools/test-run/vitest.interop.ts"];
   const withoutLong = ["env", "TESTS_LEFT_OUT=**/*.long.test.ts"];
-  /** @param {string} name @param {string} program @param {string[]} args @returns {Suite} */
-  const inLab = (name, program, ...args) => ({
+  /** @param {string} name @param {string} about @param {string} program @param {string[]} args */
+  const inLab = (name, about, program, ...args) => ({
     name,
+    about,
     command: ["node", `tools/lab/dist/${program}/main.js`, ...args],
     needsLab: true,
   });
   const differential = ["node", "--max-semi-space-size=32", "packages/simulator/dist/cli/differential.js"];
   /** @type {Suite[]} */
   const nightly = [
-    { name: "unit", command: [...withoutLong, "vitest", ...unit] },
-    { name: "long", command: ["vitest", ...unit, ".long.test.ts"] },
-    { name: "fuzz", command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300"] },
+    { name: "unit", about: "the unit tests", command: [...withoutLong, "vitest", ...unit] },
+    {
+      name: "long",
+      about: "the tests that take seconds, *.long.test.ts",
+      command: ["vitest", ...unit, ".long.test.ts"],
+    },
+    {
+      name: "fuzz",
+      about: "five minutes of fuzzing (docs/fuzzing.md)",
+      command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300"],
+    },
     ...Object.keys(AREAS).map((area) => ({
       name: `mutation-${area}`,
+      about: "mutation testing (docs/mutation-testing.md)",
       command: ["node", "tools/test-run/mutation.mjs", area],
     })),
     // Seeds 7 and 1001 are known to be worse: see docs/compatibility-appendix.md.
-    { name: "differential", command: [...differential, "--seed", "8", "--seeds", "100"] },
-    { name: "differential-slow", command: [...differential, "--seed", "1002", "--seeds", "23"] },
-    { name: "merge", command: ["env", "MERGE_SEEDS=1000", "vitest", ...unit, "merge.long"] },
-    { name: "unstable", command: ["env", "UNSTABLE_SEEDS=1000", "vitest", ...unit, "unstable-nodes.long"] },
-    { name: "service-history", command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"] },
+    {
+      name: "differential",
+      about: "simulates random faults, and fails where our nodes do worse than nodes with the timing of C",
+      command: [...differential, "--seed", "8", "--seeds", "100"],
+    },
+    {
+      name: "differential-slow",
+      about: "the same, with slow processors and rings of 16",
+      command: [...differential, "--seed", "1002", "--seeds", "23"],
+    },
+    {
+      name: "merge",
+      about: "simulates 1,000 cases of random cuts, after which the nodes must merge",
+      command: ["env", "MERGE_SEEDS=1000", "vitest", ...unit, "merge.long"],
+    },
+    {
+      name: "unstable",
+      about: "simulates 1,000 clusters in which an unstable minority must not stop the others",
+      command: ["env", "UNSTABLE_SEEDS=1000", "vitest", ...unit, "unstable-nodes.long"],
+    },
+    {
+      name: "service-history",
+      about: "simulates a service on 1,020 seeds, with cuts, restarts, lost disks and upgrades",
+      command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"],
+    },
     {
       name: "service-sequences",
+      about: "every sequence of three commands and faults on a service; CI takes two",
       command: ["env", "SERVICE_DEPTH=3", "vitest", ...unit, "all-sequences", "--testTimeout=1800000"],
     },
-    { name: "replay", command: ["env", "REPLAY_SEEDS=1000", "vitest", ...unit, "replay.long"] },
-    { name: "model", command: ["node", "packages/replica/model/check.mjs"], programs: ["spin", "gcc"] },
-    ...[...OLDEST_NODES, "24", "26"].map((version) => ({
+    {
+      name: "replay",
+      about: "simulates 1,000 clusters whose network sends earlier packets again",
+      command: ["env", "REPLAY_SEEDS=1000", "vitest", ...unit, "replay.long"],
+    },
+    {
+      name: "model",
+      about: "checks a model of the replica protocol with Spin",
+      command: ["node", "packages/replica/model/check.mjs"],
+      programs: ["spin", "gcc"],
+    },
+    ...NODES.map((version) => ({
       name: `node-${version}`,
+      about: `the unit tests of packages/ and apps/ on Node ${version}`,
       command: [
         ...withoutLong,
         ...vitestOnNode(version),
@@ -73,19 +119,47 @@ export function listSuites(root) {
         join(root, "apps/"),
       ],
     })),
-    { name: "interop-all", command: ["env", "COROSYNC_INTEROP_ALL=1", ...interop], needsLab: true },
+    {
+      name: "interop-all",
+      about: "the interop tests in all their variants",
+      command: ["env", "COROSYNC_INTEROP_ALL=1", ...interop],
+      needsLab: true,
+    },
     ...scenarios(root),
     // C occasionally breaks virtual synchrony by itself: see docs/compatibility.md.
-    inLab("stress", "stress", "--no-synchrony-with-c"),
-    inLab("memory", "stress", "--churn"),
-    inLab("comparison", "comparison"),
-    inLab("doctor", "doctor"),
-    inLab("linearizability", "linearizability"),
-    inLab("linearizability-embedded", "linearizability", "--embedded"),
-    inLab("linearizability-on-c", "linearizability", "--c-daemons"),
+    inLab(
+      "stress",
+      "2 C nodes and 3 of ours under kills, pauses, partitions and loss",
+      "stress",
+      "--no-synchrony-with-c",
+    ),
+    inLab(
+      "memory",
+      "measures the memory of daemons while a member and clients come and go",
+      "stress",
+      "--churn",
+    ),
+    inLab("comparison", "40 random cases on real daemons, ours and C (docs/testing.md)", "comparison"),
+    inLab(
+      "doctor",
+      "injects faults, asks corosync-doctor for their causes, and writes docs/doctor.md",
+      "doctor",
+    ),
+    inLab(
+      "linearizability",
+      "checks ten minutes of reads and writes of a map under faults",
+      "linearizability",
+    ),
+    inLab("linearizability-embedded", "the same on embedded nodes", "linearizability", "--embedded"),
+    inLab("linearizability-on-c", "the same on C daemons", "linearizability", "--c-daemons"),
   ];
   return [
-    { name: "interop", command: interop, needsLab: true },
+    {
+      name: "interop",
+      about: "mixed rings with C Corosync; the seed chooses which hosts run C",
+      command: interop,
+      needsLab: true,
+    },
     ...nightly.map((suite) => ({ ...suite, nightly: true })),
   ];
 }
@@ -105,7 +179,8 @@ function scenarios(root) {
         .filter((file) => file.endsWith(SCENARIOS))
         .map((file) => ({
           name: file.slice(0, -SCENARIOS.length),
-          command: ["vitest", "run", "--config", "vitest.scenarios.ts", `${folder}/${file}`],
+          about: `${folder}/${file}`,
+          command: ["vitest", "run", "--config", "tools/test-run/vitest.scenarios.ts", `${folder}/${file}`],
           needsLab: true,
           programs: PROGRAMS[file.slice(0, -SCENARIOS.length)] ?? [],
         })),
@@ -129,15 +204,18 @@ export function selectSuites(suites, args) {
   const first = suites.find(({ name }) => name === args[0]);
   if (first !== undefined && unknown === args[1])
     return [{ ...first, command: [...first.command, ...args.slice(1)] }];
-  /** @param {boolean} nightly */
-  const names = (nightly) =>
-    suites.flatMap((suite) => ((suite.nightly ?? false) === nightly ? suite.name : [])).join(", ");
+  const nightly = {
+    name: "nightly",
+    about: "all of these but interop, with new seeds; takes hours",
+    needsLab: true,
+  };
   throw new Error(
     [
       ...(unknown === "--help" ? [] : [`there is no suite ${unknown}`]),
       "usage: npm test [-- SUITE... | -- SUITE ARGUMENT...]",
-      `suites: ${names(false)}, nightly`,
-      `nightly runs these suites: ${names(true)}`,
+      ...[...suites, nightly].map(
+        ({ name, about, needsLab }) => `  ${name.padEnd(27)}${about}${needsLab ? "; needs root" : ""}`,
+      ),
     ].join("\n"),
   );
 }

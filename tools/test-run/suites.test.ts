@@ -22,7 +22,9 @@ describe("the suites", () => {
 
   it("are selected by name", () => {
     expect(select("doctor", "model").map(({ name }) => name)).toEqual(["doctor", "model"]);
-    expect(() => select("doc")).toThrow(/^there is no suite doc\nusage: .*\nsuites: interop, /);
+    expect(() => select("doc")).toThrow(
+      /^there is no suite doc\nusage: .*\n +interop +mixed rings .*; needs root\n/,
+    );
   });
 
   it("take arguments only when one is selected", () => {

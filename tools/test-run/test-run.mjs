@@ -15,7 +15,7 @@ import { countRun, summary } from "./totals.mjs";
 const mustRunAll = /^(1|true)$/i.test(process.env["CI"] ?? "");
 
 const UNIT = "vitest.workspace.ts";
-const INTEROP = "vitest.interop.ts";
+const INTEROP = "tools/test-run/vitest.interop.ts";
 /** Files named `*.long.test.ts` take several seconds or more, and run with CI set. */
 const WITHOUT_LONG = { env: { TESTS_LEFT_OUT: "**/*.long.test.ts" } };
 const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
@@ -27,15 +27,17 @@ const ON_OTHER_NODE = [
   "transport-compliance",
   "apps/corosync/test/daemon.long",
 ];
+/** The log of CI lists every file with its duration. */
+const REPORTER = mustRunAll ? "default" : "./tools/test-run/progress-reporter.ts";
 const WHEN_IDLE = { background: true, idle: true };
 
 /** @type {Totals[]} */
 const runs = [];
 installPackages(root);
-if (await step("build", ["turbo", "run", "build"])) {
+if (await step("build", ["turbo", "run", "build"], { quiet: true })) {
   if (mustRunAll) await everything();
   else {
-    await Promise.all([unit(), checks([], { background: true })]);
+    await Promise.all([unit(), checks([], { background: true, quiet: true })]);
     console.log(
       "skipping the long tests, the interop tests, fuzzing, typedoc and knip; CI=true includes them",
     );
@@ -44,17 +46,15 @@ if (await step("build", ["turbo", "run", "build"])) {
 console.log(summary(runs));
 process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
 
-/** The interop tests mostly wait for timeouts, so the simulations run meanwhile, on one processor. */
+/** The interop tests mostly wait for timeouts, so the simulations and the checks run meanwhile. */
 async function everything() {
   await unit();
   await vitest(`tests on Node ${OTHER_NODE}`, [UNIT, ...ON_OTHER_NODE], {}, vitestOnNode(OTHER_NODE));
   const simulations = [UNIT, "--project=simulator", ".long.test.ts", "--maxWorkers=1"];
   await Promise.all([
     interop().then(fuzz),
-    vitest("simulations", simulations, WHEN_IDLE).then(async () => {
-      await checks(["api-docs"], WHEN_IDLE);
-      await step("unused code", ["knip", "--no-config-hints"], WHEN_IDLE);
-    }),
+    vitest("simulations", simulations, WHEN_IDLE),
+    checks(["api-docs"], WHEN_IDLE).then(() => step("unused code", ["knip", "--no-config-hints"], WHEN_IDLE)),
   ]);
 }
 
@@ -67,7 +67,8 @@ async function fuzz() {
 /** @param {string[]} more tasks of turbo @param {RunOptions} options */
 async function checks(more, options) {
   const tasks = ["typecheck", "lint", ...more];
-  await step("checks", ["turbo", "run", ...tasks, "--continue", "--concurrency=1"], options);
+  // Without --only, turbo could restore the build from its cache while tests read it.
+  await step("checks", ["turbo", "run", ...tasks, "--only", "--continue", "--concurrency=1"], options);
   await step("layers", ["turbo", "boundaries"], options);
 }
 
@@ -109,7 +110,7 @@ async function vitest(title, args, options = {}, program = ["vitest"]) {
   const folder = mkdtempSync(join(tmpdir(), "test-run-"));
   const report = join(folder, "report.json");
   try {
-    const reporters = ["--reporter=default", "--reporter=json", `--outputFile.json=${report}`];
+    const reporters = [`--reporter=${REPORTER}`, "--reporter=json", `--outputFile.json=${report}`];
     const command = [...program, "run", "--config", ...args, ...reporters];
     // Other tests may be running the built programs, so the build must not be touched again.
     const exitCode = await run(title, command, { ...options, env: { ...options.env, TESTS_BUILT: "1" } });

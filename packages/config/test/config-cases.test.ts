@@ -38,8 +38,6 @@ function isAsInC(configCase: ConfigCase): boolean {
 describe("the recorded configurations", () => {
   it("give the C daemon's results, except for the known differences", () => {
     const differing = configCases.filter((configCase) => !isAsInC(configCase)).map(({ id }) => id);
-    const same = configCases.length - differing.length;
-    console.log(`${same} of ${configCases.length} configurations as in C, ${differing.length} as documented`);
     expect(differing.sort()).toEqual(Object.keys(knownDifferences).sort());
   });
 

@@ -5,7 +5,7 @@ import { waitFor } from "@corosync/lab-process";
 import { service as locks } from "@corosync/lock";
 import type { Formats, ServicePackage } from "@corosync/service";
 import { createMemoryNetwork, type Logger } from "@corosync/totem";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { service as ledger } from "./ledger-service.mjs";
 
@@ -41,6 +41,7 @@ it("a release that also has the next format works with this one", async () => {
 });
 
 it("a release without a common format is named in the log, and no service goes on with it", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   const { present, future, errors } = await mixedRing({ oldest: 3, newest: 4 });
   const newer =
     "has format 3, which is from a newer release. This release reads formats 1 to 2; upgrade this one.";
@@ -49,6 +50,7 @@ it("a release without a common format is named in the log, and no service goes o
   expect(errors).toContainEqual(`A message of node 2 for the service corosync_lock ${newer}`);
   expect(errors).toContainEqual(expect.stringContaining(`node 1 for the service corosync_lock ${older}`));
   expect((await present.health()).services).toMatchObject([{ problem: expect.stringContaining(newer) }]);
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining(newer), "ClusterWarning");
   expect(await present.service(locks).tryAcquire("job")).toBeNull();
   await expect(future.service(locks).status("job")).rejects.toThrow("CS_ERR_VERSION");
 });

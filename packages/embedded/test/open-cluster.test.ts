@@ -6,7 +6,7 @@ import type { Cluster } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { createMemoryNetwork, type OpenTransport, type TotemSettings } from "@corosync/totem";
 import { pino } from "pino";
-import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 
 const PINO_LEVELS = { debug: 20, info: 30 };
@@ -87,15 +87,15 @@ it("excludes an unresponsive node after the default failure timeout", async () =
 
 it("warns when the program blocks the event loop for longer than the timeout", async () => {
   await open(1, { tokenTimeoutMs: 500 });
-  const warning = new Promise<Error>((resolve) => {
-    process.once("warning", resolve);
-  });
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
   // Let the event loop run, so that the watch starts.
   // biome-ignore lint/plugin: the watch measures the real event loop
   await sleep(150);
   const endMs = performance.now() + 1200;
   while (performance.now() < endMs);
-  expect((await warning).message).toMatch(/^The event loop was blocked for [1-9]\d*\.\d s, .* after 0\.5 s/);
+  await waitFor(() => expect(warn).toHaveBeenCalled());
+  expect(warn.mock.calls[0]![0]).toMatch(/^The event loop was blocked for [1-9]\d*\.\d s, .* after 0\.5 s/);
 });
 
 it("logs to a child of the pino logger for each subsystem", async () => {
@@ -119,12 +119,12 @@ it("stops the node, but not the program, when another node kills it", async () =
   const [one, two] = await Promise.all([open(1), open(2)]);
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
   const group = await two.cpg.join("greetings");
-  const warnings: string[] = [];
-  const collect = ({ message }: Error) => warnings.push(message);
-  process.on("warning", collect);
-  onTestFinished(() => void process.off("warning", collect));
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
   await one.cfg.kill(2, "test");
-  await waitFor(() => expect(warnings).toContain("Node 2 has stopped: it was killed"));
+  await waitFor(() =>
+    expect(warn).toHaveBeenCalledWith("Node 2 has stopped: it was killed", "ClusterWarning"),
+  );
   expect(await group.closed).toMatchObject({ code: "CS_ERR_LIBRARY" });
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(false));
 });

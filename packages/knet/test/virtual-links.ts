@@ -148,9 +148,14 @@ export class VirtualLinks {
   }
 
   #at(atMs: number, happen: () => void): void {
-    let index = this.#events.length;
-    while (index > 0 && this.#events[index - 1]!.atMs > atMs) index--;
-    this.#events.splice(index, 0, { atMs, happen });
+    // A binary search, because a slow link under load has thousands of datagrams in flight.
+    let [low, high] = [0, this.#events.length];
+    while (low < high) {
+      const middle = (low + high) >> 1;
+      if (this.#events[middle]!.atMs > atMs) high = middle;
+      else low = middle + 1;
+    }
+    this.#events.splice(low, 0, { atMs, happen });
   }
 
   /** Lets time pass. */
@@ -177,5 +182,7 @@ export class VirtualLinks {
 
 /** Returns bytes that vary with their position. */
 export function pattern(length: number, seed = 0): Uint8Array {
-  return Uint8Array.from({ length }, (_, i) => (i * 31 + (i >> 8) + seed) & 0xff);
+  const bytes = new Uint8Array(length);
+  for (let i = 0; i < length; i++) bytes[i] = i * 31 + (i >> 8) + seed;
+  return bytes;
 }

@@ -25,6 +25,9 @@ describe("createRing with a secret", () => {
         onTestFinished(() => ring.close());
         return ring;
       };
+      // The members warn of the strangers if the test lasts long enough.
+      const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+      onTestFinished(() => warn.mockRestore());
       const strangers = [await open(3, { secret: OTHER }), await open(4, {})];
       const first = await open(1, { secret: SECRET });
       const second = await open(2, { secret: ["n".repeat(32), `${SECRET}\n`] });

@@ -12,7 +12,7 @@ const LIMIT = 1410;
 const PACKET_AT = 3;
 
 function pattern(length: number, seed: number): Uint8Array {
-  return Uint8Array.from({ length }, (_, i) => (seed * 31 + i * 7) % 256);
+  return new Uint8Array(length).map((_, i) => (seed * 31 + i * 7) % 256);
 }
 
 function nextPacket(packer: Packer, limit = LIMIT): ByteSpan | null {

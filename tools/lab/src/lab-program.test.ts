@@ -1,4 +1,4 @@
-import { expect, it } from "vitest";
+import { expect, it, vi } from "vitest";
 import { integer, labProgram, list, number, oneOf, pair, runProgram } from "./lab-program.ts";
 
 it.each([
@@ -24,6 +24,7 @@ it.each([
 );
 
 it("prints an error without a stack trace", async () => {
+  const print = vi.spyOn(console, "error").mockReturnValue();
   const program = labProgram("measure")
     .exitOverride()
     .configureOutput({ writeErr: () => undefined });
@@ -31,6 +32,7 @@ it("prints an error without a stack trace", async () => {
     name: () => program.name(),
     parseAsync: () => program.parseAsync(["--nonsense"], { from: "user" }),
   });
+  expect(print).toHaveBeenCalledExactlyOnceWith("measure: error: unknown option '--nonsense'");
   expect(process.exitCode).toBe(1);
   process.exitCode = undefined;
 });

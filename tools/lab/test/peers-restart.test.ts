@@ -4,18 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openCluster } from "@corosync/embedded";
 import { replicatedMap } from "@corosync/replica";
-import { expect, it, onTestFinished, vi } from "vitest";
-
-// A node's thread runs the build, so it must not inherit the export condition that selects the sources.
-vi.mock(import("node:worker_threads"), async (load) => {
-  const threads = await load();
-  class Worker extends threads.Worker {
-    constructor(...[file, options]: ConstructorParameters<typeof threads.Worker>) {
-      super(file, { ...options, execArgv: [] });
-    }
-  }
-  return { ...threads, Worker };
-});
+import { expect, it, onTestFinished } from "vitest";
 
 it("instances that are given by peers find their map on disk after all have stopped", async () => {
   const directory = mkdtempSync(join(tmpdir(), "peers-"));

@@ -234,7 +234,7 @@ export class VirtualNode implements RingEnvironment {
   }
 
   get messages(): string[] {
-    return this.seen.flatMap((event) => (event.kind === "message" ? [event.text] : []));
+    return this.seen.filter((event) => event.kind === "message").map(({ text }) => text);
   }
 
   get changes(): ConfigurationChange[] {

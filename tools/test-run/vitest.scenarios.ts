@@ -1,8 +1,8 @@
-import { defineConfig } from "vitest/config";
+import { mergeConfig, type ViteUserConfig } from "vitest/config";
+import { FROM_BUILD } from "./from-build.ts";
 
 /** The nightly tests. Each file is a suite: `npm test -- NAME`. */
-export default defineConfig({
-  ssr: { resolve: { conditions: ["@corosync/source"] } },
+export default mergeConfig(FROM_BUILD, {
   test: {
     globalSetup: ["tools/test-run/build.ts", "tools/test-run/seed.ts"],
     setupFiles: "tools/test-run/failure-report.ts",
@@ -12,4 +12,4 @@ export default defineConfig({
     maxConcurrency: 3,
     teardownTimeout: 60_000,
   },
-});
+} satisfies ViteUserConfig);

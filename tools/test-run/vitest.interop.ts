@@ -1,5 +1,6 @@
-import { defineConfig } from "vitest/config";
+import { mergeConfig, type ViteUserConfig } from "vitest/config";
 import { BaseSequencer, type TestSpecification } from "vitest/node";
+import { FROM_BUILD } from "./from-build.ts";
 
 const ALL = "{packages,apps,tools}/*/{src,test}/**/*.interop.test.ts";
 /** These do not depend on how quickly a token comes round, so two of them run at a time. */
@@ -47,8 +48,7 @@ class SlowFirst extends BaseSequencer {
  * Tests with C Corosync. They lay out network namespaces and start daemons, and wait for real token timeouts.
  * A file that is not listed above runs alone. Within a file some tests run side by side: `describe.concurrent`.
  */
-export default defineConfig({
-  ssr: { resolve: { conditions: ["@corosync/source"] } },
+export default mergeConfig(FROM_BUILD, {
   test: {
     globalSetup: ["tools/test-run/build.ts", "tools/test-run/seed.ts"],
     setupFiles: "tools/test-run/failure-report.ts",
@@ -79,4 +79,4 @@ export default defineConfig({
       },
     ],
   },
-});
+} satisfies ViteUserConfig);
