@@ -1,6 +1,6 @@
 /**
- * One number is the version of all formats that are this project's own, on the wire and on disk. Members tell each other
- * the newest one that they have, and use a format only when all have it. docs/upgrades.md has the rule and the promise.
+ * The versions of the formats that are this project's own, on the wire and on disk. Members tell each other the newest
+ * one that they have, and use a format only when all have it. docs/upgrades.md has the rule and the promise.
  */
 
 /** The formats that a release can read and write. */
@@ -9,7 +9,7 @@ export interface Formats {
   readonly newest: number;
 }
 
-/** Format 2 differs from format 1 only in the store: in its rows and its snapshots. */
+/** For all but the store and defined services, which have ranges of their own. Here formats 1 and 2 are the same. */
 export const FORMATS: Formats = { oldest: 1, newest: 2 };
 
 /** A stamp is the format in which a message is written, and the newest one that its sender has, in a byte each. */
@@ -30,9 +30,13 @@ export function withStamp(bytes: Uint8Array): Uint8Array {
 }
 
 /** Returns null if data in this format can be read. Otherwise returns the end of a sentence about that data. */
-export function unreadableFormat(format = 0, { oldest, newest }: Formats = FORMATS): string | null {
+export function unreadableFormat(
+  format = 0,
+  { oldest, newest }: Formats = FORMATS,
+  adviceIfOlder = "upgrade the other first, one release at a time",
+): string | null {
   if (format >= oldest && format <= newest) return null;
   const known = oldest === newest ? `format ${newest}` : `formats ${oldest} to ${newest}`;
-  const advice = format > newest ? "upgrade this one" : "upgrade the other first, one release at a time";
+  const advice = format > newest ? "upgrade this one" : adviceIfOlder;
   return `has format ${format}, which is from ${format > newest ? "a newer" : "an older"} release. This release reads ${known}; ${advice}`;
 }

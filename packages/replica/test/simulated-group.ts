@@ -22,7 +22,7 @@ class List implements Application {
     return this.items.push(Number(`${command}`));
   }
 
-  /** The state is in the last chunk, as the moment "last" of the present format requires. */
+  /** The state is in the last chunk, as commands may be applied until then. */
   *snapshot() {
     yield Buffer.from(" ");
     yield Buffer.from(JSON.stringify(this.items));

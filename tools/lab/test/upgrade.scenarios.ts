@@ -7,7 +7,7 @@ import { afterAll, beforeAll, expect, it } from "vitest";
 import { createLab, type Host, type LabProcess } from "../src/index.ts";
 
 /** The oldest commit from which a rolling upgrade is promised; see docs/upgrades.md. */
-const PINNED_COMMIT = "3a72d721737da0a187470f9f7f1ef6dab246a501";
+const PINNED_COMMIT = "9d3f141c3903ea8882b5b7b64f8d73a51c28dfde";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");
 
@@ -61,7 +61,6 @@ it.each(["daemons", "instances"])(
 
     const members = await Promise.all(lab.hosts.map((host) => start(host, pinned)));
     await allWrite();
-    // Once all three have run this release together, the store has its format, and there is no way back.
     for (const [checkout, count] of [
       [PRESENT, 2],
       [pinned, 2],

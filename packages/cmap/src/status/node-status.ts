@@ -135,7 +135,7 @@ const schema = v.object({
   /** The mistakes in its options that a node inside a program has noticed. */
   problems: v.array(text),
   /** The services that were made with `defineService`. */
-  services: v.optional(v.array(service), () => []),
+  services: v.array(service),
   /** The quarantines in which it takes part, on either side. Absent if there has never been one. */
   quarantines: v.optional(v.array(QUARANTINE_REPORT)),
 

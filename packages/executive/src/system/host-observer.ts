@@ -51,7 +51,7 @@ function cpuWaitMs(): number {
   return Math.round(Number(waitNs) / NS_PER_MS);
 }
 
-/** The interface of an address. Its `name` is null unless it works, which is all that older releases understand. */
+/** The interface of an address. Its `name` is null unless it works. */
 function interfaceOf(
   address: string,
 ): Omit<ReturnType<HostObserver["measure"]>["interfaces"][number], "link"> {

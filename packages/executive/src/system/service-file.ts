@@ -34,7 +34,7 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
     return !isSameFile({ inode, birth }, fileIdentity(statSync(path, { bigint: true }), true));
   };
   return {
-    load: () => unlessMissing(() => readFileSync(path, "utf8").replace(/^.*\n/, "")),
+    load: () => unlessMissing(() => readFileSync(path, "utf8").replace(/^\d+ \d*\n/, "")),
     inspect: () => ({
       isCopied: unlessMissing(isCopied) ?? false,
       snapshotHeader: unlessMissing(() => readSnapshotHeader(snapshotPath)),

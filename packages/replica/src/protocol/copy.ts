@@ -4,12 +4,6 @@ import { type CommandsEntry, isWrite, Log, type Position, sizeOf } from "./log.t
 import { parseSnapshotHead, type SnapshotHead } from "./messages.ts";
 import type { Proposals } from "./proposals.ts";
 
-/**
- * Whether a snapshot has the state as it is when its first chunk is read, or its last. With "last", which needs format 2,
- * the source keeps neither old values nor its log for the receiver, however long the transfer takes.
- */
-export type SnapshotMoment = "first" | "last";
-
 /** The state to which a replica applies its log. It must be deterministic. */
 export interface Application {
   /**
@@ -18,8 +12,8 @@ export interface Application {
    * @param format that of the command's term
    */
   apply(command: Buffer, timeMs: number, limitBytes: number, format: number): unknown;
-  /** Yields one chunk or more. Commands may be applied meanwhile. */
-  snapshot(moment: SnapshotMoment): Iterable<Uint8Array>;
+  /** Yields one chunk or more. Commands may be applied meanwhile, and the snapshot has the state at its last chunk. */
+  snapshot(): Iterable<Uint8Array>;
   /** Begins to build another state from the chunks of a snapshot. `install` makes it the state. */
   openSnapshot(): { add(chunk: Buffer): void; install(): void };
 }
@@ -64,28 +58,20 @@ export class Copy {
     }
   }
 
-  /** The kind of snapshot that all members can read. */
-  get snapshotMoment(): SnapshotMoment {
-    return this.log.lastTerm!.format >= 2 ? "last" : "first";
-  }
-
   /**
-   * Yields a head and the chunks of the state. Returns the head that replaces the first, if there is one.
+   * Yields a head and the chunks of the state. Returns the head that replaces the first.
    * @param reached is called with each index at which the snapshot may turn out to end
    */
-  *snapshot(reached: (index: number) => void): Generator<Uint8Array, Uint8Array | undefined, undefined> {
-    const moment = this.snapshotMoment;
+  *snapshot(reached: (index: number) => void): Generator<Uint8Array, Uint8Array, undefined> {
     let head: SnapshotHead | null = null;
-    for (const chunk of this.application.snapshot(moment)) {
+    for (const chunk of this.application.snapshot()) {
       const isFirst = head === null;
-      if (isFirst || moment === "last") {
-        head = { ...this.log.prefix(this.appliedIndex), timeMs: this.timeMs, lastWrite: this.lastWrite };
-        reached(head.index);
-      }
+      head = { ...this.log.prefix(this.appliedIndex), timeMs: this.timeMs, lastWrite: this.lastWrite };
+      reached(head.index);
       if (isFirst) yield Buffer.from(JSON.stringify(head));
       yield chunk;
     }
-    return moment === "last" ? Buffer.from(JSON.stringify(head)) : undefined;
+    return Buffer.from(JSON.stringify(head));
   }
 
   /** @throws SyntaxError for an invalid head */

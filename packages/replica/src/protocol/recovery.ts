@@ -136,7 +136,7 @@ export class IncomingTransfer {
     this.movedMs = nowMs;
     if (ends === ENDS.nothing) this.#unfinished.push(body);
     else if (ends === ENDS.transfer) {
-      if (this.snapshot !== null && body.length > 0)
+      if (this.snapshot !== null)
         this.snapshot.head = parseSnapshotHead(Buffer.concat([...this.#unfinished, body]));
       this.isComplete = this.head?.holds === "entries" || this.snapshot !== null;
     } else {

@@ -1,5 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
-import { FORMATS, type Formats, unreadableFormat } from "@corosync/codec/internal";
+import type { Formats } from "@corosync/codec/internal";
 import { CsError } from "@corosync/service";
 import { Availability } from "./availability.ts";
 import { Progress } from "./commit.ts";
@@ -17,6 +17,7 @@ import { describe, type ReadOnlyCause } from "./read-only-reason.ts";
 import { Reads } from "./reads.ts";
 import { answer, fetchRequest, IncomingTransfer, transferHead } from "./recovery.ts";
 import { SharedClock } from "./shared-clock.ts";
+import { checkFormat, STORE_FORMATS } from "./store-format.ts";
 import { holdsVote, isQuorum, type VoterRequest, type Voters } from "./voters.ts";
 
 /** The interval between calls of `Replica.tick`. */
@@ -388,7 +389,7 @@ export class Replica {
       session,
       nonce: this.#host.random(),
       limitBytes: this.#options.limitBytes,
-      formats: this.#options.formats ?? FORMATS,
+      formats: this.#options.formats ?? STORE_FORMATS,
       mode: this.#options.mode,
       isLeaving: this.#isLeaving,
       nodes: this.#nodes,
@@ -434,8 +435,7 @@ export class Replica {
     phase.result = elect({ reports, isComplete, ringNodes: this.#ringNodes, requestedVoters, isForced });
     const entry = planOf(phase)?.entry;
     const { mode, formats } = this.#options;
-    const unreadable = entry && unreadableFormat(entry.format, formats);
-    if (unreadable) throw new CsError("CS_ERR_VERSION", "replica", { advice: `The store ${unreadable}.` });
+    if (entry !== undefined) checkFormat(entry.format, formats);
     if (entry === undefined) this.#report();
     else if (mode !== null && mode !== entry.mode) {
       const advice = `The store is kept ${MODES[entry.mode]}, but this program opened it ${MODES[mode]}. Give all members a directory or none, or pass learner: true.`;
@@ -687,9 +687,8 @@ export class Replica {
     const copy = this.#copy;
     const head = transferHead(copy, request);
     receiver.transfer = request.transfer;
-    // After such a snapshot, the receiver asks the same source for the entries that follow it.
-    const needsOnlySource = head.holds === "snapshot" && copy.snapshotMoment === "last";
-    receiver.neededIndex = needsOnlySource ? Number.POSITIVE_INFINITY : 0;
+    // After a snapshot, the receiver asks the same source for the entries that follow it.
+    receiver.neededIndex = head.holds === "snapshot" ? Number.POSITIVE_INFINITY : 0;
     if (!head.hasLastWrite) this.#host.notify({ type: "conflict", nodeId: receiver.nodeId });
     if (request.source !== this.id) return;
     const { generation } = copy;

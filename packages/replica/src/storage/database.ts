@@ -1,8 +1,8 @@
 import { crc32 } from "node:zlib";
 import { type Connection, codeOf, type SqlValue } from "./sqlite.ts";
 
-/** A write of any size costs a page, twice. A file keeps the size with which it was created. */
-export const [PAGE_BYTES, FORMAT_1_PAGE_BYTES] = [1024, 4096];
+/** A write of any size costs a page, twice. */
+export const PAGE_BYTES = 1024;
 
 /** Data that has failed a check. Every member may report it at once, so the advice must not cost the last copy. */
 export class DamageError extends Error {

@@ -9,11 +9,11 @@
  */
 
 import { invariantViolated } from "@corosync/codec";
-import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
 import { type FileIdentity, isSameFile } from "@corosync/ipc/internal";
 import type { Entry, LogPrefix } from "../protocol/log.ts";
 import { decodeEntry, encodeEntry } from "../protocol/messages.ts";
 import type { Persistence, RecordHead } from "../protocol/persistence.ts";
+import { STORE_FORMATS, unreadableStore } from "../protocol/store-format.ts";
 import { checksumOf, DamageError, type Database } from "./database.ts";
 import { DATABASE, type Directory, refusal } from "./directory.ts";
 
@@ -43,8 +43,7 @@ export class LogStorage {
   /** Why a sync has failed. The kernel may have dropped the data then, so no other is tried. */
   failure: unknown = null;
   #progress: Progress = ["", 0];
-  /** The format of the file, and the index of the last row of the table `log`. */
-  #format: number;
+  /** The index of the last row of the table `log`. */
   #lastIndex: number;
   #syncing: Promise<void> | null = null;
   #stamping: Promise<void> | null = null;
@@ -61,13 +60,12 @@ export class LogStorage {
     readonly host: StorageHost,
   ) {
     database.define(SCHEMA);
-    const own = { format: FORMATS.newest, owner: host.owner };
+    const own = { format: STORE_FORMATS.newest, owner: host.owner };
     const { format, owner } = database.record<typeof own>("owner") ?? own;
-    const unreadable = unreadableFormat(format);
+    const unreadable = unreadableStore(format);
     if (unreadable !== null) throw refusal(directory.path, `it ${unreadable}`);
     if (owner !== own.owner) throw refusal(directory.path, `it belongs to ${owner}, not to ${own.owner}`);
     const saved = readLog(database);
-    this.#format = format;
     this.#lastIndex = saved?.head.lastIndex ?? 0;
     // A stamp is written only once the first record is durable.
     if (saved === null && directory.read("stamp") !== null)
@@ -94,7 +92,6 @@ export class LogStorage {
         invariantViolated(`entries after ${from} are written to a log that ends at ${this.#lastIndex}`);
       if (from < this.#lastIndex) database.write("DELETE FROM log WHERE id > ?", from);
       this.#lastIndex = head.lastIndex;
-      this.#followFormat();
       for (const [i, entry] of entries.entries()) {
         const [index, bytes] = [from + 1 + i, encodeEntry(entry)];
         database.write("INSERT INTO log VALUES (?, ?, ?)", index, bytes, checksumOf(`${index}`, bytes));
@@ -109,14 +106,6 @@ export class LogStorage {
   /** Resolves when the disk is no longer in use. */
   async idle(): Promise<void> {
     while (this.#syncing !== null || this.#stamping !== null) await (this.#syncing ?? this.#stamping);
-  }
-
-  /** An older file takes the format of its log's last term, so its release can open it until the whole store has moved on. */
-  #followFormat(): void {
-    const format = this.persistence.copy.log.lastTerm?.format ?? 0;
-    if (format <= this.#format) return;
-    this.#format = format;
-    this.database.setRecord("owner", { format, owner: this.host.owner });
   }
 
   async #sync(): Promise<void> {

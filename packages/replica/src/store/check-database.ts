@@ -1,11 +1,12 @@
 /** Checks a database before its member votes. A damaged file can end the process that reads it, so another one does. */
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { FORMATS, unreadableFormat } from "@corosync/codec/internal";
+import { STORE_FORMATS, unreadableStore } from "../protocol/store-format.ts";
 import { DamageError, Database, damageOf } from "../storage/database.ts";
 import { readLog } from "../storage/log-storage.ts";
 import { openSqlite } from "../storage/sqlite.ts";
 import { checkTables } from "./tables.ts";
+import { formatOfTotals } from "./tables-head.ts";
 
 /** Reads every page and every row, and changes nothing. @throws DamageError; SQLite's errors */
 export function checkDatabase(file: string): void {
@@ -18,9 +19,8 @@ export function checkDatabase(file: string): void {
     const database = new Database(connection);
     for (const [name] of connection.all<[Buffer]>("SELECT name FROM records")) database.record(`${name}`);
     // Another format is not damage, although its tables would fail the checks.
-    const unreadable = unreadableFormat(
-      database.record<{ format: number }>("owner")?.format ?? FORMATS.oldest,
-    );
+    const format = database.record<{ format: number }>("owner")?.format ?? STORE_FORMATS.oldest;
+    const unreadable = unreadableStore(format) ?? unreadableStore(formatOfTotals(database.record("totals")));
     if (unreadable !== null) throw new Error(`the database ${unreadable}`);
     readLog(database);
     checkTables(database);

@@ -75,32 +75,27 @@ export function hasPrefix(key: Buffer, prefix: Buffer): boolean {
 /** The numbers and headers of an entry's row, of its row in the index of keys, and its rows in the other indexes. */
 const [ROW_BYTES, KEY_ROW_BYTES, INDEX_BYTES] = [32, 12, 32];
 /** Of SQLite's file format: the longest rows that stay within their page, and the least that a longer one leaves there. */
-const tableLocalMax = (pageBytes: number) => pageBytes - 35;
-const indexLocalMax = (pageBytes: number) => Math.floor(((pageBytes - 12) * 64) / 255) - 23;
-const localMin = (pageBytes: number) => Math.floor(((pageBytes - 12) * 32) / 255) - 23;
+const TABLE_LOCAL_MAX = PAGE_BYTES - 35;
+const INDEX_LOCAL_MAX = Math.floor(((PAGE_BYTES - 12) * 64) / 255) - 23;
+const LOCAL_MIN = Math.floor(((PAGE_BYTES - 12) * 32) / 255) - 23;
 /** How full the pages of an index are when keys come in a random order. */
 const INDEX_FILL = 0.75;
 
 /** Returns the bytes that a row has in its own page, and in overflow pages, which it shares with no other row. */
-function placeRow(bytes: number, localMax: number, pageBytes: number): [local: number, overflow: number] {
-  const least = localMin(pageBytes);
-  const rest = least + ((bytes - least) % (pageBytes - 4));
-  const local = bytes <= localMax ? bytes : rest <= localMax ? rest : least;
-  return [local, pageBytes * Math.ceil((bytes - local) / (pageBytes - 4))];
+function placeRow(bytes: number, localMax: number): [local: number, overflow: number] {
+  const rest = LOCAL_MIN + ((bytes - LOCAL_MIN) % (PAGE_BYTES - 4));
+  const local = bytes <= localMax ? bytes : rest <= localMax ? rest : LOCAL_MIN;
+  return [local, PAGE_BYTES * Math.ceil((bytes - local) / (PAGE_BYTES - 4))];
 }
 
 /**
  * The share of the database's pages that an entry takes. All members must refuse and evict the same, so this is computed
  * from its lengths; their files differ with their histories.
  */
-export function entryBytes(key: Buffer, value: Buffer, pageBytes = PAGE_BYTES): number {
-  const [row, rowOverflow] = placeRow(
-    ROW_BYTES + key.length + value.length,
-    tableLocalMax(pageBytes),
-    pageBytes,
-  );
-  const [keyRow, keyOverflow] = placeRow(KEY_ROW_BYTES + key.length, indexLocalMax(pageBytes), pageBytes);
-  const shared = pageBytes / Math.floor(tableLocalMax(pageBytes) / row) + keyRow / INDEX_FILL + INDEX_BYTES;
+export function entryBytes(key: Buffer, value: Buffer): number {
+  const [row, rowOverflow] = placeRow(ROW_BYTES + key.length + value.length, TABLE_LOCAL_MAX);
+  const [keyRow, keyOverflow] = placeRow(KEY_ROW_BYTES + key.length, INDEX_LOCAL_MAX);
+  const shared = PAGE_BYTES / Math.floor(TABLE_LOCAL_MAX / row) + keyRow / INDEX_FILL + INDEX_BYTES;
   return Math.ceil(shared) + rowOverflow + keyOverflow;
 }
 

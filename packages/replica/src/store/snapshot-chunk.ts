@@ -15,7 +15,7 @@ export function encodeFirstChunk({ totals, maps }: TablesHead): Buffer {
   return joinFields([JSON.stringify([totals, maps])]);
 }
 
-/** The JSON of a chunk that has only entries is their list. Format 1 has no others. */
+/** The JSON of a chunk that has only entries is their list. */
 export function encodeChunk({ head, removedIds, entries }: Chunk): Buffer {
   const numbers = entries.map(({ key: _key, value: _value, ...rest }) => rest);
   const json = head === undefined && removedIds.length === 0 ? numbers : { head, removedIds, numbers };

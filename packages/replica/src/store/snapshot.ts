@@ -1,5 +1,4 @@
 /** Reads all entries in steps, in the order of their ids, while commands go on changing them. */
-import type { SnapshotMoment } from "../protocol/copy.ts";
 import { type Entry, entryBytes } from "./entry.ts";
 import { type Chunk, encodeChunk, encodeFirstChunk } from "./snapshot-chunk.ts";
 import type { RowObserver, Tables } from "./tables.ts";
@@ -18,24 +17,12 @@ const KEPT_BYTES = 32 * 1024 * 1024;
 const OUTDATED = `CREATE TABLE IF NOT EXISTS store.outdated (
   snapshot INTEGER, is_removed INTEGER, id INTEGER, PRIMARY KEY (snapshot, is_removed, id)) WITHOUT ROWID`;
 
-/** @throws SnapshotLostError */
-export function* snapshotChunks(
-  tables: Tables,
-  moment: SnapshotMoment,
-): Generator<Uint8Array, void, undefined> {
-  if (moment === "last") return yield* followWrites(tables);
-  let first: Buffer | null = encodeFirstChunk(headOf(tables));
-  for (const entries of scanEntries(tables, null)) {
-    yield first ?? encodeChunk({ removedIds: [], entries });
-    first = null;
-  }
-}
-
 /**
  * Sends each entry as it is when its turn comes, and again if it has changed since, until a step leaves nothing to send.
  * That happens whenever the receiver is faster than the writes. Only the ids of the changed entries are kept, on disk.
+ * @throws SnapshotLostError
  */
-function* followWrites(tables: Tables): Generator<Uint8Array, void, undefined> {
+export function* snapshotChunks(tables: Tables): Generator<Uint8Array, void, undefined> {
   const { database } = tables;
   database.define(OUTDATED);
   // Snapshots that were interrupted have left their rows.
@@ -108,11 +95,11 @@ function* followWrites(tables: Tables): Generator<Uint8Array, void, undefined> {
 }
 
 /**
- * Yields the entries of one map or of all, as they are at the first step, which yields none. An entry that changes before
+ * Yields the entries of one map as they are at the first step, which yields none. An entry that changes before
  * its turn is kept in memory.
  * @throws SnapshotLostError
  */
-export function* scanEntries(tables: Tables, mapId: number | null): Generator<Entry[], void, undefined> {
+export function* scanEntries(tables: Tables, mapId: number): Generator<Entry[], void, undefined> {
   const { lastId } = tables.totals;
   const kept: Entry[] = [];
   /** The rows ahead that no longer have what they had at the first step. */
@@ -121,7 +108,7 @@ export function* scanEntries(tables: Tables, mapId: number | null): Generator<En
   let readId = 0;
 
   const observe: RowObserver = (entry, change) => {
-    const isAhead = entry.id > readId && entry.id <= lastId && entry.mapId === (mapId ?? entry.mapId);
+    const isAhead = entry.id > readId && entry.id <= lastId && entry.mapId === mapId;
     if (!isAhead || updatedIds.has(entry.id)) return;
     if (change === "update") updatedIds.add(entry.id);
     kept.push(entry);
@@ -129,10 +116,7 @@ export function* scanEntries(tables: Tables, mapId: number | null): Generator<En
     if (keptBytes + ID_BYTES * updatedIds.size > KEPT_BYTES) tables.observers.delete(observe);
   };
   const nextRow = (): Entry | undefined => {
-    const entry =
-      mapId === null
-        ? tables.find("id > ? AND id <= ? ORDER BY id", readId, lastId)
-        : tables.find("map = ? AND id > ? AND id <= ? ORDER BY id", mapId, readId, lastId);
+    const entry = tables.find("map = ? AND id > ? AND id <= ? ORDER BY id", mapId, readId, lastId);
     readId = entry?.id ?? lastId;
     return entry;
   };

@@ -2,10 +2,20 @@
 import { CsError } from "@corosync/service";
 import { VALUES } from "@corosync/service/internal";
 import * as v from "valibot";
-import type { Application, SnapshotMoment } from "../protocol/copy.ts";
+import type { Application } from "../protocol/copy.ts";
 import { splitFields } from "../protocol/fields.ts";
-import { type Database, PAGE_BYTES } from "../storage/database.ts";
-import { decodeKey, type Entry, encodeKey, hasExpired, hasPrefix, keyAfter, SLICE_ENTRIES } from "./entry.ts";
+import { checkFormat } from "../protocol/store-format.ts";
+import type { Database } from "../storage/database.ts";
+import {
+  decodeKey,
+  type Entry,
+  encodeKey,
+  entryBytes,
+  hasExpired,
+  hasPrefix,
+  keyAfter,
+  SLICE_ENTRIES,
+} from "./entry.ts";
 import { scanEntries, snapshotChunks } from "./snapshot.ts";
 import { LIMIT_BYTES } from "./store-limits.ts";
 import { type EntryContent, mapBytes, SLICE_BYTES, Tables } from "./tables.ts";
@@ -90,9 +100,8 @@ type LockHolder = ReturnType<typeof lockHolder>;
 /** All members apply the same commands at the same shared times, so they also refuse and evict the same. */
 export class StoreState implements Application {
   readonly tables: Tables;
-  /** The time of the command that is being applied, its format, and its limit. */
+  /** The time of the command that is being applied, and its limit. */
   #nowMs = 0;
-  #format = 0;
   #limitBytes = 0;
   #createsCache = false;
 
@@ -124,6 +133,7 @@ export class StoreState implements Application {
   }
 
   apply(command: Buffer, timeMs: number, limitBytes: number, format: number): CommandResult {
+    checkFormat(format);
     const [first, ...values] = splitFields(command) ?? [];
     const head = parseHead(first, values.length);
     if (head === null) return "malformed";
@@ -134,8 +144,6 @@ export class StoreState implements Application {
     }
     const [name, operation, { isCache = false, lock } = {}] = head;
     this.#nowMs = timeMs;
-    this.#format = format;
-    if (format >= 2 && this.tables.totals.lastId === 0) this.tables.totals.pageBytes = PAGE_BYTES;
     this.#limitBytes = this.tables.totals.limitBytes ?? limitBytes;
     this.#createsCache = isCache;
     const holder = lock && lockHolder(...lock);
@@ -151,8 +159,8 @@ export class StoreState implements Application {
     return result;
   }
 
-  snapshot(moment: SnapshotMoment): Iterable<Uint8Array> {
-    return snapshotChunks(this.tables, moment);
+  snapshot(): Iterable<Uint8Array> {
+    return snapshotChunks(this.tables);
   }
 
   openSnapshot() {
@@ -188,7 +196,7 @@ export class StoreState implements Application {
       case "set": {
         const key = encodeKey(args[0]);
         const was = this.#live(name, key);
-        if (!this.#fits(name, tables.bytesOf(key, values[0]!), [was])) return "full";
+        if (!this.#fits(name, entryBytes(key, values[0]!), [was])) return "full";
         return this.#set(name, key, values[0]!, args[1], was);
       }
       case "delete":
@@ -199,7 +207,7 @@ export class StoreState implements Application {
         const number = was === undefined ? 0 : parseNumber(was.value);
         if (number === null) return "notNumber";
         const sum = Buffer.from(VALUES.stringify(number + by));
-        if (!this.#fits(name, tables.bytesOf(key, sum), [was])) return "full";
+        if (!this.#fits(name, entryBytes(key, sum), [was])) return "full";
         this.#set(name, key, sum, was === undefined ? ttl : "keep", was);
         return number + by;
       }
@@ -248,10 +256,7 @@ export class StoreState implements Application {
       if (revision === null ? !entry?.value.equals(values[at++]!) : revision !== (entry?.revision ?? 0))
         return false;
     }
-    const added = keys.reduce(
-      (bytes, key, i) => bytes + this.tables.bytesOf(encodeKey(key), values[at + i]!),
-      0,
-    );
+    const added = keys.reduce((bytes, key, i) => bytes + entryBytes(encodeKey(key), values[at + i]!), 0);
     if (keys.length > 0 && !this.#fits(name, added, mapLazily(new Set([...keys, ...deleted]), live)))
       return "full";
     for (const key of deleted) this.#delete(name, key);
@@ -292,7 +297,7 @@ export class StoreState implements Application {
     const added = bytes + (map === undefined ? mapBytes(name) : 0);
     if (name === NODE_MAP || tables.bytes + added <= this.#limitBytes) return true;
     let freed = 0;
-    for (const entry of replaced) freed += entry === undefined ? 0 : tables.bytesOf(entry.key, entry.value);
+    for (const entry of replaced) freed += entry === undefined ? 0 : entryBytes(entry.key, entry.value);
     return (
       added <= freed ||
       tables.bytes - this.cacheBytes + added - (map?.isCache ? 0 : freed) <= this.#limitBytes
@@ -329,7 +334,7 @@ export class StoreState implements Application {
 
   /** A new id moves a row in its table and in two indexes. Only caches need that, for their order of eviction. */
   #put(map: MapRow, content: EntryContent, was: Entry | undefined): void {
-    if (was !== undefined && !map.isCache && this.#format >= 2) this.tables.update(map, content, was);
+    if (was !== undefined && !map.isCache) this.tables.update(map, content, was);
     else this.tables.put(map, content, was);
   }
 

@@ -5,7 +5,8 @@
  * that it replaces is deleted in slices.
  */
 import { invariantViolated } from "@corosync/codec";
-import { checksumOf, DamageError, type Database, FORMAT_1_PAGE_BYTES } from "../storage/database.ts";
+import { checkFormat } from "../protocol/store-format.ts";
+import { checksumOf, DamageError, type Database, PAGE_BYTES } from "../storage/database.ts";
 import {
   checked,
   decodeKey,
@@ -19,7 +20,7 @@ import {
   SLICE_ENTRIES,
 } from "./entry.ts";
 import { decodeChunk } from "./snapshot-chunk.ts";
-import type { MapRow, TablesHead, Totals } from "./tables-head.ts";
+import { formatOfTotals, type MapRow, type TablesHead, type Totals } from "./tables-head.ts";
 
 export type EntryContent = Omit<Entry, "id" | "mapId" | "checksum">;
 
@@ -91,11 +92,6 @@ export class Tables {
     return this.#obsolete.length > 0;
   }
 
-  /** What an entry counts for, the same on all members whatever pages their files have. */
-  bytesOf(key: Buffer, value: Buffer, { pageBytes = FORMAT_1_PAGE_BYTES } = this.totals): number {
-    return entryBytes(key, value, pageBytes);
-  }
-
   find(condition: string, ...parameters: (number | Buffer)[]): Entry | undefined {
     return findEntry(this.database.connection, condition, ...parameters);
   }
@@ -115,6 +111,7 @@ export class Tables {
 
   createMap(name: string, isCache: boolean): MapRow {
     const map = { id: ++this.totals.lastId, name, isCache, count: 0, bytes: 0 };
+    this.totals.pageBytes = PAGE_BYTES;
     this.maps.set(name, map);
     this.bytes += mapBytes(name);
     this.#changed.add(map);
@@ -181,11 +178,12 @@ export class Tables {
     let checksum = 0;
     const count = (entry: Omit<Entry, "checksum">, sign: 1 | -1) => {
       checksum = addChecksum(checksum, sign * entryChecksum(entry));
-      incoming.receivedBytes += sign * this.bytesOf(entry.key, entry.value, head!.totals);
+      incoming.receivedBytes += sign * entryBytes(entry.key, entry.value);
     };
     const add = (bytes: Buffer) => {
       const chunk = decodeChunk(bytes, head === undefined);
       head = chunk.head ?? head;
+      checkFormat(formatOfTotals(head!.totals));
       incoming.expectedBytes = head!.maps.reduce((sum, map) => sum + map.bytes, 0);
       for (const id of chunk.removedIds) {
         const row = database.connection.get<Row>(`SELECT * FROM ${table} WHERE id = ?`, id);
@@ -251,8 +249,8 @@ export class Tables {
   #account(map: MapRow, before: Entry | undefined, after: Entry | undefined): void {
     if (before !== undefined)
       for (const observe of this.observers) observe(before, before.id === after?.id ? "update" : "remove");
-    const bytesAfter = after === undefined ? 0 : this.bytesOf(after.key, after.value);
-    const growthBytes = bytesAfter - (before === undefined ? 0 : this.bytesOf(before.key, before.value));
+    const bytesAfter = after === undefined ? 0 : entryBytes(after.key, after.value);
+    const growthBytes = bytesAfter - (before === undefined ? 0 : entryBytes(before.key, before.value));
     this.totals.checksum = addChecksum(
       this.totals.checksum,
       (after?.checksum ?? 0) - (before?.checksum ?? 0),

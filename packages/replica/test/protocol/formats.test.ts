@@ -1,15 +1,13 @@
 import { expect, it } from "vitest";
 import { joinFields } from "../../src/protocol/fields.ts";
-import { Database } from "../../src/storage/database.ts";
-import { openSqlite } from "../../src/storage/sqlite.ts";
-import { StoreState } from "../../src/store/store-state.ts";
+import { NO_LIMIT, stateWith, take } from "../store/test-state.ts";
 import { type Member, SteppedGroup, threeMembers } from "./stepped-group.ts";
 
 const PRESENT = { oldest: 1, newest: 1 };
 const NEXT = { oldest: 1, newest: 2 };
 
 function upgrading() {
-  const { group, write } = threeMembers("disk", { formats: { ...PRESENT } });
+  const { group, a, b, c, write } = threeMembers("disk", { formats: { ...PRESENT } });
   write("x");
   /** Restarts a member with its log, as another release. */
   const restart = (member: Member, formats: typeof NEXT) => {
@@ -20,16 +18,11 @@ function upgrading() {
     group.pass(1000);
   };
   const formats = () => group.members.map(({ replica }) => replica.lastTerm!.format);
-  return { group, members: [...group.members] as [Member, Member, Member], restart, formats };
+  return { group, a, b, c, restart, formats };
 }
 
 it("the format rises when the last voter has it, and not while that one is away", () => {
-  const {
-    group,
-    members: [a, b, c],
-    restart,
-    formats,
-  } = upgrading();
+  const { group, a, b, c, restart, formats } = upgrading();
   group.remove(c);
   restart(a, NEXT);
   restart(b, NEXT);
@@ -50,11 +43,7 @@ it("a node that has never had a member does not hold the format back", () => {
 });
 
 it("a member that lacks the store's format stops, and the others go on", () => {
-  const {
-    group,
-    members: [a, b, c],
-    restart,
-  } = upgrading();
+  const { group, a, b, c, restart } = upgrading();
   for (const member of [a, b, c]) restart(member, NEXT);
   restart(c, PRESENT);
   expect(c.errors.map(({ message }) => message)).toEqual([
@@ -67,13 +56,19 @@ it("a member that lacks the store's format stops, and the others go on", () => {
 });
 
 it("a release that has dropped the store's format stays out", () => {
-  const {
-    members: [a, b],
-    restart,
-  } = upgrading();
+  const { a, b, restart } = upgrading();
   restart(a, { oldest: 2, newest: 2 });
   expect(a.errors[0]?.message).toContain("The store has format 1, which is from an older release.");
   expect(b.errors).toEqual([]);
+});
+
+it("a member takes neither the commands nor the snapshot of a store that was created in format 1", () => {
+  const { state, set } = stateWith();
+  const command = joinFields(['["map",["delete",["key"]]]']);
+  expect(() => state.apply(command, 0, NO_LIMIT, 1)).toThrow("The store has format 1");
+  set("map", "key");
+  delete state.tables.totals.pageBytes;
+  expect(() => take(stateWith().state, state.snapshot())).toThrow("The store has format 1");
 });
 
 it.each([
@@ -91,7 +86,7 @@ it.each([
   ["delete", '["map",["delete",["key"]],{"lock":["a","b",0]}]'],
   ["limit", '["",["limit",[0]]]'],
 ])("a command of a later release is neither skipped nor applied in part: %s in %s", (verb, ...fields) => {
-  const state = new StoreState(new Database(openSqlite(null)));
+  const { state } = stateWith();
   expect(() => state.apply(joinFields(fields), 0, 2 ** 20, 2)).toThrow(`The log has the command "${verb}"`);
   expect(state.tables.bytes).toBe(0);
 });

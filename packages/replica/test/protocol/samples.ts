@@ -1,5 +1,5 @@
 /** Short ways to write the values of the protocol. Member "a" runs on node 1, "b" on node 2, and so on. */
-import { type Application, Copy, type SnapshotMoment } from "../../src/protocol/copy.ts";
+import { type Application, Copy } from "../../src/protocol/copy.ts";
 import type { Report } from "../../src/protocol/election.ts";
 import type { GroupMember } from "../../src/protocol/host.ts";
 import type { CommandsEntry, Entry, TermEntry } from "../../src/protocol/log.ts";
@@ -88,10 +88,9 @@ export class Texts implements Application {
     return { length: this.items.length, timeMs, limitBytes };
   }
 
-  *snapshot(moment: SnapshotMoment): Generator<Buffer> {
-    const items = moment === "first" ? [...this.items] : this.items;
+  *snapshot(): Generator<Buffer> {
     yield Buffer.from("texts");
-    for (const item of items) yield Buffer.from(item);
+    for (const item of this.items) yield Buffer.from(item);
   }
 
   openSnapshot() {

@@ -218,15 +218,3 @@ it("refuses a database of another owner or format", async () => {
   member.database.setRecord("owner", { format: 4 });
   expect(() => open(disk)).toThrow("it has format 4, which is from a newer release");
 });
-
-it("gives an older file a newer format only with the first term that has it", async () => {
-  const { disk, member: old } = await usedDisk();
-  old.database.setRecord("owner", { format: 1, owner: "the store of node 1" });
-  old.database.commit();
-  const member = open(disk);
-  await member.append(3);
-  expect(member.database.record("owner")).toMatchObject({ format: 1 });
-  member.log.append(term(2, { format: 2 }));
-  await member.append();
-  expect(member.database.record("owner")).toEqual({ format: 2, owner: "the store of node 1" });
-});

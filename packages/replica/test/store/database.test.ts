@@ -5,13 +5,7 @@ import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
-import {
-  checksumOf,
-  DamageError,
-  Database,
-  damageOf,
-  FORMAT_1_PAGE_BYTES,
-} from "../../src/storage/database.ts";
+import { checksumOf, DamageError, Database, damageOf } from "../../src/storage/database.ts";
 import { openSqlite } from "../../src/storage/sqlite.ts";
 import { answerCheck, checkDatabase, checkInProcess } from "../../src/store/check-database.ts";
 import { errorWith, failWith } from "../coded-errors.ts";
@@ -38,11 +32,6 @@ it("takes a failed check of its own for damage", () => {
 it("has a checksum that covers the numbers of a row with an empty value", () => {
   const empty = new Uint8Array(new ArrayBuffer(0));
   expect(checksumOf("1", empty)).not.toBe(checksumOf("2", empty));
-});
-
-it("gives a new database smaller pages than format 1 did", () => {
-  const [pageBytes] = stateWith().database.connection.get<[number]>("PRAGMA store.page_size")!;
-  expect(pageBytes).toBeLessThan(FORMAT_1_PAGE_BYTES);
 });
 
 describe("a transaction", () => {
@@ -146,6 +135,13 @@ describe("the check of a file", () => {
   it("does not call a later format damage", () => {
     create((database) => database.setRecord("owner", { format: 255 }));
     expect(answer()).toMatch(/^the database (?!is damaged).*255/);
+  });
+
+  it("refuses a store that was created in format 1, although its file has reached format 2", () => {
+    create((database) =>
+      database.setRecord("totals", { ...database.record<object>("totals"), pageBytes: undefined }),
+    );
+    expect(answer()).toMatch(/^the database has format 1.*dump/);
   });
 
   it("leaves no connection open, which would keep the write-ahead log", () => {

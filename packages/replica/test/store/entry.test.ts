@@ -5,18 +5,16 @@ import { stateWith } from "./test-state.ts";
 
 // A release that counted otherwise would refuse and evict other entries than the rest of its cluster.
 it.each([
-  { pageBytes: 1024, keyBytes: 10, valueBytes: 64, bytes: 176 },
-  { pageBytes: 1024, keyBytes: 218, valueBytes: 0, bytes: 680 },
-  { pageBytes: 1024, keyBytes: 219, valueBytes: 0, bytes: 1535 },
-  { pageBytes: 1024, keyBytes: 1238, valueBytes: 0, bytes: 2728 },
-  { pageBytes: 1024, keyBytes: 0, valueBytes: 957, bytes: 1072 },
-  { pageBytes: 1024, keyBytes: 0, valueBytes: 958, bytes: 1186 },
-  { pageBytes: 1024, keyBytes: 0, valueBytes: 1977, bytes: 2096 },
-  { pageBytes: 1024, keyBytes: 10, valueBytes: 1_000_000, bytes: 1_004_094 },
-  { pageBytes: 4096, keyBytes: 10, valueBytes: 64, bytes: 170 },
-  { pageBytes: 4096, keyBytes: 1000, valueBytes: 5000, bytes: 10924 },
-])("counts an entry as formats 1 and 2 do: %j", ({ pageBytes, keyBytes, valueBytes, bytes }) => {
-  expect(entryBytes(Buffer.alloc(keyBytes), Buffer.alloc(valueBytes), pageBytes)).toBe(bytes);
+  { keyBytes: 10, valueBytes: 64, bytes: 176 },
+  { keyBytes: 218, valueBytes: 0, bytes: 680 },
+  { keyBytes: 219, valueBytes: 0, bytes: 1535 },
+  { keyBytes: 1238, valueBytes: 0, bytes: 2728 },
+  { keyBytes: 0, valueBytes: 957, bytes: 1072 },
+  { keyBytes: 0, valueBytes: 958, bytes: 1186 },
+  { keyBytes: 0, valueBytes: 1977, bytes: 2096 },
+  { keyBytes: 10, valueBytes: 1_000_000, bytes: 1_004_094 },
+])("counts an entry as format 2 does: %j", ({ keyBytes, valueBytes, bytes }) => {
+  expect(entryBytes(Buffer.alloc(keyBytes), Buffer.alloc(valueBytes))).toBe(bytes);
 });
 
 it("refuses a row whose value has changed", () => {

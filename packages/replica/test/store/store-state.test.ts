@@ -251,26 +251,13 @@ it("follows the limit that a command has set", () => {
 });
 
 it.each([
-  [1, false, ["b", "a"]],
-  [2, false, ["a", "b"]],
-  [2, true, ["b", "a"]],
-])(
-  "moves the row of an overwritten key only in format 1 or in a cache: format %i, cache %s",
-  (format, isCache, order) => {
-    const { run, set, keysOf } = stateWith(NO_LIMIT, undefined, format);
-    run("m", ["open", [isCache]]);
-    for (const key of "aba") set("m", key);
-    expect(keysOf("m")).toEqual(order);
-  },
-);
-
-it("goes on counting by the pages of format 1 in a store that was created in it", () => {
-  const old = stateWith(NO_LIMIT, undefined, 1);
-  old.set("m", "a", "x".repeat(2100));
-  old.commit();
-  const { state, set } = stateWith(NO_LIMIT, old.database);
-  set("m", "b", "x".repeat(2100));
-  expect(state.tables.maps.get("m")!.bytes).toBe(2 * 4147);
+  { isCache: false, order: ["a", "b"] },
+  { isCache: true, order: ["b", "a"] },
+])("moves the row of an overwritten key only in a cache: %j", ({ isCache, order }) => {
+  const { run, set, keysOf } = stateWith();
+  run("m", ["open", [isCache]]);
+  for (const key of "aba") set("m", key);
+  expect(keysOf("m")).toEqual(order);
 });
 
 it("treats an expired key as absent before it is removed, and reports its expiry once", () => {
@@ -373,7 +360,7 @@ describe("at the limit", () => {
     const [first, second] = [stateWith(50 * SIZE), stateWith(50 * SIZE)];
     for (const name of ["m", "n"]) first.run(name, ["open", [true]]);
     for (let i = 0; i < 300; i++) {
-      if (i === 150) take(second.state, first.state.snapshot("last")).install();
+      if (i === 150) take(second.state, first.state.snapshot()).install();
       for (const { set } of i < 150 ? [first] : [first, second]) set(i % 3 ? "m" : "n", `${(i * i) % 211}`);
     }
     expect(second.rows()).toEqual(first.rows());

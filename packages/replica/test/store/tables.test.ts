@@ -1,6 +1,5 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { splitFields } from "../../src/protocol/fields.ts";
 import { DamageError } from "../../src/storage/database.ts";
 import { decodeKey, type Entry, entryBytes } from "../../src/store/entry.ts";
 import { SnapshotLostError, scanEntries } from "../../src/store/snapshot.ts";
@@ -115,27 +114,27 @@ describe("the check of the tables", () => {
 describe("a snapshot that arrives", () => {
   it("shows how much of it is there", () => {
     const { state, tables } = stateOf("");
-    take(state, [...stateOf("abc", LARGE).state.snapshot("last")].slice(0, 2));
+    take(state, [...stateOf("abc", LARGE).state.snapshot()].slice(0, 2));
     const size = sizeOf("a", LARGE);
     expect(tables.incoming).toMatchObject({ receivedBytes: size, expectedBytes: 3 * size });
   });
 
   it("can follow others whose tables are not deleted yet", () => {
     const { state, keysOf } = stateOf("");
-    for (const key of "abc") take(state, stateOf(key).state.snapshot("last")).install();
+    for (const key of "abc") take(state, stateOf(key).state.snapshot()).install();
     expect(keysOf("m")).toEqual(["c"]);
   });
 
   it("cannot be installed after another has begun", () => {
     const { state } = stateOf("");
-    const first = take(state, stateOf("a").state.snapshot("last"));
+    const first = take(state, stateOf("a").state.snapshot());
     state.openSnapshot();
     expect(first.install).toThrow("given up");
   });
 
   it("is deleted in one slice if it is small and was given up", () => {
     const { state, tables } = stateOf("");
-    take(state, stateOf("abc").state.snapshot("last"));
+    take(state, stateOf("abc").state.snapshot());
     tables.abandonSnapshot();
     const hasObsolete = ["rows", "table", "nothing"].map(() => {
       tables.deleteObsolete();
@@ -198,7 +197,7 @@ describe("a scan of one map", () => {
 describe("the chunks of a snapshot", () => {
   /** Begins a snapshot. `next` reads and summarizes a chunk. */
   function sending(state: StoreState) {
-    const chunks = state.snapshot("last")[Symbol.iterator]();
+    const chunks = state.snapshot()[Symbol.iterator]();
     chunks.next();
     const next = () => {
       const { head, removedIds, entries } = decodeChunk(chunks.next().value, false);
@@ -262,12 +261,6 @@ describe("the chunks of a snapshot", () => {
     for (let i = 0; i < 2100; i++) announce("remove");
     expect(next()).toMatchObject({ keys: "", isLast: false });
   });
-
-  it("are plain lists of entries for a member that reads only format 1", () => {
-    const [, chunk] = stateOf("a").state.snapshot("first");
-    const [json] = splitFields(Buffer.from(chunk!))!;
-    expect(JSON.parse(`${json}`)).toEqual([expect.objectContaining({ revision: 1 })]);
-  });
 });
 
 it("behaves like a Map for any keys and lengths of values, counts its bytes, and is the same when it is read again", () => {
@@ -308,7 +301,7 @@ describe("a snapshot that follows the writes", () => {
       for (let i = 0; i < 20; i++) set(i % 2 ? "m" : "cache", `${i >> 1}`, "x".repeat(30_000));
       const summaryOf = ({ tables }: StoreState) => JSON.stringify([tables.totals, [...tables.maps]]);
       const transfers = [0, 1].map(() => ({
-        source: state.snapshot("last")[Symbol.iterator](),
+        source: state.snapshot()[Symbol.iterator](),
         chunks: [] as Uint8Array[],
         expected: "",
       }));
@@ -342,7 +335,7 @@ describe("a snapshot that follows the writes", () => {
     let writes = 0;
     const write = () => set("m", `${writes++ % 20}`, "x".repeat(40_000));
     while (writes < 20) write();
-    for (const chunk of state.snapshot("last")) {
+    for (const chunk of state.snapshot()) {
       for (let i = 0; i < 5; i++) write();
       expect([writes < 150, chunk.length < 400_000]).toEqual([true, true]);
     }
@@ -350,28 +343,23 @@ describe("a snapshot that follows the writes", () => {
 
   it("ends with an error when its source takes a snapshot itself", () => {
     const { state } = stateWith();
-    const snapshot = state.snapshot("last")[Symbol.iterator]();
+    const snapshot = state.snapshot()[Symbol.iterator]();
     snapshot.next();
-    take(state, stateWith().state.snapshot("last")).install();
+    take(state, stateWith().state.snapshot()).install();
     expect(() => snapshot.next()).toThrow(SnapshotLostError);
   });
 });
 
 describe("a snapshot", () => {
-  it("has the state as it was when it began, and shows only when it is installed", () => {
+  it("has all rows and totals, and shows only when it is installed", () => {
     const { state, run, set, rows } = stateWith();
     run("cache", ["open", [true]]);
     run("", ["limit", [2 ** 29]]);
     for (let i = 2500; i > 0; i--) set("m", `key\n${i}`, `"${i}"`, i % 2 === 0 ? null : i);
     const [before, { bytes }] = [rows(), state.tables];
-    const snapshot = state.snapshot("first")[Symbol.iterator]();
-    const first = [snapshot.next().value, snapshot.next().value];
-    run("m", ["touch", ["key\n1", 9]]);
-    for (const key of ["key\n2", "key\n2", "key\n2500", "new"]) set("m", key, "later");
-    run("m", ["clear", ["key\n1", null]]);
     const copy = stateWith();
     copy.set("old", "key");
-    const taken = take(copy.state, [...first, ...{ [Symbol.iterator]: () => snapshot }]);
+    const taken = take(copy.state, state.snapshot());
     expect([copy.keysOf("old"), copy.keysOf("m")]).toEqual([["key"], []]);
     taken.install();
     copy.commit();
@@ -384,8 +372,8 @@ describe("a snapshot", () => {
   it("leaves the replaced state, and one that was interrupted, to be deleted in slices", () => {
     const [source, copy] = [stateWith(), stateWith()];
     for (const { set } of [source, copy]) for (let i = 0; i < 3; i++) set("m", `${i}`, "x".repeat(600_000));
-    take(copy.state, source.state.snapshot("first")).install();
-    take(copy.state, source.state.snapshot("first"));
+    take(copy.state, source.state.snapshot()).install();
+    take(copy.state, source.state.snapshot());
     copy.commit();
     const { tables } = stateWith(NO_LIMIT, copy.database).state;
     let steps = 0;
@@ -396,20 +384,12 @@ describe("a snapshot", () => {
   it("is refused if a chunk is missing", () => {
     const { state, set } = stateWith();
     for (const key of "abc") set("m", key, "x".repeat(100_000));
-    expect(take(stateWith().state, [...state.snapshot("first")].slice(0, -1)).install).toThrow(
-      "wrong checksum",
-    );
+    expect(take(stateWith().state, [...state.snapshot()].toSpliced(1, 1)).install).toThrow("wrong checksum");
   });
 
-  it("ends when too much has changed ahead of it, or at an entry that is damaged", () => {
-    const { state, database, set } = stateWith();
-    const fill = () => Array.from({ length: 9 }, (_, i) => set("m", `${i}`, "x".repeat(4_000_000)));
-    fill();
-    const snapshot = state.snapshot("first")[Symbol.iterator]();
-    snapshot.next();
-    fill();
-    expect(() => snapshot.next()).toThrow(SnapshotLostError);
-    database.write("UPDATE entries SET revision = 0 WHERE revision = 10");
-    expect(() => [...state.snapshot("first")]).toThrow("has a wrong checksum");
+  it("ends at an entry that is damaged", () => {
+    const { state, database } = stateOf("a");
+    database.write("UPDATE entries SET revision = 0");
+    expect(() => [...state.snapshot()]).toThrow("has a wrong checksum");
   });
 });

@@ -1,4 +1,5 @@
 import { joinFields } from "../../src/protocol/fields.ts";
+import { STORE_FORMATS } from "../../src/protocol/store-format.ts";
 import { Database, PAGE_BYTES } from "../../src/storage/database.ts";
 import { openSqlite } from "../../src/storage/sqlite.ts";
 import { decodeKey, encodeKey, entryBytes } from "../../src/store/entry.ts";
@@ -9,14 +10,14 @@ export const NO_LIMIT = 2 ** 30;
 export const sizeOf = (key: string, value: string) => entryBytes(encodeKey(key), Buffer.from(value));
 
 /** A state in memory, with short ways to apply commands to it. */
-export function stateWith(limitBytes = NO_LIMIT, database = new Database(openSqlite(null)), format = 2) {
+export function stateWith(limitBytes = NO_LIMIT, database = new Database(openSqlite(null))) {
   database.connection.exec(`PRAGMA store.page_size = ${PAGE_BYTES}`);
   const changes: string[] = [];
   const state = new StoreState(database, (change) =>
     changes.push(change === null ? "snapshot" : `${change.type} ${decodeKey(change.key)}`),
   );
   const apply = (head: CommandHead, values: string[] = [], timeMs = 0) =>
-    state.apply(joinFields([JSON.stringify(head), ...values]), timeMs, limitBytes, format);
+    state.apply(joinFields([JSON.stringify(head), ...values]), timeMs, limitBytes, STORE_FORMATS.newest);
   const run = (name: string, operation: Operation, timeMs = 0) => apply([name, operation], [], timeMs);
   const set = (name: string, key: string, value = "v", ttlMs: number | null = null) =>
     apply([name, ["set", [key, ttlMs]]], [value]);

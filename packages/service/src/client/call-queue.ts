@@ -1,7 +1,14 @@
-import { FORMATS, whenAborted } from "@corosync/codec/internal";
+import { whenAborted } from "@corosync/codec/internal";
 import { type ClientConnection, CsError } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
-import { decodeText, encodeText, REPLY_CODES, REQUEST, type ThrownError } from "../defined/protocol.ts";
+import {
+  decodeText,
+  encodeText,
+  REPLY_CODES,
+  REQUEST,
+  SERVICE_FORMATS,
+  type ThrownError,
+} from "../defined/protocol.ts";
 import { deserialize } from "../defined/state-slices.ts";
 import {
   requestHeader,
@@ -240,7 +247,7 @@ export function encodeCall(id: number, text: string, operation: string): Uint8Ar
   const request = encodeText(requestHeader.size, text)?.subarray();
   if (request === undefined) throw new TooLargeError(operation, "The argument must be smaller than 1 MiB.");
   writeRequestHeader(request, id);
-  return stampRequest(request, FORMATS);
+  return stampRequest(request, SERVICE_FORMATS);
 }
 
 function textOf(response: Uint8Array): string {

@@ -1,12 +1,11 @@
 import { invariantViolated } from "@corosync/codec";
-import { FORMATS } from "@corosync/codec/internal";
 import { NODE_PREFIX } from "@corosync/icmap/internal";
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost, SyncCallbacks } from "../engine.ts";
 import type { ServiceOutline } from "./definition.ts";
 import { MESSAGE } from "./messages.ts";
 import { FORCE_PREFIX } from "./plan.ts";
-import { REQUEST } from "./protocol.ts";
+import { REQUEST, SERVICE_FORMATS } from "./protocol.ts";
 import { ServiceMember } from "./service-member.ts";
 import type { Runner } from "./tasks.ts";
 
@@ -22,7 +21,7 @@ export class DefinedEngine implements ServiceEngine {
   readonly subsystem: string;
   readonly unloadPriority = 0;
   readonly needsGrowingRingSequence: boolean;
-  readonly formats = FORMATS;
+  readonly formats = SERVICE_FORMATS;
   readonly requests: readonly RequestHandler[] = Object.values(REQUEST).map((id) => ({
     flowControl: id === REQUEST.command,
     handle: (connection, request) => this.#member.request(connection, id, request),

@@ -1,4 +1,3 @@
-import { FORMATS } from "@corosync/codec/internal";
 import { describe, expect, it } from "vitest";
 import { idleHost } from "../../test/idle-host.ts";
 import { LocalReplica } from "./local-replica.ts";
@@ -10,8 +9,10 @@ const ignore = () => undefined;
 const voters = [{ nodeId: 1, votes: 1 }];
 const epoch = { sequence: 4, round: 1, id: "epoch" };
 const release = { version: 1, operations: ["add"] };
-const record = { format: FORMATS.oldest, epoch, release, voterLists: [voters] };
-const copyOf = (baseId: string) => ({ epoch, release, applied: 0, baseId, interruption: null }) as Copy;
+const members = [1];
+const record = { format: 3, epoch, release, members, voterLists: [voters] };
+const copyOf = (baseId: string) =>
+  ({ epoch, release, members, applied: 0, baseId, interruption: null }) as Copy;
 
 function setUp(recordText?: string) {
   const { node, host } = idleHost();
@@ -35,12 +36,12 @@ describe("the record", () => {
     expect(setUp(JSON.stringify(record)).replica.record).toEqual(record);
   });
 
-  it.each([undefined, "{", '{"format":1}'])("%s counts as none", (text) => {
+  it.each([undefined, "{", '{"format":3}'])("%s counts as none", (text) => {
     expect(setUp(text).replica.record).toBeNull();
   });
 
-  it("of a newer release is refused", () => {
-    expect(() => setUp(JSON.stringify({ ...record, format: 99 }))).toThrow("has format 99");
+  it("of a newer release is refused, whatever fields it has", () => {
+    expect(() => setUp('{"format":99}')).toThrow("has format 99");
   });
 
   it("has the epoch of the accepted copy, and only nodelists with all ids", () => {

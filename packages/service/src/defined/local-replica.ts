@@ -1,5 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
-import { abortable, FORMATS, unreadableFormat } from "@corosync/codec/internal";
+import { abortable, unreadableFormat } from "@corosync/codec/internal";
 import * as v from "valibot";
 import type { ServiceHost } from "../engine.ts";
 import {
@@ -11,6 +11,7 @@ import {
   type Voters,
 } from "./messages.ts";
 import { stateIdOf } from "./plan.ts";
+import { SERVICE_FORMATS } from "./protocol.ts";
 import type { Runner, Task, TaskResult } from "./tasks.ts";
 import { namesAllNodes } from "./voters.ts";
 
@@ -18,6 +19,8 @@ import { namesAllNodes } from "./voters.ts";
 const BACKLOG_BYTES = 16 * 1024 * 1024;
 /** What each task counts towards the backlog, besides its text. */
 const TASK_BYTES = 512;
+const START_ANEW =
+  "its state cannot be converted. Read the data that you need with the release that wrote it. Then stop all nodes, and move the service's files service_NAME_* to a safe place; it starts again with its initial state";
 
 /** What has become of the saved copy since the node started. */
 type SavedUse =
@@ -160,7 +163,7 @@ export class LocalReplica {
     const { epoch, release, members } = copy;
     if (copy !== this.copy) invariantViolated(`the epoch ${epoch.id} is recorded without its state`);
     this.record = {
-      format: FORMATS.oldest,
+      format: SERVICE_FORMATS.oldest,
       epoch,
       release,
       members,
@@ -189,9 +192,10 @@ export class LocalReplica {
 
 /** Returns null for a damaged record. That is safe, because the node is then treated like one that has lost its disk. */
 function parseRecord(text: string | null): EpochRecord | null {
-  const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), recordSchema), text);
-  if (!parsed.success) return null;
-  const unreadable = unreadableFormat(parsed.output.format);
+  // The record of another format need not fit the schema, and must not pass for a damaged one.
+  const stamped = v.safeParse(v.pipe(v.string(), v.parseJson(), v.looseObject({ format: v.number() })), text);
+  if (!stamped.success) return null;
+  const unreadable = unreadableFormat(stamped.output.format, SERVICE_FORMATS, START_ANEW);
   if (unreadable !== null) throw new Error(`its file in the state directory ${unreadable}`);
-  return parsed.output;
+  return v.is(recordSchema, stamped.output) ? stamped.output : null;
 }

@@ -29,6 +29,6 @@ export function judgeLostCopies(members: readonly Witness[]): { isLoss: boolean;
 
 function lostCopiesOf({ nodeId, copy, record }: Witness): LostCopies {
   if (copy !== null) return copy.lostCopies;
-  if (record?.members === undefined) return [];
+  if (record === null) return [];
   return [{ epochId: record.epoch.id, otherNodeIds: record.members.filter((other) => other !== nodeId) }];
 }

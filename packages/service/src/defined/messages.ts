@@ -27,8 +27,8 @@ export const recordSchema = v.object({
   release,
   /** The next round needs a majority of each. There are several only while a change of the nodelist takes effect. */
   voterLists: v.array(voters),
-  /** The nodes of that round. A record of an earlier release lacks them. */
-  members: v.optional(v.array(u32)),
+  /** The nodes of that round. */
+  members: v.array(u32),
   /** Set if the file was copied, as from a backup. The node may then have served in later epochs. */
   isCopied: v.optional(v.literal(true)),
 });
@@ -84,7 +84,7 @@ const announcement = v.object({
   record: v.nullable(recordSchema),
   saved: v.optional(savedHeaderSchema),
   /** Its own, and what it has heard in withdrawals. */
-  finalProgress: v.optional(v.array(progress)),
+  finalProgress: v.array(progress),
   /** The agreed time by this node's clock, or its time of day if it has no copy. */
   nowMs: count,
   timeOfDayMs: count,

@@ -12,7 +12,8 @@ const historyOf = (...rounds: [sequence: number, commands: number][]) =>
   rounds.map(([sequence, commands]) => ({ epochId: epochOf(sequence).id, commands, nodeIds: [1, 2, 3] }));
 
 const recordOf = (fields: Partial<EpochRecord> = {}): EpochRecord => ({
-  format: 1,
+  format: 3,
+  members: [1, 2, 3],
   epoch: epochOf(4),
   release: releaseOf(1),
   voterLists: [votersOf(1, 2, 3)],
@@ -42,6 +43,7 @@ function member(nodeId: number, copy: Partial<Copy> | null = {}, fields: Partial
     release: releaseOf(1),
     copy: copy && { ...defaults, ...copy },
     record: recordOf({ epoch }),
+    finalProgress: [],
     nowMs: 0,
     timeOfDayMs: 0,
     hasCallers: false,

@@ -353,7 +353,7 @@ function uncomparedMembers(
 ): number[] {
   if (interruption === null) return [];
   const behind = announced
-    .flatMap(({ finalProgress = [] }) => finalProgress)
+    .flatMap(({ finalProgress }) => finalProgress)
     .filter(({ epochId, completed }) => epochId === epoch.id && completed < interruption.at);
   const compared = idsOf([...announced.filter(({ copy }) => copy?.epoch.id === epoch.id), ...behind]);
   return members.filter((nodeId) => !compared.includes(nodeId));

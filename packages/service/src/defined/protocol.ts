@@ -1,6 +1,9 @@
 /** Between a client and a service that `defineService` made. docs/protocol/defined-services.md describes it. */
 import { ByteSpan } from "@corosync/codec";
 
+/** Of the requests, the messages between nodes, the record and the saved copy. */
+export const SERVICE_FORMATS = { oldest: 3, newest: 3 } as const;
+
 export const REQUEST = { command: 0, query: 1, subscribe: 2, wait: 3 } as const;
 
 /** The error code of each kind of reply. Unless it says otherwise, the reply's text is a reason for the caller. */

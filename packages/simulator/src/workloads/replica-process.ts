@@ -46,9 +46,9 @@ class OrderedState implements Application {
     return this.store.apply(command!, timeMs, limitBytes, format);
   }
 
-  *snapshot(moment: Parameters<Application["snapshot"]>[0]): Generator<Uint8Array, void, undefined> {
+  *snapshot(): Generator<Uint8Array, void, undefined> {
     const order = Buffer.from(JSON.stringify(this.order));
-    yield* this.store.snapshot(moment);
+    yield* this.store.snapshot();
     yield order;
   }
 
