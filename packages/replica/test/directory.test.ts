@@ -204,7 +204,7 @@ it.each([
   });
   syncBuiltinESMExports();
   expect([
-    directory.isOutOfRoom({ code: "SQLITE_IOERR_WRITE" }),
+    directory.probeForFullDisk({ code: "SQLITE_IOERR_WRITE" }),
     fs.existsSync(join(path, ".probe")),
   ]).toEqual([isFull, false]);
   await directory.close();
@@ -224,7 +224,7 @@ it("reserves the room for a checkpoint, and releases it when the checkpoint find
       throw Object.assign(new Error("full"), { code: "SQLITE_FULL" });
     return get(sql);
   });
-  expect([directory.hasRoom(), directory.measure().walBytes]).toEqual([true, 0]);
+  expect([directory.reclaimRoom(), directory.measure().walBytes]).toEqual([true, 0]);
   const spareBytes = securedBytes - statSync(file).size;
   expect([spareBytes >= 0, spareBytes < 65_536]).toEqual([true, true]);
   await directory.close();
@@ -374,7 +374,7 @@ describe("the room on the volume", () => {
   it("is unlimited on a file system that reports no size", async () => {
     const { directory } = await openForTest();
     setVolume({ freeKib: 0, volumeKib: 0 });
-    expect(directory.hasRoom()).toBe(true);
+    expect(directory.reclaimRoom()).toBe(true);
   });
 
   it.each([
@@ -385,19 +385,19 @@ describe("the room on the volume", () => {
     startReader();
     addFiller(directory);
     setVolume({ freeKib });
-    expect(directory.hasRoom()).toBe(hasRoom);
+    expect(directory.reclaimRoom()).toBe(hasRoom);
   });
 
   it("is lacking while a checkpoint finds none", async () => {
     const { directory } = await openForTest();
     vi.spyOn(directory.connection, "get").mockImplementation(failWith("SQLITE_FULL"));
-    expect(directory.hasRoom()).toBe(false);
+    expect(directory.reclaimRoom()).toBe(false);
   });
 
   it("is not blamed for a checkpoint that a failing disk refuses", async () => {
     const { directory } = await openForTest();
     vi.spyOn(directory.connection, "get").mockImplementationOnce(failWith("SQLITE_IOERR_WRITE"));
-    expect(() => directory.hasRoom()).toThrow("SQLITE_IOERR_WRITE");
+    expect(() => directory.reclaimRoom()).toThrow("SQLITE_IOERR_WRITE");
   });
 
   it("is lacking when the largest file has reached the limit on the size of files", async () => {
@@ -407,7 +407,7 @@ describe("the room on the volume", () => {
       if (bytes! > sizeOf("store.db-wal")) throw errorWith("EFBIG");
     });
     syncBuiltinESMExports();
-    expect(directory.isOutOfRoom(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
+    expect(directory.probeForFullDisk(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
   });
 
   it("is lacking when a quota leaves less than a block", async () => {
@@ -416,14 +416,14 @@ describe("the room on the volume", () => {
       if ((bytes as Buffer).length >= 4096) throw errorWith("ENOSPC");
     });
     syncBuiltinESMExports();
-    expect(directory.isOutOfRoom(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
+    expect(directory.probeForFullDisk(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
   });
 
   it("is lacking when not even an empty file can be created", async () => {
     const { directory } = await openForTest();
     vi.spyOn(fs, "writeFileSync").mockImplementation(failWith("ENOSPC"));
     syncBuiltinESMExports();
-    expect(directory.isOutOfRoom(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
+    expect(directory.probeForFullDisk(errorWith("SQLITE_IOERR_WRITE"))).toBe(true);
   });
 });
 

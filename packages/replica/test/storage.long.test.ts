@@ -193,7 +193,7 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   const { id } = three.replicated;
   const changes = three.changes();
   const { connection } = (starting.mock.contexts[0] as Store).directory;
-  const hasRoom = vi.spyOn(StoreDirectory.prototype, "hasRoom").mockReturnValue(false);
+  const reclaimRoom = vi.spyOn(StoreDirectory.prototype, "reclaimRoom").mockReturnValue(false);
   connection.exec("PRAGMA store.max_page_count = 1");
   const keys = Array.from({ length: 500 }, (_, i) => `key ${i}`);
   await Promise.all(keys.map((key, i) => one.set(key, i)));
@@ -207,7 +207,7 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   const [writing, reading] = [one.set("after", 1), three.read("key 499")];
   await waitFor(() => expect(one.replicated.writable).toBe(false));
   connection.exec("PRAGMA store.max_page_count = 1000000");
-  hasRoom.mockRestore();
+  reclaimRoom.mockRestore();
   expect([await reading, await writing, three.replicated.id]).toEqual([499, 502, id]);
   const seen: string[] = [];
   for await (const { key } of changes) if (seen.push(key) === 501) break;

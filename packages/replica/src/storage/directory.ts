@@ -173,7 +173,7 @@ export class StoreDirectory implements Directory {
     try {
       return this.#emptyWal(mode);
     } catch (error) {
-      if (!this.isOutOfRoom(error)) throw error;
+      if (!this.probeForFullDisk(error)) throw error;
       this.#releaseReserve();
       return this.#emptyWal(mode);
     } finally {
@@ -181,13 +181,13 @@ export class StoreDirectory implements Directory {
     }
   }
 
-  /** Whether there is some room, after the write-ahead log has been emptied if that is possible. */
-  hasRoom(): boolean {
+  /** Empties the write-ahead log if that is possible. Returns whether there is some room afterwards. */
+  reclaimRoom(): boolean {
     try {
       const isEmpty = this.checkpoint("TRUNCATE", 0);
       return (isEmpty ? this.measure().roomBytes : this.measure().freeBytes) >= LEAST_ROOM_BYTES;
     } catch (error) {
-      if (this.isOutOfRoom(error)) return false;
+      if (this.probeForFullDisk(error)) return false;
       throw error;
     }
   }
@@ -196,7 +196,7 @@ export class StoreDirectory implements Directory {
    * Whether an error means that there is no room. SQLite has one code for an exceeded quota, a limit on the size of files
    * and a failing disk, so for that code a write of our own has to show the reason.
    */
-  isOutOfRoom(error: unknown): boolean {
+  probeForFullDisk(error: unknown): boolean {
     if (!["SQLITE_IOERR_WRITE", "SQLITE_IOERR_SHMSIZE"].includes(codeOf(error))) return saysNoRoom(error);
     const probe = join(this.path, ".probe");
     try {

@@ -147,7 +147,7 @@ export class StoreState implements Application {
     this.#limitBytes = this.tables.totals.limitBytes ?? limitBytes;
     this.#createsCache = isCache;
     const holder = lock && lockHolder(...lock);
-    const lastToken = holder && this.#live(LOCKS_MAP, holder.key);
+    const lastToken = holder && this.#getOrExpire(LOCKS_MAP, holder.key);
     if (holder !== undefined && this.#hasLost(holder, lastToken)) return "lockLost";
     const allowedBytes = Math.max(this.tables.bytes, this.#limitBytes);
     const result = this.#run(name, operation, values);
@@ -195,7 +195,7 @@ export class StoreState implements Application {
         return true;
       case "set": {
         const key = encodeKey(args[0]);
-        const was = this.#live(name, key);
+        const was = this.#getOrExpire(name, key);
         if (!this.#fits(name, entryBytes(key, values[0]!), [was])) return "full";
         return this.#set(name, key, values[0]!, args[1], was);
       }
@@ -203,7 +203,7 @@ export class StoreState implements Application {
         return this.#delete(name, args[0]);
       case "increment": {
         const [key, by, ttl] = [encodeKey(args[0]), args[1], args[2]];
-        const was = this.#live(name, key);
+        const was = this.#getOrExpire(name, key);
         const number = was === undefined ? 0 : parseNumber(was.value);
         if (number === null) return "notNumber";
         const sum = Buffer.from(VALUES.stringify(number + by));
@@ -212,7 +212,7 @@ export class StoreState implements Application {
         return number + by;
       }
       case "touch": {
-        const was = this.#live(name, encodeKey(args[0]));
+        const was = this.#getOrExpire(name, encodeKey(args[0]));
         if (was === undefined) return false;
         const { key, value, revision, expiresAtMs: wasExpiringMs } = was;
         this.#put(map!, { ...was, expiresAtMs: this.#expiryOf(args[1], was) }, was);
@@ -249,18 +249,19 @@ export class StoreState implements Application {
     [expected, deleted, keys, ttl]: v.InferOutput<typeof ARGUMENTS.update>,
     values: Buffer[],
   ) {
-    const live = (key: string) => this.#live(name, encodeKey(key));
+    const getOrExpire = (key: string) => this.#getOrExpire(name, encodeKey(key));
     let at = 0;
     for (const [key, revision] of expected) {
-      const entry = live(key);
+      const entry = getOrExpire(key);
       if (revision === null ? !entry?.value.equals(values[at++]!) : revision !== (entry?.revision ?? 0))
         return false;
     }
     const added = keys.reduce((bytes, key, i) => bytes + entryBytes(encodeKey(key), values[at + i]!), 0);
-    if (keys.length > 0 && !this.#fits(name, added, mapLazily(new Set([...keys, ...deleted]), live)))
-      return "full";
+    // These are read, and thus expired, only near the limit.
+    const replaced = mapLazily(new Set([...keys, ...deleted]), getOrExpire);
+    if (keys.length > 0 && !this.#fits(name, added, replaced)) return "full";
     for (const key of deleted) this.#delete(name, key);
-    for (const key of keys) this.#set(name, encodeKey(key), values[at++]!, ttl, live(key));
+    for (const key of keys) this.#set(name, encodeKey(key), values[at++]!, ttl, getOrExpire(key));
     return true;
   }
 
@@ -282,7 +283,7 @@ export class StoreState implements Application {
   }
 
   /** Returns the entry of a key. One that has expired is removed instead. */
-  #live(name: string, key: Buffer): Entry | undefined {
+  #getOrExpire(name: string, key: Buffer): Entry | undefined {
     const map = this.tables.maps.get(name);
     const entry = map && this.tables.entry(map, key);
     if (entry === undefined || !hasExpired(entry, this.#nowMs)) return entry;
@@ -339,7 +340,7 @@ export class StoreState implements Application {
   }
 
   #delete(name: string, key: string): boolean {
-    const entry = this.#live(name, encodeKey(key));
+    const entry = this.#getOrExpire(name, encodeKey(key));
     return entry !== undefined && this.#remove(this.tables.maps.get(name)!, entry, "delete");
   }
 

@@ -473,7 +473,8 @@ export class Store {
    */
   async #restartAfter(error: unknown): Promise<void> {
     const old = this.#member;
-    if (old.storage === null || !this.directory.isOutOfRoom((error as Error).cause ?? error)) throw error;
+    if (old.storage === null || !this.directory.probeForFullDisk((error as Error).cause ?? error))
+      throw error;
     old.transport.close();
     this.group.leave();
     this.#database.rollBack();
@@ -496,7 +497,7 @@ export class Store {
   }
 
   #rejoin(): void {
-    if (!this.directory.hasRoom()) return void this.#timers.rejoin.start(RETRY_MS);
+    if (!this.directory.reclaimRoom()) return void this.#timers.rejoin.start(RETRY_MS);
     this.#retry.joinedMs = this.clock.monotonicMs();
     this.#enter("running");
     this.#measure();

@@ -200,7 +200,7 @@ describe("a full disk", () => {
     const { group, map, set } = await alone();
     const { directory } = group.store();
     const reserve = vi.spyOn(directory, "reserveForCheckpoint");
-    vi.spyOn(directory, "hasRoom").mockReturnValueOnce(false);
+    vi.spyOn(directory, "reclaimRoom").mockReturnValueOnce(false);
     const pausesMs: number[] = [];
     for (let i = 0; i < 3; i++) {
       reserve.mockImplementationOnce(failWith("ENOSPC"));

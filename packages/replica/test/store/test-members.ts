@@ -94,8 +94,8 @@ export class TestMember implements StoreListener {
       reserveForCheckpoint: () => undefined,
       checkpoint: () => false,
       unlink: () => undefined,
-      hasRoom: () => this.volume.roomBytes > 0,
-      isOutOfRoom: (error: unknown) => codeOf(error) === "ENOSPC",
+      reclaimRoom: () => this.volume.roomBytes > 0,
+      probeForFullDisk: (error: unknown) => codeOf(error) === "ENOSPC",
       close: async () => disk.killProgram(),
     };
     const others = () => ring.joined.filter((member) => member !== this);

@@ -20,12 +20,12 @@ function setUp() {
       ) ?? ["result"];
       return `${kind} ${decodeText(span.subarray(responseHeader.size)).split(" ").at(-1)}`;
     });
-  return { calls, client: calls.clientOf(connection), room, responses };
+  return { calls, client: calls.ensureClient(connection), room, responses };
 }
 
 it("a connection is one client, which has sent nothing at first", () => {
   const { calls, client } = setUp();
-  expect(calls.clientOf(client.connection)).toBe(client);
+  expect(calls.ensureClient(client.connection)).toBe(client);
   expect(client).toMatchObject({ isDeferred: false, hasSentCommands: false });
 });
 

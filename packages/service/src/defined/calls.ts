@@ -70,7 +70,7 @@ export class Calls {
     return this.#count >= MAX_CALLS || this.#bytes >= MAX_CALL_BYTES || this.#queries >= MAX_QUERIES;
   }
 
-  clientOf(connection: ServerConnection): Client {
+  ensureClient(connection: ServerConnection): Client {
     let client = this.clients.get(connection);
     if (client === undefined) {
       client = {

@@ -501,7 +501,7 @@ export class ServiceMember {
   request(connection: ServerConnection, id: number, request: ByteSpan): RequestOutcome {
     const { calls } = this.#parts;
     if (request.length > MAX_BYTES) throw new RangeError(`a request of ${request.length} bytes is too long`);
-    const client = calls.clientOf(connection);
+    const client = calls.ensureClient(connection);
     if (calls.isFull || client.wait !== null) return "later";
     const phase = this.#phase;
     const availability = this.#availability();
@@ -530,7 +530,7 @@ export class ServiceMember {
 
   connectionClosed(connection: ServerConnection): void {
     const { calls } = this.#parts;
-    const client = calls.clientOf(connection);
+    const client = calls.ensureClient(connection);
     calls.remove(client);
     this.#parts.subscribers.remove(connection);
     if (client.hasSentCommands && this.#phase.name === "serving") this.#phase.serving.clientLeft(client);

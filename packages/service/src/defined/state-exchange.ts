@@ -79,12 +79,12 @@ export class StateExchange {
         this.#receiveFailure(message.reason);
         break;
       case "accepted": {
-        const isLast = this.#completesSet(this.#accepted, nodeId);
+        const isLast = this.#addHeard(this.#accepted, nodeId);
         if (isLast && this.#copy !== null) this.#record(this.#copy);
         break;
       }
       case "recorded": {
-        const isLast = this.#completesSet(this.#recorded, nodeId);
+        const isLast = this.#addHeard(this.#recorded, nodeId);
         if (isLast && this.#copy !== null) this.#complete(this.#copy, isSafe);
         break;
       }
@@ -100,7 +100,7 @@ export class StateExchange {
   }
 
   /** Adds a member to those that have been heard. Returns true if it was the last one missing. */
-  #completesSet(heard: Set<number>, nodeId: number): boolean {
+  #addHeard(heard: Set<number>, nodeId: number): boolean {
     if (heard.has(nodeId)) return false;
     heard.add(nodeId);
     return heard.size === this.round.members.size;

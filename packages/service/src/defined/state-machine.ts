@@ -71,7 +71,7 @@ export class StateMachine {
           return this.#writer.next().value ?? LAST_PIECE;
         });
       case "read":
-        this.#readerOf(task.source).read(task.piece);
+        this.#ensureReader(task.source).read(task.piece);
         return null;
       case "prepare":
         return orFailure(() => this.#prepare(task));
@@ -249,7 +249,7 @@ export class StateMachine {
     };
   }
 
-  #readerOf(source: number): PieceReader {
+  #ensureReader(source: number): PieceReader {
     const reader = this.#readers.get(source) ?? new PieceReader();
     this.#readers.set(source, reader);
     return reader;
@@ -258,7 +258,7 @@ export class StateMachine {
   #prepare({ parts, version, view, startMs }: Prepare): TaskResult<Prepare> {
     this.#enter(view);
     const [first, ...others] = parts.map(({ source, members }) => ({
-      snapshot: source === null ? this.snapshot : this.#readerOf(source).finish(),
+      snapshot: source === null ? this.snapshot : this.#ensureReader(source).finish(),
       members,
     }));
     if (first === undefined) return invariantViolated("a state is prepared from no parts");

@@ -14,7 +14,7 @@ const script = new Script("work()");
 const context = createContext({});
 
 /** Returns false if `work` was interrupted. It then stops wherever it is, without running `catch` or `finally`. */
-function finishesWithin(timeoutMs: number, work: () => void): boolean {
+function runWithTimeout(timeoutMs: number, work: () => void): boolean {
   let hasReturned = false;
   context["work"] = () => {
     work();
@@ -110,7 +110,7 @@ export class GuardedMachine {
 
   #guard(timeoutMs: number, work: () => void): boolean {
     this.#isGuarded = true;
-    const hasReturned = finishesWithin(timeoutMs, work);
+    const hasReturned = runWithTimeout(timeoutMs, work);
     this.#isGuarded = false;
     if (!hasReturned) repairTimers(this.#machine.snapshot.timers);
     return hasReturned;
