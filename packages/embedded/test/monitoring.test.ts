@@ -1,43 +1,31 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
-import type { Cluster, Health } from "@corosync/client";
+import type { Health } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { replicatedMap } from "@corosync/replica";
-import { createMemoryNetwork, type OpenTransport } from "@corosync/totem";
+import type { OpenTransport } from "@corosync/totem";
 import { type OpenMetricsContentType, openMetricsContentType, Registry } from "prom-client";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
+import { memoryRing } from "./memory-ring.ts";
 
-const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
 const READY = { live: true, ready: true, reasons: [], services: [] };
 const patiently = { timeoutMs: 20_000 };
-let ringIdDirectory: string;
-let network: ReturnType<typeof createMemoryNetwork>;
+let ring: ReturnType<typeof memoryRing>;
 /** Makes node 2 stop sending to these nodes. */
 let block: (nodeIds: number[]) => void;
-const clusters: Cluster[] = [];
 
 beforeEach(() => {
-  ringIdDirectory = mkdtempSync(join(tmpdir(), "embedded-"));
-  network = createMemoryNetwork();
+  ring = memoryRing(2);
 });
-afterEach(async () => {
-  vi.restoreAllMocks();
-  await Promise.all(clusters.splice(0).map((cluster) => cluster.close()));
-  rmSync(ringIdDirectory, { recursive: true });
-});
+afterEach(() => vi.restoreAllMocks());
 
 async function open(nodeId: number) {
   const transport: OpenTransport = async (input) => {
-    const opened = await network.transport(input);
+    const opened = await ring.options.transport(input);
     if (nodeId === 2) block = (nodeIds) => opened.block(nodeIds);
     return opened;
   };
   const settings = { tokenTimeoutMs: 5000, tokenRetransmitMs: 50, holdMs: 30 };
-  const cluster = await openCluster({ nodeId, members, transport, ringIdDirectory, settings });
-  clusters.push(cluster);
-  return cluster;
+  return await ring.open(nodeId, { transport, settings });
 }
 
 async function openBoth() {

@@ -1,39 +1,20 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Cluster } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
-import { createMemoryNetwork, type OpenTransport, type TotemSettings } from "@corosync/totem";
+import type { OpenTransport } from "@corosync/totem";
 import { pino } from "pino";
-import { afterEach, beforeEach, expect, it, onTestFinished } from "vitest";
+import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { openCluster } from "../src/index.ts";
+import { memoryRing } from "./memory-ring.ts";
 
 const PINO_LEVELS = { debug: 20, info: 30 };
 
-const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [`127.0.0.${nodeId}`] }));
-let ringIdDirectory: string;
-let network: ReturnType<typeof createMemoryNetwork>;
-const clusters: Cluster[] = [];
-
+let ring: ReturnType<typeof memoryRing>;
 beforeEach(() => {
-  ringIdDirectory = mkdtempSync(join(tmpdir(), "embedded-"));
-  network = createMemoryNetwork();
+  ring = memoryRing(2);
 });
-afterEach(async () => {
-  for (const cluster of clusters.splice(0)) await cluster.close();
-  rmSync(ringIdDirectory, { recursive: true });
-});
-
-async function open(nodeId: number, settings: TotemSettings = {}): Promise<Cluster> {
-  const { transport } = network;
-  const cluster = await openCluster({ nodeId, members, transport, ringIdDirectory, settings });
-  clusters.push(cluster);
-  return cluster;
-}
 
 it("delivers a group's messages from one program to another", async () => {
-  const [one, two] = await Promise.all([open(1), open(2)]);
+  const [one, two] = await Promise.all([ring.open(1), ring.open(2)]);
   await waitFor(() => two.quorum.isQuorate());
   const group = await one.cpg.join("greetings");
   const sender = await two.cpg.join("greetings");
@@ -47,7 +28,7 @@ it("delivers a group's messages from one program to another", async () => {
 });
 
 it("loses quorum when one of two programs closes", async () => {
-  const [one, two] = await Promise.all([open(1), open(2)]);
+  const [one, two] = await Promise.all([ring.open(1), ring.open(2)]);
   await waitFor(() => one.quorum.isQuorate());
   expect(one.connected).toBe(true);
   const quorum = await one.quorum.track();
@@ -76,7 +57,7 @@ it("excludes an unresponsive node after the default failure timeout", async () =
     logger: pino({}, { write: (line) => log.push(line) }),
   });
   clusters.push(one);
-  await open(2);
+  await ring.open(2);
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
   // biome-ignore lint/plugin: the nodes exchange their failure timeouts, which nothing outside the ring shows
   await sleep(100);
@@ -116,7 +97,7 @@ it("logs to a child of the pino logger for each subsystem", async () => {
 });
 
 it("stops the node, but not the program, when another node kills it", async () => {
-  const [one, two] = await Promise.all([open(1), open(2)]);
+  const [one, two] = await Promise.all([ring.open(1), ring.open(2)]);
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
   const group = await two.cpg.join("greetings");
   const warnings: string[] = [];
@@ -130,7 +111,7 @@ it("stops the node, but not the program, when another node kills it", async () =
 });
 
 it("refuses a reload, because there is no file", async () => {
-  const { cfg } = await open(1);
+  const { cfg } = await ring.open(1);
   await expect(cfg.reload()).rejects.toMatchObject({ code: "CS_ERR_NOT_SUPPORTED" });
 });
 

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
 import type { MemberState } from "@corosync/replica/internal/link";
 import { CsError, requestHeader, responseHeader } from "@corosync/service";
-import { TestNode } from "@corosync/service/testing";
+import { TestClient, TestNode } from "@corosync/service/testing";
 import { describe, expect, it, vi } from "vitest";
 import { parsePeer } from "../src/peer-list.ts";
 import { PEER_STATUS_ID, PEERS_REQUEST_ID, type PeersRequest, writeJson } from "../src/peer-messages.ts";
@@ -60,9 +60,10 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
     const status = { ring: sequence, name: namesOf(from)[0], option: namesOf(option), term: null, ...fields };
     node.receive(idsOf(from)[0]!, PEER_STATUS_ID, writeJson(status, requestHeader.size));
   };
-  let response: Buffer | undefined;
+  let client = new TestClient(service);
   /** The answer to the last request. */
   const answer = () => {
+    const response = client.responses[0] && Buffer.from(client.responses[0].copy());
     if (response === undefined) return "pending";
     if (response.length > responseHeader.size) return JSON.parse(`${response.subarray(responseHeader.size)}`);
     const { error } = responseHeader.decode(response);
@@ -98,13 +99,9 @@ function instance(option = "abc", state: Partial<MemberState> = {}) {
       store.changed();
     },
     ask(request: PeersRequest) {
-      response = undefined;
-      const respond = (size: number) => {
-        response = Buffer.alloc(size);
-        return new ByteSpan(response);
-      };
+      client = new TestClient(service);
       service.requests[PEERS_REQUEST_ID]!.handle(
-        { respond } as never,
+        client,
         new ByteSpan(writeJson(request, requestHeader.size)),
       );
       return answer();

@@ -1,22 +1,13 @@
-import {
-  cpSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  renameSync,
-  rmSync,
-  writeFileSync,
-} from "node:fs";
-import { tmpdir } from "node:os";
+import { cpSync, mkdirSync, readdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { startExecutive } from "@corosync/executive";
 import { replicatedMap } from "@corosync/replica";
 import { defineService } from "@corosync/service";
-import { createMemoryNetwork, createRing } from "@corosync/totem";
+import { createRing } from "@corosync/totem";
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
+import { memoryRing, temporaryDirectory } from "./memory-ring.ts";
 
 const PROBLEM = "runtime.defined_services.counter.problem";
 const service = defineService({
@@ -30,14 +21,11 @@ const service = defineService({
 let folder: string;
 let stateDirectory: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "service-directory-"));
+  folder = temporaryDirectory();
   stateDirectory = join(folder, "state");
   mkdirSync(stateDirectory);
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => undefined);
-  return () => {
-    warn.mockRestore();
-    rmSync(folder, { recursive: true });
-  };
+  return () => warn.mockRestore();
 });
 
 /** Each starts a node, takes a number, calls `meanwhile`, and stops the node. */
@@ -51,8 +39,7 @@ const RUNS = {
   async startExecutive(meanwhile?: () => void) {
     const ring = await createRing({
       nodeId: 1,
-      members: [{ nodeId: 1, addresses: ["127.0.0.1"] }],
-      transport: createMemoryNetwork().transport,
+      ...memoryRing(1).options,
       ringIdDirectory: stateDirectory,
       forExecutive: true,
     });

@@ -1,41 +1,26 @@
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { processExists } from "@corosync/ipc/internal";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import { OutcomeUnknownError } from "@corosync/service";
-import { createMemoryNetwork, type Logger } from "@corosync/totem";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./faulty-service.mjs";
 import { service as ledger } from "./ledger-service.mjs";
+import { memoryRing, temporaryDirectory } from "./memory-ring.ts";
 
 const MODULE = new URL("./faulty-service.mjs", import.meta.url);
 
-function temporaryDirectory(): string {
-  const path = mkdtempSync(join(tmpdir(), "service-process-"));
-  onTestFinished(() => rmSync(path, { recursive: true }));
-  return path;
-}
-
 /** Returns a function that starts the only node of a cluster, always on one directory, and the errors that it logs. */
 function singleNode(settings: Record<string, string> = {}) {
-  const ringIdDirectory = temporaryDirectory();
-  const errors: string[] = [];
-  const ignore = () => undefined;
-  const levels = { fatal: ignore, warn: ignore, info: ignore, debug: ignore, trace: ignore };
-  const logger: Logger = { ...levels, error: (text) => void errors.push(text), child: () => logger };
-  const open = () =>
-    openCluster({
-      nodeId: 1,
-      members: [{ nodeId: 1, addresses: ["127.0.0.1"] }],
-      transport: createMemoryNetwork().transport,
-      ringIdDirectory,
-      logger,
-      services: [{ service: MODULE, settings }],
-    });
-  return { open, errors, snapshot: join(ringIdDirectory, "service_faulty_1.snapshot") };
+  const ring = memoryRing(1);
+  const open = () => ring.open(1, { services: [{ service: MODULE, settings }] });
+  return {
+    open,
+    errors: ring.errors,
+    snapshot: join(ring.options.ringIdDirectory, "service_faulty_1.snapshot"),
+  };
 }
 
 it("a rejection that nothing awaits is logged with the service's name, and the state stays", async () => {

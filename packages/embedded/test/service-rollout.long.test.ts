@@ -1,11 +1,7 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { defineService, type ServicePackage } from "@corosync/service";
-import { createMemoryNetwork } from "@corosync/totem";
-import { expect, it, onTestFinished } from "vitest";
-import { openCluster } from "../src/index.ts";
+import { expect, it } from "vitest";
+import { memoryRing } from "./memory-ring.ts";
 
 function sequence(version: number) {
   return defineService({
@@ -23,18 +19,10 @@ const [first, second] = [sequence(1), sequence(2)];
 
 /** Starts three instances, and resolves when all are ready. */
 async function deploy(services: ServicePackage[]) {
-  const ringIdDirectory = mkdtempSync(join(tmpdir(), "service-rollout-"));
-  const { transport } = createMemoryNetwork();
-  const members = [1, 2, 3].map((nodeId) => ({ nodeId, addresses: ["127.0.0.1"] }));
-  const open = (index: number, services: ServicePackage[]) =>
-    openCluster({ members, transport, ringIdDirectory, nodeId: index + 1, services });
-  const openAll = () => Promise.all(members.map((_, index) => open(index, services)));
+  const { open } = memoryRing(3);
+  const openAll = () => Promise.all([1, 2, 3].map((nodeId) => open(nodeId, { services })));
   const nodes = await openAll();
   const closeAll = () => Promise.all(nodes.map((node) => node.close()));
-  onTestFinished(async () => {
-    await closeAll();
-    rmSync(ringIdDirectory, { recursive: true });
-  });
   /** Waits until all instances are ready, and returns the status of the service on each. */
   const ready = async () => {
     const statuses = [];
@@ -51,7 +39,7 @@ async function deploy(services: ServicePackage[]) {
     /** One step of a rollout. */
     async replace(index: number, services: ServicePackage[]) {
       await nodes[index]!.close();
-      nodes[index] = await open(index, services);
+      nodes[index] = await open(index + 1, { services });
       await ready();
     },
     async restartAll() {

@@ -1,29 +1,22 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
-import { createMemoryNetwork } from "@corosync/totem";
 import { Registry } from "prom-client";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { connectNode } from "../src/embedded-cluster.ts";
 import { startNode } from "../src/start-node.ts";
+import { memoryRing } from "./memory-ring.ts";
 
 const patiently = { timeoutMs: 20_000 };
 
 /** Starts a node. `publish` sets keys as the engine of a service "jobs" does. */
 async function start() {
-  const ringIdDirectory = mkdtempSync(join(tmpdir(), "embedded-"));
-  const members = [{ nodeId: 1, addresses: ["127.0.0.1"] }];
+  const { options } = memoryRing(1);
   const warnings: string[] = [];
   const { map, open, leave } = await startNode(
-    { nodeId: 1, members, transport: createMemoryNetwork().transport, ringIdDirectory },
+    { ...options, nodeId: 1 },
     { warn: (text) => warnings.push(text) },
   );
-  const cluster = await connectNode({ open }, { end: leave, stateDirectory: ringIdDirectory });
-  onTestFinished(async () => {
-    await cluster.close();
-    rmSync(ringIdDirectory, { recursive: true });
-  });
+  const cluster = await connectNode({ open }, { end: leave, stateDirectory: options.ringIdDirectory });
+  onTestFinished(() => cluster.close());
   await waitFor(() => cluster.quorum.isQuorate());
   const publish = (fields: Record<string, string | number>) => {
     for (const [field, value] of Object.entries(fields)) {

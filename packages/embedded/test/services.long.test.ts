@@ -4,12 +4,12 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
-import { createMemoryNetwork } from "@corosync/totem";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type EmbeddedCluster, openCluster, type PeerOptions, ServiceLoadError } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./ledger-service.mjs";
+import { memoryRing } from "./memory-ring.ts";
 
 const MODULE = new URL("./ledger-service.mjs", import.meta.url);
 
@@ -121,11 +121,9 @@ describe("the option services", () => {
   });
 
   it("may be missing on a member, whose program is told so", async () => {
-    const { transport } = createMemoryNetwork();
-    const members = [1, 2].map((nodeId) => ({ nodeId, addresses: ["127.0.0.1"] }));
-    const node = { members, transport, ringIdDirectory: directory() };
-    await using first = await openCluster({ ...node, nodeId: 1, services: [service] });
-    await using second = await openCluster({ ...node, nodeId: 2 });
+    const { open } = memoryRing(2);
+    const first = await open(1, { services: [service] });
+    const second = await open(2);
     await waitFor(async () => expect((await second.health()).ready).toBe(true));
     expect(await first.service(service).open(1)).toBe(1);
     await expect(second.service(service).open(1)).rejects.toThrow("This node does not run the service.");

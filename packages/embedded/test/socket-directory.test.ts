@@ -1,36 +1,29 @@
-import { chmodSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { chmodSync, mkdirSync, readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { connect } from "@corosync/client";
-import { createMemoryNetwork } from "@corosync/totem";
-import { afterEach, beforeEach, expect, it } from "vitest";
-import { openCluster } from "../src/index.ts";
+import { beforeEach, expect, it } from "vitest";
+import { memoryRing, temporaryDirectory } from "./memory-ring.ts";
 
 const PERMISSION_BITS = 0o777;
 const permissionsOf = (path: string) => statSync(path).mode & PERMISSION_BITS;
 
 let folder: string;
 beforeEach(() => {
-  folder = mkdtempSync(join(tmpdir(), "embedded-"));
+  folder = temporaryDirectory();
 });
-afterEach(() => rmSync(folder, { recursive: true }));
 
-function open(socketDirectory: string, nodeId = 1) {
-  const members = [{ nodeId, addresses: ["127.0.0.1"] }];
-  const { transport } = createMemoryNetwork();
-  return openCluster({ nodeId, members, transport, ringIdDirectory: folder, socketDirectory });
-}
+const open = (socketDirectory: string, nodeId = 1) => memoryRing(nodeId).open(nodeId, { socketDirectory });
 
 it("serves other programs", async () => {
   const socketDirectory = join(folder, "sockets");
-  await using _cluster = await open(socketDirectory);
+  await open(socketDirectory);
   await using client = await connect({ socketDirectory });
   expect(await client.cfg.localNodeId()).toBe(1);
 });
 
 it("creates a directory that only this user can enter", async () => {
   const socketDirectory = join(folder, "run/sockets");
-  await using _cluster = await open(socketDirectory);
+  await open(socketDirectory);
   expect(permissionsOf(socketDirectory)).toBe(0o700);
 });
 
@@ -43,7 +36,7 @@ it("removes its sockets when it is closed", async () => {
 
 it("refuses a directory that another node uses, which goes on serving", async () => {
   const socketDirectory = join(folder, "sockets");
-  await using _cluster = await open(socketDirectory);
+  await open(socketDirectory);
   await expect(open(socketDirectory, 2)).rejects.toThrow(/^socketDirectory: another node uses/);
   await using client = await connect({ socketDirectory });
   expect(await client.cfg.localNodeId()).toBe(1);

@@ -7,16 +7,16 @@ import { PeerTransport } from "../../src/store/peer-transport.ts";
 import { defaultLimitBytes, limitsOf, WRITE_COPIES } from "../../src/store/store-limits.ts";
 import { mapBytes } from "../../src/store/tables.ts";
 import { errorWith, failWith } from "../coded-errors.ts";
-import { type MemberOptions, MIB, TestMember, TestRing } from "./test-members.ts";
+import { type MemberOptions, MemberRing, MIB, TestMember } from "./test-members.ts";
 import { sizeOf } from "./test-state.ts";
 
 const LARGE = "x".repeat(100_000);
 const { reserveBytes, maxWriteBytes } = limitsOf(MIB);
 
-let ring: TestRing;
+let ring: MemberRing;
 
 beforeEach(() => {
-  ring = new TestRing();
+  ring = new MemberRing();
 });
 afterEach(() => void vi.restoreAllMocks());
 
@@ -58,7 +58,7 @@ describe("a write", () => {
     const member = await started();
     await member.set("key");
     member.disk.cutPower(() => 0);
-    ring = new TestRing();
+    ring = new MemberRing();
     expect((await started({ disk: member.disk })).keys).toEqual(["key"]);
   });
 

@@ -6,7 +6,7 @@ import { Store } from "../../src/store/store.ts";
 import type { FromStore, GroupEvent, Reports, Request, ToStore } from "../../src/store/store-messages.ts";
 import { storeSettings } from "../../src/store/store-settings.ts";
 import { errorWith, failWith } from "../coded-errors.ts";
-import { MIB, TestMember, TestRing } from "./test-members.ts";
+import { MemberRing, MIB, TestMember } from "./test-members.ts";
 import { ofType, TestPort } from "./test-port.ts";
 
 const OPEN = {
@@ -23,7 +23,7 @@ afterEach(() => void vi.restoreAllMocks());
 
 /** A store's side of a link, on a simulated disk. It is alone in its group. */
 function running() {
-  const ring = new TestRing();
+  const ring = new MemberRing();
   const member = new TestMember(ring);
   const { directory } = member;
   const check = vi.fn(async (_file: string, _signal: AbortSignal): Promise<void> => undefined);

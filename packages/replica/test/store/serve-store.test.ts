@@ -12,7 +12,7 @@ import {
   WATCHERS,
 } from "../../src/store/store-messages.ts";
 import { errorWith } from "../coded-errors.ts";
-import { type MemberOptions, MIB, TestMember, TestRing } from "./test-members.ts";
+import { type MemberOptions, MemberRing, MIB, TestMember } from "./test-members.ts";
 import { ofType, TestPort } from "./test-port.ts";
 
 const write = (id: number, kind: CommandKind = "grows"): Request => ({
@@ -24,7 +24,7 @@ const write = (id: number, kind: CommandKind = "grows"): Request => ({
 
 /** A store that is writable, and a program whose first reports are in `opening`. */
 async function served({ isOwner = true, ...options }: MemberOptions & { isOwner?: boolean } = {}) {
-  const ring = new TestRing();
+  const ring = new MemberRing();
   const member = new TestMember(ring, options);
   const { store } = member;
   store.start();

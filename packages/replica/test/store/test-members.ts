@@ -23,7 +23,7 @@ export type MemberOptions = { [Key in keyof StoreOptions]?: StoreOptions[Key] | 
 };
 
 /** The group and the clock of `TestMember`s. Deliveries, syncs and timers run only while the test waits for them. */
-export class TestRing extends TestClock {
+export class MemberRing extends TestClock {
   joined: TestMember[] = [];
   readonly #tasks = new Set<() => void>();
 
@@ -77,7 +77,7 @@ export class TestMember implements StoreListener {
   pid = 0;
 
   constructor(
-    readonly ring: TestRing,
+    readonly ring: MemberRing,
     { nodeId = 1, disk = new SimulatedDisk(), ...options }: MemberOptions = {},
   ) {
     this.nodeId = nodeId;
