@@ -102,7 +102,8 @@ it("has an entry on the medium before it counts as durable", async () => {
   syncBuiltinESMExports();
   const { directory, member } = await open();
   await member.append(3);
-  expect([member.log.durableIndex, (await read(medium)).sequences]).toEqual([4, [1, 2, 3]]);
+  expect(member.log.durableIndex).toBe(4);
+  expect((await read(medium)).sequences).toEqual([1, 2, 3]);
   // Only then does SQLite sync a checkpoint before it reuses the write-ahead log.
   expect(directory.connection.get("PRAGMA store.synchronous")).toEqual([1]);
   await directory.close();
@@ -128,7 +129,8 @@ it("does not take a clean restart for a restored backup where the system has no 
   await member.append(3);
   await directory.close();
   cpSync(path, join(folder, "copy"), { recursive: true });
-  expect([(await read()).keepsId, (await read(join(folder, "copy"))).keepsId]).toEqual([true, false]);
+  expect((await read()).keepsId).toBe(true);
+  expect((await read(join(folder, "copy"))).keepsId).toBe(false);
 });
 
 it.each([[["store.db", "stamp", "synced"]], [["store.db"]]])(
@@ -203,10 +205,8 @@ it.each([
     throw Object.assign(new Error("refused"), fields);
   });
   syncBuiltinESMExports();
-  expect([
-    directory.probeForFullDisk({ code: "SQLITE_IOERR_WRITE" }),
-    fs.existsSync(join(path, ".probe")),
-  ]).toEqual([isFull, false]);
+  expect(directory.probeForFullDisk({ code: "SQLITE_IOERR_WRITE" })).toEqual(isFull);
+  expect(fs.existsSync(join(path, ".probe"))).toBe(false);
   await directory.close();
 });
 
@@ -224,9 +224,11 @@ it("reserves the room for a checkpoint, and releases it when the checkpoint find
       throw Object.assign(new Error("full"), { code: "SQLITE_FULL" });
     return get(sql);
   });
-  expect([directory.reclaimRoom(), directory.measure().walBytes]).toEqual([true, 0]);
+  expect(directory.reclaimRoom()).toBe(true);
+  expect(directory.measure().walBytes).toBe(0);
   const spareBytes = securedBytes - statSync(file).size;
-  expect([spareBytes >= 0, spareBytes < 65_536]).toEqual([true, true]);
+  expect(spareBytes).toBeGreaterThanOrEqual(0);
+  expect(spareBytes).toBeLessThan(65_536);
   await directory.close();
 });
 
@@ -244,10 +246,8 @@ it("refuses a directory that is in use or holds something else", async () => {
 
 it("names the directory in an error of the system, once", () => {
   const error = storageError("/a", new Error("it is broken."));
-  expect([error.message, storageError("/b", error)]).toEqual([
-    "storage /a: CS_ERR_FAILED_OPERATION. it is broken.",
-    error,
-  ]);
+  expect(error.message).toBe("storage /a: CS_ERR_FAILED_OPERATION. it is broken.");
+  expect(storageError("/b", error)).toEqual(error);
 });
 
 it("leaves no name of a temporary database, which goes on working", async () => {
@@ -256,7 +256,8 @@ it("leaves no name of a temporary database, which goes on working", async () => 
   const reader = openSqlite(join(directory.path, "store.db"), "ro");
   directory.unlink();
   directory.connection.exec("INSERT INTO numbers VALUES (7)");
-  expect([fs.existsSync(directory.path), reader.all("SELECT * FROM numbers")]).toEqual([false, [[7]]]);
+  expect(fs.existsSync(directory.path)).toBe(false);
+  expect(reader.all("SELECT * FROM numbers")).toEqual([[7]]);
   reader.close();
   await directory.close();
 });

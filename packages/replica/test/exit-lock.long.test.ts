@@ -30,7 +30,8 @@ it("lets the present call end before an exit, and no other begin", async () => {
   const atExit = Atomics.load(steps, 0);
   await once(worker, "message");
   await worker.terminate();
-  expect([atExit, steps[0]]).toEqual([2, 2]);
+  expect(atExit).toBe(2);
+  expect(steps[0]).toBe(2);
 });
 
 it("is taken by the first listener of the program's exit, for as long as the thread runs", async () => {
@@ -44,7 +45,8 @@ it("is taken by the first listener of the program's exit, for as long as the thr
   ring.close();
   await once(worker, "exit");
   listener!(0);
-  expect([lock instanceof ExitLock, take.mock.contexts.includes(lock)]).toEqual([true, false]);
+  expect(lock).toBeInstanceOf(ExitLock);
+  expect(take.mock.contexts.includes(lock)).toBe(false);
 });
 
 it.each(["exec", "get", "all", "run", "rollBack", "close"] as const)("is held during %s", (method) => {

@@ -33,11 +33,9 @@ describe("a store", () => {
     expect(await one.increment("sum", 4)).toBe(4);
     await two.close();
     const again = await mapOn(2);
-    expect([
-      again.get("sum"),
-      one.replicated.created || two.replicated.created,
-      again.replicated.created,
-    ]).toEqual([4, true, false]);
+    expect(again.get("sum")).toBe(4);
+    expect(one.replicated.created || two.replicated.created).toBe(true);
+    expect(again.replicated.created).toBe(false);
     expect(await again.increment("sum", 1)).toBe(5);
   });
 
@@ -60,7 +58,8 @@ describe("a store", () => {
     await Promise.all(nodes.map((node) => node.die()));
     nodes = await Promise.all([1, 2, 3].map((nodeId) => ring.start(nodeId)));
     const reader = await mapOn(1);
-    expect([reader.get("sum"), await owners[1]!.increment("sum", 1)]).toEqual([100, 101]);
+    expect(reader.get("sum")).toBe(100);
+    expect(await owners[1]!.increment("sum", 1)).toBe(101);
     await Promise.all(clusters.map((cluster) => cluster.close()));
   });
 
@@ -201,7 +200,8 @@ describe("a replicated map", () => {
     const multicast = vi.spyOn(await joining.mock.results[0]!.value, "multicast");
     // biome-ignore lint/plugin: the messages of one second are counted
     await sleep(1000);
-    expect([joining.mock.calls.length, first.replicated.writable]).toEqual([1, true]);
+    expect(joining.mock.calls).toHaveLength(1);
+    expect(first.replicated.writable).toBe(true);
     expect(multicast.mock.calls.length).toBeLessThan(5);
   });
 
@@ -248,13 +248,12 @@ describe("a replicated map", () => {
     expect(await one.update({ expectRevision: { apples: revision }, delete: ["apples"] })).toBe(false);
     const expectRevision = { apples: one.getEntry("apples")!.revision, avocados: 0 };
     expect(await one.update({ expectRevision, set: { avocados: 1 }, delete: ["apples"] })).toBe(true);
-    expect([await two.increment("pears", 2), await two.increment("plums")]).toEqual([7, 1]);
+    expect(await two.increment("pears", 2)).toBe(7);
+    expect(await two.increment("plums")).toBe(1);
     expect([...two.keys("p")]).toEqual(["pears", "plums"]);
-    expect([await one.delete("plums"), await one.delete("plums"), await one.clear()]).toEqual([
-      true,
-      false,
-      2,
-    ]);
+    expect(await one.delete("plums")).toBe(true);
+    expect(await one.delete("plums")).toBe(false);
+    expect(await one.clear()).toBe(2);
     const seen: string[] = [];
     for await (const { type, key } of changes) if (seen.push(`${type} ${key}`) === 4) break;
     expect(seen).toEqual(["set apples", "delete apples", "set avocados", "delete avocados"]);
@@ -269,9 +268,13 @@ describe("a replicated map", () => {
     expect(await two.compareAndSet("a", 1, 2)).toBe(true);
     expect(two.getEntry("a")).toMatchObject({ value: 2, expiresAtMs });
     const changes = two.changes();
-    expect([await two.touch("a", 50), await two.touch("b", 50)]).toEqual([true, false]);
+    expect(await two.touch("a", 50)).toBe(true);
+    expect(await two.touch("b", 50)).toBe(false);
     await waitFor(() => !two.has("a"));
-    expect([two.get("a"), two.has("a"), two.size, [...two]]).toEqual([undefined, false, 0, []]);
+    expect(two.get("a")).toBeUndefined();
+    expect(two.has("a")).toBe(false);
+    expect(two.size).toBe(0);
+    expect([...two]).toEqual([]);
     expect((await changes.next()).value).toEqual({ type: "expire", key: "a", was: 2 });
   });
 
@@ -298,12 +301,15 @@ describe("a replicated map", () => {
     const whole = [start, a, b, end];
     const lines: string[] = [];
     for await (const line of map.dump()) lines.push(line);
-    expect([lines, [...map.dumpLocal()]]).toEqual([whole, whole]);
+    expect(lines).toEqual(whole);
+    expect([...map.dumpLocal()]).toEqual(whole);
     await map.clear();
     for (const part of [[], [start], [start, a, b], [a, b, end], [...whole, a]])
       await expect(map.restore(part)).rejects.toThrow(SyntaxError);
     await expect(map.restore(['{"format":255}', a, b, end])).rejects.toThrow("The dump has format 255");
-    expect([map.size, await map.restore(whole), map.size]).toEqual([0, 2, 2]);
+    expect(map.size).toBe(0);
+    expect(await map.restore(whole)).toBe(2);
+    expect(map.size).toBe(2);
   });
 
   it("delivers many changes to an active reader, and fails one that leaves a few large ones unread", async () => {

@@ -51,7 +51,8 @@ it("sends the first megabyte through the group and the rest on a connection, whi
   await sender.send(1, MESSAGES);
   await waitFor(() => expect(byConnection).toHaveLength(5));
   expect([...byGroup, ...byConnection]).toEqual(ALL);
-  expect([stolen, warnings]).toEqual([[], []]);
+  expect(stolen).toEqual([]);
+  expect(warnings).toEqual([]);
 });
 
 it("connects to the address that the ring uses for a node that is listed by name", async () => {
@@ -91,7 +92,8 @@ it("offers a connection again while it uses the group", async () => {
   }
   await sender.send(1, slowly());
   await waitFor(() => expect(byConnection).toHaveLength(4));
-  expect([[...byGroup, ...byConnection], warnings.length]).toEqual([ALL, 1]);
+  expect([...byGroup, ...byConnection]).toEqual(ALL);
+  expect(warnings).toHaveLength(1);
 });
 
 it("has one part in the group at a time, and ends the transfer when the engine is lost", async () => {
@@ -120,7 +122,8 @@ it.for([true, false])(
     await (isReleased ? waitFor(() => listen.mock.calls.length > 1) : sending);
     other.close();
     await sending;
-    expect([ports.map((one) => one === port), warnings]).toEqual([[isReleased], []]);
+    expect(ports.map((one) => one === port)).toEqual([isReleased]);
+    expect(warnings).toEqual([]);
   },
 );
 

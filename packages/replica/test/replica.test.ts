@@ -129,7 +129,8 @@ describe("an acknowledged write is on a majority of the nodes", () => {
     expect(await writes(on(1))).toBe(true);
     expect(on(3).replica.voters).toEqual([3, 4, 5]);
     form([1, 2, 3], [4, 5]);
-    expect([await writes(on(1)), await writes(on(4))]).toEqual([false, true]);
+    expect(await writes(on(1))).toBe(false);
+    expect(await writes(on(4))).toBe(true);
   });
 
   it("gives a node's vote to its other program when the first one dies", async () => {
@@ -237,7 +238,7 @@ describe("nothing is lost silently", () => {
     }
     form([1, 2, 3]);
     await group.run(2000);
-    expect(group.failed.map(({ node, error }) => [node.nodeId, error!.code])).toEqual([[1, "CS_ERR_EXIST"]]);
+    expect(group.failed).toMatchObject([{ node: { nodeId: 1 }, error: { code: "CS_ERR_EXIST" } }]);
     expect(on(2).events).toContainEqual({ type: "conflict", nodeId: 1 });
     expect(group.start(node(1)).application.items).toEqual([lost]);
   });
@@ -269,7 +270,8 @@ describe("nothing is lost silently", () => {
     for (const program of group.programs) group.kill(program);
     node(2).disk = new SimulatedDisk();
     for (const nodeId of [2, 3]) group.start(node(nodeId)).replica.setNodes([1, 2, 3], false);
-    expect([await writes(on(2)), on(2).replica.readOnlyReason?.code]).toEqual([false, "noVoters"]);
+    expect(await writes(on(2))).toBe(false);
+    expect(on(2).replica.readOnlyReason?.code).toBe("noVoters");
     node(1).disk = backup;
     group.start(node(1)).replica.recovers = true;
     await group.run(5000);
@@ -407,7 +409,8 @@ describe("a read", () => {
     group.form([[node(2), node(3)]]);
     const command = group.propose(on(2));
     await group.run(1000, () => group.acknowledged.has(command));
-    expect([group.acknowledged.size, on(1).replica.readOnlyReason]).toEqual([1, null]);
+    expect(group.acknowledged.size).toBe(1);
+    expect(on(1).replica.readOnlyReason).toBeNull();
     group.read(on(1));
     await group.run(5000);
     expect(group.reads).toBe(0);
@@ -475,9 +478,11 @@ it("tells all members, also in a new term, when too few disks have room", async 
     await group.run(300);
     return group.programs.filter(({ replica }) => replica.lacksRoom).length;
   };
-  expect([await lackingRoom(1, true), await lackingRoom(2, true)]).toEqual([0, 3]);
+  expect(await lackingRoom(1, true)).toBe(0);
+  expect(await lackingRoom(2, true)).toBe(3);
   form([1, 2, 3]);
-  expect([await lackingRoom(3, false), await lackingRoom(2, false)]).toEqual([3, 0]);
+  expect(await lackingRoom(3, false)).toBe(3);
+  expect(await lackingRoom(2, false)).toBe(0);
 });
 
 describe("while the voters change", () => {

@@ -60,7 +60,8 @@ it("restores all writes after a full shutdown, as soon as a majority is up", asy
   );
   const [one] = await Promise.all([alone, open(3)]);
   expect(Object.fromEntries(one)).toEqual({ "key 0": 0, "key 1": 1, "key 2": 2 });
-  expect([one.replicated.id, one.replicated.created]).toEqual([maps[0].replicated.id, false]);
+  expect(one.replicated.id).toEqual(maps[0].replicated.id);
+  expect(one.replicated.created).toBe(false);
 });
 
 it("stops a member whose directory is gone, says so, and lets it start again", async () => {
@@ -103,10 +104,8 @@ it("tells a watcher of a key that had expired here when its touch was applied", 
   const changes = map.changes();
   behind.mockRestore();
   for (const deliver of held) deliver();
-  expect([await touching, (await changes.next()).value]).toMatchObject([
-    [true, true],
-    { type: "set", key: "late", value: 1 },
-  ]);
+  expect(await touching).toMatchObject([true, true]);
+  expect((await changes.next()).value).toMatchObject({ type: "set", key: "late", value: 1 });
 });
 
 it("keeps all maps in one directory under the cluster's", async () => {
@@ -199,16 +198,16 @@ it("keeps a member whose disk refuses a write from counting, and gives its watch
   await Promise.all(keys.map((key, i) => one.set(key, i)));
   await waitFor(() => expect(three.replicated.readOnlyReason?.code).toBe("diskFull"));
   await expect(three.set("refused", "")).rejects.toMatchObject({ name: "StoreFullError" });
-  expect([three.get("before"), warning.mock.calls.join()]).toEqual([
-    "kept",
-    expect.stringContaining("until there is room"),
-  ]);
+  expect(three.get("before")).toBe("kept");
+  expect(warning.mock.calls.join()).toContain("until there is room");
   await two.close();
   const [writing, reading] = [one.set("after", 1), three.read("key 499")];
   await waitFor(() => expect(one.replicated.writable).toBe(false));
   connection.exec("PRAGMA store.max_page_count = 1000000");
   reclaimRoom.mockRestore();
-  expect([await reading, await writing, three.replicated.id]).toEqual([499, 502, id]);
+  expect(await reading).toBe(499);
+  expect(await writing).toBe(502);
+  expect(three.replicated.id).toEqual(id);
   const seen: string[] = [];
   for await (const { key } of changes) if (seen.push(key) === 501) break;
   expect(seen).toEqual([...keys, "after"]);

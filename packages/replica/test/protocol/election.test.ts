@@ -1,20 +1,17 @@
 import { describe, expect, it } from "vitest";
 import { type ElectionInput, elect, isSameLog, type Plan, type Report } from "../../src/protocol/election.ts";
 import type { TermEntry } from "../../src/protocol/log.ts";
-import { report, term, voters } from "./samples.ts";
+import { ABC, NOBODY, report, term, voters } from "./samples.ts";
 
-/** A member whose log has a letter for each entry. Those after "|" are not certain. */
-function holder(
-  id: string,
-  log: string,
-  lastTerm: TermEntry = term(1),
-  changes: Partial<Report> = {},
-): Report {
-  const entries = log.replace("|", "");
+/** Describes a log of certain entries, followed by uncertain ones. Each letter is an entry. */
+function log(certain: string, uncertain = "") {
+  const entries = certain + uncertain;
   const digests = [...entries].map((_, i) => Number.parseInt(entries.slice(0, i + 1), 36));
-  const certain = log.includes("|") ? log.indexOf("|") : log.length;
-  const known = { lastIndex: entries.length, digests: digests.slice(certain - 1) };
-  return report(id, { lastTerm, ...known, ...changes });
+  return { lastIndex: entries.length, digests: digests.slice(certain.length - 1) };
+}
+
+function holder(id: string, held: Partial<Report>, lastTerm = term(1), changes: Partial<Report> = {}) {
+  return report(id, { lastTerm, ...held, ...changes });
 }
 
 function run(reports: Report[], changes: Partial<ElectionInput> = {}) {
@@ -22,126 +19,151 @@ function run(reports: Report[], changes: Partial<ElectionInput> = {}) {
   return elect({ reports, ...input, ...changes });
 }
 
-/** Such as "b by ab" for a base and its electors, or "noMajority 2,3 null" for a reason and what is lost. */
-function outcome(...args: Parameters<typeof run>): string {
+const elected = (base: string, electors: readonly string[]) => ({ base, electors });
+const refused = (code: string, nodes: readonly number[], lost: string | null = null) => ({
+  code,
+  nodes,
+  lost,
+});
+
+function outcome(...args: Parameters<typeof run>) {
   const result = run(...args);
-  if ("base" in result) return `${result.base.id} by ${result.electors.join("")}`;
-  return `${result.reason.code} ${result.reason.nodes} ${result.lost}`;
+  if ("base" in result) return elected(result.base.id, result.electors);
+  return refused(result.reason.code, result.reason.nodes, result.lost);
 }
 
 const planOf = (...args: Parameters<typeof run>) => run(...args) as Plan;
+/** The holders if node 3 has no member, and if member "x" has replaced "c". */
+const AB = { ...ABC, 3: NOBODY };
+const ABX = { ...ABC, 3: "x" };
 const FORCED = { isForced: true };
 
 it("takes two logs for the same if their lengths and last digests are", () => {
-  const one = holder("a", "t|xy");
-  const others = [holder("b", "txy"), holder("b", "t|xz"), { ...one, lastIndex: 4 }];
+  const one = holder("a", log("t", "xy"));
+  const others = [holder("b", log("txy")), holder("b", log("t", "xz")), { ...one, lastIndex: 4 }];
   expect(others.map((other) => isSameLog(one, other))).toEqual([true, false, false]);
 });
 
 describe("the base", () => {
   it("has the highest last term, and then the longest log", () => {
-    expect(outcome([holder("a", "txyz"), holder("b", "tu", term(2)), report("x")])).toBe("b by abx");
-    expect(outcome([holder("a", "t"), holder("b", "t|xy"), holder("c", "tx")])).toBe("b by abc");
-    expect(outcome([holder("a", "tu", term(2)), holder("b", "tv", term(3)), holder("c", "t")])).toBe(
-      "b by abc",
+    expect(outcome([holder("a", log("txyz")), holder("b", log("tu"), term(2)), report("x")])).toEqual(
+      elected("b", ["a", "b", "x"]),
     );
+    expect(outcome([holder("a", log("t")), holder("b", log("t", "xy")), holder("c", log("tx"))])).toEqual(
+      elected("b", ["a", "b", "c"]),
+    );
+    expect(
+      outcome([holder("a", log("tu"), term(2)), holder("b", log("tv"), term(3)), holder("c", log("t"))]),
+    ).toEqual(elected("b", ["a", "b", "c"]));
   });
 
   it("needs a quorum of its own voters, in both lists", () => {
-    const joint = term(2, { voters: voters("..cde", "abc") });
-    const on = (ids: string) => outcome([...ids].map((id) => holder(id, "tu", joint)));
-    expect(["cde", "abc", "bcd"].map(on)).toEqual([
-      "noMajority 1,2 null",
-      "copiesGone 4,5 majority",
-      "b by bcd",
-    ]);
+    const joint = term(2, { voters: voters({ 3: "c", 4: "d", 5: "e" }, ABC) });
+    const on = (...ids: string[]) => outcome(ids.map((id) => holder(id, log("tu"), joint)));
+    expect(on("c", "d", "e")).toEqual(refused("noMajority", [1, 2]));
+    expect(on("a", "b", "c")).toEqual(refused("copiesGone", [4, 5], "majority"));
+    expect(on("b", "c", "d")).toEqual(elected("b", ["b", "c", "d"]));
   });
 
   it("may be an older log if the newest has no quorum, whose holder then has no say", () => {
-    const joint = holder("a", "tu", term(2, { voters: voters("...de", "abc") }));
-    expect(outcome([joint, holder("b", "t"), holder("c", "t")])).toBe("b by bc");
-    expect(outcome([joint, holder("b", "t")])).toBe("copiesGone 4,5 majority");
+    const joint = holder("a", log("tu"), term(2, { voters: voters({ 4: "d", 5: "e" }, ABC) }));
+    expect(outcome([joint, holder("b", log("t")), holder("c", log("t"))])).toEqual(elected("b", ["b", "c"]));
+    expect(outcome([joint, holder("b", log("t"))])).toEqual(refused("copiesGone", [4, 5], "majority"));
   });
 
   it("does not cover a log of another term with the same number", () => {
-    expect(outcome([holder("a", "tx"), holder("b", "t", term(1, { id: 9 }))])).toBe("noMajority 3 null");
+    expect(outcome([holder("a", log("tx")), holder("b", log("t"), term(1, { id: 9 }))])).toEqual(
+      refused("noMajority", [3]),
+    );
   });
 
   it("has writes if a member reports writes of another epoch", () => {
-    const written = (last: TermEntry) => holder("x", "tx", last, { hasWrites: true });
-    const others = (hasWrites: boolean) => [..."ab"].map((id) => holder(id, "u", term(5), { hasWrites }));
-    const foreign = term(1, { epoch: 8, voters: voters("xyz") });
-    expect(outcome([...others(false), written(foreign)])).toBe("noMajority 2,3 null");
-    expect(outcome([...others(false), written({ ...foreign, epoch: 7 })])).toBe("a by abx");
-    expect(outcome([...others(true), written({ ...foreign, term: 6 })])).toBe("a by ab");
-    expect(outcome([...others(false), holder("x", "t", { ...foreign, term: 6 })])).toBe("a by ab");
+    const written = (last: TermEntry) => holder("x", log("tx"), last, { hasWrites: true });
+    const others = (hasWrites: boolean) =>
+      [..."ab"].map((id) => holder(id, log("u"), term(5), { hasWrites }));
+    const foreign = term(1, { epoch: 8, voters: voters({ 1: "x", 2: "y", 3: "z" }) });
+    expect(outcome([...others(false), written(foreign)])).toEqual(refused("noMajority", [2, 3]));
+    expect(outcome([...others(false), written({ ...foreign, epoch: 7 })])).toEqual(
+      elected("a", ["a", "b", "x"]),
+    );
+    expect(outcome([...others(true), written({ ...foreign, term: 6 })])).toEqual(elected("a", ["a", "b"]));
+    expect(outcome([...others(false), holder("x", log("t"), { ...foreign, term: 6 })])).toEqual(
+      elected("a", ["a", "b"]),
+    );
   });
 });
 
 describe("logs of one term that differ after holes", () => {
-  const five = term(1, { voters: voters("abcde") });
+  const five = term(1, { voters: voters({ 1: "a", 2: "b", 3: "c", 4: "d", 5: "e" }) });
   it.each([
     // The other log ends before the certain entries of the base, or differs from them.
-    ["txy t", "a by ab"],
-    ["txy t|z", "a by ab"],
-    ["tx|y t|z", "a by ab"],
-    ["tx t|yz", "a by ab"],
-    ["t|xyz tx", "a by ab"],
-    ["t|xyz tw", "b by ab"],
+    [[log("txy"), log("t")], elected("a", ["a", "b"])],
+    [[log("txy"), log("t", "z")], elected("a", ["a", "b"])],
+    [[log("tx", "y"), log("t", "z")], elected("a", ["a", "b"])],
+    [[log("tx"), log("t", "yz")], elected("a", ["a", "b"])],
+    [[log("t", "xyz"), log("tx")], elected("a", ["a", "b"])],
+    [[log("t", "xyz"), log("tw")], elected("b", ["a", "b"])],
     // Either entry may be on the absent member, too.
-    ["t|x t|y", "noMajority 3 null"],
-    ["t|xyz tx|w", "noMajority 3 null"],
+    [[log("t", "x"), log("t", "y")], refused("noMajority", [3])],
+    [[log("t", "xyz"), log("tx", "w")], refused("noMajority", [3])],
     // With all present, no entry that only one member has is committed.
-    ["t|x t|y t|z", "a by abc"],
-    ["t|x t|y t|zw", "c by abc"],
-    ["t|wx t|wy t|wz", "a by abc"],
-    ["t|wxx t|wyy tw|z", "a by abc"],
-    ["t|xw t|y t|y", "b by bc"],
-    ["t|xww t|yu t|yv", "b by abc"],
+    [[log("t", "x"), log("t", "y"), log("t", "z")], elected("a", ["a", "b", "c"])],
+    [[log("t", "x"), log("t", "y"), log("t", "zw")], elected("c", ["a", "b", "c"])],
+    [[log("t", "wx"), log("t", "wy"), log("t", "wz")], elected("a", ["a", "b", "c"])],
+    [[log("t", "wxx"), log("t", "wyy"), log("tw", "z")], elected("a", ["a", "b", "c"])],
+    [[log("t", "xw"), log("t", "y"), log("t", "y")], elected("b", ["b", "c"])],
+    [[log("t", "xww"), log("t", "yu"), log("t", "yv")], elected("b", ["a", "b", "c"])],
     // A log is refused if the digests do not show where the others part from it.
-    ["t|xww ty|u t|z", "b by abc"],
-    ["t|xyww txy|z t|u", "b by bc"],
-    ["t|xww t|yu ty|v", "b by abc"],
-    ["t|xww ty|u t|yv", "b by ab"],
-  ])("%s: %s", (logs, expected) => {
-    expect(outcome(logs.split(" ").map((log, i) => holder("abc"[i]!, log)))).toBe(expected);
+    [[log("t", "xww"), log("ty", "u"), log("t", "z")], elected("b", ["a", "b", "c"])],
+    [[log("t", "xyww"), log("txy", "z"), log("t", "u")], elected("b", ["b", "c"])],
+    [[log("t", "xww"), log("t", "yu"), log("ty", "v")], elected("b", ["a", "b", "c"])],
+    [[log("t", "xww"), log("ty", "u"), log("t", "yv")], elected("b", ["a", "b"])],
+  ])("case %#", (logs, expected) => {
+    expect(outcome(logs.map((held, i) => holder("abc"[i]!, held)))).toEqual(expected);
   });
 
   it.each([
-    ["t|x t|y t|z t|w", "a by abcd"],
-    ["t|xw t|yu t|yv t|z", "b by abcd"],
-    ["t|x t|y t|z", "noMajority 4,5 null"],
-    ["t|xwww t|yu tyv|w t|z", "c by abcd"],
-    ["t|xyw tx|zu t|xzv t|w", "b by abcd"],
-  ])("with five voters, %s: %s", (logs, expected) => {
-    expect(outcome(logs.split(" ").map((log, i) => holder("abcde"[i]!, log, five)))).toBe(expected);
+    [[log("t", "x"), log("t", "y"), log("t", "z"), log("t", "w")], elected("a", ["a", "b", "c", "d"])],
+    [[log("t", "xw"), log("t", "yu"), log("t", "yv"), log("t", "z")], elected("b", ["a", "b", "c", "d"])],
+    [[log("t", "x"), log("t", "y"), log("t", "z")], refused("noMajority", [4, 5])],
+    [[log("t", "xwww"), log("t", "yu"), log("tyv", "w"), log("t", "z")], elected("c", ["a", "b", "c", "d"])],
+    [[log("t", "xyw"), log("tx", "zu"), log("t", "xzv"), log("t", "w")], elected("b", ["a", "b", "c", "d"])],
+  ])("with five voters, case %#", (logs, expected) => {
+    expect(outcome(logs.map((held, i) => holder("abcde"[i]!, held, five)))).toEqual(expected);
   });
 
   it("leave no base if a voter has a later term", () => {
-    const later = holder("a", "t|u", term(2, { voters: voters("...de", "abc") }));
-    expect(outcome([later, holder("b", "t|x"), holder("c", "t|y")])).toBe("copiesGone 4,5 majority");
+    const later = holder("a", log("t", "u"), term(2, { voters: voters({ 4: "d", 5: "e" }, ABC) }));
+    expect(outcome([later, holder("b", log("t", "x")), holder("c", log("t", "y"))])).toEqual(
+      refused("copiesGone", [4, 5], "majority"),
+    );
   });
 
   it("do not count if their member has no vote", () => {
-    const others = [holder("b", "t|y"), holder("c", "t|z"), holder("x", "u", term(1, { id: 9 }))];
-    expect(outcome([holder("a", "t|xw"), ...others])).toBe("a by abcx");
+    const others = [
+      holder("b", log("t", "y")),
+      holder("c", log("t", "z")),
+      holder("x", log("u"), term(1, { id: 9 })),
+    ];
+    expect(outcome([holder("a", log("t", "xw")), ...others])).toEqual(elected("a", ["a", "b", "c", "x"]));
   });
 
   it("are a lost majority if all voters have reported and no log qualifies", () => {
-    const reports = [..."abc"].map((id, i) => holder(id, "t", term(1, { id: i })));
-    expect(outcome(reports)).toBe("logsConflict  majority");
+    const reports = [..."abc"].map((id, i) => holder(id, log("t"), term(1, { id: i })));
+    expect(outcome(reports)).toEqual(refused("logsConflict", [], "majority"));
   });
 });
 
 describe("the new term", () => {
   it("is above every promise and every last term", () => {
     const number = (promised: number) =>
-      planOf([holder("a", "t", term(4)), report("b"), report("x", { promised })]).entry.term;
-    expect([number(2), number(8)]).toEqual([5, 9]);
+      planOf([holder("a", log("t"), term(4)), report("b"), report("x", { promised })]).entry.term;
+    expect(number(2)).toBe(5);
+    expect(number(8)).toBe(9);
   });
 
   it("keeps epoch, mode, voters and the limit, whatever limit a member asks for", () => {
-    const reports = [holder("a", "t"), holder("b", "t"), report("c", { limitBytes: 500 })];
+    const reports = [holder("a", log("t")), holder("b", log("t")), report("c", { limitBytes: 500 })];
     expect(planOf(reports).entry).toEqual(term(2, { id: 1001 }));
   });
 
@@ -155,30 +177,32 @@ describe("the new term", () => {
   });
 
   it.each([
-    ["enters a joint consensus", voters("abc"), voters("abx", "abc"), true],
-    ["leaves one", voters("abc", "ab-"), voters("abc"), true],
-    ["skips one", voters("abc"), voters("abx"), false],
-    ["enters one from another list", voters("abc"), voters("abx", "aby"), false],
-    ["enters one from within one", voters("abc", "ab-"), voters("abx", "abc"), false],
-    ["leaves one to its old list", voters("abc", "ab-"), voters("ab-"), false],
+    ["enters a joint consensus", voters(ABC), voters(ABX, ABC), true],
+    ["leaves one", voters(ABC, AB), voters(ABC), true],
+    ["skips one", voters(ABC), voters(ABX), false],
+    ["enters one from another list", voters(ABC), voters(ABX, { 1: "a", 2: "b", 3: "y" }), false],
+    ["enters one from within one", voters(ABC, AB), voters(ABX, ABC), false],
+    ["leaves one to its old list", voters(ABC, AB), voters(AB), false],
   ])("takes a request that %s, or not", (_, old, requestedVoters, isTaken) => {
     const last = term(2, { voters: old });
-    const reports = [holder("a", "tu", last), holder("b", "tu", last, { isEstablished: true })];
+    const reports = [holder("a", log("tu"), last), holder("b", log("tu"), last, { isEstablished: true })];
     const { entry, quorumOf } = planOf(reports, { requestedVoters });
-    expect([entry.voters, quorumOf]).toEqual([isTaken ? requestedVoters : old, old]);
+    expect(entry.voters).toEqual(isTaken ? requestedVoters : old);
+    expect(quorumOf).toEqual(old);
   });
 
   it("keeps the voters until the last term of the base is established", () => {
     const reports = [
-      holder("a", "tu", term(2)),
-      holder("b", "t", term(1), { isEstablished: true }),
+      holder("a", log("tu"), term(2)),
+      holder("b", log("t"), term(1), { isEstablished: true }),
       report("x"),
     ];
-    expect(planOf(reports, { requestedVoters: voters("abx", "abc") }).entry.voters).toEqual(voters("abc"));
+    expect(planOf(reports, { requestedVoters: voters(ABX, ABC) }).entry.voters).toEqual(voters(ABC));
   });
 
   it("has the lower median of the nodes' shared times in its epoch, or else of their wall clocks", () => {
-    const at = (id: string, timeMs: number, changes = {}) => holder(id, "t", term(1), { timeMs, ...changes });
+    const at = (id: string, timeMs: number, changes = {}) =>
+      holder(id, log("t"), term(1), { timeMs, ...changes });
     const timeOf = (...reports: Report[]) => planOf(reports).entry.timeMs;
     const shared = { hasSharedTime: true };
     expect(timeOf(at("a", 30), at("b", 100), at("c", 4))).toBe(30);
@@ -190,37 +214,37 @@ describe("the new term", () => {
 });
 
 describe("without a quorum", () => {
-  const a = holder("a", "t");
+  const a = holder("a", log("t"));
   const on = (nodeId: number, changes: Partial<Report> = {}) =>
     report("xyz"[nodeId - 1]!, { nodeId, ...changes });
 
   it("the members wait while the absent holders may return", () => {
-    expect(outcome([a, on(2)])).toBe("noMajority 2,3 null");
-    expect(outcome([a, on(2, { mode: null }), on(3, { mode: null })])).toBe("noMajority 2,3 null");
-    expect(outcome([{ ...a, mode: null }])).toBe("noMajority 2,3 null");
-    expect(outcome([{ ...a, nodes: [1] }, on(1)])).toBe("noMajority 2,3 null");
-    expect(outcome([holder("a", "t", term(1, { voters: voters("ab-") })), on(3)])).toBe(
-      "noMajority 2,3 null",
+    expect(outcome([a, on(2)])).toEqual(refused("noMajority", [2, 3]));
+    expect(outcome([a, on(2, { mode: null }), on(3, { mode: null })])).toEqual(refused("noMajority", [2, 3]));
+    expect(outcome([{ ...a, mode: null }])).toEqual(refused("noMajority", [2, 3]));
+    expect(outcome([{ ...a, nodes: [1] }, on(1)])).toEqual(refused("noMajority", [2, 3]));
+    expect(outcome([holder("a", log("t"), term(1, { voters: voters(AB) })), on(3)])).toEqual(
+      refused("noMajority", [2, 3]),
     );
   });
 
   it("the majority is lost if other members run on the holders' nodes, or nobody lists those", () => {
-    expect(outcome([a, on(2), on(3)])).toBe("copiesGone 2,3 majority");
-    expect(outcome([{ ...a, nodes: [1] }])).toBe("copiesGone 2,3 majority");
-    expect(outcome([holder("a", "t", term(1, { voters: voters("ab-") })), on(2), on(3)])).toBe(
-      "copiesGone 2 majority",
+    expect(outcome([a, on(2), on(3)])).toEqual(refused("copiesGone", [2, 3], "majority"));
+    expect(outcome([{ ...a, nodes: [1] }])).toEqual(refused("copiesGone", [2, 3], "majority"));
+    expect(outcome([holder("a", log("t"), term(1, { voters: voters(AB) })), on(2), on(3)])).toEqual(
+      refused("copiesGone", [2], "majority"),
     );
   });
 
   it("a request to recover begins an epoch from the best log, with all statuses and a majority of the nodes", () => {
     expect(planOf([on(2), a], FORCED)).toMatchObject({
       base: a,
-      entry: term(2, { id: 1001, epoch: 1001, voters: voters("ay-") }),
-      quorumOf: voters("ay-"),
+      entry: term(2, { id: 1001, epoch: 1001, voters: voters({ 1: "a", 2: "y", 3: NOBODY }) }),
+      quorumOf: voters({ 1: "a", 2: "y", 3: NOBODY }),
       electors: ["y", "a"],
     });
-    expect(outcome([on(2), a], { ...FORCED, isComplete: false })).toBe("noMajority 2,3 null");
-    expect(outcome([a], FORCED)).toBe("noProgram 2,3 null");
+    expect(outcome([on(2), a], { ...FORCED, isComplete: false })).toEqual(refused("noMajority", [2, 3]));
+    expect(outcome([a], FORCED)).toEqual(refused("noProgram", [2, 3]));
   });
 });
 
@@ -229,31 +253,34 @@ describe("a state is created", () => {
   const MEMORY = { mode: "memory" } as const;
 
   it("by a majority of the nodes with the same list and mode, preferably with storage", () => {
-    expect(outcome([report("c", MEMORY), a, b])).toBe("a by ab");
-    expect(outcome([report("c", { mode: null }), report("a", MEMORY), report("b", MEMORY)])).toBe("a by ab");
-    expect(planOf([report("c", { nodes: [3, 4] }), a, b]).entry.voters).toEqual(voters("abc"));
+    expect(outcome([report("c", MEMORY), a, b])).toEqual(elected("a", ["a", "b"]));
+    expect(outcome([report("c", { mode: null }), report("a", MEMORY), report("b", MEMORY)])).toEqual(
+      elected("a", ["a", "b"]),
+    );
+    expect(planOf([report("c", { nodes: [3, 4] }), a, b]).entry.voters).toEqual(voters(ABC));
   });
 
-  it.each<[string, Report[]]>([
-    ["noState  null", [report("a", { mode: null })]],
-    ["noVoters  null", [report("a", { mayCreate: false })]],
-    ["noProgram 2,3 null", [a, report("x", { nodeId: 1 }), report("d")]],
-    ["otherOptions 2,3 null", [a, report("b", { mayCreate: false })]],
-    ["noProgram 3,4 null", [..."ab"].map((id) => report(id, { nodes: [1, 2, 3, 4] }))],
-    ["otherOptions 2,3 null", [a, report("b", { nodes: [2, 3] })]],
-    ["otherOptions 2,3 null", [a, report("b", MEMORY)]],
-    ["otherOptions 1,2,3 null", [..."ab"].map((id) => report(id, { isLeaving: true }))],
-  ])("by no fewer: %s", (expected, reports) => {
-    expect(outcome(reports)).toBe(expected);
+  it.each([
+    [refused("noState", []), [report("a", { mode: null })]],
+    [refused("noVoters", []), [report("a", { mayCreate: false })]],
+    [refused("noProgram", [2, 3]), [a, report("x", { nodeId: 1 }), report("d")]],
+    [refused("otherOptions", [2, 3]), [a, report("b", { mayCreate: false })]],
+    [refused("noProgram", [3, 4]), [..."ab"].map((id) => report(id, { nodes: [1, 2, 3, 4] }))],
+    [refused("otherOptions", [2, 3]), [a, report("b", { nodes: [2, 3] })]],
+    [refused("otherOptions", [2, 3]), [a, report("b", MEMORY)]],
+    [refused("otherOptions", [1, 2, 3]), [..."ab"].map((id) => report(id, { isLeaving: true }))],
+  ])("by no fewer: %j", (expected, reports) => {
+    expect(outcome(reports)).toEqual(expected);
   });
 
   it("only when all members have reported", () => {
-    expect(outcome([a, b], { isComplete: false })).toBe("memberSilent  null");
+    expect(outcome([a, b], { isComplete: false })).toEqual(refused("memberSilent", []));
   });
 
   it("only on request if a member has met one with a state", () => {
     const reports = [a, { ...b, knowsOfState: true }];
-    expect(outcome(reports, { ringNodes: [1, 2] })).toBe("stateElsewhere 3 null");
-    expect([outcome(reports), outcome(reports, FORCED)]).toEqual(["stateLost  state", "a by ab"]);
+    expect(outcome(reports, { ringNodes: [1, 2] })).toEqual(refused("stateElsewhere", [3]));
+    expect(outcome(reports)).toEqual(refused("stateLost", [], "state"));
+    expect(outcome(reports, FORCED)).toEqual(elected("a", ["a", "b"]));
   });
 });

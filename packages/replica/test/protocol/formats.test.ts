@@ -52,7 +52,8 @@ it("a member that lacks the store's format stops, and the others go on", () => {
   group.remove(c);
   a.propose("y");
   group.pass(1000);
-  expect([b.application.items, c.application.items]).toEqual([["x", "y"], ["x"]]);
+  expect(b.application.items).toEqual(["x", "y"]);
+  expect(c.application.items).toEqual(["x"]);
 });
 
 it("a release that has dropped the store's format stays out", () => {

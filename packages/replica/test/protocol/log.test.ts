@@ -10,16 +10,20 @@ function logOf(entries: readonly Entry[], committed = 0, keptBytes = 0): Log {
 }
 
 const FIVE = [term(1), write(1), write(2), term(2), write(3)];
-const indexes = (log: Log) => [log.startIndex, log.commitIndex, log.certainIndex, log.lastIndex];
 const terms = (count: number) => Array.from({ length: count }, (_, i) => term(i + 1));
 
 it("finds entries, digests and terms by their indexes, also after a compaction", () => {
   const log = logOf(FIVE, 3);
   const digests = [3, 4, 5].map((index) => log.digestAt(index));
   log.compact(2);
-  expect([indexes(log), log.at(3), log.entriesAfter(3)]).toEqual([[2, 3, 3, 5], FIVE[2], FIVE.slice(3)]);
-  expect([log.lastDigests, log.digestAt(1)]).toEqual([digests, undefined]);
-  expect([log.termAt(3).index, log.termAt(4).index, log.lastTerm!.index]).toEqual([1, 4, 4]);
+  expect(log).toMatchObject({ startIndex: 2, commitIndex: 3, certainIndex: 3, lastIndex: 5 });
+  expect(log.at(3)).toEqual(FIVE[2]);
+  expect(log.entriesAfter(3)).toEqual(FIVE.slice(3));
+  expect(log.lastDigests).toEqual(digests);
+  expect(log.digestAt(1)).toBeUndefined();
+  expect(log.termAt(3).index).toBe(1);
+  expect(log.termAt(4).index).toBe(4);
+  expect(log.lastTerm!.index).toBe(4);
   expect(log.positionOf(5)).toEqual({ index: 5, digest: digests[2], term: 2, termId: 102, epoch: 7 });
   expect(log.prefix(3)).toEqual({ index: 3, digest: digests[0], terms: [{ ...term(1), index: 1 }] });
   expect(log.prefix(4).terms).toHaveLength(2);
@@ -39,7 +43,7 @@ it("never lowers the commit index or the certain index, and keeps them within th
   const log = logOf(FIVE, 3);
   log.certainTo(5);
   log.commitTo(2);
-  expect(indexes(log)).toEqual([0, 3, 5, 5]);
+  expect(log).toMatchObject({ startIndex: 0, commitIndex: 3, certainIndex: 5, lastIndex: 5 });
   expect(() => log.commitTo(6)).toThrow(VIOLATION);
 });
 
@@ -57,8 +61,10 @@ describe("a truncation", () => {
     log.truncate(4);
     expect(log.lastTerm!.term).toBe(2);
     log.truncate(2);
-    expect([indexes(log), log.writtenIndex, log.durableIndex]).toEqual([[1, 2, 2, 2], 2, 2]);
-    expect([log.lastTerm!.term, log.lastDigests]).toEqual([1, [logOf(FIVE).digestAt(2)]]);
+    expect(log).toMatchObject({ startIndex: 1, commitIndex: 2, certainIndex: 2, lastIndex: 2 });
+    expect(log).toMatchObject({ writtenIndex: 2, durableIndex: 2 });
+    expect(log.lastTerm!.term).toBe(1);
+    expect(log.lastDigests).toEqual([logOf(FIVE).digestAt(2)]);
     expect(() => log.truncate(1)).toThrow(VIOLATION);
   });
 
@@ -150,8 +156,10 @@ describe("a snapshot", () => {
     log.writtenIndex = log.durableIndex = 5;
     log.restore(log.prefix(2));
     log.truncateUncertain();
-    expect([indexes(log), log.writtenIndex, log.durableIndex]).toEqual([[2, 3, 3, 5], 0, 0]);
-    expect([log.entriesAfter(2), log.prefix(5)]).toEqual([FIVE.slice(2), logOf(FIVE).prefix(5)]);
+    expect(log).toMatchObject({ startIndex: 2, commitIndex: 3, certainIndex: 3, lastIndex: 5 });
+    expect(log).toMatchObject({ writtenIndex: 0, durableIndex: 0 });
+    expect(log.entriesAfter(2)).toEqual(FIVE.slice(2));
+    expect(log.prefix(5)).toEqual(logOf(FIVE).prefix(5));
   });
 
   it.each([
@@ -160,6 +168,7 @@ describe("a snapshot", () => {
   ])("replaces a log that %s", (_, second, isFork) => {
     const log = logOf(FIVE, 4);
     log.restore(logOf([term(1), second]).prefix(2), isFork);
-    expect([indexes(log), log.lastTerm!.term]).toEqual([[2, 2, 2, 2], 1]);
+    expect(log).toMatchObject({ startIndex: 2, commitIndex: 2, certainIndex: 2, lastIndex: 2 });
+    expect(log.lastTerm!.term).toBe(1);
   });
 });

@@ -83,7 +83,8 @@ it("writes frequent messages as a kind and numbers of six bytes, and refuses sho
   const read = { kind: "read", termId: 1, ackIndex: 2, sequence: 3 } as const;
   const bytes = encodeMessage(read);
   expect(bytes.toString("hex")).toBe("01010000000000020000000000030000000000");
-  expect([decodeMessage(bytes), decodeMessage(bytes.subarray(0, -1))]).toEqual([read, null]);
+  expect(decodeMessage(bytes)).toEqual(read);
+  expect(decodeMessage(bytes.subarray(0, -1))).toBeNull();
   expect(MESSAGES.slice(0, 4).map((message) => encodeMessage(message)[0])).toEqual([0, 3, 2, 4]);
 });
 

@@ -13,15 +13,14 @@ function begin() {
   };
   persistence.takeRecord();
   sync();
-  const needs = () => [persistence.hasChanges, persistence.needsSync];
-  expect(needs()).toEqual([false, false]);
+  expect(persistence).toMatchObject({ hasChanges: false, needsSync: false });
   const restart = (isRolledBack = false) => {
     const next = new Persistence(copyOf(), { id: "new", promised: 0, clockOffsetMs: 0 });
     const { head } = persistence.takeRecord();
     next.load({ head, prefix: copy.log.prefix(0), entries: copy.log.entriesAfter(0) }, isRolledBack);
     return next;
   };
-  return { copy, log: copy.log, hardState, persistence, sync, needs, restart };
+  return { copy, log: copy.log, hardState, persistence, sync, restart };
 }
 
 describe("a restart", () => {
@@ -44,22 +43,23 @@ describe("a restart", () => {
 
   it("counts nothing as durable before a record and a sync, since the last may not have been synced", () => {
     const next = begin().restart();
-    expect([next.durablePromised, next.copy.log.durableIndex, next.hasChanges]).toEqual([0, 0, true]);
+    expect(next.durablePromised).toBe(0);
+    expect(next.copy.log.durableIndex).toBe(0);
+    expect(next.hasChanges).toBe(true);
   });
 
   it("from a backup keeps the log, but not the id", () => {
     const { hardState, copy } = begin().restart(true);
-    expect([hardState.id, copy.log.lastIndex]).toEqual(["new", 3]);
+    expect(hardState.id).toBe("new");
+    expect(copy.log.lastIndex).toBe(3);
   });
 });
 
 it("saves the id of a member that has nothing else", () => {
   const persistence = new Persistence(copyOf(), { id: "a", promised: 0, clockOffsetMs: 0 });
-  expect([persistence.hasChanges, persistence.needsSync]).toEqual([true, false]);
-  expect([persistence.takeRecord().prefix, persistence.needsSync]).toEqual([
-    { index: 0, digest: 0, terms: [] },
-    true,
-  ]);
+  expect(persistence).toMatchObject({ hasChanges: true, needsSync: false });
+  expect(persistence.takeRecord().prefix).toEqual({ index: 0, digest: 0, terms: [] });
+  expect(persistence.needsSync).toBe(true);
 });
 
 it("counts as durable what was written when the sync began, less what was truncated since", () => {
@@ -68,13 +68,16 @@ it("counts as durable what was written when the sync began, less what was trunca
   for (const sequence of [3, 4]) log.append(write(sequence));
   expect(persistence.takeRecord()).toMatchObject({ prefix: null, from: 3, entries: [write(3), write(4)] });
   persistence.beginSync();
-  expect([persistence.durablePromised, log.durableIndex]).toEqual([1, 3]);
+  expect(persistence.durablePromised).toBe(1);
+  expect(log.durableIndex).toBe(3);
   hardState.promised = 3;
   log.truncate(4);
   log.append(write(5));
   expect(persistence.takeRecord()).toMatchObject({ from: 4, entries: [write(5)], head: { lastIndex: 5 } });
   persistence.synced();
-  expect([persistence.durablePromised, log.durableIndex, persistence.needsSync]).toEqual([2, 4, true]);
+  expect(persistence.durablePromised).toBe(2);
+  expect(log.durableIndex).toBe(4);
+  expect(persistence.needsSync).toBe(true);
 });
 
 it.each<[string, (member: ReturnType<typeof begin>) => void]>([
@@ -83,27 +86,28 @@ it.each<[string, (member: ReturnType<typeof begin>) => void]>([
 ])("writes and syncs %s at once", (_, change) => {
   const member = begin();
   change(member);
-  expect(member.needs()).toEqual([true, false]);
+  expect(member.persistence).toMatchObject({ hasChanges: true, needsSync: false });
   member.persistence.takeRecord();
-  expect(member.needs()).toEqual([false, true]);
+  expect(member.persistence).toMatchObject({ hasChanges: false, needsSync: true });
 });
 
 it("writes the applied index at once, but syncs it and the commit index only on request", () => {
-  const { copy, log, persistence, needs, sync } = begin();
+  const { copy, log, persistence, sync } = begin();
   persistence.requestCommitIndex();
   log.commitTo(3);
-  expect(needs()).toEqual([false, false]);
+  expect(persistence).toMatchObject({ hasChanges: false, needsSync: false });
   copy.applyCommitted(Number.POSITIVE_INFINITY);
-  expect(needs()).toEqual([true, false]);
-  expect([persistence.takeRecord().head.appliedIndex, needs()]).toEqual([3, [false, false]]);
+  expect(persistence).toMatchObject({ hasChanges: true, needsSync: false });
+  expect(persistence.takeRecord().head.appliedIndex).toBe(3);
+  expect(persistence).toMatchObject({ hasChanges: false, needsSync: false });
   persistence.requestCommitIndex();
-  expect(needs()).toEqual([true, false]);
+  expect(persistence).toMatchObject({ hasChanges: true, needsSync: false });
   persistence.takeRecord();
   persistence.takeRecord();
-  expect(needs()).toEqual([false, true]);
+  expect(persistence).toMatchObject({ hasChanges: false, needsSync: true });
   sync();
   persistence.requestCommitIndex();
-  expect(needs()).toEqual([false, false]);
+  expect(persistence).toMatchObject({ hasChanges: false, needsSync: false });
 });
 
 it("leaves out the entries that the log has dropped before they were written", () => {
@@ -122,5 +126,6 @@ it("writes the prefix of a snapshot, even at the same index, and forgets a sync 
   expect(persistence.hasChanges).toBe(true);
   log.restore({ index: 0, digest: 7, terms: [] });
   persistence.synced();
-  expect([persistence.takeRecord().prefix?.digest, log.durableIndex]).toEqual([7, 0]);
+  expect(persistence.takeRecord().prefix?.digest).toBe(7);
+  expect(log.durableIndex).toBe(0);
 });

@@ -26,7 +26,8 @@ describe("a new member", () => {
       isIdle: true,
       timeMs: 0,
     });
-    expect([member.replica.flush(), member.sent]).toEqual([false, []]);
+    expect(member.replica.flush()).toBe(false);
+    expect(member.sent).toEqual([]);
   });
 
   it("asks for a view, and sends nothing else until one begins", () => {
@@ -35,7 +36,8 @@ describe("a new member", () => {
     a.holds = "all";
     a.replica.setNodes([1]);
     group.pass(200);
-    expect([a.sent, a.reason]).toMatchObject([[{ kind: "viewChange", after: null }], "stalled"]);
+    expect(a.sent).toMatchObject([{ kind: "viewChange", after: null }]);
+    expect(a.reason).toBe("stalled");
   });
 
   it("creates the state with the others in one term", () => {
@@ -44,7 +46,9 @@ describe("a new member", () => {
     const sessions = group.members.map(({ replica }) => replica.session);
     expect(a.replica).toMatchObject({ isOpen: true, isReady: true, hasLeft: false, readOnlyReason: null });
     expect(a.replica).toMatchObject({ epoch: termId, voters: [1, 2, 3], members });
-    expect([termOf(a), holdersOf(a), new Set(sessions).size]).toEqual([1, members, 3]);
+    expect(termOf(a)).toBe(1);
+    expect(holdersOf(a)).toEqual(members);
+    expect(new Set(sessions).size).toBe(3);
   });
 
   it("creates none while it may not, and needs no election for that once it has a log", () => {
@@ -57,21 +61,25 @@ describe("a new member", () => {
     group.run();
     a.replica.setNodes([1], false);
     group.run();
-    expect([termOf(a), a.all("status").at(-1)!.nodes]).toEqual([1, [1]]);
+    expect(termOf(a)).toBe(1);
+    expect(a.all("status").at(-1)!.nodes).toEqual([1]);
   });
 
   it("stops if the others keep the state in another way, unless it is a learner", () => {
     const { group } = threeMembers();
     const [other, learner] = [group.start(1, { mode: "disk" }), group.start(1, { mode: null })];
     group.run();
-    expect([other.errors[0]!.code, other.reason]).toEqual(["CS_ERR_INVALID_PARAM", "stopped"]);
+    expect(other.errors[0]!.code).toBe("CS_ERR_INVALID_PARAM");
+    expect(other.reason).toBe("stopped");
     expect(other.errors[0]!.message).toMatch(
       /replica.*kept in memory, but this program opened it with storage/,
     );
-    expect([learner.replica.isReady, other.replica.hasLeft]).toEqual([true, true]);
+    expect(learner.replica.isReady).toBe(true);
+    expect(other.replica.hasLeft).toBe(true);
     other.sent = [];
     group.newRing();
-    expect([other.sent, other.errors.length]).toEqual([[], 1]);
+    expect(other.sent).toEqual([]);
+    expect(other.errors).toHaveLength(1);
   });
 });
 
@@ -82,7 +90,8 @@ describe("a view", () => {
     expect(a.sent).toEqual([]);
     for (const nodes of [[1], [1, 2, 3]]) for (const { replica } of [a, b]) replica.setNodes(nodes);
     group.run();
-    expect([a.takeKinds(), termOf(a)]).toEqual([["viewChange", "status", "vote", "ack"], 2]);
+    expect(a.takeKinds()).toEqual(["viewChange", "status", "vote", "ack"]);
+    expect(termOf(a)).toBe(2);
   });
 
   it("takes one status of each member, and none of another view or of a stranger", () => {
@@ -109,14 +118,18 @@ describe("a view", () => {
     group.newRing();
     group.run();
     a.replica.tick();
-    expect([a.takeKinds(), a.replica.isOpen, a.reason]).toEqual([["status"], false, undefined]);
+    expect(a.takeKinds()).toEqual(["status"]);
+    expect(a.replica.isOpen).toBe(false);
+    expect(a.reason).toBeUndefined();
     group.pass(100);
-    expect([a.takeKinds(), termOf(a)]).toEqual([["proceed", "vote", "ack"], 2]);
+    expect(a.takeKinds()).toEqual(["proceed", "vote", "ack"]);
+    expect(termOf(a)).toBe(2);
     group.newRing();
     group.run();
     group.remove(c);
     group.run();
-    expect([termOf(b), b.events]).toEqual([3, []]);
+    expect(termOf(b)).toBe(3);
+    expect(b.events).toEqual([]);
   });
 
   it("without any status has no result", () => {
@@ -125,7 +138,8 @@ describe("a view", () => {
     group.newRing();
     a.receive(b, { kind: "proceed", view: a.all("status")[0]!.view });
     group.pass(900);
-    expect([a.takeKinds(), a.reason]).toEqual([["status", "proceed"], undefined]);
+    expect(a.takeKinds()).toEqual(["status", "proceed"]);
+    expect(a.reason).toBeUndefined();
     group.pass(100);
     expect(a.events).toEqual([{ type: "readOnly", reason: { code: "stalled", nodes: [] } }]);
   });
@@ -145,7 +159,8 @@ describe("a status", () => {
     b.holds = c.holds = "ack";
     group.newRing();
     group.run();
-    expect([termOf(a), a.replica.isOpen, a.replica.isReady]).toEqual([2, false, false]);
+    expect(termOf(a)).toBe(2);
+    expect(a.replica).toMatchObject({ isOpen: false, isReady: false });
     group.pass(900);
     expect(a.reason).toBeUndefined();
     group.pass(100);
@@ -195,7 +210,8 @@ describe("a vote", () => {
     expect(a.takeKinds()).toEqual(["status"]);
     a.hasSlowDisk = false;
     group.run();
-    expect([a.takeKinds(), termOf(a)]).toEqual([["vote"], 1]);
+    expect(a.takeKinds()).toEqual(["vote"]);
+    expect(termOf(a)).toBe(1);
   });
 
   it("counts only for its term, and only from a member whose log the base covers", () => {
@@ -213,7 +229,8 @@ describe("a vote", () => {
     a.receive(c, c.all("status")[0]!);
     for (const voter of [a, c]) a.receive(voter, vote);
     a.receive(b, { ...vote, termId: 1 });
-    expect([termOf(a), a.errors]).toEqual([1, []]);
+    expect(termOf(a)).toBe(1);
+    expect(a.errors).toEqual([]);
     a.receive(b, vote);
     expect(termOf(a)).toBe(2);
   });
@@ -232,13 +249,13 @@ describe("a vote", () => {
       group.nowMs += 60_000;
       a.replica.tick();
       group.run();
-      return [early, ...kinds];
+      return { early, kinds };
     };
     for (const times of [[3000, 6000, 12_000, 24_000, 30_000], [3000]]) {
       for (const member of group.members) member.hasSlowDisk = true;
       group.newRing();
       group.run();
-      expect(times.map(asksAfter)).toEqual(times.map(() => [0, "viewChange"]));
+      expect(times.map(asksAfter)).toEqual(times.map(() => ({ early: 0, kinds: ["viewChange"] })));
       for (const member of group.members) member.hasSlowDisk = false;
       group.run();
     }
@@ -249,7 +266,8 @@ describe("a vote", () => {
     b.holds = c.holds = "vote";
     group.newRing();
     group.pass(1000);
-    expect([a.takeKinds(), a.reason]).toEqual([["status", "proceed", "vote"], "election"]);
+    expect(a.takeKinds()).toEqual(["status", "proceed", "vote"]);
+    expect(a.reason).toBe("election");
     group.remove(c);
     expect(a.sent).toEqual([]);
     group.start(3).holds = "all";
@@ -296,11 +314,13 @@ describe("a member whose status comes too late", () => {
     c.holds = "all";
     group.newRing();
     group.pass(100);
-    expect([c.replica.isOpen, c.replica.isReady, c.reason]).toEqual([true, false, undefined]);
+    expect(c.replica).toMatchObject({ isOpen: true, isReady: false });
+    expect(c.reason).toBeUndefined();
     group.pass(900);
     expect(c.reason).toBe("stalled");
     c.receive(c, c.all("status")[0]!);
-    expect([c.replica.isReady, c.reason]).toEqual([true, undefined]);
+    expect(c.replica.isReady).toBe(true);
+    expect(c.reason).toBeUndefined();
   });
 });
 
@@ -323,12 +343,9 @@ describe("the voters", () => {
     const next = group.start(3);
     next.holds = "ack";
     group.run();
-    expect([termOf(a), a.replica.isReady, next.replica.isOpen, next.replica.isReady]).toEqual([
-      2,
-      true,
-      true,
-      false,
-    ]);
+    expect(termOf(a)).toBe(2);
+    expect(a.replica.isReady).toBe(true);
+    expect(next.replica).toMatchObject({ isOpen: true, isReady: false });
     const ack = next.all("ack").at(-1)!;
     a.sent = [];
     a.receive(next, { ...ack, ackIndex: 1 });
@@ -337,7 +354,8 @@ describe("the voters", () => {
     expect(a.takeKinds()).toEqual(["viewChange"]);
     next.holds = null;
     group.run();
-    expect([termOf(a), holdersOf(a)]).toEqual([4, [a, b, next].map(({ replica }) => replica.id)]);
+    expect(termOf(a)).toBe(4);
+    expect(holdersOf(a)).toEqual([a, b, next].map(({ replica }) => replica.id));
   });
 
   it("change when a holder falls silent", () => {
@@ -382,7 +400,8 @@ describe("a member that leaves", () => {
       group.run();
       steps.push(c.replica.hasLeft);
     }
-    expect([steps.indexOf(true), holdersOf(a)[2]]).toEqual([6, a.replica.id]);
+    expect(steps.indexOf(true)).toBe(6);
+    expect(holdersOf(a)[2]).toEqual(a.replica.id);
   });
 
   it("without a vote stays until the others know", () => {
@@ -394,7 +413,7 @@ describe("a member that leaves", () => {
     spare.holds = "status";
     group.run();
     group.pass(100);
-    expect([spare.replica.isOpen, spare.replica.hasLeft]).toEqual([true, false]);
+    expect(spare.replica).toMatchObject({ isOpen: true, hasLeft: false });
     spare.holds = null;
     group.run();
     expect(spare.replica.hasLeft).toBe(true);
@@ -405,10 +424,14 @@ describe("a member that leaves", () => {
     stored.replica.leave();
     const { group, a, b, c } = threeMembers();
     const newcomer = group.start(1);
-    expect([stored.sent, stored.replica.hasLeft, newcomer.replica.hasLeft]).toEqual([[], true, true]);
+    expect(stored.sent).toEqual([]);
+    expect(stored.replica.hasLeft).toBe(true);
+    expect(newcomer.replica.hasLeft).toBe(true);
     for (const member of [newcomer, b, c]) group.remove(member);
     b.replica.membership([a, b]);
-    expect([a.replica.hasLeft, b.replica.hasLeft, b.reason]).toEqual([true, true, "disconnected"]);
+    expect(a.replica.hasLeft).toBe(true);
+    expect(b.replica.hasLeft).toBe(true);
+    expect(b.reason).toBe("disconnected");
   });
 
   it("goes when all have reported and there is no quorum", () => {
@@ -419,7 +442,8 @@ describe("a member that leaves", () => {
     a.replica.leave();
     group.run();
     group.pass(100);
-    expect([a.reason, a.replica.hasLeft]).toEqual(["noMajority", false]);
+    expect(a.reason).toBe("noMajority");
+    expect(a.replica.hasLeft).toBe(false);
     slow.holds = null;
     group.run();
     expect(a.replica.hasLeft).toBe(true);
@@ -442,14 +466,17 @@ describe("without a majority", () => {
     b.holds = c.holds = "all";
     group.start(1).holds = "all";
     group.pass(2000);
-    expect([a.all("viewChange"), a.reason]).toEqual([[], "noMajority"]);
+    expect(a.all("viewChange")).toEqual([]);
+    expect(a.reason).toBe("noMajority");
     b.holds = null;
     group.run();
     expect(typesOf(a)).toEqual(["readOnly", "writable"]);
     for (const member of [b, c]) group.remove(member);
     expect(a.reason).toBe("noMajority");
     group.pass(3500);
-    expect([a.all("viewChange").length, typesOf(a).slice(2), a.errors]).toEqual([1, ["readOnly"], []]);
+    expect(a.all("viewChange")).toHaveLength(1);
+    expect(typesOf(a).slice(2)).toEqual(["readOnly"]);
+    expect(a.errors).toEqual([]);
   });
 
   it("the loss is reported once, after the time in which members may return", () => {
@@ -459,7 +486,8 @@ describe("without a majority", () => {
     group.pass(100);
     expect(a.events[1]).toEqual({ type: "majorityLost", reason: { code: "copiesGone", nodes: [2, 3] } });
     group.pass(200);
-    expect([a.events.length, a.sent]).toEqual([2, []]);
+    expect(a.events).toHaveLength(2);
+    expect(a.sent).toEqual([]);
   });
 
   it("a request to recover is sent once, begins an epoch, and ends with it", () => {
@@ -474,7 +502,8 @@ describe("without a majority", () => {
     expect(a.takeKinds()).toEqual(["recover"]);
     a.holds = null;
     group.run();
-    expect([a.replica.epoch === epoch, typesOf(a)]).toEqual([false, ["readOnly", "recovered", "writable"]]);
+    expect(a.replica.epoch).not.toBe(epoch);
+    expect(typesOf(a)).toEqual(["readOnly", "recovered", "writable"]);
     a.replica.setRecovering(true);
     for (const member of others) group.remove(member);
     group.pass(300);
@@ -490,11 +519,9 @@ describe("without a majority", () => {
     group.pass(200);
     b.holds = null;
     group.run();
-    expect([a.all("recover").length, a.replica.epoch, typesOf(a)]).toEqual([
-      1,
-      epoch,
-      ["readOnly", "writable"],
-    ]);
+    expect(a.all("recover")).toHaveLength(1);
+    expect(a.replica.epoch).toEqual(epoch);
+    expect(typesOf(a)).toEqual(["readOnly", "writable"]);
   });
 
   it.each([false, true])("members whose state is lost stop, unless they recover: %s", (recovers) => {
@@ -564,7 +591,8 @@ describe("the shared time", () => {
     other.remove(ahead);
     group.join(ahead);
     group.run();
-    expect([ahead.application.items, ahead.replica.timeMs]).toEqual([["x"], WALL_CLOCK_MS + group.nowMs]);
+    expect(ahead.application.items).toEqual(["x"]);
+    expect(ahead.replica.timeMs).toEqual(WALL_CLOCK_MS + group.nowMs);
   });
 });
 

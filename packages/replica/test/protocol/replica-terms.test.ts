@@ -18,19 +18,15 @@ describe("a command", () => {
     const { outcomes } = a.propose("x");
     a.propose("y", false);
     group.pass(1000);
-    expect([outcomes, itemsOf(b), a.replica.isIdle, a.all("commands")[0]!.writes]).toEqual([
-      [],
-      "",
-      false,
-      1,
-    ]);
+    expect(outcomes).toEqual([]);
+    expect(itemsOf(b)).toBe("");
+    expect(a.replica.isIdle).toBe(false);
+    expect(a.all("commands")[0]!.writes).toBe(1);
     b.hasSlowDisk = false;
     group.run();
-    expect([outcomes.length, group.members.map(itemsOf), a.replica.isIdle]).toEqual([
-      1,
-      ["xy", "xy", "xy"],
-      true,
-    ]);
+    expect(outcomes).toHaveLength(1);
+    expect(group.members.map(itemsOf)).toEqual(["xy", "xy", "xy"]);
+    expect(a.replica.isIdle).toBe(true);
   });
 
   it("waits while four messages of its member are on their way, unless a read follows it", () => {
@@ -38,17 +34,19 @@ describe("a command", () => {
     a.holds = "all";
     for (const command of "uvwxyz") {
       a.propose(command);
-      b.propose("-");
+      b.propose("b");
       group.run();
     }
     a.flush();
     expect(a.all("commands")).toHaveLength(4);
     a.replica.read();
     a.flush();
-    expect([a.all("commands").length, a.all("read").length]).toEqual([5, 1]);
+    expect(a.all("commands")).toHaveLength(5);
+    expect(a.all("read")).toHaveLength(1);
     a.holds = null;
     group.run();
-    expect([itemsOf(b), a.replica.servedRead]).toEqual(["------uvwxyz", 1]);
+    expect(itemsOf(b)).toBe("bbbbbbuvwxyz");
+    expect(a.replica.servedRead).toBe(1);
   });
 
   it("is held back without a majority, so that it can be withdrawn", () => {
@@ -57,7 +55,9 @@ describe("a command", () => {
     const held = a.propose("x");
     a.replica.read();
     group.run();
-    expect([a.sent, a.replica.withdraw(held), a.replica.isIdle]).toEqual([[], true, false]);
+    expect(a.sent).toEqual([]);
+    expect(a.replica.withdraw(held)).toBe(true);
+    expect(a.replica.isIdle).toBe(false);
   });
 
   it("of an ended term is sent again once the next term is applied, and is applied once", () => {
@@ -78,7 +78,8 @@ describe("a command", () => {
     const { group, a, b, termId } = threeMembers("disk");
     a.receive(b, commands(termId + 1, "x"));
     a.receive(group.start(3), commands(termId, "x"));
-    expect([logOf(a).lastIndex, a.errors]).toEqual([1, []]);
+    expect(logOf(a).lastIndex).toBe(1);
+    expect(a.errors).toEqual([]);
   });
 
   it("waits for the next flush beyond 512 KiB", () => {
@@ -89,9 +90,11 @@ describe("a command", () => {
     }
     c.replica.disconnected();
     expect(c.replica.hasBacklog).toBe(false);
-    expect([a.application.items.length, a.replica.hasBacklog]).toEqual([1, true]);
+    expect(a.application.items).toHaveLength(1);
+    expect(a.replica.hasBacklog).toBe(true);
     a.replica.flush();
-    expect([a.application.items.length, a.replica.hasBacklog]).toEqual([3, false]);
+    expect(a.application.items).toHaveLength(3);
+    expect(a.replica.hasBacklog).toBe(false);
   });
 
   it("that throws stops the member, which then sends nothing", () => {
@@ -108,11 +111,11 @@ describe("a command", () => {
     a.hasSlowDisk = false;
     a.sent = [];
     a.sync();
-    expect([a.replica.flush(), a.sent, a.replica.hasBacklog]).toEqual([false, [], false]);
-    expect([a.errors[0]!.message, a.reason]).toEqual([
-      expect.stringMatching(/replica.*continue: a text/),
-      "stopped",
-    ]);
+    expect(a.replica.flush()).toBe(false);
+    expect(a.sent).toEqual([]);
+    expect(a.replica.hasBacklog).toBe(false);
+    expect(a.errors[0]!.message).toMatch(/replica.*continue: a text/);
+    expect(a.reason).toBe("stopped");
   });
 });
 
@@ -129,7 +132,8 @@ describe("an entry that nobody has acknowledged", () => {
     const { group, a, b, termId } = threeMembers();
     a.receive(b, commands(termId, "x"));
     group.remove(a);
-    expect([a.replica.members, a.reason]).toEqual([[], "disconnected"]);
+    expect(a.replica.members).toEqual([]);
+    expect(a.reason).toBe("disconnected");
     a.replica.setNodes([1]);
     expect(a.sent).toEqual([]);
     group.join(a);
@@ -145,7 +149,8 @@ describe("an acknowledgement", () => {
     a.receive(a, { kind: "ack", termId, ackIndex: 3 });
     a.receive(c, { kind: "ack", termId, ackIndex: 3 });
     for (const ackIndex of [2, 1]) a.receive(b, { kind: "ack", termId, ackIndex });
-    expect([itemsOf(a), a.errors]).toEqual(["", []]);
+    expect(itemsOf(a)).toBe("");
+    expect(a.errors).toEqual([]);
     a.flush();
     expect(itemsOf(a)).toBe("x");
   });
@@ -156,7 +161,8 @@ describe("an acknowledgement", () => {
     logOf(a).durableIndex--;
     a.sent = [];
     a.propose("y");
-    expect([a.replica.flush(), a.sent, a.reason]).toEqual([false, [], "stopped"]);
+    expect(a.replica.flush()).toBe(false);
+    expect(a).toMatchObject({ sent: [], reason: "stopped" });
     expect(a.errors[0]!.message).toMatch(/cannot continue.*acknowledgement of 1 after one of 2/);
   });
 
@@ -165,8 +171,11 @@ describe("an acknowledgement", () => {
     a.propose("x");
     expect(a.replica.flush()).toBe(false);
     a.receive(a, a.sent.pop()!);
-    expect([a.replica.flush(), a.takeKinds()]).toEqual([true, []]);
-    expect([a.replica.flush(true), a.replica.flush(true), a.takeKinds()]).toEqual([false, false, ["ack"]]);
+    expect(a.replica.flush()).toBe(true);
+    expect(a.takeKinds()).toEqual([]);
+    expect(a.replica.flush(true)).toBe(false);
+    expect(a.replica.flush(true)).toBe(false);
+    expect(a.takeKinds()).toEqual(["ack"]);
   });
 
   it("waits if the last one was not needed, until the member proposes", () => {
@@ -175,7 +184,8 @@ describe("an acknowledgement", () => {
       a.receive(b, commands(termId, command));
       return a.replica.flush();
     };
-    expect([waits("u"), a.takeKinds()]).toEqual([false, ["ack"]]);
+    expect(waits("u")).toBe(false);
+    expect(a.takeKinds()).toEqual(["ack"]);
     a.receive(c, { kind: "ack", termId, ackIndex: 2 });
     a.receive(b, { kind: "ack", termId, ackIndex: 2 });
     expect(waits("v")).toBe(false);
@@ -217,7 +227,8 @@ describe("a read", () => {
     group.run();
     const round = a.replica.read();
     group.run();
-    expect([round, a.replica.servedRead, a.replica.isIdle]).toEqual([1, 1, true]);
+    expect(round).toBe(1);
+    expect(a.replica).toMatchObject({ servedRead: 1, isIdle: true });
     expect([a, b, spare].map((member) => member.all("confirm").length)).toEqual([0, 1, 0]);
   });
 
@@ -260,7 +271,9 @@ describe("a full disk", () => {
     const { group, a, b } = threeMembers("disk");
     a.replica.isDiskFull = true;
     group.run();
-    expect([a.takeKinds(), b.sent, lackRoom(group)]).toEqual([["disk"], [], [false, false, false]]);
+    expect(a.takeKinds()).toEqual(["disk"]);
+    expect(b.sent).toEqual([]);
+    expect(lackRoom(group)).toEqual([false, false, false]);
     b.replica.isDiskFull = true;
     group.pass(1000);
     expect(lackRoom(group)).toEqual([true, true, true]);
@@ -289,7 +302,8 @@ describe("a full disk", () => {
     const late = group.start(3);
     late.holds = "fetch";
     group.run();
-    expect([late.replica.isOpen, lackRoom(group)]).toEqual([false, [true, true, true, false]]);
+    expect(late.replica.isOpen).toBe(false);
+    expect(lackRoom(group)).toEqual([true, true, true, false]);
     late.holds = null;
     group.run();
     expect(late.replica.lacksRoom).toBe(true);
@@ -362,14 +376,15 @@ describe("a member that is behind", () => {
     a.holds = b.holds = "all";
     group.pass(1000);
     a.holds = b.holds = null;
-    expect([a.streams.length + b.streams.length, c.reason, c.replica.hasLeft]).toEqual([
-      1,
-      "catchingUp",
-      false,
-    ]);
+    expect(a.streams.length + b.streams.length).toBe(1);
+    expect(c.reason).toBe("catchingUp");
+    expect(c.replica.hasLeft).toBe(false);
     expect(c.sent.at(-1)).toMatchObject({ kind: "ack", ackIndex: 0 });
     resume();
-    expect([itemsOf(c), fetches(), c.replica.isReady, a.events]).toEqual(["wxyz!", count, true, []]);
+    expect(itemsOf(c)).toBe("wxyz!");
+    expect(fetches()).toEqual(count);
+    expect(c.replica.isReady).toBe(true);
+    expect(a.events).toEqual([]);
   });
 
   it("stays writable if it catches up at once, and replaces the entries that the term lacks", () => {
@@ -384,7 +399,9 @@ describe("a member that is behind", () => {
     group.pass(100);
     c.holds = null;
     group.run();
-    expect([itemsOf(c), c.all("fetch").length, c.events]).toEqual(["y", 1, []]);
+    expect(itemsOf(c)).toBe("y");
+    expect(c.all("fetch")).toHaveLength(1);
+    expect(c.events).toEqual([]);
   });
 
   it("applies what the source has committed without waiting for acknowledgements", () => {
@@ -398,7 +415,8 @@ describe("a member that is behind", () => {
     const serving = a.streams.length > 0 ? a : b;
     for (const bytes of { [Symbol.iterator]: () => serving.streams[0]! })
       c.replica.message(serving.nodeId, serving.pid, bytes);
-    expect([itemsOf(c), source.errors]).toEqual(["wxyz", []]);
+    expect(itemsOf(c)).toBe("wxyz");
+    expect(source.errors).toEqual([]);
   });
 
   it("takes parts and offers only from the source of its transfer", () => {
@@ -415,7 +433,8 @@ describe("a member that is behind", () => {
     }
     c.receive(source, offer);
     resume();
-    expect([offers, itemsOf(c)]).toEqual([[[source.pid, offer]], "wxyz"]);
+    expect(offers).toEqual([[source.pid, offer]]);
+    expect(itemsOf(c)).toBe("wxyz");
   });
 
   it("asks another member when the transfer stalls for three seconds, and for an election when none is left", () => {
@@ -467,7 +486,8 @@ describe("a member that is behind", () => {
     c.replica.leave();
     group.run();
     group.pass(100);
-    expect([c.reason, c.replica.hasLeft]).toEqual(["catchingUp", false]);
+    expect(c.reason).toBe("catchingUp");
+    expect(c.replica.hasLeft).toBe(false);
   });
 
   /** Member c has dropped the entries that it has applied, and has asked a for the rest. */
@@ -503,7 +523,8 @@ describe("a member that is behind", () => {
         lastWrite: null,
       });
       c.receive(a, { kind: "part", transfer, number: 2, ends: ENDS.transfer, body: new Uint8Array(0) });
-      expect([c.replica.persistence!.copy.generation, c.errors]).toEqual([count, []]);
+      expect(c.replica.persistence!.copy.generation).toEqual(count);
+      expect(c.errors).toEqual([]);
     },
   );
 
@@ -528,7 +549,8 @@ describe("a member that is behind", () => {
     group.run();
     expect(fetches()).toBe(holds === "entries" ? 2 : 1);
     resume();
-    expect([itemsOf(c), fetches()]).toEqual(["wxyz", 2]);
+    expect(itemsOf(c)).toBe("wxyz");
+    expect(fetches()).toBe(2);
   });
 
   it("installs no snapshot during an election", () => {
@@ -540,7 +562,8 @@ describe("a member that is behind", () => {
         for (const bytes of { [Symbol.iterator]: () => stream })
           c.replica.message(member.nodeId, member.pid, bytes);
     resume();
-    expect([itemsOf(c), c.errors]).toEqual(["w", []]);
+    expect(itemsOf(c)).toBe("w");
+    expect(c.errors).toEqual([]);
     a.holds = b.holds = null;
     group.run();
     expect(itemsOf(c)).toBe("wxyz");
@@ -586,7 +609,8 @@ describe("a member that is behind", () => {
     write("y".repeat(6000));
     group.holdsStreams = false;
     group.run();
-    expect([c.replica.isOpen, c.errors]).toEqual([false, []]);
+    expect(c.replica.isOpen).toBe(false);
+    expect(c.errors).toEqual([]);
     group.pass(100);
     expect(c.application.items).toEqual(a.application.items);
   });
@@ -604,7 +628,8 @@ describe("a member that is behind", () => {
     other.remove(alone);
     group.join(alone);
     group.run();
-    expect([itemsOf(alone), a.events]).toEqual(["z", [{ type: "conflict", nodeId: 4 }]]);
+    expect(itemsOf(alone)).toBe("z");
+    expect(a.events).toEqual([{ type: "conflict", nodeId: 4 }]);
     expect(alone.errors[0]!.message).toMatch(/replica.*CS_ERR_EXIST.*was left unchanged. Keep it/);
   });
 });

@@ -1,18 +1,21 @@
 import { describe, expect, it } from "vitest";
 import { Proposals } from "../../src/protocol/proposals.ts";
 import { Reads } from "../../src/protocol/reads.ts";
-import { proposal, VIOLATION, voters } from "./samples.ts";
+import { ABC, proposal, VIOLATION, voters } from "./samples.ts";
 
 describe("reads", () => {
   function begin(rounds: number) {
     const reads = new Reads();
-    for (let i = 1; i <= rounds; i++)
-      expect([reads.request(), reads.request(), reads.next()]).toEqual([i, i, i]);
+    for (let i = 1; i <= rounds; i++) {
+      expect(reads.request()).toEqual(i);
+      expect(reads.request()).toEqual(i);
+      expect(reads.next()).toEqual(i);
+    }
     const served = (appliedIndex: number) => {
-      reads.serve(voters("abc"), appliedIndex);
+      reads.serve(voters(ABC), appliedIndex);
       return reads.served;
     };
-    const confirm = (sequence: number, ids: string) => {
+    const confirm = (sequence: number, ...ids: string[]) => {
       for (const id of ids) reads.confirmed(sequence, id);
     };
     return { reads, served, confirm };
@@ -20,18 +23,23 @@ describe("reads", () => {
 
   it("wait for their own message, and for the entries before it", () => {
     const { reads, served, confirm } = begin(2);
-    confirm(2, "ab");
+    confirm(2, "a", "b");
     expect(served(9)).toBe(0);
     reads.delivered(1, 5);
-    expect([served(4), served(5), served(9), reads.isIdle]).toEqual([0, 1, 1, false]);
+    expect(served(4)).toBe(0);
+    expect(served(5)).toBe(1);
+    expect(served(9)).toBe(1);
+    expect(reads.isIdle).toBe(false);
     reads.delivered(2, 6);
-    expect([served(6), reads.isIdle, reads.next()]).toEqual([2, true, null]);
+    expect(served(6)).toBe(2);
+    expect(reads.isIdle).toBe(true);
+    expect(reads.next()).toBeNull();
   });
 
   it("wait for a quorum that confirms their round or a later one", () => {
     const { reads, served, confirm } = begin(3);
     for (const sequence of [1, 2, 3]) reads.delivered(sequence, 1);
-    confirm(3, "aax");
+    confirm(3, "a", "a", "x");
     expect(served(1)).toBe(0);
     confirm(2, "b");
     expect(served(1)).toBe(2);
@@ -39,7 +47,8 @@ describe("reads", () => {
 
   it("have at most four rounds on their way", () => {
     const { reads } = begin(4);
-    expect([reads.request(), reads.next()]).toEqual([5, null]);
+    expect(reads.request()).toBe(5);
+    expect(reads.next()).toBeNull();
   });
 
   it("begin again after the end of a term", () => {
@@ -47,8 +56,10 @@ describe("reads", () => {
     reads.delivered(1, 1);
     confirm(1, "a");
     reads.endTerm();
-    confirm(1, "ab");
-    expect([served(1), reads.isIdle, reads.next()]).toEqual([0, false, 2]);
+    confirm(1, "a", "b");
+    expect(served(1)).toBe(0);
+    expect(reads.isIdle).toBe(false);
+    expect(reads.next()).toBe(2);
     const idle = new Reads();
     idle.endTerm();
     expect(idle.isIdle).toBe(true);
@@ -80,7 +91,8 @@ describe("proposals", () => {
     for (const sequence of [1, 2, 3, 4]) proposals.applied(sequence, [sequence]);
     expect(proposals.isIdle).toBe(false);
     proposals.applied(5, [5, 6]);
-    expect([outcomes(), proposals.isIdle]).toEqual([[1, 2, 3, 4, 5, 6].map((value) => [{ value }]), true]);
+    expect(outcomes()).toEqual([1, 2, 3, 4, 5, 6].map((value) => [{ value }]));
+    expect(proposals.isIdle).toBe(true);
   });
 
   it("fill a message up to 256 KiB", () => {
@@ -106,7 +118,8 @@ describe("proposals", () => {
     expect(all.slice(0, 3).map((each) => proposals.withdraw(each))).toEqual([false, false, true]);
     proposals.applied(1, []);
     proposals.beginTerm();
-    expect([next(), outcomes().flat()]).toEqual(["d", []]);
+    expect(next()).toBe("d");
+    expect(outcomes().flat()).toEqual([]);
   });
 
   it("have an unknown outcome after a snapshot, and only that", () => {

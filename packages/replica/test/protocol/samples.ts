@@ -12,10 +12,14 @@ export const VIOLATION = "invariant violated";
 
 const nodeOf = (id: string) => id.charCodeAt(0) - 96;
 
-/** "ab-" gives the vote of node 1 to "a", that of node 2 to "b", and that of node 3 to nobody. "." skips a node. */
-export function voters(current: string, previous?: string): Voters {
-  const votes = (ids: string): Votes =>
-    [...ids].flatMap((id, i) => (id === "." ? [] : [[i + 1, id === "-" ? "" : id] as const]));
+/** The member that holds the vote of each node, by node id. */
+export type Holders = Readonly<Record<number, string>>;
+export const NOBODY = "";
+export const ABC: Holders = { 1: "a", 2: "b", 3: "c" };
+
+/** @param previous the former holders, during a joint consensus */
+export function voters(current: Holders, previous?: Holders): Voters {
+  const votes = (holders: Holders): Votes => Object.entries(holders).map(([node, id]) => [Number(node), id]);
   return { current: votes(current), previous: previous === undefined ? null : votes(previous) };
 }
 
@@ -23,7 +27,7 @@ export function term(number: number, changes: Partial<TermEntry> = {}): TermEntr
   const rest = {
     epoch: 7,
     mode: "disk",
-    voters: voters("abc"),
+    voters: voters(ABC),
     limitBytes: 1000,
     format: 1,
     timeMs: 0,

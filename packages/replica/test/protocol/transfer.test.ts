@@ -37,7 +37,8 @@ describe("a copy", () => {
     copy.proposals.next();
     copy.log.commitTo(4);
     copy.applyCommitted(257);
-    expect([copy.appliedIndex, copy.proposals.isIdle]).toEqual([2, false]);
+    expect(copy.appliedIndex).toBe(2);
+    expect(copy.proposals.isIdle).toBe(false);
     copy.applyCommitted(266);
     expect(copy.appliedIndex).toBe(3);
     expect(proposals[1]!.outcomes).toEqual([{ value: { length: 3, timeMs: 5, limitBytes: 1000 } }]);
@@ -76,7 +77,8 @@ describe("a request", () => {
       digest,
       lastWrite,
     });
-    expect([requestOf(copyOf()).lastWrite, requestOf(copyOf(LOG, 1)).lastWrite]).toEqual([null, null]);
+    expect(requestOf(copyOf()).lastWrite).toBeNull();
+    expect(requestOf(copyOf(LOG, 1)).lastWrite).toBeNull();
   });
 
   it("names the last write of all in another epoch", () => {
@@ -116,11 +118,9 @@ describe("a transfer", () => {
     receiver.restore(snapshot!, false);
     const { lastWrite, application } = source;
     expect(receiver).toMatchObject({ appliedIndex: 5, timeMs: 50, generation: 1, lastWrite, application });
-    expect([isComplete, receiver.log.prefix(5), sent.outcomes]).toEqual([
-      true,
-      source.log.prefix(5),
-      ["unknown"],
-    ]);
+    expect(isComplete).toBe(true);
+    expect(receiver.log.prefix(5)).toEqual(source.log.prefix(5));
+    expect(sent.outcomes).toEqual(["unknown"]);
   });
 
   it("cuts chunks into parts of 256 KiB, and ends when it is no longer wanted", () => {
@@ -151,11 +151,9 @@ describe("a transfer", () => {
       return transfer.held?.length;
     };
     const [entries, snapshot] = [partsOf(copyOf(LOG), copyOf()), partsOf(compacted(), copyOf())];
-    expect([held([], [5, 5]), held(entries, [5]), held([], [5, 6]), held(snapshot, [5])]).toEqual([
-      2,
-      1,
-      undefined,
-      undefined,
-    ]);
+    expect(held([], [5, 5])).toBe(2);
+    expect(held(entries, [5])).toBe(1);
+    expect(held([], [5, 6])).toBeUndefined();
+    expect(held(snapshot, [5])).toBeUndefined();
   });
 });

@@ -32,11 +32,9 @@ it("keeps every entry that was durable, and none that was never written, whereve
     const member = new StoredMember(disk.open((sync) => syncs.push(sync)));
     const { log, sequences } = member;
     expect(sequences).toEqual(sequences.map((_, i) => i + 1));
-    expect([log.lastIndex >= durable, log.lastIndex <= written, member.keepsId || durable === 0]).toEqual([
-      true,
-      true,
-      true,
-    ]);
+    expect(log.lastIndex).toBeGreaterThanOrEqual(durable);
+    expect(log.lastIndex).toBeLessThanOrEqual(written);
+    expect(member.keepsId || durable === 0).toBe(true);
     lost += Number(log.lastIndex < written);
     for (let steps = below(8); steps >= 0; steps--) {
       if (below(2) === 0 || syncs.length === 0) void member.append(member.sequences.length + 1);
@@ -62,7 +60,8 @@ it("counts entries as durable only after their sync, and syncs those that came m
     durable.push(member.log.durableIndex);
   }
   member.storage.commit();
-  expect([durable, syncs.length]).toEqual([[0, 4, 6], 2]);
+  expect(durable).toEqual([0, 4, 6]);
+  expect(syncs).toHaveLength(2);
 });
 
 it("replaces truncated entries, and deletes those that the log has dropped", async () => {
@@ -79,11 +78,9 @@ it("replaces truncated entries, and deletes those that the log has dropped", asy
   await next.append();
   expect(next.database.connection.all("SELECT id FROM log")).toEqual([[4]]);
   const last = open(disk);
-  expect([last.sequences, last.copy.appliedIndex, last.log.lastTerm]).toEqual([
-    [4],
-    3,
-    { ...term(1), index: 1 },
-  ]);
+  expect(last.sequences).toEqual([4]);
+  expect(last.copy.appliedIndex).toBe(3);
+  expect(last.log.lastTerm).toEqual({ ...term(1), index: 1 });
 });
 
 it.each(["sync", "checkInPlace"] as const)("counts nothing as durable once %s has failed", async (method) => {
@@ -98,7 +95,8 @@ it.each(["sync", "checkInPlace"] as const)("counts nothing as durable once %s ha
   await member.append();
   isBroken = false;
   await member.append(3);
-  expect([member.errors, member.log.durableIndex]).toEqual([[new Error("broken")], 0]);
+  expect(member.errors).toEqual([new Error("broken")]);
+  expect(member.log.durableIndex).toBe(0);
 });
 
 describe("the stamp", () => {
@@ -111,15 +109,13 @@ describe("the stamp", () => {
       member.nowMs = nowMs;
       void member.append(nowMs);
       await settle();
-      return [member.log.durableIndex, stamps.length];
+      return { durableIndex: member.log.durableIndex, stamps: stamps.length };
     };
-    expect(await step(0)).toEqual([0, 1]);
+    expect(await step(0)).toEqual({ durableIndex: 0, stamps: 1 });
     stamps[0]!();
-    expect([await step(999), await step(1000), await step(3000)]).toEqual([
-      [3, 1],
-      [4, 2],
-      [5, 2],
-    ]);
+    expect(await step(999)).toEqual({ durableIndex: 3, stamps: 1 });
+    expect(await step(1000)).toEqual({ durableIndex: 4, stamps: 2 });
+    expect(await step(3000)).toEqual({ durableIndex: 5, stamps: 2 });
     const idle = vi.fn();
     void member.storage.idle().then(idle);
     await settle();
@@ -134,7 +130,8 @@ describe("the stamp", () => {
       },
     }));
     await member.append(1);
-    expect([member.errors, member.log.durableIndex]).toEqual([[], 2]);
+    expect(member.errors).toEqual([]);
+    expect(member.log.durableIndex).toBe(2);
   });
 });
 

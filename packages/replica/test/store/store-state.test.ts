@@ -263,12 +263,16 @@ it.each([
 it("treats an expired key as absent before it is removed, and reports its expiry once", () => {
   const { state, changes, run, set, keysOf } = stateWith();
   for (const key of "abcd") set("m", key, "[5]", 10);
-  expect([state.hasExpired(9), run("", ["expire", []], 9), state.hasExpired(10)]).toEqual([false, 9, true]);
+  expect(state.hasExpired(9)).toBe(false);
+  expect(run("", ["expire", []], 9)).toBe(9);
+  expect(state.hasExpired(10)).toBe(true);
   expect(run("m", ["increment", ["a", 1, "keep"]], 10)).toBe(1);
-  expect([run("m", ["touch", ["b", 10]], 10), run("m", ["delete", ["c"]], 10)]).toEqual([false, false]);
+  expect(run("m", ["touch", ["b", 10]], 10)).toBe(false);
+  expect(run("m", ["delete", ["c"]], 10)).toBe(false);
   run("", ["expire", []], 10);
   expect(changes.slice(4)).toEqual(["expire a", "set a", "expire b", "expire c", "expire d"]);
-  expect([keysOf("m"), state.hasExpired(1e15)]).toEqual([["a"], false]);
+  expect(keysOf("m")).toEqual(["a"]);
+  expect(state.hasExpired(1e15)).toBe(false);
 });
 
 it("refuses the writes of a lock's holder once a later one has written, or when that may have been forgotten", () => {
@@ -279,13 +283,13 @@ it("refuses the writes of a lock's holder once a later one has written, or when 
       ["v"],
       minute * 60_000,
     ) !== "lockLost";
-  expect([write("a", "9"), write("a", "10"), write("a", "9"), write("b", "9")]).toEqual([
-    true,
-    true,
-    false,
-    true,
-  ]);
-  expect([write("a", "10", 9), write("a", "9", 18, 9), write("a", "9", 30, 9)]).toEqual([true, false, false]);
+  expect(write("a", "9")).toBe(true);
+  expect(write("a", "10")).toBe(true);
+  expect(write("a", "9")).toBe(false);
+  expect(write("b", "9")).toBe(true);
+  expect(write("a", "10", 9)).toBe(true);
+  expect(write("a", "9", 18, 9)).toBe(false);
+  expect(write("a", "9", 30, 9)).toBe(false);
   run("", ["expire", []], 30 * 60_000);
   expect(keysOf("locks")).toEqual([]);
 });
@@ -311,13 +315,17 @@ describe("at the limit", () => {
   it("refuses whatever would add data, but takes deletes and writes of the same size", () => {
     const { state, apply, run, set, keysOf } = stateWith(MAP + 3 * SIZE);
     expect(["a", "b", "c", "d"].map((key) => set("m", key))).toEqual([1, 2, 3, "full"]);
-    expect([set("m", "a", "w"), set("m", "a", "w".repeat(100))]).toEqual([4, "full"]);
+    expect(set("m", "a", "w")).toBe(4);
+    expect(set("m", "a", "w".repeat(100))).toBe("full");
     expect(run("m", ["increment", ["n", 1, null]])).toBe("full");
     const update = (deleted: string[], keys: string[]) =>
       apply(["m", ["update", [[], deleted, keys, null]]], keys);
-    expect([update(["a", "a"], ["d", "e"]), update(["a"], ["d"])]).toEqual(["full", true]);
-    expect([run("m", ["delete", ["b"]]), set("m", "e")]).toEqual([true, 6]);
-    expect([keysOf("m"), state.tables.bytes]).toEqual([["c", "d", "e"], MAP + 3 * SIZE]);
+    expect(update(["a", "a"], ["d", "e"])).toBe("full");
+    expect(update(["a"], ["d"])).toBe(true);
+    expect(run("m", ["delete", ["b"]])).toBe(true);
+    expect(set("m", "e")).toBe(6);
+    expect(keysOf("m")).toEqual(["c", "d", "e"]);
+    expect(state.tables.bytes).toEqual(MAP + 3 * SIZE);
   });
 
   it("does not grow by new maps, except that of the nodes", () => {
@@ -328,7 +336,8 @@ describe("at the limit", () => {
       "full",
       true,
     ]);
-    expect([set("c", "key"), set("", "key")]).toEqual(["full", 1]);
+    expect(set("c", "key")).toBe("full");
+    expect(set("", "key")).toBe(1);
   });
 
   it("evicts what was written or touched longest ago from the largest cache, and never from another map", () => {
@@ -342,10 +351,12 @@ describe("at the limit", () => {
     set("m", "e");
     set("p", "1");
     expect(changes.filter((change) => change.startsWith("evict"))).toEqual(["evict c", "evict d"]);
-    expect([keysOf("m"), keysOf("s")]).toEqual([["a", "b", "e"], ["0"]]);
+    expect(keysOf("m")).toEqual(["a", "b", "e"]);
+    expect(keysOf("s")).toEqual(["0"]);
     expect(set("m", "too large", "x".repeat(1000))).toBe("full");
     expect([..."23456"].map((key) => set("p", key) === "full")).toEqual([false, false, false, false, true]);
-    expect([keysOf("p").length, state.tables.bytes]).toEqual([6, 3 * MAP + 6 * SIZE]);
+    expect(keysOf("p")).toHaveLength(6);
+    expect(state.tables.bytes).toEqual(3 * MAP + 6 * SIZE);
   });
 
   it("evicts more than a slice of small entries for one large write", () => {
@@ -394,21 +405,18 @@ describe("in slices", () => {
       if (counts.push(result[0]) === 1) set("m", "k999");
       next = result[1];
     }
-    expect([counts, keysOf("m")]).toEqual([
-      [1000, 1000, 499],
-      ["k999", "j", "l"],
-    ]);
+    expect(counts).toEqual([1000, 1000, 499]);
+    expect(keysOf("m")).toEqual(["k999", "j", "l"]);
   });
 
   it("drops a map, which only a write that adds a key creates again", () => {
     const { state, apply, run, commit } = filled(1500);
-    expect([run("m", ["drop", []]), run("m", ["drop", []]), run("m", ["delete", ["k"]])]).toEqual([
-      false,
-      true,
-      false,
-    ]);
+    expect(run("m", ["drop", []])).toBe(false);
+    expect(run("m", ["drop", []])).toBe(true);
+    expect(run("m", ["delete", ["k"]])).toBe(false);
     commit();
-    expect([state.tables.bytes, state.tables.maps.size]).toEqual([0, 0]);
+    expect(state.tables.bytes).toBe(0);
+    expect(state.tables.maps.size).toBe(0);
     apply(["m", ["set", ["k", null]], { isCache: true }], ["v"]);
     expect(state.cacheBytes).toBe(sizeOf("k", "v"));
   });
@@ -420,7 +428,8 @@ describe("in slices", () => {
     expect(keysOf("m")).toHaveLength(2500);
     for (const _ of [1, 2]) run("", ["expire", []]);
     const { length } = keysOf("m");
-    expect([state.tables.bytes <= 2 ** 20, length > 900]).toEqual([true, true]);
+    expect(state.tables.bytes).toBeLessThanOrEqual(2 ** 20);
+    expect(length).toBeGreaterThan(900);
     run("", ["evict", [2000]]);
     expect(keysOf("m")).toHaveLength(length - 2);
   });

@@ -20,13 +20,12 @@ it("has its writes after a restart, and leaves no timer and no member behind", a
   const { group, map } = await alone();
   await group.run(map.close(), 0);
   await group.pass(100);
-  expect([group.clock.timers.size, group.joined, group.warnings]).toEqual([0, [], []]);
+  expect(group.clock.timers.size).toBe(0);
+  expect(group).toMatchObject({ joined: [], warnings: [] });
   const again = await group.open(1, { maxStoreBytes: 2 ** 21 });
   await group.pass(200);
-  expect([await group.run(again.map.read("first"), 0), again.map.replicated.id]).toEqual([
-    1,
-    map.replicated.id,
-  ]);
+  expect(await group.run(again.map.read("first"), 0)).toBe(1);
+  expect(again.map.replicated.id).toEqual(map.replicated.id);
   expect(group.warnings).toEqual([expect.stringContaining("counts only for a new store")]);
 });
 
@@ -49,7 +48,8 @@ it("dumps a map as it was at one moment, and forgets a dump that is given up", a
   await nextLine();
   expect(await nextLine()).toMatchObject({ key: "first" });
   await set("b", "short");
-  expect([(await nextLine()).key, (await nextLine()).value.length > LARGE.length]).toEqual(["a", true]);
+  expect((await nextLine()).key).toBe("a");
+  expect((await nextLine()).value.length).toBeGreaterThan(LARGE.length);
   await group.run(dump.return());
   expect(group.store().state.tables.observers.size).toBe(0);
 });
@@ -98,7 +98,8 @@ describe("a new member", () => {
     expect(await group.run(late.map.read("0"))).toBe(`25${LARGE}`);
     expect([...messages].join()).toMatch(/catching up, and has 0\.[1-7] MiB of about 0\.8 MiB/);
     const { tables } = group.store(2).state;
-    expect([tables.database.record("generation"), tables.hasObsolete]).toEqual([1, false]);
+    expect(tables.database.record("generation")).toBe(1);
+    expect(tables.hasObsolete).toBe(false);
   });
 
   it("takes over the vote of one without a directory that closes", async () => {
@@ -126,10 +127,8 @@ it("goes on without a lost majority once for each call of recover", async () => 
     const opening = group.open(2, { nodes, storage: `${group.folder}/${volume}` });
     await group.run(lost);
     await group.pass(300);
-    expect([one.map.replicated.readOnlyReason?.code, group.warnings.join()]).toEqual([
-      "copiesGone",
-      expect.stringContaining("has lost its majority"),
-    ]);
+    expect(one.map.replicated.readOnlyReason?.code).toBe("copiesGone");
+    expect(group.warnings.join()).toContain("has lost its majority");
     await group.run(one.map.replicated.recover());
     other = (await opening).map;
     expect(group.warnings.splice(0).join()).toContain("continues without its majority");
@@ -145,11 +144,13 @@ describe("another program", () => {
     for (let i = 0; i < 10; i++) await set("key", `${i}`.repeat(100_000));
     await group.pass(200);
     const warning = expect.stringContaining("until a reader of its database");
-    expect([group.warnings, await health()]).toEqual([[warning], { warning }]);
+    expect(group.warnings).toEqual([warning]);
+    expect(await health()).toEqual({ warning });
     reader.close();
     await group.pass(200);
     await set("key", 1);
-    expect([await health(), statSync(group.file("store.db-wal")).size < 300_000]).toEqual([null, true]);
+    expect(await health()).toBeNull();
+    expect(statSync(group.file("store.db-wal")).size).toBeLessThan(300_000);
   });
 
   it.each(["", "VACUUM store;"])(
@@ -163,7 +164,8 @@ describe("another program", () => {
       expect(group.warnings).toEqual([expect.stringContaining("Keep the directory as it is, and restart")]);
       await group.run(map.close());
       const again = (await group.open()).map;
-      expect([again.get("first"), again.replicated.id]).toEqual([1, map.replicated.id]);
+      expect(again.get("first")).toBe(1);
+      expect(again.replicated.id).toEqual(map.replicated.id);
     },
   );
 });
@@ -188,10 +190,8 @@ describe("an error", () => {
     await expect(group.run(map.update({ delete: ["first"], set: { key: 1 } }))).rejects.toThrow(
       "may or may not",
     );
-    expect([(await group.run(map.replicated.ended)).message, map.get("first")]).toEqual([
-      expect.stringContaining(text),
-      1,
-    ]);
+    expect((await group.run(map.replicated.ended)).message).toContain(text);
+    expect(map.get("first")).toBe(1);
   });
 });
 
@@ -206,16 +206,15 @@ describe("a full disk", () => {
       reserve.mockImplementationOnce(failWith("ENOSPC"));
       await expect(set("key", i)).rejects.toMatchObject({ name: "OutcomeUnknownError" });
       await expect(set("key", i)).rejects.toMatchObject({ name: "StoreFullError" });
-      expect([group.joined, map.replicated.readOnlyReason?.code, map.replicated.usage.isDiskFull]).toEqual([
-        [],
-        "diskFull",
-        true,
-      ]);
+      expect(group.joined).toEqual([]);
+      expect(map.replicated.readOnlyReason?.code).toBe("diskFull");
+      expect(map.replicated.usage.isDiskFull).toBe(true);
       const startMs = group.clock.monotonicMs();
       expect(await group.run(map.read("first"))).toBe(1);
       pausesMs.push(group.clock.monotonicMs() - startMs);
     }
-    expect([pausesMs, group.warnings.length]).toEqual([[1000, 1000, 2000], 1]);
+    expect(pausesMs).toEqual([1000, 1000, 2000]);
+    expect(group.warnings).toHaveLength(1);
   });
 
   it("makes caches give way, then refuses writes that add data, and takes deletes", async () => {
@@ -228,11 +227,9 @@ describe("a full disk", () => {
     await group.pass(300);
     await set("second", 2);
     await expect(set("third", 3)).rejects.toMatchObject({ name: "StoreFullError" });
-    expect([cache.size, await group.run(map.delete("first")), map.replicated.usage.isDiskFull]).toEqual([
-      0,
-      true,
-      true,
-    ]);
+    expect(cache.size).toBe(0);
+    expect(await group.run(map.delete("first"))).toBe(true);
+    expect(map.replicated.usage.isDiskFull).toBe(true);
     measure.mockRestore();
     await group.pass(300);
     await set("third", 3);

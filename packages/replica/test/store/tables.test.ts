@@ -337,7 +337,8 @@ describe("a snapshot that follows the writes", () => {
     while (writes < 20) write();
     for (const chunk of state.snapshot()) {
       for (let i = 0; i < 5; i++) write();
-      expect([writes < 150, chunk.length < 400_000]).toEqual([true, true]);
+      expect(writes).toBeLessThan(150);
+      expect(chunk.length).toBeLessThan(400_000);
     }
   });
 
@@ -360,13 +361,17 @@ describe("a snapshot", () => {
     const copy = stateWith();
     copy.set("old", "key");
     const taken = take(copy.state, state.snapshot());
-    expect([copy.keysOf("old"), copy.keysOf("m")]).toEqual([["key"], []]);
+    expect(copy.keysOf("old")).toEqual(["key"]);
+    expect(copy.keysOf("m")).toEqual([]);
     taken.install();
     copy.commit();
-    expect([copy.rows(), copy.changes]).toEqual([before, ["set key", "snapshot"]]);
+    expect(copy.rows()).toEqual(before);
+    expect(copy.changes).toEqual(["set key", "snapshot"]);
     const again = stateWith(NO_LIMIT, copy.database);
-    expect([again.state.tables.bytes, again.state.tables.totals.limitBytes]).toEqual([bytes, 2 ** 29]);
-    expect([again.set("cache", "new"), again.state.cacheBytes]).toEqual([2501, sizeOf("new", "v")]);
+    expect(again.state.tables.bytes).toEqual(bytes);
+    expect(again.state.tables.totals.limitBytes).toEqual(2 ** 29);
+    expect(again.set("cache", "new")).toBe(2501);
+    expect(again.state.cacheBytes).toEqual(sizeOf("new", "v"));
   });
 
   it("leaves the replaced state, and one that was interrupted, to be deleted in slices", () => {
@@ -378,7 +383,9 @@ describe("a snapshot", () => {
     const { tables } = stateWith(NO_LIMIT, copy.database).state;
     let steps = 0;
     for (; tables.hasObsolete; steps++) tables.deleteObsolete();
-    expect([steps, copy.rows().length, copy.usedBytes() < 2_000_000]).toEqual([6, 3, true]);
+    expect(steps).toBe(6);
+    expect(copy.rows()).toHaveLength(3);
+    expect(copy.usedBytes()).toBeLessThan(2_000_000);
   });
 
   it("is refused if a chunk is missing", () => {
