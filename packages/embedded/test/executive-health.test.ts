@@ -1,15 +1,12 @@
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { startExecutive } from "@corosync/executive";
 import { service as lock } from "@corosync/lock";
 import { createMemoryNetwork, createRing } from "@corosync/totem";
-import { expect, it, onTestFinished } from "vitest";
+import { expect, it } from "vitest";
+import { temporaryDirectory } from "./memory-ring.ts";
 
 it("reports an executive without quorum, cmap and cpg as healthy until it stops", async () => {
-  const socketDirectory = mkdtempSync(join(tmpdir(), "health-"));
-  onTestFinished(() => rmSync(socketDirectory, { recursive: true }));
+  const socketDirectory = temporaryDirectory();
   const members = [{ nodeId: 1, addresses: ["127.0.0.1"] }];
   const { transport } = createMemoryNetwork();
   const ring = await createRing({ nodeId: 1, members, transport, forExecutive: true });

@@ -3,7 +3,7 @@ import { waitFor } from "@corosync/lab-process";
 import { replicatedMap } from "@corosync/replica";
 import type { OpenTransport } from "@corosync/totem";
 import { type OpenMetricsContentType, openMetricsContentType, Registry } from "prom-client";
-import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
+import { afterEach, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { memoryRing } from "./memory-ring.ts";
 
@@ -155,7 +155,7 @@ describe("registerMetrics", () => {
 
   it("shows how full the store is", async () => {
     const cluster = await openCluster();
-    clusters.push(cluster);
+    onTestFinished(() => cluster.close());
     const registry = new Registry();
     cluster.registerMetrics(registry);
     const map = await replicatedMap(cluster, "m", { maxStoreBytes: 2 ** 20 });

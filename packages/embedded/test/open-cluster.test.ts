@@ -3,7 +3,6 @@ import { waitFor } from "@corosync/lab-process";
 import type { OpenTransport } from "@corosync/totem";
 import { pino } from "pino";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
-import { openCluster } from "../src/index.ts";
 import { memoryRing } from "./memory-ring.ts";
 
 const PINO_LEVELS = { debug: 20, info: 30 };
@@ -45,18 +44,11 @@ it("excludes an unresponsive node after the default failure timeout", async () =
   const log: string[] = [];
   let silence = (): void => undefined;
   const transport: OpenTransport = async (input) => {
-    const opened = await network.transport(input);
+    const opened = await ring.options.transport(input);
     silence = () => opened.block([2]);
     return opened;
   };
-  const one = await openCluster({
-    nodeId: 1,
-    members,
-    transport,
-    ringIdDirectory,
-    logger: pino({}, { write: (line) => log.push(line) }),
-  });
-  clusters.push(one);
+  const one = await ring.open(1, { transport, logger: pino({}, { write: (line) => log.push(line) }) });
   await ring.open(2);
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
   // biome-ignore lint/plugin: the nodes exchange their failure timeouts, which nothing outside the ring shows
@@ -67,7 +59,7 @@ it("excludes an unresponsive node after the default failure timeout", async () =
 });
 
 it("warns when the program blocks the event loop for longer than the timeout", async () => {
-  await open(1, { tokenTimeoutMs: 500 });
+  await ring.open(1, { settings: { tokenTimeoutMs: 500 } });
   const warning = new Promise<Error>((resolve) => {
     process.once("warning", resolve);
   });
@@ -82,8 +74,7 @@ it("warns when the program blocks the event loop for longer than the timeout", a
 it("logs to a child of the pino logger for each subsystem", async () => {
   const lines: unknown[] = [];
   const logger = pino({ base: { app: "mine" } }, { write: (line) => lines.push(JSON.parse(line)) });
-  const { transport } = network;
-  clusters.push(await openCluster({ nodeId: 1, members, transport, ringIdDirectory, logger }));
+  await ring.open(1, { logger });
   const logged = (subsys: string, text: string) =>
     expect.objectContaining({
       level: PINO_LEVELS.info,
@@ -116,7 +107,7 @@ it("refuses a reload, because there is no file", async () => {
 });
 
 it("keeps the other settings when a key of totem is written", async () => {
-  const { cmap } = await open(1, { tokenTimeoutMs: 700, windowSizePackets: 80 });
+  const { cmap } = await ring.open(1, { settings: { tokenTimeoutMs: 700, windowSizePackets: 80 } });
   await cmap.set("totem.join", "u32", 60);
   const values = ["join", "token", "window_size"].map((key) => cmap.get(`runtime.config.totem.${key}`));
   expect(await Promise.all(values)).toMatchObject([{ value: 60 }, { value: 700 }, { value: 80 }]);

@@ -1,12 +1,12 @@
 import { execFile } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { replicatedMap } from "@corosync/replica";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { type EmbeddedCluster, openCluster } from "../src/index.ts";
+import { temporaryDirectory } from "./memory-ring.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
 const PAGE = readFileSync(join(ROOT, "docs/operations.md"), "utf8");
@@ -24,7 +24,7 @@ function namedScripts(): Map<string, string> {
 /** Starts two instances in a new folder, in which scripts can run as if the first were the page's service. */
 async function startService() {
   vi.spyOn(process, "emitWarning").mockReturnValue();
-  const cwd = mkdtempSync(join(tmpdir(), "operations-"));
+  const cwd = temporaryDirectory();
   const prefix = `127.${randomInt(1, 255)}.${randomInt(255)}`;
   const peers = [1, 2].map((at) => `${prefix}.${at}:${randomInt(10_000, 30_000)}`);
   const clusters: EmbeddedCluster[] = [];
@@ -32,7 +32,6 @@ async function startService() {
   onTestFinished(async () => {
     await stop();
     vi.restoreAllMocks();
-    rmSync(cwd, { recursive: true });
   });
   const emptyDirectories = () => {
     for (const at of peers.keys()) rmSync(join(cwd, `state${at}`), { recursive: true, force: true });

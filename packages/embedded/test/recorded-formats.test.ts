@@ -1,4 +1,4 @@
-import { cpSync, readdirSync, readFileSync } from "node:fs";
+import { cpSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { replicatedMap } from "@corosync/replica";
 import { expect, it, onTestFinished, vi } from "vitest";
@@ -45,14 +45,14 @@ it.each([
   const { path, expectUnchanged } = copyOf(name);
   await expect(openOrders(path)).rejects.toThrow(message);
   expectUnchanged();
-  // SQLite creates this file even for a reader.
-  expect(readFileSync(join(path, "store.db-wal"))).toHaveLength(0);
+  // SQLite may create this file even for a reader.
+  expect(statSync(join(path, "store.db-wal"), { throwIfNoEntry: false })?.size ?? 0).toBe(0);
 });
 
 it("refuses the recorded files of a service in format 1, and leaves them unchanged", async () => {
   const { path, expectUnchanged } = copyOf("service-format-1");
   const opening = openCluster({ stateDirectory: path, services: [ledger] });
-  await expect(opening).rejects.toThrow(/ledger.* has format 1, .*move the service's files/);
+  await expect(opening).rejects.toThrow(/service_ledger_1 .* has format 1, .*move this file/);
   expectUnchanged();
 });
 

@@ -1,7 +1,6 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
@@ -9,15 +8,9 @@ import { type EmbeddedCluster, openCluster, type PeerOptions, ServiceLoadError }
 import { parsePeer } from "../src/peer-list.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./ledger-service.mjs";
-import { memoryRing } from "./memory-ring.ts";
+import { memoryRing, temporaryDirectory } from "./memory-ring.ts";
 
 const MODULE = new URL("./ledger-service.mjs", import.meta.url);
-
-function directory(): string {
-  const path = mkdtempSync(join(tmpdir(), "services-"));
-  onTestFinished(() => rmSync(path, { recursive: true }));
-  return path;
-}
 
 async function freePeers(count: number): Promise<string[]> {
   const sockets = Array.from({ length: count }, () => createSocket("udp4").bind(0, "127.0.0.1"));
@@ -28,7 +21,7 @@ async function freePeers(count: number): Promise<string[]> {
 }
 
 function openPeer(self: string, peers: string[], services: NonNullable<PeerOptions["services"]>) {
-  return openCluster({ self, peers, insecure: true, stateDirectory: directory(), services });
+  return openCluster({ self, peers, insecure: true, stateDirectory: temporaryDirectory(), services });
 }
 
 async function ringCount(cluster: EmbeddedCluster): Promise<number> {
@@ -66,7 +59,7 @@ describe("the option services", () => {
   it("keeps its state if openCluster is aborted after the saved copy has been used", async () => {
     const peers = await freePeers(1);
     const self = peers[0]!;
-    const stateDirectory = directory();
+    const stateDirectory = temporaryDirectory();
     const options = { self, peers, insecure: true, stateDirectory, services: [MODULE] };
     const record = join(stateDirectory, `service_ledger_${parsePeer(self, "self").nodeId}`);
     const first = await openCluster(options);
@@ -138,7 +131,7 @@ describe("the option services", () => {
   it("rejects with the exported class when a service does not start in the node's thread", async () => {
     const peers = await freePeers(1);
     const self = peers[0]!;
-    const stateDirectory = directory();
+    const stateDirectory = temporaryDirectory();
     const unreadableRecord = `service_ledger_${parsePeer(self, "self").nodeId}`;
     mkdirSync(join(stateDirectory, unreadableRecord));
     const opening = openCluster({ self, peers, insecure: true, stateDirectory, services: [MODULE] });

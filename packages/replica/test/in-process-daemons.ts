@@ -30,7 +30,7 @@ export class InProcessDaemons {
   constructor(nodeCount: number) {
     this.#members = Array.from({ length: nodeCount }, (_, i) => ({
       nodeId: i + 1,
-      addresses: ["127.0.0.1"],
+      addresses: [`127.0.0.${i + 1}`],
     }));
   }
 

@@ -1,7 +1,7 @@
 import { ByteSpan, CodecError } from "@corosync/codec";
-import type { ServerConnection } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 import { assert, describe, expect, it } from "vitest";
+import { idleHost } from "../test/idle-host.ts";
 import {
   messageHandler,
   type RequestResult,
@@ -18,34 +18,13 @@ const OTHER_REQUEST_ID = 8;
 const EVENT_ID = 2;
 /** Messages start at an odd offset of their buffer, to catch code that assumes 0 or an alignment. */
 const ODD_OFFSET = 3;
-const STALE_BYTE = 0xee;
-
-/** A connection that records its output, in memory that is filled with stale bytes. */
-function connection() {
-  const written: ByteSpan[] = [];
-  const reserve = (length: number) => {
-    const memory = new Uint8Array(length + ODD_OFFSET).fill(STALE_BYTE);
-    const span = new ByteSpan(memory, ODD_OFFSET, length);
-    written.push(span);
-    return span;
-  };
-  const server: ServerConnection = {
-    id: 1,
-    credentials: null,
-    open: true,
-    respond: reserve,
-    event: reserve,
-    close: () => undefined,
-  };
-  return { server, written };
-}
 
 const request = (id: number) => new ByteSpan(requestHeader.encode({ id, size: requestHeader.size }));
 
 function answerOf(answer: () => RequestResult) {
-  const { server, written } = connection();
+  const server = idleHost().connect();
   const outcome = requestHandler(false, answer).handle(server, request(REQUEST_ID));
-  const bytes = written[0]?.copy();
+  const bytes = server.responses[0]?.copy();
   return { outcome, bytes, header: bytes === undefined ? null : responseHeader.decode(bytes) };
 }
 
@@ -75,10 +54,10 @@ describe("requestHandler", () => {
 
   it("leaves a pending response to the engine, which sends it in the same format", () => {
     expect(answerOf(() => "pending")).toEqual({ outcome: "done", bytes: undefined, header: null });
-    const { server, written } = connection();
+    const server = idleHost().connect();
     sendResponse(server, REQUEST_ID, "CS_ERR_EXIST");
     sendResponse(server, OTHER_REQUEST_ID, new Uint8Array(28).fill(5));
-    expect(written.map((bytes) => responseHeader.decode(bytes.copy()))).toEqual([
+    expect(server.responses.map((bytes) => responseHeader.decode(bytes.copy()))).toEqual([
       { id: REQUEST_ID, size: responseHeader.size, error: csErrorCode("CS_ERR_EXIST") },
       { id: OTHER_REQUEST_ID, size: 28, error: CS_OK },
     ]);
@@ -124,9 +103,9 @@ describe("messageHandler", () => {
 
 describe("sendEvent", () => {
   it("writes the header into the first 24 bytes", () => {
-    const { server, written } = connection();
+    const server = idleHost().connect();
     sendEvent(server, EVENT_ID, new Uint8Array(32).fill(9));
-    const [event] = written;
+    const [event] = server.events;
     assert(event);
     expect(responseHeader.decode(event.copy())).toEqual({ id: EVENT_ID, size: 32, error: CS_OK });
     expect([...event.copy(responseHeader.size)]).toEqual(new Array(8).fill(9));

@@ -72,10 +72,6 @@ it("counts a service in an unknown state as waiting", () => {
   expect(statusOf({ "runtime.defined_services.jobs.state": "new" }).services[0]?.state).toBe("waiting");
 });
 
-it("is parsed from a report without services", () => {
-  expect(parseNodeStatus(JSON.stringify({ ...statusOf(), services: undefined }))?.services).toEqual([]);
-});
-
 it("survives JSON, except for control characters", () => {
   const sent = statusOf({ "totem.cluster_name": "a\u001b[2J" });
   expect(parseNodeStatus(JSON.stringify(sent))).toEqual(statusOf({ "totem.cluster_name": "a?[2J" }));

@@ -516,13 +516,9 @@ describe("a member that is behind", () => {
         c.receive(a, { kind: "part", transfer, number, ends, body: Buffer.from(JSON.stringify(body)) });
       part(1, ENDS.chunk, "a part after one that was lost");
       part(0, ENDS.chunk, { holds: "snapshot", hasLastWrite: true, isFork, commitIndex: 9 });
-      part(1, ENDS.chunk, {
-        ...logOf(c).prefix(startIndex),
-        index: startIndex + offset,
-        timeMs: 0,
-        lastWrite: null,
-      });
-      c.receive(a, { kind: "part", transfer, number: 2, ends: ENDS.transfer, body: new Uint8Array(0) });
+      const head = { ...logOf(c).prefix(startIndex), index: startIndex + offset, timeMs: 0, lastWrite: null };
+      part(1, ENDS.chunk, head);
+      part(2, ENDS.transfer, head);
       expect(c.replica.persistence!.copy.generation).toEqual(count);
       expect(c.errors).toEqual([]);
     },

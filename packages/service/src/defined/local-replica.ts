@@ -20,7 +20,7 @@ const BACKLOG_BYTES = 16 * 1024 * 1024;
 /** What each task counts towards the backlog, besides its text. */
 const TASK_BYTES = 512;
 const START_ANEW =
-  "its state cannot be converted. Read the data that you need with the release that wrote it. Then stop all nodes, and move the service's files service_NAME_* to a safe place; it starts again with its initial state";
+  "the state cannot be converted. Read the data that you need with the release that wrote it. Then stop all nodes, and move this file and its .snapshot to a safe place on each; the service starts again with its initial state";
 
 /** What has become of the saved copy since the node started. */
 type SavedUse =
@@ -65,11 +65,12 @@ export class LocalReplica {
 
   /** @throws Error if the record cannot be read */
   constructor(
+    name: string,
     readonly host: ServiceHost,
     readonly runner: Runner,
     readonly backlogChanged: () => void,
   ) {
-    this.record = parseRecord(host.storage.load());
+    this.record = parseRecord(host.storage.load(), `service_${name}_${host.nodeId}`);
   }
 
   /** The saved copy that this node announces. */
@@ -191,11 +192,11 @@ export class LocalReplica {
 }
 
 /** Returns null for a damaged record. That is safe, because the node is then treated like one that has lost its disk. */
-function parseRecord(text: string | null): EpochRecord | null {
+function parseRecord(text: string | null, file: string): EpochRecord | null {
   // The record of another format need not fit the schema, and must not pass for a damaged one.
   const stamped = v.safeParse(v.pipe(v.string(), v.parseJson(), v.looseObject({ format: v.number() })), text);
   if (!stamped.success) return null;
   const unreadable = unreadableFormat(stamped.output.format, SERVICE_FORMATS, START_ANEW);
-  if (unreadable !== null) throw new Error(`its file in the state directory ${unreadable}`);
+  if (unreadable !== null) throw new Error(`the file ${file} in the state directory ${unreadable}`);
   return v.is(recordSchema, stamped.output) ? stamped.output : null;
 }

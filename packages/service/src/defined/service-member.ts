@@ -74,7 +74,7 @@ export class ServiceMember {
   #cancelAnnouncementTimer: (() => void) | null = null;
 
   constructor(outline: ServiceOutline, runner: Runner, host: ServiceHost) {
-    const replica = new LocalReplica(host, runner, () => this.#backlogChanged());
+    const replica = new LocalReplica(outline.name, host, runner, () => this.#backlogChanged());
     // Postponed requests are retried after each token. This empty callback makes an idle ring pass the token.
     const calls = new Calls(() => host.afterToken(() => true));
     const self = { nodeId: host.nodeId, incarnation: low32Bits(host.random()) };
