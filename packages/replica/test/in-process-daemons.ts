@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { type Cluster, connect } from "@corosync/client";
 import { createCmapEngine } from "@corosync/cmap";
 import { createCpgEngine } from "@corosync/cpg";
-import { startExecutive } from "@corosync/executive";
+import { createExecutive } from "@corosync/executive";
 import { Icmap } from "@corosync/icmap";
-import { connectStream, serviceAddress } from "@corosync/ipc";
+import { connectStream, listenStream, serviceAddress } from "@corosync/ipc";
 import { createQuorumEngine } from "@corosync/quorum";
-import { createMemoryNetwork, createRing, type Member } from "@corosync/totem";
+import { createMemoryNetwork, type Member, openTotem, totemConfig } from "@corosync/totem";
 
 /** A running node: the ring and the engines of the daemon, in this process. */
 export interface MemoryNode {
@@ -24,34 +24,53 @@ export interface MemoryNode {
 export class InProcessDaemons {
   readonly #network = createMemoryNetwork();
   readonly #members: readonly Member[];
-  readonly #directory = mkdtempSync(join(tmpdir(), "replica-"));
+  readonly #sequences = new Map<number, number>();
+  /** A node that starts again has the same sockets, so that programs can reconnect. */
+  readonly #directories = new Map<number, string>();
   readonly #running = new Set<MemoryNode>();
 
-  constructor(nodeCount: number) {
-    this.#members = Array.from({ length: nodeCount }, (_, i) => ({
-      nodeId: i + 1,
-      addresses: [`127.0.0.${i + 1}`],
-    }));
+  constructor(readonly nodeCount: number) {
+    this.#members = Array.from({ length: nodeCount }, (_, i) => ({ nodeId: i + 1, addresses: [`${i + 1}`] }));
   }
 
   async start(nodeId: number): Promise<MemoryNode> {
-    const ring = await createRing({
+    const driver = await openTotem({
       transport: this.#network.transport,
-      settings: { tokenTimeoutMs: 500 },
+      config: totemConfig(this.nodeCount, { tokenTimeoutMs: 500 }),
       nodeId,
       members: this.#members,
-      ringIdDirectory: this.#directory,
-      forExecutive: true,
+      ringIds: {
+        load: () => this.#sequences.get(nodeId) ?? 0,
+        store: (sequence) => void this.#sequences.set(nodeId, sequence),
+      },
+      log: () => undefined,
+      onFatal: (error) => {
+        throw error;
+      },
     });
     const map = new Icmap();
     for (const [i, member] of this.#members.entries()) {
       map.setNumber(`nodelist.node.${i}.nodeid`, "u32", member.nodeId);
       map.setString(`nodelist.node.${i}.ring0_addr`, "127.0.0.1");
     }
-    const services = [createCmapEngine(), createCpgEngine(), createQuorumEngine({ providers: {} })];
-    // A node that starts again has the same sockets, so that programs can reconnect.
-    const socketDirectory = join(this.#directory, `${nodeId}`);
-    const executive = await startExecutive({ ring, services, map, socketDirectory });
+    const executive = createExecutive({
+      totem: driver.totem.groups,
+      services: [createCmapEngine(), createCpgEngine(), createQuorumEngine({ providers: {} })],
+      map,
+      log: () => undefined,
+      random: () => Math.floor(Math.random() * 2 ** 32),
+      nowMs: () => performance.now(),
+      setTimer: (ms, expired) => {
+        const timer = setTimeout(expired, ms);
+        return () => clearTimeout(timer);
+      },
+    });
+    const socketDirectory = this.#directories.get(nodeId) ?? mkdtempSync(join(tmpdir(), "replica-"));
+    this.#directories.set(nodeId, socketDirectory);
+    await executive.serve((service, handler) =>
+      listenStream({ service, handler, address: serviceAddress(service, socketDirectory) }),
+    );
+    driver.start();
     // With connections of its own, a cluster runs its stores in this thread, which starts faster and uses the sources.
     const cluster = await connect({
       open: (service) => connectStream({ address: serviceAddress(service, socketDirectory) }),
@@ -63,8 +82,8 @@ export class InProcessDaemons {
       die: async () => {
         if (!this.#running.delete(node)) return;
         const noticed = cluster.connected && new Promise((resolve) => cluster.on("disconnected", resolve));
-        await ring.close();
-        await executive.closed;
+        await driver.close();
+        await executive.close(AbortSignal.abort());
         await noticed;
         await new Promise(setImmediate);
         await cluster.close();
@@ -76,6 +95,7 @@ export class InProcessDaemons {
 
   async stop(): Promise<void> {
     await Promise.all([...this.#running].map((node) => node.die()));
-    rmSync(this.#directory, { recursive: true, force: true });
+    for (const directory of this.#directories.values()) rmSync(directory, { recursive: true });
+    this.#directories.clear();
   }
 }
