@@ -1,23 +1,16 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
-import { createMemoryNetwork } from "@corosync/totem";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { type EmbeddedCluster, openCluster, type PeerOptions, ServiceLoadError } from "../src/index.ts";
 import { parsePeer } from "../src/peer-list.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./ledger-service.mjs";
+import { memoryRing, temporaryDirectory } from "./memory-ring.ts";
 
 const MODULE = new URL("./ledger-service.mjs", import.meta.url);
-
-function directory(): string {
-  const path = mkdtempSync(join(tmpdir(), "services-"));
-  onTestFinished(() => rmSync(path, { recursive: true }));
-  return path;
-}
 
 async function freePeers(count: number): Promise<string[]> {
   const sockets = Array.from({ length: count }, () => createSocket("udp4").bind(0, "127.0.0.1"));
@@ -28,7 +21,7 @@ async function freePeers(count: number): Promise<string[]> {
 }
 
 function openPeer(self: string, peers: string[], services: NonNullable<PeerOptions["services"]>) {
-  return openCluster({ self, peers, insecure: true, stateDirectory: directory(), services });
+  return openCluster({ self, peers, insecure: true, stateDirectory: temporaryDirectory(), services });
 }
 
 async function ringCount(cluster: EmbeddedCluster): Promise<number> {
@@ -66,7 +59,7 @@ describe("the option services", () => {
   it("keeps its state if openCluster is aborted after the saved copy has been used", async () => {
     const peers = await freePeers(1);
     const self = peers[0]!;
-    const stateDirectory = directory();
+    const stateDirectory = temporaryDirectory();
     const options = { self, peers, insecure: true, stateDirectory, services: [MODULE] };
     const record = join(stateDirectory, `service_ledger_${parsePeer(self, "self").nodeId}`);
     const first = await openCluster(options);
@@ -121,11 +114,9 @@ describe("the option services", () => {
   });
 
   it("may be missing on a member, whose program is told so", async () => {
-    const { transport } = createMemoryNetwork();
-    const members = [1, 2].map((nodeId) => ({ nodeId, addresses: ["127.0.0.1"] }));
-    const node = { members, transport, ringIdDirectory: directory() };
-    await using first = await openCluster({ ...node, nodeId: 1, services: [service] });
-    await using second = await openCluster({ ...node, nodeId: 2 });
+    const { open } = memoryRing(2);
+    const first = await open(1, { services: [service] });
+    const second = await open(2);
     await waitFor(async () => expect((await second.health()).ready).toBe(true));
     expect(await first.service(service).open(1)).toBe(1);
     await expect(second.service(service).open(1)).rejects.toThrow("This node does not run the service.");
@@ -140,7 +131,7 @@ describe("the option services", () => {
   it("rejects with the exported class when a service does not start in the node's thread", async () => {
     const peers = await freePeers(1);
     const self = peers[0]!;
-    const stateDirectory = directory();
+    const stateDirectory = temporaryDirectory();
     const unreadableRecord = `service_ledger_${parsePeer(self, "self").nodeId}`;
     mkdirSync(join(stateDirectory, unreadableRecord));
     const opening = openCluster({ self, peers, insecure: true, stateDirectory, services: [MODULE] });

@@ -1,5 +1,5 @@
 /** Short ways to write the values of the protocol. Member "a" runs on node 1, "b" on node 2, and so on. */
-import { type Application, Copy, type SnapshotMoment } from "../../src/protocol/copy.ts";
+import { type Application, Copy } from "../../src/protocol/copy.ts";
 import type { Report } from "../../src/protocol/election.ts";
 import type { GroupMember } from "../../src/protocol/host.ts";
 import type { CommandsEntry, Entry, TermEntry } from "../../src/protocol/log.ts";
@@ -12,10 +12,14 @@ export const VIOLATION = "invariant violated";
 
 const nodeOf = (id: string) => id.charCodeAt(0) - 96;
 
-/** "ab-" gives the vote of node 1 to "a", that of node 2 to "b", and that of node 3 to nobody. "." skips a node. */
-export function voters(current: string, previous?: string): Voters {
-  const votes = (ids: string): Votes =>
-    [...ids].flatMap((id, i) => (id === "." ? [] : [[i + 1, id === "-" ? "" : id] as const]));
+/** The member that holds the vote of each node, by node id. */
+export type Holders = Readonly<Record<number, string>>;
+export const NOBODY = "";
+export const ABC: Holders = { 1: "a", 2: "b", 3: "c" };
+
+/** @param previous the former holders, during a joint consensus */
+export function voters(current: Holders, previous?: Holders): Voters {
+  const votes = (holders: Holders): Votes => Object.entries(holders).map(([node, id]) => [Number(node), id]);
   return { current: votes(current), previous: previous === undefined ? null : votes(previous) };
 }
 
@@ -23,7 +27,7 @@ export function term(number: number, changes: Partial<TermEntry> = {}): TermEntr
   const rest = {
     epoch: 7,
     mode: "disk",
-    voters: voters("abc"),
+    voters: voters(ABC),
     limitBytes: 1000,
     format: 1,
     timeMs: 0,
@@ -88,10 +92,9 @@ export class Texts implements Application {
     return { length: this.items.length, timeMs, limitBytes };
   }
 
-  *snapshot(moment: SnapshotMoment): Generator<Buffer> {
-    const items = moment === "first" ? [...this.items] : this.items;
+  *snapshot(): Generator<Buffer> {
     yield Buffer.from("texts");
-    for (const item of items) yield Buffer.from(item);
+    for (const item of this.items) yield Buffer.from(item);
   }
 
   openSnapshot() {
