@@ -15,7 +15,7 @@ import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 /** The nightly suite `unstable` raises it. */
 const SEED_COUNT = Number(process.env["UNSTABLE_SEEDS"] ?? 0);
 /** The seeds in which an unstable node once got a healthy one excluded. */
-const KNOWN_SEEDS = [13, 23, 103, 108, 274];
+const KNOWN_SEEDS = [13, 23, 103, 108, 274, 993];
 
 const SECONDS = 60;
 const PERMANENT = { atMs: FAULT_MS, forMs: 1e9 };
@@ -63,6 +63,22 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
     { seed: 469, seconds: 22, when: "it waits in COMMIT for a lossy node" },
   ])("with a failure timeout, a healthy node stays when $when", async ({ seed, seconds }) => {
     await checkUnstableCase({ ...unstableCase(seed), seconds });
+  });
+
+  it("with a failure timeout, a node that misses most others loses quorum before they continue", async () => {
+    const { bothQuorateMs } = await runScenario({
+      nodeCount: 5,
+      noise: 206,
+      seconds: 12,
+      senders: [2],
+      sendIntervalMs: 200,
+      profile: { links: 0, failureTimeoutMs: 800 },
+      faults: [
+        { kind: "cut", from: [2, 3, 4, 5], to: [1], loss: 0.8, atMs: FAULT_MS, forMs: 12_000 },
+        { kind: "cut", from: [2], to: [1], atMs: FAULT_MS + 108, forMs: 10_000 },
+      ],
+    });
+    expect(bothQuorateMs).toBe(0);
   });
 
   describe.each([

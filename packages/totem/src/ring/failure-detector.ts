@@ -501,6 +501,7 @@ export class FailureDetector {
 
   /** Whether a node has left probes unanswered for so long that it counts as silent when another node excludes it. */
   isSilent(nodeId: number, nowMs: number): boolean {
+    this.#applyRotation();
     const record = this.#records.get(nodeId);
     return record !== undefined && this.#isSilent(record, PROBED_PART, nowMs);
   }

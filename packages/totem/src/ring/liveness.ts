@@ -123,16 +123,18 @@ export function receiveProbe(core: RingCore, packet: ByteSpan): void {
 function separateFromUnanswering(core: RingCore): void {
   const { detector, gather, nowMs } = core;
   const unanswering = detector.unanswering(nowMs);
-  const failures = unanswering.map((nodeId) => ({ nodeId, kind: "silent" }) as const);
-  if (failures.length === 0) return;
-  // If most of the others miss probes too, the fault is this node's, and it would name healthy nodes by chance.
-  const failing = without(core.members, unanswering).filter(
-    (id) => core.quarantine.blame.probesOf(id).isFailing,
-  );
-  const doubtsItself = 2 * failing.length > core.members.length;
-  if (core.state === "operational") endRing(core, failures);
-  else if (!doubtsItself && nowMs - gather.startedMs >= GATHER_PART * detector.timeoutMs)
-    exclude(core, failures);
+  if (unanswering.length === 0) return;
+  const asSilent = (nodeIds: readonly number[]) =>
+    nodeIds.map((nodeId) => ({ nodeId, kind: "silent" }) as const);
+  if (core.state === "operational") endRing(core, asSilent(unanswering));
+  else if (nowMs - gather.startedMs >= GATHER_PART * detector.timeoutMs) {
+    const failing = without(core.members, unanswering).filter(
+      (id) => core.quarantine.blame.probesOf(id).isFailing,
+    );
+    // If most of the others miss probes too, the fault is this node's. It leaves them all, instead of naming a few by chance.
+    const isAtFault = 2 * failing.length > core.members.length;
+    exclude(core, asSilent(isAtFault ? [...unanswering, ...failing] : unanswering));
+  }
 }
 
 function endRing(core: RingCore, failures: readonly Failure[]): void {

@@ -255,7 +255,7 @@ export class RingCore {
 
   /**
    * The consensus timeout in effect. It is at most two failure timeouts: silent nodes are excluded after the first, so
-   * only nodes that answer but do not agree are waited for any longer.
+   * only nodes that answer but do not agree are waited for any longer. Those that may be in COMMIT get the full timeout.
    */
   get consensusMs(): number {
     return Math.min(this.config.consensusMs, 2 * this.#failureLimitMs);

@@ -54,11 +54,11 @@ function falseAccusers(candidates: readonly number[], evidence: Evidence): reado
 
 /**
  * Whether a candidate's failed list has a node that seems healthy here, while it is itself a suspect, repeats the list of
- * one, or has given up on the majority. Totem would adopt that list, and so exclude the wrong node.
+ * one, has left the ring, or has given up on the majority. Totem would adopt that list, and so exclude the wrong node.
  */
 export function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const { observe, isSuspect, isAnswering, gather, joinsSinceMs } = evidence;
-  const { join } = observe(author).attempt;
+  const { join, hasLeftRing } = observe(author).attempt;
   if (join === null || join.leave || join.failed.length === 0) return false;
   const others = without(gather.processors, [...gather.failed, author]);
   const hasGivenUp = !isMajority(1 + without(others, join.failed).length, evidence);
@@ -72,7 +72,7 @@ export function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const repeatsSuspect = without(gather.failed, join.failed).some(
     (id) => isSuspect(id) && without(wronged, observe(id).attempt.join?.failed ?? []).length === 0,
   );
-  if (isSuspect(author) || repeatsSuspect) return isMajority(others.length, evidence);
+  if (isSuspect(author) || repeatsSuspect || hasLeftRing) return isMajority(others.length, evidence);
   // A node that seems healthy is not given up for a majority that depends on suspects.
   return hasGivenUp && isMajority(others.filter((id) => !isSuspect(id)).length, evidence);
 }

@@ -49,6 +49,8 @@ export class Attempt {
   join: Join | null = null;
   /** Whether it is known to form a ring without this node. */
   excludesThisNode = false;
+  /** Whether it is a member, but has since been in a later ring without some members, as after a restart. */
+  hasLeftRing = false;
   /** Whether this node's joins give a broken path as the reason for its failure. They do so even if the verdict ends. */
   isReportedUnheard = false;
 }

@@ -125,6 +125,8 @@ export class Reachability {
     this.heard(systemFrom, join.ringSequence, now);
     peer.kind = isFromC(join) ? "c" : "ours";
     peer.attempt.join = join;
+    if (now.members.includes(systemFrom) && join.ringSequence > now.ringSequence)
+      peer.attempt.hasLeftRing ||= without(now.members, processors).length > 0;
     peer.believe(this.#reportOf(join, now), now);
     if (unheard.includes(this.#nodeId) || this.#mayHaveTimedOut(join, now)) peer.answeredMs = LONG_AGO;
     else if (processors.includes(this.#nodeId) && !(peer.kind === "c" && failed.includes(this.#nodeId)))
