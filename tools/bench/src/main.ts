@@ -5,7 +5,6 @@ import { cClientsCommand } from "./commands/c-clients.ts";
 import { faultsCommand } from "./commands/faults.ts";
 import { loadCommand } from "./commands/load.ts";
 import { membersCommand } from "./commands/members.ts";
-import { ringCommand } from "./commands/ring.ts";
 import { serviceCommand } from "./commands/service.ts";
 import { startupCommand } from "./commands/startup.ts";
 import { storeCommand } from "./commands/store.ts";
@@ -18,7 +17,6 @@ const program = new Command("npm run bench --")
   .addCommand(loadCommand)
   .addCommand(membersCommand)
   .addCommand(faultsCommand)
-  .addCommand(ringCommand)
   .addCommand(cClientsCommand)
   .addCommand(storeCommand)
   .addCommand(startupCommand);

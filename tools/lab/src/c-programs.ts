@@ -22,7 +22,6 @@ export type CProgram =
   | "cpg-stall"
   | "cpg-stress"
   | "cpg-zero-copy"
-  | "token-watch"
   | "votequorum-device";
 
 const compiling = new Map<CProgram, Promise<string>>();
