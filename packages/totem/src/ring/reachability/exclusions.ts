@@ -73,8 +73,9 @@ export function isFalseAccuser(author: number, evidence: Evidence): boolean {
     (id) => isSuspect(id) && without(wronged, observe(id).attempt.join?.failed ?? []).length === 0,
   );
   if (isSuspect(author) || repeatsSuspect || hasLeftRing) return isMajority(others.length, evidence);
-  // A node that seems healthy is not given up for a majority that depends on suspects.
-  return hasGivenUp && isMajority(others.filter((id) => !isSuspect(id)).length, evidence);
+  // A member that seems healthy is not given up for a majority that depends on suspects.
+  const counted = evidence.members.includes(author) ? others.filter((id) => !isSuspect(id)) : others;
+  return hasGivenUp && isMajority(counted.length, evidence);
 }
 
 /**
