@@ -263,7 +263,7 @@ it("a misspelt timer command does not compile", () => {
     requireQuorum: true,
     initial(_settings, { timers }) {
       timers.set("first", 1, "expire");
-      // @ts-expect-error
+      // @ts-expect-error: the compiler must refuse the misspelt name
       timers.set("first", 1, "exprie");
       return { held: 0 };
     },
@@ -271,7 +271,7 @@ it("a misspelt timer command does not compile", () => {
       hold(state, _argument, { timers }) {
         timers.set("seat", 1, "expire");
         timers.set("seat", 1, "hold");
-        // @ts-expect-error
+        // @ts-expect-error: the compiler must refuse the misspelt name
         timers.set("seat", 1, "exprie");
         return ++state.held;
       },
