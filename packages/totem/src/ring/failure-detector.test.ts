@@ -578,3 +578,10 @@ describe("the nodes that are probed when the token is overdue", () => {
     expect(probedAt(detector, 110)).toEqual([2]);
   });
 });
+
+it("a node is no longer silent once the token has passed it (spec totem 13.6)", () => {
+  const detector = probing(TIMEOUT_MS);
+  expect(detector.isSilent(2, 600)).toBe(true);
+  detector.tokenReturned(590, 600);
+  expect(detector.isSilent(2, 600)).toBe(false);
+});

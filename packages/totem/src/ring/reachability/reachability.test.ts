@@ -559,6 +559,19 @@ describe("the record of a node (spec totem 6.7)", () => {
     expect(node.reachability.isFalseAccuser(3, node.now)).toBe(false);
   });
 
+  it.each([
+    { member: "has restarted", ringSequence: 12, processors: [2], isFalse: true },
+    { member: "has only attempted a later ring", ringSequence: 12, processors: [1, 2, 3, 4], isFalse: false },
+    { member: "has a delayed join", ringSequence: 4, processors: [2], isFalse: false },
+  ])("shows whether to distrust a member that $member", ({ ringSequence, processors, isFalse }) => {
+    const node = new Node([1, 2, 3, 4])
+      .enterGather([1, 2, 3, 4])
+      .join(3)
+      .join(2, { ringSequence, processors })
+      .join(2, { failed: [3] });
+    expect(node.reachability.isFalseAccuser(2, node.now)).toBe(isFalse);
+  });
+
   it("is dropped when more nodes are heard than two rings can have, unless it is a member", () => {
     const { reachability, now } = new Node();
     const lastId = 1 + 2 * PROCESSOR_COUNT_MAX;
