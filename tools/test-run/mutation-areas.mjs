@@ -101,8 +101,8 @@ export const AREAS = {
     tests: ["packages/totem/src/ring/failure-detector.test.ts"],
   },
   reachability: {
-    files: ["packages/totem/src/ring/reachability/{reachability,peer,exclusions}.ts"],
-    tests: ["packages/totem/src/ring/reachability/{reachability,exclusions}.test.ts"],
+    files: ["packages/totem/src/ring/reachability/{reachability,peer,exclusions,instability}.ts"],
+    tests: ["packages/totem/src/ring/reachability/{reachability,exclusions,instability}.test.ts"],
   },
   blame: {
     files: ["packages/totem/src/ring/reachability/{blame,harm-record,probe-history}.ts"],

@@ -27,6 +27,7 @@ export function situation(facts: Facts = {}): Situation {
     isListed: () => true,
     wouldBeQuorate: (ids) => 2 * ids.length > peers.length + 1,
     isSuspect: () => false,
+    instabilityOf: () => 0,
     isAnswering: () => false,
     failoverMs: FAILOVER_MS,
     quarantineMs: QUARANTINE_MS,
@@ -51,6 +52,7 @@ export function joinOf(systemFrom: number, fields: Partial<Join> = {}): Join {
 
 export function opinion(fields: Partial<Opinion> = {}): Opinion {
   return {
+    misses: 0,
     isSuspect: false,
     accusation: null,
     isOpposed: false,

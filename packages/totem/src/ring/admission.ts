@@ -4,6 +4,7 @@ import { sameRing } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { joinSpacingMs } from "./join-pacing.ts";
 import { addAll, without } from "./node-set.ts";
+import { PROBES_KEPT } from "./reachability/probe-history.ts";
 import { isMajority, type Situation } from "./reachability/situation.ts";
 import type { RingCore } from "./ring-core.ts";
 
@@ -52,6 +53,8 @@ export function situation(core: RingCore): Situation {
     // With a failure timeout, the first exclusion may be due before many probes have been sent.
     isSuspect: (nodeId) =>
       blame.isSuspect(nodeId) || blame.probesOf(nodeId).isFailing || detector.isSilent(nodeId, nowMs),
+    instabilityOf: (nodeId) =>
+      detector.isSilent(nodeId, nowMs) ? PROBES_KEPT : core.quarantine.instabilityOf(nodeId, peers),
     isAnswering: (nodeId) =>
       core.members.includes(nodeId)
         ? detector.isAnswering(nodeId, nowMs) && !blame.probesOf(nodeId).hasMissedLast

@@ -253,7 +253,8 @@ function learn(core: RingCore, { processors, failed, systemFrom }: Join): boolea
   if (systemFrom === core.nodeId) return false;
   if (!fits(gather.processors, processors)) return false;
   const newProcessors = addAll(gather.processors, processors);
-  if (failed.includes(core.nodeId) || core.reachability.isFalseAccuser(systemFrom, situation(core)))
+  // The list of a node that is about to be excluded must not be adopted first.
+  if (failed.includes(core.nodeId) || core.reachability.exclusions(situation(core)).includes(systemFrom))
     return addAll(gather.failed, [systemFrom]) || newProcessors;
   if (!core.members.includes(systemFrom) || !fits(gather.failed, failed)) return newProcessors;
   const newFailed = addAll(gather.failed, failed);
@@ -325,6 +326,7 @@ export function foreignTraffic(
   const { gather } = core;
   if (isMerge && core.state === "gather") excludeMore(core);
   if (gather.processors.length >= PROCESSOR_COUNT_MAX || !mayAdmit(core, systemFrom)) return;
+  if (!core.members.includes(systemFrom) && core.quarantine.isIgnoredBy(systemFrom, situation(core))) return;
   noteRingOf(core, systemFrom, ringSequence);
   if (core.state === "operational") {
     addAll(gather.processors, [systemFrom]);

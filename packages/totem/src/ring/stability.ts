@@ -10,6 +10,7 @@ import { addAll } from "./node-set.ts";
 import type { Situation } from "./reachability/situation.ts";
 import { separationCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
+import { sequenceDistance } from "./sequence.ts";
 import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** Connects `Quarantine` to the ring: detects stalls, sends the stability probes, and acts on decisions (spec totem 6.8). */
@@ -42,8 +43,10 @@ function stallLimitMs(core: RingCore): number {
 export function noteVisit(core: RingCore, token: DataView): void {
   const { stall, messages, rotation, hold } = core;
   const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
+  // The rotations of RECOVERY have no messages either, but say nothing about the synchronization.
+  const ringRotations = sequenceDistance(rotation.installedTokenSeq, rotation.tokenSeq) / core.members.length;
   const hasProgressed = core.waitingTransAck
-    ? isComplete && rotation.seqUnchanged >= IDLE_SYNC_ROTATIONS
+    ? isComplete && Math.min(rotation.seqUnchanged, ringRotations) >= IDLE_SYNC_ROTATIONS
     : isComplete || messages.highDelivered !== stall.deliveredSeq;
   stall.deliveredSeq = messages.highDelivered;
   if (hasProgressed) expectProgress(core, hold.mayBeHeld ? hold.waitMs : 0);

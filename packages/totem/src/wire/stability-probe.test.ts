@@ -14,7 +14,7 @@ const ANSWER: StabilityProbe = {
   isAnswer: true,
   sentMs: 1.5,
   opinions: byNodeId({
-    2: opinion({ isSuspect: true, accusation: "stalls" }),
+    2: opinion({ misses: 9, isSuspect: true, accusation: "stalls" }),
     3: opinion({ isOpposed: true, quarantine: "failures" }),
     258: opinion({ isIgnored: true, accusation: "partition" }),
   }),
@@ -34,7 +34,7 @@ describe("a stability probe (spec totem 2.12)", () => {
       isAnswer: "01",
       sentMs: "000000000000f83f",
       count: "0300",
-      entries: "02000000 01 01 00  03000000 02 00 02  02010000 04 03 00",
+      entries: "02000000 49 01 00  03000000 02 00 02  02010000 04 03 00",
     };
     const expected = Object.values(fields).join("").replaceAll(" ", "");
     expect(Buffer.from(encodeStabilityProbe(ANSWER)).toString("hex")).toBe(expected);
@@ -74,6 +74,11 @@ describe("a stability probe (spec totem 2.12)", () => {
     };
     expect(decodeWith(384).opinions.size).toBe(384);
     expect(() => decodeWith(385)).toThrow(CodecError);
+  });
+
+  it("reports at most 31 misses", () => {
+    const packet = encodeStabilityProbe({ ...ANSWER, opinions: byNodeId({ 2: opinion({ misses: 32 }) }) });
+    expect(decodeStabilityProbe(received(packet)).opinions.get(2)).toEqual(opinion({ misses: 31 }));
   });
 
   it("counts an unknown kind of harm as none", () => {

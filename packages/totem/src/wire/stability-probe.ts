@@ -18,6 +18,9 @@ const ENTRY_BYTES = 7;
 const IS_SUSPECT = 1;
 const IS_OPPOSED = 2;
 const IS_IGNORED = 4;
+/** The remaining bits of the flags. */
+const MISSES_SHIFT = 3;
+const MISSES_MAX = 31;
 
 /** The kinds of harm, in the order of their numbers on the wire. */
 const HARMS = [null, "stalls", "failures", "partition"] as const;
@@ -33,6 +36,8 @@ export type Harm = NonNullable<(typeof HARMS)[number]>;
 
 /** What the sender of a stability probe says about another node (spec totem 6.8). */
 export interface Opinion {
+  /** How many of the sender's recent probes the node has missed. The wire limits it to 31. */
+  readonly misses: number;
   /** The node misses far more of the sender's probes than most nodes do. */
   readonly isSuspect: boolean;
   /** The harm that the sender has observed itself. */
@@ -82,6 +87,7 @@ export function decodeStabilityProbe({ view, offset, length }: ByteSpan): Stabil
     const at = offset + ENTRIES_AT + i * ENTRY_BYTES;
     const flags = view.getUint8(at + FLAGS_AT);
     opinions.set(view.getUint32(at, true), {
+      misses: flags >> MISSES_SHIFT,
       isSuspect: (flags & IS_SUSPECT) !== 0,
       accusation: HARMS[view.getUint8(at + ACCUSATION_AT)] ?? null,
       isOpposed: (flags & IS_OPPOSED) !== 0,
@@ -111,7 +117,7 @@ export function encodeStabilityProbe(
   view.setUint16(COUNT_AT, opinions.size, true);
   let at = ENTRIES_AT;
   for (const [nodeId, opinion] of opinions) {
-    let flags = 0;
+    let flags = Math.min(opinion.misses, MISSES_MAX) << MISSES_SHIFT;
     if (opinion.isSuspect) flags |= IS_SUSPECT;
     if (opinion.isOpposed) flags |= IS_OPPOSED;
     if (opinion.isIgnored) flags |= IS_IGNORED;

@@ -28,6 +28,7 @@ const probes = [[], [2, 3]].map((nodeIds) =>
 );
 
 const OPINION = {
+  misses: 9,
   isSuspect: true,
   accusation: "stalls",
   isOpposed: true,

@@ -9,7 +9,7 @@ import {
   situation,
 } from "../../../test/situation.ts";
 import type { Join } from "../../wire/join.ts";
-import { chooseExclusions, type Evidence, isFalseAccuser, isResponsive } from "./exclusions.ts";
+import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
 import { Attempt, Peer } from "./peer.ts";
 
 type Peers = Record<number, Partial<Peer>>;
@@ -27,7 +27,7 @@ function evidence(peers: Peers, facts: Facts = {}): Evidence {
 }
 
 const excluded = (peers: Peers, facts?: Facts) => chooseExclusions(evidence(peers, facts));
-const suspecting = (...ids: number[]): Facts => ({ isSuspect: (id) => ids.includes(id) });
+const unstable = (...ids: number[]): Facts => ({ instabilityOf: (id) => Number(ids.includes(id)) });
 
 /** A peer whose latest join has this failed list. */
 function failing(failed: readonly number[], fields: Partial<Join> = {}): Partial<Peer> {
@@ -71,11 +71,11 @@ describe("a candidate (spec totem 6.7)", () => {
 });
 
 describe("a false accuser (spec totem 6.7 and 6.8)", () => {
-  const isSuspect2False = (peers: Peers, facts: Facts = {}) =>
-    isFalseAccuser(2, evidence(peers, { ...suspecting(2), ...facts }));
+  const excludesUnstable2 = (peers: Peers, facts: Facts = {}) =>
+    excluded(peers, { ...unstable(2), ...facts }).includes(2);
 
-  it("is a suspect whose failed list has a healthy node", () => {
-    expect(excluded({ 2: failing([3, 4]), 4: SILENT }, suspecting(2))).toEqual([2]);
+  it("is an unstable node whose failed list has a healthy node", () => {
+    expect(excluded({ 2: failing([3, 4]), 4: SILENT }, unstable(2))).toEqual([2]);
   });
 
   it("is any node whose failed list leaves it without a majority", () => {
@@ -83,34 +83,33 @@ describe("a false accuser (spec totem 6.7 and 6.8)", () => {
     expect(excluded({ 2: failing([3, 4, 5]) })).toEqual([2]);
   });
 
-  it("is not a healthy node if the majority without it needs a suspect", () => {
-    expect(excluded({ 2: failing([3, 4, 5]) }, suspecting(5))).toEqual([2]);
-    expect(excluded({ 2: failing([3, 4, 5]) }, suspecting(4, 5))).toEqual([]);
+  it("is not a stable node that has given up only on unstable ones", () => {
+    expect(excluded({ 2: failing([3, 4, 5]) }, unstable(4, 5))).toEqual([2]);
+    expect(excluded({ 2: failing([3, 4, 5]) }, unstable(3, 4, 5))).toEqual([]);
   });
 
-  it("is a node that has adopted the list of a suspect", () => {
-    const facts = { ...suspecting(5), gather: { failed: [5] } };
-    expect(excluded({ 2: failing([3]), 5: failing([3]) }, facts)).toEqual([2]);
-    expect(excluded({ 2: failing([3]), 5: failing([4]) }, facts)).toEqual([]);
-    expect(excluded({ 2: failing([3]), 5: failing([3]) }, { gather: facts.gather })).toEqual([]);
+  it("is not a member of the majority that names only newcomers", () => {
+    expect(excludesUnstable2({ 2: failing([5]) }, { members: [1, 2, 3] })).toBe(false);
+    expect(excludesUnstable2({ 2: failing([5]) }, { members: [1, 2] })).toBe(true);
+    expect(excludesUnstable2({ 2: failing([5]) }, { members: [1, 3, 4] })).toBe(true);
   });
 
   it("is not a node that leaves, or names nobody", () => {
-    expect(isSuspect2False({ 2: failing([3, 2], { leave: true }) })).toBe(false);
-    expect(isSuspect2False({ 2: failing([]) })).toBe(false);
-    expect(isSuspect2False({})).toBe(false);
+    expect(excludesUnstable2({ 2: failing([3, 2], { leave: true }) })).toBe(false);
+    expect(excludesUnstable2({ 2: failing([]) })).toBe(false);
+    expect(excludesUnstable2({})).toBe(false);
   });
 
-  it("is not one that names a suspect, or a node that has failed here too", () => {
-    expect(isSuspect2False({ 2: failing([3]) }, suspecting(2, 3))).toBe(false);
-    expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [3] } })).toBe(false);
+  it("is not one that names an equally unstable node, or a node that has failed here too", () => {
+    expect(excludesUnstable2({ 2: failing([3]) }, unstable(2, 3))).toBe(false);
+    expect(excludesUnstable2({ 2: failing([3]) }, { gather: { failed: [3] } })).toBe(false);
   });
 
   it("may name a node that sends no joins, if it calls that unheard although it answers here", () => {
     const answering = { isAnswering: () => true };
-    expect(isSuspect2False({ 2: failing([3], { unheard: [3] }), 3: SILENT }, answering)).toBe(true);
-    expect(isSuspect2False({ 2: failing([3], { unheard: [3] }), 3: SILENT })).toBe(false);
-    expect(isSuspect2False({ 2: failing([3]), 3: SILENT }, answering)).toBe(false);
+    expect(excludesUnstable2({ 2: failing([3], { unheard: [3] }), 3: SILENT }, answering)).toBe(true);
+    expect(excludesUnstable2({ 2: failing([3], { unheard: [3] }), 3: SILENT })).toBe(false);
+    expect(excludesUnstable2({ 2: failing([3]), 3: SILENT }, answering)).toBe(false);
   });
 
   it("need not call such nodes unheard if it has given up on the majority", () => {
@@ -120,24 +119,24 @@ describe("a false accuser (spec totem 6.7 and 6.8)", () => {
 
   it("need not do so either once the ring has ended", () => {
     const gathering: Facts = { state: "gather", isAnswering: () => true };
-    expect(isSuspect2False({ 2: failing([3]), 3: SILENT }, gathering)).toBe(true);
+    expect(excludesUnstable2({ 2: failing([3]), 3: SILENT }, gathering)).toBe(true);
   });
 
   it("exists only if the other candidates are a majority", () => {
-    expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [5] } })).toBe(true);
-    expect(isSuspect2False({ 2: failing([3]) }, { gather: { failed: [4, 5] } })).toBe(false);
+    expect(excludesUnstable2({ 2: failing([3]) }, { gather: { failed: [5] } })).toBe(true);
+    expect(excludesUnstable2({ 2: failing([3]) }, { gather: { failed: [4, 5] } })).toBe(false);
   });
 });
 
 describe("of the two ends of a broken path, a node excludes (spec totem 6.7)", () => {
   it("first the one that sends no joins", () => {
-    expect(excluded({ 2: SILENT, 3: cutFrom(2) }, { members: [1, 3], ...suspecting(3) })).toEqual([2]);
-    expect(excluded({ 3: SILENT, 2: cutFrom(3) }, { members: [1, 2], ...suspecting(2) })).toEqual([3]);
+    expect(excluded({ 2: SILENT, 3: cutFrom(2) }, { members: [1, 3], ...unstable(3) })).toEqual([2]);
+    expect(excluded({ 3: SILENT, 2: cutFrom(3) }, { members: [1, 2], ...unstable(2) })).toEqual([3]);
   });
 
-  it("then a suspect", () => {
-    expect(excluded({ 3: cutFrom(2) }, { members: [1, 2, 4], ...suspecting(2) })).toEqual([2]);
-    expect(excluded({ 2: cutFrom(3) }, { members: [1, 3, 4], ...suspecting(3) })).toEqual([3]);
+  it("then the less stable one", () => {
+    expect(excluded({ 3: cutFrom(2) }, { members: [1, 2, 4], ...unstable(2) })).toEqual([2]);
+    expect(excluded({ 2: cutFrom(3) }, { members: [1, 3, 4], ...unstable(3) })).toEqual([3]);
   });
 
   it("then the one outside a ring of the majority", () => {

@@ -1,5 +1,6 @@
 import { invariantViolated } from "@corosync/codec";
 import { addAll, without } from "../node-set.ts";
+import { isClearlyWorse } from "./instability.ts";
 import { isPathFault, type Observation } from "./peer.ts";
 import { isMajority, type Situation } from "./situation.ts";
 
@@ -53,11 +54,12 @@ function falseAccusers(candidates: readonly number[], evidence: Evidence): reado
 }
 
 /**
- * Whether a candidate's failed list has a node that seems healthy here, while it is itself a suspect, repeats the list of
- * one, has left the ring, or has given up on the majority. Totem would adopt that list, and so exclude the wrong node.
+ * Whether a candidate's failed list has a living node that is more stable than the candidate itself. Totem would adopt
+ * that list, and so exclude the wrong node. A doubt goes against the listed node, unless the candidate has left the ring
+ * or has given up on the majority.
  */
-export function isFalseAccuser(author: number, evidence: Evidence): boolean {
-  const { observe, isSuspect, isAnswering, gather, joinsSinceMs } = evidence;
+function isFalseAccuser(author: number, evidence: Evidence): boolean {
+  const { observe, instabilityOf, isAnswering, gather, members, joinsSinceMs } = evidence;
   const { join, hasLeftRing } = observe(author).attempt;
   if (join === null || join.leave || join.failed.length === 0) return false;
   const others = without(gather.processors, [...gather.failed, author]);
@@ -66,16 +68,16 @@ export function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const mayHaveLeft = (id: number) =>
     evidence.state === "operational" && !hasGivenUp && !join.unheard.includes(id);
   const isAlive = (id: number) => observe(id).heardMs > joinsSinceMs || (isAnswering(id) && !mayHaveLeft(id));
-  const isHealthy = (id: number) => others.includes(id) && isAlive(id) && !isSuspect(id);
-  const wronged = join.failed.filter(isHealthy);
-  if (wronged.length === 0) return false;
-  const repeatsSuspect = without(gather.failed, join.failed).some(
-    (id) => isSuspect(id) && without(wronged, observe(id).attempt.join?.failed ?? []).length === 0,
+  // Leaving a newcomer out only delays it, whereas an excluded member of the majority is fenced.
+  const isProtected = (id: number) => isMajority(members.length, evidence) && members.includes(id);
+  const wronged = join.failed.filter(
+    (id) => others.includes(id) && isAlive(id) && (isProtected(id) || !isProtected(author)),
   );
-  if (isSuspect(author) || repeatsSuspect || hasLeftRing) return isMajority(others.length, evidence);
-  // A member that seems healthy is not given up for a majority that depends on suspects.
-  const counted = evidence.members.includes(author) ? others.filter((id) => !isSuspect(id)) : others;
-  return hasGivenUp && isMajority(counted.length, evidence);
+  const isPreferred = (id: number) =>
+    hasGivenUp || hasLeftRing
+      ? !isClearlyWorse(instabilityOf(id), instabilityOf(author))
+      : isClearlyWorse(instabilityOf(author), instabilityOf(id));
+  return isMajority(others.length, evidence) && wronged.some(isPreferred);
 }
 
 /**
@@ -97,8 +99,8 @@ function inConflict(candidates: readonly number[], evidence: Evidence): readonly
 }
 
 /**
- * Excludes candidates until no conflict is left: first those that have stopped sending joins, then suspects, then those
- * outside a ring of the majority, then those with the most conflicts, then those from the smaller ring, then those with
+ * Excludes candidates until no conflict is left: first those that have stopped sending joins, then the less stable, then
+ * those outside a ring of the majority, then those with the most conflicts, then those from the smaller ring, then those with
  * the higher id. All nodes that hear the same joins make the same choice, except that none excludes itself.
  */
 function resolve(
@@ -129,7 +131,7 @@ function resolve(
       .sort(
         (a, b) =>
           Number(a.isResponsive) - Number(b.isResponsive) ||
-          Number(evidence.isSuspect(b.id)) - Number(evidence.isSuspect(a.id)) ||
+          evidence.instabilityOf(b.id) - evidence.instabilityOf(a.id) ||
           Number(isInMajority(a.id)) - Number(isInMajority(b.id)) ||
           b.opponents.size - a.opponents.size ||
           ringSizes.get(a.ring)! - ringSizes.get(b.ring)! ||

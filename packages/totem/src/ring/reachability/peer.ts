@@ -65,6 +65,8 @@ export class Peer {
   answeredMs = LONG_AGO;
   /** When its last hello arrived. */
   helloMs = LONG_AGO;
+  /** When an attempt to merge with it last ended without it. */
+  failedToMergeMs = LONG_AGO;
   /** What it has said about other nodes, and until when that counts. */
   report: Report = new Map();
   reportUntilMs = LONG_AGO;

@@ -14,7 +14,7 @@ import { Peer } from "./peer.ts";
 import { Quarantine } from "./quarantine.ts";
 
 const FIVE_NODES = { peers: [2, 3, 4, 5] };
-const SUSPECT = opinion({ isSuspect: true });
+const SUSPECT = opinion({ misses: 5, isSuspect: true });
 const OPPOSED = opinion({ isOpposed: true });
 const IGNORED = opinion({ isIgnored: true });
 const ACCUSED = opinion({ accusation: "stalls", isOpposed: true });
@@ -115,7 +115,7 @@ describe("a quarantine (spec totem 6.8)", () => {
   });
 
   it("does not rest on the accusation of a suspect", () => {
-    expect(new Node().probe(4, [2]).hear(2, { 3: ACCUSED }).opinions).toEqual({ 2: SUSPECT });
+    expect(new Node().probe(5, [2]).hear(2, { 3: ACCUSED }).opinions).toEqual({ 2: SUSPECT });
   });
 
   it("does not break up a quorate ring for a node outside it", () => {
@@ -177,10 +177,22 @@ describe("a quarantine (spec totem 6.8)", () => {
   });
 });
 
+it("rates a node by the latest misses here and at other nodes, also after a pardon (spec totem 6.8)", () => {
+  const node = new Node();
+  const ratingOf3 = () => node.quarantine.instabilityOf(3, node.now.peers);
+  expect(ratingOf3()).toBe(0);
+  node.probe(4, [3]);
+  expect(ratingOf3()).toBe(4);
+  node.quarantine.opinionsReceived(2, byNodeId({ 3: opinion({ misses: 6 }) }), START_MS);
+  expect(ratingOf3()).toBe(5);
+  node.commit([1, 2, 3]).decide();
+  expect(ratingOf3()).toBe(5);
+});
+
 describe("an accusation of partition (spec totem 6.8)", () => {
   const inquorate = () => new Node({ peers: [2, 3, 4], members: [1, 2] });
   const due = { nowMs: START_MS + FAILOVER_MS / 4 };
-  const PARTITIONED = opinion({ isSuspect: true, accusation: "partition", isOpposed: true });
+  const PARTITIONED = opinion({ ...SUSPECT, accusation: "partition", isOpposed: true });
 
   it("is made of a suspect that is down, after a quarter of a failover without quorum", () => {
     const node = inquorate().probe(5, [4]);
@@ -194,7 +206,8 @@ describe("an accusation of partition (spec totem 6.8)", () => {
   });
 
   it("is not made by a node that reaches no majority", () => {
-    expect(inquorate().probe(5, [3, 4]).decide(due).opinions).toEqual({});
+    const missed = opinion({ misses: 5 });
+    expect(inquorate().probe(5, [3, 4]).decide(due).opinions).toEqual({ 3: missed, 4: missed });
   });
 
   it("is followed only by a node without quorum", () => {
@@ -209,6 +222,14 @@ describe("a node that is kept out (spec totem 6.8)", () => {
     const node = new Node().hear(2, { 1: QUARANTINED }).hear(3, { 1: OPPOSED }).install([1]);
     expect(node.separations).toEqual({ 2: { kind: "quarantinedBy", harm: "stalls" } });
     expect(node.opinions).toEqual({ 2: IGNORED });
+  });
+
+  it("knows for one failover which nodes ignore it", () => {
+    const { quarantine } = new Node(FIVE_NODES).hear(2, { 1: IGNORED }).hear(3, { 1: OPPOSED }).hear(4, {});
+    const ignoringAfter = (ms: number) =>
+      FIVE_NODES.peers.filter((id) => quarantine.isIgnoredBy(id, situation({ nowMs: START_MS + ms })));
+    expect(ignoringAfter(FAILOVER_MS - 1)).toEqual([2]);
+    expect(ignoringAfter(FAILOVER_MS)).toEqual([]);
   });
 
   it("is not pardoned by its own ring of one", () => {

@@ -16,6 +16,7 @@ import { invariantViolated } from "@corosync/codec";
 import type { Harm, Opinion, Opinions } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 import { Blame } from "./blame.ts";
+import { rateInstability } from "./instability.ts";
 import { chooseOpposed, type Findings } from "./opposition.ts";
 import type { Observation } from "./peer.ts";
 import { isMajority, type Situation } from "./situation.ts";
@@ -38,6 +39,9 @@ export interface Separation {
 /** The part of a failover for which a ring must lack quorum before a partition counts as harm. Rings may still merge. */
 const INQUORATE_PART = 1 / 4;
 
+/** What a pardon changes in an opinion. The misses are measurements, and remain. */
+const PARDONED = { isSuspect: false, accusation: null, isOpposed: false, quarantine: null, isIgnored: false };
+
 export class Quarantine {
   readonly blame: Blame;
   readonly withdrawal: Withdrawal;
@@ -46,6 +50,8 @@ export class Quarantine {
   /** The latest opinions of other nodes, and when they arrived. */
   readonly #received = new Map<number, { readonly opinions: Opinions; readonly atMs: number }>();
   #opinions: Opinions = new Map();
+  /** The ratings that follow from all these opinions, or null until they are needed. */
+  #instability: ReadonlyMap<number, number> | null = null;
   #separations: ReadonlyMap<number, Separation> = new Map();
   /** Since when this node's rings have lacked quorum, or null. */
   #inquorateSinceMs: number | null = null;
@@ -68,6 +74,25 @@ export class Quarantine {
     return this.#opinions;
   }
 
+  /** How unstable a node is, as `rateInstability` finds from the latest opinions. It is 0 for a stable one. */
+  instabilityOf(nodeId: number, peers: readonly number[]): number {
+    if (this.#instability === null) {
+      const received = new Map([...this.#received].map(([author, { opinions }]) => [author, opinions]));
+      this.#instability = rateInstability(
+        [this.#nodeId, ...peers],
+        received.set(this.#nodeId, this.#opinions),
+      );
+    }
+    return this.#instability.get(nodeId) ?? 0;
+  }
+
+  /** Whether a node has recently said that it ignores this one, so that it would not answer a join. */
+  isIgnoredBy(nodeId: number, now: Situation): boolean {
+    const received = this.#received.get(nodeId);
+    if (received === undefined || now.nowMs - received.atMs >= now.failoverMs) return false;
+    return received.opinions.get(this.#nodeId)?.isIgnored === true;
+  }
+
   /** Whether probes are needed even though the ring delivers. */
   needsProbes(now: Situation): boolean {
     const isPartitioned = this.#inquorateSinceMs !== null && now.peers.some((id) => this.#isCutOff(id));
@@ -81,6 +106,7 @@ export class Quarantine {
   opinionsReceived(nodeId: number, opinions: Opinions, nowMs: number): boolean {
     const before = this.#received.get(nodeId)?.opinions ?? new Map();
     this.#received.set(nodeId, { opinions, atMs: nowMs });
+    this.#instability = null;
     return differ(before, opinions);
   }
 
@@ -93,7 +119,12 @@ export class Quarantine {
     for (const id of members) this.blame.pardon(id, now);
     for (const [author, { opinions, atMs }] of this.#received)
       this.#received.set(author, {
-        opinions: new Map([...opinions].filter(([id]) => !members.includes(id))),
+        opinions: new Map(
+          [...opinions].map(([id, opinion]) => [
+            id,
+            members.includes(id) ? { ...opinion, ...PARDONED } : opinion,
+          ]),
+        ),
         atMs,
       });
   }
@@ -125,10 +156,18 @@ export class Quarantine {
     for (const [id, finding] of findings.get(this.#nodeId)!) {
       const isOpposed = opposed.has(id);
       const isIgnored = this.#separations.has(id);
-      if (finding.isSuspect || isOpposed || isIgnored)
-        opinions.set(id, { ...finding, isOpposed, quarantine: quarantined.get(id) ?? null, isIgnored });
+      const { misses } = this.blame.probesOf(id);
+      if (misses > 0 || isOpposed || isIgnored)
+        opinions.set(id, {
+          ...finding,
+          misses,
+          isOpposed,
+          quarantine: quarantined.get(id) ?? null,
+          isIgnored,
+        });
     }
     this.#opinions = opinions;
+    this.#instability = null;
     return differ(before, opinions);
   }
 
@@ -148,7 +187,7 @@ export class Quarantine {
       now.wouldBeQuorate(without(candidates, ignored)) && !now.wouldBeQuorate(ignored);
     const mayExclude = (id: number) =>
       !now.members.includes(id) ||
-      this.#opinionOf(id, this.#nodeId)?.isIgnored === true ||
+      this.isIgnoredBy(id, now) ||
       (this.#separations.get(id)?.kind !== "quarantined" && !takesQuorumAway());
     return ignored.filter(mayExclude);
   }
@@ -219,7 +258,7 @@ export class Quarantine {
   }
 }
 
-/** Whether opinions differ in more than their suspects, which change often and decide nothing by themselves. */
+/** Whether opinions differ in more than their misses and suspects, which change often and decide nothing by themselves. */
 function differ(one: Opinions, other: Opinions): boolean {
   const fields = ["accusation", "isOpposed", "quarantine", "isIgnored"] as const;
   return [...one.keys(), ...other.keys()].some((id) =>

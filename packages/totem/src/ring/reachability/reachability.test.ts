@@ -18,7 +18,7 @@ class Node {
   nowMs = START_MS;
   state: Situation["state"] = "operational";
   unlisted: readonly number[] = [];
-  suspects: readonly number[] = [];
+  unstable: readonly number[] = [];
   answering: readonly number[] = [];
   gather: Situation["gather"];
 
@@ -30,7 +30,7 @@ class Node {
     const { nowMs, state, members, gather } = this;
     return situation({
       ...{ nowMs, state, members, gather, peers: [2, 3, 4, 5] },
-      isSuspect: (id) => this.suspects.includes(id),
+      instabilityOf: (id) => Number(this.unstable.includes(id)),
       isAnswering: (id) => this.answering.includes(id),
       isListed: (id) => !this.unlisted.includes(id),
     });
@@ -465,19 +465,41 @@ describe("a join that excludes this node (spec totem 6.7)", () => {
   });
 
   it.each([
-    { sender: "a healthy member", members: [1, 2, 3], suspects: [], excluded: [2, 3, 4] },
-    { sender: "a suspect", members: [1, 2, 3], suspects: [3], excluded: [3, 4] },
-    { sender: "a newcomer", members: [1, 2], suspects: [], excluded: [3, 4] },
-  ])("from $sender excludes $excluded, while member 2 answers probes", ({ members, suspects, excluded }) => {
+    { sender: "a healthy member", members: [1, 2, 3], unstable: [], excluded: [2, 3, 4] },
+    { sender: "an unstable member", members: [1, 2, 3], unstable: [3], excluded: [3, 4] },
+    { sender: "a newcomer", members: [1, 2], unstable: [], excluded: [3, 4] },
+  ])("from $sender excludes $excluded, while member 2 answers probes", ({ members, unstable, excluded }) => {
     const node = gathering(members);
     node.state = "commit";
-    node.suspects = suspects;
+    node.unstable = unstable;
     node.answering = [2, 3, 4];
     expect(node.join(3, WITHOUT_1).exclusions).toEqual(excluded);
+  });
+
+  it("does not speak for a member that answers probes, if its ring would have no quorum", () => {
+    const node = gathering([1, 2, 3]);
+    node.state = "commit";
+    node.answering = [2];
+    expect(node.join(3, { processors: [1, 2, 3], failed: [1] }).exclusions).toEqual([3]);
   });
 });
 
 describe("a new ring (spec totem 6.7)", () => {
+  it("admits a node with which a merge has failed only when its late joins have arrived", () => {
+    const node = new Node([1, 2])
+      .enterGather([1, 2, 3, 4])
+      .join(2)
+      .join(3)
+      .join(5)
+      .fail(2, 3, 4)
+      .install([1]);
+    const keptOut = () => [2, 3, 4, 5].filter((id) => !node.reachability.mayAdmit(id, node.now));
+    node.pass(LIFETIME_MS / 8 - 1);
+    expect(keptOut()).toEqual([3]);
+    node.pass(1);
+    expect(keptOut()).toEqual([]);
+  });
+
   it("ends the verdicts on its members, and their reports about each other", () => {
     const node = proposing3()
       .timeOut(3)
@@ -550,15 +572,6 @@ describe("a node tells the others (spec totem 6.7)", () => {
 });
 
 describe("the record of a node (spec totem 6.7)", () => {
-  it("shows whether its latest join makes it a false accuser", () => {
-    const node = new Node()
-      .enterGather([1, 2, 3, 4])
-      .join(3)
-      .join(2, { failed: [3, 4] });
-    expect(node.reachability.isFalseAccuser(2, node.now)).toBe(true);
-    expect(node.reachability.isFalseAccuser(3, node.now)).toBe(false);
-  });
-
   it.each([
     { member: "has restarted", ringSequence: 12, processors: [2], isFalse: true },
     { member: "has only attempted a later ring", ringSequence: 12, processors: [1, 2, 3, 4], isFalse: false },
@@ -569,7 +582,7 @@ describe("the record of a node (spec totem 6.7)", () => {
       .join(3)
       .join(2, { ringSequence, processors })
       .join(2, { failed: [3] });
-    expect(node.reachability.isFalseAccuser(2, node.now)).toBe(isFalse);
+    expect(node.exclusions.includes(2)).toBe(isFalse);
   });
 
   it("is dropped when more nodes are heard than two rings can have, unless it is a member", () => {

@@ -8,6 +8,7 @@
  * | a `PathFault` | this node has a verdict on the node          | hearing it, here or elsewhere | it answers (`PeerState`)  |
  * | `reported`    | it or a member reports a verdict on the path | the reporter's hellos, joins  | one omits the verdict     |
  * | `holdDown`    | a path to its ring is back, others are not   | another path that comes back  | all are back              |
+ * |               | or a merge with it has just failed           | (is not renewed)              | late joins have arrived   |
  * | `leftToC`     | a C member, which reports nothing, decides   | (lasts while one is a member) | that member hears it      |
  * | `refuses`     | it keeps this node out, for one of the above | its hellos and joins          | one accepts this node     |
  *
@@ -24,7 +25,7 @@ import { invariantViolated } from "@corosync/codec";
 import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
 import { without } from "../node-set.ts";
-import { chooseExclusions, type Evidence, isFalseAccuser, isResponsive } from "./exclusions.ts";
+import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
 import {
   Attempt,
   isPathFault,
@@ -43,6 +44,8 @@ export type KeptOutReason = PathFault | "reported" | "holdDown" | "leftToC" | "r
 
 /** The part of the lifetime for which a path that has come back waits for the others. */
 const HOLD_DOWN_PART = 1 / 2;
+/** The part of the lifetime for which the joins of a failed merge may still arrive. They would end the next one too. */
+const LATE_JOINS_PART = 1 / 8;
 const STRANGER: Observation = new Peer();
 
 export class Reachability {
@@ -66,11 +69,6 @@ export class Reachability {
     return chooseExclusions(this.#evidence(now));
   }
 
-  /** Whether to exclude a member instead of adopting the failed list of its latest join. */
-  isFalseAccuser(nodeId: number, now: Situation): boolean {
-    return isFalseAccuser(nodeId, this.#evidence(now));
-  }
-
   /** Why this node keeps a node of another ring out, or null if it does not. */
   whyKeptOut(nodeId: number, now: Situation): KeptOutReason | null {
     const fault = this.#faultOf(nodeId, now);
@@ -78,6 +76,8 @@ export class Reachability {
     const isSeparatedMember = ([id, status]: [number, PeerStatus]) =>
       status === "member" && !now.members.includes(id) && this.#faultOf(id, now) !== null;
     if (now.nowMs < this.#holdDownUntilMs && [...this.observe(nodeId).report].some(isSeparatedMember))
+      return "holdDown";
+    if (now.nowMs < this.observe(nodeId).failedToMergeMs + LATE_JOINS_PART * now.lifetimeMs)
       return "holdDown";
     if (now.state === "operational" && now.members.some((id) => this.observe(id).kind === "c"))
       return "leftToC";
@@ -171,6 +171,8 @@ export class Reachability {
     for (const [id, peer] of this.#peers) {
       const settled = members.includes(id) ? [...absent, ...members] : absent;
       if (members.includes(id)) peer.state = REACHABLE;
+      else if (peer.attempt.join !== null && now.gather.failed.includes(id) && !now.members.includes(id))
+        peer.failedToMergeMs = now.nowMs;
       // No hellos are sent while a ring forms, so what remains starts a new lifetime.
       peer.renew(now);
       peer.believe(new Map([...peer.report].filter(([other]) => !settled.includes(other))), now);
@@ -319,9 +321,12 @@ export class Reachability {
   #excludedBy({ systemFrom, processors, failed }: Join, now: Situation): void {
     const isNews = now.state !== "operational" && !now.gather.failed.includes(systemFrom);
     const evidence = this.#evidence(now);
-    const isDoubtful = now.isSuspect(systemFrom) || !now.members.includes(systemFrom);
+    const isDoubtful =
+      now.instabilityOf(systemFrom) > 0 ||
+      !now.members.includes(systemFrom) ||
+      !now.wouldBeQuorate(without(processors, failed));
     for (const id of without(processors, failed)) {
-      // An unstable node or a newcomer does not speak for the members that still answer this node.
+      // An unstable node, a newcomer or a minority does not speak for the members that still answer this node.
       if (isDoubtful && id !== systemFrom && now.members.includes(id) && now.isAnswering(id)) continue;
       const peer = this.#record(id, now);
       if (!peer.refuses(this.#nodeId)) peer.believe(new Map(peer.report).set(this.#nodeId, "refused"), now);

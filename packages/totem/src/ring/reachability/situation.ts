@@ -31,6 +31,8 @@ export interface Situation {
   wouldBeQuorate(nodeIds: readonly number[]): boolean;
   /** Whether a node misses far more probes than most do, or has just stopped answering. */
   isSuspect(nodeId: number): boolean;
+  /** The rating of `rateInstability`, which is 0 for a stable node, and the highest for one that has just fallen silent. */
+  instabilityOf(nodeId: number): number;
   /** Whether a candidate has left no probe unanswered lately. */
   isAnswering(nodeId: number): boolean;
   /** The stall that one dead node causes: the token timeout plus the consensus timeout, unless those are short. */

@@ -57,9 +57,18 @@ class Node extends Withdrawal {
 
 describe("a split (spec totem 6.8)", () => {
   it("follows a stall of 1.5 failovers", () => {
-    const node = new Node(situation({ peers: [2] })).lose(8, [2]);
+    const node = new Node().lose(8, [2, 3]);
     expect(node.stall(SPLIT_MS - 1).splitFrom).toEqual([]);
-    expect(node.stall(SPLIT_MS).splitFrom).toEqual([2]);
+    expect(node.stall(SPLIT_MS).splitFrom).toEqual([2, 3]);
+  });
+
+  it("of two nodes follows a stall of 9/8 of a failover, unless the path has just come back", () => {
+    const cutOff = () => new Node(situation({ peers: [2] })).probe(8, [2]);
+    const limitMs = (9 / 8) * FAILOVER_MS;
+    expect(cutOff().stall(limitMs - 1).splitFrom).toEqual([]);
+    expect(cutOff().stall(limitMs).splitFrom).toEqual([2]);
+    expect(cutOff().probe(1).stall(limitMs).splitFrom).toEqual([]);
+    expect(cutOff().probe(4).probe(1, [2]).stall(limitMs).splitFrom).toEqual([]);
   });
 
   it("is from the nodes that have missed at least 8 probes", () => {

@@ -7,6 +7,8 @@ import { isMajority, type Situation } from "./situation.ts";
 
 /** The length of one stall after which a ring splits, in failovers. A majority has acted by then, if there is one. */
 const SPLIT_AFTER = 3 / 2;
+/** The same for two nodes, which have no majority to wait for. Totem has dealt with a clean cut by then. */
+const PAIR_SPLIT_AFTER = 9 / 8;
 
 /** What a node does on its own when no majority of our nodes can decide (spec totem 6.8). */
 export class Withdrawal {
@@ -52,11 +54,16 @@ export class Withdrawal {
     // The others have formed more rings than the loss of this node explains, so the fault may have been the network's.
     const isConnected = isMajority(1 + now.peers.filter((id) => probesOf(id).isUp).length, now);
     if (this.#heardSequence > now.ringSequence && isConnected) this.#blame.pardon(this.#nodeId, now);
-    if (stallMs < SPLIT_AFTER * now.failoverMs) return;
+    const isPair = now.peers.length === 1;
+    if (stallMs < (isPair ? PAIR_SPLIT_AFTER : SPLIT_AFTER) * now.failoverMs) return;
     const bad = now.peers.filter((id) => probesOf(id).misses >= BAD_PATH_MISSES && !probesOf(id).isUp);
     if (isMajority(1 + now.peers.length - bad.length, now)) return;
-    // Totem deals with clean cuts by itself, even if several in a row take this long.
-    if (!bad.some((id) => probesOf(id).isIntermittent || probesOf(id).isLagging)) return;
+    const explainsStall = bad.map(probesOf).some((probes) => {
+      if (isPair) return probes.isFailing && probes.hasMissedLast;
+      // Totem deals with clean cuts by itself, even if several in a row take this long.
+      return probes.isIntermittent || probes.isLagging;
+    });
+    if (!explainsStall) return;
     this.#splitFrom = bad;
     this.#splitUntilMs = now.nowMs + now.quarantineMs;
   }

@@ -1,0 +1,44 @@
+import { describe, expect, it } from "vitest";
+import { byNodeId, opinion } from "../../../test/situation.ts";
+import { isClearlyWorse, rateInstability } from "./instability.ts";
+
+/** The ratings of five nodes. The misses are by observer, and then by the observed node. */
+function ratings(misses: Record<number, Record<number, number>>) {
+  const opinionsOf = (observed: Record<number, number>) =>
+    new Map([...byNodeId(observed)].map(([id, count]) => [id, opinion({ misses: count })]));
+  const opinions = new Map([...byNodeId(misses)].map(([id, observed]) => [id, opinionsOf(observed)]));
+  return Object.fromEntries(rateInstability([1, 2, 3, 4, 5], opinions));
+}
+
+const NO_MISSES = { 1: {}, 2: {}, 3: {}, 4: {}, 5: {} };
+
+describe("instability (spec totem 6.8)", () => {
+  it("belongs to the node that bad paths have in common, whichever end reports them", () => {
+    expect(ratings({ ...NO_MISSES, 1: { 5: 8 }, 2: { 5: 8 } })).toEqual({ 5: 4 });
+    expect(ratings({ ...NO_MISSES, 5: { 1: 8, 2: 8 } })).toEqual({ 5: 4 });
+  });
+
+  it("is found in one node after another, as in the example of the specification", () => {
+    const misses = { 1: { 4: 6, 5: 12 }, 2: { 4: 6, 5: 12 }, 3: { 5: 12 }, 4: { 1: 6, 2: 6, 5: 12 } };
+    expect(ratings(misses)).toEqual({ 4: 4, 5: 12 });
+  });
+
+  it("is equal at both ends of a path, unless one has many more misses", () => {
+    expect(ratings({ ...NO_MISSES, 1: { 2: 12, 3: 4 } })).toEqual({ 1: 4, 2: 4 });
+    expect(ratings({ ...NO_MISSES, 1: { 2: 11, 3: 5 } })).toEqual({ 1: 4 });
+  });
+
+  it("does not count a path between nodes that report nothing, such as C nodes, as a good one", () => {
+    expect(ratings({ 1: { 2: 8 } })).toEqual({ 2: 8 });
+  });
+
+  it("needs more than one lost probe", () => {
+    expect(ratings({ 1: { 2: 1 } })).toEqual({});
+    expect(ratings({ 1: { 2: 2 } })).toEqual({ 2: 2 });
+  });
+
+  it("is clearly worse if it is more than double, and more than a head start", () => {
+    expect(isClearlyWorse(6.5, 3)).toBe(false);
+    expect(isClearlyWorse(6.6, 3)).toBe(true);
+  });
+});
