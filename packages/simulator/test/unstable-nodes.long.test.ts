@@ -65,6 +65,21 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
     await checkUnstableCase({ ...unstableCase(seed), seconds });
   });
 
+  it.each([0, 1, 2, 3, 4, 5, 6, 7])(
+    "a lossy node does not change who is excluded for a partial cut, in timing %i",
+    async (noise) => {
+      const lossy = unstableFaults(3, [1, 2, 4, 5, 6, 7], { ...LOSSY, incoming: 0.2, outgoing: 0.2 }, 6);
+      const { rings } = await run([...lossy, ...cutBetween(2, [1, 5, 6])], {
+        nodeCount: 7,
+        noise,
+        seconds: 6,
+        senders: [4],
+        profile: { links: 0, failureTimeoutMs: 2000 },
+      });
+      expect([...new Set(rings)]).toEqual(["1 3 4 5 6 7"]);
+    },
+  );
+
   it("with a failure timeout, a node that misses most others loses quorum before they continue", async () => {
     const { bothQuorateMs } = await runScenario({
       nodeCount: 5,
@@ -190,14 +205,27 @@ describe("a node is not quarantined", () => {
   });
 });
 
-it.each([0, 1])("two nodes split when their ring stalls, with %i links", async (links) => {
-  const { stallMs, rings } = await run(unstableFaults(2, [1], { ...LOSSY, incoming: 0.85 }, SECONDS), {
-    nodeCount: 2,
-    profile: { links },
-    quorum: { ...PLAIN_QUORUM, switches: new Set(["two_node"]) },
+describe("two nodes", () => {
+  const runPair = (incoming: number, links: number, noise: number) =>
+    run(unstableFaults(2, [1], { ...LOSSY, incoming }, SECONDS), {
+      nodeCount: 2,
+      noise,
+      profile: { links },
+      quorum: { ...PLAIN_QUORUM, switches: new Set(["two_node"]) },
+    });
+
+  it.each([0, 1])("split when their ring stalls, with %i links", async (links) => {
+    const { stallMs, rings } = await runPair(0.85, links, 0);
+    expect(rings).toContain("1");
+    expect(stallMs).toBeLessThan(12_000);
   });
-  expect(rings).toContain("1");
-  expect(stallMs).toBeLessThan(15_000);
+
+  it.each([0, 1, 2, 3, 4, 5, 6, 7])("split even if new rings form meanwhile, in timing %i", async (noise) => {
+    const { stallMs, rings } = await runPair(0.7, 1, noise);
+    expect(stallMs).toBeLessThan(9000);
+    // Two rings of one in a row would be a merge that the other node has ignored.
+    expect(rings.filter((members, i) => members === "1" && rings[i - 1] === "1")).toEqual([]);
+  });
 });
 
 describe("in a mixed ring", () => {
