@@ -36,7 +36,7 @@ export type Harm = NonNullable<(typeof HARMS)[number]>;
 
 /** What the sender of a stability probe says about another node (spec totem 6.8). */
 export interface Opinion {
-  /** How many of the sender's recent probes the node has missed. The wire limits it to 31. */
+  /** How many of the sender's recent probes the node has missed since its last outage ended, up to 31. */
   readonly misses: number;
   /** The node misses far more of the sender's probes than most nodes do. */
   readonly isSuspect: boolean;

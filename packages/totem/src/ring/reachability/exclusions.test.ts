@@ -134,13 +134,13 @@ describe("of the two ends of a broken path, a node excludes (spec totem 6.7)", (
     expect(excluded({ 3: SILENT, 2: cutFrom(3) }, { members: [1, 2], ...unstable(2) })).toEqual([3]);
   });
 
-  it("then the less stable one", () => {
-    expect(excluded({ 3: cutFrom(2) }, { members: [1, 2, 4], ...unstable(2) })).toEqual([2]);
-    expect(excluded({ 2: cutFrom(3) }, { members: [1, 3, 4], ...unstable(3) })).toEqual([3]);
+  it("then the one outside a ring of the majority", () => {
+    expect(excluded({ 3: cutFrom(2, 4) }, { members: [1, 3, 5], ...unstable(3) })).toEqual([4, 2]);
   });
 
-  it("then the one outside a ring of the majority", () => {
-    expect(excluded({ 3: cutFrom(2, 4) }, { members: [1, 3, 5] })).toEqual([4, 2]);
+  it("then the less stable one", () => {
+    expect(excluded({ 3: cutFrom(2, 4) }, unstable(2, 4))).toEqual([4, 2]);
+    expect(excluded({ 2: cutFrom(3) }, unstable(3))).toEqual([3]);
   });
 
   it("then the one with more broken paths", () => {

@@ -59,7 +59,7 @@ function falseAccusers(candidates: readonly number[], evidence: Evidence): reado
  * or has given up on the majority.
  */
 function isFalseAccuser(author: number, evidence: Evidence): boolean {
-  const { observe, instabilityOf, isAnswering, gather, members, joinsSinceMs } = evidence;
+  const { observe, instabilityOf, isAnswering, gather, joinsSinceMs } = evidence;
   const { join, hasLeftRing } = observe(author).attempt;
   if (join === null || join.leave || join.failed.length === 0) return false;
   const others = without(gather.processors, [...gather.failed, author]);
@@ -68,10 +68,9 @@ function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const mayHaveLeft = (id: number) =>
     evidence.state === "operational" && !hasGivenUp && !join.unheard.includes(id);
   const isAlive = (id: number) => observe(id).heardMs > joinsSinceMs || (isAnswering(id) && !mayHaveLeft(id));
-  // Leaving a newcomer out only delays it, whereas an excluded member of the majority is fenced.
-  const isProtected = (id: number) => isMajority(members.length, evidence) && members.includes(id);
   const wronged = join.failed.filter(
-    (id) => others.includes(id) && isAlive(id) && (isProtected(id) || !isProtected(author)),
+    (id) =>
+      others.includes(id) && isAlive(id) && (isInMajority(id, evidence) || !isInMajority(author, evidence)),
   );
   const isPreferred = (id: number) =>
     hasGivenUp || hasLeftRing
@@ -99,9 +98,9 @@ function inConflict(candidates: readonly number[], evidence: Evidence): readonly
 }
 
 /**
- * Excludes candidates until no conflict is left: first those that have stopped sending joins, then the less stable, then
- * those outside a ring of the majority, then those with the most conflicts, then those from the smaller ring, then those with
- * the higher id. All nodes that hear the same joins make the same choice, except that none excludes itself.
+ * Excludes candidates until no conflict is left: first those that have stopped sending joins, then those outside a ring
+ * of the majority, then the less stable, then those with the most conflicts, then those from the smaller ring, then those
+ * with the higher id. All nodes that hear the same joins make the same choice, except that none excludes itself.
  */
 function resolve(
   conflicts: readonly Conflict[],
@@ -111,7 +110,6 @@ function resolve(
   const { nodeId, observe, members, ringSequence } = evidence;
   // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
   const ringOf = (id: number) => Math.max(observe(id).ringSequence, members.includes(id) ? ringSequence : 0);
-  const isInMajority = (id: number) => members.includes(id) && isMajority(members.length, evidence);
   const ranks = new Map(
     candidates.map((id) => [
       id,
@@ -131,8 +129,8 @@ function resolve(
       .sort(
         (a, b) =>
           Number(a.isResponsive) - Number(b.isResponsive) ||
+          Number(isInMajority(a.id, evidence)) - Number(isInMajority(b.id, evidence)) ||
           evidence.instabilityOf(b.id) - evidence.instabilityOf(a.id) ||
-          Number(isInMajority(a.id)) - Number(isInMajority(b.id)) ||
           b.opponents.size - a.opponents.size ||
           ringSizes.get(a.ring)! - ringSizes.get(b.ring)! ||
           b.id - a.id,
@@ -163,6 +161,11 @@ function disputed(candidates: readonly number[], evidence: Evidence): readonly n
     addAll(excluded, named.some((id) => members.includes(id)) ? [author] : named);
   }
   return excluded;
+}
+
+/** Whether a node is in a ring of the majority. Its exclusion means fencing, whereas a newcomer is only delayed. */
+function isInMajority(id: number, evidence: Evidence): boolean {
+  return evidence.members.includes(id) && isMajority(evidence.members.length, evidence);
 }
 
 /**

@@ -10,12 +10,10 @@ function ratings(misses: Record<number, Record<number, number>>) {
   return Object.fromEntries(rateInstability([1, 2, 3, 4, 5], opinions));
 }
 
-const NO_MISSES = { 1: {}, 2: {}, 3: {}, 4: {}, 5: {} };
-
 describe("instability (spec totem 6.8)", () => {
   it("belongs to the node that bad paths have in common, whichever end reports them", () => {
-    expect(ratings({ ...NO_MISSES, 1: { 5: 8 }, 2: { 5: 8 } })).toEqual({ 5: 4 });
-    expect(ratings({ ...NO_MISSES, 5: { 1: 8, 2: 8 } })).toEqual({ 5: 4 });
+    expect(ratings({ 1: { 5: 8 }, 2: { 5: 8 } })).toEqual({ 5: 4 });
+    expect(ratings({ 5: { 1: 8, 2: 8 } })).toEqual({ 5: 4 });
   });
 
   it("is found in one node after another, as in the example of the specification", () => {
@@ -24,17 +22,17 @@ describe("instability (spec totem 6.8)", () => {
   });
 
   it("is equal at both ends of a path, unless one has many more misses", () => {
-    expect(ratings({ ...NO_MISSES, 1: { 2: 12, 3: 4 } })).toEqual({ 1: 4, 2: 4 });
-    expect(ratings({ ...NO_MISSES, 1: { 2: 11, 3: 5 } })).toEqual({ 1: 4 });
+    expect(ratings({ 1: { 2: 12, 3: 4 } })).toEqual({ 1: 4, 2: 4 });
+    expect(ratings({ 1: { 2: 11, 3: 5 } })).toEqual({ 1: 4 });
   });
 
-  it("does not count a path between nodes that report nothing, such as C nodes, as a good one", () => {
-    expect(ratings({ 1: { 2: 8 } })).toEqual({ 2: 8 });
+  it("is equal at both ends of a path even if one reports nothing, as C does", () => {
+    expect(ratings({ 1: { 2: 8 }, 3: {} })).toEqual({ 1: 2, 2: 2 });
   });
 
   it("needs more than one lost probe", () => {
     expect(ratings({ 1: { 2: 1 } })).toEqual({});
-    expect(ratings({ 1: { 2: 2 } })).toEqual({ 2: 2 });
+    expect(ratings({ 1: { 2: 2 } })).toEqual({ 1: 0.5, 2: 0.5 });
   });
 
   it("is clearly worse if it is more than double, and more than a head start", () => {

@@ -32,12 +32,11 @@ export function rateInstability(
   for (;;) {
     const remaining = without(nodeIds, [...ratings.keys()]);
     const unstable = remaining.flatMap((id) => {
-      const measured = without(remaining, [id]).filter((other) => opinions.has(id) || opinions.has(other));
-      const misses = measured.reduce(
+      const misses = without(remaining, [id]).reduce(
         (sum, other) => sum + Math.max(missesOf(id, other), missesOf(other, id)),
         0,
       );
-      return misses < MISSES_MIN ? [] : { id, mean: misses / measured.length };
+      return misses < MISSES_MIN ? [] : { id, mean: misses / (remaining.length - 1) };
     });
     if (unstable.length === 0) return ratings;
     const worst = Math.max(...unstable.map(({ mean }) => mean));

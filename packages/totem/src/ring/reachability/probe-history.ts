@@ -5,6 +5,8 @@ export const BAD_PATH_MISSES = PROBES_KEPT / 4;
 /** So many equal results in a row show that a path is down, or that it is up. */
 const DOWN_PROBES = 5;
 const UP_PROBES = 10;
+/** So many answers in a row end an outage. */
+const REPAIR_PROBES = 2;
 /** Jitter can move an answer into the interval of another one, so an answer may also count for the next interval. */
 const CREDIT_MAX = 2;
 
@@ -12,6 +14,8 @@ const CREDIT_MAX = 2;
 export class ProbeHistory {
   /** Whether each probe was answered, the newest first. */
   readonly #results: boolean[] = [];
+  /** How many probes have been sent since the last outage ended. */
+  #sinceRepair = 0;
   #credit = 0;
   #lastAnswer: "inTime" | "late" = "inTime";
 
@@ -25,6 +29,16 @@ export class ProbeHistory {
   endInterval(): void {
     if (this.#results.unshift(this.#credit > 0) > PROBES_KEPT) this.#results.pop();
     this.#credit = Math.max(0, this.#credit - 1);
+    const isRepaired =
+      this.#endsWith(true, REPAIR_PROBES) && this.#endsWith(false, DOWN_PROBES, REPAIR_PROBES);
+    this.#sinceRepair = isRepaired ? REPAIR_PROBES : this.#sinceRepair + 1;
+  }
+
+  /** The results without an outage that is over, such as a reboot. They describe the path as it is now. */
+  get sinceRepair(): Pick<ProbeHistory, "misses" | "isIntermittent"> {
+    const history = new ProbeHistory();
+    history.#results.push(...this.#results.slice(0, this.#sinceRepair));
+    return history;
   }
 
   get misses(): number {
@@ -63,7 +77,8 @@ export class ProbeHistory {
     return this.#endsWith(false, DOWN_PROBES);
   }
 
-  #endsWith(result: boolean, count: number): boolean {
-    return this.#results.length >= count && this.#results.lastIndexOf(!result, count - 1) === -1;
+  #endsWith(result: boolean, count: number, skipped = 0): boolean {
+    const end = skipped + count;
+    return this.#results.length >= end && this.#results.lastIndexOf(!result, end - 1) < skipped;
   }
 }

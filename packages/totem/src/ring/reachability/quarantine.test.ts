@@ -182,11 +182,15 @@ it("rates a node by the latest misses here and at other nodes, also after a pard
   const ratingOf3 = () => node.quarantine.instabilityOf(3, node.now.peers);
   expect(ratingOf3()).toBe(0);
   node.probe(4, [3]);
-  expect(ratingOf3()).toBe(4);
+  expect(ratingOf3()).toBe(2);
   node.quarantine.opinionsReceived(2, byNodeId({ 3: opinion({ misses: 6 }) }), START_MS);
   expect(ratingOf3()).toBe(5);
   node.commit([1, 2, 3]).decide();
   expect(ratingOf3()).toBe(5);
+});
+
+it("reports no misses of an outage that is over, although the node remains a suspect (spec totem 6.8)", () => {
+  expect(new Node().probe(5, [3]).probe(2, []).opinions).toEqual({ 3: opinion({ isSuspect: true }) });
 });
 
 describe("an accusation of partition (spec totem 6.8)", () => {

@@ -156,8 +156,8 @@ export class Quarantine {
     for (const [id, finding] of findings.get(this.#nodeId)!) {
       const isOpposed = opposed.has(id);
       const isIgnored = this.#separations.has(id);
-      const { misses } = this.blame.probesOf(id);
-      if (misses > 0 || isOpposed || isIgnored)
+      const { misses } = this.blame.probesOf(id).sinceRepair;
+      if (misses > 0 || finding.isSuspect || isOpposed || isIgnored)
         opinions.set(id, {
           ...finding,
           misses,

@@ -62,13 +62,26 @@ describe("a split (spec totem 6.8)", () => {
     expect(node.stall(SPLIT_MS).splitFrom).toEqual([2, 3]);
   });
 
-  it("of two nodes follows a stall of 9/8 of a failover, unless the path has just come back", () => {
-    const cutOff = () => new Node(situation({ peers: [2] })).probe(8, [2]);
+  describe("of two nodes", () => {
+    const pair = () => new Node(situation({ peers: [2] }));
     const limitMs = (9 / 8) * FAILOVER_MS;
-    expect(cutOff().stall(limitMs - 1).splitFrom).toEqual([]);
-    expect(cutOff().stall(limitMs).splitFrom).toEqual([2]);
-    expect(cutOff().probe(1).stall(limitMs).splitFrom).toEqual([]);
-    expect(cutOff().probe(4).probe(1, [2]).stall(limitMs).splitFrom).toEqual([]);
+
+    it("follows a stall of 9/8 of a failover on a path that is lossy, or has missed all probes", () => {
+      expect(
+        pair()
+          .lose(8, [2])
+          .stall(limitMs - 1).splitFrom,
+      ).toEqual([]);
+      expect(pair().lose(8, [2]).stall(limitMs).splitFrom).toEqual([2]);
+      expect(pair().probe(32, [2]).stall(limitMs).splitFrom).toEqual([2]);
+      expect(new Node().probe(32, [2, 3]).stall(SPLIT_MS).splitFrom).toEqual([]);
+    });
+
+    it("does not follow from an outage that is over", () => {
+      const repaired = () => pair().probe(10, [2]).probe(2);
+      expect(repaired().lose(7, [2]).stall(limitMs).splitFrom).toEqual([]);
+      expect(repaired().probe(10, [2]).stall(limitMs).splitFrom).toEqual([]);
+    });
   });
 
   it("is from the nodes that have missed at least 8 probes", () => {

@@ -56,14 +56,19 @@ export class Withdrawal {
     if (this.#heardSequence > now.ringSequence && isConnected) this.#blame.pardon(this.#nodeId, now);
     const isPair = now.peers.length === 1;
     if (stallMs < (isPair ? PAIR_SPLIT_AFTER : SPLIT_AFTER) * now.failoverMs) return;
-    const bad = now.peers.filter((id) => probesOf(id).misses >= BAD_PATH_MISSES && !probesOf(id).isUp);
+    const bad = now.peers.filter(
+      (id) => probesOf(id).sinceRepair.misses >= BAD_PATH_MISSES && !probesOf(id).isUp,
+    );
     if (isMajority(1 + now.peers.length - bad.length, now)) return;
-    const explainsStall = bad.map(probesOf).some((probes) => {
-      if (isPair) return probes.isFailing && probes.hasMissedLast;
-      // Totem deals with clean cuts by itself, even if several in a row take this long.
-      return probes.isIntermittent || probes.isLagging;
-    });
-    if (!explainsStall) return;
+    // Totem deals with clean cuts by itself, even if several in a row take this long. A pair that it has not separated
+    // by now still exchanges some joins, even if no probe gets through.
+    const isHalfDead = bad
+      .map(probesOf)
+      .some(
+        ({ sinceRepair, isLagging, misses }) =>
+          sinceRepair.isIntermittent || isLagging || (isPair && misses === PROBES_KEPT),
+      );
+    if (!isHalfDead) return;
     this.#splitFrom = bad;
     this.#splitUntilMs = now.nowMs + now.quarantineMs;
   }
