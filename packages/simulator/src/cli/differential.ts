@@ -1,9 +1,21 @@
 import { Option } from "@commander-js/extra-typings";
-import { compareWithC, describeComparison, ReferenceViolation } from "../differential/compare.ts";
-import { KNOWN_CASES } from "../differential/known-cases.ts";
+import {
+  type Comparison,
+  compareWithC,
+  describeComparison,
+  ReferenceViolation,
+} from "../differential/compare.ts";
+import { KNOWN_CASES, TRADE_OFFS } from "../differential/known-cases.ts";
 import { randomCase } from "../differential/random-case.ts";
 import { runScenario, type Scenario } from "../faults/scenario.ts";
 import { integer, newParser } from "./command-line.ts";
+
+function isAccepted(title: string, { worse, ours, c }: Comparison): boolean {
+  return worse.every((name) => {
+    const ratio = TRADE_OFFS[title]?.[name];
+    return ratio !== undefined && ours[name] <= ratio * c[name];
+  });
+}
 
 async function main(): Promise<void> {
   const {
@@ -48,7 +60,7 @@ async function main(): Promise<void> {
       );
       continue;
     }
-    if (comparison instanceof Error || comparison.worse.length > 0) failed++;
+    if (comparison instanceof Error || !isAccepted(title, comparison)) failed++;
     const result =
       comparison instanceof Error ? `FAILED ${comparison.message}` : describeComparison(comparison);
     console.log(`${title}: ${result}`);

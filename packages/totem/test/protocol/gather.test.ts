@@ -1,6 +1,8 @@
 import { describe, expect, it } from "vitest";
 import { NODE_ID_AT, PacketType } from "../../src/wire/header.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
+import { encodeStabilityProbe } from "../../src/wire/stability-probe.ts";
+import { byNodeId, opinion } from "../situation.ts";
 import { commitToken, type JoinFields, join, mcast } from "./scripted-packets.ts";
 import { CONSENSUS_MS, ringIn, ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
 
@@ -266,3 +268,18 @@ describe("foreign traffic (spec totem 6.6)", () => {
     }
   });
 });
+
+it.each([
+  { sender: 9, isIgnored: true, state: "operational" },
+  { sender: 9, isIgnored: false, state: "gather" },
+  { sender: 3, isIgnored: true, state: "gather" },
+])(
+  "a node that ignores this one ends the ring only if it is a member: %o (spec totem 6.8)",
+  ({ sender, isIgnored, state }) => {
+    const ring = ringIn("operational", { peers: [2, 3, 9] });
+    const opinions = byNodeId({ 1: opinion({ isIgnored }) });
+    ring.receive(encodeStabilityProbe({ sender, isAnswer: false, sentMs: 0, opinions }));
+    ring.receive(encodeMergeDetect({ systemFrom: sender, ringId: FOREIGN }));
+    expect(ring.ring.state).toBe(state);
+  },
+);

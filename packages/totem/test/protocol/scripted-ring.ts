@@ -31,6 +31,8 @@ export interface Sent {
 }
 
 export interface ScriptedRingOptions {
+  /** The nodes with which stability probes are exchanged. By default there are none. */
+  readonly peers?: readonly number[];
   readonly nodeId?: number;
   /** The number of nodes, on which some defaults depend. */
   readonly nodeCount?: number;
@@ -95,7 +97,7 @@ export class ScriptedRing implements PacketSource {
           this.looped.push(packet.slice());
         },
         isListed: () => true,
-        peers: () => [],
+        peers: () => options.peers ?? [],
         sendToken: (to, token, length) => {
           if (configured && !configured.includes(to)) return false;
           this.#record(to, token.slice(0, length));
