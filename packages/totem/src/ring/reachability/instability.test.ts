@@ -30,6 +30,10 @@ describe("instability (spec totem 6.8)", () => {
     expect(ratings({ 1: { 2: 8 }, 3: {} })).toEqual({ 1: 2, 2: 2 });
   });
 
+  it("does not follow from what a node claims about itself", () => {
+    expect(ratings({ 1: { 1: 8 } })).toEqual({});
+  });
+
   it("needs more than one lost probe", () => {
     expect(ratings({ 1: { 2: 1 } })).toEqual({});
     expect(ratings({ 1: { 2: 2 } })).toEqual({ 1: 0.5, 2: 0.5 });

@@ -122,6 +122,14 @@ describe("a quarantine (spec totem 6.8)", () => {
     expect(new Node({ members: [1, 3] }).hear(2, { 3: ACCUSED }).opinions).toEqual({});
   });
 
+  it("does not rest on what others thought before a ring with the node was agreed on", () => {
+    const node = new Node().hear(2, { 1: IGNORED, 3: ACCUSED }).commit([1, 2, 3]);
+    expect(node.accuse(3).ignored).toEqual([]);
+    expect(node.quarantine.isIgnoredBy(2, node.now)).toBe(false);
+    const witness = new Node(FIVE_NODES).hear(4, { 2: SUSPECT }).commit([1, 2, 3, 4, 5]);
+    expect(witness.hear(2, { 3: ACCUSED }).hear(3, { 2: ACCUSED }).opinions).toEqual({ 3: OPPOSED });
+  });
+
   it("needs new harm once a ring with the node has been agreed on", () => {
     const node = new Node().accuse(3).hear(2, { 3: ACCUSED });
     expect(node.commit([1, 2]).ignored).toEqual([3]);

@@ -575,6 +575,7 @@ describe("the record of a node (spec totem 6.7)", () => {
   it.each([
     { member: "has restarted", ringSequence: 12, processors: [2], isFalse: true },
     { member: "has only attempted a later ring", ringSequence: 12, processors: [1, 2, 3, 4], isFalse: false },
+    { member: "is still in this ring", ringSequence: 8, processors: [2], isFalse: false },
     { member: "has a delayed join", ringSequence: 4, processors: [2], isFalse: false },
   ])("shows whether to distrust a member that $member", ({ ringSequence, processors, isFalse }) => {
     const node = new Node([1, 2, 3, 4])
