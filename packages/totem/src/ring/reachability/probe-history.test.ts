@@ -27,6 +27,14 @@ describe("the history of probes (spec totem 6.8)", () => {
     expect(after("1000001011").sinceRepair.misses).toBe(6);
   });
 
+  it("finds a node lagging from a late answer until one in time", () => {
+    const history = after("1");
+    history.answered("late");
+    expect(history.isLagging).toBe(true);
+    history.answered("inTime");
+    expect(history.isLagging).toBe(false);
+  });
+
   it("knows whether the last probe was missed", () => {
     expect(after("10").hasMissedLast).toBe(true);
     expect(after("01").hasMissedLast).toBe(false);

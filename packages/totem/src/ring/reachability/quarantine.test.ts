@@ -197,6 +197,11 @@ it("rates a node by the latest misses here and at other nodes, also after a pard
   expect(ratingOf3()).toBe(5);
 });
 
+it("rates a quarantined node highest, but not one that quarantines this node (spec totem 6.8)", () => {
+  expect(quarantining3().quarantine.instabilityOf(3, [2, 3])).toBe(32);
+  expect(new Node().hear(3, { 1: QUARANTINED }).quarantine.instabilityOf(3, [2, 3])).toBe(0);
+});
+
 it("reports no misses of an outage that is over, although the node remains a suspect (spec totem 6.8)", () => {
   expect(new Node().probe(5, [3]).probe(2, []).opinions).toEqual({ 3: opinion({ isSuspect: true }) });
 });

@@ -19,6 +19,7 @@ import { Blame } from "./blame.ts";
 import { rateInstability } from "./instability.ts";
 import { chooseOpposed, type Findings } from "./opposition.ts";
 import type { Observation } from "./peer.ts";
+import { PROBES_KEPT } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
 import { Withdrawal } from "./withdrawal.ts";
 
@@ -76,6 +77,8 @@ export class Quarantine {
 
   /** How unstable a node is, as `rateInstability` finds from the latest opinions. It is 0 for a stable one. */
   instabilityOf(nodeId: number, peers: readonly number[]): number {
+    // A flapping node has no misses between two outages, and must not then outrank the nodes that exclude it.
+    if (this.#separations.get(nodeId)?.kind === "quarantined") return PROBES_KEPT;
     if (this.#instability === null) {
       const received = new Map([...this.#received].map(([author, { opinions }]) => [author, opinions]));
       this.#instability = rateInstability(
