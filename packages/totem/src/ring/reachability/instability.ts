@@ -5,7 +5,7 @@ import { without } from "../node-set.ts";
 const TIE_PART = 3 / 4;
 /** A single lost packet says nothing about a node. */
 const MISSES_MIN = 2;
-/** The first node to notice a fault has missed a probe of each faulty node before the others have. That is below this. */
+/** The first node to notice a fault reports its misses one probe before the others, which can give it this rating. */
 const HEAD_START = 1 / 2;
 
 /** Whether one rating exceeds another by more than chance explains. */

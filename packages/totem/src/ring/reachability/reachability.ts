@@ -8,7 +8,7 @@
  * | a `PathFault` | this node has a verdict on the node          | hearing it, here or elsewhere | it answers (`PeerState`)  |
  * | `reported`    | it or a member reports a verdict on the path | the reporter's hellos, joins  | one omits the verdict     |
  * | `holdDown`    | a path to its ring is back, others are not   | another path that comes back  | all are back              |
- * |               | or a merge with it has just failed           | (is not renewed)              | late joins have arrived   |
+ * |               | or a merge with it has just failed           | (is not renewed)              | 1/8 lifetime has passed   |
  * | `leftToC`     | a C member, which reports nothing, decides   | (lasts while one is a member) | that member hears it      |
  * | `refuses`     | it keeps this node out, for one of the above | its hellos and joins          | one accepts this node     |
  *
