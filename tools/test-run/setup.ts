@@ -1,6 +1,7 @@
 // Runs before each file of unit tests.
+import { statSync } from "node:fs";
 import fc from "fast-check";
-import { afterAll, expect, vi } from "vitest";
+import { afterAll, beforeEach, expect, vi } from "vitest";
 
 // Mutation testing sets no seed, and needs the same tests for every mutant.
 fc.configureGlobal({ seed: Number(process.env["TEST_SEED"] ?? 1) });
@@ -23,3 +24,13 @@ afterAll(() => {
   vi.unstubAllEnvs();
   vi.unstubAllGlobals();
 });
+
+/**
+ * While the last `stat` of the process is that of a socket or a pipe, Node does not resolve symbolic links in imports. It
+ * would load a second copy of a workspace package, with error classes of its own. Removing a daemon's folder is enough.
+ */
+function forgetLastStat(): void {
+  statSync(import.meta.filename);
+}
+forgetLastStat();
+beforeEach(forgetLastStat);

@@ -7,8 +7,10 @@ import {
   renameSync,
   rmSync,
   statSync,
+  symlinkSync,
   writeFileSync,
 } from "node:fs";
+import { createRequire } from "node:module";
 import { createServer, type Server } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -217,7 +219,7 @@ describe("stream transport", () => {
     expect(statSync(path).mode & PERMISSION_BITS).toBe(0o777);
   });
 
-  it("replaces a stale socket file", async () => {
+  it("replaces a stale socket file, after which Node still resolves links to modules", async () => {
     const dead = createServer().listen(path);
     await once(dead, "listening");
     // Closing the server removes its file, so a hard link preserves the socket.
@@ -226,7 +228,12 @@ describe("stream transport", () => {
     await new Promise((resolve) => dead.close(resolve));
     renameSync(kept, path);
     expect(existsSync(path)).toBe(true);
+    writeFileSync(join(directory, "module.js"), "");
+    symlinkSync("module.js", join(directory, "link.js"));
+    const require = createRequire(path);
+    const module = require.resolve("./module.js");
     await listen(path);
+    expect(require.resolve("./link.js")).toBe(module);
     const client = await connectStream({ address: path });
     await client.close();
   });

@@ -45,6 +45,16 @@ describe("a self-supervised application", () => {
     expect(run.lines).toEqual(["--stack-size=900 x"]);
   });
 
+  it("still loads a module only once if a link leads to it, as with pnpm", async () => {
+    const run = new Program(`import { symlinkSync, writeFileSync } from "node:fs";
+      ${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
+      writeFileSync(import.meta.dirname + "/module.mjs", "");
+      symlinkSync("module.mjs", import.meta.dirname + "/link.mjs");
+      say((await import("./link.mjs")) === (await import("./module.mjs")));`);
+    expect(await run.ended).toBe(0);
+    expect(run.lines).toEqual(["true"]);
+  });
+
   it("does not pass its instance variables to children", async () => {
     const run = new Program(`${initializeWithRestart(NO_TIME_LIMIT)} ${REGISTER}
       const variables = Object.keys(process.env).filter((name) => name.includes("SAM"));

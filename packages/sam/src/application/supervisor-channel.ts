@@ -42,7 +42,9 @@ export class SupervisorChannel {
 
   /** @throws Error if the descriptor is not a socket */
   constructor(fd: number, receiver: ChannelReceiver) {
-    if (!fstatSync(fd).isSocket()) throw new Error(`file descriptor ${fd} is not a socket to a supervisor`);
+    // After a `stat` of a socket without `bigint`, Node no longer resolves symbolic links in the program's imports.
+    if (!fstatSync(fd, { bigint: true }).isSocket())
+      throw new Error(`file descriptor ${fd} is not a socket to a supervisor`);
     this.#socket = new Socket({ fd, readable: true, writable: true });
     this.#receiver = receiver;
     this.initialState = new Promise((resolve, reject) => {

@@ -1,4 +1,4 @@
-import { chmodSync, lstatSync, rmSync } from "node:fs";
+import { chmodSync, lstatSync, unlinkSync } from "node:fs";
 import { createServer, type Server } from "node:net";
 import { NO_SINK } from "../../protocol/byte-channel.ts";
 import type { ConnectionHandler, FlowControlWord, TransportServer } from "../../protocol/connection.ts";
@@ -116,12 +116,22 @@ async function listenOn(listener: Server, address: string): Promise<void> {
     await listenSocket(listener, address);
   } catch (error) {
     if ((error as NodeJS.ErrnoException).code !== "EADDRINUSE") throw error;
-    const isSocketFile = isFile && lstatSync(address).isSocket();
+    // After a `stat` of a socket without `bigint`, which `rmSync` also makes, Node no longer resolves symbolic links in
+    // the program's imports.
+    const isSocketFile = isFile && lstatSync(address, { bigint: true }).isSocket();
     const isStale = isSocketFile && !(await isAddressServed(address));
     if (!isStale) throw new AddressInUseError(address);
-    // The file may have been removed in the meantime.
-    rmSync(address, { force: true });
+    removeFile(address);
     await listenSocket(listener, address);
   }
   if (isFile) chmodSync(address, 0o777);
+}
+
+function removeFile(path: string): void {
+  try {
+    unlinkSync(path);
+  } catch (error) {
+    // Another process may have removed it in the meantime.
+    if ((error as NodeJS.ErrnoException).code !== "ENOENT") throw error;
+  }
 }
