@@ -259,6 +259,30 @@ describe("in a mixed ring", () => {
     },
   );
 
+  it.each([3, 4, 8])(
+    "a crash costs no other member, although C's joins were reordered in timing %i",
+    async (noise) => {
+      const crash: Fault = { kind: "crash", node: 2, forgets: false, ...PERMANENT };
+      const profile = { cTiming: 1, delayMs: 2 };
+      expect((await run([crash], { profile, noise, senders: [3], seconds: 12 })).rings).toEqual(["1 3"]);
+    },
+  );
+
+  it.each([4, 19])(
+    "a lossy node cannot exclude a C node that waits in COMMIT, in timing %i",
+    async (noise) => {
+      const faults = unstableFaults(2, [1, 3], LOSSY, SECONDS);
+      const { rings } = await run(faults, {
+        profile: { cTiming: 1, delayMs: 2 },
+        noise,
+        senders: [3],
+        seconds: 20,
+      });
+      expect(rings).toContain("1 3");
+      expect(rings.filter((members) => !members.includes("1"))).toEqual([]);
+    },
+  );
+
   it("a node of ours does not blame itself for two outages of the whole network", async () => {
     const faults = [0, 20_000].map(
       (laterMs): Fault => ({ kind: "partition", sides: [[1], [2]], atMs: FAULT_MS + laterMs, forMs: 10_000 }),

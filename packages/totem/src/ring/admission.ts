@@ -55,8 +55,9 @@ export function situation(core: RingCore): Situation {
       blame.isSuspect(nodeId) || blame.probesOf(nodeId).isFailing || detector.isSilent(nodeId, nowMs),
     instabilityOf: (nodeId) =>
       detector.isSilent(nodeId, nowMs) ? PROBES_KEPT : core.quarantine.instabilityOf(nodeId, peers),
+    // The failure detector has no answers from a C member, which also sends no joins while it waits in COMMIT.
     isAnswering: (nodeId) =>
-      core.members.includes(nodeId)
+      core.members.includes(nodeId) && core.stall.measuredBy.get(nodeId) !== "pings"
         ? detector.isAnswering(nodeId, nowMs) && !blame.probesOf(nodeId).hasMissedLast
         : blame.probesOf(nodeId).hasRecovered,
     failoverMs: Math.max(FAILOVER_MIN_MS, config.tokenTimeoutMs + config.consensusMs),

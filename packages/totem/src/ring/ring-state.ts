@@ -235,6 +235,6 @@ export class StallState {
   /** When probes were last sent, up to when stalls have been blamed, and when there was last a reason for probes. */
   probing: { sentMs: number; blamedMs: number; neededMs: number } | null = null;
   probeCount = 0;
-  /** The peers that are known to answer probes. */
-  readonly answerers = new Set<number>();
+  /** What measures the path to each peer: its answers to probes, or else the transport's pings, if there are any. */
+  readonly measuredBy = new Map<number, "probes" | "pings">();
 }

@@ -98,7 +98,7 @@ export function stabilityTimerExpired(core: RingCore): void {
     return;
   }
   stall.probing = null;
-  stall.answerers.clear();
+  stall.measuredBy.clear();
   quarantine.blame.forgetProbes();
   decide(core);
   core.deadlines.arm(Timer.stability, stall.sinceMs + stallLimitMs(core));
@@ -140,9 +140,12 @@ function send(
  * until the node has shown that it answers them, which C does not.
  */
 function exchangePing(core: RingCore, nodeId: number): boolean {
-  if (core.stall.answerers.has(nodeId)) return false;
+  if (core.stall.measuredBy.get(nodeId) === "probes") return false;
   const hasAnswered = core.environment.ping?.(nodeId);
-  if (hasAnswered !== undefined) return hasAnswered;
+  if (hasAnswered !== undefined) {
+    core.stall.measuredBy.set(nodeId, "pings");
+    return hasAnswered;
+  }
   // Without pings, all that is known about a C node is whether a ring could be formed with it.
   const { kind, state } = core.reachability.observe(nodeId);
   return kind === "c" && state.name === "reachable";
@@ -154,7 +157,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
   const { quarantine, nowMs } = core;
   if (!core.behaviour.handlePartialPartitions || !core.environment.peers().includes(sender)) return;
   if (isEnabled(core)) {
-    core.stall.answerers.add(sender);
+    core.stall.measuredBy.set(sender, "probes");
     quarantine.blame.heard(sender, nowMs);
     if (isAnswer && sentMs <= nowMs)
       quarantine.blame.answered(sender, nowMs - sentMs < core.silenceLimitMs / 2 ? "inTime" : "late");
@@ -169,7 +172,8 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 /** Records a join, even from a node that is ignored. */
 export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
-  core.stall.answerers.delete(join.systemFrom);
+  const { measuredBy } = core.stall;
+  if (measuredBy.get(join.systemFrom) === "probes") measuredBy.delete(join.systemFrom);
   core.quarantine.withdrawal.cJoinReceived(join);
   if (core.ignores(join.systemFrom)) decide(core);
 }

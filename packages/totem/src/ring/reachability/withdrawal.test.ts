@@ -170,11 +170,16 @@ describe("a node that accuses itself (spec totem 6.8)", () => {
 });
 
 describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", () => {
-  const cutOff = () => new Node().joinOfNode2([1]).probe(5, [3]);
+  const cutOff = (failed = [2]) => new Node(situation({ gather: { failed } })).joinOfNode2([1]).probe(5, [3]);
 
   it("withdraws while it does not reach one of them", () => {
     expect(cutOff().reason()).toBe("partition");
     expect(cutOff().probe(1).reason()).toBeNull();
+  });
+
+  it("stays while the candidates that it reaches would be quorate, because the join may be outdated or wrong", () => {
+    expect(cutOff([]).reason()).toBeNull();
+    expect(cutOff([3]).reason()).toBeNull();
   });
 
   it("returns when it is proposed", () => {

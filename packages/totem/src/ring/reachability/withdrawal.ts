@@ -84,7 +84,10 @@ export class Withdrawal {
       const { processors, failed } = this.#cJoin;
       const ring = without(processors, failed);
       if (!now.wouldBeQuorate(without(ring, [this.#nodeId]))) return null;
-      if (!ring.includes(this.#nodeId) && ring.some((id) => probesOf(id).isDown)) return "partition";
+      // The join alone proves nothing: it may be outdated, or come from an unstable node that nobody follows.
+      const reached = without(now.gather.processors, now.gather.failed).filter((id) => !probesOf(id).isDown);
+      const isExcluded = !ring.includes(this.#nodeId) && !now.wouldBeQuorate(reached);
+      if (isExcluded && ring.some((id) => probesOf(id).isDown)) return "partition";
     }
     // Without an answer from any of them, nothing suggests that they have failed rather than this node.
     const isConnected = cNodes.some((id) => probesOf(id).isUp);
