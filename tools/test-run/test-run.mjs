@@ -50,7 +50,7 @@ process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
 async function everything() {
   await unit();
   await vitest(`tests on Node ${OTHER_NODE}`, [UNIT, ...ON_OTHER_NODE], {}, vitestOnNode(OTHER_NODE));
-  const simulations = [UNIT, "--project=simulator", ".long.test.ts", "--maxWorkers=1"];
+  const simulations = [UNIT, "--project=simulator", ".long.test.ts"];
   await Promise.all([
     interop().then(fuzz),
     vitest("simulations", simulations, WHEN_IDLE),
