@@ -80,6 +80,13 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
     },
   );
 
+  it("two chance answers of a lossy node do not get a healthy one excluded", async () => {
+    const faults = unstableFaults(1, [2, 3], { kind: "loss", incoming: 0, outgoing: 0.9 }, 20);
+    const profile = { links: 1, delayMs: 2 };
+    const { rings } = await runScenario({ noise: 7, seconds: 20, sendIntervalMs: 1000, profile, faults });
+    expect(rings.find(({ nodeId }) => nodeId === 2)?.members).toBe("2 3");
+  });
+
   it("with a failure timeout, a node that misses most others loses quorum before they continue", async () => {
     const { bothQuorateMs } = await runScenario({
       nodeCount: 5,

@@ -21,10 +21,10 @@ describe("the history of probes (spec totem 6.8)", () => {
     expect(after(`00${"1".repeat(31)}`).misses).toBe(1);
   });
 
-  it("leaves out an outage of five probes once two in a row have been answered", () => {
-    expect(after("1000001101").sinceRepair).toMatchObject({ misses: 1, isIntermittent: false });
-    expect(after("1100001101").sinceRepair).toMatchObject({ misses: 5, isIntermittent: true });
-    expect(after("1000001011").sinceRepair.misses).toBe(6);
+  it("leaves out an outage of five probes once three in a row have been answered", () => {
+    expect(after("10000011101").sinceRepair).toMatchObject({ misses: 1, isIntermittent: false });
+    expect(after("11000011101").sinceRepair).toMatchObject({ misses: 5, isIntermittent: true });
+    expect(after("100000110111").sinceRepair.misses).toBe(6);
   });
 
   it("finds a node lagging from a late answer until one in time", () => {

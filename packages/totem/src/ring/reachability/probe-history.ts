@@ -5,8 +5,8 @@ export const BAD_PATH_MISSES = PROBES_KEPT / 4;
 /** So many equal results in a row show that a path is down, or that it is up. */
 const DOWN_PROBES = 5;
 const UP_PROBES = 10;
-/** So many answers in a row end an outage. */
-const REPAIR_PROBES = 2;
+/** So many answers in a row end an outage. Even a path with heavy loss sometimes answers twice. */
+const REPAIR_PROBES = 3;
 /** Jitter can move an answer into the interval of another one, so an answer may also count for the next interval. */
 const CREDIT_MAX = 2;
 

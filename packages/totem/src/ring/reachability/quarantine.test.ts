@@ -203,7 +203,7 @@ it("rates a quarantined node highest, but not one that quarantines this node (sp
 });
 
 it("reports no misses of an outage that is over, although the node remains a suspect (spec totem 6.8)", () => {
-  expect(new Node().probe(5, [3]).probe(2, []).opinions).toEqual({ 3: opinion({ isSuspect: true }) });
+  expect(new Node().probe(5, [3]).probe(3, []).opinions).toEqual({ 3: opinion({ isSuspect: true }) });
 });
 
 describe("an accusation of partition (spec totem 6.8)", () => {

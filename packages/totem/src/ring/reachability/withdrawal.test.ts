@@ -77,8 +77,13 @@ describe("a split (spec totem 6.8)", () => {
       expect(new Node().probe(32, [2, 3]).stall(SPLIT_MS).splitFrom).toEqual([]);
     });
 
+    it("needs a path that is still failing", () => {
+      expect(pair().lose(4, [2]).probe(1).probe(4, [2]).probe(3).stall(limitMs).splitFrom).toEqual([2]);
+      expect(pair().lose(4, [2]).probe(1).probe(4, [2]).probe(4).stall(limitMs).splitFrom).toEqual([]);
+    });
+
     it("does not follow from an outage that is over", () => {
-      const repaired = () => pair().probe(10, [2]).probe(2);
+      const repaired = () => pair().probe(10, [2]).probe(3);
       expect(repaired().lose(7, [2]).stall(limitMs).splitFrom).toEqual([]);
       expect(repaired().probe(10, [2]).stall(limitMs).splitFrom).toEqual([]);
     });

@@ -57,7 +57,7 @@ export class Withdrawal {
     const isPair = now.peers.length === 1;
     if (stallMs < (isPair ? PAIR_SPLIT_AFTER : SPLIT_AFTER) * now.failoverMs) return;
     const bad = now.peers.filter(
-      (id) => probesOf(id).sinceRepair.misses >= BAD_PATH_MISSES && !probesOf(id).isUp,
+      (id) => probesOf(id).sinceRepair.misses >= BAD_PATH_MISSES && probesOf(id).isFailing,
     );
     if (isMajority(1 + now.peers.length - bad.length, now)) return;
     // Totem deals with clean cuts by itself, even if several in a row take this long. A pair that it has not separated
