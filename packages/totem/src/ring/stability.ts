@@ -172,8 +172,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 /** Records a join, even from a node that is ignored. */
 export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
-  const { measuredBy } = core.stall;
-  if (measuredBy.get(join.systemFrom) === "probes") measuredBy.delete(join.systemFrom);
+  core.stall.measuredBy.delete(join.systemFrom);
   core.quarantine.withdrawal.cJoinReceived(join);
   if (core.ignores(join.systemFrom)) decide(core);
 }
