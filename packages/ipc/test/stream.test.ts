@@ -231,9 +231,9 @@ describe("stream transport", () => {
     writeFileSync(join(directory, "module.js"), "");
     symlinkSync("module.js", join(directory, "link.js"));
     const require = createRequire(path);
-    const module = require.resolve("./module.js");
+    const module = require.resolve(join(directory, "module.js"));
     await listen(path);
-    expect(require.resolve("./link.js")).toBe(module);
+    expect(require.resolve(join(directory, "link.js"))).toBe(module);
     const client = await connectStream({ address: path });
     await client.close();
   });
