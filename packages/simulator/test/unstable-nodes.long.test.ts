@@ -257,12 +257,32 @@ describe("in a mixed ring", () => {
         expect(rings.at(-1)).toBe("1 2");
       });
 
+      it("of ours is quarantined by one of ours and a C node", async () => {
+        const { outageMs, rings } = await run(ofNode3(instability), { profile: { cTiming: 1 } });
+        expect(outageMs).toBeLessThan(20_000);
+        expect(rings.at(-1)).toBe("1 2");
+      });
+
       it("with C's timing is quarantined by ours", async () => {
         const faults = unstableFaults(1, [2, 3], instability, SECONDS);
         const { outageMs, rings } = await run(faults, { profile: { cTiming: 1 }, senders: [2] });
         expect(outageMs).toBeLessThan(25_000);
         expect(rings.at(-1)).toBe("2 3");
       });
+    },
+  );
+
+  it.each([
+    { cTiming: 1, kind: "leave", seconds: 31 },
+    { cTiming: 1, kind: "kill", seconds: 39 },
+    { cTiming: 2, kind: "leave", seconds: 31 },
+    { cTiming: 2, kind: "kill", seconds: 39 },
+  ] as const)(
+    "with $cTiming C nodes, a node that stays out returns at once when a $kind makes it needed",
+    async ({ cTiming, kind, seconds }) => {
+      const second: Fault = { kind, node: 2, atMs: FAULT_MS + 30_000, forMs: 1e9 };
+      const { rings } = await run([...ofNode3(FREEZING, 25), second], { profile: { cTiming }, seconds });
+      expect(rings.slice(-3)).toEqual(["1 2", "1", "1 3"]);
     },
   );
 

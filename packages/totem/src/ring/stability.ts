@@ -173,7 +173,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
   core.stall.measuredBy.delete(join.systemFrom);
-  core.quarantine.withdrawal.cJoinReceived(join);
+  core.quarantine.cJoinReceived(join);
   if (core.ignores(join.systemFrom)) decide(core);
 }
 

@@ -1,7 +1,14 @@
 import type { Harm, Opinion } from "../../wire/stability-probe.ts";
 
+type Finding = Pick<Opinion, "isSuspect" | "accusation">;
+
 /** What each node has observed about the others, by the id of the observer and then of the observed. */
-export type Findings = ReadonlyMap<number, ReadonlyMap<number, Pick<Opinion, "isSuspect" | "accusation">>>;
+export type Findings = ReadonlyMap<number, ReadonlyMap<number, Finding>>;
+
+/** Whether the observer suspects or accuses the node. */
+export function isComplaint(finding: Finding | undefined): boolean {
+  return finding !== undefined && (finding.isSuspect || finding.accusation !== null);
+}
 
 /**
  * Chooses the nodes that this one opposes, so that no accusation remains between the others (spec totem 6.8).
@@ -20,8 +27,8 @@ export function chooseOpposed(
 ): ReadonlyMap<number, Harm> {
   const complaints = new Map<number, number>();
   for (const observed of findings.values())
-    for (const [id, { isSuspect, accusation }] of observed)
-      if (isSuspect || accusation !== null) complaints.set(id, (complaints.get(id) ?? 0) + 1);
+    for (const [id, finding] of observed)
+      if (isComplaint(finding)) complaints.set(id, (complaints.get(id) ?? 0) + 1);
   const ranked = others.toSorted(
     (a, b) =>
       Number(isQuarantined(a)) - Number(isQuarantined(b)) ||

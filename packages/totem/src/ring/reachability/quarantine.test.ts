@@ -4,6 +4,7 @@ import {
   FAILOVER_MS,
   type Facts,
   failTwice,
+  joinOf,
   opinion,
   probe,
   START_MS,
@@ -14,6 +15,7 @@ import { Peer } from "./peer.ts";
 import { Quarantine } from "./quarantine.ts";
 
 const FIVE_NODES = { peers: [2, 3, 4, 5] };
+const C = { kind: "c" } as const;
 const SUSPECT = opinion({ misses: 5, isSuspect: true });
 const OPPOSED = opinion({ isOpposed: true });
 const IGNORED = opinion({ isIgnored: true });
@@ -174,14 +176,59 @@ describe("a quarantine (spec totem 6.8)", () => {
     expect(node.decide({ nowMs: START_MS + FAILOVER_MS }).ignored).toEqual([]);
   });
 
-  it("is prevented by a C member, but not by a C node outside the ring", () => {
-    const node = quarantining3(FIVE_NODES).hear(4, { 3: OPPOSED }).observe(5, { kind: "c" });
+  it("of a C node is prevented by a C member, but not by a C node outside the ring", () => {
+    const node = quarantining3(FIVE_NODES).hear(4, { 3: OPPOSED }).observe(3, C).observe(5, C);
     expect(node.ignored).toEqual([]);
     expect(node.install([1, 2, 3, 4]).ignored).toEqual([3]);
   });
 
   it("may keep a C node out", () => {
     expect(quarantining3().observe(3, { kind: "c" }).ignored).toEqual([3]);
+  });
+});
+
+describe("with a C member (spec totem 6.8)", () => {
+  const accusing3 = (facts: Facts = {}) => new Node(facts).observe(2, C).accuse(3);
+
+  it("that member counts as an opponent while its path is good", () => {
+    const node = accusing3();
+    expect(node.probe(7, [2, 3]).ignored).toEqual([3]);
+    expect(node.probe(1, [2, 3]).ignored).toEqual([]);
+  });
+
+  it("all other members of ours must agree", () => {
+    const node = accusing3(FIVE_NODES).hear(4, { 3: OPPOSED });
+    expect(node.ignored).toEqual([]);
+    expect(node.hear(5, { 3: OPPOSED }).ignored).toEqual([3]);
+  });
+
+  it.each([{ isSuspect: true }, { accusation: "stalls" as const }])(
+    "two nodes do not quarantine each other: %o",
+    (complaint) => {
+      expect(accusing3().hear(3, { 1: { ...QUARANTINED, ...complaint } }).ignored).toEqual([]);
+    },
+  );
+
+  it("a ring that C proposes pardons only a node that is needed", () => {
+    const withRepresentative = () => new Node({ peers: [0, 3] }).observe(0, C).accuse(3);
+    expect(withRepresentative().commit([0, 1, 3]).ignored).toEqual([3]);
+    const needed = withRepresentative().decide({ wouldBeQuorate: (ids) => ids.includes(3) });
+    expect(needed.commit([0, 1, 3]).quarantine.blame.accusationOf(3)).toBeNull();
+  });
+
+  it("a quarantined node ignores all that may run C", () => {
+    const unknown = { kind: "unknown" } as const;
+    const node = new Node({ peers: [2, 3, 4, 5, 6] }).observe(2, C).observe(4, unknown).observe(5, unknown);
+    expect(node.hear(5, {}).hear(3, { 1: QUARANTINED }).ignored).toEqual([3, 2, 4]);
+  });
+
+  it("a quarantined node returns when C has lost the node that kept it out", () => {
+    const node = new Node(FIVE_NODES).observe(2, C).hear(3, { 1: QUARANTINED }).hear(4, { 1: IGNORED });
+    node.quarantine.cJoinReceived(joinOf(2, { failed: [4, 5] }));
+    expect(node.decide().ignored).toEqual([3, 2]);
+    expect(node.quarantine.isIgnoredBy(4, node.now)).toBe(true);
+    node.quarantine.cJoinReceived(joinOf(2, { failed: [3] }));
+    expect(node.decide().ignored).toEqual([]);
   });
 });
 

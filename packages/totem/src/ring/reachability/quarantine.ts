@@ -13,13 +13,14 @@
  */
 
 import { invariantViolated } from "@corosync/codec";
+import type { Join } from "../../wire/join.ts";
 import type { Harm, Opinion, Opinions } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 import { Blame } from "./blame.ts";
 import { rateInstability } from "./instability.ts";
-import { chooseOpposed, type Findings } from "./opposition.ts";
+import { chooseOpposed, type Findings, isComplaint } from "./opposition.ts";
 import type { Observation } from "./peer.ts";
-import { PROBES_KEPT } from "./probe-history.ts";
+import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
 import { Withdrawal } from "./withdrawal.ts";
 
@@ -78,7 +79,7 @@ export class Quarantine {
   /** How unstable a node is, as `rateInstability` finds from the latest opinions. It is 0 for a stable one. */
   instabilityOf(nodeId: number, peers: readonly number[]): number {
     // A flapping node has no misses between two outages, and must not then outrank the nodes that exclude it.
-    if (this.#separations.get(nodeId)?.kind === "quarantined") return PROBES_KEPT;
+    if (this.#isQuarantined(nodeId)) return PROBES_KEPT;
     if (this.#instability === null) {
       const received = new Map([...this.#received].map(([author, { opinions }]) => [author, opinions]));
       this.#instability = rateInstability(
@@ -113,12 +114,21 @@ export class Quarantine {
     return differ(before, opinions);
   }
 
+  /** Records the join of a C node. If it has lost the nodes that keep this one out, it may need this one. */
+  cJoinReceived(join: Join): void {
+    this.withdrawal.cJoinReceived(join);
+    for (const id of join.failed)
+      if (this.#opinionOf(id, this.#nodeId)?.quarantine) this.#received.delete(id);
+  }
+
   /**
    * Records that a ring with these members has been agreed on. An accused node among them was needed, and only new harm
    * may exclude it again, or it would be fenced as soon as another node returns.
    */
   committed(members: readonly number[], now: Situation): void {
     if (members.length === 1) return;
+    // A C representative still counts the joins of a quarantined member, needed or not.
+    if (this.#runsC(Math.min(...members)) && members.some((id) => this.#isQuarantined(id))) return;
     for (const id of members) this.blame.pardon(id, now);
     for (const [author, { opinions, atMs }] of this.#received)
       this.#received.set(author, {
@@ -146,8 +156,7 @@ export class Quarantine {
     this.#inquorateSinceMs = now.wouldBeQuorate(now.members) ? null : (this.#inquorateSinceMs ?? now.nowMs);
 
     const findings = this.#findings(now);
-    const isQuarantined = (id: number) => this.#separations.get(id)?.kind === "quarantined";
-    const opposed = chooseOpposed(this.#nodeId, now.peers, findings, isQuarantined);
+    const opposed = chooseOpposed(this.#nodeId, now.peers, findings, (id) => this.#isQuarantined(id));
     const quarantined = this.#quarantined(opposed, now);
     if (!isMajority(1 + now.peers.length - quarantined.size, now))
       invariantViolated(`nodes ${[...quarantined.keys()].join(", ")} are quarantined, but are no minority`);
@@ -191,12 +200,20 @@ export class Quarantine {
     const mayExclude = (id: number) =>
       !now.members.includes(id) ||
       this.isIgnoredBy(id, now) ||
-      (this.#separations.get(id)?.kind !== "quarantined" && !takesQuorumAway());
+      (!this.#isQuarantined(id) && !takesQuorumAway());
     return ignored.filter(mayExclude);
   }
 
   #opinionOf(author: number, nodeId: number): Opinion | undefined {
     return this.#received.get(author)?.opinions.get(nodeId);
+  }
+
+  #isQuarantined(nodeId: number): boolean {
+    return this.#separations.get(nodeId)?.kind === "quarantined";
+  }
+
+  #runsC(nodeId: number): boolean {
+    return this.#observe(nodeId).kind === "c";
   }
 
   #isCutOff(nodeId: number): boolean {
@@ -217,8 +234,7 @@ export class Quarantine {
     );
     const findings = new Map([[this.#nodeId, own]]);
     for (const [author, { opinions }] of this.#received) {
-      const { isSuspect, accusation } = own.get(author)!;
-      if (isSuspect || accusation !== null) continue;
+      if (isComplaint(own.get(author))) continue;
       // A quorate ring is not broken up for the sake of another one.
       if (this.#inquorateSinceMs === null && !now.members.includes(author)) continue;
       const relevant = [...opinions].filter(
@@ -231,28 +247,48 @@ export class Quarantine {
 
   #quarantined(opposed: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Harm> {
     const remaining = without(now.peers, [...opposed.keys(), ...now.gather.failed]);
-    // A C member would propose the node again and again.
-    if (remaining.some((id) => now.members.includes(id) && this.#observe(id).kind === "c")) return new Map();
+    const members = remaining.filter((id) => now.members.includes(id));
+    const cMembers = members.filter((id) => this.#runsC(id));
+    // C has no opinions, so it is counted with the nodes that reach it well.
+    const allies = cMembers.filter((id) => this.blame.probesOf(id).sinceRepair.misses < BAD_PATH_MISSES);
     return new Map(
       [...opposed].filter(([id]) => {
-        const opponents = [
-          this.#nodeId,
-          ...remaining.filter((other) => this.#opinionOf(other, id)?.isOpposed),
-        ];
+        const ours = remaining.filter((other) => this.#opinionOf(other, id)?.isOpposed);
+        const isUnanimous = without(members, ours).length === cMembers.length;
+        if (cMembers.length > 0 && !(isUnanimous && this.#willGiveWay(id))) return false;
+        const opponents = [this.#nodeId, ...ours, ...allies];
         return isMajority(opponents.length, now) && now.wouldBeQuorate(opponents);
       }),
     );
   }
 
+  /**
+   * Whether a node can be kept out of a ring with C members. They propose every node that they hear, so it must be one
+   * of ours, which falls silent when it is told. It must also have nothing against this node, or both could count the
+   * C members and quarantine each other.
+   */
+  #willGiveWay(nodeId: number): boolean {
+    return this.#observe(nodeId).kind === "ours" && !isComplaint(this.#opinionOf(nodeId, this.#nodeId));
+  }
+
   #separate(quarantined: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Separation> {
     const separations = new Map<number, Separation>();
+    const hasCMember = now.members.some((id) => this.#runsC(id));
     for (const id of now.peers) {
+      // That node has not heard the complaint yet, and takes its decision back when it does.
+      if (hasCMember && isComplaint(this.#opinions.get(id))) continue;
       const harm = this.#opinionOf(id, this.#nodeId)?.quarantine;
       if (harm) separations.set(id, { kind: "quarantinedBy", harm });
     }
-    if (separations.size > 0) this.withdrawal.endSplit();
+    const [quarantinedBy] = separations.values();
+    if (quarantinedBy !== undefined) {
+      this.withdrawal.endSplit();
+      // C cannot ignore this node, so it must not hear it. After a restart, any node that sends no opinions may run C.
+      for (const id of now.peers)
+        if (this.#observe(id).kind !== "ours" && !this.#received.has(id)) separations.set(id, quarantinedBy);
+    }
     for (const id of this.withdrawal.splitFrom) separations.set(id, { kind: "split", harm: "stalls" });
-    const cNodes = now.peers.filter((id) => this.#observe(id).kind === "c");
+    const cNodes = now.peers.filter((id) => this.#runsC(id));
     const ownHarm = this.withdrawal.reasonForSilence(cNodes, now);
     if (ownHarm !== null)
       for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: ownHarm });
