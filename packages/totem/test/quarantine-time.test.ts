@@ -8,9 +8,10 @@ const QUARANTINE_MS = 25_000;
 /** Ample for a merge, and far less than the quarantine time. */
 const MERGE_MS = 3000;
 
-function ring(quarantineMs: number): VirtualNetwork {
+function ring(quarantineMs: number, cNodes: number[] = []): VirtualNetwork {
   const network = new VirtualNetwork();
   network.delayMs = 2;
+  network.cNodes = cNodes;
   for (const id of ALL) network.add(id, ALL, { quarantineMs }).start();
   network.runUntil(() => network.isRing(ALL));
   return network;
@@ -59,4 +60,21 @@ describe("a quarantine time of 0 (spec totem 6.8)", () => {
     network.run(QUARANTINE_MS);
     expect(membersOf(network)).toEqual(ALL);
   });
+});
+
+it("a ring with a C member does not wait for the quarantine time when the node returns with C (spec totem 6.8)", () => {
+  const network = ring(QUARANTINE_MS, [1]);
+  const restartNode3 = () => {
+    const old = network.nodes.get(3)!;
+    old.crash();
+    network.runUntil(() => network.isRing([1, 2]));
+    network.add(3, ALL, {}, old.storedSequence).start();
+    network.run(MERGE_MS);
+  };
+  restartNode3();
+  restartNode3();
+  expect(membersOf(network)).toEqual([1, 2]);
+  network.cNodes = [1, 3];
+  restartNode3();
+  expect(membersOf(network)).toEqual(ALL);
 });

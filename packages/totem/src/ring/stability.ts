@@ -173,8 +173,11 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
   core.stall.measuredBy.delete(join.systemFrom);
-  core.quarantine.cJoinReceived(join);
-  if (core.ignores(join.systemFrom)) decide(core);
+  const now = situation(core);
+  core.quarantine.cJoinReceived(join, now);
+  if (!core.ignores(join.systemFrom)) return;
+  core.reachability.foundToRunC(join.systemFrom, now);
+  decide(core);
 }
 
 /** Records that this node has entered COMMIT. */

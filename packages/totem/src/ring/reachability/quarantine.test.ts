@@ -224,10 +224,10 @@ describe("with a C member (spec totem 6.8)", () => {
 
   it("a quarantined node returns when C has lost the node that kept it out", () => {
     const node = new Node(FIVE_NODES).observe(2, C).hear(3, { 1: QUARANTINED }).hear(4, { 1: IGNORED });
-    node.quarantine.cJoinReceived(joinOf(2, { failed: [4, 5] }));
+    node.quarantine.cJoinReceived(joinOf(2, { failed: [4, 5] }), node.now);
     expect(node.decide().ignored).toEqual([3, 2]);
     expect(node.quarantine.isIgnoredBy(4, node.now)).toBe(true);
-    node.quarantine.cJoinReceived(joinOf(2, { failed: [3] }));
+    node.quarantine.cJoinReceived(joinOf(2, { failed: [3] }), node.now);
     expect(node.decide().ignored).toEqual([]);
   });
 });

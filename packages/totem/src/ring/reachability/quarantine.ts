@@ -115,8 +115,8 @@ export class Quarantine {
   }
 
   /** Records the join of a C node. If it has lost the nodes that keep this one out, it may need this one. */
-  cJoinReceived(join: Join): void {
-    this.withdrawal.cJoinReceived(join);
+  cJoinReceived(join: Join, now: Situation): void {
+    this.withdrawal.cJoinReceived(join, now);
     for (const id of join.failed)
       if (this.#opinionOf(id, this.#nodeId)?.quarantine) this.#received.delete(id);
   }

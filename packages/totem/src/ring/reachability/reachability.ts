@@ -134,6 +134,11 @@ export class Reachability {
     if (failed.includes(this.#nodeId)) this.#excludedBy(join, now);
   }
 
+  /** Records that an ignored node runs C. It may have been one of ours when it was last heard. */
+  foundToRunC(nodeId: number, now: Situation): void {
+    this.#record(nodeId, now).kind = "c";
+  }
+
   /** Records the candidates with which no agreement was reached, and judges those that have not answered. */
   timedOut(nodeIds: readonly number[], now: Situation): void {
     const sinceMs = listeningSinceMs(now);

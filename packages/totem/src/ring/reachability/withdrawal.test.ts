@@ -1,6 +1,7 @@
 import { describe, expect, it } from "vitest";
 import {
   FAILOVER_MS,
+  type Facts,
   failTwice,
   joinOf,
   probe,
@@ -46,7 +47,7 @@ class Node extends Withdrawal {
   }
 
   joinOfNode2(failed: readonly number[]): this {
-    this.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed, unlisted: null }));
+    this.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed, unlisted: null }), this.now);
     return this;
   }
 
@@ -193,5 +194,28 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
 
   it("forgets the join when it may have missed a later one", () => {
     expect(cutOff().probe(5, [2, 3]).reason()).toBeNull();
+  });
+});
+
+describe("a node whose broken path keeps its ring from merging with C nodes (spec totem 6.8)", () => {
+  const obstructing = (facts: Facts = {}, failed = [1], down = [3]) =>
+    new Node(situation({ peers: [2, 3, 4], members: [1, 4], ...facts })).probe(5, down).joinOfNode2(failed);
+
+  it("withdraws for two failovers, or until the path works", () => {
+    const node = obstructing();
+    const after = (ms: number) => node.reasonForSilence([2, 3], { ...node.now, nowMs: START_MS + ms });
+    expect(after(2 * FAILOVER_MS - 1)).toBe("partition");
+    expect(after(2 * FAILOVER_MS)).toBeNull();
+    expect(node.probe(1).reason()).toBeNull();
+  });
+
+  it("stays if it is proposed, or reaches them all", () => {
+    expect(obstructing({}, []).reason()).toBeNull();
+    expect(obstructing({}, [1], [4]).reason()).toBeNull();
+  });
+
+  it("stays if its ring is quorate, or the others would not be", () => {
+    expect(obstructing({ wouldBeQuorate: (ids) => ids.includes(4) }).reason()).toBeNull();
+    expect(obstructing({ peers: [2, 3, 4, 5, 6] }).reason()).toBeNull();
   });
 });

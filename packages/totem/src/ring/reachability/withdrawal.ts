@@ -9,6 +9,8 @@ import { isMajority, type Situation } from "./situation.ts";
 const SPLIT_AFTER = 3 / 2;
 /** The same for two nodes, which have no majority to wait for. Totem has dealt with a clean cut by then. */
 const PAIR_SPLIT_AFTER = 9 / 8;
+/** For how many failovers a node that obstructs a merge stays away. Its ring needs the first one to exclude it. */
+const STAND_ASIDE_FOR = 2;
 
 /** What a node does on its own when no majority of our nodes can decide (spec totem 6.8). */
 export class Withdrawal {
@@ -20,6 +22,8 @@ export class Withdrawal {
   #heardSequence = 0;
   /** The latest join of a C node, as long as this node cannot have missed a later one. */
   #cJoin: Join | null = null;
+  /** A member of C's ring that this node does not reach, and for how long the others may try to merge without this one. */
+  #obstruction: { readonly nodeId: number; readonly untilMs: number } | null = null;
 
   constructor(nodeId: number, blame: Blame) {
     this.#nodeId = nodeId;
@@ -36,8 +40,15 @@ export class Withdrawal {
     this.#heardSequence = sequence;
   }
 
-  cJoinReceived(join: Join): void {
+  cJoinReceived(join: Join, now: Situation): void {
     this.#cJoin = join;
+    // Rings merge as a whole, so one broken path can keep two apart although all but this node would be quorate.
+    const ring = without(join.processors, join.failed);
+    const others = without(now.members, [this.#nodeId, ...ring]);
+    const nodeId = ring.find((id) => this.#blame.probesOf(id).isDown);
+    if (nodeId === undefined || !join.failed.includes(this.#nodeId)) return;
+    if (![now.members, ring].some(now.wouldBeQuorate) && now.wouldBeQuorate([...ring, ...others]))
+      this.#obstruction = { nodeId, untilMs: now.nowMs + STAND_ASIDE_FOR * now.failoverMs };
   }
 
   /** Ends a split, because a majority has taken over and knows better when it needs this node. */
@@ -80,6 +91,9 @@ export class Withdrawal {
    */
   reasonForSilence(cNodes: readonly number[], now: Situation): Harm | null {
     const probesOf = (id: number) => this.#blame.probesOf(id);
+    const obstruction = this.#obstruction;
+    if (obstruction !== null && now.nowMs < obstruction.untilMs && probesOf(obstruction.nodeId).isDown)
+      return "partition";
     if (this.#cJoin !== null) {
       const { processors, failed } = this.#cJoin;
       const ring = without(processors, failed);
