@@ -209,8 +209,13 @@ describe("a node whose broken path keeps its ring from merging with C nodes (spe
     expect(node.probe(1).reason()).toBeNull();
   });
 
+  it("stays away when a later join shows no broken path", () => {
+    const node = obstructing({ wouldBeQuorate: (ids) => ids.includes(2) && ids.includes(4) });
+    expect(node.joinOfNode2([1, 3]).reason()).toBe("partition");
+  });
+
   it("stays if it is proposed, or reaches them all", () => {
-    expect(obstructing({}, []).reason()).toBeNull();
+    expect(obstructing({ peers: [2, 3, 4, 5, 6] }, []).reason()).toBeNull();
     expect(obstructing({}, [1], [4]).reason()).toBeNull();
   });
 
