@@ -216,10 +216,9 @@ describe("with a C member (spec totem 6.8)", () => {
     expect(needed.commit([0, 1, 3]).quarantine.blame.accusationOf(3)).toBeNull();
   });
 
-  it("a quarantined node ignores all that may run C", () => {
-    const unknown = { kind: "unknown" } as const;
-    const node = new Node({ peers: [2, 3, 4, 5, 6] }).observe(2, C).observe(4, unknown).observe(5, unknown);
-    expect(node.hear(5, {}).hear(3, { 1: QUARANTINED }).ignored).toEqual([3, 2, 4]);
+  it("a quarantined node also ignores the nodes that are known to run C", () => {
+    const node = new Node(FIVE_NODES).observe(2, C).observe(4, { kind: "unknown" });
+    expect(node.hear(3, { 1: QUARANTINED }).ignored).toEqual([3, 2]);
   });
 
   it("a quarantined node returns when C has lost the node that kept it out", () => {

@@ -273,6 +273,7 @@ export class Quarantine {
 
   #separate(quarantined: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Separation> {
     const separations = new Map<number, Separation>();
+    const cNodes = now.peers.filter((id) => this.#runsC(id));
     const hasCMember = now.members.some((id) => this.#runsC(id));
     for (const id of now.peers) {
       // That node has not heard the complaint yet, and takes its decision back when it does.
@@ -283,12 +284,10 @@ export class Quarantine {
     const [quarantinedBy] = separations.values();
     if (quarantinedBy !== undefined) {
       this.withdrawal.endSplit();
-      // C cannot ignore this node, so it must not hear it. After a restart, any node that sends no opinions may run C.
-      for (const id of now.peers)
-        if (this.#observe(id).kind !== "ours" && !this.#received.has(id)) separations.set(id, quarantinedBy);
+      // C cannot ignore this node, so it must not hear it.
+      for (const id of cNodes) separations.set(id, quarantinedBy);
     }
     for (const id of this.withdrawal.splitFrom) separations.set(id, { kind: "split", harm: "stalls" });
-    const cNodes = now.peers.filter((id) => this.#runsC(id));
     const ownHarm = this.withdrawal.reasonForSilence(cNodes, now);
     if (ownHarm !== null)
       for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: ownHarm });
