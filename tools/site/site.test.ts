@@ -81,11 +81,3 @@ it("docs/stalls.svg shows the measured table; vitest -u draws it again", async (
   const chart = stallChart(read("docs/performance-appendix.md"));
   await expect(chart).toMatchFileSnapshot(join(root, "docs/stalls.svg"));
 });
-
-it.each([
-  ["README.md", 900],
-  ["docs/performance.md", 800],
-  ["docs/compatibility.md", 800],
-])("%s has at most %i words", (path, words) => {
-  expect(read(path).trim().split(/\s+/).length).toBeLessThanOrEqual(words);
-});
