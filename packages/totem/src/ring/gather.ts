@@ -284,16 +284,14 @@ function formRingIfAgreed(core: RingCore): void {
   core.transitions.commit(newCommitToken(ringId, members));
 }
 
-/** Discards the progress of an unfinished recovery (spec totem 8.5) and returns to GATHER. */
+/** Ends a recovery as if its token were lost (spec totem 8.5). */
 export function abandonRecovery(core: RingCore): void {
-  core.restoreOldRing();
   core.transitions.gather(GatherReason.tokenLostInRecovery);
   core.counters.recovery_token_lost++;
 }
 
 /** Enters GATHER to find the reachable nodes, after the interface went down or came up (spec totem 4.2). */
 export function interfaceChanged(core: RingCore): void {
-  if (core.state === "recovery") core.restoreOldRing();
   core.transitions.gather(GatherReason.interfaceChange);
 }
 
@@ -303,7 +301,6 @@ export function dropUnlisted(core: RingCore): void {
   const unlisted = without(gather.processors, gather.failed).filter((id) => isRemoved(core, id));
   if (unlisted.length === 0) return;
   gather.cause ??= unlistedCause(unlisted);
-  if (core.state === "recovery") core.restoreOldRing();
   core.transitions.gather(GatherReason.nodeFailed);
 }
 

@@ -141,7 +141,6 @@ function endRing(core: RingCore, failures: readonly Failure[]): void {
   const cause = failureCause(failures);
   core.log("notice", `A processor failed, forming new configuration: ${cause.text}.`);
   core.gather.cause ??= cause;
-  if (core.state === "recovery") core.restoreOldRing();
   core.transitions.gather(GatherReason.nodeFailed);
 }
 

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { TOTEM_BEHAVIOUR } from "../totem-behaviour.ts";
 import type { RingEnvironment, UpperLayer } from "./environment.ts";
 import { RingCore } from "./ring-core.ts";
+import { RecoveryState } from "./ring-state.ts";
 import { totemConfig } from "./totem-config.ts";
 
 /** Node 1 in GATHER. A change of state calls nothing in the environment but `log`. */
@@ -49,4 +50,14 @@ describe("invariants of the ring's state", () => {
     messages.release(2);
     expect(() => messages.release(3)).toThrow("only those up to 2 are delivered");
   });
+});
+
+it("restores the old ring whenever GATHER follows RECOVERY (spec totem 8.5)", () => {
+  const core = gathering();
+  Object.assign(core.messages, { aru: 5, highSeqReceived: 7 });
+  core.becomeCommit(ringId(4), [1, 2]);
+  core.becomeRecovery(new RecoveryState([], [1], 0));
+  Object.assign(core.messages, { aru: 1, highSeqReceived: 2 });
+  core.becomeGather();
+  expect(core.messages).toMatchObject({ aru: 5, highSeqReceived: 7 });
 });

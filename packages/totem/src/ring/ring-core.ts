@@ -174,7 +174,9 @@ export class RingCore {
     return this.#recovery;
   }
 
+  /** Discards the progress of an unfinished recovery (spec totem 8.5). */
   becomeGather(): void {
+    if (this.#state === "recovery") this.#restoreOldRing();
     this.#become("gather");
   }
 
@@ -218,6 +220,16 @@ export class RingCore {
     this.log(
       "debug",
       `Saving state aru ${aru.toString(16)} high seq received ${highSeqReceived.toString(16)}`,
+    );
+  }
+
+  #restoreOldRing(): void {
+    const { aru, highSeqReceived } = this.oldRing;
+    this.messages.aru = aru;
+    this.messages.highSeqReceived = highSeqReceived;
+    this.log(
+      "debug",
+      `Restoring instance->my_aru ${aru.toString(16)} my high seq received ${highSeqReceived.toString(16)}`,
     );
   }
 
@@ -295,17 +307,6 @@ export class RingCore {
 
   armProbe(): void {
     this.deadlines.arm(Timer.probe, this.detector.schedulePoll(this.nowMs));
-  }
-
-  /** Discards the progress of an unfinished recovery (spec totem 8.5). */
-  restoreOldRing(): void {
-    const { aru, highSeqReceived } = this.oldRing;
-    this.messages.aru = aru;
-    this.messages.highSeqReceived = highSeqReceived;
-    this.log(
-      "debug",
-      `Restoring instance->my_aru ${aru.toString(16)} my high seq received ${highSeqReceived.toString(16)}`,
-    );
   }
 
   /** Sends the saved token to the successor; false when that is not a configured member. */

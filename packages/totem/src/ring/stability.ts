@@ -227,6 +227,5 @@ function enforce(core: RingCore): void {
   const excluded = core.quarantine.exclusions(situation(core));
   if (excluded.length === 0) return;
   core.gather.cause ??= separationCause(core);
-  if (core.state === "recovery") core.restoreOldRing();
   core.transitions.gather(GatherReason.nodeFailed);
 }
