@@ -33,6 +33,7 @@ import { openTestControl } from "./process/test-control.ts";
 import { announceBindAddress } from "./startup/bind-address.ts";
 import { ConfigurationFile } from "./startup/configuration-file.ts";
 import { fileComparison } from "./startup/file-state.ts";
+import { fipsWarning } from "./startup/fips-mode.ts";
 import { loopbackFault } from "./startup/loopback-address.ts";
 import { type NodeSettings, nodeSettings } from "./startup/node-settings.ts";
 import { type DefaultPaths, defaultPaths } from "./startup/paths.ts";
@@ -118,9 +119,12 @@ class Daemon {
       for (const text of [...configuration.unusedKeyWarnings, ...configuration.riskWarnings]) warn(text);
       const loopback = loopbackFault(configuration);
       if (loopback !== null) warn(`${loopback.text} ${loopback.reason}`);
-      const unencrypted = unencryptedRing(configuration);
-      if (unencrypted !== null) warn(`${unencrypted.text}. ${unencrypted.reason}`);
-      for (const { text, reason } of await libqbWarnings(configuration.cmap)) warn(`${text}. ${reason}`);
+      for (const risk of [
+        unencryptedRing(configuration),
+        fipsWarning(),
+        ...(await libqbWarnings(configuration.cmap)),
+      ])
+        if (risk !== null) warn(`${risk.text}. ${risk.reason}`);
       const jitless = jitlessWarning();
       if (jitless !== null) warn(jitless);
       const settings = nodeSettings(configuration, warn);
@@ -223,7 +227,7 @@ class Daemon {
     handleSignals({
       reopenLogs: () => this.#targets.reopenFiles(),
       reloadLogging: () => {
-        logKeys.readAgain(() => file.read().files);
+        logKeys.readAgain(() => file.readKeys());
         this.#targets.reopenFiles();
       },
       dumpFlightData: () => void flightData.dump(),

@@ -64,6 +64,19 @@ function writeKey(node: Sandbox, key: Uint8Array): void {
 }
 
 describe("cfg in the daemon", () => {
+  it("refuses a reload with an unknown user, and accepts the next with a known one", async () => {
+    const [node, unused] = twoNodes(() => TOTEM, "to_stderr: yes");
+    sandboxes.push(unused);
+    const daemon = await start(node);
+    const { cfg, cmap } = await clientOf(node);
+    edit(node, "totem {", "uidgid {\nuid: no-such-user\n}\ntotem {");
+    await expect(cfg.reload()).rejects.toMatchObject({ code: "CS_ERR_INVALID_PARAM" });
+    await daemon.logged(/Unable to reload config file: .*'no-such-user' user is not found/);
+    edit(node, "no-such-user", "root");
+    await cfg.reload();
+    expect(await cmap.get("uidgid.config.uid.0")).toMatchObject({ value: 1 });
+  });
+
   it("reports links, nodes and addresses", async () => {
     const { nodes } = await pair();
     const { cfg } = await clientOf(nodes[0]);

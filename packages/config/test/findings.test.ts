@@ -130,7 +130,7 @@ sytem {
 `;
     expect(short(findingsIn(text))).toEqual([
       "error 3:18+6: Invalid cipher type. Should be none, aes256, aes192 or aes128 -> aes256",
-      'error 5:10+4: Value of key "totem.token" is expected to be integer in range (0..4294967295), but "12ms" was given -> 126',
+      'error 5:10+4: Value of key "totem.token" is expected to be integer in range (0..4294967295), but "12ms" was given',
       "error 6:3+7: Line is not opening or closing section or key value -> join: 50",
       "error 20:3+7: Extra characters before or after closing bracket '}' -> }",
       "error 26:3+1: No subsys key in logger_subsys directive",
@@ -139,11 +139,11 @@ sytem {
       "error 23:14+5: unknown value for to_syslog.",
       "error 10:14+4: Invalid transport type. Should be udpu, udp or knet -> udpu",
       "error 2:12+1: This totem parser can only parse version 2 configurations. -> version: 2",
-      "error 9:9+1: The token hold timeout parameter (5 ms) may not be less than (14 ms). -> 14",
+      "error 9:9+1: The token hold timeout parameter (5 ms) may not be less than (14 ms).",
       "error 19:13+1: Nodeid 1 appears twice in corosync.conf -> 2",
       "warning 8:3+8: totem.rrp_mode has no effect on the ring, but dlm_controld 4.2 chooses TCP or SCTP by it",
       "warning 30:3+8: unknown section in sytem.sched_rr",
-      'warning 7:12+3: totem.secauth must be one of on, off, but is "yes"',
+      'warning 7:12+3: totem.secauth must be one of on, off, but is "yes" -> on',
       "warning 4:3+4: unknown key totem.tokn -> token",
     ]);
   });
@@ -217,6 +217,12 @@ sytem {
       expect(one?.reason).toContain("A # begins a comment only at the start of a line");
   });
 
+  it("says that IPv6 addresses in a nodelist need ip_version with udp", () => {
+    const nodes = NODELIST.replace("10.66.0.1", "fd66::1\nname: g1");
+    const [finding] = findingsIn(`totem {\nversion: 2\ntransport: udp\n}\n${nodes}`);
+    expect(finding?.reason).toContain("Set ip_version: ipv6.");
+  });
+
   it("accepts the keys of pcs", () => {
     const text = `totem {\nversion: 2\ntransport: udpu\ncluster_uuid: 0123abcd\n}\n${NODELIST}`;
     expect(findingsIn(text)).toEqual([]);
@@ -272,24 +278,45 @@ sytem {
   it.each([
     { section: "totem", line: "token: 1O00", wanted: "1000" },
     { section: "totem", line: "token: l000", wanted: "1000" },
-    { section: "totem", line: "token: 1x", wanted: "126" },
-    { section: "totem", line: "token: 20", wanted: "126" },
-    { section: "totem", line: "hold: 5x", wanted: "14" },
-    { section: "totem", line: "token_warning: 1O1", wanted: "100" },
+    { section: "totem", line: "token: 5s", wanted: "5000" },
+    { section: "totem", line: "token: 10 s", wanted: "10000" },
+    { section: "totem", line: "token: 10,000", wanted: "10000" },
+    { section: "totem", line: "token: 3000ms", wanted: "3000" },
+    { section: "totem", line: "token: 5s # slow", wanted: "5000" },
+    { section: "totem", line: "token: '3000';", wanted: "3000" },
+    { section: "totem", line: "knet_pmtud_interval: 2min", wanted: "120" },
+    { section: "totem", line: "knet_pmtud_interval: 1500ms", wanted: null },
+    { section: "totem", line: "window_size: 50s", wanted: null },
+    { section: "totem", line: "token: 12ms", wanted: null },
+    { section: "totem", line: "token: 1,5", wanted: null },
+    { section: "totem", line: "token: 10.000", wanted: null },
+    { section: "totem", line: "token: 0x1388", wanted: null },
+    { section: "totem", line: "token: 3000l", wanted: null },
+    { section: "totem", line: "token: -3000", wanted: null },
+    { section: "totem", line: "token: 99999999999", wanted: null },
+    { section: "totem", line: "token: 1x", wanted: null },
+    { section: "totem", line: "token: 20", wanted: null },
+    { section: "totem", line: "hold: 5x", wanted: null },
+    { section: "totem", line: "token_warning: 1O1", wanted: null },
+    { section: "totem", line: "token_warning: 101", wanted: null },
+    { section: "logging", line: "debug: no", wanted: "off" },
     { section: "totem", line: "window_size: 5O", wanted: "50" },
     { section: "totem", line: "window_size: abc", wanted: null },
     { section: "logging", line: "syslog_priority: wanr", wanted: "warning" },
     { section: "logging", line: "syslog_priority: ifno", wanted: "info" },
-  ])("suggests an accepted value for $line in $section: $wanted", ({ section, line, wanted }) => {
-    const text = section === "totem" ? `totem {\nversion: 2\n${line}\n}\n` : `logging {\n\n${line}\n}\n`;
-    const found = findingsIn(`${text}${NODELIST}`).find((one) => one.line === 3);
-    expect(found).toMatchObject({ severity: "error", suggestion: wanted });
-    if (wanted === null) return;
-    const [key] = line.split(":");
-    const corrected = text.replace(line, `${key}: ${wanted}`);
-    const remaining = findingsIn(`${corrected}${NODELIST}`);
-    expect(remaining.filter((one) => one.line === 3)).toEqual([]);
-  });
+  ])(
+    "suggests only what was meant and is accepted, for $line in $section: $wanted",
+    ({ section, line, wanted }) => {
+      const text = section === "totem" ? `totem {\nversion: 2\n${line}\n}\n` : `logging {\n\n${line}\n}\n`;
+      const found = findingsIn(`${text}${NODELIST}`).find((one) => one.line === 3);
+      expect(found).toMatchObject({ severity: "error", suggestion: wanted });
+      if (wanted === null) return;
+      const [key] = line.split(":");
+      const corrected = text.replace(line, `${key}: ${wanted}`);
+      const remaining = findingsIn(`${corrected}${NODELIST}`);
+      expect(remaining.filter((one) => one.line === 3)).toEqual([]);
+    },
+  );
 
   const withSecondNode = (lines: string) => NODELIST.replace(/}\n$/, `node {\nnodeid: 2\n${lines}\n}\n}\n`);
   const errorsOf = (nodes: string) => {

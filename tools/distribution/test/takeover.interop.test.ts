@@ -77,6 +77,18 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
     ).toEqual(kept.sort());
   });
 
+  it("warns in the log and with --explain if the host is in FIPS mode", () => {
+    const onHost = (mode: number, command: string) => {
+      const imitate = `mount -t tmpfs none /proc/sys; mkdir /proc/sys/crypto; echo ${mode} >/proc/sys/crypto/fips_enabled`;
+      return machine.run(["unshare", "--mount", "sh", "-ec", `${imitate}; ${command} 2>&1`]);
+    };
+    const warning = "encryption is not FIPS-validated";
+    expect(onHost(0, "corosync -t --explain")).not.toContain(warning);
+    expect(onHost(1, "corosync -t --explain")).toContain(warning);
+    // The daemon exits at its pid file, after the warnings.
+    expect(onHost(1, "! corosync -f -l /missing/pid")).toContain(warning);
+  });
+
   it("serves C programs without anything else being installed, and reads none of its code once it runs", () => {
     machine.run(["corosync"]);
     // An upgrade of the .rpm replaces these files under the running daemon.

@@ -6,6 +6,7 @@ import { createQuorumEngine } from "@corosync/quorum";
 import { createMonEngine } from "@corosync/resources";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import { packageModule } from "../services/package-module.ts";
+import { fipsWarning } from "../startup/fips-mode.ts";
 import { loopbackFault } from "../startup/loopback-address.ts";
 
 /** The error message for a configuration that asks for SCTP, which Node does not support. */
@@ -27,6 +28,7 @@ export function startFaults(
     ...ofLoopback(map, configuration),
     ...ofEncryption(map, configuration),
     ...ofMissingEncryption(map, configuration),
+    ...ofFipsMode(),
   ];
 }
 
@@ -57,6 +59,13 @@ function ofMissingEncryption(map: ReadonlyConfigMap, configuration: Configuratio
   return risk === null
     ? []
     : [{ severity: "note", ...risk, position: map.position(risk.key), suggestion: null }];
+}
+
+function ofFipsMode(): readonly StartFault[] {
+  const warning = fipsWarning();
+  return warning === null
+    ? []
+    : [{ severity: "warning", ...warning, key: null, position: undefined, suggestion: null }];
 }
 
 function ofServiceStart(map: ReadonlyConfigMap, configuration: Configuration): readonly StartFault[] {

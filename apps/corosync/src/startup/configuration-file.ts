@@ -14,6 +14,7 @@ import { strerror } from "@corosync/codec/internal";
 import {
   type AuthkeyFile,
   ConfigError,
+  type ConfigMap,
   type Configuration,
   checkFile,
   type Finding,
@@ -21,7 +22,9 @@ import {
   type ReadonlyConfigMap,
 } from "@corosync/config";
 import {
+  type ConfigurationFiles,
   type ConfigurationReading,
+  parseConfiguration,
   readConfiguration,
   readConfigurationFiles,
 } from "@corosync/config/internal";
@@ -78,11 +81,17 @@ export class ConfigurationFile implements ConfigurationStore {
   }
 
   /** Reads the configuration for a reload. @throws ConfigError */
-  read(): ConfigurationReading {
+  read(): ConfigurationReading | Promise<ConfigurationReading> {
     const loaded = this.#loaded;
     const content = loaded === null ? readConfigurationFiles(this.path).main.content : Buffer.from(loaded);
     this.#read = loaded === null ? Buffer.from(content).toString() : null;
     return readConfiguration(this.path, { ...this.#options, content });
+  }
+
+  /** Reads the keys that a reload would, but resolves no names. @throws ConfigError */
+  readKeys(): ConfigMap {
+    const content = this.#loaded === null ? undefined : Buffer.from(this.#loaded);
+    return parseWithoutLookups(readConfigurationFiles(this.path, content).main);
   }
 
   /** Returns the key that a reload must use in place of the key file, or null. The caller wipes it. */
@@ -233,7 +242,7 @@ export class ConfigurationFile implements ConfigurationStore {
     const options = { ...this.#options, allowUnresolved: false, content: Buffer.from(text) };
     let reading: ConfigurationReading;
     try {
-      reading = readConfiguration(this.path, options);
+      reading = await readConfiguration(this.path, options);
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error;
       const [finding] = (await checkFile(this.path, options)).filter(isError);
@@ -242,7 +251,7 @@ export class ConfigurationFile implements ConfigurationStore {
     const version = String(reading.files.u64("totem.config_version") ?? 0n);
     if (isRemovedBy(reading.files, host.running())) return { ...check, version };
     const findings = await checkFile(this.path, { ...options, startFaults });
-    const preview = host.preview(reading.files, await reading.environment);
+    const preview = host.preview(reading.files, reading.environment);
     const [fault] = findings.filter(isError).map(findingText);
     if (preview.configuration === null) return { ...check, version, error: fault ?? preview.error };
     return {
@@ -264,6 +273,11 @@ export class ConfigurationFile implements ConfigurationStore {
       }),
     );
   }
+}
+
+/** Parses corosync.conf for a caller that ignores `uidgid`. @throws ConfigError */
+export function parseWithoutLookups(main: ConfigurationFiles["main"]): ConfigMap {
+  return parseConfiguration({ main, uidgid: [] }, { userId: () => 0, groupId: () => 0 });
 }
 
 /** Returns the digest of a text of corosync.conf, and whether it is the one that the daemon last committed. */

@@ -3,20 +3,18 @@ import { resolve } from "node:path";
 import type { NodeStatus } from "@corosync/cmap/internal";
 import { strerror } from "@corosync/codec/internal";
 import { ConfigError, type Configuration } from "@corosync/config";
-import { changedKeys, parseConfiguration } from "@corosync/config/internal";
+import { changedKeys } from "@corosync/config/internal";
 import { AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
 import { MAX_AUTHKEY_BYTES, suiteFingerprint } from "@corosync/crypto/internal";
 import type { Icmap } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
-import { fileOrigin } from "./configuration-file.ts";
+import { fileOrigin, parseWithoutLookups } from "./configuration-file.ts";
 
 type FileStatus = NonNullable<NodeStatus["file"]>;
 
 const FILE_BYTES_MAX = 1024 * 1024;
 /** The keys whose values in the map are rewritten or hidden. They are compared with the file that was loaded. */
 const AS_LOADED = /^(resources\.|totem\.key$)/;
-/** Access rights are left to the doctor, so no name needs to be looked up. */
-const NO_ACCOUNTS = { userId: () => 0, groupId: () => 0 };
 
 /**
  * Returns a function that compares the files on disk with what the daemon runs with, for its report. It never blocks,
@@ -50,7 +48,7 @@ async function compareFile(path: string, { cmap }: Configuration, map: Icmap): P
       return value && String(plainValue(value));
     };
     const changed = changedKeys(
-      parseConfiguration({ main, uidgid: [] }, NO_ACCOUNTS),
+      parseWithoutLookups(main),
       running,
       cmap.keys().filter((key) => cmap.position(key) !== undefined),
     ).filter((key) => !key.startsWith("uidgid."));

@@ -55,7 +55,7 @@ export interface DaemonContext {
   readonly stop: StopRequest;
   readonly stateDirectory: StateDirectory;
   /** Reads the configuration file as it is now. @throws ConfigError */
-  readConfiguration(): ConfigurationReading;
+  readConfiguration(): ConfigurationReading | Promise<ConfigurationReading>;
   /** The file that `readConfiguration` reads. Without it, the node takes no part in changes of the file on all nodes. */
   readonly configurationFile?: ConfigurationFile;
   /** @throws DaemonExit when a log file cannot be opened; the old settings stay in effect */

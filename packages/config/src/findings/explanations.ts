@@ -1,10 +1,12 @@
 import { catalogueKey, filePath, keyName } from "../catalogue/key-catalogue.ts";
 import type { ConfigErrorCode, ConfigErrorDetails } from "../config-error.ts";
 import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
+import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { isHostName } from "../evaluation/addresses/name-resolution.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
+import { meantChoice, meantInteger } from "./meant-value.ts";
 import { nearest } from "./nearest.ts";
-import type { Mark } from "./source-lines.ts";
+import { beforeComment, type Mark } from "./source-lines.ts";
 
 /** An error with what is known about its context. */
 export interface ErrorContext extends ConfigErrorDetails {
@@ -127,7 +129,7 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   "invalid-integer": {
     reason: ({ name, key, value, min, max }) =>
       `${name} must be a decimal integer between ${min} and ${max}, but is "${value}".${describe(key)}`,
-    suggestion: nearestNumber,
+    suggestion: suggestedInteger,
   },
   "invalid-dscp": {
     reason: "ip_dscp must be a number between 0 and 63, or one of cs0 to cs7, af11 to af43 and ef.",
@@ -135,13 +137,12 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   "invalid-choice": {
     reason: ({ name, value, allowed = [] }) =>
       `${name} must be one of ${allowed.join(", ")}, but is "${value}".`,
-    suggestion: ({ value = "", allowed = [] }) => nearest(value, allowed),
+    suggestion: ({ value = "", allowed = [] }) => meantChoice(value, allowed),
     recover: removeKey,
   },
-  "invalid-port": { reason: outOfRange, suggestion: () => "5405", recover: removeKey },
+  "invalid-port": { reason: outOfRange, recover: removeKey },
   "invalid-percentage": {
     reason: (context) => `${outOfRange(context)}${describe(context.key)}`,
-    suggestion: ({ key = "" }) => catalogueKey(key)?.fallback ?? null,
     recover: removeKey,
   },
   "invalid-priority": {
@@ -160,7 +161,7 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   },
   "unknown-account": {
     reason: ({ name, value }) =>
-      `This host has no local ${name === "uid" ? "user" : "group"} "${value}". Create it, or use a numeric id.`,
+      `This host cannot resolve the ${name === "uid" ? "user" : "group"} "${value}". Check the name with getent, or use a numeric id.`,
   },
   "inaccessible-log-file": {
     reason: "The directory of the log file must exist, and the daemon must be allowed to append to the file.",
@@ -194,6 +195,8 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   "unresolved-address": {
     reason: ({ name, value, map }) => {
       const version = map.string("totem.ip_version");
+      if (version === undefined && parseIpAddress(value ?? "")?.family === "ipv6")
+        return `${name} is an IPv6 address, but transport udp uses IPv4 by default. Set ip_version: ipv6.`;
       const condition = version === undefined ? "" : ` with ip_version ${version}`;
       const reason = `${name} must be an IP address or a name that this host can resolve${condition}, but is "${value}".`;
       if (!name.startsWith("ring") || !isHostName(value ?? "")) return reason;
@@ -280,7 +283,6 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
       const origin = shownKey === key ? "" : ` It is derived from ${shownKey}.`;
       return `${name} must be at least ${min} ms, but is ${value} ms.${origin}`;
     },
-    suggestion: ({ shownKey = "", min }) => String(ACCEPTED_RANGES[shownKey]?.min ?? min),
     recover: removeKey,
   },
   "consensus-below-join": {
@@ -306,18 +308,12 @@ function describe(key = ""): string {
   return ` Meaning: ${entry.meaning}.${fallback}`;
 }
 
-/** Suggests the valid number nearest to the value. Letters that look like digits are read as digits. */
-function nearestNumber({ key = "", value = "", min = 0, max = 0 }: ErrorContext): string | null {
-  const corrected = value.replaceAll(/[oO]/g, "0").replaceAll(/[lI]/g, "1");
-  const firstNumber = /-?[0-9]+/.exec(value)?.[0];
-  const digits = /^[0-9]+$/.test(corrected) ? corrected : firstNumber;
-  if (digits === undefined) return null;
-  const number = BigInt(digits);
-  const accepted = ACCEPTED_RANGES[filePath(key)];
-  const low = accepted?.min ?? BigInt(min);
-  const high = accepted?.max ?? BigInt(max);
-  if (number < low) return String(low);
-  return String(number > high ? high : number);
+/** Suggests the number that was meant, if it is accepted. The nearest limit would be valid, but can break a cluster. */
+function suggestedInteger({ key = "", value = "", min = 0, max = 0 }: ErrorContext): string | null {
+  const unit = /(milli)?seconds/.exec(catalogueKey(filePath(key))?.meaning ?? "")?.[0];
+  const number = meantInteger(beforeComment(value) ?? value, unit);
+  const accepted = { min, max, ...ACCEPTED_RANGES[filePath(key)] };
+  return number !== null && number >= accepted.min && number <= accepted.max ? String(number) : null;
 }
 
 function addresses({ interfaces }: ConfigEnvironment): string {

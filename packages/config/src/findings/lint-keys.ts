@@ -15,6 +15,7 @@ import { nodeKeys } from "../evaluation/node-keys.ts";
 import { readTotemTimers } from "../evaluation/totem/totem-timers.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
 import { type UnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
+import { meantChoice } from "./meant-value.ts";
 import { nearest } from "./nearest.ts";
 import { beforeComment, COMMENT_HINT, type Mark } from "./source-lines.ts";
 
@@ -114,7 +115,7 @@ function ignoredChoice(
     mark: "value",
     text: `${key} must be one of ${choices.join(", ")}, but is "${value}"`,
     reason: `The default is used instead: ${fallback ?? "none"}.`,
-    suggestion: nearest(value, choices),
+    suggestion: meantChoice(value, choices),
   };
 }
 

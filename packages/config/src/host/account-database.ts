@@ -1,40 +1,81 @@
-import { readFileSync } from "node:fs";
+import { execFile } from "node:child_process";
+import { promisify } from "node:util";
+import { strerror } from "@corosync/codec/internal";
+import { ConfigError, LineError } from "../config-error.ts";
 import type { AccountLookup } from "../parser/accounts.ts";
+import { type ConfigurationFiles, parseConfiguration } from "../parser/parse-configuration.ts";
+
+type Database = "passwd" | "group";
+/** An id, null for an unknown name, or why the lookup has failed. */
+type Answer = number | null | LineError;
+
+const TIMEOUT_MS = 30_000;
+/** The entry of a group lists all its members. */
+const MAX_ENTRY_BYTES = 16 * 1024 * 1024;
+const EXIT_NOT_FOUND = 2;
+/** getent would take these for an option or an id. */
+const NOT_A_NAME = /^\s*(-|\+?[0-9]*$)/;
 
 /**
- * Users and groups of the local files (Node has no getpwnam; other name services are not asked). The files are read
- * when a name is first asked for; one that cannot be read counts as empty.
+ * Looks up in advance the users and groups that the files name, in the host's name service. Node has no getpwnam, so
+ * getent(1) asks, which also keeps a slow directory from blocking this process.
+ * @param skipsErrors whether the caller's parser continues after an error
+ * @returns a promise only if there are names. If a lookup has failed, asking for that name throws a LineError.
  */
-export function localAccounts(): AccountLookup {
-  const users = lazily(() => readNames("/etc/passwd"));
-  const groups = lazily(() => readNames("/etc/group"));
-  return {
-    userId: (name) => users().get(name) ?? null,
-    groupId: (name) => groups().get(name) ?? null,
-  };
-}
-
-function lazily<T>(make: () => T): () => T {
-  let made: T | undefined;
-  return () => {
-    made ??= make();
-    return made;
-  };
-}
-
-/** Both files are lines of `NAME:PASSWORD:ID:…`; if a name appears twice, the first entry wins. */
-function readNames(file: string): ReadonlyMap<string, number> {
-  const names = new Map<string, number>();
-  let text: string;
+export function hostAccounts(
+  files: ConfigurationFiles,
+  skipsErrors = false,
+): AccountLookup | Promise<AccountLookup> {
+  const answers = { passwd: new Map<string, Answer>(), group: new Map<string, Answer>() };
+  const collector = accountLookup((database, name) => {
+    answers[database].set(name, null);
+    return 0;
+  });
   try {
-    text = readFileSync(file, "utf8");
-  } catch {
-    // The error is ignored, because the caller reports the user or group as unknown.
-    return names;
+    parseConfiguration(files, collector, skipsErrors ? () => undefined : undefined);
+  } catch (error) {
+    // The caller's parser reports it, unless an unknown name comes first.
+    if (!(error instanceof ConfigError)) throw error;
   }
-  for (const line of text.split("\n")) {
-    const [name = "", _password, id = ""] = line.split(":");
-    if (/^[0-9]{1,10}$/.test(id) && !names.has(name)) names.set(name, Number(id));
+  const accounts = accountLookup((database, name) => {
+    const answer = answers[database].get(name) ?? null;
+    if (answer instanceof LineError) throw answer;
+    return answer;
+  });
+  return answers.passwd.size + answers.group.size === 0 ? accounts : fillIn(answers).then(() => accounts);
+}
+
+function accountLookup(idOf: (database: Database, name: string) => number | null): AccountLookup {
+  return { userId: (name) => idOf("passwd", name), groupId: (name) => idOf("group", name) };
+}
+
+/** Runs one process at a time, and all within one timeout. */
+async function fillIn(answers: Record<Database, Map<string, Answer>>): Promise<void> {
+  const signal = AbortSignal.timeout(TIMEOUT_MS);
+  for (const database of ["passwd", "group"] as const) {
+    for (const name of answers[database].keys())
+      answers[database].set(name, await getent(database, name, signal));
   }
-  return names;
+}
+
+async function getent(database: Database, name: string, signal: AbortSignal): Promise<Answer> {
+  if (NOT_A_NAME.test(name)) return null;
+  try {
+    signal.throwIfAborted();
+    const { stdout } = await promisify(execFile)("getent", [database, name], {
+      signal,
+      maxBuffer: MAX_ENTRY_BYTES,
+    });
+    // Entries of both kinds begin with `NAME:PASSWORD:ID`.
+    const id = /^[^:]*:[^:]*:([0-9]+)/.exec(stdout)?.[1];
+    return id === undefined ? null : Number(id);
+  } catch (error) {
+    if ((error as { code?: unknown }).code === EXIT_NOT_FOUND) return null;
+    const reason = signal.aborted ? `no answer within ${TIMEOUT_MS / 1000} s` : strerror(error).trim();
+    return new LineError(
+      "unknown-account",
+      `Can't look up the name with "getent ${database}": ${reason}. Check the name service, or use a numeric id.`,
+      { key: database === "passwd" ? "uidgid.uid" : "uidgid.gid", value: name },
+    );
+  }
 }

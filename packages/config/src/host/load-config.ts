@@ -8,7 +8,7 @@ import { findAll, unreadableFileFinding } from "../findings/find-all.ts";
 import type { Finding, StartFault } from "../findings/finding.ts";
 import type { AccountLookup } from "../parser/accounts.ts";
 import { parseConfiguration } from "../parser/parse-configuration.ts";
-import { localAccounts } from "./account-database.ts";
+import { hostAccounts } from "./account-database.ts";
 import { readConfigurationFiles } from "./configuration-files.ts";
 import { type HostOptions, hostEnvironment, hostEnvironmentNow } from "./host-environment.ts";
 import { hostFiles } from "./host-files.ts";
@@ -30,7 +30,7 @@ export interface LoadConfigOptions extends HostOptions, EvaluationOptions {
 export async function loadConfig(path: string, options: LoadConfigOptions = {}): Promise<Evaluation> {
   try {
     const files = readConfigurationFiles(path, options.content);
-    const map = parseConfiguration(files, options.accounts ?? localAccounts());
+    const map = parseConfiguration(files, options.accounts ?? (await hostAccounts(files)));
     const environment = await hostEnvironment(map, options);
     return evaluate(map, environment, options);
   } catch (error) {
@@ -42,20 +42,27 @@ export async function loadConfig(path: string, options: LoadConfigOptions = {}):
 /** The parsed configuration files, and the environment in which to evaluate them. */
 export interface ConfigurationReading {
   readonly files: ConfigMap;
-  /** The environment, which is a promise if names have to be resolved. */
-  readonly environment: ConfigEnvironment | Promise<ConfigEnvironment>;
+  readonly environment: ConfigEnvironment;
 }
 
 /**
  * Reads the files synchronously for a running daemon. The caller evaluates the result.
- * @throws ConfigError of step "file"
+ * @returns a promise if names of hosts, users or groups have to be resolved
+ * @throws ConfigError of step "file", or rejects with it
  */
-export function readConfiguration(path: string, options: LoadConfigOptions = {}): ConfigurationReading {
-  const files = parseConfiguration(
-    readConfigurationFiles(path, options.content),
-    options.accounts ?? localAccounts(),
-  );
-  return { files, environment: hostEnvironmentNow(files, options) ?? hostEnvironment(files, options) };
+export function readConfiguration(
+  path: string,
+  options: LoadConfigOptions = {},
+): ConfigurationReading | Promise<ConfigurationReading> {
+  const contents = readConfigurationFiles(path, options.content);
+  const parse = (accounts: AccountLookup) => {
+    const files = parseConfiguration(contents, accounts);
+    const environment = hostEnvironmentNow(files, options);
+    if (environment !== null) return { files, environment };
+    return hostEnvironment(files, options).then((resolved) => ({ files, environment: resolved }));
+  };
+  const accounts = options.accounts ?? hostAccounts(contents);
+  return accounts instanceof Promise ? accounts.then(parse) : parse(accounts);
 }
 
 /** Options of `checkFile`. */
@@ -93,7 +100,9 @@ export async function checkFile(path: string, options: CheckFileOptions = {}): P
   try {
     const files = readConfigurationFiles(path, options.content);
     const errors: ConfigError[] = [];
-    const map = parseConfiguration(files, options.accounts ?? localAccounts(), (error) => errors.push(error));
+    const skipsErrors = true;
+    const accounts = options.accounts ?? (await hostAccounts(files, skipsErrors));
+    const map = parseConfiguration(files, accounts, (error) => errors.push(error));
     const environment = { ...(await hostEnvironment(map, options)), ...(options.anyHost && ANY_HOST) };
     const { configuration } = evaluate(map.copy(), environment);
     const validConfiguration = errors.length === 0 ? configuration : null;

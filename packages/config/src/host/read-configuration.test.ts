@@ -1,10 +1,11 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { writeFile } from "node:fs/promises";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterEach, beforeEach, describe, expect, it } from "vitest";
+import { afterEach, assert, beforeEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { address } from "../../test/ip-literal.ts";
-import { readConfiguration } from "./load-config.ts";
+import { checkFile, loadConfig, readConfiguration } from "./load-config.ts";
 import type { NameService } from "./name-service.ts";
 
 let folder: string;
@@ -20,9 +21,9 @@ const withNode = (lines: string) => `totem {\nversion: 2\n}\nnodelist {\nnode {\
 describe("reading the configuration of a daemon that runs", () => {
   it("completes synchronously when all addresses are numeric", () => {
     writeFileSync(path, withNode(`name: ${hostname()}\nring0_addr: 127.0.0.1`));
-    const { files, environment } = readConfiguration(path);
-    expect(files.string("nodelist.node.0.ring0_addr")).toBe("127.0.0.1");
-    expect(environment).not.toBeInstanceOf(Promise);
+    const reading = readConfiguration(path);
+    assert(!(reading instanceof Promise));
+    expect(reading.files.string("nodelist.node.0.ring0_addr")).toBe("127.0.0.1");
   });
 
   it("resolves names asynchronously, using the files as they were at the call", async () => {
@@ -35,10 +36,10 @@ describe("reading the configuration of a daemon that runs", () => {
       },
       hostName: () => Promise.resolve(null),
     };
-    const { files, environment } = readConfiguration(path, { nameService });
+    const reading = readConfiguration(path, { nameService });
     writeFileSync(path, "");
-    expect(environment).toBeInstanceOf(Promise);
-    expect((await environment).resolve("some.example")[0]?.text).toBe("192.0.2.7");
+    const { files, environment } = await reading;
+    expect(environment.resolve("some.example")[0]?.text).toBe("192.0.2.7");
     expect(asked).toEqual(["some.example"]);
     expect(files.string("nodelist.node.0.ring0_addr")).toBe("some.example");
   });
@@ -49,8 +50,66 @@ describe("reading the configuration of a daemon that runs", () => {
     expect(() => readConfiguration(path)).toThrow(`parser error: ${path}:1: `);
   });
 
-  it("does not wait for a pipe that nobody writes to", () => {
+  it("does not wait for a pipe that nobody writes to", async () => {
     execFileSync("mkfifo", [path]);
-    expect(readConfiguration(path).files.size).toBe(0);
+    expect((await readConfiguration(path)).files.size).toBe(0);
+  });
+});
+
+describe("names in uidgid", () => {
+  const configure = (lines: string) =>
+    writeFileSync(path, `uidgid {\n${lines}\n}\n${withNode("nodeid: 1\nring0_addr: 127.0.0.1")}`);
+  const ids = async () => (await readConfiguration(path)).files.keysUnder("uidgid.config.");
+  /** Puts a script in the place of getent, or nothing. */
+  const directory = (script: string | null) => {
+    if (script !== null) writeFileSync(join(folder, "getent"), `#!/bin/sh\n${script}\n`, { mode: 0o755 });
+    vi.stubEnv("PATH", folder);
+    onTestFinished(() => void vi.unstubAllEnvs());
+  };
+
+  it("come from the name service at a start, a check and a reload", async () => {
+    directory(
+      'case "$*" in "passwd app") echo app:x:4321:1::/:;; "group App Users") echo users:x:77:app;; esac',
+    );
+    configure("uid: app\ngid: App Users");
+    expect((await loadConfig(path, { defaultStateDirectory: folder })).error).toBeNull();
+    expect(await checkFile(path, { anyHost: true })).toEqual([]);
+    expect(await ids()).toEqual(["uidgid.config.gid.77", "uidgid.config.uid.4321"]);
+  });
+
+  it("are resolved after a line with an error, too, when the file is checked", async () => {
+    configure("junk\nuid: root");
+    expect(await checkFile(path, { anyHost: true })).toMatchObject([{ line: 2 }]);
+  });
+
+  it.each(["no-such-user", "4294967296", "--help", ""])("do not include %j", async (name) => {
+    configure(`uid: ${name}\njunk`);
+    await expect(ids()).rejects.toThrow(`:2: The '${name}' user is not found`);
+  });
+
+  it("let the process continue while the directory is slow", async () => {
+    execFileSync("mkfifo", [join(folder, "answer")]);
+    directory(`read -r entry <${folder}/answer; echo "$entry"`);
+    configure("uid: app");
+    const pending = ids();
+    await writeFile(join(folder, "answer"), "app:x:4321\n");
+    expect(await pending).toEqual(["uidgid.config.uid.4321"]);
+  });
+
+  it("are an error if the directory does not answer in time", async () => {
+    const timeout = new AbortController();
+    const timer = vi.spyOn(AbortSignal, "timeout").mockReturnValue(timeout.signal);
+    onTestFinished(() => timer.mockRestore());
+    directory("exec /bin/sleep 600");
+    configure("uid: app");
+    const pending = ids();
+    timeout.abort();
+    await expect(pending).rejects.toThrow(/:2: .*"getent passwd": no answer within 30 s/);
+  });
+
+  it("are an error that names getent if that is missing", async () => {
+    directory(null);
+    configure("gid: root");
+    await expect(ids()).rejects.toThrow('"getent group": No such file or directory');
   });
 });

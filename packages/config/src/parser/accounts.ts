@@ -3,7 +3,7 @@ import { type FilePosition, LineError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { displayText } from "./byte-text.ts";
 
-/** Looks up local users and groups; null when there is no such name. */
+/** Looks up users and groups; null when there is no such name. */
 export interface AccountLookup {
   /** Returns the id of a user, or null if the name is unknown. */
   userId(name: string): number | null;

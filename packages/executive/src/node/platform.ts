@@ -34,8 +34,8 @@ export interface HostObserver {
 
 /** The files that a reload reads and the log settings that it changes. */
 export interface ReloadPlatform {
-  /** Reads corosync.conf as it is now. @throws ConfigError */
-  readConfiguration(): ConfigurationReading;
+  /** Reads corosync.conf as it is now. Returns a promise if it has names to resolve. Both ways may fail with a ConfigError. */
+  readConfiguration(): ConfigurationReading | Promise<ConfigurationReading>;
   /** Reads a key file. A relative path is resolved against the state directory. @throws AuthkeyError */
   readKeyFile(path: string, stateDirectory: string): AuthkeyFile;
   /** Applies new log settings. Returns null, or the reason why the old ones stay in effect. */

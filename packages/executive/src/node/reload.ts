@@ -67,26 +67,28 @@ export class Reloader implements ReloadTarget {
     return this.#node.ring.members;
   }
 
-  /** Reads the file synchronously. If it contains host names, the reload continues once they are resolved. */
+  /** Reads the file synchronously. If it contains names, the reload continues once they are resolved. */
   reload(done: (outcome: ReloadOutcome) => void): void {
     const finish = ({ ok }: ReloadReport): void => {
       this.#platform.reloaded?.(ok ? this.running : null);
       done({ error: ok ? null : "CS_ERR_INVALID_PARAM", pendingSuite: this.#node.crypto?.pending ?? null });
     };
+    const reloadWith = ({ files, environment }: ConfigurationReading) =>
+      finish(this.#reload.reload(files, environment));
+    const refuse = (error: unknown): void => {
+      if (!(error instanceof ConfigError)) throw error;
+      finish(this.#reload.unreadable(error.message));
+    };
     this.#reload.begin();
-    let reading: ConfigurationReading;
+    let reading: ConfigurationReading | Promise<ConfigurationReading>;
     try {
       reading = this.#platform.readConfiguration();
     } catch (error) {
-      if (!(error instanceof ConfigError)) throw error;
-      finish(this.#reload.unreadable(error.message));
+      refuse(error);
       return;
     }
-    const { files, environment } = reading;
-    const reloadWith = (resolved: ConfigEnvironment) => finish(this.#reload.reload(files, resolved));
-    // The promise never rejects: a name whose lookup fails simply has no address.
-    if (environment instanceof Promise) void environment.then(reloadWith);
-    else reloadWith(environment);
+    if (reading instanceof Promise) void reading.then(reloadWith, refuse);
+    else reloadWith(reading);
   }
 
   /** Returns what a reload would do. Its `fixed` has all the changed keys that take effect only at the next start. */

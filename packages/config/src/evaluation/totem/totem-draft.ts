@@ -6,7 +6,7 @@ import {
   PARSE_ERROR_PREFIX,
 } from "../../config-error.ts";
 import type { ConfigMap } from "../../config-map.ts";
-import type { IpAddress } from "../addresses/ip-address.ts";
+import { type IpAddress, parseIpAddress } from "../addresses/ip-address.ts";
 import { type IpVersion, resolveAddress } from "../addresses/name-resolution.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { ringKeys } from "../node-keys.ts";
@@ -29,7 +29,7 @@ export class TotemDraft {
     /** Whether another node's host name may have no address. */
     readonly allowUnresolved: boolean,
   ) {
-    this.ipVersion = ipVersion(map, transport);
+    this.ipVersion = ipVersion(map, transport, withoutNodelist);
   }
 
   get configuredLinks(): readonly Link[] {
@@ -123,7 +123,7 @@ export function totemError(
   return new ConfigError("totem", code, summary, details, prefix);
 }
 
-function ipVersion(map: ConfigMap, transport: TransportName): IpVersion {
+function ipVersion(map: ConfigMap, transport: TransportName, withoutNodelist: boolean): IpVersion {
   switch (map.string("totem.ip_version")) {
     case "ipv4":
       return "ipv4";
@@ -134,7 +134,10 @@ function ipVersion(map: ConfigMap, transport: TransportName): IpVersion {
     case "ipv6-4":
       return "ipv6-4";
     default:
-      return transport === "udp" ? "ipv4" : "ipv6-4";
+      if (transport !== "udp") return "ipv6-4";
+      if (!withoutNodelist) return "ipv4";
+      // The IPv6 example in C's corosync_overview(8) sets no ip_version.
+      return parseIpAddress(map.string("totem.interface.0.bindnetaddr") ?? "")?.family ?? "ipv4";
   }
 }
 

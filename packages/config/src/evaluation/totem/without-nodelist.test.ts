@@ -81,6 +81,15 @@ describe("a file of 2.x without nodelist", () => {
     expect(configuration?.nodeId).toBe(nodeId);
   });
 
+  it("uses IPv6 if bindnetaddr is such an address, as the example in C's corosync_overview(8) expects", () => {
+    expect(read(`nodeid: 2\n${ring("fd66::1", "mcastaddr: ff05::1\n")}`).configuration).toMatchObject({
+      ipVersion: "ipv6",
+      nodeId: 2,
+      bindAddress: "fd66::1",
+      multicast: { address: "ff05::1" },
+    });
+  });
+
   it("takes the members of udpu from the interface section, with ids from their addresses", () => {
     const members = ["10.66.0.2", "10.66.0.1"].map((one) => `member {\nmemberaddr: ${one}\n}\n`).join("");
     const text = `transport: udpu\nsecauth: off\n${ring("10.66.0.0", members)}`;
