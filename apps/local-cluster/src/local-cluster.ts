@@ -12,6 +12,9 @@ const LEAVE_DEADLINE_MS = 3_000;
 const STALL_DEADLINE_MS = 5_000;
 /** Matches log lines that are neither warnings nor errors. */
 const INFO_LINE = /^\w{3} +\d+ [\d:.]+ (?:notice|info|debug|trace) /;
+/** Matches the log's text about the beginning or the end of a quarantine, which need not come with a new ring. */
+const QUARANTINE_TEXT =
+  /(?<=\] )(?:This node|Node \d+) (?:is|has) (?:no longer )?(?:quarantined|split from)\b.*/;
 
 export interface LocalClusterOptions {
   readonly layouts: readonly NodeLayout[];
@@ -152,7 +155,12 @@ export class LocalCluster {
     const node: ClusterNode = {
       number,
       layout,
-      process: new NodeProcess(layout, this.#options.daemonEntryPath, (exit) => this.#exited(node, exit)),
+      process: new NodeProcess(
+        layout,
+        this.#options.daemonEntryPath,
+        (exit) => this.#exited(node, exit),
+        (line) => this.#logged(node, line),
+      ),
       chat: null,
       ring: null,
       group: [],
@@ -189,6 +197,11 @@ export class LocalCluster {
     const left = node.chat.close().catch(() => undefined);
     if (await inTime(left, LEAVE_DEADLINE_MS)) return;
     this.#options.event(node.number, "error", "the daemon is not responding");
+  }
+
+  #logged(node: ClusterNode, line: string): void {
+    const text = QUARANTINE_TEXT.exec(line)?.[0];
+    if (text !== undefined) this.#event(node, "ring", text);
   }
 
   #exited(node: ClusterNode, exit: NodeExit): void {

@@ -24,14 +24,21 @@ export class NodeProcess {
   readonly #layout: NodeLayout;
   readonly #entryPath: string;
   readonly #exited: (exit: NodeExit) => void;
+  readonly #logged: (line: string) => void;
   #child: ChildProcess | null = null;
   #expected = false;
   #overdue = false;
 
-  constructor(layout: NodeLayout, entryPath: string, exited: (exit: NodeExit) => void) {
+  constructor(
+    layout: NodeLayout,
+    entryPath: string,
+    exited: (exit: NodeExit) => void,
+    logged: (line: string) => void,
+  ) {
     this.#layout = layout;
     this.#entryPath = entryPath;
     this.#exited = exited;
+    this.#logged = logged;
   }
 
   get running(): boolean {
@@ -56,6 +63,7 @@ export class NodeProcess {
     const lastLines: string[] = [];
     createInterface({ input: child.stderr! }).on("line", (line) => {
       if (lastLines.push(line) > LAST_LINES) lastLines.shift();
+      this.#logged(line);
     });
     return new Promise((resolve, reject) => {
       child.on("message", (message) => {

@@ -36,6 +36,9 @@ describe("what if", () => {
     expect(forecastText({ ...ring, quorate: [], withDevice: [1, 2] })).toMatch(
       /^quorate only if the quorum device/,
     );
+    expect(forecastText({ ...ring, quorate: [1, 2], needsQuarantined: true })).toMatch(
+      /^quorate.*quarantine/,
+    );
     expect(forecastText({ ...ring, quorate: [1] })).toBe("only 1 quorate: 2 votes, 2 needed");
   });
 });

@@ -37,8 +37,10 @@ export function scenarioText(nodes: readonly PageNode[], fates: Fates): string {
 }
 
 /** Describes whether a ring would be quorate, and with how many votes. */
-export function forecastText({ members, quorate, withDevice, votes, needed }: RingForecast): string {
-  const count = `${votes} ${votes === 1 ? "vote" : "votes"}, ${needed} needed`;
+export function forecastText(ring: RingForecast): string {
+  const { members, quorate, withDevice, votes, needed, needsQuarantined } = ring;
+  const condition = needsQuarantined ? ", once the quarantine has been lifted automatically" : "";
+  const count = `${votes} ${votes === 1 ? "vote" : "votes"}, ${needed} needed${condition}`;
   if (quorate.length === members.length) return `quorate: ${count}`;
   if (withDevice.length === members.length) return `quorate only if the quorum device votes for it: ${count}`;
   if (quorate.length === 0) return `not quorate: ${count}`;
@@ -46,10 +48,14 @@ export function forecastText({ members, quorate, withDevice, votes, needed }: Ri
 }
 
 /** Warns of the voters that the quorum depends on. */
-export function criticalText(nodes: readonly PageNode[], { nodeIds, device }: CriticalVoters): string {
+export function criticalText(
+  nodes: readonly PageNode[],
+  { nodeIds, device, needsQuarantined }: CriticalVoters,
+): string {
   const members = nodes.filter(({ isMember }) => isMember);
   const names = members.filter(({ nodeId }) => nodeIds.includes(nodeId)).map(({ name }) => name);
   const voters = names.length > 1 && names.length === members.length ? ["any other node"] : names;
   if (device) voters.push("the quorum device");
-  return `Quorum will be lost if ${voters.join(" or ")} fails.`;
+  const outcome = needsQuarantined ? "depend on a quarantined node" : "be lost";
+  return `Quorum will ${outcome} if ${voters.join(" or ")} fails.`;
 }

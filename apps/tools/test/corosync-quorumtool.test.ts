@@ -97,6 +97,24 @@ describe("corosync-quorumtool", () => {
     expect(stdout).toContain("\nDate:             Mon Nov  2 09:05:07 2026\n");
   });
 
+  describe("during a quarantine", () => {
+    const quarantines = [{ kind: "quarantined", harm: "stalls", nodeIds: [4], ms: 5000 }];
+    const connect = async () =>
+      Object.assign(new RecordedCluster(three), { quarantines: async () => quarantines });
+
+    it("adds one field to the first section, and changes nothing else", async () => {
+      const field = /(?<=^Quorate:.*\n)Quarantine: +node 4 is quarantined .*corosync-cmapctl.*\n/m;
+      const output = await run(["-s"], connect);
+      expect(output.stdout).toMatch(field);
+      const usual = await run(["-s"], async () => new RecordedCluster(three));
+      expect({ ...output, stdout: output.stdout.replace(field, "") }).toEqual(usual);
+    });
+
+    it("lists it in JSON", async () => {
+      expect(JSON.parse((await run(["--json"], connect)).stdout)).toMatchObject({ quarantines });
+    });
+  });
+
   it("appends the votes of a device that does not vote for this node", async () => {
     const situation = SITUATIONS["the same, qnetd gone too"]!;
     const { stdout } = await run(["-l", "-H"], () => Promise.resolve(new RecordedCluster(situation)));

@@ -53,6 +53,8 @@ export class RecordedCluster implements QuorumtoolCluster {
     this.#device = situation.device ?? NO_DEVICE;
   }
 
+  quarantines: QuorumtoolCluster["quarantines"] = () => Promise.resolve([]);
+
   readonly names = {
     nodelist: () => Promise.resolve(new Map(this.#situation.names.map((name, at) => [at + 1, name]))),
     addresses: (nodeId: number) =>

@@ -10,5 +10,6 @@ export {
   readMaps,
   readNodeStatus,
   readNodes,
+  readQuarantines,
   withServices,
 } from "./monitoring/read-status.ts";

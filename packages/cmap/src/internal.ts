@@ -13,6 +13,7 @@ export {
   type NodeStatus,
   parseExits,
   parseNodeStatus,
+  parseQuarantines,
   QUARANTINE_REPORT,
   QUARANTINES_KEY,
 } from "./status/node-status.ts";

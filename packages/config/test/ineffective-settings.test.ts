@@ -231,6 +231,24 @@ describe("risky settings", () => {
     expect(read(text).summaries).toEqual([]);
   });
 
+  it.each([
+    { count: 2, mode: undefined, isRecommended: true },
+    { count: 2, mode: "off", isRecommended: true },
+    { count: 2, mode: "on", isRecommended: false },
+    { count: 4, mode: undefined, isRecommended: false },
+  ])(
+    "recommends a ping heuristic for $count nodes with mode $mode: $isRecommended",
+    ({ count, mode, isRecommended }) => {
+      const heuristics = mode === undefined ? "" : `heuristics {\nmode: ${mode}\n}\n`;
+      const device = `device {\nmodel: net\nvotes: 1\nnet {\nhost: 192.0.2.9\n}\n${heuristics}}`;
+      const quorum = `quorum {\nprovider: corosync_votequorum\n${device}\n}\n`;
+      const note = { severity: "note", reason: expect.stringMatching(/exec_ping: .* 192\.0\.2\.9"/) };
+      expect(read(totem("transport: udpu") + quorum + nodes(count)).findings).toMatchObject(
+        isRecommended ? [note] : [],
+      );
+    },
+  );
+
   it("warns that a nodelist without ring0_addr loses the coefficient", () => {
     const named = nodes(4).replace(/ring0_addr: (.*)/g, "name: $1\nring1_addr: $1");
     expect(read(`${totem("")}${named}`).summaries).toEqual([

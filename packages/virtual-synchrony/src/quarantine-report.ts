@@ -30,6 +30,10 @@ const HARMS = new Map([
   ["partition", "it is cut off from some of the other nodes"],
 ]);
 
+/** Needs neither quorum nor a file. The time has to be restored, or the node could stall the ring indefinitely. */
+const ADVICE =
+  "To admit it at once, although it may stall the ring again, set that time to 0 on all nodes and then restore it, with corosync-cmapctl, cmap.set or ring.reconfigure";
+
 /** Makes a report for each quarantined peer, and one for each way in which this node is separated from its peers. */
 export function quarantineReports(
   separations: ReadonlyMap<number, Pick<QuarantineReport, "kind" | "harm">>,
@@ -78,7 +82,7 @@ export function describeQuarantine(
       : "is quarantined by the majority";
   const end =
     quarantinedUntil(report) === "stable"
-      ? `after ${seconds(ms)} without faults (totem.quarantine_time), or when the others need it for quorum`
+      ? `after ${seconds(ms)} without faults (totem.quarantine_time), or when the others need it for quorum. ${ADVICE}`
       : "when the path works again";
   return `${who} ${how}, because ${HARMS.get(harm) ?? `of ${harm}`}. It rejoins ${end}.`;
 }

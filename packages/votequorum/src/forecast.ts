@@ -80,7 +80,7 @@ interface Past {
 
 /**
  * Predicts the decisions if the members formed the given rings now. Members in no ring count as dead.
- * @param rings the ids of the members of each ring; no node may be in two
+ * @param rings the ids of the members of each ring; no node may be in two. One that joins has its votes in the nodelist
  * @returns null if the rules do not explain the present decision, which can depend on unknown history
  */
 export function forecastRings(
@@ -91,8 +91,10 @@ export function forecastRings(
   const past = present(situation, behaviour)?.past;
   if (past === undefined) return null;
   const hasDevice = situation.members.some(({ device }) => device.registered);
+  const memberIds = idsOf(situation.members);
+  const absent = listedNodes(situation.configuration).filter(({ nodeId }) => !memberIds.includes(nodeId));
   return rings.map((members) => {
-    const voters = among(situation.members, members);
+    const voters = among([...situation.members, ...absent], members);
     const { quorate, votes, needed } = decide(past, voters, false);
     const withDevice = decide(past, voters, hasDevice).quorate ? members : [];
     return { members, quorate: quorate ? members : [], withDevice, votes, needed };

@@ -6,7 +6,7 @@ import {
 } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
 import type { Cluster } from "@corosync/client";
-import { type NodeStatus, readNodeStatus } from "@corosync/client/internal";
+import { type NodeStatus, readNodeStatus, readQuarantines } from "@corosync/client/internal";
 import { pageFiles } from "../page-files.ts";
 import { hasToken, namesLoopback } from "./access.ts";
 import { DaemonConnection } from "./daemon-connection.ts";
@@ -126,8 +126,12 @@ function addPage(answers: Map<string, Answer>, { connection, ring, feed }: PageP
     const situation = await connection.ask(readVoteSituation);
     if (situation === null)
       return void answer(503, { error: connection.error ?? "votequorum is not running" });
+    const quarantines = await connection.ask(({ cmap }, signal) => readQuarantines(cmap, signal));
     try {
-      answer(200, forecast(situation, readRings(situation, query.getAll("ring")), ring.isC));
+      answer(
+        200,
+        forecast(situation, readRings(situation, query.getAll("ring")), ring.isC, quarantines ?? []),
+      );
     } catch (error) {
       if (!(error instanceof WhatIfError)) throw error;
       answer(400, { error: error.message });

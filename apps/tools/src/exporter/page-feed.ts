@@ -104,7 +104,7 @@ export class PageFeed {
     if (now !== null) {
       update.cluster = pageCluster(now.state);
       update.readMs = now.timeMs;
-      update.critical = situation && criticalVoters(situation, this.#ring.isC);
+      update.critical = situation && criticalVoters(situation, this.#ring.isC, now.state.quarantines);
     }
     if (now !== null && this.#before !== null) update.samples = [sampleBetween(this.#before, now)];
     this.#before = now;

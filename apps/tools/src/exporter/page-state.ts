@@ -119,6 +119,8 @@ export interface RingForecast {
   readonly withDevice: readonly number[];
   readonly votes: number;
   readonly needed: number;
+  /** Present if the ring would admit the quarantined nodes for quorum. The forecast then includes them. */
+  readonly needsQuarantined?: true;
 }
 
 /** The voters of a quorate ring of which each, by failing alone, would cost the others their quorum. */
@@ -126,6 +128,8 @@ export interface CriticalVoters {
   readonly nodeIds: readonly number[];
   /** Whether the quorum device is one of them. */
   readonly device: boolean;
+  /** Present if admitting the quarantined nodes would make up for any one of them. */
+  readonly needsQuarantined?: true;
 }
 
 /** An update for a browser. Omitted fields are unchanged, and `samples` are appended to the earlier ones. */

@@ -149,3 +149,38 @@ describe("the voters whose failure would cost the quorum", () => {
     expect(criticalVoters(withDevice(true, [1]), false)).toEqual({ nodeIds: [1], device: true });
   });
 });
+
+describe("with node 3 in quarantine", () => {
+  const report = { kind: "quarantined", harm: "stalls", nodeIds: [3], ms: 5000 };
+  const pair = situation({ nodes: 3, members: [1, 2] });
+
+  it("only one of the rings that need it admits it", () => {
+    expect(forecast(pair, [[1], [2]], false, [report])).toMatchObject([
+      { quorate: [1, 3], votes: 2, needsQuarantined: true },
+      { quorate: [] },
+    ]);
+  });
+
+  it("a ring that is quorate without it does not admit it", () => {
+    expect(forecast(pair, [[1, 2]], false, [report])).toEqual(forecast(pair, [[1, 2]], false));
+  });
+
+  it("it makes up for a failed member", () => {
+    expect(criticalVoters(pair, false, [report])).toEqual({
+      nodeIds: [1, 2],
+      device: false,
+      needsQuarantined: true,
+    });
+  });
+
+  it("it does not make up for a member with more votes", () => {
+    const heavy = situation({ nodes: 3, members: [1, 2], votes: { 1: 2 }, now: { expectedVotes: 4 } });
+    expect(criticalVoters(heavy, false, [report])).toEqual({ nodeIds: [1], device: false });
+  });
+
+  it("it does not count if it is cut off", () => {
+    expect(criticalVoters(pair, false, [{ ...report, harm: "partition" }])).toEqual(
+      criticalVoters(pair, false),
+    );
+  });
+});

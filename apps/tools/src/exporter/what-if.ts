@@ -1,3 +1,5 @@
+import type { QuarantineReport } from "@corosync/client";
+import { quarantinedUntil } from "@corosync/virtual-synchrony/internal";
 import { forecastRings, type VoteSituation } from "@corosync/votequorum";
 import { C_VOTEQUORUM_BEHAVIOUR, VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
 import type { CriticalVoters, RingForecast } from "./page-state.ts";
@@ -23,27 +25,55 @@ export function readRings({ members }: VoteSituation, texts: readonly string[]):
   return rings;
 }
 
-/** `forecastRings` for a kind of daemon. @param isC whether the nodes run C Corosync, where each decides by its own count */
+/**
+ * `forecastRings` for a kind of daemon. The first ring that needs the quarantined nodes for quorum admits them.
+ * @param isC whether the nodes run C Corosync, where each decides by its own count
+ */
 export function forecast(
   situation: VoteSituation,
   rings: readonly (readonly number[])[],
   isC: boolean,
+  quarantines: readonly QuarantineReport[] = [],
 ): readonly RingForecast[] | null {
-  return forecastRings(situation, rings, isC ? C_VOTEQUORUM_BEHAVIOUR : VOTEQUORUM_BEHAVIOUR);
+  const behaviour = isC ? C_VOTEQUORUM_BEHAVIOUR : VOTEQUORUM_BEHAVIOUR;
+  const forecasts: readonly RingForecast[] | null = forecastRings(situation, rings, behaviour);
+  if (forecasts === null || forecasts.some(({ quorate }) => quorate.length > 0)) return forecasts;
+  const waiting = quarantines
+    .filter((report) => report.kind === "quarantined" && quarantinedUntil(report) === "stable")
+    .flatMap(({ nodeIds }) => nodeIds)
+    .filter((id) => !situation.members.some(({ nodeId }) => nodeId === id));
+  for (const [index, ring] of forecasts.entries()) {
+    const larger = forecastRings(situation, [[...ring.members, ...waiting]], behaviour)![0]!;
+    const helps = larger.quorate.length > 0 || (larger.withDevice.length > 0 && ring.withDevice.length === 0);
+    if (helps) return forecasts.with(index, { ...larger, needsQuarantined: true });
+  }
+  return forecasts;
 }
 
 /** Returns the voters that the quorum depends on, or null if there are none or there is no forecast. */
-export function criticalVoters(situation: VoteSituation, isC: boolean): CriticalVoters | null {
+export function criticalVoters(
+  situation: VoteSituation,
+  isC: boolean,
+  quarantines: readonly QuarantineReport[] = [],
+): CriticalVoters | null {
   const all = situation.members.map(({ nodeId }) => nodeId);
   // A device that votes now is taken to vote for the survivors too.
   const deviceVotes = situation.members.some(({ device }) => device.castsVote);
-  const isQuorate = (members: readonly number[], hasDevice: boolean): boolean => {
-    const ring = members.length === 0 ? undefined : forecast(situation, [members], isC)?.[0];
+  const isQuorate = (
+    members: readonly number[],
+    hasDevice: boolean,
+    admitted?: typeof quarantines,
+  ): boolean => {
+    const ring = members.length === 0 ? undefined : forecast(situation, [members], isC, admitted)?.[0];
     return ring !== undefined && (hasDevice ? ring.withDevice : ring.quorate).length > 0;
   };
   if (!isQuorate(all, deviceVotes)) return null;
   const without = (failed: number) => all.filter((nodeId) => nodeId !== failed);
-  const nodeIds = all.filter((failed) => !isQuorate(without(failed), deviceVotes));
+  const critical = all.filter((failed) => !isQuorate(without(failed), deviceVotes));
+  const nodeIds = critical.filter((failed) => !isQuorate(without(failed), deviceVotes, quarantines));
+  // When the device fails, quorum is lost before a quarantined node is admitted.
   const device = !isQuorate(all, false);
-  return nodeIds.length > 0 || device ? { nodeIds, device } : null;
+  if (nodeIds.length > 0 || device) return { nodeIds, device };
+  // The quarantined node may be dead, so this still deserves a warning.
+  return critical.length > 0 ? { nodeIds: critical, device, needsQuarantined: true } : null;
 }

@@ -1,5 +1,5 @@
 import { type Cluster, type ConnectOptions, connect } from "@corosync/client";
-import { readNodes } from "@corosync/client/internal";
+import { readNodes, readQuarantines } from "@corosync/client/internal";
 import type { QuorumtoolCluster } from "./corosync-quorumtool.ts";
 import type { NodeNaming } from "./node-names.ts";
 
@@ -22,6 +22,7 @@ export async function quorumtoolCluster(
     votequorum: cluster.votequorum,
     cfg: cluster.cfg,
     membershipHistory: cluster.membershipHistory,
+    quarantines: () => readQuarantines(cluster.cmap),
     names: clusterNames(cluster, lookUp),
     provider: async () => {
       const provider = await cluster.cmap.find("quorum.provider");

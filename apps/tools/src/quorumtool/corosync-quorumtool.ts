@@ -1,4 +1,10 @@
-import { type Cluster, CsError, type QuorumChange, type VoteInformation } from "@corosync/client";
+import {
+  type Cluster,
+  CsError,
+  type QuarantineReport,
+  type QuorumChange,
+  type VoteInformation,
+} from "@corosync/client";
 import { presentQuorum } from "@corosync/client/internal";
 import { attempt } from "../daemon-call.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
@@ -24,6 +30,8 @@ export type QuorumtoolCluster = Pick<Cluster, "quorum" | "votequorum" | "members
   readonly names: NodeNaming;
   /** Returns the configured quorum provider, or null. */
   provider(): Promise<string | null>;
+  /** Returns the quarantines in which this node takes part. */
+  quarantines(): Promise<readonly QuarantineReport[]>;
 };
 
 /** The program's input and output, which tests replace. */
@@ -205,7 +213,11 @@ class Tool {
   }
 
   async #show(provider: string | null, present: QuorumChange): Promise<void> {
-    const report = await this.#report(provider, present);
+    const quarantines = await this.#attempt("Unable to get the quarantines", this.cluster.quarantines());
+    const report = {
+      ...(await this.#report(provider, present)),
+      ...(quarantines.length > 0 && { quarantines }),
+    };
     this.#print(statusText(report, this.options), statusJson(report, this.options));
   }
 

@@ -1,5 +1,6 @@
-import type { VoteInformation } from "@corosync/client";
+import type { QuarantineReport, VoteInformation } from "@corosync/client";
 import { deviceStateText, voteFlagNames } from "@corosync/client/internal";
+import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import type { QuorumtoolOptions } from "./options.ts";
 
 /** A member as the tool lists it. */
@@ -23,6 +24,8 @@ export interface QuorumReport {
   readonly own: VoteInformation | null;
   /** The members, in the order that the quorum service reports them. */
   readonly nodes: readonly ReportedNode[];
+  /** Absent if there are none. */
+  readonly quarantines?: readonly QuarantineReport[];
 }
 
 const WIDTH = 10;
@@ -31,7 +34,7 @@ const MONTHS = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "
 
 /** The whole status, as `-s` prints it. */
 export function statusText(report: QuorumReport, options: QuorumtoolOptions): string {
-  const { date, provider, quorate, ringId, ownNodeId, own, nodes } = report;
+  const { date, provider, quorate, ringId, ownNodeId, own, nodes, quarantines = [] } = report;
   const lines = [
     "Quorum information",
     "------------------",
@@ -41,6 +44,8 @@ export function statusText(report: QuorumReport, options: QuorumtoolOptions): st
     `Node ID:          ${nodeIdText(own === null ? 0 : ownNodeId, options)}`, // as C prints it
     `Ring ID:          ${own === null ? ringId.sequence.toString(16) : ringIdText(ringId)}`,
     `Quorate:          ${quorate ? "Yes" : "No"}`,
+    // pcs skips unknown fields here, but takes all lines at the end for members, and any on stderr for a failure.
+    ...quarantines.map((one) => `Quarantine:       ${describeQuarantine(one)}`),
   ];
   if (own === null) return `${lines.join("\n")}\n`;
   lines.push(
@@ -106,6 +111,7 @@ export function statusJson(report: QuorumReport, options: QuorumtoolOptions): st
               : { name: own.device.name, votes: own.device.votes, castsVote: own.device.castsVote },
           },
     members: memberValues(report, options),
+    quarantines: report.quarantines,
   });
 }
 

@@ -1,9 +1,10 @@
 import type { ServiceStatus } from "@corosync/cmap/internal";
 import { abortable, whenAborted } from "@corosync/service";
 import { deferred } from "@corosync/service/internal";
+import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import type { Cpg } from "../cpg.ts";
 import type { OptionalServices } from "./optional-services.ts";
-import { readDefinedServices, readNodes, type StatusServices } from "./read-status.ts";
+import { readDefinedServices, readNodes, readQuarantines, type StatusServices } from "./read-status.ts";
 
 /** The result of `health`. */
 export interface Health {
@@ -20,7 +21,7 @@ export interface Health {
   readonly ready: boolean;
   /** Why the program is not ready. It is empty exactly when `ready` is true. */
   readonly reasons: string[];
-  /** What needs attention although it does not affect `ready`, such as a store that is nearly full. Absent if nothing does. */
+  /** What needs attention although it does not affect `ready`, such as a nearly full store or a quarantined peer. Absent if nothing does. */
   readonly warnings?: string[];
   /** This node's services that were made with `defineService`. Empty if the node does not answer. */
   readonly services: ServiceStatus[];
@@ -110,7 +111,8 @@ export class HealthMonitor {
     }
     const node: ReadinessCheck = () =>
       quorate ? ringReason(this.#services, signal, timeoutMs) : noQuorumReason(this.#services, signal);
-    const checking = [node, ...this.#checks].map((check) => runCheck(check, signal));
+    const quarantine: ReadinessCheck = () => quarantineNotice(this.#services, quorate, signal);
+    const checking = [node, quarantine, ...this.#checks].map((check) => runCheck(check, signal));
     const { cmap, optional } = this.#services;
     const reading = optional.ask("cmap", readDefinedServices(cmap, signal), signal);
     const defined = await abortable(reading, signal).then(
@@ -224,6 +226,18 @@ async function noQuorumReason({ cmap }: Services, signal: AbortSignal): Promise<
     .map(({ nodeId, name }) => name || `node ${nodeId}`)
     .sort();
   return absent.length === 0 ? "there is no quorum" : `there is no quorum; waiting for ${absent.join(", ")}`;
+}
+
+/** A quarantine explains a lack of quorum, and is otherwise a warning. The other checks report a node that does not answer. */
+async function quarantineNotice(
+  { cmap }: Services,
+  quorate: boolean,
+  signal: AbortSignal,
+): Promise<Unready | null> {
+  const reports = await abortable(readQuarantines(cmap, signal), signal).catch(() => []);
+  if (reports.length === 0) return null;
+  const text = reports.map((report) => describeQuarantine(report)).join(" ");
+  return quorate ? { warning: text } : text;
 }
 
 function notReady(live: boolean, reason: string): Health {

@@ -2,6 +2,8 @@ import type { CfgClient } from "@corosync/cfg";
 import {
   type NodeStatus,
   nodesFromMap,
+  parseQuarantines,
+  QUARANTINES_KEY,
   SERVICE_STATUS_PREFIX,
   type ServiceStatus,
   STATUS_KEYS,
@@ -11,6 +13,7 @@ import {
 import type { Quorum } from "@corosync/quorum";
 import type { QuorumChange, QuorumEvent } from "@corosync/quorum/internal";
 import { CsError, type Subscription, type SubscriptionEvent } from "@corosync/service";
+import type { QuarantineReport } from "@corosync/virtual-synchrony";
 import type { Votequorum } from "@corosync/votequorum";
 import type { Cmap } from "../cmap.ts";
 
@@ -53,6 +56,15 @@ export async function readMaps(cmap: Cmap, prefixes: readonly string[], signal: 
 export async function readNodes(cmap: Cmap, signal?: AbortSignal): Promise<NodeStatus["nodes"]> {
   const keys = await listKeys(cmap, STATUS_KEYS.nodePrefixes, signal);
   return nodesFromMap(await readValues(cmap, keys, signal));
+}
+
+/** Reads the quarantines in which the node takes part, on either side. C has none. @throws CsError */
+export async function readQuarantines(
+  cmap: Cmap,
+  signal?: AbortSignal,
+): Promise<readonly QuarantineReport[]> {
+  const found = await unlessRefused(cmap.statistics.find(QUARANTINES_KEY, signal));
+  return parseQuarantines(found?.type === "str" ? found.value : undefined).quarantines ?? [];
 }
 
 /** Reads the `services` of a status. @throws CsError */

@@ -11,7 +11,7 @@ import {
 } from "../catalogue/key-catalogue.ts";
 import type { FilePosition } from "../config-error.ts";
 import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
-import { nodeKeys } from "../evaluation/node-keys.ts";
+import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
 import { readTotemTimers } from "../evaluation/totem/totem-timers.ts";
 import { type IneffectiveSetting, ineffectiveSettings } from "../warnings/ineffective-settings.ts";
 import { type UnusedKey, unusedKeys } from "../warnings/unused-keys.ts";
@@ -44,7 +44,7 @@ const UNCHECKED_CHOICES = new Set([
 /** Keys of a link for which 0 selects the default. */
 const LINK_KEY_WITHOUT_ZERO = /^totem\.interface\.knet_(link_priority|ping_\w+|pong_count)$/;
 
-/** Reports keys that are unknown, have no effect, or have a value that is not read as it seems. */
+/** Reports keys that are unknown, have no effect, or have a value that is not read as it seems, and missing heuristics. */
 export function lintKeys(map: ReadonlyConfigMap): readonly KeyLint[] {
   // Unknown keys are handled below, where they get a suggestion.
   const unused = unusedKeys(map).filter(({ kind }) => kind !== "unknown");
@@ -61,7 +61,18 @@ export function lintKeys(map: ReadonlyConfigMap): readonly KeyLint[] {
     const value = beforeComment(map.string(key) ?? "");
     if (value !== null) lints.push(commentInValue(key, value));
   }
-  return lints;
+  return [...lints, ...missingHeuristics(map)];
+}
+
+function missingHeuristics(map: ReadonlyConfigMap): readonly KeyLint[] {
+  const key = "quorum.device.model";
+  const hasHeuristics = (map.string("quorum.device.heuristics.mode") ?? "off") !== "off";
+  if (map.string(key) !== "net" || nodePositions(map).length !== 2 || hasHeuristics) return [];
+  const host = map.string("quorum.device.net.host") ?? "QNETD_HOST";
+  const text =
+    "without heuristics, the quorum device can vote for a node that loses packets, and the healthy node then loses quorum";
+  const reason = `Add a heuristics section to quorum.device, with "mode: on" and "exec_ping: /usr/bin/ping -q -c 18 -i 0.05 -w 1 ${host}". First check that this command succeeds on both nodes.`;
+  return [{ severity: "note", key, mark: "line", text, reason, suggestion: null }];
 }
 
 function commentInValue(key: string, value: string): KeyLint {

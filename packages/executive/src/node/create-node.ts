@@ -16,6 +16,7 @@ import { startYkd } from "@corosync/quorum/internal";
 import { createMonEngine, createWdEngine, type WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine } from "@corosync/service";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
+import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive } from "../executive.ts";
@@ -178,6 +179,7 @@ class RunningNode implements ClusterNode {
         onQuarantine: (event) => {
           this.#history.addQuarantine(event);
           showQuarantines(this.#statistics, this);
+          if (event.event === "began") platform.warn?.(describeQuarantine(event));
         },
       },
       this.crypto?.envelope ?? null,

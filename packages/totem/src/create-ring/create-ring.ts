@@ -1,5 +1,6 @@
 import { abortable } from "@corosync/codec/internal";
 import type { CryptoLibrary } from "@corosync/crypto";
+import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import { openTotem, type TotemDriver } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
@@ -101,6 +102,9 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     log: (level, text) => log("TOTEM", level, text),
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
     onStalled: () => handover.onStalled(),
+    onQuarantine: (event) => {
+      if (event.event === "began") process.emitWarning(describeQuarantine(event), "ClusterWarning");
+    },
   });
   listed = () => driver.members;
   const ring = new JoinedRing(driver, { settings, maxQueuedBytes: options.maxQueuedBytes, forExecutive });

@@ -1,0 +1,80 @@
+import { createRing, type OpenTransport, type Transport } from "@corosync/totem";
+import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { memoryRing } from "./memory-ring.ts";
+
+const IDS = [1, 2, 3];
+/** The quarantine outlasts the test, unless it is ended as the warning advises. */
+const settings = { tokenTimeoutMs: 1000, quarantineMs: 3_600_000 };
+const OF_THIRD = expect.stringMatching(/^node 3 is quarantined .* set that time to 0/);
+const OF_ITSELF = expect.stringMatching(/^this node is quarantined /);
+let warnings: string[];
+let third: Transport;
+
+beforeEach(() => {
+  warnings = [];
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(`${text}`));
+  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"], shouldAdvanceTime: true });
+  // This runs after the nodes have been closed.
+  onTestFinished(() => {
+    vi.useRealTimers();
+    spy.mockRestore();
+  });
+});
+
+function keepingThird(open: OpenTransport): OpenTransport {
+  return async (input) => {
+    const transport = await open(input);
+    if (input.nodeId === 3) third = transport;
+    return transport;
+  };
+}
+
+/** Lets up to a minute of fake time pass. */
+async function advanceUntil(isDone: () => boolean | Promise<boolean>): Promise<void> {
+  for (let ms = 0; !(await isDone()); ms += 10) {
+    expect(ms).toBeLessThan(60_000);
+    await vi.advanceTimersByTimeAsync(10);
+  }
+}
+
+/** Node 3 loses all but its multicasts, so it takes part in every attempt to form a ring, and none succeeds. */
+async function destabilizeThird(): Promise<void> {
+  const fault = vi.spyOn(third, "sendToken").mockReturnValue(true);
+  await advanceUntil(() => warnings.filter((text) => text.includes("is quarantined")).length === IDS.length);
+  fault.mockRestore();
+}
+
+it("createRing warns of a quarantine on both sides, and reconfigure ends it", async () => {
+  const { members, transport } = memoryRing(3).options;
+  const rings = await Promise.all(
+    IDS.map((nodeId) => createRing({ nodeId, members, transport: keepingThird(transport), settings })),
+  );
+  for (const ring of rings) onTestFinished(() => ring.close());
+  const isWhole = () => rings.every((ring) => ring.members.length === 3);
+  await advanceUntil(isWhole);
+  await destabilizeThird();
+  await advanceUntil(() => rings.every((ring) => ring.members.length < 3));
+  expect(warnings).toEqual(expect.arrayContaining([OF_THIRD, OF_ITSELF]));
+
+  for (const ring of rings) ring.reconfigure({ ...settings, quarantineMs: 0 });
+  for (const ring of rings) ring.reconfigure(settings);
+  await advanceUntil(isWhole);
+});
+
+it("health names a quarantine on both sides, and cmap.set ends it", async () => {
+  const ring = memoryRing(3);
+  const transport = keepingThird(ring.options.transport);
+  const nodes = await Promise.all(IDS.map((id) => ring.open(id, { transport, settings })));
+  const healthOf = (id: number) => nodes[id - 1]!.health({ timeoutMs: 20_000 });
+  const isThirdQuorate = () => nodes[2]!.quorum.isQuorate();
+  for (const { quorum } of nodes) await advanceUntil(() => quorum.isQuorate());
+  await destabilizeThird();
+  await advanceUntil(async () => !(await isThirdQuorate()));
+  expect(await healthOf(1)).toMatchObject({ ready: true, warnings: [OF_THIRD] });
+  expect((await healthOf(3)).reasons).toContainEqual(OF_ITSELF);
+
+  for (const value of [0, settings.quarantineMs])
+    for (const { cmap } of nodes) await cmap.set("totem.quarantine_time", "u32", value);
+  await advanceUntil(isThirdQuorate);
+  expect(await healthOf(1)).not.toHaveProperty("warnings");
+});
