@@ -1,4 +1,5 @@
 import { expect, it } from "vitest";
+import { FAULT_MS, runScenario } from "../src/faults/scenario.ts";
 import { PROFILES, runSimulation } from "../src/index.ts";
 
 /** These runs use whole clusters, which must form one ring again once all nodes hear each other. */
@@ -17,3 +18,18 @@ it.each(["one-way", "partial-partition"] as const)(
     }
   },
 );
+
+it("the larger rack stays together when one leg of the trunk between two racks fails", async () => {
+  const lostFlows = Object.entries({ 1: 3, 2: 5, 3: 2, 4: 1, 5: 2 });
+  const { rings } = await runScenario({
+    nodeCount: 5,
+    profile: { links: 1 },
+    faults: lostFlows.map(([from, to]) => {
+      return { kind: "cut", from: [Number(from)], to: [to], atMs: FAULT_MS, forMs: 25_000 };
+    }),
+    seconds: 25,
+    sendIntervalMs: 1000,
+  });
+  const ofLargerRack = rings.filter(({ nodeId }) => nodeId >= 3).map(({ members }) => members);
+  expect(new Set(ofLargerRack)).toEqual(new Set(["3 4 5"]));
+});

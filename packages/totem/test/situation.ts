@@ -28,6 +28,7 @@ export function situation(facts: Facts = {}): Situation {
     wouldBeQuorate: (ids) => 2 * ids.length > peers.length + 1,
     isSuspect: () => false,
     instabilityOf: () => 0,
+    isBadPath: () => false,
     isAnswering: () => false,
     failoverMs: FAILOVER_MS,
     quarantineMs: QUARANTINE_MS,

@@ -55,6 +55,7 @@ export function situation(core: RingCore): Situation {
       blame.isSuspect(nodeId) || blame.probesOf(nodeId).isFailing || detector.isSilent(nodeId, nowMs),
     instabilityOf: (nodeId) =>
       detector.isSilent(nodeId, nowMs) ? PROBES_KEPT : core.quarantine.instabilityOf(nodeId, peers),
+    isBadPath: (one, other) => core.quarantine.isBadPath(one, other),
     // The failure detector has no answers from a C member, which also sends no joins while it waits in COMMIT.
     isAnswering: (nodeId) =>
       core.members.includes(nodeId) && core.stall.measuredBy.get(nodeId) !== "pings"

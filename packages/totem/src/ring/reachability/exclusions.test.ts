@@ -9,6 +9,7 @@ import {
   situation,
 } from "../../../test/situation.ts";
 import type { Join } from "../../wire/join.ts";
+import { without } from "../node-set.ts";
 import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
 import { Attempt, Peer } from "./peer.ts";
 
@@ -168,6 +169,58 @@ describe("of the two ends of a broken path, a node excludes (spec totem 6.7)", (
 
   it("neither for a report that is no verdict", () => {
     expect(excluded({ 2: { ...failing([3]), report: byNodeId({ 3: "refused" }) } })).toEqual([]);
+  });
+});
+
+describe("nodes that are a majority and all reach each other (spec totem 6.7)", () => {
+  type Path = readonly [number, number];
+  const subsetsOf = <T>(all: readonly T[]) =>
+    Array.from({ length: 2 ** all.length }, (_, bits) => all.filter((_, i) => bits & (1 << i)));
+  const PATTERNS = subsetsOf(ALL.flatMap((one) => ALL.slice(one).map((other): Path => [one, other])));
+  const MAJORITIES = subsetsOf(ALL).filter(({ length }) => length >= 3);
+  const areConnected = (ids: readonly number[], cuts: readonly Path[]) =>
+    !cuts.some((cut) => cut.every((id) => ids.includes(id)));
+
+  /** Whom a node keeps when these cuts have been reported. Each reporter has acted on its first one. */
+  function keptBy(nodeId: number, cuts: readonly Path[], facts: Facts): readonly number[] {
+    const peers: Peers = {};
+    for (const id of ALL) {
+      const unheard = cuts.filter(([one]) => one === id).map(([, other]) => other);
+      peers[id] = { heardMs: START_MS, ...reporting(...unheard), ...failing(unheard.slice(0, 1)) };
+    }
+    return without(ALL, chooseExclusions({ ...evidence(peers, facts), nodeId }));
+  }
+
+  it.each<[string, Facts]>([
+    ["equally stable", {}],
+    ["of slightly different stability", { instabilityOf: (id) => 10 - id }],
+  ])("stay together in every pattern of cuts among five nodes that are %s", (_, facts) => {
+    const failures = PATTERNS.filter((cuts) => {
+      const choices = ALL.map((id) => keptBy(id, cuts, facts).join());
+      const possible = MAJORITIES.filter((ids) => areConnected(ids, cuts));
+      return (
+        possible.length > 0 && !possible.some((ids) => ids.every((id) => choices[id - 1] === ids.join()))
+      );
+    });
+    expect(failures).toEqual([]);
+  });
+
+  it("exclude one end of every cut, and no node that reaches all who remain", () => {
+    const failures = PATTERNS.filter((cuts) => {
+      const kept = keptBy(1, cuts, {});
+      return !areConnected(kept, cuts) || without(ALL, kept).some((id) => areConnected([...kept, id], cuts));
+    });
+    expect(failures).toEqual([]);
+  });
+
+  it("stay together when only the probes show the other cuts so far", () => {
+    const isBadPath = (...path: Path) => ["1,4", "2,5"].includes(path.join());
+    expect(excluded({ 3: cutFrom(4, 5) })).toEqual([3]);
+    expect(excluded({ 3: cutFrom(4, 5) }, { isBadPath })).toEqual([5, 4]);
+  });
+
+  it("exclude nobody for the probes alone", () => {
+    expect(excluded({ 2: cutFrom(3) }, { isBadPath: (_, other) => other === 5 })).toEqual([3]);
   });
 });
 

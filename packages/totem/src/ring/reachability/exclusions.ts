@@ -98,48 +98,92 @@ function inConflict(candidates: readonly number[], evidence: Evidence): readonly
 }
 
 /**
- * Excludes candidates until no conflict is left: first those that have stopped sending joins, then those outside a ring
- * of the majority, then the less stable, then those with the most conflicts, then those from the smaller ring, then those
- * with the higher id. All nodes that hear the same joins make the same choice, except that none excludes itself.
+ * Chooses whom to exclude so that no conflict is left, and spares a majority whose nodes all reach each other. Reports
+ * arrive one by one, and an exclusion cannot be taken back, so that majority also avoids the paths that only the probes
+ * show to be bad so far. All nodes that have the same evidence make the same choice, except that none excludes itself.
  */
 function resolve(
   conflicts: readonly Conflict[],
   candidates: readonly number[],
   evidence: Evidence,
 ): readonly number[] {
-  const { nodeId, observe, members, ringSequence } = evidence;
-  // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
-  const ringOf = (id: number) => Math.max(observe(id).ringSequence, members.includes(id) ? ringSequence : 0);
-  const ranks = new Map(
-    candidates.map((id) => [
-      id,
-      { id, opponents: new Set<number>(), ring: ringOf(id), isResponsive: isResponsive(id, evidence) },
-    ]),
+  const { nodeId, isBadPath } = evidence;
+  const expected = candidates.flatMap((one) =>
+    candidates.filter((other) => one < other && isBadPath(one, other)).map((other): Conflict => [one, other]),
   );
-  for (const [one, other] of conflicts) {
-    ranks.get(one)?.opponents.add(other);
-    ranks.get(other)?.opponents.add(one);
+  const responsive = candidates.filter((id) => id === nodeId || isResponsive(id, evidence));
+  const majority = connectedMajority([...conflicts, ...expected], responsive, evidence);
+  return excludeByRank(conflicts, candidates, majority.includes(nodeId) ? majority : [nodeId], evidence);
+}
+
+/**
+ * Finds a majority without a conflict, or returns no nodes. If the ranking alone leaves none, each node that it excludes
+ * is spared in turn. Among five nodes that misses no majority; an exact search among many would take exponential time.
+ */
+function connectedMajority(
+  conflicts: readonly Conflict[],
+  candidates: readonly number[],
+  evidence: Evidence,
+): readonly number[] {
+  const losers = excludeByRank(conflicts, candidates, [], evidence);
+  for (const spared of [[], ...losers.toReversed().map((id) => [id])]) {
+    const kept = without(candidates, excludeByRank(conflicts, candidates, spared, evidence));
+    if (isMajority(kept.length, evidence)) return kept;
   }
-  const excluded: number[] = [];
+  return [];
+}
+
+/**
+ * Excludes candidates until no conflict is left: first those that have stopped sending joins, then those outside a ring
+ * of the majority, then the less stable, then those with the most conflicts, then those from the smaller ring, then those
+ * with the higher id. One that sends joins is taken back if all its opponents were excluded after it.
+ * @param spared candidates that stay, and have no conflict with each other
+ */
+function excludeByRank(
+  conflicts: readonly Conflict[],
+  candidates: readonly number[],
+  spared: readonly number[],
+  evidence: Evidence,
+): readonly number[] {
+  const { nodeId, observe, members, ringSequence } = evidence;
+  const rankOf = (id: number) => ({
+    id,
+    opponents: new Set<number>(),
+    // A member counts as in this node's ring, unless it has restarted and was heard in a later one.
+    ring: Math.max(observe(id).ringSequence, members.includes(id) ? ringSequence : 0),
+    isResponsive: id === nodeId || isResponsive(id, evidence),
+    isInMajority: isInMajority(id, evidence),
+    instability: evidence.instabilityOf(id),
+  });
+  const kept = new Map(candidates.map((id) => [id, rankOf(id)]));
+  for (const [one, other] of conflicts) {
+    if (!kept.has(one) || !kept.has(other)) continue;
+    kept.get(one)!.opponents.add(other);
+    kept.get(other)!.opponents.add(one);
+  }
+  const losers = [];
   for (;;) {
     const ringSizes = new Map<number, number>();
-    for (const { ring } of ranks.values()) ringSizes.set(ring, (ringSizes.get(ring) ?? 0) + 1);
-    const [first] = [...ranks.values()]
-      .filter(({ id, opponents }) => id !== nodeId && opponents.size > 0)
+    for (const { ring } of kept.values()) ringSizes.set(ring, (ringSizes.get(ring) ?? 0) + 1);
+    const [first] = [...kept.values()]
+      .filter(({ id, opponents }) => opponents.size > 0 && !spared.includes(id))
       .sort(
         (a, b) =>
           Number(a.isResponsive) - Number(b.isResponsive) ||
-          Number(isInMajority(a.id, evidence)) - Number(isInMajority(b.id, evidence)) ||
-          evidence.instabilityOf(b.id) - evidence.instabilityOf(a.id) ||
+          Number(a.isInMajority) - Number(b.isInMajority) ||
+          b.instability - a.instability ||
           b.opponents.size - a.opponents.size ||
           ringSizes.get(a.ring)! - ringSizes.get(b.ring)! ||
           b.id - a.id,
       );
-    if (first === undefined) return excluded;
-    excluded.push(first.id);
-    ranks.delete(first.id);
-    for (const { opponents } of ranks.values()) opponents.delete(first.id);
+    if (first === undefined) break;
+    losers.push(first);
+    kept.delete(first.id);
+    for (const { opponents } of kept.values()) opponents.delete(first.id);
   }
+  for (const loser of losers.toReversed())
+    if (loser.isResponsive && ![...loser.opponents].some((id) => kept.has(id))) kept.set(loser.id, loser);
+  return losers.map(({ id }) => id).filter((id) => !kept.has(id));
 }
 
 /**

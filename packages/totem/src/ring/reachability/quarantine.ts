@@ -90,6 +90,13 @@ export class Quarantine {
     return this.#instability.get(nodeId) ?? 0;
   }
 
+  /** Whether either of two nodes says that the other misses many of its probes. */
+  isBadPath(one: number, other: number): boolean {
+    const missesOf = (author: number, id: number) =>
+      (author === this.#nodeId ? this.#opinions.get(id) : this.#opinionOf(author, id))?.misses ?? 0;
+    return Math.max(missesOf(one, other), missesOf(other, one)) >= BAD_PATH_MISSES;
+  }
+
   /** Whether a node has recently said that it ignores this one, so that it would not answer a join. */
   isIgnoredBy(nodeId: number, now: Situation): boolean {
     const received = this.#received.get(nodeId);

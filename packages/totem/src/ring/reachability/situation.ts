@@ -33,6 +33,8 @@ export interface Situation {
   isSuspect(nodeId: number): boolean;
   /** The rating of `rateInstability`, which is 0 for a stable node, and the highest for one that has just fallen silent. */
   instabilityOf(nodeId: number): number;
+  /** Whether either of two nodes says that the other misses many of its probes. */
+  isBadPath(one: number, other: number): boolean;
   /** Whether a candidate has left no probe unanswered lately. */
   isAnswering(nodeId: number): boolean;
   /** The stall that one dead node causes: the token timeout plus the consensus timeout, unless those are short. */
