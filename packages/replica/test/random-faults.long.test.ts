@@ -4,6 +4,7 @@ import { type Node, SimulatedGroup } from "./simulated-group.ts";
 
 /** `REPLICA_SEEDS=1000` searches further. */
 const SEEDS = Number(process.env["REPLICA_SEEDS"] ?? 20);
+const FIRST_SEED = Number(process.env["TEST_SEED"]);
 
 /** Splits or merges the ring. Some engines die before they can report that they left out messages. */
 function changeRing(group: SimulatedGroup): void {
@@ -83,7 +84,7 @@ it.each(["memory", "disk"] as const)(
   async (mode) => {
     let acknowledged = 0;
     let reads = 0;
-    for (let seed = 1; seed <= SEEDS; seed++) {
+    for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
       const label = `seed ${seed}`;
       const group = await runWithFaults(seed, mode).catch((cause) =>
         Promise.reject(new Error(label, { cause })),
@@ -117,7 +118,7 @@ it.each(["memory", "disk"] as const)(
 it("does not elect a log with a gap, even though its member cannot know of the gap", {
   timeout: 3000 * SEEDS,
 }, async () => {
-  for (let seed = 1; seed <= SEEDS; seed++) {
+  for (let seed = FIRST_SEED; seed < FIRST_SEED + SEEDS; seed++) {
     const group = new SimulatedGroup(2 + (seed % 4), seed);
     const isReady = () => group.programs.every(({ replica }) => replica.isReady);
     for (const node of group.nodes) group.start(node);

@@ -3,12 +3,13 @@ import { FAULT_MS, randomCuts, runScenario } from "../src/index.ts";
 
 /** The nightly suite `merge` raises it. */
 const SEED_COUNT = Number(process.env["MERGE_SEEDS"] ?? 0);
+const FIRST_SEED = Number(process.env["TEST_SEED"]);
 /** The seeds in which an earlier version never merged, or took more than one token and consensus timeout. */
 const KNOWN_SEEDS = [21, 27, 43, 45, 47, 58, 70, 106];
 
 // `runScenario` fails unless the nodes merge (L5).
 describe("after random cuts, all nodes merge while their programs send (spec totem 6.7)", () => {
-  const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEED_COUNT }, (_, i) => i + 1)]);
+  const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEED_COUNT }, (_, i) => FIRST_SEED + i)]);
   it.each([...seeds])("seed %i", async (seed) => {
     expect((await runScenario(randomCuts(seed))).tokens).toBeGreaterThan(0);
   });

@@ -2,7 +2,7 @@ import { describe, expect, it } from "vitest";
 import { Volume } from "../src/peers/pod.ts";
 import { podNames, StatefulSet } from "../src/peers/stateful-set.ts";
 
-const SEED = 1;
+const SEED = Number(process.env["TEST_SEED"]);
 const RUNS = Number(process.env["PEERS_SEEDS"] ?? 2);
 const CACHE_MS = 30_000;
 

@@ -197,12 +197,12 @@ function runSeed(seed: number): void {
   try {
     runFaults(seed);
   } catch (error) {
-    throw new Error(`seed ${seed} failed; replay it with TOTEM_SEED=${seed} TOTEM_SEEDS=1`, { cause: error });
+    throw new Error(`seed ${seed} failed; replay it with TEST_SEED=${seed} TOTEM_SEEDS=1`, { cause: error });
   }
 }
 
 describe("rings under random faults", () => {
-  const first = Number(process.env["TOTEM_SEED"] ?? 1);
+  const first = Number(process.env["TEST_SEED"]);
   const count = Number(process.env["TOTEM_SEEDS"] ?? 60);
   const range = `seeds ${first} to ${first + count - 1}`;
 

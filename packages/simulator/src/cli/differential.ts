@@ -5,22 +5,17 @@ import {
   describeComparison,
   ReferenceViolation,
 } from "../differential/compare.ts";
-import { KNOWN_CASES, TRADE_OFFS } from "../differential/known-cases.ts";
+import { KNOWN_CASES } from "../differential/known-cases.ts";
 import { randomCase } from "../differential/random-case.ts";
+import { isMuchWorse, judgeSweep } from "../differential/sweep-verdict.ts";
 import { runScenario, type Scenario } from "../faults/scenario.ts";
 import { integer, newParser } from "./command-line.ts";
-
-function isAccepted(title: string, { worse, ours, c }: Comparison): boolean {
-  return worse.every((name) => {
-    const ratio = TRADE_OFFS[title]?.[name];
-    return ratio !== undefined && ours[name] <= ratio * c[name];
-  });
-}
 
 async function main(): Promise<void> {
   const {
     seed: first,
     seeds: count,
+    slow,
     known,
     timings,
     trace,
@@ -29,8 +24,9 @@ async function main(): Promise<void> {
     .description(
       'Compares a ring of our nodes with one that has the timing of C. Figures are shown as "ours : C".',
     )
-    .option("--seed <S>", "the first random case", integer("seed", 1, 1e6), 1)
+    .option("--seed <S>", "the first random case", integer("seed", 0, 2 ** 32 - 1), 1)
     .option("--seeds <COUNT>", "the number of random cases", integer("seeds", 1, 1e6), 1)
+    .option("--slow", "draw slow processors, and some rings of 16", false)
     .option("--known <TEXT>", "instead, the known cases whose title contains TEXT")
     .option("--timings <COUNT>", "the least number of timings of each case", integer("timings", 1, 1e6), 1)
     .addOption(new Option("--trace <RING>", "print the case and one timing's events").choices(["ours", "c"]))
@@ -39,10 +35,14 @@ async function main(): Promise<void> {
     .opts();
   const cases: [string, Scenario][] =
     known === undefined
-      ? Array.from({ length: count }, (_, i) => [`seed ${first + i}`, randomCase(first + i)])
+      ? Array.from({ length: count }, (_, i) => [
+          `seed ${first + i}`,
+          randomCase(first + i, { isSlow: slow }),
+        ])
       : Object.entries(KNOWN_CASES).filter(([title]) => title.includes(known));
   if (cases.length === 0) throw new Error(`No known case has "${known}" in its title`);
   let failed = 0;
+  const comparisons: Comparison[] = [];
   for (const [title, scenario] of cases) {
     if (trace !== undefined) {
       console.log(`${title}: ${JSON.stringify(scenario)}`);
@@ -60,13 +60,22 @@ async function main(): Promise<void> {
       );
       continue;
     }
-    if (comparison instanceof Error || !isAccepted(title, comparison)) failed++;
-    const result =
-      comparison instanceof Error ? `FAILED ${comparison.message}` : describeComparison(comparison);
-    console.log(`${title}: ${result}`);
+    const isViolation = comparison instanceof Error;
+    console.log(`${title}: ${isViolation ? `FAILED ${comparison.message}` : describeComparison(comparison)}`);
+    if (!isViolation) comparisons.push(comparison);
+    if (isViolation || (known !== undefined && comparison.worse.length > 0)) failed++;
+    if (known === undefined && (isViolation || isMuchWorse(comparison)))
+      console.log(
+        `  To repeat: npm test -- differential${slow ? "-slow" : ""} --seed ${scenario.seed} --seeds 1`,
+      );
   }
-  if (trace === undefined) console.log(`${cases.length - failed} of ${cases.length} cases passed`);
-  if (failed > 0) process.exitCode = 1;
+  if (trace !== undefined) return;
+  const checks = [
+    ...(known === undefined ? judgeSweep(comparisons) : []),
+    { text: `${failed} of ${cases.length} cases failed`, passed: failed === 0 },
+  ];
+  for (const { text, passed } of checks) console.log(`${passed ? "ok" : "FAILED"}: ${text}`);
+  if (checks.some(({ passed }) => !passed)) process.exitCode = 1;
 }
 
 // The reader of the trace may have seen enough and closed the pipe.

@@ -1,7 +1,6 @@
 import type { Fault } from "../faults/fault.ts";
 import { FAULT_MS, type Scenario } from "../faults/scenario.ts";
 import type { Line } from "../network/sites.ts";
-import type { Figures } from "./compare.ts";
 
 /** One round of `sitesMeet`, and the part of it for which the sites are apart. */
 const ROUND_MS = 26_000;
@@ -50,15 +49,6 @@ function longLine(nodes: number[][], line: Omit<Line, "between">, bytesPerSecond
 
 /** The random cases in which an earlier version did worse than C. */
 export const KNOWN_SEEDS = [5, 37, 58, 114, 151, 189, 201, 305, 578, 766, 904];
-
-/**
- * The random cases of the nightly suite in which one figure is worse by design, and the ratio to C that is accepted.
- * docs/compatibility-appendix.md gives the reasons.
- */
-export const TRADE_OFFS: Readonly<Record<string, Partial<Figures>>> = {
-  "seed 63": { rings: 1.5 },
-  "seed 79": { medianDelayMs: 1.5 },
-};
 
 /** The cases in which an earlier version did worse than C, or an excluded node is quorate for long, by their titles. */
 export const KNOWN_CASES = {

@@ -9,16 +9,16 @@ const FAULTS_WITHIN_MS = 6000;
 const AFTERMATH_MS = 12_000;
 /** The most that the programs send together, in bytes a second. */
 const LOAD_MAX = 500_000;
-/** From this seed on, processors have a limited speed, and a quarter of the rings have 16 nodes. */
-const FIRST_SLOW_SEED = 1001;
 /** The part of a slow processor's time that the programs' datagrams may take. */
 const PROCESSOR_PART = 0.3;
 const DATAGRAM_BYTES = 1400;
 
-/** Draws a network, a load and faults. The nodes have Corosync's default settings. */
-export function randomCase(seed: number): Scenario {
+/**
+ * Draws a network, a load and faults. The nodes have Corosync's default settings. With `isSlow`, processors have a
+ * limited speed, and a quarter of the rings have 16 nodes.
+ */
+export function randomCase(seed: number, { isSlow = false } = {}): Scenario {
   const random = new SeededRandom(Math.imul(seed, 0x9e3779b1));
-  const isSlow = seed >= FIRST_SLOW_SEED;
   const packetMs = isSlow ? random.pick([0.1, 0.3, 1, 3]) : 0;
   const nodeCount = isSlow && random.chance(0.25) ? 16 : random.pick([2, 3, 3, 3, 4, 4, 5, 6]);
   const ids = Array.from({ length: nodeCount }, (_, i) => i + 1);

@@ -1,6 +1,6 @@
 import { expect, it } from "vitest";
 import type { Figures } from "./case-run.ts";
-import { compareWithC } from "./compare.ts";
+import { compareWithC, sweepFailures } from "./compare.ts";
 
 const C = { pauseMs: 1000, mergeMs: 3000 };
 const AT_LIMIT = { pauseMs: 4000, mergeMs: 8000 };
@@ -33,4 +33,21 @@ it.each<[string, Partial<Figures>, string[]]>([
     ...(name === "ours" && figures),
   }));
   expect(worse).toEqual(expected);
+});
+
+it.each<[string, number, Figures, string[]]>([
+  ["passes with one worse case", 1, LONG_PAUSE, []],
+  ["fails with two", 2, LATE_MERGE, ["ours: worse in 2 of 20 cases"]],
+  ["fails if pauses add up", 2, AT_LIMIT, ["ours: pauses of 26000 ms in all, but C has 20000 ms"]],
+  [
+    "fails if one ring never merges",
+    1,
+    { ...C, mergeMs: Infinity },
+    ["ours: a healthy node is excluded, or never returns"],
+  ],
+])("a sweep of 20 cases %s", async (_, count, figures, expected) => {
+  const cases = Array.from({ length: 20 }, (_, i) =>
+    compareWithC(async ({ name }) => (name === "ours" && i < count ? figures : C)),
+  );
+  expect(sweepFailures(await Promise.all(cases))).toEqual(expected);
 });

@@ -13,6 +13,10 @@ const ALLOWANCE_MS = 2000;
 /** An unstable node may take this long to return, however quick C is, because it has to be stable for a while. */
 const RETURN_MS = 40_000;
 
+/** In a sweep, the share of the cases that may be worse, and by how much the sum of the pauses may exceed C's. */
+const WORSE_SHARE = 0.05;
+const SUM_FACTOR = 1.1;
+
 /** The figures of each round, by the contender's name, and the names of those that are worse than C. */
 export interface Comparison {
   readonly rounds: readonly ReadonlyMap<string, Figures>[];
@@ -50,6 +54,30 @@ export async function compareWithC(
     rounds.push(new Map(await Promise.all(runs)));
   }
   return { rounds, worse: OURS.filter((one) => lost(one) >= DECIDING_ROUNDS).map(({ name }) => name) };
+}
+
+/**
+ * Judges the times of a sweep as a whole, because single ones vary. One case suffices in which ours repeatedly lose a
+ * host that C keeps. Only first rounds are summed, since the others run only after a loss.
+ * @returns the reasons why the sweep fails
+ */
+export function sweepFailures(cases: readonly Comparison[]): string[] {
+  const pausesMs = (name: string) =>
+    Math.round(cases.reduce((sum, { rounds }) => sum + rounds[0]!.get(name)!.pauseMs, 0));
+  const losesHost = (one?: Figures) => one?.mergeMs === Infinity || one?.unstable?.excludesHealthy;
+  const failures: string[] = [];
+  for (const { name } of OURS) {
+    const worse = cases.filter((one) => one.worse.includes(name));
+    if (worse.length > WORSE_SHARE * cases.length)
+      failures.push(`${name}: worse in ${worse.length} of ${cases.length} cases`);
+    if (pausesMs(name) > SUM_FACTOR * pausesMs(C.name) + ALLOWANCE_MS)
+      failures.push(`${name}: pauses of ${pausesMs(name)} ms in all, but C has ${pausesMs(C.name)} ms`);
+    const losses = ({ rounds }: Comparison) =>
+      rounds.filter((round) => losesHost(round.get(name)) && !losesHost(round.get(C.name))).length;
+    if (worse.some((one) => losses(one) >= DECIDING_ROUNDS))
+      failures.push(`${name}: a healthy node is excluded, or never returns`);
+  }
+  return failures;
 }
 
 /** Returns the verdict, and a line for each round. */

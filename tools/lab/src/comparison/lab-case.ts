@@ -63,7 +63,7 @@ export const SHORT_QUEUE_CASE: LabCase = {
 };
 
 /**
- * Adapts the simulator's random case of this seed, from 1 to 1000, to a lab. It adds what the simulator seldom or never
+ * Adapts the simulator's random case of this seed to a lab. It adds what the simulator seldom or never
  * draws: idle rings, long messages through short queues, and lost carriers.
  */
 export function labCase(seed: number): LabCase {
