@@ -13,8 +13,8 @@ const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
 /** Mocks and the watch mode need the sources. */
 const FROM_SOURCES = { ssr: { resolve: { conditions: ["@corosync/source"] } } };
 
-/** What `npm test` leaves out; set by tools/test-run. */
-const leftOut = process.env["TESTS_LEFT_OUT"] ?? "";
+/** The patterns that `npm test` leaves out, separated by spaces; set by tools/test-run. */
+const leftOut = process.env["TESTS_LEFT_OUT"]?.split(" ") ?? [];
 
 function project(name: string, include: string, exclude: string[] = []): TestProjectInlineConfiguration {
   const simulates = name === "simulations" || name === "simulator";
@@ -22,7 +22,7 @@ function project(name: string, include: string, exclude: string[] = []): TestPro
     test: {
       name,
       include: [include],
-      exclude: ["**/*.interop.test.ts", "**/{dist,node_modules,template}/**", leftOut, ...exclude],
+      exclude: ["**/*.interop.test.ts", "**/{dist,node_modules,template}/**", ...leftOut, ...exclude],
       // Loading all modules anew for each file took more than half of the time. A test leaves no state in one.
       isolate: include === MOCKING,
       setupFiles: ["tools/test-run/setup.ts", "tools/test-run/failure-report.ts"],

@@ -10,9 +10,26 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
+    outputs:
+      suites: ${{ steps.matrix.outputs.ci }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: matrix
+        run: node tools/test-run/matrix.mjs >> "$GITHUB_OUTPUT"
+
+  test:
+    name: ${{ matrix.suite }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.plan.outputs.suites) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 40
     container:
       # The tests compare with Corosync 3.1.7, which Debian 12 has, and make hosts in network namespaces.
       # Node is the release that the .deb and the .rpm carry.
@@ -23,11 +40,13 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/prepare-container
-      - run: .ci/run
+      - run: .ci/run "$SUITE"
+        env:
+          SUITE: ${{ matrix.suite }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs
+          name: test-logs-${{ matrix.suite }}
           path: test-logs
 
   workflows:

@@ -9,9 +9,27 @@ permissions:
   contents: read
 
 jobs:
-  test:
+  plan:
     runs-on: ubuntu-24.04
-    timeout-minutes: 300
+    outputs:
+      suites: ${{ steps.matrix.outputs.nightly }}
+      seed: ${{ steps.matrix.outputs.seed }}
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - id: matrix
+        run: node tools/test-run/matrix.mjs >> "$GITHUB_OUTPUT"
+
+  test:
+    name: ${{ matrix.suite }}
+    needs: plan
+    strategy:
+      fail-fast: false
+      matrix:
+        suite: ${{ fromJSON(needs.plan.outputs.suites) }}
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
     container:
       # The oldest supported line of Node, since CI has the one that the packages carry.
       image: node:20-bookworm
@@ -22,9 +40,12 @@ jobs:
           persist-credentials: false
           fetch-depth: 0 # the suite "upgrade" builds an earlier commit
       - run: .ci/prepare-container
-      - run: .ci/run nightly
+      - run: .ci/run "$SUITE"
+        env:
+          SUITE: ${{ matrix.suite }}
+          TEST_SEED: ${{ needs.plan.outputs.seed }}
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
-          name: test-logs
+          name: test-logs-${{ matrix.suite }}
           path: test-logs

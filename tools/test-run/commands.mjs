@@ -1,9 +1,29 @@
 // @ts-check
 import { spawn } from "node:child_process";
+import { randomInt } from "node:crypto";
 import { delimiter, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
+
+/** @type {{ title: string, seconds: number }[]} the commands that have ended */
+export const durations = [];
+
+/** Draws the first seed of a nightly run. */
+export function newSeed() {
+  return `${randomInt(1, 2 ** 31)}`;
+}
+
+/**
+ * The command line that repeats a run, quoted for a shell.
+ *
+ * @param {string} seed
+ * @param {string[]} args of `npm test`
+ */
+export function repeatCommand(seed, args) {
+  const words = args.map((arg) => (/^[\w./=-]+$/.test(arg) ? arg : `'${arg.replaceAll("'", "'\\''")}'`));
+  return `TEST_SEED=${seed} npm test -- ${words.join(" ")}`;
+}
 
 /**
  * The command that starts vitest on another version of Node, which npm fetches.
@@ -51,7 +71,9 @@ export function run(title, command, { env, background = false, quiet = false, id
   return new Promise((resolve) =>
     child.on("close", (code) => {
       if (quiet && code === 0) output = "";
-      console.log(`${output}--- ${title}: ${Math.round((performance.now() - startMs) / 1000)} s`);
+      const seconds = Math.round((performance.now() - startMs) / 1000);
+      durations.push({ title, seconds });
+      console.log(`${output}--- ${title}: ${seconds} s`);
       resolve(code ?? 1);
     }),
   );

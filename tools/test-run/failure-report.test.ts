@@ -8,7 +8,7 @@ const FAILING_TESTS = `
   import { LabProcess, waitFor } from "@corosync/lab-process";
   import { expect, it } from "vitest";
   it("passes", () => new LabProcess(["echo", "unrelated"]).exited);
-  it("fails", async () => {
+  it("fails (C's way)", async () => {
     await new LabProcess(["seq", "100"]).exited;
     expect("found").toBe("wanted");
   });
@@ -34,7 +34,7 @@ beforeAll(() => {
   writeFileSync(join(folder, "failing.test.mjs"), FAILING_TESTS);
   writeFileSync(join(folder, "hook.test.mjs"), FAILING_HOOK);
   symlinkSync(join(import.meta.dirname, "../../node_modules"), join(folder, "node_modules"));
-  const env = { ...process.env, TEST_LOGS: logsFolder, TEST_SEED: "7", NO_COLOR: "1" };
+  const env = { ...process.env, TEST_LOGS: logsFolder, TEST_SEED: "7", TEST_SUITE: "merge", NO_COLOR: "1" };
   output = spawnSync("node_modules/.bin/vitest", ["run"], { cwd: folder, env, encoding: "utf8" }).stderr;
 });
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -58,4 +58,8 @@ it("a test that fails leaves its error, its seed and the whole output of its own
 
 it("a beforeAll that fails leaves the output of its processes", () => {
   expect(readFileSync(join(savedFor("hook.test.mjs"), "1-echo.log"), "utf8")).toBe("no room\n");
+});
+
+it("a test that fails prints the command that repeats it", () => {
+  expect(output).toContain(String.raw`TEST_SEED=7 npm test -- merge -t 'fails \(C'\''s way\)$'`);
 });

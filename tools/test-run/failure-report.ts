@@ -3,6 +3,7 @@ import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { testRun } from "@corosync/lab-process";
 import { afterAll, beforeEach, type RunnerTask } from "vitest";
+import { repeatCommand } from "./commands.mjs";
 
 const LOGS_FOLDER = process.env["TEST_LOGS"] ?? join(import.meta.dirname, "../../test-logs");
 const PRINTED_LOGS = 30;
@@ -22,7 +23,10 @@ beforeEach(({ task, signal, onTestFinished }) => {
     unfinished = explainWaits();
   });
   onTestFinished(() => {
-    if (task.result?.state === "fail") saveLogs(task, unfinished);
+    if (task.result?.state === "fail") {
+      saveLogs(task, unfinished);
+      printRepeatCommand(task);
+    }
     runningTests--;
     if (runningTests === 0) {
       cancelWaits();
@@ -45,6 +49,14 @@ function suitesWithFailedHook(task: RunnerTask): RunnerTask[] {
   if (task.type !== "suite") return [];
   if (task.result?.errors !== undefined) return [task];
   return task.tasks.flatMap(suitesWithFailedHook);
+}
+
+/** A sweep has a test for each seed, so this command repeats one seed. */
+function printRepeatCommand({ name }: RunnerTask): void {
+  const { TEST_SUITE, TEST_SEED = "1" } = process.env;
+  if (!TEST_SUITE) return;
+  const pattern = `${name.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}$`;
+  console.error(`To repeat: ${repeatCommand(TEST_SEED, [TEST_SUITE, "-t", pattern])}`);
 }
 
 function explainWaits(): Error[] {

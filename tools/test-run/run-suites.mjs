@@ -1,13 +1,13 @@
 // @ts-check
 // `npm test -- SUITE...`: it runs the suites one after the other, and prints a table.
-import { randomInt } from "node:crypto";
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { root, run } from "./commands.mjs";
+import { newSeed, repeatCommand, root, run } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { listSuites, selectSuites } from "./suites.mjs";
 
+const seed = process.env["TEST_SEED"] || (process.argv.includes("nightly") ? newSeed() : "1");
 const suites = suitesOrUsage();
 installPackages(root);
 if ((await run("build", ["turbo", "run", "build"], { quiet: true })) !== 0) process.exit(1);
@@ -17,17 +17,16 @@ const labLacks = suites.some(({ needsLab }) => needsLab) ? await interopLacks(ro
 const plan = suites.map((suite) => ({ ...suite, skipReason: whyNot(suite) }));
 for (const { name, skipReason } of plan) if (skipReason) console.error(`${name} cannot run: ${skipReason}`);
 
-if (process.argv.includes("nightly")) {
-  process.env["TEST_SEED"] ||= `${randomInt(2 ** 31)}`;
-  console.log(`To repeat the random tests of this run, set TEST_SEED=${process.env["TEST_SEED"]}`);
-}
-
+console.log(`TEST_SEED=${seed}`);
 const rows = [];
 for (const { name, command, skipReason } of plan) {
   const startMs = performance.now();
-  const passed = skipReason === undefined && (await run(name, command)) === 0;
+  const env = { TEST_SEED: seed, TEST_SUITE: name };
+  const passed = skipReason === undefined && (await run(name, command, { env })) === 0;
   if (!passed) process.exitCode = 1;
-  const result = passed ? "passed" : skipReason ? `not run: ${skipReason}` : "FAILED";
+  const args = suites.length === 1 ? process.argv.slice(2) : [name];
+  const failure = `FAILED; to repeat: ${repeatCommand(seed, args)}`;
+  const result = passed ? "passed" : skipReason ? `not run: ${skipReason}` : failure;
   rows.push(row(name, ((performance.now() - startMs) / 60_000).toFixed(1), result));
 }
 console.log(["", row("suite", "minutes", "result"), ...rows].join("\n"));
@@ -35,7 +34,7 @@ console.log(["", row("suite", "minutes", "result"), ...rows].join("\n"));
 /** Reads the arguments, and exits with 2 if they are wrong. */
 function suitesOrUsage() {
   try {
-    return selectSuites(listSuites(root), process.argv.slice(2));
+    return selectSuites(listSuites(root, seed), process.argv.slice(2));
   } catch (error) {
     console.error(/** @type {Error} */ (error).message);
     process.exit(2);

@@ -12,6 +12,7 @@ import { AREAS } from "./mutation-areas.mjs";
  * @property {boolean} [needsLab] whether it needs root and the packages of the interop tests
  * @property {string[]} [programs] what it needs besides, each from the Debian package of that name, or from docker.io
  * @property {boolean} [nightly] whether `npm test -- nightly` runs it
+ * @property {boolean} [ci] whether it is a job of the hosted CI
  */
 
 /**
@@ -30,13 +31,20 @@ const PROGRAMS = {
   containers: ["debootstrap", "dockerd", "docker-compose"],
 };
 
+/** The stages of CI (test-run.mjs), and over how many hosted jobs vitest spreads the files of each. */
+export const CI_STAGES = { checks: 1, unit: 2, sockets: 1, simulations: 2, interop: 4, fuzz: 1 };
+/** The tests of these folders have a hosted job of their own. */
+const STORE = ["packages/replica/", "packages/adapters/", "packages/embedded/"];
+
 /**
  * Lists everything that `npm test -- SUITE` can run.
  *
  * @param {string} root folder of the workspace
+ * @param {string} [firstSeed] for the programs; tests read it from `TEST_SEED`
  * @returns {Suite[]}
  */
-export function listSuites(root) {
+export function listSuites(root, firstSeed = "1") {
+  const seed = ["--seed", firstSeed];
   const unit = ["run", "--config", "vitest.workspace.ts"];
   const interop = ["vitest", "run", "--config", "tools/test-run/vitest.interop.ts"];
   const withoutLong = ["env", "TESTS_LEFT_OUT=**/*.long.test.ts"];
@@ -58,24 +66,23 @@ export function listSuites(root) {
     },
     {
       name: "fuzz",
-      about: "five minutes of fuzzing (docs/fuzzing.md)",
-      command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300"],
+      about: "five minutes of fuzzing (docs/testing.md)",
+      command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300", ...seed],
     },
     ...Object.keys(AREAS).map((area) => ({
       name: `mutation-${area}`,
-      about: "mutation testing (docs/mutation-testing.md)",
+      about: "mutation testing (docs/testing.md)",
       command: ["node", "tools/test-run/mutation.mjs", area],
     })),
-    // Seeds 7 and 1001 are known to be worse: see docs/compatibility-appendix.md.
     {
       name: "differential",
-      about: "simulates random faults, and fails where our nodes do worse than nodes with the timing of C",
-      command: [...differential, "--seed", "8", "--seeds", "100"],
+      about: "simulates random faults, and fails if our nodes do worse than nodes with the timing of C",
+      command: [...differential, ...seed, "--seeds", "200"],
     },
     {
       name: "differential-slow",
       about: "the same, with slow processors and rings of 16",
-      command: [...differential, "--seed", "1002", "--seeds", "23"],
+      command: [...differential, "--slow", ...seed, "--seeds", "100"],
     },
     {
       name: "merge",
@@ -132,14 +139,21 @@ export function listSuites(root) {
       "2 C nodes and 3 of ours under kills, pauses, partitions and loss",
       "stress",
       "--no-synchrony-with-c",
+      ...seed,
     ),
     inLab(
       "memory",
       "measures the memory of daemons while a member and clients come and go",
       "stress",
       "--churn",
+      ...seed,
     ),
-    inLab("comparison", "40 random cases on real daemons, ours and C (docs/testing.md)", "comparison"),
+    inLab(
+      "comparison",
+      "40 random cases on real daemons, ours and C (docs/testing.md)",
+      "comparison",
+      ...seed,
+    ),
     inLab(
       "doctor",
       "injects faults, asks corosync-doctor for their causes, and writes docs/doctor.md",
@@ -149,9 +163,10 @@ export function listSuites(root) {
       "linearizability",
       "checks ten minutes of reads and writes of a map under faults",
       "linearizability",
+      ...seed,
     ),
-    inLab("linearizability-embedded", "the same on embedded nodes", "linearizability", "--embedded"),
-    inLab("linearizability-on-c", "the same on C daemons", "linearizability", "--c-daemons"),
+    inLab("linearizability-embedded", "the same on embedded nodes", "linearizability", "--embedded", ...seed),
+    inLab("linearizability-on-c", "the same on C daemons", "linearizability", "--c-daemons", ...seed),
   ];
   return [
     {
@@ -161,7 +176,29 @@ export function listSuites(root) {
       needsLab: true,
     },
     ...nightly.map((suite) => ({ ...suite, nightly: true })),
+    ...ciJobs(),
   ];
+}
+
+/** @returns {Suite[]} the parts of `CI=true npm test`, for as many machines */
+function ciJobs() {
+  /** @param {string} name @param {string[]} args @param {string[]} [env] */
+  const job = (name, args, env = []) => ({
+    name: `ci-${name}`,
+    about: `a job of CI: ${args.join(" ")}`,
+    command: ["env", "CI=true", ...env, "node", "tools/test-run/test-run.mjs", ...args],
+    ci: true,
+  });
+  const withoutStore = `TESTS_LEFT_OUT=${STORE.map((folder) => `${folder}**`).join(" ")}`;
+  const stages = Object.entries(CI_STAGES).flatMap(([stage, count]) =>
+    Array.from({ length: count }, (_, i) => {
+      const env = stage === "unit" ? [withoutStore] : [];
+      return count === 1
+        ? job(stage, [stage], env)
+        : job(`${stage}-${i + 1}`, [stage, `--shard=${i + 1}/${count}`], env);
+    }),
+  );
+  return [...stages, job("store", ["unit", ...STORE])];
 }
 
 /**
@@ -206,7 +243,7 @@ export function selectSuites(suites, args) {
     return [{ ...first, command: [...first.command, ...args.slice(1)] }];
   const nightly = {
     name: "nightly",
-    about: "all of these but interop, with new seeds; takes hours",
+    about: "all of these but interop and ci-*, with new seeds; takes hours",
     needsLab: true,
   };
   throw new Error(

@@ -20,6 +20,21 @@ describe("the suites", () => {
     expect(programs.filter((program) => !existsSync(`${root}${program}`))).toEqual([]);
   });
 
+  it("are jobs of the hosted workflows, except for interop, which others contain", () => {
+    const outputs = execFileSync(process.execPath, ["tools/test-run/matrix.mjs"], {
+      cwd: root,
+      encoding: "utf8",
+    });
+    const jobs = [...outputs.matchAll(/^(?:ci|nightly)=(.*)/gm)].flatMap(([, names]) => JSON.parse(names!));
+    expect(["interop", ...jobs].sort()).toEqual(suites.map(({ name }) => name).sort());
+    expect(outputs).toMatch(/^seed=\d+$/m);
+  });
+
+  it("give their programs no seed but that of the run", () => {
+    const words = listSuites(root, "4711").flatMap(({ command }) => command);
+    expect(new Set(words.filter((_, i) => words[i - 1] === "--seed"))).toEqual(new Set(["4711"]));
+  });
+
   it("are selected by name", () => {
     expect(select("doctor", "model").map(({ name }) => name)).toEqual(["doctor", "model"]);
     expect(() => select("doc")).toThrow(

@@ -1,10 +1,11 @@
 // @ts-check
 // `npm test` without arguments: it builds, runs the checks and tests, and prints a summary.
+// A job of the hosted CI gives it one stage, and further arguments for vitest.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { root, run, vitestOnNode } from "./commands.mjs";
+import { durations, root, run, vitestOnNode } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { countRun, summary } from "./totals.mjs";
 
@@ -31,11 +32,16 @@ const ON_OTHER_NODE = [
 const REPORTER = mustRunAll ? "default" : "./tools/test-run/progress-reporter.ts";
 const WHEN_IDLE = { background: true, idle: true };
 
+/** @type {Record<keyof typeof import("./suites.mjs").CI_STAGES, (options: RunOptions) => Promise<unknown>>} */
+const STAGES = { checks: allChecks, unit, sockets, simulations, interop, fuzz };
+const [stage, ...vitestArgs] = process.argv.slice(2);
+
 /** @type {Totals[]} */
 const runs = [];
 installPackages(root);
 if (await step("build", ["turbo", "run", "build"], { quiet: true })) {
-  if (mustRunAll) await everything();
+  if (stage !== undefined) await STAGES[/** @type {keyof typeof STAGES} */ (stage)]({});
+  else if (mustRunAll) await everything();
   else {
     await Promise.all([unit(), checks([], { background: true, quiet: true })]);
     console.log(
@@ -43,25 +49,40 @@ if (await step("build", ["turbo", "run", "build"], { quiet: true })) {
     );
   }
 }
+if (mustRunAll) {
+  const total = { title: "in all, as stages overlap", seconds: process.uptime() };
+  for (const { title, seconds } of [...durations, total])
+    console.log(`${title.padEnd(28)}${(seconds / 60).toFixed(1).padStart(6)} min`);
+}
 console.log(summary(runs));
 process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
 
 /** The interop tests mostly wait for timeouts, so the simulations and the checks run meanwhile. */
 async function everything() {
   await unit();
-  await vitest(`tests on Node ${OTHER_NODE}`, [UNIT, ...ON_OTHER_NODE], {}, vitestOnNode(OTHER_NODE));
-  const simulations = [UNIT, "--project=simulator", ".long.test.ts"];
-  await Promise.all([
-    interop().then(fuzz),
-    vitest("simulations", simulations, WHEN_IDLE),
-    checks(["api-docs"], WHEN_IDLE).then(() => step("unused code", ["knip", "--no-config-hints"], WHEN_IDLE)),
-  ]);
+  await sockets();
+  await Promise.all([interop().then(() => fuzz(WHEN_IDLE)), simulations(WHEN_IDLE), allChecks(WHEN_IDLE)]);
 }
 
-/** The fuzzer prints how to replay what it finds. */
-async function fuzz() {
+function sockets() {
+  return vitest(`tests on Node ${OTHER_NODE}`, [UNIT, ...ON_OTHER_NODE], {}, vitestOnNode(OTHER_NODE));
+}
+
+/** @param {RunOptions} options */
+function simulations(options) {
+  return vitest("simulations", [UNIT, "--project=simulator", ".long.test.ts"], options);
+}
+
+/** @param {RunOptions} options */
+async function allChecks(options) {
+  await checks(["api-docs"], options);
+  await step("unused code", ["knip", "--no-config-hints"], options);
+}
+
+/** The fuzzer prints how to replay what it finds. @param {RunOptions} options */
+async function fuzz(options) {
   const fuzzer = ["node", "tools/fuzz/dist/main.js", "--seconds", "60", "--seed", "1"];
-  if (await step("fuzzing", fuzzer, WHEN_IDLE)) runs.push({ passed: 1, failures: [], skipped: 0 });
+  if (await step("fuzzing", fuzzer, options)) runs.push({ passed: 1, failures: [], skipped: 0 });
 }
 
 /** @param {string[]} more tasks of turbo @param {RunOptions} options */
@@ -74,7 +95,8 @@ async function checks(more, options) {
 
 async function unit() {
   if (!mustRunAll) return vitest("unit tests", [UNIT], WITHOUT_LONG);
-  await vitest("unit tests and long tests", [UNIT], { env: { TESTS_LEFT_OUT: SIMULATIONS } });
+  const leftOut = `${SIMULATIONS} ${process.env["TESTS_LEFT_OUT"] ?? ""}`.trim();
+  await vitest("unit tests and long tests", [UNIT], { env: { TESTS_LEFT_OUT: leftOut } });
 }
 
 /** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */
@@ -111,11 +133,13 @@ async function vitest(title, args, options = {}, program = ["vitest"]) {
   const report = join(folder, "report.json");
   try {
     const reporters = [`--reporter=${REPORTER}`, "--reporter=json", `--outputFile.json=${report}`];
-    const command = [...program, "run", "--config", ...args, ...reporters];
+    const command = [...program, "run", "--config", ...args, ...vitestArgs, ...reporters];
     // Other tests may be running the built programs, so the build must not be touched again.
     const exitCode = await run(title, command, { ...options, env: { ...options.env, TESTS_BUILT: "1" } });
     const totals = countRun(readText(report), exitCode);
-    if (mustRunAll && totals.skipped > 0) fail(`${totals.skipped} tests were skipped although CI is set`);
+    // With -t, vitest reports the other tests as skipped.
+    if (mustRunAll && totals.skipped > 0 && !vitestArgs.includes("-t"))
+      fail(`${totals.skipped} tests were skipped although CI is set`);
     runs.push(totals);
   } finally {
     rmSync(folder, { recursive: true, force: true });
