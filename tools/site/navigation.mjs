@@ -25,7 +25,6 @@ const SECTIONS = [
       "docs/writing-a-service.md",
       "CONTRIBUTING.md",
       "docs/testing.md",
-      "docs/development.md",
     ],
   },
   {
@@ -66,7 +65,6 @@ const SECTIONS = [
       "docs/comparison.md",
       "SECURITY.md",
       "docs/doctor.md",
-      "docs/fuzzing.md",
     ],
   },
 ];
