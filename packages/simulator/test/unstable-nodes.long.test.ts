@@ -53,7 +53,8 @@ async function run(faults: readonly Fault[], { profile, senders = [1], ...rest }
 }
 
 describe("an unstable minority does not stop the majority (spec totem 6.8)", () => {
-  const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEED_COUNT }, (_, i) => i + 1)]);
+  const first = Number(process.env["TEST_SEED"]);
+  const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEED_COUNT }, (_, i) => first + i)]);
   it.each([...seeds])("seed %i", async (seed) => {
     expect((await checkUnstableCase(unstableCase(seed))).deliveries).toBeGreaterThan(0);
   });
