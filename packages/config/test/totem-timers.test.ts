@@ -54,7 +54,7 @@ describe("derived timers", () => {
 });
 
 it.each([
-  [{}, 25_000],
+  [{}, 5000],
   [{ quarantine_time: "5000" }, 5000],
   [{ quarantine_time: "0" }, 0],
 ])("the quarantine time of %j is %i ms", (conf, ms) => {

@@ -33,6 +33,8 @@ export interface ClusterContext {
   readonly trace: Trace;
   readonly counts: Counts;
   readonly nodeIds: readonly number[];
+  /** The nodes with the timing of C. */
+  readonly cTimingIds: readonly number[];
   /** The settings with which the rings start. */
   readonly config: TotemConfig;
   readonly profile: Profile;
@@ -73,7 +75,7 @@ export class Cluster {
 
   /** Begins an incarnation of a node. */
   async start(id: number): Promise<void> {
-    const { seed, profile, network, counts, scheduler } = this.context;
+    const { seed, profile, cTimingIds, network, counts, scheduler } = this.context;
     // Each incarnation has its own random generator, so that one incarnation does not affect the numbers of another.
     const random = new SeededRandom(Math.imul(seed ^ (id << 16) ^ this.#incarnations++, 0x9e3779b1));
     const rate = 1 + (random.next() * 2 - 1) * profile.clockSkew;
@@ -83,7 +85,7 @@ export class Cluster {
       clock: new NodeClock(scheduler.queue, rate, offsetMs),
       sends: new SendQueue(id, network, random, profile.sendFailures, counts),
       random,
-      kind: id <= profile.cNodes ? "c" : id <= profile.cTiming ? "cTiming" : "ours",
+      kind: id <= profile.cNodes ? "c" : cTimingIds.includes(id) ? "cTiming" : "ours",
       disk: this.disk(id),
       ringIdWriteMs: profile.ringIdWriteMs,
     });

@@ -35,6 +35,8 @@ export interface SimulationOptions {
   /** The virtual time during which faults and load occur. Afterwards the cluster has to converge. */
   readonly durationMs: number;
   readonly profile: Profile;
+  /** The nodes with the timing of C, instead of the first `profile.cTiming`. */
+  readonly cTimingIds?: readonly number[];
   /** The faults to use instead of those drawn from the seed. */
   readonly faults?: readonly Fault[];
   /** The sites of the nodes. By default all are in one. */
@@ -79,6 +81,7 @@ export interface SimulationResult {
 export async function runSimulation(options: SimulationOptions): Promise<SimulationResult> {
   const { seed, nodeCount, durationMs, profile, noise = 0, settles = "cluster" } = options;
   const nodeIds = Array.from({ length: nodeCount }, (_, i) => i + 1);
+  const { cTimingIds = nodeIds.slice(0, profile.cTiming) } = options;
   const counts = new Counts();
   const scheduler = new Scheduler(nodeCount);
   const trace = new Trace(options.reader ?? null, options.check ?? null);
@@ -101,11 +104,13 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     resources: [],
   };
   const config = ringConfig(settings, start.sequenceOrigin);
-  const checks = new ClusterChecks(config, nodeIds, quorum, profile.cNodes + profile.cTiming === 0);
+  const checks = new ClusterChecks(config, nodeIds, quorum, profile.cNodes + cTimingIds.length === 0);
   const faults =
     options.faults ?? drawFaults(source(0x5eed), profile, nodeIds, durationMs, config.tokenTimeoutMs);
-  // Only knet finds the MTU of a path.
-  const hasBlackHole = profile.links === 0 && faults.some((fault) => "passesBytes" in fault);
+  // Only knet finds the MTU of a path, and none below the minimum of IPv4.
+  const hasBlackHole = faults.some(
+    (fault) => "passesBytes" in fault && (profile.links === 0 || fault.passesBytes! < 548),
+  );
   if (isSteady(profile) && options.sites === undefined && sparesALink(faults) && !hasBlackHole)
     checks.rings.tokenCopiesMin =
       faults.length === 0 ? config.tokenRetransmitsBeforeLossConst : Number.MAX_SAFE_INTEGER;
@@ -128,6 +133,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     trace,
     counts,
     nodeIds,
+    cTimingIds,
     config,
     profile,
     settings,

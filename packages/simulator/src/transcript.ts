@@ -158,6 +158,7 @@ class TranscriptRun {
       trace,
     );
     this.#cluster = new Cluster({
+      cTimingIds: [],
       seed: 1,
       scheduler: this.#scheduler,
       network,

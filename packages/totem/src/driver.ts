@@ -312,6 +312,14 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.#sendToSelf(packet);
   }
 
+  multicastProbe(packet: Uint8Array): void {
+    this.transport.multicastControl(packet);
+  }
+
+  fragmentBytes(): number | undefined {
+    return this.transport.fragmentBytes;
+  }
+
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
     if (this.#pause.isPaused) {
       this.#pause.holdOutgoing(nodeId, token.slice(0, length));

@@ -8,23 +8,23 @@ const QUARANTINE_MS = 25_000;
 /** Ample for a merge, and far less than the quarantine time. */
 const MERGE_MS = 3000;
 
-function ring(quarantineMs: number, cNodes: number[] = []): VirtualNetwork {
+function ring(quarantineMs: number): VirtualNetwork {
   const network = new VirtualNetwork();
   network.delayMs = 2;
-  network.cNodes = cNodes;
   for (const id of ALL) network.add(id, ALL, { quarantineMs }).start();
   network.runUntil(() => network.isRing(ALL));
   return network;
 }
 
-function cutOffNode3Twice(network: VirtualNetwork): void {
-  for (let i = 0; i < 2; i++) {
+/** Each cut is too short for an exclusion, but longer than the token timeout, and little is delivered in between. */
+function stallByNode3(network: VirtualNetwork): void {
+  for (let i = 0; i < 10; i++) {
     network.split([1, 2], [3]);
-    network.runUntil(() => network.isRing([1, 2]) && network.isRing([3]));
-    network.run(MERGE_MS);
+    network.run(7000);
     network.heal();
-    network.run(MERGE_MS);
+    network.run(200);
   }
+  network.run(MERGE_MS);
 }
 
 function reconfigure(network: VirtualNetwork, quarantineMs: number): void {
@@ -36,15 +36,15 @@ function reconfigure(network: VirtualNetwork, quarantineMs: number): void {
 const membersOf = (network: VirtualNetwork) => network.nodes.get(1)!.totem.members;
 
 describe("a quarantine time of 0 (spec totem 6.8)", () => {
-  it("lets a node return at once from repeated failures", () => {
+  it("keeps a node that stalls the ring", () => {
     const network = ring(NO_QUARANTINE);
-    cutOffNode3Twice(network);
+    stallByNode3(network);
     expect(membersOf(network)).toEqual(ALL);
   });
 
   it("ends a quarantine when it is set in a running ring", () => {
     const network = ring(QUARANTINE_MS);
-    cutOffNode3Twice(network);
+    stallByNode3(network);
     expect(membersOf(network)).toEqual([1, 2]);
     reconfigure(network, NO_QUARANTINE);
     expect(membersOf(network)).toEqual(ALL);
@@ -52,29 +52,25 @@ describe("a quarantine time of 0 (spec totem 6.8)", () => {
 
   it("can be replaced again, after which a quarantine begins and ends as usual", () => {
     const network = ring(QUARANTINE_MS);
-    cutOffNode3Twice(network);
+    stallByNode3(network);
     reconfigure(network, NO_QUARANTINE);
     reconfigure(network, QUARANTINE_MS);
-    cutOffNode3Twice(network);
+    stallByNode3(network);
     expect(membersOf(network)).toEqual([1, 2]);
     network.run(QUARANTINE_MS);
     expect(membersOf(network)).toEqual(ALL);
   });
 });
 
-it("a ring with a C member does not wait for the quarantine time when the node returns with C (spec totem 6.8)", () => {
-  const network = ring(QUARANTINE_MS, [1]);
-  const restartNode3 = () => {
-    const old = network.nodes.get(3)!;
-    old.crash();
-    network.runUntil(() => network.isRing([1, 2]));
-    network.add(3, ALL, {}, old.storedSequence).start();
-    network.run(MERGE_MS);
-  };
-  restartNode3();
-  restartNode3();
+it("a quarantine ends although the node returns with C, which answers no probes (spec totem 6.8)", () => {
+  const network = ring(QUARANTINE_MS);
+  stallByNode3(network);
+  const old = network.nodes.get(3)!;
+  old.crash();
+  network.cNodes = [3];
+  network.add(3, ALL, {}, old.storedSequence).start();
+  network.run(MERGE_MS);
   expect(membersOf(network)).toEqual([1, 2]);
-  network.cNodes = [1, 3];
-  restartNode3();
+  network.run(QUARANTINE_MS);
   expect(membersOf(network)).toEqual(ALL);
 });

@@ -7,8 +7,7 @@ export const START_MS = 100_000;
 export const LIFETIME_MS = 4000;
 export const JOINS_LOST_MS = 200;
 export const FAILOVER_MS = 8000;
-export const QUARANTINE_MS = 25_000;
-export const INTERVAL_MS = 200;
+export const QUARANTINE_MS = 5000;
 
 export type Facts = Partial<Omit<Situation, "gather">> & { readonly gather?: Partial<Situation["gather"]> };
 
@@ -31,6 +30,7 @@ export function situation(facts: Facts = {}): Situation {
     isBadPath: () => false,
     isAnswering: () => false,
     failoverMs: FAILOVER_MS,
+    allowedPauseMs: 3000,
     quarantineMs: QUARANTINE_MS,
     ...facts,
     gather: {
@@ -39,7 +39,6 @@ export function situation(facts: Facts = {}): Situation {
       leavers: new Set(),
       startedMs: 0,
       changedMs: 0,
-      lastTokenMs: nowMs,
       ...facts.gather,
     },
   };
@@ -70,18 +69,16 @@ export function byNodeId<T>(values: Readonly<Record<number, T>>): Map<number, T>
 /** Runs probe intervals without a stall, in which all peers answer except the silent ones. */
 export function probe(blame: Blame, count: number, silent: readonly number[], now = situation()): void {
   for (let i = 0; i < count; i++) {
-    for (const id of now.peers) if (!silent.includes(id)) blame.answered(id, "inTime");
-    blame.endInterval(INTERVAL_MS, 0, now);
+    for (const id of now.peers) if (!silent.includes(id)) blame.answered(id);
+    blame.endInterval({ excessMs: 0, deliveredMs: 200 }, now);
   }
 }
 
-/** Lets a node, which may be node 1, fail twice in a row, so that it is accused of failures. */
-export function failTwice(blame: Blame, nodeId: number, now = situation()): void {
-  const all = [1, ...now.peers];
-  const others = all.filter((id) => id !== nodeId);
-  for (let i = 0; i < 2; i++) {
-    blame.installed(all, [], now);
-    if (nodeId === 1) blame.installed([1], others, now);
-    else blame.installed(others, [nodeId], now);
-  }
+/** Lets a node stall the ring until it is accused. Its misses are forgotten, so that only the accusation remains. */
+export function accuse(blame: Blame, nodeId: number, { peers, nowMs } = situation()): void {
+  const now = situation({ peers, nowMs });
+  probe(blame, 5, [nodeId], now);
+  for (const id of peers) if (id !== nodeId) blame.answered(id);
+  blame.endInterval({ excessMs: 2 * FAILOVER_MS, deliveredMs: 0 }, now);
+  blame.forgetProbes();
 }

@@ -51,7 +51,7 @@ const SHARED_KEYS: readonly (readonly [RegExp, ...string[]])[] = [
   [/^quorum\.(?!cancel_wait_for_all$|votes$)/, "0"],
   [/^totem\.failure_timeout$/, "0"],
   [/^totem\.interface\.\d+\.knet_link_priority$/, "0", "1"],
-  [/^totem\.quarantine_time$/, "25000"],
+  [/^totem\.quarantine_time$/, "5000"],
   [/^totem\.link_mode$/, "passive"],
   [/^totem\.(cluster_name|interface\.\d+\.mcastaddr)$/, ""],
 ];

@@ -117,7 +117,7 @@ const TIMERS = section("totem", [
   {
     name: "quarantine_time",
     type: "u32",
-    fallback: "25000",
+    fallback: "5000",
     meaning: "milliseconds that an unstable node must be stable before it rejoins; 0 never keeps a node out",
     use: "own",
   },

@@ -24,6 +24,8 @@ export interface Scenario {
   readonly nodeCount?: number;
   /** The differences from a calm network without load. */
   readonly profile?: Partial<Profile>;
+  /** The nodes with the timing of C, instead of the first `profile.cTiming`. */
+  readonly cTimingIds?: readonly number[];
   readonly sites?: Sites;
   readonly quorum?: QuorumSettings;
   readonly faults: readonly Fault[];
@@ -50,6 +52,10 @@ export interface ScenarioOutcome {
   readonly aloneStallMs: number;
   /** The periods of more than a second in which programs sent, but none got its own message back with quorum. */
   readonly outages: readonly { readonly atMs: number; readonly ms: number }[];
+  /** The nodes that lost quorum, or that a quorate ring excluded, while their daemon ran. Pacemaker fences those. */
+  readonly lostQuorum: ReadonlySet<number>;
+  /** For each sender, the longest time in which it got none of its messages back with quorum. A watchdog limits it. */
+  readonly withoutServiceMs: ReadonlyMap<number, number>;
   /** The median time after which a program got its own message back. */
   readonly medianDelayMs: number;
   /** The messages that the programs received, summed over all programs. */
@@ -74,7 +80,7 @@ export interface ScenarioOutcome {
  * @throws Violation when a checker finds one
  */
 export async function runScenario(scenario: Scenario, reader?: TraceReader): Promise<ScenarioOutcome> {
-  const { nodeCount = 3, faults, seconds, seed = 1, noise = 0, sites, quorum } = scenario;
+  const { nodeCount = 3, faults, seconds, seed = 1, noise = 0, sites, quorum, cTimingIds } = scenario;
   const observer = new Observer(scenario);
   const { violation } = await runSimulation({
     seed,
@@ -84,9 +90,10 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
     profile: { ...PROFILES.calm, load: 0, ...scenario.profile },
     faults,
     // A ring of C nodes alone is only a reference, and its merge is not ours to check.
-    settles: scenario.profile?.cTiming === nodeCount ? "nothing" : "ring",
+    settles: (cTimingIds?.length ?? scenario.profile?.cTiming) === nodeCount ? "nothing" : "ring",
     workload: observer,
     check: (event) => observer.record(event),
+    ...(cTimingIds && { cTimingIds }),
     ...(sites && { sites }),
     ...(quorum && { quorum }),
     ...(reader && { reader }),
@@ -120,6 +127,8 @@ class Observer implements Workload {
     stallMs: 0,
     aloneStallMs: 0,
     outages: [] as ScenarioOutcome["outages"][number][],
+    lostQuorum: new Set<number>(),
+    withoutServiceMs: new Map<number, number>(),
     packetsPerNode: 0,
     medianDelayMs: 0,
     deliveries: 0,
@@ -137,6 +146,10 @@ class Observer implements Workload {
   readonly #delaysMs: number[] = [];
   /** Since when each node that has left the others has had a ring of one. */
   readonly #aloneSinceMs = new Map<number, number>();
+  /** The nodes whose present daemon has had quorum. */
+  readonly #hadQuorum = new Set<number>();
+  /** When each sender last got a message back with quorum. */
+  readonly #servedMs = new Map<number, number>();
   #packetsBeforeFaults = 0;
   #pids = 0;
   /** When the first message was sent since one came back on a node with quorum. */
@@ -232,13 +245,35 @@ class Observer implements Workload {
       const sentMs = program.sentMs.shift()!;
       if (atMs >= 0) this.#delaysMs.push(nowMs - sentMs);
       this.#noteWait(program, nowMs);
-      if (atMs >= 0 && program.node.executive.quorum.quorate) this.#endOutage(nowMs);
-    } else if (atMs >= 0 && kind === "regular") {
+      if (atMs >= 0 && program.node.executive.quorum.quorate) {
+        this.#endOutage(nowMs);
+        this.#noteService(nodeId, nowMs);
+      }
+    } else if (kind === "start") this.#hadQuorum.delete(nodeId);
+    else if (kind === "quorum") this.#noteQuorum(nodeId, text, atMs);
+    else if (atMs >= 0 && kind === "regular") {
       const members = text.split(": ")[1]!;
       this.outcome.rings.push({ atMs, nodeId, members });
       if (members !== String(nodeId)) this.#aloneSinceMs.delete(nodeId);
       else if (!this.#aloneSinceMs.has(nodeId)) this.#aloneSinceMs.set(nodeId, nowMs);
     } else if (atMs >= 0 && kind === "log") this.outcome.log.push({ atMs, nodeId, text });
+  }
+
+  #noteQuorum(nodeId: number, text: string, atMs: number): void {
+    const [state, members] = text.split(": ") as [string, string];
+    if (state === "quorate") this.#hadQuorum.add(nodeId);
+    if (atMs < 0) return;
+    for (const id of this.#hadQuorum) {
+      const isLost = state === "quorate" ? !members.split(" ").includes(String(id)) : id === nodeId;
+      if (isLost && this.#cluster.node(id).alive) this.outcome.lostQuorum.add(id);
+    }
+  }
+
+  #noteService(nodeId: number, nowMs: number): void {
+    const { withoutServiceMs } = this.outcome;
+    const ms = nowMs - (this.#servedMs.get(nodeId) ?? FAULT_MS);
+    withoutServiceMs.set(nodeId, Math.max(ms, withoutServiceMs.get(nodeId) ?? 0));
+    this.#servedMs.set(nodeId, nowMs);
   }
 
   #endOutage(nowMs: number): void {
@@ -262,6 +297,7 @@ class Observer implements Workload {
     const { nowMs } = this.#cluster.context.scheduler;
     this.#endedMs = nowMs;
     this.#endOutage(nowMs);
+    for (const nodeId of this.#scenario.senders ?? [1]) this.#noteService(nodeId, nowMs);
     for (const program of this.#programs.values()) {
       if (!program.node.alive || program.sentMs.length === 0) continue;
       this.#noteWait(program, nowMs);

@@ -1,5 +1,6 @@
 import { totemConfig } from "@corosync/totem";
 import { Violation } from "../checkers/violation.ts";
+import { WATCHDOG_SAFE_MS } from "../differential/lost-hosts.ts";
 import { SeededRandom } from "../runtime/seeded-random.ts";
 import type { Fault } from "./fault.ts";
 import { FAULT_MS, runScenario, type Scenario, type ScenarioOutcome } from "./scenario.ts";
@@ -7,6 +8,7 @@ import { FAULT_MS, runScenario, type Scenario, type ScenarioOutcome } from "./sc
 /** A fault of one node that lasts or repeats. */
 export type Instability = (
   | { readonly kind: "loss"; readonly incoming: number; readonly outgoing: number }
+  | { readonly kind: "mtu"; readonly passesBytes: number }
   | { readonly kind: "slow"; readonly packetMs: number }
   | { readonly kind: "pause" | "kill" | "leave" }
 ) & {
@@ -45,7 +47,9 @@ export function unstableFaults(
       const { incoming, outgoing } = instability;
       if (incoming > 0) faults.push({ kind: "cut", from: peers, to: [node], loss: incoming, ...time });
       if (outgoing > 0) faults.push({ kind: "cut", from: [node], to: peers, loss: outgoing, ...time });
-    } else if (instability.kind === "slow")
+    } else if (instability.kind === "mtu")
+      faults.push({ kind: "link", link: 0, nodes: [node], passesBytes: instability.passesBytes, ...time });
+    else if (instability.kind === "slow")
       faults.push({ kind: "slow", node, packetMs: instability.packetMs, ...time });
     else faults.push({ kind: instability.kind, node, ...time });
   }
@@ -99,6 +103,7 @@ export function unstableCase(seed: number, nodeCountMax = 16): UnstableCase {
     senders: ids.slice(count),
     sendIntervalMs: Math.max(700, 150 * (nodeCount - count)),
     messageBytes: random.pick([64, 1000]),
+    cTimingIds: random.chance(0.25) ? random.shuffled(ids).slice(0, 1 + random.below(nodeCount - 1)) : [],
   };
 }
 
@@ -113,6 +118,7 @@ function drawInstability(random: SeededRandom): Instability {
     { kind: "loss", incoming: 0, outgoing: loss, ...sometimes },
     { kind: "loss", incoming: loss, outgoing: random.below(21) / 20, ...sometimes },
     { ...NO_CARRIER, period },
+    { kind: "mtu", passesBytes: random.pick([500, 1000]), ...sometimes },
     { kind: "pause", period },
     { kind: "kill", period },
     { kind: "slow", packetMs: random.pick([5, 20, 50, 200, 1000]), ...sometimes },
@@ -124,19 +130,29 @@ function drawInstability(random: SeededRandom): Instability {
  * @throws Violation
  */
 export async function checkUnstableCase(scenario: UnstableCase): Promise<ScenarioOutcome> {
-  const { nodeCount, unstable, seconds } = scenario;
+  const { nodeCount, unstable, profile } = scenario;
   const outcome = await runScenario(scenario);
   const { tokenTimeoutMs, consensusMs } = totemConfig(nodeCount);
-  const failoverMs = tokenTimeoutMs + consensusMs;
-  const lengthsMs = outcome.outages.map(({ ms }) => Math.round(ms));
-  const longestMs = Math.max(0, ...lengthsMs);
-  const longestMaxMs = (unstable.length === 1 ? 2.5 : 4) * failoverMs;
+  const longestMs = Math.round(Math.max(0, ...outcome.outages.map(({ ms }) => ms)));
+  // The rule acts after a failover and 8 s, and the lossy node then has to be told.
+  const oneNodeMs = tokenTimeoutMs + consensusMs + 12_000;
+  const longestMaxMs = unstable.length === 1 ? oneNodeMs : WATCHDOG_SAFE_MS;
   if (longestMs > longestMaxMs)
     throw new Violation("U1", `the longest outage is ${longestMs} ms, but the limit is ${longestMaxMs} ms`);
-  const totalMs = lengthsMs.reduce((sum, ms) => sum + ms, 0);
-  const totalMaxMs = longestMaxMs + (seconds * 1000) / 4;
-  if (totalMs > totalMaxMs)
-    throw new Violation("U2", `the outages take ${totalMs} ms, but the limit is ${totalMaxMs} ms`);
+  // Outages may repeat for ever, as long as the deliveries in between make up for their part beyond the timeout.
+  const allowedMs = profile?.failureTimeoutMs || tokenTimeoutMs;
+  const excessMaxMs = 2 * (longestMaxMs - allowedMs);
+  let excessMs = 0;
+  let resumedMs = 0;
+  for (const { atMs, ms } of outcome.outages) {
+    excessMs = Math.max(0, excessMs - (atMs - resumedMs)) + Math.max(0, ms - allowedMs);
+    resumedMs = atMs + ms;
+    if (excessMs > excessMaxMs)
+      throw new Violation(
+        "U2",
+        `the outages add up to an excess of ${Math.round(excessMs)} ms, but the limit is ${excessMaxMs} ms`,
+      );
+  }
   // If only some paths of a node are faulty, the node at their other end is just as much to blame.
   const involved = unstable.flatMap(({ node, peers }) =>
     peers.length < nodeCount - 1 ? [node, ...peers] : node,

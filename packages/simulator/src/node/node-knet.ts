@@ -98,6 +98,10 @@ export class NodeKnet implements Transport, KnetControl {
     };
   }
 
+  get fragmentBytes(): number {
+    return this.core.dataMtuBytes;
+  }
+
   get congested(): boolean {
     return this.sends.congested;
   }

@@ -21,10 +21,8 @@ const alone = (...ignored: number[]): Decision => [[1], ignored];
 const withSecond = (...ignored: number[]): Decision => [[1, 2], ignored];
 
 it("says which node is quarantined, why, what ends it, and when it has ended", () => {
-  expect(
-    logOf({ kind: "quarantined", harm: "failures" }, withSecond(3), withSecond(3), withSecond()),
-  ).toEqual([
-    "Node 3 is quarantined by the majority, because it failed again soon after it rejoined. It rejoins after 25.0 s without faults (totem.quarantine_time), or when the others need it for quorum. To admit it at once, although it may stall the ring again, set that time to 0 on all nodes and then restore it, with corosync-cmapctl, cmap.set or ring.reconfigure.",
+  expect(logOf({ kind: "quarantined", harm: "stalls" }, withSecond(3), withSecond(3), withSecond())).toEqual([
+    "Node 3 is quarantined by the majority, because the ring stalled while it did not answer reliably. It rejoins after 25.0 s without faults (totem.quarantine_time), or when the others need it for quorum. To admit it at once, although it may stall the ring again, set that time to 0 on all nodes and then restore it, with corosync-cmapctl, cmap.set or ring.reconfigure.",
     "Node 3 is no longer quarantined.",
   ]);
 });

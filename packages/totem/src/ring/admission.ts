@@ -62,6 +62,7 @@ export function situation(core: RingCore): Situation {
         ? detector.isAnswering(nodeId, nowMs) && !blame.probesOf(nodeId).hasMissedLast
         : blame.probesOf(nodeId).hasRecovered,
     failoverMs: Math.max(FAILOVER_MIN_MS, config.tokenTimeoutMs + config.consensusMs),
+    allowedPauseMs: core.silenceLimitMs,
     quarantineMs: config.quarantineMs,
   };
 }
@@ -107,6 +108,7 @@ export function noteTimedOut(core: RingCore, nodeIds: readonly number[]): void {
 /** Records that the new members are about to replace the old ones. */
 export function noteInstalled(core: RingCore): void {
   if (core.behaviour.handlePartialPartitions) core.reachability.installed(core.newMembers, situation(core));
+  core.quarantine.installed(core.newMembers, situation(core));
   core.hello.dueMs = core.nowMs;
 }
 

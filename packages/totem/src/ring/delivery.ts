@@ -45,10 +45,7 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
 function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const systemFrom = view.getUint32(offset + Mcast.systemFromAt, true);
   const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
-  if (core.ignores(systemFrom)) {
-    core.quarantine.withdrawal.ringHeard(sequence);
-    return;
-  }
+  if (core.ignores(systemFrom)) return;
   noteForeign(core, systemFrom, sequence);
   foreignTraffic(core, systemFrom, sequence, false);
 }

@@ -65,6 +65,10 @@ export interface RingEnvironment {
   peers(): readonly number[];
   /** Whether a ring of these nodes would have quorum. Without an answer, that takes a majority of the member list. */
   wouldBeQuorate?(nodeIds: readonly number[]): boolean | undefined;
+  /** Sends a packet to all other listed nodes, including the ignored ones, by the path that messages take. */
+  multicastProbe(packet: Uint8Array): void;
+  /** As `Transport.fragmentBytes`. */
+  fragmentBytes?(): number | undefined;
   /** As `Transport.ping`; undefined if the transport has no pings. */
   ping?(nodeId: number): boolean | undefined;
   /** Whether the transport hears a node that does not hear this one, even if no ring packets arrive from it. */

@@ -9,7 +9,7 @@ import { without } from "./node-set.ts";
 import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
-import { decide, noteFailures } from "./stability.ts";
+import { decide } from "./stability.ts";
 import { DEFAULT_SEQNO_UNCHANGED_CONST } from "./totem-config.ts";
 
 /**
@@ -30,7 +30,6 @@ export function enterOperational(core: RingCore): void {
   const joined = without(core.newMembers, core.recovery.transitionalMembers);
   const transitional = core.recovery.transitionalMembers;
   const reason = membershipReason(core, left, joined);
-  noteFailures(core, reason);
   noteInstalled(core);
   core.members = [...core.newMembers];
   upper.configurationChanged({

@@ -1,3 +1,4 @@
+import { NO_NODE } from "../wire/header.ts";
 import { OrfToken, RTR_ENTRIES_MAX, RTR_ENTRY_BYTES } from "../wire/orf-token.ts";
 import { isRingIdAt, RING_ID_BYTES, writeRingId } from "../wire/ring-id-field.ts";
 import { multicastBatch } from "./multicast.ts";
@@ -175,5 +176,8 @@ function logRequests(core: RingCore, token: DataView, entries: number): void {
   for (let i = 0; i < entries; i++) {
     seqs.push(requestedSeq(token, i).toString(16));
   }
-  core.log("notice", `Retransmit List: ${seqs.join(" ")} `);
+  const lacking = token.getUint32(OrfToken.aruAddrAt, true);
+  const text = `Retransmit List: ${seqs.join(" ")} ${lacking === NO_NODE ? "" : `(node ${lacking} lacks messages)`}`;
+  const line = core.requestLog.admit("requests", text, core.nowMs);
+  if (line !== null) core.log("notice", line);
 }

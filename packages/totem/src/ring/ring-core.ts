@@ -1,5 +1,5 @@
 import { invariantViolated } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
+import { type LogLevel, LogLimiter } from "@corosync/codec/internal";
 import type { RingId } from "@corosync/virtual-synchrony";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";
@@ -114,6 +114,8 @@ export class RingCore {
   readonly detector: FailureDetector;
   /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
   readonly pause = { checkedMs: 0, ms: 0, endMs: 0 };
+  /** A request may stay in the token for thousands of rotations. */
+  readonly requestLog = new LogLimiter();
   readonly timeoutWarnings = new TimeoutWarnings();
 
   readonly counters = newRingCounters();

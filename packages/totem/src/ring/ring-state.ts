@@ -232,8 +232,8 @@ export class StallState {
   sinceMs = 0;
   /** The last packet that was delivered up to the last visit. */
   deliveredSeq = 0;
-  /** When probes were last sent, up to when stalls have been blamed, and when there was last a reason for probes. */
-  probing: { sentMs: number; blamedMs: number; neededMs: number } | null = null;
+  /** When probes were last sent, and when there was last a reason for probes. */
+  probing: { sentMs: number; neededMs: number } | null = null;
   probeCount = 0;
   /** What measures the path to each peer: its answers to probes, or else the transport's pings, if there are any. */
   readonly measuredBy = new Map<number, "probes" | "pings">();

@@ -230,10 +230,7 @@ export class Ring {
 
   /** Reports that the transport has received a packet of its own from a node. */
   heard(nodeId: number): void {
-    const { detector, quarantine, environment } = this.core;
-    const nowMs = environment.now();
-    detector.heard(nodeId, nowMs);
-    quarantine.blame.heard(nodeId, nowMs);
+    this.core.detector.heard(nodeId, this.core.environment.now());
   }
 
   /** Reports that packets to a node take another link from now on, so the last token may have been lost. */
@@ -296,9 +293,8 @@ export class Ring {
       receiveStabilityProbe(core, packet);
       return null;
     }
-    // A mcast may be a retransmission by another member. Joins and merge detects of an ignored node are still evidence.
-    const isCheckedLater =
-      type === PacketType.mcast || type === PacketType.join || type === PacketType.mergeDetect;
+    // A mcast may be a retransmission by another member. The joins of an ignored node are still evidence.
+    const isCheckedLater = type === PacketType.mcast || type === PacketType.join;
     if (!isCheckedLater && core.ignores(packet.u32(NODE_ID_AT))) return null;
     switch (type) {
       case PacketType.orfToken:
@@ -311,10 +307,6 @@ export class Ring {
         core.counters.memb_merge_detect_rx++;
         const mergeDetect = decodeMergeDetect(packet);
         const { systemFrom, ringId } = mergeDetect;
-        if (core.ignores(systemFrom)) {
-          core.quarantine.withdrawal.ringHeard(ringId.sequence);
-          return null;
-        }
         noteMergeDetect(core, mergeDetect);
         if (!sameRing(ringId, core.ringId)) foreignTraffic(core, systemFrom, ringId.sequence, true);
         return null;

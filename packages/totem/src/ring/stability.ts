@@ -1,5 +1,4 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { LeftKind, MembershipReason } from "@corosync/virtual-synchrony";
 import { isFromC, type Join } from "../wire/join.ts";
 import { Mcast } from "../wire/mcast.ts";
 import { OrfToken } from "../wire/orf-token.ts";
@@ -20,16 +19,10 @@ const STALL_MS = 1000;
 const PROBES_PER_STALL = 5;
 /** What each peer adds to the interval. A node then sends at most 50 probes and answers a second. */
 const INTERVAL_PER_PEER_MS = 40;
-/** One probe of so many is as long as a full mcast, because a path with a wrong MTU drops only long packets. */
+/** One probe of so many is as long as a full datagram, because a path with a wrong MTU drops only long packets. */
 const PADDED_EVERY = 4;
-/** A transport that takes longer packets fragments them, and finds the MTU by itself. */
-const JUMBO_FRAME_BYTES = 9000;
 /** After so many rotations without a message, a synchronization waits for something other than the ring. */
 const IDLE_SYNC_ROTATIONS = 4;
-/** The reasons for a member's absence that show a fault between it and this node. */
-const FAILURES: readonly LeftKind[] = ["refused", "restarted", "silent", "failedToReceive", "quarantined"];
-/** The reasons that can also follow from the fault of a third node. They count only against a suspect. */
-const POSSIBLE_FAILURES: readonly LeftKind[] = ["oneWayLink", "partialPartition"];
 
 function isEnabled({ behaviour, config }: RingCore): boolean {
   return behaviour.handlePartialPartitions && config.quarantineMs !== NO_QUARANTINE;
@@ -65,9 +58,6 @@ export function stabilityTimerExpired(core: RingCore): void {
   if (!isEnabled(core)) return;
   const now = situation(core);
   const { probing } = stall;
-  const ranMs = probing?.sentMs ?? stall.sinceMs;
-  // After a long pause this node may go straight to the next ring, without seeing that it was excluded.
-  if (nowMs - ranMs >= now.failoverMs) quarantine.blame.thisNodeFailed(ranMs, now);
   if (probing === null) {
     startProbing(core, now);
     decide(core);
@@ -80,14 +70,12 @@ export function stabilityTimerExpired(core: RingCore): void {
   if (wasPaused) expectProgress(core);
   const stallMs = nowMs - stall.sinceMs;
   const isStalled = stallMs >= stallLimitMs(core);
-  if (wasPaused) quarantine.blame.thisNodePaused(now);
-  else {
-    const stalledMs = isStalled ? nowMs - Math.max(stall.sinceMs, probing.blamedMs) : 0;
-    for (const id of now.peers) if (exchangePing(core, id)) quarantine.blame.answered(id, "inTime");
-    quarantine.blame.endInterval(elapsedMs, stalledMs, now);
+  if (!wasPaused) {
+    const excessMs = Math.min(elapsedMs, Math.max(0, stallMs - now.allowedPauseMs));
+    for (const id of now.peers) if (exchangePing(core, id)) quarantine.blame.answered(id);
+    quarantine.blame.endInterval({ excessMs, deliveredMs: isStalled ? 0 : elapsedMs }, now);
     quarantine.withdrawal.review(stallMs, now);
   }
-  if (isStalled) probing.blamedMs = nowMs;
   decide(core);
   enforce(core);
 
@@ -110,28 +98,36 @@ function intervalMs(core: RingCore, { peers }: Situation): number {
 
 function startProbing(core: RingCore, now: Situation): void {
   const { stall, nowMs } = core;
-  stall.probing = { sentMs: nowMs, blamedMs: nowMs, neededMs: nowMs };
+  stall.probing = { sentMs: nowMs, neededMs: nowMs };
   stall.sinceMs = Math.max(stall.sinceMs, nowMs - stallLimitMs(core));
   sendProbes(core, now);
 }
 
 function sendProbes(core: RingCore, now: Situation): void {
   const isPadded = ++core.stall.probeCount % PADDED_EVERY === 0;
-  send(core, now.peers, false, core.nowMs, isPadded ? Number.POSITIVE_INFINITY : 0);
+  const fullBytes = Math.min(
+    core.netMtuBytes + Mcast.payloadAt,
+    core.environment.fragmentBytes?.() ?? Infinity,
+  );
+  // Probes travel as messages do, because a node may receive the token and yet no multicasts.
+  core.environment.multicastProbe(probeOf(core, false, core.nowMs, isPadded ? fullBytes : 0));
   core.deadlines.arm(Timer.stability, core.nowMs + intervalMs(core, now));
 }
 
-function send(
-  core: RingCore,
-  nodeIds: readonly number[],
+function probeOf(
+  { nodeId, quarantine }: RingCore,
   isAnswer: boolean,
   sentMs: number,
-  wantedBytes = 0,
-): void {
-  const { opinions } = core.quarantine;
-  const fullBytes = core.netMtuBytes + Mcast.payloadAt;
-  const paddedBytes = fullBytes > JUMBO_FRAME_BYTES ? 0 : Math.min(wantedBytes, fullBytes);
-  const bytes = encodeStabilityProbe({ sender: core.nodeId, isAnswer, sentMs, opinions }, paddedBytes);
+  paddedBytes: number,
+): Uint8Array {
+  return encodeStabilityProbe(
+    { sender: nodeId, isAnswer, sentMs, opinions: quarantine.opinions },
+    paddedBytes,
+  );
+}
+
+function answer(core: RingCore, nodeIds: readonly number[], sentMs: number, paddedBytes = 0): void {
+  const bytes = probeOf(core, true, sentMs, Math.min(paddedBytes, core.netMtuBytes + Mcast.payloadAt));
   for (const id of nodeIds) core.environment.sendToken(id, bytes, bytes.length);
 }
 
@@ -158,15 +154,14 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
   if (!core.behaviour.handlePartialPartitions || !core.environment.peers().includes(sender)) return;
   if (isEnabled(core)) {
     core.stall.measuredBy.set(sender, "probes");
-    quarantine.blame.heard(sender, nowMs);
-    if (isAnswer && sentMs <= nowMs)
-      quarantine.blame.answered(sender, nowMs - sentMs < core.silenceLimitMs / 2 ? "inTime" : "late");
+    if (isAnswer && sentMs <= nowMs && nowMs - sentMs < core.silenceLimitMs / 2)
+      quarantine.blame.answered(sender);
     if (quarantine.opinionsReceived(sender, opinions, nowMs)) {
       decide(core);
       enforce(core);
     }
   }
-  if (!isAnswer) send(core, [sender], true, sentMs, packet.length);
+  if (!isAnswer) answer(core, [sender], sentMs, packet.length);
 }
 
 /** Records a join, even from a node that is ignored. */
@@ -174,7 +169,7 @@ export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
   core.stall.measuredBy.delete(join.systemFrom);
   const now = situation(core);
-  core.quarantine.cJoinReceived(join, now);
+  core.quarantine.withdrawal.cJoinReceived(join, now);
   if (!core.ignores(join.systemFrom)) return;
   core.reachability.foundToRunC(join.systemFrom, now);
   decide(core);
@@ -182,29 +177,16 @@ export function noteJoinOfC(core: RingCore, join: Join): void {
 
 /** Records that this node has entered COMMIT. */
 export function noteCommitted(core: RingCore): void {
-  core.quarantine.committed(core.newMembers, situation(core));
+  core.quarantine.committed(core.newMembers);
   decide(core);
 }
 
-/** Records that the new members are about to replace the old ones. */
-export function noteFailures(core: RingCore, { left }: MembershipReason): void {
-  if (!isEnabled(core)) return;
-  const now = situation(core);
-  const failed = left.flatMap(({ kind, nodeIds }) =>
-    nodeIds.filter(
-      (id) => FAILURES.includes(kind) || (POSSIBLE_FAILURES.includes(kind) && now.isSuspect(id)),
-    ),
-  );
-  core.quarantine.installed(core.newMembers, failed, now);
-}
-
 /** Decides again whom to ignore, and tells the others and the log. */
-export function decide(core: RingCore): void {
+export function decide(core: RingCore, now = situation(core)): void {
   if (!isEnabled(core)) return;
   const { quarantine, stall } = core;
-  const now = situation(core);
   // News goes out as an answer to no probe, so that it does not change the measurements.
-  if (quarantine.decide(now)) send(core, now.peers, true, Number.POSITIVE_INFINITY);
+  if (quarantine.decide(now)) answer(core, now.peers, Number.POSITIVE_INFINITY);
   core.admissionLog.separationsChanged(quarantine.separations, now);
   for (const id of quarantine.separations.keys()) core.gather.consensus.delete(id);
   if (stall.probing === null && quarantine.needsProbes(now)) startProbing(core, now);
@@ -212,15 +194,20 @@ export function decide(core: RingCore): void {
 
 /** Makes candidates of the quarantined nodes that are needed after a failure, so that no ring lacks quorum meanwhile. */
 export function proposeNeeded(core: RingCore): void {
-  const { quarantine } = core;
+  const { quarantine, gather } = core;
   // C does not adopt the failed list of another ring, and would wait for its consensus timeout. A later merge is faster.
   const quarantined = [...quarantine.separations].flatMap(([id, { kind }]) =>
     kind === "quarantined" && core.reachability.observe(id).kind !== "c" ? id : [],
   );
   if (quarantined.length === 0) return;
-  decide(core);
-  const needed = quarantined.filter((id) => !core.ignores(id) && !quarantine.blame.probesOf(id).isDown);
-  addAll(core.gather.processors, needed);
+  decide(core, { ...situation(core), state: "gather" });
+  // A node that is down may be back in a moment. But after a timeout, this node may be the one that is cut off, and must
+  // not keep its quorum for another one.
+  const mayWait = gather.failed.every((id) => gather.leavers.has(id));
+  const needed = quarantined.filter(
+    (id) => !core.ignores(id) && (mayWait || !quarantine.blame.probesOf(id).isDown),
+  );
+  addAll(gather.processors, needed);
 }
 
 function enforce(core: RingCore): void {

@@ -86,7 +86,7 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
   return {
     failureTimeoutMs: NO_FAILURE_TIMEOUT,
     trustPortUnreachable: false,
-    quarantineMs: 25_000,
+    quarantineMs: 5000,
     tokenWarningPercent: 75,
     tokenRetransmitMs,
     tokenRetransmitsBeforeLossConst: retransmits,

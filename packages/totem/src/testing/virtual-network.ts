@@ -261,6 +261,10 @@ export class VirtualNode implements RingEnvironment {
     this.network.send(this.nodeId, this.nodeId, packet.slice());
   }
 
+  multicastProbe(packet: Uint8Array): void {
+    this.#sendToOthers(packet);
+  }
+
   sendToken(target: number, token: Uint8Array, length: number): boolean {
     if (!this.memberIds.includes(target)) return false;
     this.network.send(this.nodeId, target, token.slice(0, length));

@@ -107,6 +107,10 @@ export class KnetTransport implements Transport {
     return transport;
   }
 
+  get fragmentBytes(): number {
+    return this.knet.core.dataMtuBytes;
+  }
+
   get congested(): boolean {
     return this.knet.congested;
   }

@@ -95,6 +95,8 @@ export interface Transport {
   readonly port?: number | undefined;
   /** The longest packet that the transport accepts, in bytes. The ring fills its packets up to this length. */
   readonly packetBytes: number;
+  /** The longest packet that fits one datagram now, in bytes. A transport that does not fragment packets omits it. */
+  readonly fragmentBytes?: number;
   /** Whether sent packets are still waiting for the kernel to accept them. */
   readonly congested: boolean;
   /** Counts the packets that replay protection has refused. A transport without that protection omits it. */

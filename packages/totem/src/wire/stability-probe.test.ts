@@ -1,3 +1,4 @@
+import { deflateSync } from "node:zlib";
 import { ByteSpan, CodecError } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { byNodeId, opinion } from "../../test/situation.ts";
@@ -15,7 +16,7 @@ const ANSWER: StabilityProbe = {
   sentMs: 1.5,
   opinions: byNodeId({
     2: opinion({ misses: 9, isSuspect: true, accusation: "stalls" }),
-    3: opinion({ isOpposed: true, quarantine: "failures" }),
+    3: opinion({ isOpposed: true, quarantine: "partition" }),
     258: opinion({ isIgnored: true, accusation: "partition" }),
   }),
 };
@@ -34,7 +35,7 @@ describe("a stability probe (spec totem 2.12)", () => {
       isAnswer: "01",
       sentMs: "000000000000f83f",
       count: "0300",
-      entries: "02000000 49 01 00  03000000 02 00 02  02010000 04 03 00",
+      entries: "02000000 49 01 00  03000000 02 00 02  02010000 04 02 00",
     };
     const expected = Object.values(fields).join("").replaceAll(" ", "");
     expect(Buffer.from(encodeStabilityProbe(ANSWER)).toString("hex")).toBe(expected);
@@ -53,6 +54,10 @@ describe("a stability probe (spec totem 2.12)", () => {
     expect(padded).toHaveLength(1400);
     expect(decodeStabilityProbe(received(padded))).toEqual(ANSWER);
     expect(encodeStabilityProbe(ANSWER, 40)).toEqual(encodeStabilityProbe(ANSWER));
+  });
+
+  it("stays long when it is compressed", () => {
+    expect(deflateSync(encodeStabilityProbe(ANSWER, 1400)).length).toBeGreaterThan(1390);
   });
 
   it("is told from other hold cancels by its ring id and its length", () => {

@@ -23,13 +23,12 @@ const MISSES_SHIFT = 3;
 const MISSES_MAX = 31;
 
 /** The kinds of harm, in the order of their numbers on the wire. */
-const HARMS = [null, "stalls", "failures", "partition"] as const;
+const HARMS = [null, "stalls", "partition"] as const;
 
 /**
  * The harm for which a node is quarantined:
  *
  * - `stalls`: the ring has delivered nothing for too long while the node lost packets or answered late;
- * - `failures`: it has failed again soon after it rejoined;
  * - `partition`: it is cut off from some nodes, and so prevents the others from having a quorate ring.
  */
 export type Harm = NonNullable<(typeof HARMS)[number]>;
@@ -103,7 +102,7 @@ export function decodeStabilityProbe({ view, offset, length }: ByteSpan): Stabil
   };
 }
 
-/** @param paddedBytes the length up to which zeros are appended */
+/** @param paddedBytes the length up to which padding is appended */
 export function encodeStabilityProbe(
   { sender, isAnswer, sentMs, opinions }: StabilityProbe,
   paddedBytes = 0,
@@ -126,6 +125,11 @@ export function encodeStabilityProbe(
     view.setUint8(at + ACCUSATION_AT, HARMS.indexOf(opinion.accusation));
     view.setUint8(at + QUARANTINE_AT, HARMS.indexOf(opinion.quarantine));
     at += ENTRY_BYTES;
+  }
+  // The padding comes from a linear congruential generator, because knet would compress zeros.
+  for (let state = 1; at < bytes.length; at++) {
+    state = Math.imul(state, 1_664_525) + 1_013_904_223;
+    bytes[at] = state >>> 24;
   }
   return bytes;
 }

@@ -96,6 +96,9 @@ export class ScriptedRing implements PacketSource {
           this.#record("all", packet.slice());
           this.looped.push(packet.slice());
         },
+        multicastProbe: (packet) => {
+          for (const to of options.peers ?? []) this.#record(to, packet);
+        },
         isListed: () => true,
         peers: () => options.peers ?? [],
         sendToken: (to, token, length) => {

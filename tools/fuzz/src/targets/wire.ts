@@ -32,7 +32,7 @@ const OPINION = {
   isSuspect: true,
   accusation: "stalls",
   isOpposed: true,
-  quarantine: "failures",
+  quarantine: "partition",
   isIgnored: true,
 } as const;
 const stabilityProbes = [[], [2, 3]].map((nodeIds) =>

@@ -15,7 +15,7 @@ export const DEFAULT_MTU_SEARCH_INTERVAL_S = 30;
 
 const MIN_I32 = -0x8000_0000;
 const MAX_I32 = 0x7fff_ffff;
-const DEFAULT_QUARANTINE_MS = 25_000;
+const DEFAULT_QUARANTINE_MS = 5000;
 const DEFAULT_TOKEN_COEFFICIENT_MS = 650;
 /** Subtracted from the default hold time. It is one clock tick of the C daemon (1000 / HZ). */
 const HOLD_MARGIN_MS = 10;

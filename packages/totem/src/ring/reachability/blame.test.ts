@@ -1,9 +1,8 @@
 import { describe, expect, it } from "vitest";
 import {
+  accuse,
   FAILOVER_MS,
   type Facts,
-  failTwice,
-  INTERVAL_MS,
   probe,
   QUARANTINE_MS,
   START_MS,
@@ -12,13 +11,13 @@ import {
 import { Blame } from "./blame.ts";
 
 const FIVE_NODES = { peers: [2, 3, 4, 5] };
-/** Enough for an accusation, even in a single outage. */
+/** Enough for an accusation. */
 const LONG_STALL_MS = 3 * FAILOVER_MS;
 const LATER = situation({ nowMs: START_MS + QUARANTINE_MS });
 
 /** The view of node 1 after each peer has missed so many of the latest probes. */
 function afterMisses(misses: Record<number, number>, facts: Facts = {}): Blame {
-  const blame = new Blame(1);
+  const blame = new Blame();
   const now = situation(facts);
   for (let left = Math.max(...Object.values(misses)); left > 0; left--) {
     const silent = now.peers.filter((id) => (misses[id] ?? 0) >= left);
@@ -28,11 +27,11 @@ function afterMisses(misses: Record<number, number>, facts: Facts = {}): Blame {
 }
 
 /** Ends an interval with a stall, and returns the nodes that are accused then. */
-function stall(blame: Blame, stalledMs: number, silent: readonly number[] = [], facts: Facts = {}): number[] {
+function stall(blame: Blame, excessMs: number, silent: readonly number[] = [], facts: Facts = {}): number[] {
   const now = situation(facts);
-  for (const id of now.peers) if (!silent.includes(id)) blame.answered(id, "inTime");
-  blame.endInterval(INTERVAL_MS, stalledMs, now);
-  return [1, ...now.peers].filter((id) => blame.accusationOf(id) !== null);
+  for (const id of now.peers) if (!silent.includes(id)) blame.answered(id);
+  blame.endInterval({ excessMs, deliveredMs: 0 }, now);
+  return now.peers.filter((id) => blame.isAccused(id));
 }
 
 describe("a suspect (spec totem 6.8)", () => {
@@ -53,24 +52,16 @@ describe("a suspect (spec totem 6.8)", () => {
     expect(afterMisses({ 2: 20 }, { peers: [2] }).isSuspect(2)).toBe(false);
   });
 
-  it("may be a node that answers late", () => {
-    const blame = afterMisses({ 3: 3 });
-    blame.answered(3, "late");
-    probe(blame, 1, [3]);
-    expect(blame.isSuspect(3)).toBe(true);
-  });
-
   it("is forgotten when the probes end", () => {
     const blame = afterMisses({ 3: 4 });
     blame.forgetProbes();
     expect(blame.isSuspect(3)).toBe(false);
   });
 
-  it("is never a node that has only been heard", () => {
-    const blame = new Blame(1);
-    blame.heard(9, START_MS);
+  it("is never a node that has not been probed", () => {
+    const blame = new Blame();
     expect(blame.isSuspect(9)).toBe(false);
-    expect(blame.accusationOf(9)).toBeNull();
+    expect(blame.isAccused(9)).toBe(false);
   });
 });
 
@@ -96,166 +87,45 @@ describe("the blame for a stall (spec totem 6.8)", () => {
     expect(stall(afterMisses({ 4: 12, 5: 5 }, FIVE_NODES), LONG_STALL_MS, [], FIVE_NODES)).toEqual([4]);
   });
 
-  it("falls on this node when its baseline is at least 8", () => {
-    expect(stall(afterMisses({ 2: 7, 3: 7 }), LONG_STALL_MS)).toEqual([]);
-    expect(stall(afterMisses({ 2: 8, 3: 8 }), LONG_STALL_MS)).toEqual([1]);
-  });
-
-  it.each([
-    { culprit: 3, misses: { 2: 0, 3: 20 }, silent: [] },
-    { culprit: 1, misses: { 2: 20, 3: 20 }, silent: [3] },
-  ])("no longer falls on node $culprit after five answers in a row", ({ culprit, misses, silent }) => {
+  it("no longer falls on a node after five answers in a row", () => {
     const accusedAfter = (answers: number) => {
-      const blame = afterMisses(misses);
-      probe(blame, answers - 1, silent);
-      return stall(blame, LONG_STALL_MS, silent);
+      const blame = afterMisses({ 3: 20 });
+      probe(blame, answers - 1, []);
+      return stall(blame, LONG_STALL_MS);
     };
-    expect(accusedAfter(4)).toEqual([culprit]);
+    expect(accusedAfter(4)).toEqual([3]);
     expect(accusedAfter(5)).toEqual([]);
-  });
-
-  it.each([
-    { culprit: 3, misses: { 2: 0, 3: 8 }, ring: [1, 2] },
-    { culprit: 1, misses: { 2: 8, 3: 8 }, ring: [1] },
-  ])("is reduced when node $culprit drops out of the ring", ({ culprit, misses, ring }) => {
-    const accusedAfter = (members: readonly number[]) => {
-      const blame = afterMisses(misses);
-      stall(blame, LONG_STALL_MS - 1);
-      blame.installed(members, [], situation());
-      return stall(blame, 1);
-    };
-    expect(accusedAfter([1, 2, 3])).toEqual([culprit]);
-    expect(accusedAfter(ring)).toEqual([]);
-  });
-
-  it("counts a second outage of a node after even a late answer", () => {
-    const blame = afterMisses({ 3: 4 });
-    expect(stall(blame, 2 * FAILOVER_MS, [3])).toEqual([]);
-    blame.answered(3, "late");
-    expect(stall(blame, 1, [3])).toEqual([3]);
-  });
-
-  it("counts a second outage of this node only if it has reached a majority in between", () => {
-    const blame = afterMisses({ 2: 8, 3: 8 });
-    stall(blame, FAILOVER_MS, [2, 3]);
-    expect(stall(blame, FAILOVER_MS, [2, 3])).toEqual([]);
-    expect(stall(blame, 1, [3])).toEqual([]);
-    expect(stall(blame, 1, [2, 3])).toEqual([1]);
   });
 });
 
-describe("the blame for failures (spec totem 6.8)", () => {
-  it("falls on the node without which a majority continues", () => {
-    const blame = new Blame(1);
-    failTwice(blame, 3);
-    expect(blame.accusationOf(3)).toBe("failures");
-    expect(blame.accusationOf(1)).toBeNull();
-  });
+describe("an accusation ends (spec totem 6.8)", () => {
+  const accusing3 = () => {
+    const blame = new Blame();
+    accuse(blame, 3);
+    return blame;
+  };
 
-  it("falls on this node when it is left in a minority", () => {
-    const blame = new Blame(1);
-    failTwice(blame, 1);
-    expect(blame.accusationOf(1)).toBe("failures");
-    expect(blame.accusationOf(3)).toBeNull();
-  });
-
-  it("does not fall on this node when others have left cleanly", () => {
-    const blame = new Blame(1);
-    failTwice(blame, 1, situation({ gather: { leavers: new Set([2, 3]) } }));
-    expect(blame.isClear).toBe(true);
-  });
-
-  it("is cleared without a new ring when the node is no longer listed", () => {
-    const blame = new Blame(1);
-    failTwice(blame, 3);
+  it("when the node is no longer listed", () => {
+    const blame = accusing3();
     probe(blame, 1, [], situation({ peers: [2] }));
     expect(blame.isClear).toBe(true);
   });
 
-  it("ends with a pardon, which costs other nodes nothing", () => {
-    const blame = new Blame(1);
-    probe(blame, 1, []);
-    for (const id of [2, 9]) blame.pardon(id, situation());
-    expect(blame.isClear).toBe(true);
-    failTwice(blame, 3);
-    blame.pardon(3, situation());
-    expect(blame.accusationOf(3)).toBeNull();
-  });
-
-  it.each<Facts & { event: string }>([
-    { event: "a leave message", gather: { leavers: new Set([3]) } },
-    { event: "removal from the member list", peers: [2] },
-  ])("is cleared by $event", (facts) => {
-    const blame = new Blame(1);
-    failTwice(blame, 3);
-    blame.installed([1, 2], [], situation(facts));
-    expect(blame.isClear).toBe(true);
-  });
-});
-
-describe("after the quarantine time (spec totem 6.8)", () => {
-  it.each([
-    { accused: 3, who: "a suspect that misses a probe", misses: { 3: 3 }, silent: [3], stays: true },
-    { accused: 3, who: "a suspect that answers", misses: { 3: 9 }, silent: [], stays: false },
-    { accused: 3, who: "a node that misses one by chance", misses: { 3: 2 }, silent: [3], stays: false },
-    {
-      accused: 1,
-      who: "this node, missing the majority,",
-      misses: { 2: 3, 3: 3 },
-      silent: [2, 3],
-      stays: true,
-    },
-    { accused: 1, who: "this node, reaching a majority,", misses: { 2: 9, 3: 9 }, silent: [3], stays: false },
-    {
-      accused: 1,
-      who: "this node, missing it by chance,",
-      misses: { 2: 2, 3: 2 },
-      silent: [2, 3],
-      stays: false,
-    },
-  ])("$who stays accused: $stays", ({ accused, misses, silent, stays }) => {
-    const blame = afterMisses({ 2: 0, ...misses });
-    failTwice(blame, accused);
-    blame.heard(3, LATER.nowMs);
-    probe(blame, 1, silent, LATER);
-    expect(blame.accusationOf(accused)).toBe(stays ? "failures" : null);
+  it("with a pardon of that node", () => {
+    const blame = accusing3();
+    for (const id of [2, 9]) blame.pardon(id);
+    expect(blame.isAccused(3)).toBe(true);
+    blame.pardon(3);
+    expect(blame.isAccused(3)).toBe(false);
   });
 
   it.each([
-    { accused: 3, silent: [3] },
-    { accused: 1, silent: [2, 3] },
-  ])("node $accused is no longer accused if it has been cut off completely", ({ accused, silent }) => {
-    const blame = new Blame(1);
-    failTwice(blame, accused);
-    probe(blame, 8, silent);
-    probe(blame, 1, silent, LATER);
-    expect(blame.accusationOf(accused)).toBeNull();
-  });
-
-  it.each([
-    { accused: 3, lossy: [3], down: [3], stays: false },
-    { accused: 1, lossy: [2, 3], down: [2, 3], stays: false },
-    { accused: 1, lossy: [2, 3], down: [3], stays: true },
-  ])(
-    "light loss keeps node $accused accused after $down were down: $stays",
-    ({ accused, lossy, down, stays }) => {
-      const blame = new Blame(1);
-      failTwice(blame, accused);
-      probe(blame, 5, down);
-      probe(blame, 1, []);
-      probe(blame, 3, lossy);
-      blame.heard(3, LATER.nowMs);
-      probe(blame, 1, lossy, LATER);
-      expect(blame.accusationOf(accused)).toBe(stays ? "failures" : null);
-    },
-  );
-
-  it("this node stays accused if its process has just paused", () => {
-    const blame = new Blame(1);
-    failTwice(blame, 1);
-    blame.thisNodePaused(LATER);
-    blame.heard(2, LATER.nowMs);
-    probe(blame, 1, [], LATER);
-    expect(blame.accusationOf(1)).toBe("failures");
+    { silent: [], ends: true },
+    { silent: [3], ends: false },
+  ])("after the quarantine time, if $silent were silent just before: $ends", ({ silent, ends }) => {
+    const blame = accusing3();
+    probe(blame, 5, silent, LATER);
+    probe(blame, 5, [], LATER);
+    expect(blame.isClear).toBe(ends);
   });
 });

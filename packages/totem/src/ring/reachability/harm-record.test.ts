@@ -1,176 +1,82 @@
 import { describe, expect, it } from "vitest";
-import { FAILOVER_MS, QUARANTINE_MS, START_MS, situation } from "../../../test/situation.ts";
+import { type Facts, QUARANTINE_MS, START_MS, situation } from "../../../test/situation.ts";
 import { HarmRecord, type Interval } from "./harm-record.ts";
 
-const REPEATED_LIMIT_MS = (9 / 8) * FAILOVER_MS;
-const SINGLE_LIMIT_MS = 3 * FAILOVER_MS;
+/** A failover of 8 s and 8 s more, without the 3 s that are allowed. */
+const LIMIT_MS = 13_000;
+const CLEAN = { misses: 0, isDown: false, hasMissedLast: false, hasRecovered: true };
+const missed = (misses: number) => ({ ...CLEAN, misses, hasMissedLast: true, hasRecovered: false });
 
-/** The record of a node that has just joined, with a clock. */
-class Node extends HarmRecord {
-  nowMs = START_MS;
+class Record extends HarmRecord {
+  #nowMs = START_MS;
 
-  constructor() {
-    super();
-    this.join();
-  }
-
-  pass(elapsedMs: number, interval: Partial<Interval> = {}): this {
-    this.nowMs += elapsedMs;
-    const { nowMs } = this;
-    this.record(
-      { elapsedMs, stalledMs: 0, isFaulty: false, misses: 0, heardMs: nowMs, ...interval },
-      situation({ nowMs }),
-    );
+  after(ms: number, interval: Partial<Interval> = {}, facts: Facts = {}): this {
+    this.#nowMs += ms;
+    const now = situation({ nowMs: this.#nowMs, ...facts });
+    this.record({ excessMs: 0, deliveredMs: 0, isSuspect: true, probes: CLEAN, ...interval }, now);
     return this;
   }
 
-  stall(ms: number): this {
-    return this.pass(ms, { stalledMs: ms, isFaulty: true });
+  stall(excessMs: number, facts: Facts = {}): this {
+    return this.after(excessMs, { excessMs, probes: missed(10) }, facts);
   }
 
-  staySilent(ms: number, heardMs = 0): this {
-    return this.pass(ms, { isFaulty: true, heardMs });
-  }
-
-  answer(): this {
-    this.answered();
-    return this;
-  }
-
-  join(): this {
-    this.joined(this.nowMs);
-    return this;
-  }
-
-  fail(lastTokenMs = this.nowMs): this {
-    this.left(situation());
-    this.failed(lastTokenMs, situation({ nowMs: this.nowMs }));
-    return this;
+  deliver(deliveredMs: number): this {
+    return this.after(deliveredMs, { deliveredMs });
   }
 }
 
-describe("the penalty for stalls (spec totem 6.8)", () => {
-  it("leads to an accusation at three failovers in a single outage", () => {
-    const node = new Node()
-      .answer()
-      .stall(1000)
-      .stall(SINGLE_LIMIT_MS - 1001);
-    expect(node.accusation).toBeNull();
-    expect(node.stall(1).accusation).toBe("stalls");
+describe("a penalty (spec totem 6.8)", () => {
+  it.each([
+    { facts: {}, limitMs: LIMIT_MS },
+    { facts: { failoverMs: 66_000, allowedPauseMs: 30_000 }, limitMs: 44_000 },
+  ])("leads to an accusation at $limitMs ms with $facts", ({ facts, limitMs }) => {
+    const record = new Record().stall(limitMs - 1, facts);
+    expect(record.isAccused).toBe(false);
+    expect(record.stall(1, facts).isAccused).toBe(true);
   });
 
-  it("leads to an accusation at 9/8 of a failover in repeated outages", () => {
-    const node = new Node()
-      .stall(1000)
-      .answer()
-      .stall(REPEATED_LIMIT_MS - 1001);
-    expect(node.accusation).toBeNull();
-    expect(node.answer().pass(1, { stalledMs: 1 }).accusation).toBe("stalls");
+  it("falls by a second for each second of delivery, and at no other time", () => {
+    const record = new Record().stall(4000).after(60_000).deliver(3999);
+    expect(record.isClear).toBe(false);
+    expect(record.deliver(1).isClear).toBe(true);
   });
 
-  it("does not take a stall before or after the only fault for another outage", () => {
-    const node = new Node().pass(1, { stalledMs: 1 }).answer().stall(REPEATED_LIMIT_MS);
-    expect(node.answer().pass(1, { stalledMs: 1 }).accusation).toBeNull();
+  it("is not forgiven in advance", () => {
+    expect(new Record().deliver(60_000).stall(LIMIT_MS).isAccused).toBe(true);
   });
 
-  it("falls by a tenth of the time without a stall", () => {
-    const node = new Node().stall(1000);
-    expect(node.pass(9990).isClear).toBe(false);
-    expect(node.pass(20).isClear).toBe(true);
-  });
-
-  it("forgets earlier outages once it is zero", () => {
-    const node = new Node().stall(1000).answer().pass(10_000);
-    expect(node.stall(REPEATED_LIMIT_MS).accusation).toBeNull();
-  });
-
-  it("does not grow through loss that stalls nothing", () => {
-    expect(new Node().pass(SINGLE_LIMIT_MS, { isFaulty: true }).isClear).toBe(true);
-  });
-
-  it("is cut to half a failover by a first failure, which leaves time to rejoin", () => {
-    const node = new Node().stall(FAILOVER_MS).fail().answer();
-    expect(node.stall(REPEATED_LIMIT_MS - FAILOVER_MS / 2 - 1).accusation).toBeNull();
-    expect(node.stall(1).accusation).toBe("stalls");
-  });
-
-  it("is not cut by a failure that follows repeated outages", () => {
-    const node = new Node()
-      .stall(1)
-      .answer()
-      .stall(REPEATED_LIMIT_MS - 2);
-    expect(node.fail().stall(1).accusation).toBe("stalls");
-  });
-
-  it("asserts that no time is negative", () => {
-    expect(() => new Node().pass(-1)).toThrow("-1 ms");
-    expect(() => new Node().pass(1, { stalledMs: -1 })).toThrow("-1 ms");
-    expect(() => new Node().pass(0)).not.toThrow();
-  });
-});
-
-describe("a failure (spec totem 6.8)", () => {
-  const returned = () => new Node().fail().join();
-
-  it("is no harm the first time, however often it is reported", () => {
-    expect(new Node().fail().fail(0).isClear).toBe(true);
-  });
-
-  it("leads to an accusation within the quarantine time of the return from another one", () => {
-    expect(returned().fail(START_MS + QUARANTINE_MS - 1).accusation).toBe("failures");
-    expect(returned().fail(START_MS + QUARANTINE_MS).accusation).toBeNull();
-  });
-
-  it("is measured from the node's return, and not from a later ring", () => {
-    expect(returned().pass(QUARANTINE_MS).join().fail().accusation).toBeNull();
-  });
-
-  it("begins a new series after a stable time", () => {
-    expect(returned().pass(QUARANTINE_MS).fail().join().fail().accusation).toBe("failures");
+  it.each([{ excessMs: -1 }, { deliveredMs: -1 }])("asserts against %o", (interval) => {
+    expect(() => new Record().after(0, interval)).toThrow("an interval has");
   });
 });
 
 describe("an accusation (spec totem 6.8)", () => {
-  const accused = () => new Node().stall(SINGLE_LIMIT_MS);
+  const accused = () => new Record().stall(LIMIT_MS);
 
-  it("ends one quarantine time after the last fault, and leaves no penalty", () => {
-    const node = accused().pass(1000, { isFaulty: true });
-    expect(node.pass(QUARANTINE_MS - 1)).toMatchObject({ accusation: "stalls", isClear: false });
-    expect(node.pass(1)).toMatchObject({ accusation: null, isClear: true });
+  it("ends after the quarantine time without a fault, and leaves no penalty", () => {
+    const record = accused().after(QUARANTINE_MS - 1);
+    expect(record.isClear).toBe(false);
+    expect(record.after(1).isClear).toBe(true);
   });
 
-  it("ends with a pardon, which leaves a penalty of half a failover", () => {
-    const node = accused();
-    node.pardon(situation());
-    expect(node.stall(SINGLE_LIMIT_MS - FAILOVER_MS / 2 - 1).accusation).toBeNull();
-    expect(node.stall(1).accusation).toBe("stalls");
-  });
-
-  it("is prolonged only by at least half of the worst loss", () => {
-    const lossy = () => accused().pass(1, { isFaulty: true, misses: 20 });
-    expect(lossy().pass(QUARANTINE_MS, { isFaulty: true, misses: 10 }).accusation).toBe("stalls");
-    expect(lossy().pass(QUARANTINE_MS, { isFaulty: true, misses: 9 }).accusation).toBeNull();
-  });
-
-  it("keeps its first reason", () => {
-    expect(accused().fail().join().fail().accusation).toBe("stalls");
-  });
-
-  it("ends one quarantine time after the node was last heard", () => {
-    const node = accused().pass(1000);
-    const heardMs = node.nowMs;
-    expect(node.staySilent(QUARANTINE_MS - 1, heardMs).accusation).toBe("stalls");
-    expect(node.staySilent(1, heardMs).accusation).toBeNull();
+  it("does not end before five probes in a row have been answered", () => {
+    expect(accused().after(QUARANTINE_MS, { probes: { ...CLEAN, hasRecovered: false } }).isAccused).toBe(
+      true,
+    );
   });
 
   it.each([
-    { failures: 2, times: 1 },
-    { failures: 3, times: 2 },
-    { failures: 7, times: 4 },
-  ])("of $failures failures ends after a silence of $times quarantine times", ({ failures, times }) => {
-    const node = new Node();
-    for (let i = 0; i < failures; i++) node.join().fail();
-    expect(node.staySilent(times * QUARANTINE_MS - 1).accusation).toBe("failures");
-    expect(node.staySilent(1).accusation).toBeNull();
+    { what: "half the loss", interval: { probes: missed(5) }, stays: true },
+    { what: "a lighter loss", interval: { probes: missed(4) }, stays: false },
+    { what: "a path that is down", interval: { probes: { ...missed(4), isDown: true } }, stays: true },
+    { what: "old misses", interval: { probes: { ...CLEAN, misses: 10 } }, stays: false },
+    { what: "a loss that all paths have", interval: { probes: missed(10), isSuspect: false }, stays: false },
+  ])("is renewed by $what: $stays", ({ interval, stays }) => {
+    expect(
+      accused()
+        .after(1, interval)
+        .after(QUARANTINE_MS - 1).isAccused,
+    ).toBe(stays);
   });
 });

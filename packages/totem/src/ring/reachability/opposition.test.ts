@@ -21,7 +21,7 @@ describe("a node opposes (spec totem 6.8)", () => {
 
   it("a node that it or another one accuses, for that harm", () => {
     expect(opposed({ 1: { 2: ACCUSED } })).toEqual({ 2: "stalls" });
-    expect(opposed({ 3: { 2: opinion({ accusation: "failures" }) } })).toEqual({ 2: "failures" });
+    expect(opposed({ 3: { 2: opinion({ accusation: "partition" }) } })).toEqual({ 2: "partition" });
   });
 
   it("its accusers, and never itself", () => {

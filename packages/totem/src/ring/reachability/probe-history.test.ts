@@ -22,17 +22,9 @@ describe("the history of probes (spec totem 6.8)", () => {
   });
 
   it("leaves out an outage of five probes once three in a row have been answered", () => {
-    expect(after("10000011101").sinceRepair).toMatchObject({ misses: 1, isIntermittent: false });
-    expect(after("11000011101").sinceRepair).toMatchObject({ misses: 5, isIntermittent: true });
-    expect(after("100000110111").sinceRepair.misses).toBe(6);
-  });
-
-  it("finds a node lagging from a late answer until one in time", () => {
-    const history = after("1");
-    history.answered("late");
-    expect(history.isLagging).toBe(true);
-    history.answered("inTime");
-    expect(history.isLagging).toBe(false);
+    expect(after("10000011101").missesSinceRepair).toBe(1);
+    expect(after("11000011101").missesSinceRepair).toBe(5);
+    expect(after("100000110111").missesSinceRepair).toBe(6);
   });
 
   it("knows whether the last probe was missed", () => {
@@ -64,19 +56,3 @@ describe("the history of probes (spec totem 6.8)", () => {
     expect(after(`0${"1".repeat(10)}`).isUp).toBe(true);
   });
 });
-
-it.each([
-  { path: "clean", answers: [true, true, true], isIntermittent: false },
-  { path: "cut and repaired", answers: [true, true, false, false, true, true], isIntermittent: false },
-  { path: "lossy", answers: [false, true, false], isIntermittent: true },
-])(
-  "a path that is $path is intermittent: $isIntermittent (spec totem 6.8)",
-  ({ answers, isIntermittent }) => {
-    const probes = new ProbeHistory();
-    for (const isAnswered of answers) {
-      if (isAnswered) probes.answered();
-      probes.endInterval();
-    }
-    expect(probes.isIntermittent).toBe(isIntermittent);
-  },
-);

@@ -1,7 +1,5 @@
 /** The number of recent probes that are remembered. */
 export const PROBES_KEPT = 32;
-/** With so many misses a path can explain a stall, even if no other path is better. */
-export const BAD_PATH_MISSES = PROBES_KEPT / 4;
 /** So many equal results in a row show that a path is down, or that it is up. */
 const DOWN_PROBES = 5;
 const UP_PROBES = 10;
@@ -17,12 +15,10 @@ export class ProbeHistory {
   /** How many probes have been sent since the last outage ended. */
   #sinceRepair = 0;
   #credit = 0;
-  #lastAnswer: "inTime" | "late" = "inTime";
 
-  /** Records an answer. A late one leaves its probe missed. */
-  answered(when: "inTime" | "late" = "inTime"): void {
-    this.#lastAnswer = when;
-    if (when === "inTime") this.#credit = Math.min(this.#credit + 1, CREDIT_MAX);
+  /** Records an answer that has come in time. */
+  answered(): void {
+    this.#credit = Math.min(this.#credit + 1, CREDIT_MAX);
   }
 
   /** Ends the interval of one probe. */
@@ -34,11 +30,9 @@ export class ProbeHistory {
     this.#sinceRepair = isRepaired ? REPAIR_PROBES : this.#sinceRepair + 1;
   }
 
-  /** The results without an outage that is over, such as a reboot. They describe the path as it is now. */
-  get sinceRepair(): Pick<ProbeHistory, "misses" | "isIntermittent"> {
-    const history = new ProbeHistory();
-    history.#results.push(...this.#results.slice(0, this.#sinceRepair));
-    return history;
+  /** The misses without those of an outage that is over, such as a reboot. They describe the path as it is now. */
+  get missesSinceRepair(): number {
+    return this.#results.slice(0, this.#sinceRepair).filter((isAnswered) => !isAnswered).length;
   }
 
   get misses(): number {
@@ -57,16 +51,6 @@ export class ProbeHistory {
   /** Whether its misses are too old to explain a stall that is going on now. */
   get hasRecovered(): boolean {
     return this.#endsWith(true, DOWN_PROBES);
-  }
-
-  /** Whether an answer lies between two misses, so that the path has not simply been cut or repaired. */
-  get isIntermittent(): boolean {
-    return this.#results.slice(this.#results.indexOf(false), this.#results.lastIndexOf(false)).includes(true);
-  }
-
-  /** Whether its packets arrive, but are too old to be of use. Totem takes them for signs of life. */
-  get isLagging(): boolean {
-    return this.#lastAnswer === "late";
   }
 
   get isUp(): boolean {

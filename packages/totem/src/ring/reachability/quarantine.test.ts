@@ -1,9 +1,9 @@
 import { describe, expect, it } from "vitest";
 import {
+  accuse,
   byNodeId,
   FAILOVER_MS,
   type Facts,
-  failTwice,
   joinOf,
   opinion,
   probe,
@@ -56,7 +56,7 @@ class Node {
   }
 
   accuse(id: number): this {
-    failTwice(this.quarantine.blame, id, this.now);
+    accuse(this.quarantine.blame, id, this.now);
     return this.decide();
   }
 
@@ -64,17 +64,17 @@ class Node {
     this.probe(1, from)
       .probe(1, [])
       .probe(7, from)
-      .quarantine.withdrawal.review(2 * FAILOVER_MS, this.now);
+      .quarantine.withdrawal.review(3 * FAILOVER_MS, this.now);
     return this.decide();
   }
 
   commit(members: readonly number[]): this {
-    this.quarantine.committed(members, this.now);
+    this.quarantine.committed(members);
     return this.decide();
   }
 
-  install(members: readonly number[], failed: readonly number[] = []): this {
-    this.quarantine.installed(members, failed, this.now);
+  install(members: readonly number[]): this {
+    this.quarantine.installed(members, this.now);
     return this.decide({ members });
   }
 
@@ -102,11 +102,11 @@ class Node {
 const quarantining3 = (facts: Facts = {}) => new Node(facts).accuse(3).hear(2, { 3: OPPOSED });
 
 describe("a quarantine (spec totem 6.8)", () => {
-  it("begins when a majority opposes a node that has failed twice", () => {
-    const node = new Node().install([1, 2, 3]).install([1, 2], [3]).install([1, 2, 3]).install([1, 2], [3]);
+  it("begins when a majority opposes an accused node", () => {
+    const node = new Node().accuse(3);
     expect(node.hear(2, { 3: SUSPECT }).separations).toEqual({});
     expect(node.hear(2, { 3: OPPOSED }).separations).toEqual({
-      3: { kind: "quarantined", harm: "failures" },
+      3: { kind: "quarantined", harm: "stalls" },
     });
   });
 
@@ -170,64 +170,27 @@ describe("a quarantine (spec totem 6.8)", () => {
     expect(quarantining3().decide({ peers: [3, 4] }).ignored).toEqual([]);
   });
 
+  it("ends when a needed opponent is silent, but only once the ring has ended", () => {
+    const node = quarantining3().probe(5, [2, 3]);
+    expect(node.ignored).toEqual([3]);
+    expect(node.decide({ state: "gather" }).ignored).toEqual([]);
+    expect(node.probe(1, [3]).ignored).toEqual([3]);
+  });
+
   it("ends when that opponent's opinion is one failover old", () => {
     const node = quarantining3().install([1, 2]);
     expect(node.decide({ nowMs: START_MS + FAILOVER_MS - 1 }).ignored).toEqual([3]);
     expect(node.decide({ nowMs: START_MS + FAILOVER_MS }).ignored).toEqual([]);
   });
 
-  it("of a C node is prevented by a C member, but not by a C node outside the ring", () => {
-    const node = quarantining3(FIVE_NODES).hear(4, { 3: OPPOSED }).observe(3, C).observe(5, C);
+  it("is prevented by a C member, but not by a C node outside the ring", () => {
+    const node = quarantining3(FIVE_NODES).hear(4, { 3: OPPOSED }).observe(5, C);
     expect(node.ignored).toEqual([]);
     expect(node.install([1, 2, 3, 4]).ignored).toEqual([3]);
   });
 
   it("may keep a C node out", () => {
     expect(quarantining3().observe(3, { kind: "c" }).ignored).toEqual([3]);
-  });
-});
-
-describe("with a C member (spec totem 6.8)", () => {
-  const accusing3 = (facts: Facts = {}) => new Node(facts).observe(2, C).accuse(3);
-
-  it("that member counts as an opponent while its path is good", () => {
-    const node = accusing3();
-    expect(node.probe(7, [2, 3]).ignored).toEqual([3]);
-    expect(node.probe(1, [2, 3]).ignored).toEqual([]);
-  });
-
-  it("all other members of ours must agree", () => {
-    const node = accusing3(FIVE_NODES).hear(4, { 3: OPPOSED });
-    expect(node.ignored).toEqual([]);
-    expect(node.hear(5, { 3: OPPOSED }).ignored).toEqual([3]);
-  });
-
-  it.each([{ isSuspect: true }, { accusation: "stalls" as const }])(
-    "two nodes do not quarantine each other: %o",
-    (complaint) => {
-      expect(accusing3().hear(3, { 1: { ...QUARANTINED, ...complaint } }).ignored).toEqual([]);
-    },
-  );
-
-  it("a ring that C proposes pardons only a node that is needed", () => {
-    const withRepresentative = () => new Node({ peers: [0, 3] }).observe(0, C).accuse(3);
-    expect(withRepresentative().commit([0, 1, 3]).ignored).toEqual([3]);
-    const needed = withRepresentative().decide({ wouldBeQuorate: (ids) => ids.includes(3) });
-    expect(needed.commit([0, 1, 3]).quarantine.blame.accusationOf(3)).toBeNull();
-  });
-
-  it("a quarantined node also ignores the nodes that are known to run C", () => {
-    const node = new Node(FIVE_NODES).observe(2, C).observe(4, { kind: "unknown" });
-    expect(node.hear(3, { 1: QUARANTINED }).ignored).toEqual([3, 2]);
-  });
-
-  it("a quarantined node returns when C has lost the node that kept it out", () => {
-    const node = new Node(FIVE_NODES).observe(2, C).hear(3, { 1: QUARANTINED }).hear(4, { 1: IGNORED });
-    node.quarantine.cJoinReceived(joinOf(2, { failed: [4, 5] }), node.now);
-    expect(node.decide().ignored).toEqual([3, 2]);
-    expect(node.quarantine.isIgnoredBy(4, node.now)).toBe(true);
-    node.quarantine.cJoinReceived(joinOf(2, { failed: [3] }), node.now);
-    expect(node.decide().ignored).toEqual([]);
   });
 });
 
@@ -306,11 +269,11 @@ describe("a node that is kept out (spec totem 6.8)", () => {
     expect(node.hear(2, { 1: QUARANTINED }).hear(2, {}).separations).toEqual({});
   });
 
-  it("withdraws by itself only from C nodes", () => {
-    const node = new Node().accuse(1);
-    expect(node.separations).toEqual({});
-    node.observe(2, { kind: "c" }).observe(3, { kind: "c" });
-    const withdrawn = { kind: "withdrawn", harm: "failures" };
+  it("withdraws from a ring of C nodes, one of which it does not reach", () => {
+    const node = new Node({ members: [1] }).probe(5, [3]);
+    node.quarantine.withdrawal.cJoinReceived(joinOf(2, { processors: [2, 3] }), node.now);
+    node.decide();
+    const withdrawn = { kind: "withdrawn", harm: "partition" };
     expect(node.separations).toEqual({ 2: withdrawn, 3: withdrawn });
   });
 
@@ -360,12 +323,12 @@ describe("a node excludes without a timeout (spec totem 6.8)", () => {
 describe("opinions (spec totem 6.8)", () => {
   it("tell each step towards a quarantine, at once and once", () => {
     const node = new Node().accuse(3);
-    const accused = opinion({ accusation: "failures", isOpposed: true });
+    const accused = opinion({ accusation: "stalls", isOpposed: true });
     expect(node.opinions).toEqual({ 3: accused });
     expect(node.hasNews).toBe(true);
     expect(node.decide().hasNews).toBe(false);
     node.hear(2, { 3: OPPOSED });
-    expect(node.opinions).toEqual({ 3: { ...accused, quarantine: "failures", isIgnored: true } });
+    expect(node.opinions).toEqual({ 3: { ...accused, quarantine: "stalls", isIgnored: true } });
     expect(node.hasNews).toBe(true);
   });
 
@@ -390,8 +353,10 @@ describe("probes continue without a stall (spec totem 6.8)", () => {
     expect(new Node().install([1]).needsProbes).toBe(false);
   });
 
-  it("while a node is accused, opposed or ignored", () => {
-    expect(new Node().accuse(1).needsProbes).toBe(true);
+  it("while a node has a penalty, or is opposed or ignored", () => {
+    const node = new Node().probe(9, [3]);
+    node.quarantine.blame.endInterval({ excessMs: 1, deliveredMs: 0 }, node.now);
+    expect(node.decide().needsProbes).toBe(true);
     expect(new Node(FIVE_NODES).hear(2, { 3: ACCUSED }).needsProbes).toBe(true);
     expect(new Node().hear(2, { 1: QUARANTINED }).needsProbes).toBe(true);
   });

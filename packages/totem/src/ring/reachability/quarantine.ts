@@ -13,14 +13,13 @@
  */
 
 import { invariantViolated } from "@corosync/codec";
-import type { Join } from "../../wire/join.ts";
 import type { Harm, Opinion, Opinions } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 import { Blame } from "./blame.ts";
 import { rateInstability } from "./instability.ts";
 import { chooseOpposed, type Findings, isComplaint } from "./opposition.ts";
 import type { Observation } from "./peer.ts";
-import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
+import { PROBES_KEPT } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
 import { Withdrawal } from "./withdrawal.ts";
 
@@ -45,7 +44,7 @@ const INQUORATE_PART = 1 / 4;
 const PARDONED = { isSuspect: false, accusation: null, isOpposed: false, quarantine: null, isIgnored: false };
 
 export class Quarantine {
-  readonly blame: Blame;
+  readonly blame = new Blame();
   readonly withdrawal: Withdrawal;
   readonly #nodeId: number;
   readonly #observe: (nodeId: number) => Observation;
@@ -62,7 +61,6 @@ export class Quarantine {
   constructor(nodeId: number, observe: (nodeId: number) => Observation) {
     this.#nodeId = nodeId;
     this.#observe = observe;
-    this.blame = new Blame(nodeId);
     this.withdrawal = new Withdrawal(nodeId, this.blame);
   }
 
@@ -121,22 +119,13 @@ export class Quarantine {
     return differ(before, opinions);
   }
 
-  /** Records the join of a C node. If it has lost the nodes that keep this one out, it may need this one. */
-  cJoinReceived(join: Join, now: Situation): void {
-    this.withdrawal.cJoinReceived(join, now);
-    for (const id of join.failed)
-      if (this.#opinionOf(id, this.#nodeId)?.quarantine) this.#received.delete(id);
-  }
-
   /**
    * Records that a ring with these members has been agreed on. An accused node among them was needed, and only new harm
    * may exclude it again, or it would be fenced as soon as another node returns.
    */
-  committed(members: readonly number[], now: Situation): void {
+  committed(members: readonly number[]): void {
     if (members.length === 1) return;
-    // A C representative still counts the joins of a quarantined member, needed or not.
-    if (this.#runsC(Math.min(...members)) && members.some((id) => this.#isQuarantined(id))) return;
-    for (const id of members) this.blame.pardon(id, now);
+    for (const id of members) this.blame.pardon(id);
     for (const [author, { opinions, atMs }] of this.#received)
       this.#received.set(author, {
         opinions: new Map(
@@ -149,9 +138,8 @@ export class Quarantine {
       });
   }
 
-  /** Records that a ring is being installed, as `Blame.installed` does. */
-  installed(members: readonly number[], failed: readonly number[], now: Situation): void {
-    this.blame.installed(members, failed, now);
+  /** Records that a ring with these members is being installed. `now` still describes the old one. */
+  installed(members: readonly number[], now: Situation): void {
     // A dead node must not count as an opponent. A living one repeats its opinions.
     for (const id of without(now.members, members)) if (!this.#separations.has(id)) this.#received.delete(id);
   }
@@ -175,7 +163,7 @@ export class Quarantine {
     for (const [id, finding] of findings.get(this.#nodeId)!) {
       const isOpposed = opposed.has(id);
       const isIgnored = this.#separations.has(id);
-      const { misses } = this.blame.probesOf(id).sinceRepair;
+      const misses = this.blame.probesOf(id).missesSinceRepair;
       if (misses > 0 || finding.isSuspect || isOpposed || isIgnored)
         opinions.set(id, {
           ...finding,
@@ -219,10 +207,6 @@ export class Quarantine {
     return this.#separations.get(nodeId)?.kind === "quarantined";
   }
 
-  #runsC(nodeId: number): boolean {
-    return this.#observe(nodeId).kind === "c";
-  }
-
   #isCutOff(nodeId: number): boolean {
     const { state, report } = this.#observe(nodeId);
     return state.name === "unheard" || state.name === "oneWay" || report.get(this.#nodeId) === "unheard";
@@ -235,7 +219,8 @@ export class Quarantine {
       now.peers.map((id) => {
         const isSuspect = this.blame.isSuspect(id);
         const preventsQuorum = lacksQuorum && isSuspect && this.blame.probesOf(id).isDown;
-        const accusation = this.blame.accusationOf(id) ?? (preventsQuorum ? "partition" : null);
+        let accusation: Harm | null = preventsQuorum ? "partition" : null;
+        if (this.blame.isAccused(id)) accusation = "stalls";
         return [id, { isSuspect, accusation }];
       }),
     );
@@ -254,50 +239,28 @@ export class Quarantine {
 
   #quarantined(opposed: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Harm> {
     const remaining = without(now.peers, [...opposed.keys(), ...now.gather.failed]);
-    const members = remaining.filter((id) => now.members.includes(id));
-    const cMembers = members.filter((id) => this.#runsC(id));
-    // C has no opinions, so it is counted with the nodes that reach it well.
-    const allies = cMembers.filter((id) => this.blame.probesOf(id).sinceRepair.misses < BAD_PATH_MISSES);
+    // A C member proposes every node that it hears, and cannot be told to ignore one.
+    if (remaining.some((id) => now.members.includes(id) && this.#observe(id).kind === "c")) return new Map();
+    // Once the token is lost, a silent opponent is about to be excluded, and a node that is needed must be heard by then.
+    const present = remaining.filter((id) => now.state === "operational" || !this.blame.probesOf(id).isDown);
     return new Map(
       [...opposed].filter(([id]) => {
-        const ours = remaining.filter((other) => this.#opinionOf(other, id)?.isOpposed);
-        const isUnanimous = without(members, ours).length === cMembers.length;
-        if (cMembers.length > 0 && !(isUnanimous && this.#willGiveWay(id))) return false;
-        const opponents = [this.#nodeId, ...ours, ...allies];
+        const opponents = [this.#nodeId, ...present.filter((other) => this.#opinionOf(other, id)?.isOpposed)];
         return isMajority(opponents.length, now) && now.wouldBeQuorate(opponents);
       }),
     );
   }
 
-  /**
-   * Whether a node can be kept out of a ring with C members. They propose every node that they hear, so it must be one
-   * of ours, which falls silent when it is told. It must also have nothing against this node, or both could count the
-   * C members and quarantine each other.
-   */
-  #willGiveWay(nodeId: number): boolean {
-    return this.#observe(nodeId).kind === "ours" && !isComplaint(this.#opinionOf(nodeId, this.#nodeId));
-  }
-
   #separate(quarantined: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Separation> {
     const separations = new Map<number, Separation>();
-    const cNodes = now.peers.filter((id) => this.#runsC(id));
-    const hasCMember = now.members.some((id) => this.#runsC(id));
     for (const id of now.peers) {
-      // That node has not heard the complaint yet, and takes its decision back when it does.
-      if (hasCMember && isComplaint(this.#opinions.get(id))) continue;
       const harm = this.#opinionOf(id, this.#nodeId)?.quarantine;
       if (harm) separations.set(id, { kind: "quarantinedBy", harm });
     }
-    const [quarantinedBy] = separations.values();
-    if (quarantinedBy !== undefined) {
-      this.withdrawal.endSplit();
-      // C cannot ignore this node, so it must not hear it.
-      for (const id of cNodes) separations.set(id, quarantinedBy);
-    }
+    if (separations.size > 0) this.withdrawal.endSplit();
     for (const id of this.withdrawal.splitFrom) separations.set(id, { kind: "split", harm: "stalls" });
-    const ownHarm = this.withdrawal.reasonForSilence(cNodes, now);
-    if (ownHarm !== null)
-      for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: ownHarm });
+    if (this.withdrawal.isSilent(now))
+      for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: "partition" });
     for (const [id, harm] of quarantined) separations.set(id, { kind: "quarantined", harm });
     return separations;
   }

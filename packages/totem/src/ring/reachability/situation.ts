@@ -14,8 +14,6 @@ export interface Situation {
     /** When the last ring ended, and when the lists last changed. */
     readonly startedMs: number;
     readonly changedMs: number;
-    /** When this node last had the token of that ring. */
-    readonly lastTokenMs: number;
   };
   /** How long a verdict, a report or a packet counts as evidence. It is the consensus timeout, unless that is short. */
   readonly lifetimeMs: number;
@@ -39,8 +37,18 @@ export interface Situation {
   isAnswering(nodeId: number): boolean;
   /** The stall that one dead node causes: the token timeout plus the consensus timeout, unless those are short. */
   readonly failoverMs: number;
+  /** The pause that the administrator has allowed: the failure timeout, or else the token timeout. */
+  readonly allowedPauseMs: number;
   /** How long a quarantined node must be stable. */
   readonly quarantineMs: number;
+}
+
+/** It is no multiple of the failover, because two failovers of a large cluster outlast a watchdog. */
+const PAUSE_MARGIN_MS = 8000;
+
+/** The length of a single pause after which Totem's timeouts are no longer expected to end it. */
+export function pauseLimitMs({ failoverMs }: Pick<Situation, "failoverMs">): number {
+  return failoverMs + PAUSE_MARGIN_MS;
 }
 
 /** Whether so many nodes are more than half of the member list. */

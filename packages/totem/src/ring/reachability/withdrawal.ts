@@ -1,14 +1,15 @@
 import type { Join } from "../../wire/join.ts";
-import type { Harm } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 import type { Blame } from "./blame.ts";
-import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
-import { isMajority, type Situation } from "./situation.ts";
+import { PROBES_KEPT } from "./probe-history.ts";
+import { isMajority, pauseLimitMs, type Situation } from "./situation.ts";
 
-/** The length of one stall after which a ring splits, in failovers. A majority has acted by then, if there is one. */
-const SPLIT_AFTER = 3 / 2;
-/** The same for two nodes, which have no majority to wait for. Totem has dealt with a clean cut by then. */
-const PAIR_SPLIT_AFTER = 9 / 8;
+/** With so many misses a path can explain a stall, even if no other path is better. */
+const BAD_PATH_MISSES = PROBES_KEPT / 4;
+/** For so long after the pause limit a split waits, so that a majority decides first if there is one. */
+const MAJORITY_WAIT_MS = 2000;
+/** After this time a split tries to merge, even if the path is no better. Each attempt may stall both sides. */
+const SPLIT_MS = 25_000;
 /** For how many failovers a node that obstructs a merge stays away. Its ring needs the first one to exclude it. */
 const STAND_ASIDE_FOR = 2;
 
@@ -18,8 +19,6 @@ export class Withdrawal {
   readonly #blame: Blame;
   #splitFrom: readonly number[] = [];
   #splitUntilMs = 0;
-  /** The sequence of the ring in which an ignored node was last heard. */
-  #heardSequence = 0;
   /** The latest join of a C node, as long as this node cannot have missed a later one. */
   #cJoin: Join | null = null;
   /** A member of C's ring that this node does not reach, and for how long the others may try to merge without this one. */
@@ -30,14 +29,9 @@ export class Withdrawal {
     this.#blame = blame;
   }
 
-  /** The nodes from which this one has separated, until one of them answers reliably, or for the quarantine time. */
+  /** The nodes from which this one has separated, until one of them answers reliably, or for `SPLIT_MS`. */
   get splitFrom(): readonly number[] {
     return this.#splitFrom;
-  }
-
-  /** Records the ring of a mcast or merge detect that is ignored. */
-  ringHeard(sequence: number): void {
-    this.#heardSequence = sequence;
   }
 
   cJoinReceived(join: Join, now: Situation): void {
@@ -62,50 +56,28 @@ export class Withdrawal {
     if (this.#cJoin !== null && probesOf(this.#cJoin.systemFrom).isDown) this.#cJoin = null;
     if (this.#splitFrom.some((id) => probesOf(id).isUp || !now.peers.includes(id))) this.endSplit();
     if (now.nowMs >= this.#splitUntilMs) this.endSplit();
-    // The others have formed more rings than the loss of this node explains, so the fault may have been the network's.
-    const isConnected = isMajority(1 + now.peers.filter((id) => probesOf(id).isUp).length, now);
-    if (this.#heardSequence > now.ringSequence && isConnected) this.#blame.pardon(this.#nodeId, now);
-    const isPair = now.peers.length === 1;
-    if (stallMs < (isPair ? PAIR_SPLIT_AFTER : SPLIT_AFTER) * now.failoverMs) return;
+    if (stallMs < pauseLimitMs(now) + MAJORITY_WAIT_MS) return;
     const bad = now.peers.filter(
-      (id) => probesOf(id).sinceRepair.misses >= BAD_PATH_MISSES && probesOf(id).isFailing,
+      (id) => probesOf(id).missesSinceRepair >= BAD_PATH_MISSES && probesOf(id).isFailing,
     );
     if (isMajority(1 + now.peers.length - bad.length, now)) return;
-    // Totem deals with clean cuts by itself, even if several in a row take this long. A pair that it has not separated
-    // by now still exchanges some joins, even if no probe gets through.
-    const isHalfDead = bad
-      .map(probesOf)
-      .some(
-        ({ sinceRepair, isLagging, misses }) =>
-          sinceRepair.isIntermittent || isLagging || (isPair && misses === PROBES_KEPT),
-      );
-    if (!isHalfDead) return;
     this.#splitFrom = bad;
-    this.#splitUntilMs = now.nowMs + now.quarantineMs;
+    this.#splitUntilMs = now.nowMs + SPLIT_MS;
   }
 
   /**
-   * Why this node stays away from a quorate ring with C members, or null if it does not. C ends its ring for every node
-   * that it hears, so only silence protects such a ring.
-   * @param cNodes the peers that are known to run C
+   * Whether this node stays away from a ring with C members, because it does not reach one of its members. C ends its
+   * ring for every node that it hears, so only silence protects such a ring.
    */
-  reasonForSilence(cNodes: readonly number[], now: Situation): Harm | null {
-    const probesOf = (id: number) => this.#blame.probesOf(id);
+  isSilent(now: Situation): boolean {
+    const isDown = (id: number) => this.#blame.probesOf(id).isDown;
     const obstruction = this.#obstruction;
-    if (obstruction !== null && now.nowMs < obstruction.untilMs && probesOf(obstruction.nodeId).isDown)
-      return "partition";
-    if (this.#cJoin !== null) {
-      const { processors, failed } = this.#cJoin;
-      const ring = without(processors, failed);
-      if (!now.wouldBeQuorate(without(ring, [this.#nodeId]))) return null;
-      // The join alone proves nothing: it may be outdated, or come from an unstable node that nobody follows.
-      const reached = without(now.gather.processors, now.gather.failed).filter((id) => !probesOf(id).isDown);
-      const isExcluded = !ring.includes(this.#nodeId) && !now.wouldBeQuorate(reached);
-      if (isExcluded && ring.some((id) => probesOf(id).isDown)) return "partition";
-    }
-    // Without an answer from any of them, nothing suggests that they have failed rather than this node.
-    const isConnected = cNodes.some((id) => probesOf(id).isUp);
-    const living = cNodes.filter((id) => !isConnected || probesOf(id).misses < PROBES_KEPT);
-    return living.length > 1 && now.wouldBeQuorate(living) ? this.#blame.accusationOf(this.#nodeId) : null;
+    if (obstruction !== null && now.nowMs < obstruction.untilMs && isDown(obstruction.nodeId)) return true;
+    if (this.#cJoin === null) return false;
+    const ring = without(this.#cJoin.processors, this.#cJoin.failed);
+    if (ring.includes(this.#nodeId) || !now.wouldBeQuorate(ring)) return false;
+    // The join alone proves nothing: it may be outdated, or come from an unstable node that nobody follows.
+    const reached = without(now.gather.processors, now.gather.failed).filter((id) => !isDown(id));
+    return !now.wouldBeQuorate(reached) && ring.some(isDown);
   }
 }
