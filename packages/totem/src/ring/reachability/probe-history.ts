@@ -1,5 +1,7 @@
 /** The number of recent probes that are remembered. */
 export const PROBES_KEPT = 32;
+/** With so many misses a path can explain a stall, even if no other path is better. */
+export const BAD_PATH_MISSES = PROBES_KEPT / 4;
 /** So many equal results in a row show that a path is down, or that it is up. */
 const DOWN_PROBES = 5;
 const UP_PROBES = 10;

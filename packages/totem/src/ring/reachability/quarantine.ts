@@ -19,7 +19,7 @@ import { Blame } from "./blame.ts";
 import { rateInstability } from "./instability.ts";
 import { chooseOpposed, type Findings, isComplaint } from "./opposition.ts";
 import type { Observation } from "./peer.ts";
-import { PROBES_KEPT } from "./probe-history.ts";
+import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
 import { Withdrawal } from "./withdrawal.ts";
 

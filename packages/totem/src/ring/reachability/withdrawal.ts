@@ -1,11 +1,9 @@
 import type { Join } from "../../wire/join.ts";
 import { without } from "../node-set.ts";
 import type { Blame } from "./blame.ts";
-import { PROBES_KEPT } from "./probe-history.ts";
+import { BAD_PATH_MISSES } from "./probe-history.ts";
 import { isMajority, pauseLimitMs, type Situation } from "./situation.ts";
 
-/** With so many misses a path can explain a stall, even if no other path is better. */
-const BAD_PATH_MISSES = PROBES_KEPT / 4;
 /** For so long after the pause limit a split waits, so that a majority decides first if there is one. */
 const MAJORITY_WAIT_MS = 2000;
 /** After this time a split tries to merge, even if the path is no better. Each attempt may stall both sides. */
