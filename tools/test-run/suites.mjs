@@ -27,7 +27,8 @@ const PROGRAMS = {
   "debian-12": ["debootstrap"],
   "debian-13-node": ["debootstrap"],
   release: ["rpm"],
-  "rpm-package": ["rpm", "rpmlint"],
+  "rpm-package": ["rpm", "rpmlint", "dnf", "zypper", "createrepo_c"],
+  systemd: ["corosync-qnetd"],
   containers: ["debootstrap", "dockerd", "docker-compose"],
 };
 

@@ -137,7 +137,7 @@ class Daemon {
       const realtime = configuration.system.realtimeScheduling && !calls.isRealtime;
       const native = await loadNative((reason) => warn(withoutNativeText(realtime, reason)));
       restorePriority?.();
-      this.#notifySystemd = systemdReady(process.pid, warn);
+      this.#notifySystemd = systemdReady(process.pid, native !== null, warn);
       applyScheduling(configuration.system, { ...calls, native }, this.#log);
       if (native !== null) lockMemory(native, this.#log);
       const currentStateDirectory = configuration.system.stateDirectory;

@@ -12,7 +12,6 @@ import {
   MAINTAINER,
   normalizeModes,
   PACKAGE_NAME,
-  PROGRAM_FOLDER,
   RUNTIME,
   type SystemPackageOptions,
   stageFile,
@@ -31,10 +30,13 @@ export function buildDebianPackage(options: SystemPackageOptions, stage: string)
   const architecture = ARCHITECTURES[options.architecture].debian;
   layOutSystemFiles(options, stage, "lib/systemd/system");
   stageFile(stage, LOGROTATE_RULE, template("deployment/corosync.logrotate"));
-  // The installation copies this example on a new host. If the package owned corosync.conf, dpkg would ask
-  // whether to replace one that an administrator wrote for Debian's `corosync`. The example has another name because
-  // crm_report takes the first corosync.conf that it finds.
-  stageFile(stage, `${PROGRAM_FOLDER}/corosync.conf.example`, template("deployment/corosync.conf.example"));
+  // The package installs no corosync.conf: it would start a cluster on a host that has none, and Proxmox VE then refuses
+  // to join another. The example has another name because crm_report takes the first corosync.conf that it finds.
+  stageFile(
+    stage,
+    `${DOCUMENT_FOLDER}/examples/corosync.conf.example`,
+    template("deployment/corosync.conf.example"),
+  );
   stageFile(stage, `usr/share/lintian/overrides/${PACKAGE_NAME}`, template("debian/lintian-overrides"));
   layOutDocuments(options, stage);
   layOutControl(options, architecture, stage);

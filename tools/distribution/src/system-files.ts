@@ -19,7 +19,7 @@ import type { ClosurePackage } from "./package-closure.ts";
 
 /** The name of the .deb and the .rpm. They replace the distribution's `corosync`, but cannot use that name. */
 export const PACKAGE_NAME = "corosync-js";
-export const PROGRAM_FOLDER = `usr/lib/${PACKAGE_NAME}`;
+const PROGRAM_FOLDER = `usr/lib/${PACKAGE_NAME}`;
 /** It is outside PATH, so that it neither replaces a Node of the host nor changes with that. */
 export const RUNTIME = `${PROGRAM_FOLDER}/runtime/node`;
 export const DOCUMENT_FOLDER = `usr/share/doc/${PACKAGE_NAME}`;
@@ -27,6 +27,11 @@ export const MAINTAINER = "Corosync in TypeScript <corosync-js@users.noreply.git
 export const LOGROTATE_RULE = "etc/logrotate.d/corosync";
 /** The default of 6 takes several times as long for the runtime, and saves only 15 % of the size. */
 export const XZ_LEVEL = 1;
+/**
+ * The programs that the unit runs. Red Hat's SELinux policy gives the domain cluster_t only to regular files with these
+ * names in /usr/sbin. A link would get the label of its target in /usr/lib.
+ */
+const SELINUX_ENTRY_POINTS = ["corosync", "corosync-cfgtool"];
 
 /** What a .deb or an .rpm is made from. */
 export interface SystemPackageOptions {
@@ -71,11 +76,16 @@ function layOutPrograms({ folder, programs }: NpmPackage, stage: string): void {
     cpSync(join(folder, part), join(stage, PROGRAM_FOLDER, part), { recursive: true });
   for (const [name, file] of programs) {
     const path = join(stage, PROGRAM_FOLDER, file);
-    writeFileSync(path, withInterpreter(readFileSync(path, "utf8"), `/${RUNTIME}`));
+    const program = withInterpreter(readFileSync(path, "utf8"), `/${RUNTIME}`);
+    writeFileSync(path, program);
     // The paths are those of C Corosync's packages.
-    const linkFolder = join(stage, name === "corosync-blackbox" ? "usr/bin" : "usr/sbin");
-    mkdirSync(linkFolder, { recursive: true });
-    symlinkSync(join("../lib", PACKAGE_NAME, file), join(linkFolder, name));
+    const command = join(stage, name === "corosync-blackbox" ? "usr/bin" : "usr/sbin", name);
+    const target = join("../lib", PACKAGE_NAME, file);
+    mkdirSync(dirname(command), { recursive: true });
+    if (SELINUX_ENTRY_POINTS.includes(name)) {
+      const [shebang] = program.split("\n", 1);
+      writeFileSync(command, `${shebang}\n${file.endsWith(".cjs") ? "require" : "import"}("${target}");\n`);
+    } else symlinkSync(target, command);
   }
 }
 

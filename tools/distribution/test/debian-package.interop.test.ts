@@ -13,7 +13,7 @@ import {
 } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
+import { afterAll, beforeAll, describe, expect, it } from "vitest";
 import { PACKAGE_NAME } from "../src/index.ts";
 import { debianDependenciesOf, NODE_VERSION } from "../src/node-runtime.ts";
 import { billOfMaterials } from "../src/sbom.ts";
@@ -28,6 +28,8 @@ let folder: string;
 let file: string;
 /** The root folder to install the package into. At first it holds only dpkg's database. */
 let system: string;
+
+const unitText = () => readFileSync(join(system, "lib/systemd/system/corosync.service"), "utf8");
 
 function dpkg(...args: string[]): void {
   // That root has no shell, so the scripts run outside it, with DPKG_ROOT set.
@@ -80,13 +82,22 @@ describe("the Debian package", () => {
     for (const path of contents()) expect(lstatSync(join(system, path)), path).toBeDefined();
     for (const path of ["etc/corosync", "etc/corosync/uidgid.d", "var/lib/corosync", "var/log/corosync"])
       expect(statSync(join(system, path)).mode & 0o7777, path).toBe(0o755);
-    for (const path of ["etc/corosync/corosync.conf", "etc/logrotate.d/corosync"])
-      expect(statSync(join(system, path)).mode & 0o7777, path).toBe(0o644);
+    expect(statSync(join(system, "etc/logrotate.d/corosync")).mode & 0o7777).toBe(0o644);
   });
 
-  it("installs one file named corosync.conf, since crm_report takes the first that it finds", () => {
+  // "pvecm add" refuses a host that runs a daemon, and crm_report takes the first corosync.conf that it finds anywhere.
+  it("installs no corosync.conf, and a unit that is skipped without one", () => {
     const files = readdirSync(system, { recursive: true, encoding: "utf8" });
-    expect(files.filter((path) => path.endsWith("/corosync.conf"))).toEqual(["etc/corosync/corosync.conf"]);
+    expect(files.filter((path) => path.endsWith("/corosync.conf"))).toEqual([]);
+    expect(unitText()).toContain("\nConditionPathExists=/etc/corosync/corosync.conf\n");
+  });
+
+  // The .rpm has the same programs and unit. Under Red Hat's policy, the daemon starts only in the domain cluster_t.
+  // A link into /usr/lib has the wrong label for entering it, and NoNewPrivileges forbids the transition.
+  it("lets the unit's programs enter their SELinux domain", () => {
+    for (const name of ["corosync", "corosync-cfgtool"])
+      expect(lstatSync(join(system, "usr/sbin", name)).isFile(), name).toBe(true);
+    expect(unitText()).not.toMatch(/^NoNewPrivileges=/m);
   });
 
   it("carries Node with its licence, and depends on none", () => {
@@ -174,10 +185,10 @@ describe("the Debian package", () => {
     });
     expect(verified.stderr).toBe("");
     expect(verified.status).toBe(0);
-    // The score gives no credit for the ReadOnlyPaths that replace ProtectKernelTunables.
+    // The score gives no credit for the ReadOnlyPaths that replace ProtectKernelTunables, and wants NoNewPrivileges.
     const security = spawnSync(
       "systemd-analyze",
-      ["security", "--offline=true", "--threshold=57", "--no-pager", unit],
+      ["security", "--offline=true", "--threshold=59", "--no-pager", unit],
       { encoding: "utf8" },
     );
     expect(security.stdout).toMatch(/Overall exposure level for corosync\.service: \d/);
@@ -185,7 +196,7 @@ describe("the Debian package", () => {
   });
 
   it("has a unit that can reload, and leaves /proc/sysrq-trigger writable for a recovery by reboot", () => {
-    const unit = readFileSync(join(system, "lib/systemd/system/corosync.service"), "utf8");
+    const unit = unitText();
     expect(unit).toMatch(/^ExecReload=\/usr\/sbin\/corosync-cfgtool -R$/m);
     expect(unit).not.toMatch(
       /^(ProtectKernelTunables|ProcSubset)=|^(ReadOnly|Inaccessible)Paths=.*\/proc(\s|\/sysrq)/m,
@@ -238,18 +249,10 @@ describe("the Debian package", () => {
     expect(undocumentedLosses(replaced, installed)).toEqual([]);
   });
 
-  it("does not bring back a deleted corosync.conf when it is installed again", () => {
-    const configuration = join(system, "etc/corosync/corosync.conf");
-    const content = readFileSync(configuration);
-    onTestFinished(() => writeFileSync(configuration, content));
-    rmSync(configuration);
-    dpkg("--install", file);
-    expect(existsSync(configuration)).toBe(false);
-  });
-
   it("leaves only its configuration when it is removed, and nothing when it is purged", () => {
     const left = (): string[] =>
       contents().filter((path) => !path.endsWith("/") && existsSync(join(system, path)));
+    writeFileSync(join(system, "etc/corosync/corosync.conf"), "");
     writeFileSync(join(system, "etc/corosync/authkey"), "");
     writeFileSync(join(system, "var/lib/corosync/ringid_1"), "");
     dpkg("--remove", PACKAGE_NAME);

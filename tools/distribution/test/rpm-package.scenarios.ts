@@ -1,7 +1,7 @@
 import { execFileSync, spawnSync } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { afterAll, beforeAll, describe, expect, it } from "vitest";
+import { basename, join } from "node:path";
+import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { buildDistribution } from "./build-distribution.ts";
 import { MachineCopy } from "./machine-copy.ts";
 import { undocumentedLosses } from "./replaced-files.ts";
@@ -14,8 +14,8 @@ const sh = (script: string) => machine.run(["sh", "-ec", script]);
 const query = (option: string) =>
   execFileSync("rpm", ["--query", "--package", option, file], { encoding: "utf8" }).trim().split("\n");
 
-/** Builds a package without files, which stands for one of the distribution's, and copies it to the machine's /tmp. */
-function provideEmptyPackage(name: string, lines: readonly string[]): void {
+/** Builds a package that stands for one of the distribution's, and copies it to a machine's /tmp. */
+function providePackage(host: MachineCopy, name: string, lines: readonly string[], body = "%files"): void {
   const spec = join(folder, `${name}.spec`);
   const header = [
     `Name: ${name}`,
@@ -23,12 +23,26 @@ function provideEmptyPackage(name: string, lines: readonly string[]): void {
     "Release: 1",
     "Summary: x",
     "License: MIT",
-    "BuildArch: noarch",
+    "AutoReqProv: no",
   ];
-  writeFileSync(spec, [...header, ...lines, "%description", "%files", ""].join("\n"));
-  execFileSync("rpmbuild", ["-bb", "--quiet", "--define", `_topdir ${folder}`, spec], { stdio: "pipe" });
-  const built = join(folder, `RPMS/noarch/${name}-3.1.7-1.noarch.rpm`);
-  machine.run(["sh", "-c", `cat >/tmp/${name}.rpm`], readFileSync(built));
+  writeFileSync(spec, [...header, ...lines, "%description", body, ""].join("\n"));
+  const macros = [`_topdir ${folder}`, `_build_name_fmt ${name}.rpm`, "__os_install_post %{nil}"];
+  execFileSync("rpmbuild", ["-bb", "--quiet", ...macros.flatMap((macro) => ["--define", macro]), spec], {
+    stdio: "pipe",
+  });
+  host.run(["sh", "-c", `cat >/tmp/${name}.rpm`], readFileSync(join(folder, `RPMS/${name}.rpm`)));
+}
+
+/** Provides the packages `system`, `pacemaker` and `corosync`, the last with these sections of a spec file. */
+function provideDistribution(host: MachineCopy, corosync?: string): void {
+  const needs = query("--requires").filter((need) => !/^(rpmlib|config)\(/.test(need));
+  providePackage(
+    host,
+    "system",
+    needs.map((need) => `Provides: ${need}`),
+  );
+  providePackage(host, "corosync", [], corosync);
+  providePackage(host, "pacemaker", ["Requires: corosync >= 2.0.0"]);
 }
 
 beforeAll(async () => {
@@ -70,13 +84,7 @@ describe("the RPM package, as far as Debian's tools can check it", { timeout: 30
   });
 
   it("conflicts with the distribution's corosync, and satisfies what depends on that", () => {
-    const provides = query("--requires").filter((need) => !/^(rpmlib|config)\(/.test(need));
-    provideEmptyPackage(
-      "system",
-      provides.map((need) => `Provides: ${need}`),
-    );
-    provideEmptyPackage("corosync", []);
-    provideEmptyPackage("pacemaker", ["Requires: corosync >= 2.0.0"]);
+    provideDistribution(machine);
     // Debian's rpm wants to be told that this is meant.
     const rpm = (args: string) => sh(`rpm --force-debian ${args}`);
     rpm("--install /tmp/system.rpm /tmp/corosync.rpm /tmp/pacemaker.rpm");
@@ -97,6 +105,58 @@ describe("the RPM package, as far as Debian's tools can check it", { timeout: 30
     expect(sh("corosync-quorumtool -s")).toMatch(/Quorate: +Yes/);
     expect(sh("head -1 /usr/lib/corosync-js/runtime/LICENSE")).toMatch(/^Node\.js is licensed/);
     sh("corosync-cfgtool -H; rpm --force-debian --erase --nodeps corosync-js");
-    sh("test ! -e /usr/lib/corosync-js; test ! -L /usr/sbin/corosync; test -e /etc/corosync/authkey");
+    sh("test ! -e /usr/lib/corosync-js; test ! -e /usr/sbin/corosync; test -e /etc/corosync/authkey");
   });
 });
+
+const OPTIONS = "/etc/sysconfig/corosync";
+/** Debian's C daemon, with scripts that treat its unit as those of Red Hat and SUSE do. */
+const C_PACKAGE = `%install
+cp --parents /usr/sbin/corosync /usr/sbin/corosync-cfgtool /usr/lib/systemd/system/corosync.service %{buildroot}
+install -D -m 644 /dev/null %{buildroot}${OPTIONS}
+%post
+systemctl --no-reload disable corosync.service
+%preun
+systemctl --no-reload disable --now corosync.service
+%files
+/usr/sbin/*
+/usr/lib/systemd/system/*
+`;
+
+it.each([
+  { tool: "dnf", flags: "--assumeyes --releasever 9", options: `%config(noreplace) ${OPTIONS}` },
+  // SUSE's package does not own the file, and deletes it when it is erased.
+  { tool: "zypper", flags: "--non-interactive", options: `%exclude ${OPTIONS}\n%postun\nrm -f ${OPTIONS}` },
+])(
+  "the migration guide's commands for $tool swap the daemon both ways, and keep its settings",
+  { timeout: 600_000 },
+  async ({ tool, flags, options }) => {
+    const guide = readFileSync(new URL("../../../docs/migration.md", import.meta.url), "utf8");
+    const block = (heading: string) => /```sh\n(.*?)```/s.exec(guide.slice(guide.indexOf(heading)))![1]!;
+    const host = await MachineCopy.startWithSystemd("alpha");
+    onTestFinished(() => host.end());
+    const run = (script: string) =>
+      host.run(["sh", "-ec", `cd /srv; ${tool}() { command ${tool} ${flags} "$@"; }\n${script}`]).trim();
+    provideDistribution(host, C_PACKAGE + options);
+    host.run(["sh", "-c", `cat >/srv/${basename(file)}`], readFileSync(file));
+    run(`echo '%_dbpath /var/lib/rpm' >~/.rpmmacros; createrepo_c /tmp
+    mkdir -p /etc/yum.repos.d /etc/zypp/repos.d /etc/sysconfig
+    printf '[ha]\nbaseurl=file:///tmp\ngpgcheck=0\n' | tee /etc/zypp/repos.d/ha.repo /etc/yum.repos.d/ha.repo
+    ${tool} install system pacemaker
+    echo '# Edited' | tee --append ${OPTIONS} /etc/corosync/corosync.conf; systemctl start corosync`);
+
+    for (const verb of ["enable", "disable"]) {
+      run(`systemctl ${verb} corosync`);
+      for (const [name, program] of [
+        [`./${basename(file)}`, "/usr/lib/corosync-js/runtime/node"],
+        ["corosync", "/usr/sbin/corosync"],
+      ] as const) {
+        run(block("### 2. ") + block(`### With ${tool}`).replace(/\S+\.rpm/, name));
+        expect(run("readlink /proc/$(systemctl show -P MainPID corosync)/exe")).toBe(program);
+        expect(run("systemctl is-enabled corosync || true"), name).toBe(`${verb}d`);
+        expect(run(`tail -qn1 ${OPTIONS} /etc/corosync/corosync.conf`), name).toBe("# Edited\n# Edited");
+        run("rpm --query pacemaker");
+      }
+    }
+  },
+);

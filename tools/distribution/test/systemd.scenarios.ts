@@ -25,7 +25,11 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
   const machine = await MachineCopy.startWithSystemd("alpha");
   onTestFinished(() => machine.end());
   machine.run(["ip", "address", "add", "192.0.2.1/24", "dev", "lo"]);
-  install(machine, debianPackage);
+  // Like a new Proxmox host, this one has no corosync.conf.
+  machine.run(["dpkg", "--purge", "--force-depends", "corosync"]);
+  machine.run(["sh", "-ec", "cat >/tmp/ours.deb; dpkg --install /tmp/ours.deb"], readFileSync(debianPackage));
+  machine.run(["systemctl", "start", "corosync"]);
+  expect(machine.run(["systemctl", "show", "-P", "ActiveState", "corosync"])).toBe("inactive\n");
 
   machine.run(["corosync-cluster", "init", "shop", "--link", "192.0.2.1", "--no-invite"]);
   expect(machine.run(["systemctl", "is-active", "corosync"])).toBe("active\n");
@@ -116,6 +120,10 @@ logging {\n to_logfile: yes\n logfile: ${LOG}\n}\n`,
     expect(sh(`cat /proc/${pid()}/mountinfo`)).not.toContain("sysrq-trigger");
   });
 
+  it("has no setting that implies NoNewPrivileges, which would keep it out of its SELinux domain", () => {
+    expect(sh(`cat /proc/${pid()}/status`)).toMatch(/^NoNewPrivs:\s0$/m);
+  });
+
   /** Stops the daemon, and gives its unit a drop-in. Returns a function that reads what the journal has got since. */
   const override = (setting: string) => {
     configure("");
@@ -164,7 +172,7 @@ it("the daemon runs after each change between Debian's corosync and this package
 
   const printed = install(machine, debianPackage);
   expect(printed).toContain("Start it with: systemctl start dlm");
-  expect(printed).not.toContain("systemctl start corosync");
+  expect(printed).not.toMatch(/systemctl start corosync$/m);
   expectRunning(ours);
   install(machine, original);
   expectRunning("/usr/sbin/corosync");
@@ -194,7 +202,7 @@ it("says how to start the daemon when it replaces one that was disabled, as pcs 
   const sh = (script: string) => machine.run(["sh", "-ec", script]).trim();
   sh("systemctl disable corosync");
 
-  expect(install(machine, debianPackage)).toContain("Start it with: systemctl start corosync");
+  expect(install(machine, debianPackage)).toMatch(/Start it with: systemctl start corosync$/m);
   expect(sh("systemctl start corosync; systemctl is-enabled corosync || true")).toBe("disabled");
 });
 

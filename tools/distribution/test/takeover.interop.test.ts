@@ -27,7 +27,6 @@ quorum {
 const C_CMAPCTL = "/tmp/corosync-cmapctl";
 
 let folder: string;
-let debianPackage: string;
 let machine: MachineCopy;
 let before: string[];
 
@@ -43,8 +42,7 @@ beforeAll(async () => {
   machine.run(["cp", "/usr/sbin/corosync-cmapctl", C_CMAPCTL]);
   machine.run(["tee", "/etc/corosync/corosync.conf"], CONFIGURATION);
   before = installed();
-  debianPackage = built.debianPackage!;
-  install(machine, debianPackage);
+  install(machine, built.debianPackage!);
 });
 
 afterAll(async () => {
@@ -118,12 +116,4 @@ describe("the Debian package, installed by apt on a node that runs Pacemaker", (
     await waitFor(() => expect(ask("crm_mon", "--one-shot")).toContain(`Online: [ ${NODE} ]`));
     expect(machine.run(["cibadmin", "--query"])).toContain(`uname="${NODE}"`);
   });
-});
-
-it("does not bring back the deleted corosync.conf of Debian's corosync", async () => {
-  const emptied = await MachineCopy.start(NODE);
-  onTestFinished(() => emptied.end());
-  emptied.run(["rm", "/etc/corosync/corosync.conf"]);
-  install(emptied, debianPackage);
-  expect(emptied.run(["ls", "/etc/corosync"]).split("\n")).not.toContain("corosync.conf");
 });

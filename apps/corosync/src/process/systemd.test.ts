@@ -26,7 +26,8 @@ function script(code: number): void {
 }
 
 const calls = () => (existsSync(`${folder}/calls`) ? readFileSync(`${folder}/calls`, "utf8") : "");
-const ready = () => systemdReady(77, (reason) => void failures.push(reason), program);
+const ready = (hasKoffi = false) =>
+  systemdReady(77, hasKoffi, (reason) => void failures.push(reason), program);
 
 describe("systemdReady", () => {
   it("does nothing without NOTIFY_SOCKET", () => {
@@ -34,7 +35,12 @@ describe("systemdReady", () => {
     expect(ready()).toBeNull();
   });
 
-  it("notifies systemd for the daemon's pid, from a process that was started beforehand", async () => {
+  it("reports a socket that it cannot reach", () => {
+    ready(true)!();
+    expect(failures).toEqual([`Can't notify systemd: ${folder}/socket: No such file or directory`]);
+  });
+
+  it("without koffi, notifies systemd for the daemon's pid, from a process that was started beforehand", async () => {
     script(0);
     vi.stubEnv("STARTED", "before");
     const notify = ready()!;

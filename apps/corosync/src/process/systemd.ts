@@ -1,5 +1,7 @@
 import { spawn } from "node:child_process";
-import { fstatSync } from "node:fs";
+import { closeSync, fstatSync, write } from "node:fs";
+import { strerror } from "@corosync/codec/internal";
+import { loadUnixSockets } from "@corosync/native/unix-socket";
 
 const STDERR = 2;
 /** Runs its arguments when it reads a line, and nothing if the daemon exits first. */
@@ -7,21 +9,47 @@ const WAIT_FOR_LINE = 'read -r line || exit 0; exec "$@"';
 
 /**
  * Returns a function that notifies systemd that the daemon is ready (spec config 10.6), or null if systemd is not
- * waiting. It runs `systemd-notify`, because Node has no Unix datagram sockets.
+ * waiting. Call this before the daemon may move to the root cgroup.
  *
- * Call this before the daemon may move to the root cgroup. systemd ignores a process that is not in the unit's cgroup,
- * so the one that will notify it is started now.
- *
+ * @param hasKoffi without koffi, `systemd-notify` sends the message, because Node has no Unix datagram sockets
  * @param failed called with the reason for a failure
  * @param program the program to start; tests replace it
  */
 export function systemdReady(
   pid: number,
+  hasKoffi: boolean,
   failed: (reason: string) => void,
   program = "systemd-notify",
 ): (() => void) | null {
-  if (!process.env["NOTIFY_SOCKET"]) return null;
+  const address = process.env["NOTIFY_SOCKET"];
+  if (!address) return null;
   const fail = (reason: string) => failed(`Can't notify systemd: ${reason}`);
+  return hasKoffi ? socketNotifier(address, pid, fail) : programNotifier(program, pid, fail);
+}
+
+/** @param address a path, or an abstract name that begins with `@`; see sd_notify(3) */
+function socketNotifier(address: string, pid: number, fail: (reason: string) => void): () => void {
+  const report = (error: unknown) => fail(`${address}: ${strerror(error)}`);
+  const open = loadUnixSockets("datagram");
+  return () => {
+    try {
+      const socket = open("connect", address.replace(/^@/, "\0"));
+      // If the queue of a busy systemd is full, this waits in the thread pool.
+      write(socket, `READY=1\nMAINPID=${pid}`, (error) => {
+        closeSync(socket);
+        if (error !== null) report(error);
+      });
+    } catch (error) {
+      report(error);
+    }
+  };
+}
+
+/**
+ * systemd ignores a child that is not in the unit's cgroup, so it is started now. Before systemd 246 the program does
+ * not wait until its message is read, and a busy systemd drops the message of a process that has exited.
+ */
+function programNotifier(program: string, pid: number, fail: (reason: string) => void): () => void {
   const args = ["-c", WAIT_FOR_LINE, "corosync-notify", program, "--ready", `--pid=${pid}`];
   const child = spawn("/bin/sh", args, { stdio: ["pipe", "ignore", "ignore"] });
   child.unref();

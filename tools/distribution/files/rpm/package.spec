@@ -9,6 +9,8 @@
 # The private runtime and koffi are not for other packages.
 %global __provides_exclude_from ^/usr/lib/@NAME@/
 %global __requires_exclude ^/usr/lib/@NAME@/
+%global was_enabled /run/@NAME@.enabled
+%global enable_again if [ -e %{was_enabled} ]; then systemctl enable corosync.service || :; unlink %{was_enabled}; fi
 
 Name: @NAME@
 Version: @VERSION@
@@ -43,13 +45,24 @@ cp -a "%{stage}/." "%{buildroot}"
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
 
 %preun
-# Another package has taken over the unit if the program is no longer a link into this one.
-if [ "$1" = 0 ] && [ -d /run/systemd/system ] && [ -L /usr/sbin/corosync ]; then
-  systemctl disable --now corosync.service || :
-fi
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl disable --now corosync.service || :; fi
 
 %postun
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
+if [ "$1" = 0 ]; then %{enable_again}; fi
+
+# The distribution's corosync disables the unit both when it is installed and when it is erased. dnf swaps packages in
+# one transaction, so in either direction this trigger runs before that, and the unit is enabled again when the old
+# package is gone. zypper erases first, in a transaction of its own: the migration guide has the commands for that.
+%triggerprein -- corosync
+if systemctl --quiet is-enabled corosync.service 2>/dev/null; then
+  : >%{was_enabled}
+elif [ -e %{was_enabled} ]; then
+  unlink %{was_enabled}
+fi
+
+%triggerpostun -- corosync
+%{enable_again}
 
 %files
 %dir /etc/corosync
