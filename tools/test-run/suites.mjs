@@ -93,7 +93,12 @@ export function listSuites(root, firstSeed = "1") {
     {
       name: "unstable",
       about: "simulates 1,000 clusters in which an unstable minority must not stop the others",
-      command: ["env", "UNSTABLE_SEEDS=1000", "vitest", ...unit, "unstable-nodes.long"],
+      command: ["env", "HOST_SEEDS=1000", "vitest", ...unit, "lost-hosts.long", "-t", "unstable"],
+    },
+    {
+      name: "maintenance",
+      about: "simulates 1,000 stuns, cuts, switch reboots and restarts, and compares the lost hosts with C",
+      command: ["env", "HOST_SEEDS=1000", "vitest", ...unit, "lost-hosts.long", "-t", "maintenance"],
     },
     {
       name: "service-history",

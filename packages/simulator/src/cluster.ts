@@ -35,6 +35,8 @@ export interface ClusterContext {
   readonly nodeIds: readonly number[];
   /** The nodes with the timing of C. */
   readonly cTimingIds: readonly number[];
+  /** For how long the injected faults last, in sum. */
+  readonly faultsMs: number;
   /** The settings with which the rings start. */
   readonly config: TotemConfig;
   readonly profile: Profile;

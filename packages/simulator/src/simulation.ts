@@ -134,6 +134,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     counts,
     nodeIds,
     cTimingIds,
+    faultsMs: hasPermanentFault(profile) ? durationMs : faults.reduce((sum, { forMs }) => sum + forMs, 0),
     config,
     profile,
     settings,
@@ -180,6 +181,10 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     flow: flow.fraction,
     counts,
   };
+}
+
+function hasPermanentFault({ oneWayNodes, cutPairs, loss }: Profile): boolean {
+  return oneWayNodes + cutPairs + loss > 0;
 }
 
 /** Makes the cuts of `oneWayNodes` and `cutPairs`, which last to the end of the run. */

@@ -159,6 +159,7 @@ class TranscriptRun {
     );
     this.#cluster = new Cluster({
       cTimingIds: [],
+      faultsMs: 0,
       seed: 1,
       scheduler: this.#scheduler,
       network,

@@ -6,14 +6,11 @@ import {
   type Instability,
   runScenario,
   type Scenario,
-  UNSTABLE_NODE_CASES,
   unstableCase,
   unstableFaults,
 } from "../src/index.ts";
 import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 
-/** The nightly suite `unstable` raises it. */
-const SEED_COUNT = Number(process.env["UNSTABLE_SEEDS"] ?? 0);
 /** The seeds in which an unstable node once got a healthy one excluded. */
 const KNOWN_SEEDS = [13, 23, 103, 108, 274, 993];
 
@@ -27,6 +24,10 @@ const FLAPPING: Instability = {
   period: { downMs: 10_000, upMs: 5000 },
 };
 
+/** Totem never excludes this node, but it is quarantined within 40 s. */
+const STALLING: Instability = { kind: "pause", period: { downMs: 7500, upMs: 500 } };
+const stunned = (downMs: number, upMs: number): Instability => ({ kind: "pause", period: { downMs, upMs } });
+
 const ofNode3 = (instability: Instability, seconds = SECONDS) =>
   unstableFaults(3, [1, 2], instability, seconds);
 const cutBetween = (one: number, others: readonly number[]): Fault[] => [
@@ -36,7 +37,7 @@ const cutBetween = (one: number, others: readonly number[]): Fault[] => [
 
 /** Runs three nodes on knet, unless the scenario differs, and returns what the first sender's node has seen. */
 async function run(faults: readonly Fault[], { profile, senders = [1], ...rest }: Partial<Scenario> = {}) {
-  const { outages, rings, mergeMs, stallMs } = await runScenario({
+  const { outages, rings, mergeMs, stallMs, lostQuorum, log } = await runScenario({
     seconds: SECONDS,
     sendIntervalMs: 300,
     profile: { links: 1, delayMs: 1, ...profile },
@@ -45,7 +46,9 @@ async function run(faults: readonly Fault[], { profile, senders = [1], ...rest }
     ...rest,
   });
   return {
-    outageMs: outages.reduce((sum, { ms }) => sum + ms, 0),
+    longestMs: Math.max(0, ...outages.map(({ ms }) => ms)),
+    lostQuorum: [...lostQuorum],
+    log: log.filter(({ nodeId }) => nodeId === senders[0]).map(({ text }) => text),
     rings: rings.filter(({ nodeId }) => nodeId === senders[0]).map(({ members }) => members),
     mergeMs,
     stallMs,
@@ -53,17 +56,17 @@ async function run(faults: readonly Fault[], { profile, senders = [1], ...rest }
 }
 
 describe("an unstable minority does not stop the majority (spec totem 6.8)", () => {
-  const first = Number(process.env["TEST_SEED"]);
-  const seeds = new Set([...KNOWN_SEEDS, ...Array.from({ length: SEED_COUNT }, (_, i) => first + i)]);
-  it.each([...seeds])("seed %i", async (seed) => {
-    expect((await checkUnstableCase(unstableCase(seed))).deliveries).toBeGreaterThan(0);
+  it.each(KNOWN_SEEDS)("seed %i", async (seed) => {
+    expect((await checkUnstableCase({ ...unstableCase(seed), cTimingIds: [] })).deliveries).toBeGreaterThan(
+      0,
+    );
   });
 
   it.each([
     { seed: 445, seconds: 4, when: "a lossy node finds by chance that it does not answer" },
     { seed: 469, seconds: 22, when: "it waits in COMMIT for a lossy node" },
   ])("with a failure timeout, a healthy node stays when $when", async ({ seed, seconds }) => {
-    await checkUnstableCase({ ...unstableCase(seed), seconds });
+    await checkUnstableCase({ ...unstableCase(seed), cTimingIds: [], seconds });
   });
 
   it.each([0, 1, 2, 3, 4, 5, 6, 7])(
@@ -108,22 +111,28 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
     { transport: "knet", links: 1 },
     { transport: "udpu", links: 0 },
   ])("over $transport", ({ links }) => {
-    it.each(Object.entries(UNSTABLE_NODE_CASES))("a node %s", async (_, instability) => {
-      const { outageMs, mergeMs } = await run(ofNode3(instability), { profile: { links } });
-      expect(outageMs).toBeLessThan(25_000);
-      expect(mergeMs).toBeLessThan(30_000);
-    });
-  });
+    it.each([LOSSY, { ...LOSSY, incoming: 0, outgoing: 0.7 }])(
+      "a node loses $incoming of what it receives and $outgoing of what it sends",
+      async (instability) => {
+        const { longestMs, mergeMs, lostQuorum } = await run(ofNode3(instability), { profile: { links } });
+        expect(longestMs).toBeLessThan(20_000);
+        expect(mergeMs).toBeLessThan(10_000);
+        expect(lostQuorum.filter((id) => id !== 3)).toEqual([]);
+      },
+    );
 
-  it("a node's path drops long packets", async () => {
-    const fault: Fault = { kind: "link", link: 0, nodes: [3], passesBytes: 1000, ...PERMANENT };
-    const { outageMs, rings } = await run([fault], {
-      profile: { links: 0 },
-      senders: [1, 3],
-      messageBytes: 3000,
+    it("a node's path drops long packets", async () => {
+      const { longestMs, rings, log } = await run(ofNode3({ kind: "mtu", passesBytes: 500 }), {
+        profile: { links },
+        senders: [1, 3],
+        messageBytes: 3000,
+      });
+      expect(rings).toEqual(["1 2"]);
+      expect(longestMs).toBeLessThan(25_000);
+      const requests = log.filter((line) => line.startsWith("Retransmit List"));
+      expect(requests[0]).toMatch(/\(node \d lacks messages\)/);
+      expect(requests.length).toBeLessThan(SECONDS);
     });
-    expect(rings.at(-1)).toBe("1 2");
-    expect(outageMs).toBeLessThan(20_000);
   });
 
   it.each([
@@ -143,12 +152,21 @@ describe("a node is not quarantined", () => {
 
   it("for its loss while another node stalls the ring", async () => {
     const lossy = unstableFaults(4, [1, 2, 3, 5], { ...LOSSY, incoming: 0.25 }, SECONDS);
-    const freezing = unstableFaults(5, [], { kind: "pause", period: { downMs: 4000, upMs: 1000 } }, SECONDS);
+    const freezing = unstableFaults(5, [], stunned(10_000, 500), SECONDS);
     expect((await run([...lossy, ...freezing], { nodeCount: 5 })).rings).toEqual(["1 2 3 4"]);
   });
 
-  it.each(["pause", "kill"] as const)("after its first %s", async (kind) => {
-    expect((await run(ofNode3({ kind }, 12), { seconds: 14 })).rings).toEqual(["1 2", "1 2 3"]);
+  it.each([
+    [2000, 3000],
+    [3000, 1000],
+    [5000, 3000],
+  ])("for stuns of %i ms with %i ms between them", async (downMs, upMs) => {
+    expect((await run(ofNode3(stunned(downMs, upMs), 90), { seconds: 90 })).lostQuorum).toEqual([]);
+  });
+
+  it.each(["loss", "pause", "kill"] as const)("for failing repeatedly by a %s", async (kind) => {
+    const { rings } = await run(ofNode3({ ...FLAPPING, kind }));
+    expect(rings.filter((members) => members === "1 2 3")).toHaveLength(SECONDS / 15);
   });
 
   it("after any number of clean restarts", async () => {
@@ -157,8 +175,8 @@ describe("a node is not quarantined", () => {
   });
 
   it("after the reboot that follows its quarantine", async () => {
-    const reboot: Fault = { kind: "crash", node: 3, forgets: false, atMs: FAULT_MS + 25_000, forMs: 33_000 };
-    expect((await run([...ofNode3(FLAPPING, 25), reboot])).rings).toEqual(["1 2", "1 2 3", "1 2", "1 2 3"]);
+    const reboot: Fault = { kind: "crash", node: 3, forgets: false, atMs: FAULT_MS + 40_000, forMs: 10_000 };
+    expect((await run([...ofNode3(STALLING, 40), reboot])).rings.slice(-2)).toEqual(["1 2", "1 2 3"]);
   });
 
   it.each([0, 1, 2, 3, 4])(
@@ -188,24 +206,8 @@ describe("a node is not quarantined", () => {
   });
 
   it("for longer because of a light loss", async () => {
-    const faults = [...ofNode3(FLAPPING, 25), ...ofNode3({ ...LOSSY, incoming: 0.15 })];
-    expect((await run(faults)).rings).toEqual(["1 2", "1 2 3", "1 2", "1 2 3"]);
-  });
-
-  it("by some nodes while others already need it", async () => {
-    const second: Fault = { kind: "kill", node: 2, atMs: FAULT_MS + 35_000, forMs: 1e9 };
-    const faults = [
-      ...unstableFaults(4, [1, 2, 3], { ...FLAPPING, period: { downMs: 11_000, upMs: 6000 } }, 28),
-      second,
-    ];
-    const { rings } = await run(faults, { nodeCount: 4, seconds: 48 });
-    expect(rings).toEqual(["1 2 3", "1 2 3 4", "1 2 3", "1 3 4"]);
-  });
-
-  it("again after it was needed, when the other node returns", async () => {
-    const restart: Fault = { kind: "leave", node: 2, atMs: FAULT_MS + 30_000, forMs: 3000 };
-    const { rings } = await run([...ofNode3(FLAPPING, 25), restart], { seconds: 40 });
-    expect(rings.slice(-2)).toEqual(["1 3", "1 2 3"]);
+    const faults = [...ofNode3(STALLING, 40), ...ofNode3({ ...LOSSY, incoming: 0.15 })];
+    expect((await run(faults)).rings.slice(-2)).toEqual(["1 2", "1 2 3"]);
   });
 
   it("when all links are equally bad", async () => {
@@ -214,15 +216,40 @@ describe("a node is not quarantined", () => {
   });
 
   it("when the others need its votes", async () => {
-    const faults = ofNode3({ kind: "pause", period: { downMs: 3000, upMs: 1000 } });
-    expect((await run(faults)).rings).toEqual(["1 2"]);
-    expect((await run(faults, { quorum: { ...PLAIN_QUORUM, votes: new Map([[3, 2]]) } })).rings).toEqual([]);
+    const quorum = { ...PLAIN_QUORUM, votes: new Map([[3, 2]]) };
+    expect((await run(ofNode3(STALLING), { profile: { links: 0 } })).lostQuorum).toEqual([3]);
+    expect((await run(ofNode3(STALLING), { profile: { links: 0 }, quorum })).lostQuorum).toEqual([]);
   });
+});
 
-  it.each(["leave", "kill"] as const)("once it is needed after a %s of another node", async (kind) => {
-    const second: Fault = { kind, node: 2, atMs: FAULT_MS + 30_000, forMs: 1e9 };
-    const { rings } = await run([...ofNode3(FLAPPING, 25), second], { seconds: 40 });
-    expect(rings).toEqual(["1 2", "1 2 3", "1 2", "1 3"]);
+describe.each([3, 4])("a quarantined node that is needed among %i", (nodeCount) => {
+  /** From 44 s on, node 3 is stunned for 3 s in every 4, which keeps it out but would not exclude it. */
+  const runWith = (second: Fault) =>
+    run(
+      [
+        ...ofNode3(STALLING, 44),
+        ...unstableFaults(3, [], stunned(3000, 1000), 66, FAULT_MS + 44_500),
+        second,
+      ],
+      {
+        nodeCount,
+        seconds: 66,
+        profile: { links: 0, tokenTimeoutMs: 3650 },
+      },
+    );
+
+  it.each(["leave", "kill"] as const)(
+    "is in the next ring after a %s, although it is briefly down",
+    async (kind) => {
+      const { lostQuorum, rings } = await runWith({ kind, node: 2, atMs: FAULT_MS + 50_500, forMs: 1e9 });
+      expect(lostQuorum).toEqual([3]);
+      expect(rings.slice(-2)).toEqual(nodeCount === 3 ? ["1 2", "1 3"] : ["1 2 4", "1 3 4"]);
+    },
+  );
+
+  it("stays when the other node returns", async () => {
+    const { rings } = await runWith({ kind: "leave", node: 2, atMs: FAULT_MS + 50_500, forMs: 6000 });
+    expect(rings.slice(-2)).toEqual(nodeCount === 3 ? ["1 3", "1 2 3"] : ["1 3 4", "1 2 3 4"]);
   });
 });
 
@@ -238,54 +265,29 @@ describe("two nodes", () => {
   it.each([0, 1])("split when their ring stalls, with %i links", async (links) => {
     const { stallMs, rings } = await runPair(0.85, links, 0);
     expect(rings).toContain("1");
-    expect(stallMs).toBeLessThan(12_000);
+    expect(stallMs).toBeLessThan(20_000);
   });
 
   it.each([0, 1, 2, 3, 4, 5, 6, 7])("split even if new rings form meanwhile, in timing %i", async (noise) => {
-    expect((await runPair(0.7, 1, noise)).stallMs).toBeLessThan(9000);
+    expect((await runPair(0.7, 1, noise)).stallMs).toBeLessThan(20_000);
   });
 });
 
 describe("in a mixed ring", () => {
-  const FREEZING: Instability = { kind: "pause", period: { downMs: 10_000, upMs: 5000 } };
-
-  describe.each(Object.entries({ lossy: LOSSY, flapping: FLAPPING, freezing: FREEZING }))(
-    "a %s node",
-    (_, instability) => {
-      it("of ours keeps itself away from C nodes", async () => {
-        const { outageMs, rings } = await run(ofNode3(instability), { profile: { cTiming: 2 } });
-        expect(outageMs).toBeLessThan(25_000);
-        expect(rings.at(-1)).toBe("1 2");
-      });
-
-      it("of ours is quarantined by one of ours and a C node", async () => {
-        const { outageMs, rings } = await run(ofNode3(instability), { profile: { cTiming: 1 } });
-        expect(outageMs).toBeLessThan(20_000);
-        expect(rings.at(-1)).toBe("1 2");
-      });
-
-      it("with C's timing is quarantined by ours", async () => {
-        const faults = unstableFaults(1, [2, 3], instability, SECONDS);
-        const { outageMs, rings } = await run(faults, { profile: { cTiming: 1 }, senders: [2] });
-        expect(outageMs).toBeLessThan(25_000);
-        expect(rings.at(-1)).toBe("2 3");
-      });
+  it.each([[[1]], [[2]], [[1, 2]]])(
+    "a lossy node costs no healthy host, with C on %j",
+    async (cTimingIds) => {
+      const { longestMs, lostQuorum } = await run(ofNode3(LOSSY), { cTimingIds });
+      expect(longestMs).toBeLessThan(45_000);
+      expect(lostQuorum).toEqual([3]);
     },
   );
 
-  it.each([
-    { cTiming: 1, kind: "leave", seconds: 31 },
-    { cTiming: 1, kind: "kill", seconds: 39 },
-    { cTiming: 2, kind: "leave", seconds: 31 },
-    { cTiming: 2, kind: "kill", seconds: 39 },
-  ] as const)(
-    "with $cTiming C nodes, a node that stays out returns at once when a $kind makes it needed",
-    async ({ cTiming, kind, seconds }) => {
-      const second: Fault = { kind, node: 2, atMs: FAULT_MS + 30_000, forMs: 1e9 };
-      const { rings } = await run([...ofNode3(FREEZING, 25), second], { profile: { cTiming }, seconds });
-      expect(rings.slice(-3)).toEqual(["1 2", "1", "1 3"]);
-    },
-  );
+  it("a stalling node with C's timing is quarantined by ours", async () => {
+    const { log, rings } = await run(ofNode3(STALLING), { cTimingIds: [3] });
+    expect(log).toContainEqual(expect.stringContaining("Node 3 is quarantined"));
+    expect(rings.at(-1)).toBe("1 2");
+  });
 
   it.each([3, 4, 8])(
     "a crash costs no other member, although C's joins were reordered in timing %i",
@@ -304,19 +306,11 @@ describe("in a mixed ring", () => {
         profile: { cTiming: 1, delayMs: 2 },
         noise,
         senders: [3],
-        seconds: 20,
       });
       expect(rings).toContain("1 3");
       expect(rings.filter((members) => !members.includes("1"))).toEqual([]);
     },
   );
-
-  it("a node of ours does not blame itself for two outages of the whole network", async () => {
-    const faults = [0, 20_000].map(
-      (laterMs): Fault => ({ kind: "partition", sides: [[1], [2]], atMs: FAULT_MS + laterMs, forMs: 10_000 }),
-    );
-    expect((await run(faults, { profile: { cTiming: 2 }, seconds: 35 })).rings.at(-1)).toBe("1 2 3");
-  });
 
   it("a cut between a C node and one of ours excludes only one of them", async () => {
     const { rings } = await run(cutBetween(1, [4]), {

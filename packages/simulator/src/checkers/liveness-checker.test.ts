@@ -9,16 +9,18 @@ const TIMES = {
   holdMs: 180,
   mergeMs: 200,
   failureTimeoutMs: 0,
-  quarantineMs: 25_000,
+  quarantineMs: 5000,
 };
 
 /** A cluster of three nodes that follows the test's script. */
 class HandMade implements WatchedCluster {
   readonly ids = [1, 2, 3];
   readonly linkUpMs = 0;
+  readonly separations = { size: 0 };
   ringConfigs = [TIMES, TIMES, TIMES];
   readonly nodes: WatchedCluster["nodes"][number][] = [{ pausedForMs: 0, clients: [] }];
   readonly context = {
+    faultsMs: 0,
     scheduler: new Scheduler(),
     profile: { clockSkew: 0, delayMs: 1, jitterMs: 1 },
     checks: { rings: { tokens: { passed: 0 }, order: { messages: 0 } } },
@@ -48,7 +50,7 @@ class HandMade implements WatchedCluster {
   }
 
   node(id: number) {
-    return { totem: { ...this.#totems.get(id)!, separations: new Map() } };
+    return { totem: { ...this.#totems.get(id)!, separations: this.separations } };
   }
 
   describeStates(): string {
@@ -72,6 +74,17 @@ describe("L1: every component becomes one ring within a bound", () => {
     );
     await expect(formed(new HandMade().ringsAt(BOUND_MS + 1, [1, 2, 3]), whole)).rejects.toThrow(/^L1: /);
     await expect(formed(new HandMade().ringsAt(10, [1, 2], [3]), whole)).rejects.toThrow(/^L1: /);
+  });
+
+  it("allows for a quarantine only after faults that can justify it", async () => {
+    const lateAfter = (faultsMs: number) => {
+      const cluster = new HandMade().ringsAt(BOUND_MS + TIMES.quarantineMs, [1, 2, 3]);
+      cluster.separations.size = 1;
+      cluster.context.faultsMs = faultsMs;
+      return formed(cluster, [[1, 2, 3]]);
+    };
+    await lateAfter(8001);
+    await expect(lateAfter(8000)).rejects.toThrow(/^L1: /);
   });
 
   it("requires all components at the same time", async () => {

@@ -5,6 +5,8 @@ import { Violation } from "./violation.ts";
 
 /** How long an idle ring is watched. */
 const IDLE_MS = 2000;
+/** Faults that are no longer than this in sum cannot justify a quarantine (spec totem 6.8). */
+const HARMLESS_MS = 8000;
 
 /** The parts of a cluster that these checks use. */
 export interface WatchedCluster {
@@ -31,6 +33,7 @@ export interface WatchedCluster {
   /** The time that knet needs to bring a working link up, or 0 without knet. */
   readonly linkUpMs: number;
   readonly context: {
+    readonly faultsMs: number;
     readonly scheduler: Pick<Scheduler, "nowMs" | "runUntil">;
     readonly profile: Pick<Profile, "clockSkew" | "delayMs" | "jitterMs">;
     readonly checks: {
@@ -48,13 +51,13 @@ interface WatchedClient {
   send(bytes: number, count: number): void;
 }
 
-/** Whether a state is reached by `endMs`. If a node is quarantined meanwhile, the quarantine time is allowed in addition. */
+/** Whether a state is reached by `endMs`. A quarantine extends that time only if the injected faults can justify it. */
 async function reaches(cluster: WatchedCluster, endMs: number, done: () => boolean): Promise<boolean> {
-  const { scheduler, profile } = cluster.context;
+  const { scheduler, profile, faultsMs } = cluster.context;
   const isKeptOut = () => cluster.ids.some((id) => cluster.node(id).totem.separations.size > 0);
   const wasKeptOut = isKeptOut();
   if (done() || (await scheduler.runUntil(endMs, done))) return true;
-  if (!wasKeptOut && !isKeptOut()) return false;
+  if (faultsMs <= HARMLESS_MS || (!wasKeptOut && !isKeptOut())) return false;
   const quarantineMs = Math.max(...cluster.ringConfigs.map((config) => config.quarantineMs));
   // The last fault and the end of the quarantine are each noticed at the end of a probe interval (spec totem 6.8).
   const probeIntervalMs = Math.max(200, 40 * cluster.ids.length);

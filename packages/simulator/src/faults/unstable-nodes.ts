@@ -76,10 +76,16 @@ export function unstableCase(seed: number, nodeCountMax = 16): UnstableCase {
   const ids = random.shuffled(Array.from({ length: nodeCount }, (_, i) => i + 1));
   const count = 1 + random.below(Math.floor((nodeCount - 1) / 2));
   const seconds = 120;
+  // It has its own generator, so that the other faults of a seed do not depend on it.
+  const lengths = new SeededRandom(Math.imul(seed, 0x27d4eb2f));
   const unstable = ids.slice(0, count).map((node) => {
-    const instability = drawInstability(random);
+    const drawn = drawInstability(random);
     const others = random.shuffled(ids.filter((id) => id !== node));
-    const isPartial = instability.kind === "loss" && random.chance(0.25);
+    const isPartial = drawn.kind === "loss" && random.chance(0.25);
+    const losesByLength = drawn.kind === "loss" && !isPartial && lengths.chance(0.2);
+    const instability: Instability = losesByLength
+      ? { kind: "mtu", passesBytes: lengths.pick([500, 1000]), ...(drawn.period && { period: drawn.period }) }
+      : drawn;
     return {
       node,
       peers: isPartial ? others.slice(0, 1 + random.below(others.length)) : others,
@@ -118,7 +124,6 @@ function drawInstability(random: SeededRandom): Instability {
     { kind: "loss", incoming: 0, outgoing: loss, ...sometimes },
     { kind: "loss", incoming: loss, outgoing: random.below(21) / 20, ...sometimes },
     { ...NO_CARRIER, period },
-    { kind: "mtu", passesBytes: random.pick([500, 1000]), ...sometimes },
     { kind: "pause", period },
     { kind: "kill", period },
     { kind: "slow", packetMs: random.pick([5, 20, 50, 200, 1000]), ...sometimes },

@@ -210,7 +210,9 @@ export function helloTimerExpired(core: RingCore): void {
   hello.checkedMs = nowMs;
   if (hasNews || nowMs >= hello.dueMs) {
     sendMergeDetect(core, report);
-    if (!hasNews) for (const id of reachability.needProposal) sendJoinOutsideRing(core, id, []);
+    // A proposal is a unicast, and would bring back a node that receives no multicasts.
+    const proposed = reachability.needProposal.filter((id) => !core.quarantine.blame.probesOf(id).isDown);
+    if (!hasNews) for (const id of proposed) sendJoinOutsideRing(core, id, []);
     hello.report = report;
     hello.dueMs = nowMs + helloIntervalMs(core);
   }

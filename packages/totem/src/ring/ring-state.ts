@@ -230,8 +230,8 @@ export class HelloState {
 export class StallState {
   /** Since when progress is due. It lies in the future while the token may be held. */
   sinceMs = 0;
-  /** The last packet that was delivered up to the last visit. */
-  deliveredSeq = 0;
+  /** The token's aru at the last visit. */
+  aru = 0;
   /** When probes were last sent, and when there was last a reason for probes. */
   probing: { sentMs: number; neededMs: number } | null = null;
   probeCount = 0;

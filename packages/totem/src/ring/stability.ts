@@ -32,16 +32,17 @@ function stallLimitMs(core: RingCore): number {
   return Math.min(STALL_MS, core.silenceLimitMs / 2);
 }
 
-/** Records whether the ring has made progress up to this token visit: it delivers, or has nothing to deliver. */
+/** Records whether the ring has made progress up to this token visit: all members deliver, or have nothing to deliver. */
 export function noteVisit(core: RingCore, token: DataView): void {
-  const { stall, messages, rotation, hold } = core;
-  const isComplete = token.getUint32(OrfToken.aruAt, true) === token.getUint32(OrfToken.seqAt, true);
+  const { stall, rotation, hold } = core;
+  const aru = token.getUint32(OrfToken.aruAt, true);
+  const isComplete = aru === token.getUint32(OrfToken.seqAt, true);
   // The rotations of RECOVERY have no messages either, but say nothing about the synchronization.
   const ringRotations = sequenceDistance(rotation.installedTokenSeq, rotation.tokenSeq) / core.members.length;
   const hasProgressed = core.waitingTransAck
     ? isComplete && Math.min(rotation.seqUnchanged, ringRotations) >= IDLE_SYNC_ROTATIONS
-    : isComplete || messages.highDelivered !== stall.deliveredSeq;
-  stall.deliveredSeq = messages.highDelivered;
+    : isComplete || aru !== stall.aru;
+  stall.aru = aru;
   if (hasProgressed) expectProgress(core, hold.mayBeHeld ? hold.waitMs : 0);
 }
 
