@@ -11,6 +11,13 @@ function fragmentsOf(message: Uint8Array, bytes: number): Uint8Array[] {
 }
 
 describe("reassembly (spec knet 6.5)", () => {
+  it("keeps an incomplete message when the numbers wrap around", () => {
+    const reassembly = new Reassembly();
+    reassembly.add(0xffff, 2, 1, pattern(10));
+    reassembly.expire(1);
+    expect(reassembly.add(0xffff, 2, 2, pattern(5))).toHaveLength(15);
+  });
+
   it("reassembles fragments in any order, with duplicates", () => {
     const cut = fc.record({
       length: fc.integer({ min: 2, max: 5000 }),

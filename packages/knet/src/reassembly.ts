@@ -36,8 +36,8 @@ export class Reassembly {
   /** Discards the messages that are too far behind the newest one, or ahead of it. */
   expire(newest: number): void {
     for (const message of this.#messages) {
-      const behind = newest - message.sequence;
-      if (behind < 0 || behind > AGE_MAX) message.sequence = FREE;
+      const behind = (newest - message.sequence) & 0xffff;
+      if (behind > AGE_MAX) message.sequence = FREE;
     }
   }
 

@@ -6,8 +6,8 @@ const WINDOW = 4096;
 
 /**
  * Recognizes messages that were received before (spec knet 6). Each message has a number of 16 bits, which is
- * the same in all its fragments and on all links. The rules are exactly those of libknet 1.25, so that both
- * deliver the same messages: a late message passes if it is less than 4096 behind the newest one, and after a
+ * the same in all its fragments and on all links. The rules are those of libknet 1.25, so that both
+ * accept the same numbers: a late message passes if it is less than 4096 behind the newest one, and after a
  * larger jump everything is forgotten.
  */
 export class ReceiveWindow {
