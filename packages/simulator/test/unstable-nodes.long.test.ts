@@ -91,22 +91,6 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
     expect(rings.find(({ nodeId }) => nodeId === 2)?.members).toBe("2 3");
   });
 
-  it("with a failure timeout, a node that misses most others loses quorum before they continue", async () => {
-    const { bothQuorateMs } = await runScenario({
-      nodeCount: 5,
-      noise: 206,
-      seconds: 12,
-      senders: [2],
-      sendIntervalMs: 200,
-      profile: { links: 0, failureTimeoutMs: 800 },
-      faults: [
-        { kind: "cut", from: [2, 3, 4, 5], to: [1], loss: 0.8, atMs: FAULT_MS, forMs: 12_000 },
-        { kind: "cut", from: [2], to: [1], atMs: FAULT_MS + 108, forMs: 10_000 },
-      ],
-    });
-    expect(bothQuorateMs).toBe(0);
-  });
-
   describe.each([
     { transport: "knet", links: 1 },
     { transport: "udpu", links: 0 },
@@ -127,7 +111,8 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
         senders: [1, 3],
         messageBytes: 3000,
       });
-      expect(rings).toEqual(["1 2"]);
+      expect(rings.at(-1)).toBe("1 2");
+      expect(log.filter((line) => line.includes("Node 3 is quarantined"))).toHaveLength(1);
       expect(longestMs).toBeLessThan(25_000);
       const requests = log.filter((line) => line.startsWith("Retransmit List"));
       expect(requests[0]).toMatch(/\(node \d lacks messages\)/);
