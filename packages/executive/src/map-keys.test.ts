@@ -42,6 +42,18 @@ describe("the keys of a service (spec quorum 5.1)", () => {
     ]);
   });
 
+  it("are not shared with another service", () => {
+    const map = new Icmap();
+    for (const [id, name] of ["job_queue", "mail_queue", "corosync_mon", "mon"].entries())
+      new ServiceKeys(map, { ...engine(name, 0), id });
+    expect(shown(map, "runtime.")).toEqual([
+      "runtime.services.job_queue.service_id (u16) = 0",
+      "runtime.services.mail_queue.service_id (u16) = 1",
+      "runtime.services.mon.service_id (u16) = 2",
+      "runtime.services.mon:3.service_id (u16) = 3",
+    ]);
+  });
+
   it("have a valid key name, whatever the service is called", () => {
     const map = new Icmap();
     new ServiceKeys(map, engine("@corosync/lock v1", 1));

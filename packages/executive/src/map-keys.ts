@@ -12,7 +12,10 @@ export class ServiceKeys {
   constructor(map: Icmap, { id, name, messages }: ServiceEngine) {
     map.setString(`internal_configuration.service.${id}.name`, name);
     map.setNumber(`internal_configuration.service.${id}.ver`, "u32", 0);
-    const prefix = `runtime.services.${keyWord(name)}.`;
+    const plain = `runtime.services.${keyWord(name)}`;
+    // Different names can give the same word, such as `corosync_mon` and `mon`.
+    const isTaken = (map.number(`${plain}.service_id`, "u16") ?? id) !== id;
+    const prefix = isTaken ? `${plain}:${id}.` : `${plain}.`;
     map.setNumber(`${prefix}service_id`, "u16", id);
     this.sent = messages.map((_, fn) => map.counter(`${prefix}${fn}.tx`));
     this.received = messages.map((_, fn) => map.counter(`${prefix}${fn}.rx`));
@@ -21,8 +24,7 @@ export class ServiceKeys {
 
 /** A service's name as it appears in keys: `cpg` for `corosync_cpg`. */
 function keyWord(name: string): string {
-  const word = name.slice(name.lastIndexOf("_") + 1);
-  return word.replace(/[^a-zA-Z0-9._/:-]/g, "-");
+  return name.replace(/^corosync_/, "").replace(/[^a-zA-Z0-9._/:-]/g, "-");
 }
 
 /** Maintains the map keys for each member of the ring (spec quorum 5.1): its status, join count and addresses. */
