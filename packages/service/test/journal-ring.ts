@@ -309,6 +309,12 @@ export class JournalRing extends TestRing<TestNode> {
     return this.#connectorOf(nodeId).break();
   }
 
+  /** Returns a function that connects the node's present subscribers to whichever engine runs there by then. */
+  reconnecter(nodeId: number): () => Promise<void> {
+    const connector = this.#connectorOf(nodeId);
+    return () => connector.break(this.#connectorOf(nodeId));
+  }
+
   #connectorOf(nodeId: number): TestConnector {
     const known = this.#connectors.get(nodeId);
     if (known !== undefined) return known;

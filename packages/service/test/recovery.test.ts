@@ -427,6 +427,64 @@ describe("a loss", () => {
     expect(ring.status(2, "problem")).toBeUndefined();
   });
 
+  describe.each([
+    ["with requireQuorum", journal()],
+    ["without requireQuorum", journal({ merge: concatenate })],
+  ])("%s", (_title, service) => {
+    /** Subscribes on node 1. `lossesTold` counts the events `stateLost` since its last call. */
+    async function subscriber(ring: JournalRing) {
+      const subscription = await ring.on(1).subscribe();
+      async function lossesTold(): Promise<number> {
+        await ring.on(2).add("marker");
+        let count = 0;
+        for await (const { type } of subscription) {
+          if (type === "added") break;
+          if (type === "stateLost") count++;
+        }
+        return count;
+      }
+      expect(await lossesTold()).toBe(0);
+      return { lossesTold, reconnect: ring.reconnecter(1) };
+    }
+
+    it.each([0, 1, 2])("is told once to a subscriber that reconnects after %i rings", async (ringCount) => {
+      const ring = JournalRing.formed(service);
+      const { lossesTold, reconnect } = await subscriber(ring);
+      for (let loss = 0; loss < 2; loss++) {
+        for (const nodeId of ring.nodeIds) ring.start(nodeId);
+        for (let count = 0; count < ringCount; count++) ring.form(1, 2, 3);
+        await reconnect();
+        ring.form(1, 2, 3);
+        expect(await lossesTold()).toBe(1);
+        await reconnect();
+        expect(await lossesTold()).toBe(0);
+      }
+    });
+
+    it("is told to a subscriber whose node has restarted again since", async () => {
+      const ring = JournalRing.formed(service);
+      const { lossesTold, reconnect } = await subscriber(ring);
+      for (const nodeId of ring.nodeIds) ring.start(nodeId);
+      ring.form(1, 2, 3);
+      await ring.on(2).add("after the loss");
+      ring.start(1);
+      ring.form(1, 2, 3);
+      await reconnect();
+      expect(await lossesTold()).toBe(1);
+    });
+
+    it("is not told to a later subscriber, even after its node restarts", async () => {
+      const ring = JournalRing.formed(service);
+      loseAll(ring);
+      const { lossesTold, reconnect } = await subscriber(ring);
+      ring.start(1);
+      await reconnect();
+      ring.form(1);
+      ring.form(1, 2, 3);
+      expect(await lossesTold()).toBe(0);
+    });
+  });
+
   it("is reported once to a node that was away, and not to one that restarts later", async () => {
     const ring = JournalRing.formed();
     ring.form(1);

@@ -2,12 +2,13 @@ import { abortable } from "@corosync/codec/internal";
 import { CsError } from "@corosync/ipc";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { ArgumentOf, ServiceDefinition, StateLost, Synchronized } from "../defined/definition.ts";
-import { decodeText, REQUEST } from "../defined/protocol.ts";
+import { decodeText, LOSS_REPORT_PREFIX, REQUEST } from "../defined/protocol.ts";
 import { deserialize, serialize } from "../defined/state-slices.ts";
 import { responseHeader } from "../message-header.ts";
 import { CallQueue, encodeCall, responseText, type SetTimer } from "./call-queue.ts";
 import { EVENT_BYTES } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
+import { LossTracker } from "./loss-tracker.ts";
 import type { ServiceConnector } from "./service-connector.ts";
 import { type Subscription, type SubscriptionEvent, subscribe } from "./subscription.ts";
 
@@ -110,14 +111,18 @@ function describeIssue({ path = [], message }: StandardSchemaV1.Issue): string {
 
 function subscribeToEvents(connector: ServiceConnector, operation: string, options?: CallOptions) {
   const sizes = new WeakMap<object, number>();
+  const losses = new LossTracker();
   return subscribe<TypedEvent>(connector, {
     ...(options?.signal && { signal: options.signal }),
     start: async (connection, signal) => {
+      losses.connected();
       const response = connection.request(encodeCall(REQUEST.subscribe, "", operation));
       responseText(await abortable(response, signal), operation);
     },
     decode: (bytes) => {
       const text = decodeText(bytes.subarray(responseHeader.size));
+      if (text.startsWith(LOSS_REPORT_PREFIX))
+        return losses.receive(JSON.parse(text.slice(LOSS_REPORT_PREFIX.length)));
       const event = deserialize(text) as TypedEvent;
       sizes.set(event, bytes.length);
       return event;

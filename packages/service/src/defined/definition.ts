@@ -171,7 +171,10 @@ export interface Synchronized {
   readonly members: readonly number[];
 }
 
-/** Acknowledged commands may be missing from the state with which the service continues. `synchronized` follows. */
+/**
+ * Acknowledged commands may be missing from the state with which the service continues. It comes before `synchronized`
+ * or, if the subscriber was disconnected at the time, after `reconnected`.
+ */
 export interface StateLost {
   readonly type: "stateLost";
   /** What has happened, as in the log. */

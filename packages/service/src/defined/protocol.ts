@@ -26,6 +26,16 @@ export interface Reply {
   readonly text: string;
 }
 
+/** Begins an event whose remaining text is a `LossReport` as JSON. No serialized value begins like this. */
+export const LOSS_REPORT_PREFIX = "loss ";
+
+/** The last state loss that a node knows. By comparing ids, a subscriber notices one that it missed while disconnected. */
+export interface LossReport {
+  readonly loss: { readonly id: string; readonly reason: string } | null;
+  /** Whether it has just happened to this node's state. Otherwise it may be older than the subscription. */
+  readonly isNew: boolean;
+}
+
 /** The longest request, response or event, with its header. The rest of 1 MiB is for the header of a message. */
 export const MAX_BYTES = 1024 * 1024 - 128;
 

@@ -1,13 +1,12 @@
 import { invariantViolated } from "@corosync/codec";
 import { estimateTimeMs } from "./agreed-time.ts";
-import { FIRST_VERSION, type StateLost } from "./definition.ts";
+import { FIRST_VERSION } from "./definition.ts";
 import type { Copy, Message, Piece } from "./messages.ts";
 import { commonRelease, compareEpochs, isSavedCopyCurrent, type Part, type Plan } from "./plan.ts";
 import { describeThrown } from "./protocol.ts";
 import type { Round } from "./round.ts";
 import { compareWithSavedCopy, ignoreSavedCopy, savedPieces } from "./saved-copy.ts";
 import { LAST_PIECE } from "./snapshot.ts";
-import { serialize } from "./state-slices.ts";
 import { namesAllNodes } from "./voters.ts";
 
 /** The most pieces of this node that are queued or under way. It is small, because they delay other programs' messages. */
@@ -204,11 +203,9 @@ export class StateExchange {
       copy.release = commonRelease(copy.release, before);
     }
     const loss = this.#newLoss();
-    if (loss !== null) {
-      const event: StateLost = { type: "stateLost", reason: loss };
-      status.reportIncident("loss", loss);
-      this.round.subscribers.emit([serialize(event)]);
-    } else if (parts[0].copy === null) status.log("notice", "It starts with its initial state.");
+    this.round.subscribers.stateAccepted(copy.loss, loss !== null);
+    if (loss !== null) status.reportIncident("loss", loss);
+    else if (parts[0].copy === null) status.log("notice", "It starts with its initial state.");
     else if (copy.release.version > before.version)
       status.log("notice", `It now runs at version ${copy.release.version}.`);
     status.setNumber("version", copy.release.version);

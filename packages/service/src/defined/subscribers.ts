@@ -1,6 +1,14 @@
 import type { ServerConnection } from "@corosync/ipc";
 import { encodeReply } from "./calls.ts";
-import { ENTRY_EVENT_BYTES_MAX, eventBytesOf, REQUEST } from "./protocol.ts";
+import type { Copy } from "./messages.ts";
+import { compareEpochs } from "./plan.ts";
+import {
+  ENTRY_EVENT_BYTES_MAX,
+  eventBytesOf,
+  LOSS_REPORT_PREFIX,
+  type LossReport,
+  REQUEST,
+} from "./protocol.ts";
 import type { ServiceStatus } from "./service-status.ts";
 
 /** After writing this much, which takes a few milliseconds, the ring gets a turn. */
@@ -30,6 +38,8 @@ export class Subscribers {
   #queuedBytes = 0;
   /** What has been written since the last pause. At `TURN_BYTES` or more, a timer is set that ends the pause. */
   #turnBytes = 0;
+  /** Undefined until the node has a state. It is kept here because a merge can drop it from the state's description. */
+  #lastLoss: Copy["loss"] | undefined;
 
   /** @param queued called when the queue grows, and with a negative number when it shrinks */
   constructor(
@@ -38,7 +48,24 @@ export class Subscribers {
   ) {}
 
   add(connection: ServerConnection): void {
-    if (!this.#connections.includes(connection)) this.#connections = [...this.#connections, connection];
+    if (this.#connections.includes(connection)) return;
+    this.#connections = [...this.#connections, connection];
+    if (this.#lastLoss === undefined) return;
+    // This bypasses the queue, so that the subscriber has it before it can learn anything about the state.
+    const bytes = encodeReply(REQUEST.subscribe, {
+      kind: "result",
+      text: lossReport(this.#lastLoss, false),
+    })!;
+    connection.event(bytes.length).write(0, bytes.subarray());
+  }
+
+  /** Called for each state that the node accepts, with the last loss in its history. For `isNew`, see `LossReport`. */
+  stateAccepted(loss: Copy["loss"], isNew: boolean): void {
+    const last = this.#lastLoss;
+    const isLater = loss !== null && (!last || compareEpochs(loss.epoch, last.epoch) > 0);
+    if (last !== undefined && !isNew && !isLater) return;
+    this.#lastLoss = loss;
+    this.emit([lossReport(loss, isNew)]);
   }
 
   remove(connection: ServerConnection): void {
@@ -107,4 +134,9 @@ export class Subscribers {
     this.#queuedBytes += bytes;
     this.queued(bytes);
   }
+}
+
+function lossReport(loss: Copy["loss"], isNew: boolean): string {
+  const report: LossReport = { loss: loss && { id: loss.epoch.id, reason: loss.text }, isNew };
+  return LOSS_REPORT_PREFIX + JSON.stringify(report);
 }
