@@ -1,3 +1,6 @@
+import { checkBytes } from "./check-bytes.ts";
+import { fillSystemRandom } from "./system-random.ts";
+
 /** Shortest key that Corosync accepts (spec config-and-tools 11). */
 export const MIN_AUTHKEY_BYTES = 128;
 /** The length of the longest key. Any further bytes in a key file are ignored. */
@@ -26,6 +29,7 @@ export class Authkey {
    * @throws RangeError for another length
    */
   constructor(bytes: Uint8Array) {
+    checkBytes("the key", bytes);
     if (bytes.length < MIN_AUTHKEY_BYTES || bytes.length > MAX_AUTHKEY_BYTES) {
       throw new RangeError(
         `the authkey must be between ${MIN_AUTHKEY_BYTES} and ${MAX_AUTHKEY_BYTES} bytes long, but is ${bytes.length}`,
@@ -74,7 +78,8 @@ export class Authkey {
  * @param source the file's name, for the error
  * @throws AuthkeyError when there are fewer than 128 bytes
  */
-export function authkeyFromBytes(bytes: Uint8Array, source: string): Authkey {
+export function authkeyFromBytes(bytes: Uint8Array, source = "the key file"): Authkey {
+  checkBytes("the key", bytes);
   if (bytes.length < MIN_AUTHKEY_BYTES) {
     throw new AuthkeyError(
       `Could only read ${bytes.length * 8} bits of minimum ${MIN_AUTHKEY_BYTES * 8} bits from ${source}.`,
@@ -102,11 +107,14 @@ export function authkeyFromConfig(value: string | Uint8Array): Authkey {
 
 /**
  * A new random key.
- * @param sizeBytes 128 to 4096
- * @param randomSource fills the bytes it is given, or throws
+ * @param sizeBytes 128 to 4096; 256 by default
+ * @param randomSource fills the bytes it is given, or throws; by default the system's source
  * @throws AuthkeyError for another size
  */
-export function generateAuthkey(sizeBytes: number, randomSource: FillRandom): Authkey {
+export function generateAuthkey(
+  sizeBytes = DEFAULT_AUTHKEY_BYTES,
+  randomSource: FillRandom = fillSystemRandom,
+): Authkey {
   if (!Number.isInteger(sizeBytes) || sizeBytes < MIN_AUTHKEY_BYTES || sizeBytes > MAX_AUTHKEY_BYTES) {
     throw new AuthkeyError(`Unsupported key size (supported <${MIN_AUTHKEY_BYTES},${MAX_AUTHKEY_BYTES}>)`);
   }

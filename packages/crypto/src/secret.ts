@@ -1,11 +1,9 @@
 import { hkdf } from "@noble/hashes/hkdf.js";
 import { sha256 } from "@noble/hashes/sha2.js";
 import { authkeyFromBytes, MIN_AUTHKEY_BYTES } from "./authkey.ts";
-import { CipherSuiteError } from "./envelope/cipher-suite.ts";
 import { CRYPTO_LIBRARIES, type CryptoLibrary } from "./envelope/crypto-library.ts";
 import type { PacketFormat } from "./envelope/envelope-options.ts";
 import { isOpenFailure, type PacketEnvelope } from "./envelope/packet-envelope.ts";
-import { fillSystemRandom } from "./system-random.ts";
 
 /** HKDF does not slow down guessing, so the secret itself must be too long to guess. */
 const SECRET_CHARACTERS_MIN = 32;
@@ -99,13 +97,5 @@ function derivedEnvelope(secret: string, format: PacketFormat, library: CryptoLi
   );
   const key = authkeyFromBytes(derived, "secret");
   const createEnvelope = CRYPTO_LIBRARIES[library];
-  const envelope = createEnvelope({
-    cipher: "aes256",
-    hash: "sha256",
-    key,
-    format,
-    fillRandom: fillSystemRandom,
-  });
-  if (envelope === null) throw new CipherSuiteError(`${library} gives no envelope for aes256 and sha256`);
-  return envelope;
+  return createEnvelope({ cipher: "aes256", hash: "sha256", key, format });
 }

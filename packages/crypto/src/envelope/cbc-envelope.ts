@@ -1,9 +1,17 @@
 import { AuthkeyError, type FillRandom } from "../authkey.ts";
+import { checkBytes } from "../check-bytes.ts";
+import { fillSystemRandom } from "../system-random.ts";
 import { FORMAT_MARK, HEADER_BYTES, Header, MAX_PACKET_BYTES, SALT_BYTES } from "./cipher-suite.ts";
 import type { PacketFormat } from "./envelope-options.ts";
 import { IvPool } from "./iv-pool.ts";
 import type { LabelCipher } from "./label-cipher.ts";
-import { OpenFailure, type PacketEnvelope, type PacketLabel } from "./packet-envelope.ts";
+import {
+  DecryptionError,
+  type Envelope,
+  isOpenFailure,
+  OpenFailure,
+  type PacketLabel,
+} from "./packet-envelope.ts";
 import {
   DATA_AT,
   type PacketAuthenticator,
@@ -23,7 +31,7 @@ const NO_HEADER = 0;
  * `salt | ciphertext | HMAC of all before`. This is how knet seals its frames (spec knet 3). Packets of corosync 2.3.5
  * have the additional prefix `FE FE 00 00` (spec totem 16).
  */
-export class CbcEnvelope implements PacketEnvelope {
+export class CbcEnvelope implements Envelope {
   readonly overheadBytes: number;
   readonly carriesLabels: boolean;
   readonly #scratch: PacketScratch;
@@ -51,7 +59,7 @@ export class CbcEnvelope implements PacketEnvelope {
     authenticator: PacketAuthenticator,
     cipher: PacketCipher | null,
     labels: LabelCipher | null,
-    fillRandom: FillRandom,
+    fillRandom: FillRandom | undefined,
     format: PacketFormat,
   ) {
     this.#scratch = scratch;
@@ -59,7 +67,7 @@ export class CbcEnvelope implements PacketEnvelope {
     this.#cipher = cipher;
     this.#labels = labels;
     this.carriesLabels = labels !== null;
-    this.#ivPool = new IvPool(fillRandom);
+    this.#ivPool = new IvPool(fillRandom ?? fillSystemRandom);
     this.#packetAt = packetStart(format);
     this.#headerBytes = format === "knet" ? NO_HEADER : HEADER_BYTES;
     this.#dataOffset = this.#headerBytes + (cipher === null ? 0 : SALT_BYTES);
@@ -79,6 +87,21 @@ export class CbcEnvelope implements PacketEnvelope {
     const wholeBlocksLength = room - (room % this.#blockBytes);
     // Padding takes at least one byte of the last block.
     return wholeBlocksLength - 1;
+  }
+
+  encrypt(plain: Uint8Array): Uint8Array {
+    checkBytes("the plaintext", plain);
+    const packet = new Uint8Array(this.sealedLength(plain.length));
+    this.seal(plain, 0, plain.length, packet, 0);
+    return packet;
+  }
+
+  decrypt(packet: Uint8Array): Uint8Array {
+    checkBytes("the packet", packet);
+    const plain = new Uint8Array(packet.length);
+    const result = this.open(packet, 0, packet.length, plain, 0);
+    if (isOpenFailure(result)) throw new DecryptionError(result);
+    return plain.subarray(0, result);
   }
 
   seal(

@@ -9,6 +9,7 @@ import {
   CipherSuiteError,
   DIGEST_BYTES,
   FORMAT_MARK,
+  HASH_NAMES,
   HEADER_BYTES,
   Header,
   HMAC_KEY_BYTES,
@@ -17,7 +18,7 @@ import {
 } from "./cipher-suite.ts";
 import { openFailureReason } from "./open-failure-reason.ts";
 import { createEnvelope } from "./openssl-envelope.ts";
-import { isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
+import { DecryptionError, isOpenFailure, OpenFailure, type PacketEnvelope } from "./packet-envelope.ts";
 import { createPortableEnvelope } from "./portable-envelope.ts";
 
 const key = new Authkey(new TextEncoder().encode("SECRETKEY".repeat(20)));
@@ -62,9 +63,13 @@ describe("choice of cipher and hash", () => {
 
   it("rejects unknown names", () => {
     const options = { key, fillRandom, ...JSON.parse('{"cipher":"rot13","hash":"sha1"}') };
-    expect(() => createEnvelope(options)).toThrow(new CipherSuiteError('unknown cipher "rot13"'));
+    expect(() => createEnvelope(options)).toThrow(
+      new CipherSuiteError(`unknown cipher "rot13"; cipher must be one of ${CIPHER_NAMES.join(", ")}`),
+    );
     const other = { key, fillRandom, ...JSON.parse('{"cipher":"none","hash":"crc"}') };
-    expect(() => createEnvelope(other)).toThrow(new CipherSuiteError('unknown hash "crc"'));
+    expect(() => createEnvelope(other)).toThrow(
+      new CipherSuiteError(`unknown hash "crc"; hash must be one of ${HASH_NAMES.join(", ")}`),
+    );
   });
 });
 
@@ -256,4 +261,21 @@ describe("rejected packets", () => {
     );
     return Uint8Array.from([...bytes, ...digest]);
   }
+});
+
+describe.each([createEnvelope, createPortableEnvelope])("encrypt and decrypt of %o", (create) => {
+  const envelope = create({ cipher: "aes256", hash: "sha256", key });
+
+  it.each([0, 5, 16, 60_000])("return %i bytes unchanged, through a new packet each time", (length) => {
+    const plain = Uint8Array.from({ length }, (_, index) => index);
+    const packet = envelope.encrypt(plain);
+    expect(Buffer.compare(envelope.encrypt(plain), packet)).not.toBe(0);
+    expect(Buffer.compare(envelope.decrypt(packet), plain)).toBe(0);
+  });
+
+  it("refuse an altered packet", () => {
+    const packet = envelope.encrypt(Uint8Array.of(1));
+    packet[HEADER_BYTES]! ^= 1;
+    expect(() => envelope.decrypt(packet)).toThrow(new DecryptionError(OpenFailure.InvalidDigest));
+  });
 });

@@ -22,12 +22,17 @@ export interface EnvelopeOptions {
   readonly cipher: CipherName;
   readonly hash: HashName;
   readonly key: Authkey;
-  /** The source of the salts. It is asked for 4096 bytes every 256 packets. */
-  readonly fillRandom: FillRandom;
+  /** The source of the salts. It is asked for 4096 bytes every 256 packets. The default is the system's. */
+  readonly fillRandom?: FillRandom;
   /** The layout of the packets. The default is "corosync2". */
   readonly format?: PacketFormat;
   /** Direct calls to OpenSSL, which seal and open in half the time. By default node:crypto is used. */
   readonly openssl?: OpensslCalls | null;
+}
+
+/** Options with a hash, for which there is always an envelope. */
+export interface AuthenticatedOptions extends EnvelopeOptions {
+  readonly hash: Exclude<HashName, "none">;
 }
 
 interface CipherSuite {
@@ -38,15 +43,27 @@ interface CipherSuite {
 
 /**
  * The suite to build, or null for none/none: such packets travel bare, as corosync 3.x sends them.
- * @throws CipherSuiteError for unknown names, for a cipher without a hash, and for 3des with knet
+ * @throws CipherSuiteError for unknown names, for a cipher without a hash, and for 3des with knet; TypeError for
+ *   another invalid option
  */
-export function suiteOf({ cipher, hash, format = "corosync2" }: EnvelopeOptions): CipherSuite | null {
-  if (!CIPHER_NAMES.includes(cipher)) throw new CipherSuiteError(`unknown cipher "${cipher}"`);
-  if (!HASH_NAMES.includes(hash)) throw new CipherSuiteError(`unknown hash "${hash}"`);
+export function suiteOf(options: EnvelopeOptions): CipherSuite | null {
+  const { cipher, hash, key, fillRandom, format = "corosync2" } = options ?? {};
+  if (!CIPHER_NAMES.includes(cipher))
+    throw new CipherSuiteError(
+      `unknown cipher "${cipher}"; cipher must be one of ${CIPHER_NAMES.join(", ")}`,
+    );
+  if (!HASH_NAMES.includes(hash))
+    throw new CipherSuiteError(`unknown hash "${hash}"; hash must be one of ${HASH_NAMES.join(", ")}`);
   if (hash === "none") {
     if (cipher === "none") return null;
     throw new CipherSuiteError("crypto_cipher requires crypto_hash with value other than none");
   }
+  if (typeof key?.withBytes !== "function")
+    throw new TypeError("key must be an Authkey, from generateAuthkey or authkeyFromBytes");
+  if (format !== "corosync2" && format !== "knet")
+    throw new TypeError(`format must be "corosync2" or "knet", but is "${format}"`);
+  if (fillRandom !== undefined && typeof fillRandom !== "function")
+    throw new TypeError("fillRandom must be a function");
   if (cipher === "3des" && format === "knet") throw new CipherSuiteError("knet does not support cipher 3des");
   return { format, cipher: cipher === "none" ? null : cipher, hash };
 }

@@ -11,10 +11,10 @@ import {
   SALT_BYTES,
 } from "./cipher-suite.ts";
 import type { EnvelopeOptions } from "./envelope-options.ts";
-import { hmacKeyOf, suiteOf } from "./envelope-options.ts";
+import { type AuthenticatedOptions, hmacKeyOf, suiteOf } from "./envelope-options.ts";
 import { LabelCipher } from "./label-cipher.ts";
 import type { OpensslCalls, OpensslCipher, OpensslHmac } from "./openssl-calls.ts";
-import type { PacketEnvelope } from "./packet-envelope.ts";
+import type { Envelope } from "./packet-envelope.ts";
 import {
   createPacketScratch,
   DATA_AT,
@@ -43,7 +43,10 @@ const OPENSSL_CIPHERS: Readonly<Record<RealCipherName, string>> = {
  * @throws CipherSuiteError when a cipher comes without a hash, or this OpenSSL lacks one of the two
  * @throws AuthkeyError when the key has been wiped
  */
-export function createEnvelope(options: EnvelopeOptions): PacketEnvelope | null {
+export function createEnvelope(options: AuthenticatedOptions): Envelope;
+/** Returns null if cipher and hash are "none". */
+export function createEnvelope(options: EnvelopeOptions): Envelope | null;
+export function createEnvelope(options: EnvelopeOptions): Envelope | null {
   const suite = suiteOf(options);
   if (suite === null) return null;
   const { openssl = null } = options;

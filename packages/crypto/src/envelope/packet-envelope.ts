@@ -64,6 +64,27 @@ export interface PacketEnvelope {
   wipe(): void;
 }
 
+/** Holds a cipher, a hash and a key. `encrypt` and `decrypt` return new arrays; `seal` and `open` do not allocate. */
+export interface Envelope extends PacketEnvelope {
+  /**
+   * Returns the authenticated packet for `plain`, which is encrypted unless the cipher is "none".
+   * @throws RangeError if the packet would exceed a UDP datagram; AuthkeyError after `wipe`
+   */
+  encrypt(plain: Uint8Array): Uint8Array;
+  /** Returns the content of a packet. @throws DecryptionError */
+  decrypt(packet: Uint8Array): Uint8Array;
+}
+
+/** A packet was altered, or was made with another key, cipher, hash or format. */
+export class DecryptionError extends Error {
+  override readonly name = "DecryptionError";
+
+  /** @param failure one of `OpenFailure` */
+  constructor(readonly failure: number) {
+    super("the packet was altered, or was made with another key, cipher, hash or format");
+  }
+}
+
 /** Why a packet was not opened, in the order of the checks (spec totem 16). */
 export const OpenFailure = {
   /** The packet is too short to hold the header, the salt, one block and the digest. */

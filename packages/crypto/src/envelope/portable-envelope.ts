@@ -12,9 +12,9 @@ import {
   type RealHashName,
   SALT_BYTES,
 } from "./cipher-suite.ts";
-import { type EnvelopeOptions, hmacKeyOf, suiteOf } from "./envelope-options.ts";
+import { type AuthenticatedOptions, type EnvelopeOptions, hmacKeyOf, suiteOf } from "./envelope-options.ts";
 import { LabelCipher } from "./label-cipher.ts";
-import type { PacketEnvelope } from "./packet-envelope.ts";
+import type { Envelope } from "./packet-envelope.ts";
 import {
   createPacketScratch,
   DATA_AT,
@@ -33,7 +33,10 @@ const HASHES = { md5, sha1, sha256, sha384, sha512 } as const;
  * @throws CipherSuiteError when a cipher is given without a hash, and for 3des, which is not supported
  * @throws AuthkeyError when the key has been wiped
  */
-export function createPortableEnvelope(options: EnvelopeOptions): PacketEnvelope | null {
+export function createPortableEnvelope(options: AuthenticatedOptions): Envelope;
+/** Returns null if cipher and hash are "none". */
+export function createPortableEnvelope(options: EnvelopeOptions): Envelope | null;
+export function createPortableEnvelope(options: EnvelopeOptions): Envelope | null {
   const suite = suiteOf(options);
   if (suite === null) return null;
   return options.key.withBytes((key) => {

@@ -3,6 +3,7 @@ import { describe, expect, it } from "vitest";
 import { Authkey } from "../authkey.ts";
 import { CRYPTO_LIBRARIES } from "../envelope/crypto-library.ts";
 import { createEnvelope } from "../envelope/openssl-envelope.ts";
+import type { PacketEnvelope } from "../envelope/packet-envelope.ts";
 import { withoutLabels } from "../envelope/without-labels.ts";
 import { fillSystemRandom } from "../system-random.ts";
 import { MESSAGE_LANE } from "./guarded-peer.ts";
@@ -18,7 +19,7 @@ const SUITE = {
   fillRandom: fillSystemRandom,
 } as const;
 
-function start(nodeId: number, envelope = createEnvelope(SUITE)!): ReplayGuard {
+function start(nodeId: number, envelope: PacketEnvelope = createEnvelope(SUITE)): ReplayGuard {
   return new ReplayGuard({
     nodeId,
     envelope,
