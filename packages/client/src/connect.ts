@@ -1,8 +1,23 @@
 import { CfgClient } from "@corosync/cfg";
 import { connectStream, serviceAddress } from "@corosync/ipc";
+import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { Quorum } from "@corosync/quorum";
 import { CsError, type ListenOptions, type ServiceClient } from "@corosync/service";
-import { type EventOf, type EventType, pause } from "@corosync/service/internal";
+import {
+  BOOLEAN,
+  checkArgument,
+  checkOptions,
+  type EventOf,
+  type EventType,
+  expecting,
+  FUNCTION,
+  NUMBER,
+  type OptionSchemas,
+  pause,
+  SIGNAL,
+  STRING,
+  STRINGS,
+} from "@corosync/service/internal";
 import { Votequorum } from "@corosync/votequorum";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import { Cmap, Pload } from "./cmap.ts";
@@ -99,6 +114,22 @@ export interface Cluster extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+const OPTIONS: OptionSchemas<ConnectOptions> = {
+  socketDirectory: STRING,
+  waitUntilReady: BOOLEAN,
+  reconnect: expecting(
+    "true, false or { initialMs, maxMs }",
+    (value) => typeof value === "boolean" || Object(value) === value,
+  ),
+  open: FUNCTION,
+  services: STRINGS,
+  signal: SIGNAL,
+};
+const SERVICE = expecting(
+  'the export "service" of a service\'s module',
+  (value) => typeof Object(value).createClient === "function",
+);
+
 /**
  * Connects to the executive of this node, which is the daemon unless `options` name another one.
  * @throws CsError CS_ERR_LIBRARY when none runs and `reconnect` is off (CS_ERR_NOT_EXIST when its socket directory has
@@ -106,6 +137,7 @@ export interface Cluster extends AsyncDisposable {
  *   is false; the signal's reason when it aborts
  */
 export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
+  checkOptions(options, OPTIONS);
   const { reconnect = false, waitUntilReady = true, signal } = options;
   const socketDirectory = options.socketDirectory ?? (process.env["COROSYNC_SOCKET_DIR"] || undefined);
   const open = options.open ?? streams(socketDirectory);
@@ -154,7 +186,10 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     },
     maxReconnectDelayMs: connections.maxReconnectDelayMs,
     connectOptions: options.open ? null : socketOptions,
-    service: ({ ipcName, createClient }) => createClient(connections.of(ipcName)),
+    service: (service) => {
+      checkArgument("service", service, SERVICE);
+      return service.createClient(connections.of(service.ipcName));
+    },
     on: (type, listener, listen) => connections.listeners.on(type, listener, listen),
     beforeClose: (hook) => {
       hooks.add(hook);
@@ -167,7 +202,9 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
 
 function reconnectOptions(reconnect: boolean | ReconnectOptions): ReconnectOptions | null {
   if (reconnect === false) return null;
-  return reconnect === true ? {} : reconnect;
+  if (reconnect === true) return {};
+  checkOptions(reconnect, { initialMs: NUMBER, maxMs: NUMBER });
+  return reconnect;
 }
 
 /** Resolves when one of the services has answered. @throws the first error when none did */
@@ -231,6 +268,7 @@ function streams(directory: string | undefined): OpenConnection {
     connectStream({
       address: serviceAddress(service, directory),
       operation: `connect to ${service}`,
+      startAdvice: START_THE_DAEMON,
       ...(signal === undefined ? {} : { signal }),
     });
 }

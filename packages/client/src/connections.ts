@@ -34,7 +34,7 @@ export class Connections implements SessionEnvironment {
   readonly maxReconnectDelayMs: number;
   readonly listeners = new Listeners<ClusterEvent>();
   readonly #options: ConnectionsOptions;
-  readonly #abort = new AbortController();
+  #isClosed = false;
   readonly #sessions = new Set<ReconnectingSession>();
   readonly #connectors = new Map<string, ServiceConnector>();
   readonly #shared = new Map<string, SharedConnection>();
@@ -56,7 +56,7 @@ export class Connections implements SessionEnvironment {
 
   /** Whether no connection is missing. */
   get connected(): boolean {
-    return !this.#lost && !this.#abort.signal.aborted;
+    return !this.#lost && !this.#isClosed;
   }
 
   /** Returns the connector of a service. It is always the same object, so clients can use it as a key for shared state. */
@@ -71,7 +71,7 @@ export class Connections implements SessionEnvironment {
 
   /** This is not async, because every request passes through here and each async function adds three microtasks. */
   #sharedConnection(service: string, signal: AbortSignal | undefined): Promise<ClientConnection> {
-    if (this.#abort.signal.aborted) return Promise.reject(closedError(service));
+    if (this.#isClosed) return Promise.reject(closedError(service));
     let shared = this.#shared.get(service);
     if (shared === undefined) {
       shared = new SharedConnection(this.of(service));
@@ -90,17 +90,16 @@ export class Connections implements SessionEnvironment {
 
   /** Opens a connection to the service. With `waitUntilReady`, it retries until the service accepts clients. */
   async open(service: string, signal: AbortSignal): Promise<ClientConnection> {
-    const either = AbortSignal.any([this.#abort.signal, signal]);
     for (;;) {
-      either.throwIfAborted();
+      signal.throwIfAborted();
       try {
-        const connection = await this.#options.open(service, either);
-        if (!either.aborted) return this.#opened(connection);
+        const connection = await this.#options.open(service, signal);
+        if (!signal.aborted) return this.#opened(connection);
         void connection.close();
       } catch (error) {
         const starting = error instanceof CsError && error.code === "CS_ERR_TRY_AGAIN";
         if (!starting || !this.#options.waitUntilReady) throw error;
-        await pause(RETRY_MS, either);
+        await pause(RETRY_MS, signal);
       }
     }
   }
@@ -139,7 +138,7 @@ export class Connections implements SessionEnvironment {
   sessionRestored(session: ReconnectingSession): void {
     const wasReconnecting = this.#reconnecting.delete(session);
     if (!wasReconnecting || this.#reconnecting.size > 0) return;
-    if (!this.#lost || this.#abort.signal.aborted) return;
+    if (!this.#lost || this.#isClosed) return;
     this.#lost = false;
     this.listeners.emit({ type: "reconnected" });
   }
@@ -150,7 +149,7 @@ export class Connections implements SessionEnvironment {
   }
 
   async close(): Promise<void> {
-    this.#abort.abort(new CsError("CS_ERR_BAD_HANDLE", "the cluster was closed"));
+    this.#isClosed = true;
     await Promise.all([...this.#sessions].map((session) => session.close()));
   }
 
@@ -166,7 +165,7 @@ export class Connections implements SessionEnvironment {
   }
 
   #checkOpen(service: string): void {
-    if (this.#abort.signal.aborted) throw closedError(service);
+    if (this.#isClosed) throw closedError(service);
   }
 }
 

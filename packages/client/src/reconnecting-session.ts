@@ -1,5 +1,12 @@
 import type { ClientConnection } from "@corosync/ipc";
-import { abortable, CsError, type CsErrorName, type Session, type SessionHandler } from "@corosync/service";
+import {
+  abortable,
+  CsError,
+  type CsErrorName,
+  type Session,
+  type SessionHandler,
+  whenAborted,
+} from "@corosync/service";
 import { deferred } from "@corosync/service/internal";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 
@@ -53,12 +60,18 @@ export class ReconnectingSession implements Session {
 
   /** Opens the first connection. @throws CsError or the signal's reason; the session has then ended */
   async start(signal: AbortSignal | undefined): Promise<void> {
+    // On Node 20, `AbortSignal.any` would leave an entry in the caller's signal for as long as that exists.
+    const either = new AbortController();
     const closing = this.#abort.signal;
+    whenAborted(closing, () => either.abort(closing.reason));
+    const forget = whenAborted(signal, () => either.abort(signal?.reason));
     try {
-      await this.#attempt(signal === undefined ? closing : AbortSignal.any([closing, signal]), "first");
+      await this.#attempt(either.signal, "first");
     } catch (error) {
       this.#end(error instanceof Error ? error : null);
       throw error;
+    } finally {
+      forget();
     }
   }
 

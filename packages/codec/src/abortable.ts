@@ -1,4 +1,7 @@
-/** Settles as `promise` does, or rejects with the signal's reason if that comes first. */
+/**
+ * Settles as `promise` does, or rejects with the signal's reason if that comes first. An aborted wait stays in memory
+ * until `promise` settles, so use `Waiters` to wait repeatedly for one event.
+ */
 export function abortable<T>(promise: Promise<T>, signal: AbortSignal | undefined): Promise<T> {
   return signal === undefined ? promise : race(promise, signal);
 }
@@ -18,11 +21,10 @@ export async function abortableOpening<T>(
 }
 
 async function race<T>(promise: Promise<T>, signal: AbortSignal): Promise<T> {
-  let abort: () => void = () => undefined;
+  let forget: () => void = () => undefined;
   const aborted = new Promise<never>((_, reject) => {
-    abort = () => reject(signal.reason);
+    forget = whenAborted(signal, () => reject(signal.reason));
   });
-  const forget = whenAborted(signal, abort);
   try {
     return await Promise.race([promise, aborted]);
   } finally {
@@ -40,6 +42,7 @@ const waiting = new WeakMap<EventTarget, Set<() => void>>();
 export function whenAborted(signal: AbortSignal | undefined, callback: () => void): () => void {
   if (signal?.aborted) callback();
   if (signal === undefined || signal.aborted) return () => undefined;
+  if (typeof signal.addEventListener !== "function") throw new TypeError("signal must be an AbortSignal");
   const callbacks = waiting.get(signal) ?? new Set();
   waiting.set(signal, callbacks.add(callback));
   // Adding the same listener twice has no effect.

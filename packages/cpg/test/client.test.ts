@@ -348,8 +348,13 @@ describe("events", () => {
     expect(members).toEqual([1, 2]);
   });
 
-  it("in fragments close the group of a receiver that lacks the deliver callback", async () => {
-    const { connection, group } = await joined({ receiver: {} as CpgReceiver });
+  it("in fragments close the group of a receiver that throws", async () => {
+    const receiver: CpgReceiver = {
+      message() {
+        throw new TypeError("a fault of the program");
+      },
+    };
+    const { connection, group } = await joined({ receiver });
     connection.fragment(100, PARTIAL_TYPE.first, 2, bytes("a"));
     // The transport takes the exception and closes the connection.
     expect(() => connection.fragment(100, PARTIAL_TYPE.last, 2, bytes("b"))).toThrow(TypeError);

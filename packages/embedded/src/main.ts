@@ -1,5 +1,7 @@
 /** The command `corosync-peers`. */
+
 import { connectStream, serviceAddress } from "@corosync/ipc";
+import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { Argument, Command } from "commander";
 import { parsePeers } from "./peer-list.ts";
 import { awaitedPeers } from "./peer-messages.ts";
@@ -28,7 +30,11 @@ async function main(): Promise<void> {
   if (!directory) throw new Error("set COROSYNC_SOCKET_DIR to the option socketDirectory of an instance");
   const signal = AbortSignal.timeout(Number(program.opts()["wait"]));
   const address = serviceAddress("peers", directory);
-  const connection = await connectStream({ address, operation: "connect to peers" });
+  const connection = await connectStream({
+    address,
+    operation: "connect to peers",
+    startAdvice: START_THE_DAEMON,
+  });
   const client = new PeersClient(connection, signal);
   const look = () => client.ask({}, (state) => state.members.length > 0);
   const before = await look();

@@ -1,5 +1,15 @@
 import type { ByteSpan } from "@corosync/codec";
 import {
+  checkOptions,
+  expecting,
+  FUNCTION,
+  FUNCTION_OR_NULL,
+  OBJECT,
+  type OptionSchemas,
+  POSITIVE,
+  STRING,
+} from "@corosync/codec/internal";
+import {
   ACCEPTED,
   type ConnectionHandler,
   type PeerCredentials,
@@ -56,11 +66,23 @@ export interface MessageServer extends AsyncDisposable {
   close(): Promise<void>;
 }
 
+const OPTIONS: OptionSchemas<MessageServerOptions> = {
+  request: FUNCTION,
+  accept: FUNCTION,
+  socketDirectory: STRING,
+  log: FUNCTION,
+  maxMessageBytes: POSITIVE,
+  limits: OBJECT,
+  getPeerCredentials: FUNCTION_OR_NULL,
+  sharedMemory: expecting("an object", (value) => typeof value === "object"),
+};
+
 /**
  * Answers the requests of the clients that connect to a name.
  * @throws AddressInUseError when another server has the name; RangeError for an invalid name
  */
 export async function listen(service: string, options: MessageServerOptions): Promise<MessageServer> {
+  checkOptions(options, OPTIONS, ["request"]);
   const log: TransportLog = options.log ?? ((_level, text) => process.emitWarning(text));
   const handler = new RequestDispatcher(options, log, () => server.resume());
   const address = serviceAddress(service, options.socketDirectory);

@@ -18,15 +18,25 @@ export interface ThreadModule {
  */
 const resourceLimits = { maxYoungGenerationSizeMb: 12 };
 
+/**
+ * Returns the environment for a thread or child process that runs our code. It has the program's variables, which
+ * services may read, but does not make Node run the program's loaders, agents and inspector again.
+ */
+export function childEnvironment(): NodeJS.ProcessEnv {
+  // With this variable, which `node --watch` sets, Node reports each import over the channel to the parent.
+  const { WATCH_REPORT_DEPENDENCIES: _, NODE_OPTIONS, ...env } = process.env;
+  // Where executable memory is forbidden, Node does not start without this one option.
+  return { ...env, NODE_OPTIONS: NODE_OPTIONS?.match(/--jitless\b/)?.[0] ?? "" };
+}
+
 /** @throws Error when the program was bundled without the thread's module */
 export function startThread(
   thread: ThreadModule,
   workerData: unknown,
   transferList: Transferable[] = [],
 ): Worker {
-  // By default a worker inherits the program's flags and NODE_OPTIONS, and so runs its loaders and agents again.
-  // The other variables are passed on, because the processes of services inherit them from their node's thread.
-  const { NODE_OPTIONS: _, ...env } = process.env;
+  // A worker refuses options of V8, which apply to the whole process.
+  const { NODE_OPTIONS: _, ...env } = childEnvironment();
   return new Worker(threadFile(thread), { workerData, transferList, execArgv: [], env, resourceLimits });
 }
 

@@ -96,3 +96,26 @@ it("refuses a name that is in use", async () => {
   const { name } = await serve();
   await expect(listen(name, { request: () => undefined })).rejects.toThrow(AddressInUseError);
 });
+
+it("ends the wait for a request when its signal aborts, and gives the next request its own response", async () => {
+  const gate = new EventEmitter();
+  const handled: number[] = [];
+  const { name } = await serve({
+    async request({ id }) {
+      handled.push(id);
+      if (id === 1) await once(gate, "open");
+      return Uint8Array.of(id);
+    },
+  });
+  const client = await connect(name);
+  const aborter = new AbortController();
+  const { signal } = aborter;
+  const slow = client.request(1, undefined, { signal });
+  await waitFor(() => handled.length > 0);
+  aborter.abort("too slow");
+  await expect(slow).rejects.toBe("too slow");
+  await expect(client.request(2, undefined, { signal })).rejects.toBe("too slow");
+  gate.emit("open");
+  expect(await client.request(3)).toEqual(Uint8Array.of(3));
+  expect(handled).toEqual([1, 3]);
+});

@@ -1,6 +1,7 @@
 import { isIPv4, SocketAddress } from "node:net";
 import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/codec/internal";
+import { checkArgument, expecting, FUNCTION_OR_NULL, OBJECT } from "@corosync/codec/internal";
 import { fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE } from "@corosync/crypto/internal";
 import type { LinkPolicy } from "./host.ts";
@@ -76,6 +77,8 @@ const DEFAULT_TIMES: LinkTimes = {
 };
 const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, thresholdBytes: 0 };
 
+const LIST = expecting("a list", Array.isArray);
+
 /**
  * Opens the sockets of a host. If this machine lacks the address of a link, the link opens when the address appears.
  * @throws RangeError for invalid hosts, links, addresses or `dscp`
@@ -83,6 +86,11 @@ const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, threshold
  * @throws the system's error when a port is in use
  */
 export async function openKnet(options: KnetOptions): Promise<Knet> {
+  checkArgument("options", options, OBJECT);
+  checkArgument("hosts", options.hosts, LIST);
+  checkArgument("links", options.links, LIST);
+  for (const name of ["received", "reachable", "oneWay", "log"] as const)
+    checkArgument(name, options[name] ?? null, FUNCTION_OR_NULL);
   const knet = new Knet(options);
   try {
     await knet.setNetwork(options);

@@ -1,5 +1,5 @@
 import { CsError, type ServiceClient, type ServicePackage } from "@corosync/service";
-import { checkArgument, STRING } from "@corosync/service/internal";
+import { CLUSTER, checkArgument, STRING } from "@corosync/service/internal";
 import { LockEngine } from "./lock-engine.ts";
 import { type AcquireOptions, type Lock, Locks } from "./locks.ts";
 
@@ -35,6 +35,7 @@ export async function leader(
   name: string,
   options: AcquireOptions = {},
 ): Promise<Lock> {
+  checkArgument("cluster", cluster, CLUSTER);
   checkArgument("name", name, STRING);
   const locks = clients.get(cluster) ?? cluster.service(service);
   clients.set(cluster, locks);

@@ -1,3 +1,4 @@
+import { checkArgument, OBJECT } from "@corosync/codec/internal";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
 import type { TypedEvent } from "./client/listeners.ts";
 import { DefinedEngine } from "./defined/defined-engine.ts";
@@ -68,6 +69,7 @@ export function defineService(definition: ServiceDefinition): DefinedService<obj
 }
 
 function checkDefinition(definition: ServiceDefinition): void {
+  checkArgument("the definition", definition, OBJECT);
   const { name, id, version = 1, requireQuorum = false, commands, queries = {}, schemas = {} } = definition;
   const unknown = Object.keys(definition).find((key) => !OPTIONS.includes(key));
   if (unknown !== undefined)

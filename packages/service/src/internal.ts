@@ -1,18 +1,23 @@
 // For the other packages of this project. Any release may change these.
 
-export { abortableOpening, deferred } from "@corosync/codec/internal";
-export { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 export {
+  abortableOpening,
   BOOLEAN,
   CHECKED_LATER,
   checkArgument,
   checkOptions,
+  deferred,
+  expecting,
+  FUNCTION,
   NOT_NEGATIVE,
+  NUMBER,
   type OptionSchemas,
   POSITIVE,
   SIGNAL,
   STRING,
-} from "./client/check-options.ts";
+  STRINGS,
+} from "@corosync/codec/internal";
+export { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 export { createDefinedClient } from "./client/defined-client.ts";
 export { EVENT_BYTES } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";
@@ -30,4 +35,5 @@ export { InlineRunner, type Machine, type Task, type TaskResult } from "./define
 export { functionOf, responseError, STAMP_AT, serviceOf, writeRequestHeader } from "./message-header.ts";
 export { answer, answerWith, reserveEvent, reserveResponse, writeResponseHeader } from "./responses.ts";
 export { VALUES } from "./serializer.ts";
+export { CLUSTER } from "./service-package.ts";
 export { memoryStorage } from "./service-storage.ts";

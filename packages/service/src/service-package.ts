@@ -1,3 +1,4 @@
+import { expecting } from "@corosync/codec/internal";
 import type { ServiceConnector } from "./client/service-connector.ts";
 import type { ServiceEngine } from "./engine.ts";
 
@@ -27,3 +28,9 @@ export interface ServiceClient<Client> {
    */
   createClient(connector: ServiceConnector): Client;
 }
+
+/** The schema of a cluster object as an argument. */
+export const CLUSTER = expecting(
+  "the awaited result of connect or openCluster",
+  (value) => typeof Object(value).service === "function",
+);

@@ -23,7 +23,8 @@ export function startInBackground(entryPath: string, args: readonly string[]): P
     const child = spawn(process.execPath, [...process.execArgv, entryPath, "-f", ...args], {
       detached: true,
       stdio: ["ignore", "ignore", "ignore", "ipc"],
-      env: { ...process.env, [BACKGROUND_VARIABLE]: "1" },
+      // Under `node --watch`, the child would report its imports over the channel.
+      env: { ...process.env, WATCH_REPORT_DEPENDENCIES: undefined, [BACKGROUND_VARIABLE]: "1" },
     });
     child.on("message", (message: StartMessage) => {
       if ("stderr" in message) {

@@ -8,7 +8,7 @@ import {
   type Subscription,
   type SubscriptionEvent,
 } from "@corosync/service";
-import { deferred } from "@corosync/service/internal";
+import { checkOptions, deferred, expecting, SIGNAL } from "@corosync/service/internal";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
 import {
@@ -29,6 +29,11 @@ export interface MembershipOptions {
   /** Cancels the call if tracking has not started yet. */
   readonly signal?: AbortSignal;
 }
+
+const GROUPS = expecting(
+  "a list of groups from cpg.join",
+  (value) => Array.isArray(value) && value.every((group) => typeof group?.events === "function"),
+);
 
 /** Where the events of the services come from. */
 export interface MembershipServices {
@@ -77,6 +82,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
 
   /** @throws CsError; the signal's reason when it aborts */
   static async open(services: MembershipServices, options: MembershipOptions): Promise<Membership> {
+    checkOptions(options, { groups: GROUPS, signal: SIGNAL });
     const { groups = [], signal } = options;
     const tracking = signal === undefined ? {} : { signal };
     const hasProvider = await services.quorum.hasProvider(signal);

@@ -1,4 +1,3 @@
-import { setImmediate as nextTurn } from "node:timers/promises";
 import {
   comparePositions,
   type MembershipEvent,
@@ -18,23 +17,26 @@ type State = "connected" | "disconnected" | "reconnected" | "ended";
 
 class Input {
   readonly #input: MergeInput;
+  readonly #arrived: () => void;
   state: State = "connected";
   /** The event that has been read from the connection but not yet passed on. */
   head: PositionedEvent | null = null;
   /** The position of the last event that was passed on. */
   #last: Position | null = null;
-  #pending: Promise<void> | null = null;
+  #isReading = false;
   error: unknown = null;
 
-  constructor(input: MergeInput) {
+  /** @param arrived called when an event has been read, or the input has ended */
+  constructor(input: MergeInput, arrived: () => void) {
+    this.#arrived = arrived;
     this.#input = input;
   }
 
-  /** Resolves when the next event arrives or the input ends. Returns null if there is nothing to wait for. */
-  pull(): Promise<void> | null {
-    if (this.head !== null || this.state === "ended") return null;
-    this.#pending ??= this.#next();
-    return this.#pending;
+  /** Starts to read the next event. Returns false if there is nothing to wait for. */
+  pull(): boolean {
+    if (this.head !== null || this.state === "ended") return false;
+    if (!this.#isReading) void this.#next();
+    return true;
   }
 
   /** Passes on the input's `head`. */
@@ -58,6 +60,7 @@ class Input {
   }
 
   async #next(): Promise<void> {
+    this.#isReading = true;
     try {
       const { value, done } = await this.#input.events.next();
       if (done === true) this.state = "ended";
@@ -66,7 +69,8 @@ class Input {
       this.state = "ended";
       this.error = error;
     } finally {
-      this.#pending = null;
+      this.#isReading = false;
+      this.#arrived();
     }
   }
 }
@@ -79,7 +83,7 @@ class Input {
 export async function* mergeInOrder(
   inputs: readonly MergeInput[],
 ): AsyncGenerator<MembershipEvent, void, undefined> {
-  const merge = new Merge(inputs.map((input) => new Input(input)));
+  const merge = new Merge(inputs);
   for (;;) {
     const event = merge.next();
     if (event !== null) {
@@ -96,13 +100,17 @@ interface WaitingEvent extends PositionedEvent {
   readonly position: Position;
 }
 
+type Arrival = "arrived" | "timedOut";
+
 class Merge {
   readonly #inputs: readonly Input[];
   /** Whether the loss of a connection has been reported. */
   #lost = false;
+  /** Ends the current wait. Racing the inputs' promises instead would leave a reaction on the quiet ones for every event. */
+  #wake: (outcome: Arrival) => void = () => undefined;
 
-  constructor(inputs: readonly Input[]) {
-    this.#inputs = inputs;
+  constructor(inputs: readonly MergeInput[]) {
+    this.#inputs = inputs.map((input) => new Input(input, () => this.#wake("arrived")));
   }
 
   /** The next event, or null when it has not come yet. */
@@ -135,16 +143,18 @@ class Merge {
 
   /** Waits for the next event. False when all inputs have ended. @throws the error of an input */
   async arrival(): Promise<boolean> {
-    const pending = this.#inputs.flatMap((input) => input.pull() ?? []);
+    const arrival = new Promise<Arrival>((resolve) => {
+      this.#wake = resolve;
+    });
+    const pending = this.#inputs.filter((input) => input.pull());
     const failed = this.#inputs.find(({ error }) => error !== null);
     if (pending.length === 0) {
       if (failed !== undefined) throw failed.error;
       return false;
     }
     // After a failure, the other inputs get one turn of the event loop to deliver their earlier events.
-    const deadlines = failed === undefined ? [] : [nextTurn("timedOut")];
-    const outcome = await Promise.race([...pending, ...deadlines]);
-    if (outcome === "timedOut") {
+    if (failed !== undefined) setImmediate(this.#wake, "timedOut");
+    if ((await arrival) === "timedOut") {
       for (const input of this.#inputs) {
         if (input.head === null) input.state = "ended";
       }

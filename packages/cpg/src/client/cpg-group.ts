@@ -1,5 +1,13 @@
 import type { ByteSpan } from "@corosync/codec";
-import { deferred } from "@corosync/codec/internal";
+import {
+  BOOLEAN,
+  checkOptions,
+  deferred,
+  expecting,
+  NUMBER,
+  type OptionSchemas,
+  SIGNAL,
+} from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import {
   abortable,
@@ -26,6 +34,19 @@ import { Sender } from "./sender.ts";
 const FLOW_CONTROL_OPEN = 0;
 const DEFAULT_MAX_ASSEMBLY_BYTES = 4 * MAX_MESSAGE_BYTES;
 const DEFAULT_MAX_PENDING_BYTES = 1024 * 1024;
+
+const OPTIONS: OptionSchemas<JoinOptions> = {
+  receiver: expecting(
+    "an object with a function message",
+    (value) => typeof Object(value).message === "function",
+  ),
+  maxQueuedBytes: NUMBER,
+  maxPendingBytes: NUMBER,
+  maxAssemblyBytes: NUMBER,
+  initialConfiguration: BOOLEAN,
+  pid: NUMBER,
+  signal: SIGNAL,
+};
 
 /** `joining` lasts until this process's first join is delivered. */
 type State = "joining" | "joined" | "disconnected" | "closed";
@@ -79,6 +100,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    *   connector; the signal's reason when it aborts
    */
   static async join(connector: ServiceConnector, name: GroupName, options: JoinOptions): Promise<CpgGroup> {
+    checkOptions(options, OPTIONS);
     const group = new CpgGroup(groupNameBytes(name, "cpg join"), options);
     group.#session = await connector.session(
       {

@@ -1,4 +1,5 @@
 import { connectStream, serviceAddress } from "@corosync/ipc";
+import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { soleConnection } from "@corosync/service";
 import { CpgGroup } from "./cpg-group.ts";
 import type { JoinOptions } from "./group-options.ts";
@@ -18,11 +19,14 @@ export async function joinGroup(
 ): Promise<CpgGroup> {
   // An empty variable counts as unset.
   const defaultDirectory = process.env["COROSYNC_SOCKET_DIR"] || undefined;
-  const directory = options.socketDirectory ?? defaultDirectory;
-  const connection = await connectStream({ address: serviceAddress("cpg", directory) });
+  const { socketDirectory = defaultDirectory, ...joinOptions } = options;
+  const connection = await connectStream({
+    address: serviceAddress("cpg", socketDirectory),
+    startAdvice: START_THE_DAEMON,
+  });
   try {
     return await CpgGroup.join(soleConnection(connection), name, {
-      ...options,
+      ...joinOptions,
       pid: options.pid ?? process.pid,
     });
   } catch (error) {

@@ -1,3 +1,4 @@
+import { checkArgument, STRING_OR_BYTES } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
 import { abortableOpening, encodeBareRequest, requireOk } from "@corosync/service/internal";
@@ -18,6 +19,7 @@ export type GroupName = string | Uint8Array;
 
 /** @throws CsError CS_ERR_NAME_TOO_LONG */
 export function groupNameBytes(name: GroupName, operation: string): Uint8Array {
+  checkArgument("the group name", name, STRING_OR_BYTES);
   const bytes = typeof name === "string" ? new TextEncoder().encode(name) : name;
   if (bytes.length > CPG_NAME_MAX_BYTES) throw new CsError("CS_ERR_NAME_TOO_LONG", operation);
   return bytes;

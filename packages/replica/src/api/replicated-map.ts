@@ -2,6 +2,7 @@ import type { Cluster } from "@corosync/client";
 import { type CsError, EventStream } from "@corosync/service";
 import {
   BOOLEAN,
+  CLUSTER,
   checkArgument,
   checkOptions,
   type OptionSchemas,
@@ -142,6 +143,7 @@ export class ReplicatedMap<Value> implements AsyncDisposable {
     name: string,
     options: MapOptions,
   ): Promise<ReplicatedMap<Value>> {
+    checkArgument("cluster", cluster, CLUSTER);
     checkArgument("name", name, STRING);
     checkOptions(options, MAP_OPTIONS);
     const { waitMs: _waitMs, signal: _signal, evict = null, create = true, ...storeOptions } = options;

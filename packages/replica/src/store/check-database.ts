@@ -1,6 +1,8 @@
 /** Checks a database before its member votes. A damaged file can end the process that reads it, so another one does. */
+
 import { fork } from "node:child_process";
 import { once } from "node:events";
+import { childEnvironment } from "@corosync/ipc/internal";
 import { STORE_FORMATS, unreadableStore } from "../protocol/store-format.ts";
 import { DamageError, Database, damageOf } from "../storage/database.ts";
 import { readLog } from "../storage/log-storage.ts";
@@ -42,7 +44,12 @@ export function answerCheck(file: string): void {
 
 /** @param program a file that calls `answerCheck` with its argument. @throws Error that says what is wrong */
 export async function checkInProcess(program: string, file: string, signal?: AbortSignal): Promise<void> {
-  const child = fork(program, [file], { signal, execArgv: [], stdio: ["ignore", "ignore", "ignore", "ipc"] });
+  const child = fork(program, [file], {
+    signal,
+    execArgv: [],
+    env: childEnvironment(),
+    stdio: ["ignore", "ignore", "ignore", "ipc"],
+  });
   let answer: string | null | undefined;
   child.on("message", (message: { answer: string | null }) => {
     answer = message.answer;

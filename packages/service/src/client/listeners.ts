@@ -1,4 +1,4 @@
-import { whenAborted } from "@corosync/codec/internal";
+import { checkArgument, FUNCTION, whenAborted } from "@corosync/codec/internal";
 
 /** An event with a discriminating `type`. */
 export interface TypedEvent {
@@ -31,6 +31,7 @@ export class Listeners<E extends TypedEvent> {
     listener: (event: EventOf<E, T>) => void,
     options?: ListenOptions,
   ): () => void {
+    checkArgument("listener", listener, FUNCTION);
     const signal = options?.signal;
     if (signal?.aborted === true) return () => undefined;
     // A listener that is added twice is called twice, and each registration is removed separately.

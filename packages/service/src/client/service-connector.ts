@@ -1,3 +1,4 @@
+import { whenAborted } from "@corosync/codec/internal";
 import type { ClientConnection, CsError } from "@corosync/ipc";
 
 /**
@@ -67,7 +68,7 @@ async function openSession(
   signal: AbortSignal | undefined,
 ): Promise<Session> {
   const closing = new AbortController();
-  const either = signal === undefined ? closing.signal : AbortSignal.any([closing.signal, signal]);
+  const forget = whenAborted(signal, () => closing.abort(signal?.reason));
   const ended = connection.closed.then((error) => handler.ended(error));
   const close = async () => {
     closing.abort();
@@ -75,10 +76,12 @@ async function openSession(
     await ended;
   };
   try {
-    await handler.resume(connection, either);
+    await handler.resume(connection, closing.signal);
   } catch (error) {
     void close();
     throw error;
+  } finally {
+    forget();
   }
   return { close };
 }

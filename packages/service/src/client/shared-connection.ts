@@ -1,4 +1,4 @@
-import { abortable, type Deferred, deferred } from "@corosync/codec/internal";
+import { Waiters } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { CsError } from "@corosync/ipc";
 import type { ServiceConnector, SessionHandler } from "./service-connector.ts";
@@ -28,7 +28,7 @@ export class SharedConnection {
   /** @throws CsError when the service cannot be reached; the signal's reason when it aborts */
   get(signal?: AbortSignal): Promise<ClientConnection> {
     const session = this.#session ?? this.#open();
-    return abortable(session.connection.promise, signal);
+    return session.connection(signal);
   }
 
   #open(): SharedSession {
@@ -51,23 +51,32 @@ function errorOfEnd(cause: Error | null): CsError {
 
 /** One session of a `SharedConnection`, including its reconnects. After it ends, a new session replaces it. */
 class SharedSession implements SessionHandler {
-  connection = nextConnection();
+  /** Null while the session is connecting. */
+  #connection: Promise<ClientConnection> | null = null;
+  readonly #waiters = new Waiters<ClientConnection>();
   readonly #options: SharedConnectionOptions;
   readonly #forget: () => void;
-  #isEnded = false;
+  /** Set when the session has ended. */
+  #error: CsError | null = null;
 
   constructor(options: SharedConnectionOptions, forget: () => void) {
     this.#options = options;
     this.#forget = forget;
   }
 
+  connection(signal: AbortSignal | undefined): Promise<ClientConnection> {
+    if (this.#error !== null) return Promise.reject(this.#error);
+    return this.#connection ?? this.#waiters.wait(signal);
+  }
+
   async resume(connection: ClientConnection, signal: AbortSignal): Promise<void> {
     await this.#options.resume?.(connection, signal);
-    this.connection.resolve(connection);
+    this.#connection = Promise.resolve(connection);
+    this.#waiters.resolve(connection);
   }
 
   disconnected(error: CsError): void {
-    this.connection = nextConnection();
+    this.#connection = null;
     this.#options.lost?.(error);
   }
 
@@ -75,18 +84,11 @@ class SharedSession implements SessionHandler {
    * Called twice when the first connection fails: by the connector, and again with the error that the connector throws.
    */
   ended(cause: Error | null): void {
-    if (this.#isEnded) return;
-    this.#isEnded = true;
+    if (this.#error !== null) return;
     this.#forget();
     const error = errorOfEnd(cause);
-    this.connection.reject(error);
+    this.#error = error;
+    this.#waiters.reject(error);
     this.#options.lost?.(error);
   }
-}
-
-function nextConnection(): Deferred<ClientConnection> {
-  const connection = deferred<ClientConnection>();
-  // Prevents an unhandled rejection when no caller is waiting.
-  connection.promise.catch(() => undefined);
-  return connection;
 }

@@ -1,5 +1,5 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { threadFile } from "@corosync/ipc/internal";
+import { childEnvironment, threadFile } from "@corosync/ipc/internal";
 import type { ServiceOutline } from "../defined/definition.ts";
 import type { FromProcess, Load, Report, ToProcess } from "./process-messages.ts";
 
@@ -29,8 +29,7 @@ export class ServiceProcess {
     // The child ignores its argument, which only identifies the service in the output of `ps`.
     const child = fork(file, [load.url], {
       execArgv: [`--max-old-space-size=${heapMb}`],
-      // Where executable memory is forbidden, Node does not start without this one option.
-      env: { ...process.env, NODE_OPTIONS: process.env["NODE_OPTIONS"]?.match(/--jitless\b/)?.[0] ?? "" },
+      env: childEnvironment(),
       // The last is `LIFELINE_FD`.
       stdio: ["ignore", "inherit", "inherit", "ipc", "pipe"],
     });

@@ -1,8 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
+import { Waiters } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import type { RingId } from "@corosync/service";
 import {
-  abortable,
   ask,
   CsError,
   encodeRequest,
@@ -34,8 +34,9 @@ export class QuorumDevice implements AsyncDisposable {
   #events!: DeviceEvents;
   #connection: ClientConnection | null = null;
   #ringId: RingId | null = null;
-  /** Polls that are waiting for the first ring id on a new connection. */
-  #awaitingRing: ((ringId: RingId) => void)[] = [];
+  /** Polls that are waiting for the first ring id on a new connection. They get null if the device is closed. */
+  readonly #awaitingRing = new Waiters<RingId | null>();
+  #isClosed = false;
 
   private constructor(name: string) {
     this.#name = name;
@@ -57,6 +58,10 @@ export class QuorumDevice implements AsyncDisposable {
       start: (connection, signal) => device.#start(connection, signal),
       decode: (event) => device.#decode(event),
       ...(signal === undefined ? {} : { signal }),
+    });
+    void device.#events.closed.then(() => {
+      device.#isClosed = true;
+      device.#awaitingRing.resolve(null);
     });
     return device;
   }
@@ -80,7 +85,7 @@ export class QuorumDevice implements AsyncDisposable {
    */
   async poll(castsVote: boolean, ringId: RingId | null = this.#ringId, signal?: AbortSignal): Promise<void> {
     const operation = "votequorum qdevice_poll";
-    const ring = ringId ?? (await abortable(this.#nextRing(operation), signal));
+    const ring = ringId ?? (await this.#nextRing(operation, signal));
     const fields = {
       name: this.#name,
       castVote: castsVote ? 1 : 0,
@@ -144,17 +149,14 @@ export class QuorumDevice implements AsyncDisposable {
     const event = decodeEvent(bytes);
     if (event?.type === "members") {
       this.#ringId = event.ringId;
-      for (const resolve of this.#awaitingRing.splice(0)) resolve(event.ringId);
+      this.#awaitingRing.resolve(event.ringId);
     }
     return event;
   }
 
   /** @throws CsError when the device is closed before a ring id arrives */
-  async #nextRing(operation: string): Promise<RingId> {
-    const reported = new Promise<RingId>((resolve) => {
-      this.#awaitingRing.push(resolve);
-    });
-    const ringId = await Promise.race([reported, this.#events.closed.then(() => null)]);
+  async #nextRing(operation: string, signal: AbortSignal | undefined): Promise<RingId> {
+    const ringId = this.#isClosed ? null : await this.#awaitingRing.wait(signal);
     if (ringId === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
     return ringId;
   }

@@ -1,4 +1,5 @@
 import { join } from "node:path";
+import { checkArgument, STRING } from "@corosync/codec/internal";
 
 /** The size of a Unix socket's name, in bytes. */
 const SUN_PATH_BYTES = 108;
@@ -11,6 +12,7 @@ const SUN_PATH_BYTES = 108;
  * @throws RangeError when the name does not fit a Unix address
  */
 export function serviceAddress(service: string, directory?: string): string {
+  checkArgument("the service name", service, STRING);
   const lengthBytes = Buffer.byteLength(service);
   if (lengthBytes === 0 || service.includes("\0"))
     throw new RangeError(`"${service}" is not a valid service name`);

@@ -14,12 +14,18 @@ import { canProveIdentity, shmIdentityProof } from "./identity.ts";
 import { AbstractNameError, connectSocket } from "./open-socket.ts";
 import { onCloseWhilePaused, SocketChannel } from "./socket-channel.ts";
 
+/** The `startAdvice` for the services of Corosync. */
+export const START_THE_DAEMON =
+  'Start the daemon with "systemctl start corosync" or "corosync -f"; if it is running, it does not provide this service. A program with an embedded node, or "npm start", needs no daemon: set COROSYNC_SOCKET_DIR to the option socketDirectory of the running program, or to the directory that "npm start" printed.';
+
 /** The address that a client connects to, and the limits of the connection. */
 export interface ConnectStreamOptions {
   /** An address returned by `serviceAddress`. */
   readonly address: string;
   /** The name of the attempt, for error messages. Default `connect to @cpg`. */
   readonly operation?: string;
+  /** What the error advises if nothing is listening. By default, to start the server. */
+  readonly startAdvice?: string;
   readonly signal?: AbortSignal;
   /** Longest message wanted, in bytes; the server may allow less. Default 1 MiB. */
   readonly maxMessageBytes?: number;
@@ -39,7 +45,7 @@ export async function connectStream(options: ConnectStreamOptions): Promise<Clie
   // A unix socket connects or fails at once, so only the handshake needs to be abortable.
   const socket = await connectSocket(address).catch((error: Error) => {
     signal?.throwIfAborted();
-    throw connectError(error, operation, describeAddress(address));
+    throw connectError(error, operation, describeAddress(address), options.startAdvice);
   });
   if (signal?.aborted) socket.destroy();
   signal?.throwIfAborted();
@@ -56,15 +62,20 @@ export async function connectStream(options: ConnectStreamOptions): Promise<Clie
   });
 }
 
-/** Builds the error for a failed connect. It gives advice for the most common cause: no engine is running. */
-function connectError(error: NodeJS.ErrnoException, operation: string, address: string): CsError {
+/** Builds the error for a failed connect. It gives advice for the most common cause: no server is running. */
+function connectError(
+  error: NodeJS.ErrnoException,
+  operation: string,
+  address: string,
+  startAdvice = "Start its server, or check the name and the socket directory.",
+): CsError {
   if (error instanceof AbstractNameError)
     return new CsError("CS_ERR_NOT_SUPPORTED", operation, { cause: error, advice: error.message });
   const { code = "", errno } = error;
   // Node's own error contains the padded socket name, which is mostly NUL bytes.
   const cause = Object.assign(new Error(`connect ${code} ${address}`), { code, errno, syscall: "connect" });
   const notListening = code === "ECONNREFUSED" || code === "ENOENT";
-  const advice = `Nothing is listening on ${address}. Start the daemon with "systemctl start corosync" or "corosync -f"; if it is running, it does not provide this service. A program with an embedded node, or "npm start", needs no daemon: set COROSYNC_SOCKET_DIR to the option socketDirectory of the running program, or to the directory that "npm start" printed.`;
+  const advice = `Nothing is listening on ${address}. ${startAdvice}`;
   return new CsError(csErrorOfErrno(code), operation, {
     cause,
     advice: notListening ? advice : `Cannot connect to ${address} (${code}).`,

@@ -5,6 +5,13 @@ import * as v from "valibot";
 export type OptionSchemas<Options> = { readonly [Name in keyof Options]-?: v.GenericSchema };
 
 export const STRING = v.string("a string");
+export const STRINGS = v.message(v.array(v.string()), "a list of strings");
+export const NUMBER = v.number("a number");
+export const FUNCTION = v.function("a function");
+export const FUNCTION_OR_NULL = v.nullable(FUNCTION);
+export const OBJECT = expecting("an object", (value) => kindOf(value) === "Object");
+export const BYTES = expecting("a Uint8Array", (value) => kindOf(value) === "Uint8Array");
+export const STRING_OR_BYTES = v.union([STRING, BYTES], "a string or a Uint8Array");
 export const BOOLEAN = v.boolean("true or false");
 export const POSITIVE = v.message(v.pipe(v.number(), v.gtValue(0)), "a positive number");
 export const NOT_NEGATIVE = v.message(v.pipe(v.number(), v.minValue(0)), "a number that is not negative");
@@ -13,6 +20,11 @@ export const SIGNAL = v.object({ aborted: v.boolean("an AbortSignal") }, "an Abo
 /** For an option that is checked where it is used, or that a message must not show. */
 export const CHECKED_LATER = v.unknown();
 
+/** Makes a schema from a predicate. @param expected completes the sentence "NAME must be …" */
+export function expecting(expected: string, isValid: (value: unknown) => boolean): v.GenericSchema {
+  return v.custom(isValid, expected);
+}
+
 /** @throws TypeError that names the argument or option */
 export function checkArgument(name: string, value: unknown, schema: v.GenericSchema): void {
   const [issue] = v.safeParse(schema, value).issues ?? [];
@@ -20,11 +32,15 @@ export function checkArgument(name: string, value: unknown, schema: v.GenericSch
 }
 
 /**
- * The options as a whole, and each of them, may be undefined.
+ * The options as a whole, and each of them, may be undefined unless they are `required`.
  * @throws TypeError that names an option which is unknown or invalid
  */
-export function checkOptions(options: unknown, schemas: Readonly<Record<string, v.GenericSchema>>): void {
-  if (options === undefined) return;
+export function checkOptions(
+  options: unknown,
+  schemas: Readonly<Record<string, v.GenericSchema>>,
+  required: readonly string[] = [],
+): void {
+  if (options === undefined && required.length === 0) return;
   if (kindOf(options) !== "Object")
     throw new TypeError(`options must be an object with ${namesOf(schemas)}, but is ${show(options)}`);
   for (const [name, value] of Object.entries(options as object)) {
@@ -33,6 +49,8 @@ export function checkOptions(options: unknown, schemas: Readonly<Record<string, 
       throw new TypeError(`"${name}" is not an option; the options are ${namesOf(schemas)}`);
     if (value !== undefined) checkArgument(name, value, schema);
   }
+  for (const name of required)
+    checkArgument(name, (options as Record<string, unknown>)[name], schemas[name]!);
 }
 
 function namesOf(schemas: object): string {

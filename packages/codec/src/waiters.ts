@@ -1,0 +1,39 @@
+import { whenAborted } from "./abortable.ts";
+import { type Deferred, deferred } from "./deferred.ts";
+
+/**
+ * Callers that wait for the same event, each with a promise of its own. A shared promise would keep every aborted wait
+ * in memory until the event, which may never come.
+ */
+export class Waiters<T = void> {
+  /** Maps each wait to the function that stops watching its signal. */
+  readonly #waits = new Map<Deferred<T>, () => void>();
+
+  /** Settles at the next `resolve` or `reject`. @throws the signal's reason */
+  wait(signal?: AbortSignal): Promise<T> {
+    if (signal?.aborted) return Promise.reject(signal.reason);
+    const wait = deferred<T>();
+    const forget = whenAborted(signal, () => {
+      this.#waits.delete(wait);
+      wait.reject(signal?.reason);
+    });
+    this.#waits.set(wait, forget);
+    return wait.promise;
+  }
+
+  resolve(value: T): void {
+    this.#settle((wait) => wait.resolve(value));
+  }
+
+  reject(error: Error): void {
+    this.#settle((wait) => wait.reject(error));
+  }
+
+  #settle(settle: (wait: Deferred<T>) => void): void {
+    for (const [wait, forget] of this.#waits) {
+      forget();
+      settle(wait);
+    }
+    this.#waits.clear();
+  }
+}
