@@ -1,6 +1,7 @@
 // For the other packages of this project. Any release may change these.
 export type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 export { takeUnstartedRing } from "./create-ring/create-ring.ts";
+export { LOGGER } from "./create-ring/option-schemas.ts";
 export { ringConfig } from "./create-ring/ring-settings.ts";
 export { SYSTEM_LOOP } from "./driver/event-loop.ts";
 export type { GroupCounters } from "./group/totem-groups.ts";

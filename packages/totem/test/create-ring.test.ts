@@ -25,7 +25,7 @@ async function openRings(
     ),
   );
   rings.push(...opened);
-  await waitFor(() => opened.every((ring) => ring.members.length === count));
+  await Promise.all(opened.map((ring) => ring.waitForMembers(count)));
   return opened;
 }
 
@@ -257,5 +257,40 @@ describe("createRing", () => {
     }
     expect(await ended.closed).toBe(null);
     expect(ended.tryMulticast(text("x"))).toBe(false);
+  });
+});
+
+describe("waitForMembers", () => {
+  function twoNodes() {
+    const { transport } = createMemoryNetwork();
+    const members = [1, 2].map((nodeId) => ({ nodeId, addresses: [UNUSED_ADDRESS] }));
+    return (nodeId: number) => createRing({ nodeId, members, transport, settings: LONG_TIMEOUTS });
+  }
+
+  it("resolves when a message reaches the others, and leaves all events to later listeners", async () => {
+    const open = twoNodes();
+    await using one = await open(1);
+    const sent = one.waitForMembers(2).then(() => one.multicast(Buffer.from("hello")));
+    await using two = await open(2);
+    await sent;
+    const memberships: (readonly number[])[] = [];
+    one.on("membership", ({ members }) => memberships.push(members));
+    expect(await new Promise((resolve) => two.on("message", resolve))).toMatchObject({ nodeId: 1 });
+    expect(memberships).toEqual([[1], [1, 2]]);
+  });
+
+  it("ends with its signal, or when the node leaves", async () => {
+    const ring = await twoNodes()(1);
+    const aborter = new AbortController();
+    const aborted = ring.waitForMembers(2, { signal: aborter.signal });
+    const unlimited = ring.waitForMembers(2);
+    aborter.abort("enough");
+    await expect(aborted).rejects.toBe("enough");
+    await Promise.all([expect(unlimited).rejects.toThrow("this node has left the ring"), ring.close()]);
+  });
+
+  it("refuses more members than are listed", async () => {
+    await using ring = await twoNodes()(1);
+    await expect(ring.waitForMembers(3)).rejects.toThrow("count must be an integer between 1 and 2");
   });
 });

@@ -19,6 +19,7 @@ import {
   type TotemDriver,
   type TotemSettings,
   totemConfig,
+  type UdpuSettings,
   udp,
   udpu,
 } from "../src/index.ts";
@@ -76,8 +77,13 @@ export const openDatagramSocket = (await loadNative())?.openDatagramSocket ?? nu
 export const TRANSPORTS = ["udpu", "udp"] as const;
 export type TransportName = (typeof TRANSPORTS)[number];
 
-export function openTransport(name: TransportName, settings: SocketSettings): OpenTransport {
-  return name === "udpu" ? udpu(settings) : udp({ ...settings, group: MULTICAST_GROUP });
+export function openTransport(
+  name: TransportName,
+  { openDatagramSocket = null, ...settings }: SocketSettings & Pick<UdpuSettings, "openDatagramSocket">,
+): OpenTransport {
+  return name === "udpu"
+    ? udpu({ ...settings, openDatagramSocket })
+    : udp({ ...settings, group: MULTICAST_GROUP });
 }
 
 /** Node's sockets, those of `@corosync/native`, or both on alternate nodes to test them against each other. */

@@ -1,10 +1,20 @@
 import { mkdir } from "node:fs/promises";
-import { abortable } from "@corosync/codec/internal";
+import {
+  abortable,
+  CHECKED_LATER,
+  checkOptions,
+  expecting,
+  FUNCTION,
+  OBJECT,
+  type OptionSchemas,
+  SIGNAL,
+  STRING,
+} from "@corosync/codec/internal";
 import { Icmap, nodeKey } from "@corosync/icmap";
 import { listenStream, serviceAddress } from "@corosync/ipc";
 import { memoryStorage } from "@corosync/service/internal";
 import { type JoinedRing, type Logger, RingError } from "@corosync/totem";
-import { subsystemLogs, takeUnstartedRing } from "@corosync/totem/internal";
+import { LOGGER, subsystemLogs, takeUnstartedRing } from "@corosync/totem/internal";
 import { type AccessPolicy, accessPolicy } from "../access-policy.ts";
 import { createExecutive, type Executive, type ExecutiveOptions, type Listen } from "../executive.ts";
 import { LEAVE_TIMEOUT_MS, serviceEnvironment, stopServices } from "../node/host-services.ts";
@@ -43,14 +53,28 @@ export interface StartedExecutive
   close(): Promise<void>;
 }
 
+const OPTIONS: OptionSchemas<StartExecutiveOptions> = {
+  ring: CHECKED_LATER,
+  services: expecting(
+    "a list of engines, as createEngine returns them",
+    (value) => Array.isArray(value) && value.every((engine) => typeof engine?.start === "function"),
+  ),
+  map: OBJECT,
+  socketDirectory: STRING,
+  access: FUNCTION,
+  logger: LOGGER,
+  signal: SIGNAL,
+};
+
 /**
  * Runs services on a ring, with the system's clock, timers and random numbers, and a Unix socket for the clients of
  * each. Resolves when they have synchronized for the first time, perhaps on this node alone.
  *
- * @throws TypeError for a ring that was not opened for an executive, or has one already. After any other error the ring
- *   is closed: ServiceLoadError, AddressInUseError, RingIdFileError, RingError, or the signal's reason
+ * @throws TypeError for an invalid option, such as a ring that was not opened for an executive or has one already. After
+ *   any other error the ring is closed: ServiceLoadError, AddressInUseError, RingIdFileError, RingError, or the signal's reason
  */
 export async function startExecutive(options: StartExecutiveOptions): Promise<StartedExecutive> {
+  checkOptions(options, OPTIONS, ["services"]);
   const { ring, services, map, signal } = options;
   const unstarted = takeUnstartedRing(ring);
   const log = subsystemLogs(options.logger);

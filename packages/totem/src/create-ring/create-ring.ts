@@ -1,4 +1,13 @@
-import { abortable } from "@corosync/codec/internal";
+import {
+  BOOLEAN,
+  CHECKED_LATER,
+  checkOptions,
+  NUMBER,
+  OBJECT,
+  type OptionSchemas,
+  SIGNAL,
+  STRING,
+} from "@corosync/codec/internal";
 import type { CryptoLibrary } from "@corosync/crypto";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import { openTotem, type TotemDriver } from "../driver.ts";
@@ -9,9 +18,10 @@ import { RingIdFile } from "../ring-id-file.ts";
 import type { Member, OpenTransport } from "../transport/transport.ts";
 import { checkQueuedBytes } from "./event-queue.ts";
 import { JoinedRing } from "./joined-ring.ts";
+import { LOGGER, MEMBERS, TRANSPORT } from "./option-schemas.ts";
 import { protectedTransport } from "./protected-transport.ts";
 import { RingError } from "./ring-error.ts";
-import { ringConfig } from "./ring-settings.ts";
+import { isSetting, ringConfig } from "./ring-settings.ts";
 
 const FROM_THE_CLOCK = { load: () => Date.now(), store: () => undefined };
 
@@ -32,7 +42,7 @@ const UNSTARTED_RINGS = new WeakMap<JoinedRing, UnstartedRing>();
 export interface CreateRingOptions {
   /** The id of this node: 1 to 2^32 - 1, unique in the cluster. */
   readonly nodeId: number;
-  /** All nodes that may be in the ring, this one included: at most 384, each with an address of its own. */
+  /** All nodes that may be in the ring, this one included: at most 384, each with a numeric IP address of its own. */
   readonly members: readonly Member[];
   readonly transport: OpenTransport;
   /**
@@ -73,15 +83,34 @@ export interface CreateRingOptions {
   readonly logger?: Logger;
 }
 
+const OPTIONS: OptionSchemas<CreateRingOptions> = {
+  nodeId: NUMBER,
+  members: MEMBERS,
+  transport: TRANSPORT,
+  secret: CHECKED_LATER,
+  insecure: BOOLEAN,
+  cryptoLibrary: STRING,
+  forExecutive: BOOLEAN,
+  settings: OBJECT,
+  ringIdDirectory: STRING,
+  maxQueuedBytes: CHECKED_LATER,
+  signal: SIGNAL,
+  logger: LOGGER,
+};
+
 /**
  * Joins or forms a ring, without a daemon: ordered, reliable multicast with membership among
- * processes. Resolves when the first ring, perhaps of this node alone, is formed. All members must
- * use `createRing`: nothing here answers the services of a Corosync daemon.
+ * processes. Resolves when the first ring, perhaps of this node alone, is formed; see `waitForMembers`.
+ * All members must use `createRing`: nothing here answers the services of a Corosync daemon.
  *
  * @throws TypeError or RangeError for an invalid option, RingIdFileError, CipherSuiteError, the transport's error when
  *   it cannot be opened, or the signal's reason
  */
 export async function createRing(options: CreateRingOptions): Promise<JoinedRing> {
+  const misplaced = Object.keys(options ?? {}).find(isSetting);
+  if (misplaced !== undefined)
+    throw new TypeError(`"${misplaced}" is not an option; pass it as settings.${misplaced}`);
+  checkOptions(options, OPTIONS, ["nodeId", "members", "transport"]);
   const { nodeId, members, settings = {}, signal, ringIdDirectory, forExecutive = false } = options;
   signal?.throwIfAborted();
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
@@ -120,7 +149,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   }
   try {
     driver.start();
-    await abortable(ring.formed(), signal);
+    await ring.waitForMembers(1, { signal });
   } catch (error) {
     await ring.leave();
     throw error;

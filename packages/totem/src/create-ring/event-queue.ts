@@ -118,9 +118,9 @@ export class EventQueue {
     return event;
   }
 
-  /** Resolves at the next event or the end of the queue. All callers share one promise. */
+  /** Resolves at the next event or the end of the queue. It replaces the promise of an aborted wait, which is then freed. */
   #nextArrival(): Promise<void> {
-    this.#arrival ??= deferred();
+    this.#arrival = deferred();
     return this.#arrival.promise;
   }
 

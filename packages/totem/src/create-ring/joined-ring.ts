@@ -1,5 +1,15 @@
 import type { ByteSpan } from "@corosync/codec";
-import { deferred } from "@corosync/codec/internal";
+import {
+  CHECKED_LATER,
+  checkArgument,
+  checkOptions,
+  deferred,
+  FUNCTION,
+  NUMBER,
+  OBJECT,
+  SIGNAL,
+  Waiters,
+} from "@corosync/codec/internal";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { TotemDriver } from "../driver.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
@@ -11,6 +21,7 @@ import { sameRing } from "../wire/ring-id-field.ts";
 import { EventDispatcher } from "./event-dispatcher.ts";
 import type { RingEvent, RingEvents } from "./event-queue.ts";
 import { MulticastQueue } from "./multicast-queue.ts";
+import { MEMBERS } from "./option-schemas.ts";
 import { RingError } from "./ring-error.ts";
 import { ringConfig } from "./ring-settings.ts";
 
@@ -37,7 +48,10 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly #safeWaits = new Set<(isSafe: boolean) => void>();
   #ended: Promise<void> | null = null;
   #left: readonly number[] = [];
-  #onFormed: (() => void) | null = null;
+  /** The number of members in the last membership event. */
+  #memberCount = 0;
+  /** Resolved at each membership event, and when the ring ends. */
+  readonly #changes = new Waiters();
   readonly #whenClosed = deferred<RingError | null>();
 
   #settings: TotemSettings;
@@ -69,12 +83,28 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     this.closed = this.#whenClosed.promise;
   }
 
-  /** Resolves at the first membership event. Used by `createRing`. */
-  formed(): Promise<void> {
-    return new Promise((resolve, reject) => {
-      this.#onFormed = resolve;
-      void this.closed.then((error) => reject(error ?? wasClosed()));
-    });
+  /**
+   * Waits until the ring has at least `count` members, this node included. They then receive what this node multicasts,
+   * unless they leave. It consumes no events, so it can be combined with listeners or iteration.
+   * @throws RangeError if the member list has fewer nodes; RingError when this node leaves the ring; the signal's reason
+   */
+  async waitForMembers(
+    count: number,
+    options?: { readonly signal?: AbortSignal | undefined },
+  ): Promise<void> {
+    checkArgument("count", count, NUMBER);
+    checkOptions(options, { signal: SIGNAL });
+    const listed = this.#running.members.length;
+    if (!Number.isInteger(count) || count < 1 || count > listed)
+      throw new RangeError(
+        `count must be an integer between 1 and ${listed}, the length of the member list, but is ${count}`,
+      );
+    options?.signal?.throwIfAborted();
+    while (this.#ended === null) {
+      if (this.#memberCount >= count) return;
+      await this.#changes.wait(options?.signal);
+    }
+    throw (await this.closed) ?? wasClosed();
   }
 
   /** The current members. Their membership event may not have been read yet. */
@@ -119,6 +149,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * @returns false if that ring ends first or has ended; it is then unknown whether the members that left have them
    */
   whenSafe(ringId: RingId): Promise<boolean> {
+    checkArgument("ringId", ringId, OBJECT);
     if (this.#ended !== null || !sameRing(ringId, this.ringId)) return Promise.resolve(false);
     return new Promise((resolve) => {
       this.#safeWaits.add(resolve);
@@ -136,6 +167,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * @throws RingError when the ring is being iterated: use either listeners or iteration
    */
   on<T extends keyof RingEvents>(type: T, listener: (event: RingEvents[T]) => void): () => void {
+    checkArgument("listener", listener, FUNCTION);
     return this.#dispatcher.on(type, listener);
   }
 
@@ -162,6 +194,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.#ended !== null) throw wasClosed();
+    checkArgument("members", members, MEMBERS);
     requireDistinctAddresses(members);
     await this.#running.setMemberList(members);
     this.reconfigure(this.#settings);
@@ -174,6 +207,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    */
   reconfigure(settings: TotemSettings): void {
     if (this.#ended !== null) throw wasClosed();
+    checkArgument("settings", settings, OBJECT);
     const config = ringConfig(this.#running.members.length, settings);
     this.#settings = settings;
     // Deferred, because a listener may call this during a delivery, when the ring must not be reconfigured.
@@ -193,6 +227,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
    * @throws RangeError for an invalid `timeoutMs`
    */
   async leave(options: { readonly timeoutMs?: number } = {}): Promise<void> {
+    checkOptions(options, { timeoutMs: CHECKED_LATER });
     const timeoutMs = options.timeoutMs ?? LEAVE_TIMEOUT_MS;
     checkTimeout(timeoutMs);
     this.#multicasts.close(wasClosed());
@@ -223,6 +258,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   async #finish(error: RingError | null, notifiesOthers: boolean): Promise<void> {
     this.#multicasts.close(error ?? wasClosed());
     this.#dispatcher.end(error);
+    this.#changes.resolve();
     for (const resolve of this.#safeWaits) resolve(false);
     // Failures are detected during a token visit, so let the visit finish first.
     if (error !== null) await Promise.resolve();
@@ -241,7 +277,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
       return;
     }
     this.#push({ type: "membership", members: [...members], joined, left: this.#left, ringId });
-    this.#onFormed?.();
+    this.#memberCount = members.length;
+    this.#changes.resolve();
   }
 
   #push(event: RingEvent): void {

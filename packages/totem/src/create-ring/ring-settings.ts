@@ -53,14 +53,17 @@ const SWITCHES: Readonly<Record<Switch, true>> = {
   trustPortUnreachable: true,
 };
 
+export function isSetting(name: string): boolean {
+  return Object.hasOwn(LIMITS, name) || Object.hasOwn(SWITCHES, name) || name === "sequenceOrigin";
+}
+
 /**
  * The configuration of a ring with `memberCount` members.
  * @throws RangeError for an unknown setting, or one that is out of Corosync's limits, given or derived
  */
 export function ringConfig(memberCount: number, settings: TotemSettings): TotemConfig {
   for (const name of Object.keys(settings)) {
-    const known = Object.hasOwn(LIMITS, name) || Object.hasOwn(SWITCHES, name) || name === "sequenceOrigin";
-    if (!known) throw new RangeError(`settings: unknown setting "${name}"`);
+    if (!isSetting(name)) throw new RangeError(`settings: unknown setting "${name}"`);
   }
   const config = totemConfig(memberCount, settings);
   // The token timeout that was given may have been raised to the failure timeout.

@@ -1,5 +1,15 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
+import {
+  checkOptions,
+  expecting,
+  FUNCTION,
+  FUNCTION_OR_NULL,
+  type LogLevel,
+  NUMBER,
+  OBJECT,
+  type OptionSchemas,
+  STRING,
+} from "@corosync/codec/internal";
 import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
 import type { HostEvents } from "@corosync/knet/internal";
@@ -8,7 +18,7 @@ import { sendRefusalText } from "../ring/send-refusal.ts";
 import { HEADER_BYTES, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../wire/header.ts";
 import { PendingDiscard } from "./packet-receiver.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
-import { refuseMemberPorts } from "./udp-options.ts";
+import { refuseMemberPorts, SOCKET_SETTINGS } from "./udp-options.ts";
 
 /** The target node id in the header of a multicast. */
 const ALL_NODES = 0;
@@ -39,11 +49,28 @@ export interface KnetSettings
   readonly log?: (level: LogLevel, text: string) => void;
 }
 
+const SETTINGS: OptionSchemas<KnetSettings> = {
+  links: expecting(
+    "a list of { port }",
+    (value) => Array.isArray(value) && value.every((link) => typeof link === "object"),
+  ),
+  policy: STRING,
+  mtuBytes: NUMBER,
+  mtuSearchIntervalMs: NUMBER,
+  envelope: SOCKET_SETTINGS.envelope,
+  compression: OBJECT,
+  findCodec: FUNCTION,
+  openDatagramSocket: FUNCTION_OR_NULL,
+  dscp: NUMBER,
+  log: FUNCTION,
+};
+
 /**
  * The kronosnet transport, with up to eight encrypted links to each member. Node ids are at most 65535.
  * @returns a function that opens the transport, and rejects with the errors of `openKnet` of `@corosync/knet`
  */
 export function knet(settings: KnetSettings): (input: TransportInput) => Promise<KnetTransport> {
+  checkOptions(settings, SETTINGS, ["links"]);
   return (input) => KnetTransport.open(settings, input);
 }
 

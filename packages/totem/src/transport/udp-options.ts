@@ -1,5 +1,12 @@
 import { isIP, isIPv6 } from "node:net";
-import type { LogLevel } from "@corosync/codec/internal";
+import {
+  BOOLEAN,
+  expecting,
+  type LogLevel,
+  NUMBER,
+  type OptionSchemas,
+  STRING,
+} from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
 import type { Member, TransportInput } from "./transport.ts";
 
@@ -30,6 +37,16 @@ export interface SocketSettings {
   /** Protects packets with a key of Corosync's, from `createEnvelope` of `@corosync/crypto`, in place of a `secret`. */
   readonly envelope?: PacketEnvelope | null;
 }
+
+export const SOCKET_SETTINGS: OptionSchemas<SocketSettings> = {
+  port: NUMBER,
+  bindAddress: STRING,
+  waitForAddress: BOOLEAN,
+  envelope: expecting(
+    "the result of createEnvelope",
+    (value) => value === null || typeof Object(value).seal === "function",
+  ),
+};
 
 /** Another node, or this one, on the one link that udp and udpu have. */
 export interface Peer {
@@ -76,6 +93,8 @@ function peersOf(own: string, defaultPort: number, members: readonly Member[]): 
     checkPort(port, PORT_MIN, `port of node ${nodeId}`);
     if (addresses[0] === null) return [];
     const address = addresses[0] ?? "";
+    if (isIP(address) === NOT_AN_IP_ADDRESS)
+      throw new RangeError(`address "${address}" of node ${nodeId} is not a numeric IP address`);
     if (isIP(address) !== family) {
       throw new RangeError(
         `address "${address}" of node ${nodeId} is not an IPv${family} address, but this node uses ${own}`,

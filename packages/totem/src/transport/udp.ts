@@ -1,5 +1,6 @@
 import type { RemoteInfo } from "node:dgram";
 import { isIP, isIPv4, isIPv6 } from "node:net";
+import { checkOptions, FUNCTION_OR_NULL, NUMBER, type OptionSchemas, STRING } from "@corosync/codec/internal";
 import { hasLinkScope, isCongested, trafficClassOf, withoutZone } from "@corosync/knet/internal";
 import type { PacketBatch } from "../ring/environment.ts";
 import { bindWhenPossible } from "./bind-when-possible.ts";
@@ -14,6 +15,7 @@ import {
   nextPeers,
   PORT_MIN,
   refuseMemberPorts,
+  SOCKET_SETTINGS,
   type SocketSettings,
   udpOptions,
 } from "./udp-options.ts";
@@ -34,12 +36,21 @@ export interface UdpSettings extends SocketSettings {
   readonly dscp?: number;
 }
 
+const SETTINGS: OptionSchemas<UdpSettings> = {
+  ...SOCKET_SETTINGS,
+  group: STRING,
+  ttl: NUMBER,
+  prioritizeSocket: FUNCTION_OR_NULL,
+  dscp: NUMBER,
+};
+
 /**
  * Multicast or broadcast UDP: one datagram for all members, tokens by unicast. The port below
  * `port` is used too. Opening throws RangeError as `udpu` does, and for a group of another family.
  * @throws RangeError for an invalid port, group, ttl or `dscp`
  */
 export function udp(settings: UdpSettings): OpenTransport {
+  checkOptions(settings, SETTINGS, ["port", "group"]);
   const { group, ttl = 1, port, dscp = DEFAULT_DSCP, prioritizeSocket } = settings;
   const trafficClass = trafficClassOf(dscp, Boolean(prioritizeSocket));
   checkPort(port, PORT_MIN + SENDER_PORT_BELOW);

@@ -1,4 +1,12 @@
 import {
+  BOOLEAN,
+  checkOptions,
+  FUNCTION,
+  FUNCTION_OR_NULL,
+  NUMBER,
+  type OptionSchemas,
+} from "@corosync/codec/internal";
+import {
   type OpenDatagramSocket,
   openPeerSocket,
   type PeerSocket,
@@ -17,6 +25,7 @@ import {
   PORT_MIN,
   peerText,
   SOCKET_BUFFER_BYTES,
+  SOCKET_SETTINGS,
   type SocketSettings,
   type UdpOptions,
   udpOptions,
@@ -42,12 +51,21 @@ export interface UdpuSettings extends SocketSettings {
   readonly onRefused?: (address: string, reason: string) => void;
 }
 
+const SETTINGS: OptionSchemas<UdpuSettings> = {
+  ...SOCKET_SETTINGS,
+  openDatagramSocket: FUNCTION_OR_NULL,
+  dscp: NUMBER,
+  hearsAll: BOOLEAN,
+  onRefused: FUNCTION,
+};
+
 /**
  * Unicast UDP: one datagram to each member. Opening throws RangeError for addresses that are not
  * numeric or not of one family.
  * @throws RangeError for an invalid port or `dscp`
  */
 export function udpu(settings: UdpuSettings): OpenTransport {
+  checkOptions(settings, SETTINGS, ["port"]);
   checkPort(settings.port, PORT_MIN);
   const trafficClass = trafficClassOf(settings.dscp ?? DEFAULT_DSCP, Boolean(settings.openDatagramSocket));
   return (input) =>

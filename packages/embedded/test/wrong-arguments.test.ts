@@ -1,0 +1,51 @@
+import { connect } from "@corosync/client";
+import { authkeyFromBytes, createEnvelope, generateAuthkey } from "@corosync/crypto";
+import { startExecutive } from "@corosync/executive";
+import * as ipc from "@corosync/ipc";
+import { defineService } from "@corosync/service";
+import { createRing, knet, udp, udpu } from "@corosync/totem";
+import { expect, it } from "vitest";
+import { type EmbeddedCluster, openCluster } from "../src/index.ts";
+
+const self = { nodeId: 1, addresses: ["127.0.0.1"] };
+const ring = { nodeId: 1, members: [self], transport: udpu({ port: 5405 }) };
+const suite = { cipher: "aes256", hash: "sha256", key: generateAuthkey() } as const;
+
+it.each<[message: string, entry: (...args: never) => unknown, args: unknown[]]>([
+  ["options must be an object with nodeId", createRing, []],
+  ["transport must be a transport, such as udpu(", createRing, [{ ...ring, transport: "udpu" }]],
+  ["members must be a list of { nodeId, addresses }", createRing, [{ ...ring, members: undefined }]],
+  ["logger must be a pino logger", createRing, [{ ...ring, logger: console }]],
+  ["pass it as settings.failureTimeoutMs", createRing, [{ ...ring, failureTimeoutMs: 800 }]],
+  ['"secrets" is not an option', createRing, [{ ...ring, secrets: [] }]],
+  [
+    '"beta" of node 2 is not a numeric IP address',
+    createRing,
+    [{ ...ring, members: [self, { nodeId: 2, addresses: ["beta"] }] }],
+  ],
+  ["options must be an object with port", udpu, [5405]],
+  ["group must be a string", udp, [{ port: 5405 }]],
+  ["links must be a list of { port }", knet, [{ links: [5405] }]],
+  ["services must be a list of engines", startExecutive, [{ services: ["cpg"] }]],
+  ["key must be an Authkey", createEnvelope, [{ ...suite, key: new Uint8Array(256) }]],
+  ["the key must be a Uint8Array", authkeyFromBytes, ["x".repeat(256)]],
+  ["the plaintext must be a Uint8Array", () => createEnvelope(suite).encrypt("text" as never), []],
+  ["request must be a function", ipc.listen, ["name", {}]],
+  ["the service name must be a string", ipc.connect, [{ name: "name" }]],
+  ["onEvent must be a function", ipc.connect, ["name", { onEvent: true }]],
+  ["open must be a function", connect, [{ open: true }]],
+  ['"delayMs" is not an option', connect, [{ reconnect: { delayMs: 5 } }]],
+  ["the definition must be an object", defineService, []],
+])("an entry point says: %s", async (message, entry, args) => {
+  await expect(async () => Reflect.apply(entry, undefined, args)).rejects.toThrow(message);
+});
+
+it.each<[message: string, call: (cluster: EmbeddedCluster) => unknown]>([
+  ["the group name must be a string", ({ cpg }) => cpg.join({ name: "orders" } as never)],
+  ["groups must be a list of groups", (cluster) => cluster.membership({ groups: ["orders" as never] })],
+  ['service must be the export "service"', (cluster) => cluster.service("jobs" as never)],
+  ["signal must be an AbortSignal", ({ cpg }) => cpg.localNodeId(new AbortController() as never)],
+])("a cluster says: %s", async (message, call) => {
+  await using cluster = await openCluster();
+  await expect(async () => call(cluster)).rejects.toThrow(message);
+});

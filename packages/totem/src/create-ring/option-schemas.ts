@@ -1,0 +1,17 @@
+import { expecting } from "@corosync/codec/internal";
+
+export const MEMBERS = expecting(
+  "a list of { nodeId, addresses }",
+  (value) => Array.isArray(value) && value.every(isMember),
+);
+export const TRANSPORT = expecting(
+  "a transport, such as udpu({ port: 5405 })",
+  (value) => typeof value === "function",
+);
+export const LOGGER = expecting("a pino logger", (value) => typeof Object(value).child === "function");
+
+function isMember(value: unknown): boolean {
+  const { nodeId, addresses } = Object(value);
+  const isAddress = (address: unknown) => address === null || typeof address === "string";
+  return typeof nodeId === "number" && Array.isArray(addresses) && addresses.every(isAddress);
+}
