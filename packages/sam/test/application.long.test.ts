@@ -1,3 +1,5 @@
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, describe, expect, it } from "vitest";
@@ -267,4 +269,35 @@ describe("the supervising process", () => {
     expect(await run.ended).toBe(1);
     for (const line of run.lines) await gone(trailingPid(line));
   });
+});
+
+it("hands the port of --inspect to each instance", async () => {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { port } = server.address() as AddressInfo;
+  await once(server.close(), "close");
+  const program = new Program(
+    `${initializeWithRestart(0)} ${REGISTER}
+    say((await import("node:inspector")).url());
+    if (instanceId === 1) await sam.start();
+    process.exit(0);`,
+    `--inspect=127.0.0.1:${port}`,
+  );
+  expect(await program.ended).toBe(0);
+  const listening = expect.stringContaining(`ws://127.0.0.1:${port}/`);
+  expect(program.lines).toEqual([listening, listening]);
+});
+
+it("refuses an unknown option, and stored data that are not bytes", async () => {
+  const program = new Program(`const report = (error) => say(error.message);
+    await sam.initialize({ interval: 1000, recovery: "quit" }).catch(report);
+    await supervise("true", { intervalMs: 0, recovery: "quit" }).catch(report);
+    ${initializeWithRestart(0)}
+    await sam.dataStore("text").catch(report);`);
+  await program.ended;
+  expect(program.lines).toEqual([
+    expect.stringContaining('"interval" is not an option'),
+    expect.stringContaining("args must be a list of strings"),
+    'data must be a Uint8Array, but is "text"',
+  ]);
 });

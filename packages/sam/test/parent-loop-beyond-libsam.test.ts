@@ -67,6 +67,24 @@ describe("beyond libsam", () => {
     ]);
   });
 
+  it("doubles the restart delay up to its limit, until an instance runs for that long", async () => {
+    const run = new SupervisionHarness({
+      policy: policyOf("restart"),
+      intervalMs: 0,
+      maxRestartDelayMs: 500,
+    });
+    const delaysMs: number[] = [];
+    for (const lifetimeMs of [0, 0, 0, 0, 0, 499, 500, 0]) {
+      await run.write(START);
+      run.pass(lifetimeMs);
+      const { instanceId, nowMs } = run;
+      run.exit(1);
+      while (run.instanceId === instanceId) run.pass(1);
+      delaysMs.push(run.nowMs - nowMs);
+    }
+    expect(delaysMs).toEqual([0, 100, 200, 400, 500, 500, 0, 100]);
+  });
+
   it("can be terminated during the restart delay", async () => {
     const run = new SupervisionHarness({ policy: policyOf("restart"), restartDelayMs: 50 });
     await run.write(START);

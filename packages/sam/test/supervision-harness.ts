@@ -61,12 +61,14 @@ export class SupervisionHarness {
         startTimeoutMs: 400,
         killAfterMs: 400,
         restartDelayMs: 0,
+        maxRestartDelayMs: settings.restartDelayMs ?? 0,
         maxRestarts: Number.POSITIVE_INFINITY,
         onDemand: false,
         plain: false,
         ...settings,
       },
       {
+        nowMs: () => this.nowMs,
         spawn: (instanceId) => {
           this.instanceId = instanceId;
           this.answers = [];

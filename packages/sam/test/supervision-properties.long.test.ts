@@ -47,6 +47,7 @@ const settings = fc.record({
   startTimeoutMs: fc.constantFrom(NO_TIME_LIMIT, 400),
   killAfterMs: fc.constant(400),
   restartDelayMs: fc.constantFrom(0, 50),
+  maxRestartDelayMs: fc.constantFrom(50, 400),
   maxRestarts: fc.constantFrom(0, 2, Number.POSITIVE_INFINITY),
   onDemand: fc.boolean(),
   plain: fc.boolean(),
@@ -71,6 +72,7 @@ class Judge {
     this.supervision = new Supervision(
       setting,
       {
+        nowMs: () => 0,
         spawn: () => {
           expect(this.alive).toBe(false);
           expect(this.ended).toBe(false);

@@ -107,15 +107,19 @@ function readInvocation(args: readonly string[], io: SamToolIo): Invocation {
     .option("-s, --start-timeout <ms>", "time for the first sign of health (default: the interval)", number)
     .option("-k, --kill-after <ms>", "time between SIGTERM and SIGKILL (default: the interval)", number)
     .option("-d, --restart-delay <ms>", "pause before a restart", number, 100)
+    .option("--max-restart-delay <ms>", "double the pause after each failure, up to this limit", number)
     .option("-n, --max-restarts <n>", "restarts after which a failure is final (default: unlimited)", number)
     .option("-q, --quiet", "do not report events")
     .option("--json", "report each event as one line of JSON");
   // The help of the only subcommand is the program's.
   program.configureHelp({ formatHelp: () => run.helpInformation() }).parse(args, { from: "user" });
-  const { policy, check = [], startTimeout, killAfter, maxRestarts, ...given } = run.opts();
+  const { policy, check = [], startTimeout, killAfter, maxRestarts, maxRestartDelay, ...given } = run.opts();
+  if (maxRestartDelay !== undefined && maxRestartDelay < given.restartDelay)
+    run.error(`--max-restart-delay must be at least --restart-delay (${given.restartDelay})`);
   const options = {
     intervalMs: given.interval,
     restartDelayMs: given.restartDelay,
+    ...(maxRestartDelay !== undefined && { maxRestartDelayMs: maxRestartDelay }),
     ...(startTimeout !== undefined && { startTimeoutMs: startTimeout }),
     ...(killAfter !== undefined && { killAfterMs: killAfter }),
     ...(maxRestarts !== undefined && { maxRestarts }),

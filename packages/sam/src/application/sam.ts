@@ -1,5 +1,6 @@
 import { constants } from "node:os";
 import { CsError } from "@corosync/client";
+import { BYTES, checkArgument, checkOptions, FUNCTION, FUNCTION_OR_NULL } from "@corosync/codec/internal";
 import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";
 import { encodeCommand, MAX_STORED_BYTES } from "../protocol/commands.ts";
@@ -13,6 +14,7 @@ import { startSupervisor } from "../supervisor/supervise.ts";
 import {
   type CompleteOptions,
   completeOptions,
+  SUPERVISION_OPTIONS,
   type SupervisionOptions,
 } from "../supervisor/supervisor-options.ts";
 import { type HealthCallback, Heartbeat } from "./health-callback.ts";
@@ -60,10 +62,11 @@ export class Sam {
   /**
    * Initializes SAM and must be called first. In an instance, the supervisor's interval and policy take precedence.
    * @throws CsError CS_ERR_INVALID_PARAM; with `quorum`, any error from connecting to the daemon; CS_ERR_BAD_HANDLE if
-   *   it was called before
+   *   it was called before. TypeError for an unknown option, or one of the wrong type
    */
   async initialize(options: SamOptions): Promise<void> {
     this.#require("sam initialize", "new");
+    checkOptions(options, { ...SUPERVISION_OPTIONS, onSupervisorLost: FUNCTION }, ["intervalMs", "recovery"]);
     const complete = { ...options, ...completeOptions(options) };
     this.#status = "initialized";
     const instance = readInstanceVariables(process.env);
@@ -132,6 +135,7 @@ export class Sam {
    */
   async hcCallbackRegister(callback: HealthCallback | null): Promise<void> {
     const { intervalMs, heartbeat } = this.#registrationFor("sam hc callback register", "registered");
+    checkArgument("callback", callback, FUNCTION_OR_NULL);
     if (intervalMs === NO_TIME_LIMIT || (callback === null && !heartbeat.hasCallback))
       throw new CsError("CS_ERR_INVALID_PARAM", "sam hc callback register");
     heartbeat.set(callback);
@@ -144,6 +148,7 @@ export class Sam {
    */
   async dataStore(data: Uint8Array | null): Promise<void> {
     this.#require("sam data store", "initialized", "registered", "started");
+    if (data !== null) checkArgument("data", data, BYTES);
     const copy = Uint8Array.from(data ?? []);
     if (copy.length > MAX_STORED_BYTES) throw new CsError("CS_ERR_TOO_BIG", "sam data store");
     if (this.#registration !== null) {
@@ -200,6 +205,7 @@ export class Sam {
   }
 
   async #becomeSupervisor({ options, quorum }: Session): Promise<never> {
+    await closeInspector();
     const args = [...process.execArgv, ...process.argv.slice(1)];
     const supervisor = await startSupervisor(quorum, {
       ...options,
@@ -291,6 +297,13 @@ export class Sam {
     if (this.#registration === null) throw new CsError("CS_ERR_BAD_HANDLE", operation);
     return this.#registration;
   }
+}
+
+/** Frees the port of `--inspect` for the instances, which inherit that option and run the code to debug. */
+async function closeInspector(): Promise<void> {
+  if (!process.features.inspector) return;
+  const inspector = await import("node:inspector");
+  if (inspector.url() !== undefined) inspector.close();
 }
 
 /** The Simple Availability Manager of this process. */

@@ -47,6 +47,8 @@ export interface SupervisionSettings {
   readonly killAfterMs: number;
   /** Pause in ms before a failed instance is replaced. */
   readonly restartDelayMs: number;
+  /** The limit in ms up to which that pause grows while instances keep failing. */
+  readonly maxRestartDelayMs: number;
   readonly maxRestarts: number;
   /** Whether the supervisor requests health checks. Otherwise the instance sends them unasked. */
   readonly onDemand: boolean;
@@ -56,6 +58,8 @@ export interface SupervisionSettings {
 
 /** Carries out the effects of a supervision. No method calls back into the supervision synchronously. */
 export interface SupervisionEnvironment {
+  /** Reads a monotonic clock. */
+  nowMs(): number;
   /** Starts the process of an instance. The stored data and the warning signal go to it first. */
   spawn(instanceId: number): void;
   /** Signals the process of the present instance. */

@@ -18,6 +18,8 @@ const CS_ERR_INVALID_PARAM = 7;
 const CS_ERR_TOO_BIG = 26;
 /** The minimum pause in ms after a spawn failed for lack of resources. It prevents a busy loop of retries. */
 const SPAWN_RETRY_MS = 1_000;
+/** Doubling alone would leave a restart delay of 0 unchanged. */
+const MIN_GROWN_DELAY_MS = 100;
 /**
  * The limit on replies queued after a pending start or stop. An instance that exceeds it has broken the protocol,
  * because it should wait for each reply.
@@ -50,6 +52,9 @@ export class Supervision implements CommandReceiver {
   #quorate: boolean;
   #instanceId = 0;
   #restarts = 0;
+  #spawnedAtMs = 0;
+  /** The pause after the next failure, unless the instance runs for long. */
+  #restartDelayMs: number;
   /** Whether the instance has failed since it last stopped its checks. Signs of life then no longer count. */
   #hasFailed = false;
   /** The number of the latest state that cmap has to confirm. Confirmations of earlier states are ignored. */
@@ -66,6 +71,7 @@ export class Supervision implements CommandReceiver {
     this.#settings = settings;
     this.#environment = environment;
     this.#escalation = new Escalation(environment, settings.killAfterMs);
+    this.#restartDelayMs = settings.restartDelayMs;
     this.#quorate = before.quorate;
     this.#data = before.data ?? new Uint8Array(0);
     this.#warnSignal = before.warnSignal ?? SIGTERM;
@@ -238,6 +244,7 @@ export class Supervision implements CommandReceiver {
 
   #spawn(): void {
     this.#lifecycle = "spawned";
+    this.#spawnedAtMs = this.#environment.nowMs();
     this.#environment.spawn(this.#instanceId);
     if (!this.#settings.plain) return;
     this.#environment.publish("running", null);
@@ -315,9 +322,17 @@ export class Supervision implements CommandReceiver {
     this.#restarts++;
     this.#lifecycle = "betweenInstances";
     this.#environment.publish("stopped", null);
-    const pauseMs = Math.max(shortestPauseMs, this.#settings.restartDelayMs);
+    const pauseMs = Math.max(shortestPauseMs, this.#takeRestartDelayMs());
     if (pauseMs === 0) this.#launch();
     else this.#environment.setTimer("restart", pauseMs);
+  }
+
+  #takeRestartDelayMs(): number {
+    const { restartDelayMs, maxRestartDelayMs } = this.#settings;
+    const hasRunLong = this.#environment.nowMs() - this.#spawnedAtMs >= maxRestartDelayMs;
+    const delayMs = hasRunLong ? restartDelayMs : this.#restartDelayMs;
+    this.#restartDelayMs = Math.min(Math.max(2 * delayMs, MIN_GROWN_DELAY_MS), maxRestartDelayMs);
+    return delayMs;
   }
 
   #finish({ failed, exit }: Omit<SupervisionEnd, "restarts">): void {

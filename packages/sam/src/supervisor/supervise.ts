@@ -1,11 +1,28 @@
 import { CsError } from "@corosync/client";
+import {
+  BOOLEAN,
+  checkArgument,
+  checkOptions,
+  expecting,
+  FUNCTION,
+  NOT_NEGATIVE,
+  OBJECT,
+  type OptionSchemas,
+  STRING,
+  STRINGS,
+} from "@corosync/codec/internal";
 import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { ProcessKeys } from "../cluster/process-keys.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";
 import { SignalForwarder } from "./forward-signals.ts";
 import type { HealthProbe } from "./health-probes.ts";
 import { Supervisor, type SupervisorStart } from "./supervisor.ts";
-import { completeOptions, type SupervisionEvent, type SupervisionOptions } from "./supervisor-options.ts";
+import {
+  completeOptions,
+  SUPERVISION_OPTIONS,
+  type SupervisionEvent,
+  type SupervisionOptions,
+} from "./supervisor-options.ts";
 
 /** How a command is supervised. */
 export interface SuperviseOptions extends SupervisionOptions {
@@ -34,17 +51,31 @@ export interface SuperviseOptions extends SupervisionOptions {
   readonly onEvent?: (event: SupervisionEvent) => void;
 }
 
+const OPTIONS: OptionSchemas<SuperviseOptions> = {
+  ...SUPERVISION_OPTIONS,
+  program: expecting('"sam" or "plain"', (value) => value === "sam" || value === "plain"),
+  probe: expecting('a function or "lines"', (value) => typeof value === "function" || value === "lines"),
+  startTimeoutMs: NOT_NEGATIVE,
+  env: OBJECT,
+  forwardSignals: BOOLEAN,
+  onEvent: FUNCTION,
+};
+
 /**
  * Runs a command under supervision. The application runs in a child, so this process survives its failures. Resolves
  * when the first instance is about to start.
  *
- * @throws CsError CS_ERR_INVALID_PARAM; with `quorum` or `cmap`, any error from connecting to the daemon
+ * @throws TypeError or CsError CS_ERR_INVALID_PARAM for an invalid option;
+ *   with `quorum` or `cmap`, any error from connecting to the daemon
  */
 export async function supervise(
   command: string,
   args: readonly string[],
   options: SuperviseOptions,
 ): Promise<Supervisor> {
+  checkArgument("command", command, STRING);
+  checkArgument("args", args, STRINGS);
+  checkOptions(options, OPTIONS, ["intervalMs", "recovery"]);
   const complete = completeOptions(options);
   const cluster = options.cluster ?? daemonCluster();
   const quorum = complete.quorum ? await QuorumWatch.open(cluster) : null;

@@ -1,4 +1,6 @@
+import { inspect } from "node:util";
 import { CsError } from "@corosync/client";
+import { BOOLEAN, CHECKED_LATER, OBJECT, type OptionSchemas } from "@corosync/codec/internal";
 import type { SamCluster } from "../cluster/sam-cluster.ts";
 import {
   type FailureReason,
@@ -26,6 +28,11 @@ export interface SupervisionOptions {
   readonly killAfterMs?: number;
   /** How long to wait before a failed instance is replaced. The default is 0. */
   readonly restartDelayMs?: number;
+  /**
+   * Makes the delay grow up to this limit: after each failure it doubles, to at least 100. It returns to `restartDelayMs`
+   * when an instance has run for as long as the limit. By default the delay does not grow.
+   */
+  readonly maxRestartDelayMs?: number;
   /** How many times a failed instance is replaced. By default there is no limit. */
   readonly maxRestarts?: number;
   /**
@@ -36,6 +43,21 @@ export interface SupervisionOptions {
   /** How to reach the cluster. The default is the daemon of this machine. */
   readonly cluster?: SamCluster;
 }
+
+/** `completeOptions` checks the times and the policy, with the error code of libsam. */
+export const SUPERVISION_OPTIONS: OptionSchemas<SupervisionOptions> = {
+  intervalMs: CHECKED_LATER,
+  recovery: CHECKED_LATER,
+  quorum: BOOLEAN,
+  cmap: BOOLEAN,
+  onDemand: BOOLEAN,
+  killAfterMs: CHECKED_LATER,
+  restartDelayMs: CHECKED_LATER,
+  maxRestartDelayMs: CHECKED_LATER,
+  maxRestarts: CHECKED_LATER,
+  signalExitCode: BOOLEAN,
+  cluster: OBJECT,
+};
 
 /** The steps of a supervisor, for a log. */
 export type SupervisionEvent =
@@ -64,15 +86,26 @@ export function completeOptions(options: SupervisionOptions): CompleteOptions {
     onDemand: options.onDemand ?? false,
     killAfterMs: options.killAfterMs ?? defaultKillAfterMs,
     restartDelayMs: options.restartDelayMs ?? 0,
+    maxRestartDelayMs: options.maxRestartDelayMs ?? options.restartDelayMs ?? 0,
     maxRestarts: options.maxRestarts ?? Number.POSITIVE_INFINITY,
     signalExitCode: options.signalExitCode ?? false,
   };
-  for (const name of ["intervalMs", "killAfterMs", "restartDelayMs", "maxRestarts"] as const) {
+  for (const name of [
+    "intervalMs",
+    "killAfterMs",
+    "restartDelayMs",
+    "maxRestartDelayMs",
+    "maxRestarts",
+  ] as const) {
     const value = complete[name];
     if (name === "maxRestarts" && value === Number.POSITIVE_INFINITY) continue;
     if (!Number.isInteger(value) || value < 0 || value > MAX_INT)
-      throw invalid(`${name} must be an integer between 0 and ${MAX_INT}, but is ${value}.`);
+      throw invalid(`${name} must be an integer between 0 and ${MAX_INT}, but is ${inspect(value)}.`);
   }
+  if (complete.maxRestartDelayMs < complete.restartDelayMs)
+    throw invalid(
+      `maxRestartDelayMs must be at least restartDelayMs (${complete.restartDelayMs}), but is ${complete.maxRestartDelayMs}.`,
+    );
   if (recovery !== "quit" && recovery !== "restart")
     throw invalid(`recovery must be "quit" or "restart", but is ${JSON.stringify(recovery)}.`);
   return complete;

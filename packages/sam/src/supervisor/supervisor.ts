@@ -117,6 +117,7 @@ export class Supervisor {
   #environment(finish: (end: SupervisionEnd) => void): SupervisionEnvironment {
     const { keys, onEvent } = this.#start;
     return {
+      nowMs: () => performance.now(),
       spawn: (instanceId) => this.#spawn(instanceId),
       signal: (signal, reason) => {
         onEvent({ type: "signal", signal, reason });
