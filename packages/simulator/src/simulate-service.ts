@@ -1,3 +1,11 @@
+import {
+  checkOptions,
+  expecting,
+  FUNCTION,
+  OBJECT,
+  type OptionSchemas,
+  POSITIVE,
+} from "@corosync/codec/internal";
 import type { DefinedService } from "@corosync/service";
 import { Violation } from "./checkers/violation.ts";
 import { PROFILES } from "./profile.ts";
@@ -9,6 +17,18 @@ import { type ServiceSimulation, ServiceWorkload } from "./workloads/service-wor
  * cannot know that it had a state, and the author's assertions would be blamed.
  */
 export const SERVICE_PROFILE = { ...PROFILES.chaos, partitions: 0.5, load: 0, amnesia: 0 };
+
+const OPTIONS: OptionSchemas<ServiceSimulation<unknown, unknown>> = {
+  operate: FUNCTION,
+  told: FUNCTION,
+  check: FUNCTION,
+  checkAtEnd: FUNCTION,
+  upgradeFrom: expecting("the result of defineService", (value) => "definition" in Object(value)),
+  seeds: expecting("a list of integers", (value) => Array.isArray(value) && value.every(Number.isInteger)),
+  nodeCount: POSITIVE,
+  durationMs: POSITIVE,
+  settings: OBJECT,
+};
 
 /**
  * Runs a service of `defineService` on simulated clusters, under partitions, crashes, pauses, packet loss and killed
@@ -24,6 +44,7 @@ export async function simulateService<State, Client, Told = undefined>(
 ): Promise<void> {
   if (service?.definition === undefined)
     throw new TypeError("The service must be the result of defineService.");
+  checkOptions(options, OPTIONS, ["operate"]);
   const { seeds = [1, 2, 3, 4, 5, 6, 7, 8, 9, 10], nodeCount = 5, durationMs = 20_000 } = options;
   let successes = 0;
   let lastRejection: unknown;

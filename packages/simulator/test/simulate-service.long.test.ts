@@ -58,6 +58,42 @@ describe("a service under faults", () => {
   });
 });
 
+describe("a worker that sleeps beyond its lease", () => {
+  function simulate(isFenced: boolean) {
+    const service = defineService({
+      name: "leases",
+      id: 20,
+      requireQuorum: true,
+      initial: () => new Set<number>(),
+      commands: {
+        claim(held, job: number, { timers }) {
+          held.add(job);
+          timers.set(`${job}`, 30_000, "expire", job);
+        },
+        finish: (held, job: number) => held.delete(job) || !isFenced,
+      },
+      timerCommands: { expire: (held, job: number) => void held.delete(job) },
+    });
+    return simulateService(service, {
+      seeds: [1],
+      nodeCount: 3,
+      durationMs: 3000,
+      async operate(client, random, _told, sleepInVirtualTime) {
+        const job = random.next();
+        await client.claim(job);
+        // Together these are longer than the run waits for a call that does not sleep.
+        for (let count = 0; count < 2; count++) await sleepInVirtualTime(30_000);
+        expect(await client.finish(job), "a late result was accepted").toBe(false);
+      },
+    });
+  }
+
+  it("passes with a fencing check", () => simulate(true));
+
+  it("fails the run without one", () =>
+    expect(simulate(false)).rejects.toThrow("a late result was accepted"));
+});
+
 describe("the service of the README", () => {
   const service = defineService({
     name: "votes",

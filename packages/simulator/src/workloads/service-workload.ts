@@ -1,3 +1,4 @@
+import { checkArgument, NOT_NEGATIVE } from "@corosync/codec/internal";
 import {
   type ClientConnection,
   CsError,
@@ -29,10 +30,17 @@ import type { Workload } from "./workload.ts";
 export interface ServiceSimulation<State, Client, Told = undefined> {
   /**
    * Calls the service, about 20 times in each virtual second, each time as one of two callers on a random node. Take all
-   * choices from `random`, and wait for nothing but the client. `ServiceError` and the errors of a failing cluster are
-   * expected; any other rejection, such as a failed assertion about an answer, fails the run.
+   * choices from `random`, and wait for nothing but the client and `sleep`. `ServiceError` and the errors of a failing
+   * cluster are expected; any other rejection, such as a failed assertion about an answer, fails the run.
+   * @param sleep waits for that many virtual milliseconds, as a slow or paused program does. After its faults, a run
+   *   waits up to ten virtual minutes for the calls that sleep.
    */
-  operate(client: Client, random: SeededRandom, told: Told): Promise<unknown>;
+  operate(
+    client: Client,
+    random: SeededRandom,
+    told: Told,
+    sleep: (ms: number) => Promise<void>,
+  ): Promise<unknown>;
   /**
    * Returns an empty record of what callers were told, in which `operate` notes answers and compares them with earlier
    * ones. A new one is made for each run, and whenever the service reports that its state is lost.
@@ -61,6 +69,7 @@ const KILL_CHANCE = 0.05;
 const RESTART_MS = 200;
 /** Longer than the default limit of a call. */
 const DRAIN_MS = 40_000;
+const SLEEP_DRAIN_MS = 600_000;
 /** A lost connection or an unknown outcome, a closed connection, or a call that was not applied. */
 const EXPECTED_CODES = ["CS_ERR_LIBRARY", "CS_ERR_BAD_HANDLE", "CS_ERR_TRY_AGAIN"];
 
@@ -80,7 +89,7 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
   readonly #checker: ServiceChecker;
   readonly #operations = new RandomOperations((random) => this.#operate(random));
   readonly #programs = new Set<Program<Client>>();
-  readonly #unanswered = new Set<{ readonly node: SimulatedNode }>();
+  readonly #unanswered = new Set<{ readonly node: SimulatedNode; hasSlept: boolean }>();
   /** The version with which a node starts. */
   #installed: DefinedService<unknown, unknown>;
   /** What callers were told since the state was last lost. */
@@ -152,10 +161,16 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
       const node = nodes.find(({ executive }) => executive.map.has(reasonKey));
       return node && `node ${node.nodeId} does not serve: ${node.executive.map.string(reasonKey)}`;
     });
-    await requireSoon(() => {
-      const call = [...this.#unanswered].find(({ node }) => node.alive);
-      return call && `a call of operate on node ${call.node.nodeId} has not ended`;
-    });
+    const openCalls = () => [...this.#unanswered].filter(({ node }) => node.alive);
+    const drainedAtMs = scheduler.nowMs + DRAIN_MS;
+    const isAwaited = ({ hasSlept }: { hasSlept: boolean }) => hasSlept || scheduler.nowMs < drainedAtMs;
+    await scheduler.runUntil(scheduler.nowMs + SLEEP_DRAIN_MS, () => !openCalls().some(isAwaited));
+    const [call] = openCalls();
+    if (call !== undefined)
+      throw new Violation(
+        "service",
+        `after the faults, a call of operate on node ${call.node.nodeId} has not ended`,
+      );
     for (const program of this.#programs) this.#kill(program);
     await requireSoon(() =>
       this.#checker.latest?.callers.size ? "a caller that has gone is still known" : undefined,
@@ -187,10 +202,16 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     const program = running[random.below(CALLERS_PER_NODE)] ?? this.#startProgram(node);
     if (random.chance(KILL_CHANCE)) scheduler.queue.after(random.exponential(20), () => this.#kill(program));
     const history = this.#history;
-    const call = { node };
+    const call = { node, hasSlept: false };
+    const sleep = (ms: number) =>
+      new Promise<void>((resolve) => {
+        checkArgument("the time to sleep", ms, NOT_NEGATIVE);
+        call.hasSlept = true;
+        this.#setTimer(ms, resolve);
+      });
     this.#unanswered.add(call);
     program.connection
-      .then(() => this.options.operate(program.client, random, history.told))
+      .then(() => this.options.operate(program.client, random, history.told, sleep))
       .then(
         () => this.successes++,
         (error) => {
@@ -210,26 +231,30 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
 
   #startProgram(node: SimulatedNode): Program<Client> {
     const { ipcName, definition } = this.service;
-    const { scheduler } = this.#cluster.context;
     const connection = node.open(ipcName);
     const connector: ServiceConnector = {
       shared: () => connection,
       session: async (handler, signal) => soleConnection(await node.open(ipcName)).session(handler, signal),
     };
-    const setTimer = (ms: number, expired: () => void) =>
-      scheduler.queue.after(ms, () => {
-        scheduler.settlePromises();
-        expired();
-      });
     const program = {
       node,
       connection,
-      client: createDefinedClient(definition, connector, setTimer) as Client,
+      client: createDefinedClient(definition, connector, (ms, expired) =>
+        this.#setTimer(ms, expired),
+      ) as Client,
     };
     this.#programs.add(program);
     // A node refuses clients until it is in a ring.
     connection.catch(() => this.#programs.delete(program));
     return program;
+  }
+
+  #setTimer(ms: number, expired: () => void): void {
+    const { scheduler } = this.#cluster.context;
+    scheduler.queue.after(ms, () => {
+      scheduler.settlePromises();
+      expired();
+    });
   }
 
   #kill(program: Program<Client>): void {
