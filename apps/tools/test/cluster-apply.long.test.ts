@@ -13,13 +13,14 @@ import {
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type Cluster, connect } from "@corosync/client";
+import { addNode } from "@corosync/config";
+import { configVersion, withConfigVersion } from "@corosync/config/internal";
 import { authkeyFromBytes, createEnvelope, fillSystemRandom } from "@corosync/crypto";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { apply } from "../src/cluster/apply.ts";
 import type { ChangeContext, ChangeFlags } from "../src/cluster/change-command.ts";
 import { changeConfiguration } from "../src/cluster/change-configuration.ts";
-import { addNode, configVersion, withConfigVersion } from "../src/cluster/edit-configuration.ts";
 import { remove } from "../src/cluster/remove.ts";
 import { rotateKey } from "../src/cluster/rotate-key.ts";
 import { checkLine } from "./json-lines.ts";

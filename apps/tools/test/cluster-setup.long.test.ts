@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
+import type { NewNode } from "@corosync/config";
 import { afterEach, describe, expect, it, onTestFinished, vi } from "vitest";
 import { runCluster } from "../src/cluster/corosync-cluster.ts";
-import type { NewNode } from "../src/cluster/edit-configuration.ts";
 import { withHostLock } from "../src/cluster/host.ts";
 import { initCluster } from "../src/cluster/init.ts";
 import { Invitation, type InvitationOptions } from "../src/cluster/invitation.ts";

@@ -1,6 +1,7 @@
 // For the other packages of this project. Any release may change these.
 export { catalogueKey, filePath } from "./catalogue/key-catalogue.ts";
 export { storeConfiguration } from "./config-map.ts";
+export { configVersion, hasNode, nodeNames, withConfigVersion } from "./editor/edit-configuration.ts";
 export { ipAddress, isLoopback, parseIpAddress } from "./evaluation/addresses/ip-address.ts";
 export { knetLinks, ringMembers } from "./evaluation/configuration.ts";
 export type { ConfigEnvironment } from "./evaluation/environment.ts";

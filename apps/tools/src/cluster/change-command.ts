@@ -1,8 +1,8 @@
 import type { Cluster } from "@corosync/client";
+import { configVersion } from "@corosync/config/internal";
 import { type ChangeOptions, changeConfiguration } from "./change-configuration.ts";
 import { ChangeError } from "./change-error.ts";
 import type { ChangePlan } from "./change-plan.ts";
-import { configVersion } from "./edit-configuration.ts";
 import { planText } from "./plan-text.ts";
 
 /** The options that `apply`, `remove` and `rotate-key` share. */

@@ -11,6 +11,7 @@ import {
   rollout,
 } from "@corosync/cfg/internal";
 import { type Cluster, CsError } from "@corosync/client";
+import { configVersion, withConfigVersion } from "@corosync/config/internal";
 import { fillSystemRandom, generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES, encryptAuthkey } from "@corosync/crypto/internal";
 import { readVoteSituation } from "../exporter/vote-situation.ts";
@@ -23,7 +24,6 @@ import {
   PROXMOX_FILE,
   planChange,
 } from "./change-plan.ts";
-import { configVersion, withConfigVersion } from "./edit-configuration.ts";
 import { changesLinks } from "./link-plan.ts";
 import { parseText } from "./setting-changes.ts";
 

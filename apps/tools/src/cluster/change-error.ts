@@ -1,3 +1,5 @@
+import { ConfigEditError } from "@corosync/config";
+
 /**
  * Why a change of the configuration was not made.
  * - `invalid`: the file or the request is wrong
@@ -31,5 +33,19 @@ export class ChangeError extends Error {
     options?: ErrorOptions,
   ) {
     super(message, options);
+  }
+}
+
+/** Runs an edit of corosync.conf that adds or removes the node `name`. @throws ChangeError `invalid` if it is refused */
+export function editNodelist(name: string, edit: () => string): string {
+  try {
+    return edit();
+  } catch (cause) {
+    if (!(cause instanceof ConfigEditError)) throw cause;
+    const advice =
+      cause.code === "name-taken"
+        ? ` If this host replaces it, first run "corosync-cluster remove ${name}" on a node. Otherwise choose another --name.`
+        : "";
+    throw new ChangeError("invalid", cause.message + advice, { cause });
   }
 }

@@ -1,9 +1,10 @@
 import { createHash } from "node:crypto";
 import type { NodeVote } from "@corosync/cfg/internal";
 import type { CmapValue, VoteInformation } from "@corosync/client";
+import { addNode, listNodes, removeNode } from "@corosync/config";
+import { withConfigVersion } from "@corosync/config/internal";
 import { describe, expect, it } from "vitest";
 import { obstaclesToNewKey, type PlanInput, planChange } from "./change-plan.ts";
-import { addNode, listNodes, removeNode, withConfigVersion } from "./edit-configuration.ts";
 import { planText } from "./plan-text.ts";
 import { parseText } from "./setting-changes.ts";
 

@@ -1,7 +1,7 @@
 import { randomBytes } from "node:crypto";
+import type { NewNode } from "@corosync/config";
 import { DEFAULT_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { ToolFailure } from "../tool-failure.ts";
-import type { NewNode } from "./edit-configuration.ts";
 import { type Host, thisHost, withHostLock } from "./host.ts";
 import { type DaemonStatus, memberNames } from "./local-daemon.ts";
 import { checkName, isSameNode, nodeFromOptions, withNodeOptions } from "./new-node.ts";

@@ -1,11 +1,11 @@
 import { isIP } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
+import { addNode, type NewNode, removeNode } from "@corosync/config";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { PskListener } from "@corosync/ipc/tls";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ChangeResult } from "./change-configuration.ts";
-import { ChangeError } from "./change-error.ts";
-import { addNode, type NewNode, removeNode } from "./edit-configuration.ts";
+import { ChangeError, editNodelist } from "./change-error.ts";
 import type { Host } from "./host.ts";
 import { acceptJoin, type JoinConnection } from "./join-connection.ts";
 import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readRequest, refusal } from "./join-messages.ts";
@@ -160,7 +160,7 @@ export class Invitation {
         if (nodes.length !== status?.nodes.length)
           throw new ChangeError("busy", "The nodelist is being changed. Try again.");
         const isAbsent = nodes.some((one) => isSameNode(one, request)) && !members.includes(name);
-        return isAbsent ? text : addNode(text, { name, addresses });
+        return isAbsent ? text : editNodelist(name, () => addNode(text, { name, addresses }));
       };
       // Only the dry run is forced, so that the refusal does not advise a --force that join does not pass on.
       const { changed, copyTo, plan } = await daemon.change({ edit, dryRun: true, force: true });
@@ -195,7 +195,9 @@ export class Invitation {
   /** Undoes `#add`. Returns a sentence that says how that went. */
   async #remove(node: NewNode): Promise<string> {
     const edit = (text: string) =>
-      summarize(text).nodes.some((one) => isSameNode(one, node)) ? removeNode(text, node.name) : text;
+      summarize(text).nodes.some((one) => isSameNode(one, node))
+        ? editNodelist(node.name, () => removeNode(text, node.name))
+        : text;
     try {
       // As the second node of a pair, it is not quorate until it has met the first, and it stops when the join fails.
       await retryWhileBusy(() => this.#host.daemon.change({ edit, areAbsentNodesDown: true }));

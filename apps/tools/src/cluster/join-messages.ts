@@ -9,13 +9,14 @@
  *
  * In place of each of its messages, the inviting host can send `refused`.
  */
+
 import { createHash } from "node:crypto";
 import { isIP } from "node:net";
 import type { CsErrorName } from "@corosync/client";
+import type { NewNode } from "@corosync/config";
 import { MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import * as v from "valibot";
 import { ToolFailure } from "../tool-failure.ts";
-import type { NewNode } from "./edit-configuration.ts";
 import type { Message } from "./join-connection.ts";
 import { isValidName } from "./new-node.ts";
 

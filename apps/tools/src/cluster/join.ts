@@ -1,7 +1,7 @@
 import { createReadStream } from "node:fs";
 import type { Readable } from "node:stream";
+import type { NewNode } from "@corosync/config";
 import { ToolFailure } from "../tool-failure.ts";
-import type { NewNode } from "./edit-configuration.ts";
 import { type Host, thisHost, withHostLock } from "./host.ts";
 import { connectToInviter } from "./join-connection.ts";
 import { type JoinRequest, keyDigest, MESSAGE_TIMEOUT_MS, readFiles, readRefusal } from "./join-messages.ts";

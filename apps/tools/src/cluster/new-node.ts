@@ -1,7 +1,7 @@
+import type { NewNode } from "@corosync/config";
 import { parseIpAddress } from "@corosync/config/internal";
 import { repeated } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
-import type { NewNode } from "./edit-configuration.ts";
 import type { Host } from "./host.ts";
 import { type JsonCommand, usageFailure } from "./subcommand.ts";
 

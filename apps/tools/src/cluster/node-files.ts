@@ -1,11 +1,11 @@
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { ReadonlyConfigMap } from "@corosync/config";
+import { listNodes, type NewNode } from "@corosync/config";
 import { parseConfiguration, parseIpAddress } from "@corosync/config/internal";
 import { nodeKey } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
 import { replaceFileSync } from "@corosync/ipc/internal";
-import { listNodes, type NewNode } from "./edit-configuration.ts";
 
 /** The settings of the examples that Debian's corosync package and ours install as corosync.conf. */
 const EXAMPLE_SETTINGS: Readonly<Record<string, string>> = {

@@ -1,6 +1,8 @@
+import { removeNode } from "@corosync/config";
+import { hasNode, nodeNames } from "@corosync/config/internal";
 import { type ChangeContext, type ChangeFlags, runChange } from "./change-command.ts";
+import { editNodelist } from "./change-error.ts";
 import { obstaclesToNewKey } from "./change-plan.ts";
-import { hasNode, nodeNames, removeNode } from "./edit-configuration.ts";
 import { rotateKey } from "./rotate-key.ts";
 
 /**
@@ -13,7 +15,7 @@ export async function remove(name: string, flags: ChangeFlags, context: ChangeCo
   const edit = (text: string) => {
     nodes = nodeNames(text);
     // A node that is already gone is not an error, so that the command can be repeated.
-    return hasNode(text, name) ? removeNode(text, name) : text;
+    return hasNode(text, name) ? editNodelist(name, () => removeNode(text, name)) : text;
   };
   const plan = await runChange(
     { edit },

@@ -1,7 +1,7 @@
 /** The steps that `init` and `join` share. */
+import type { NewNode } from "@corosync/config";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ToolStreams } from "../tool-streams.ts";
-import type { NewNode } from "./edit-configuration.ts";
 import type { Host } from "./host.ts";
 import { invitationText, openInvitation } from "./invite.ts";
 import { type DaemonStatus, memberNames, waitForStatus } from "./local-daemon.ts";

@@ -15,10 +15,10 @@ const CHUNK_BYTES = 64 * 1024;
  * @param given takes the place of the main file's content
  * @throws ConfigError of step "file" when the main file cannot be read
  */
-export function readConfigurationFiles(path: string, given?: Uint8Array): ConfigurationFiles {
+export function readConfigurationFiles(path: string, given?: string | Uint8Array): ConfigurationFiles {
   let content: Uint8Array;
   try {
-    content = given ?? readBounded(path);
+    content = typeof given === "string" ? Buffer.from(given) : (given ?? readBounded(path));
   } catch (error) {
     const reason = error instanceof RangeError ? error.message : strerror(error);
     throw new ConfigError("file", "unreadable-file", `Can't read file ${path}: ${reason}`);

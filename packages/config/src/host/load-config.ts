@@ -1,3 +1,14 @@
+import {
+  BOOLEAN,
+  checkArgument,
+  checkOptions,
+  expecting,
+  FUNCTION,
+  OBJECT,
+  type OptionSchemas,
+  STRING,
+  STRING_OR_BYTES,
+} from "@corosync/codec/internal";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
@@ -18,20 +29,41 @@ import { sbdWarnings } from "./sbd.ts";
 /** Options of `loadConfig`. Properties that are left out are taken from this machine. */
 export interface LoadConfigOptions extends HostOptions, EvaluationOptions {
   readonly accounts?: AccountLookup;
-  /** The bytes to use instead of those of the file. `uidgid.d` is still read from beside it. */
-  readonly content?: Uint8Array;
+  /** The text or bytes to use instead of those of the file. `uidgid.d` is still read from beside it. */
+  readonly content?: string | Uint8Array;
+  /**
+   * Accepts a file that may be meant for another host, and creates nothing. The file is evaluated for its first node.
+   * Log files, the key file, the state directory and sbd are not checked. Host names are still resolved here.
+   */
+  readonly anyHost?: boolean;
 }
 
+const LOAD_OPTIONS: OptionSchemas<LoadConfigOptions> = {
+  content: STRING_OR_BYTES,
+  anyHost: BOOLEAN,
+  testOnly: BOOLEAN,
+  allowUnresolved: BOOLEAN,
+  accounts: OBJECT,
+  defaultKeyFile: STRING,
+  defaultStateDirectory: STRING,
+  currentStateDirectory: STRING,
+  hostName: STRING,
+  interfaces: expecting("a list", Array.isArray),
+  nameService: OBJECT,
+};
+
 /**
- * Reads and evaluates a configuration file on this machine. Log files are opened (and so created), and
- * names are resolved; nothing else is changed.
+ * Reads and evaluates a configuration file on this machine. Log files are opened (and so created) unless `anyHost` is
+ * set, and names are resolved; nothing else is changed.
  * @returns the configuration, or the first error of the file with what is needed to report it
  */
 export async function loadConfig(path: string, options: LoadConfigOptions = {}): Promise<Evaluation> {
+  checkArgument("path", path, STRING);
+  checkOptions(options, LOAD_OPTIONS);
   try {
     const files = readConfigurationFiles(path, options.content);
     const map = parseConfiguration(files, options.accounts ?? (await hostAccounts(files)));
-    const environment = await hostEnvironment(map, options);
+    const environment = await environmentFor(map, options);
     return evaluate(map, environment, options);
   } catch (error) {
     if (!(error instanceof ConfigError)) throw error;
@@ -77,12 +109,13 @@ export interface CheckFileOptions extends LoadConfigOptions {
   ) => readonly StartFault[];
   /** The directory in whose `etc` and `proc` to look for sbd and libqb's settings. The default is `/`. */
   readonly hostRoot?: string;
-  /**
-   * Checks a file that may be meant for another host, and creates nothing. The file is evaluated for its first node.
-   * Log files, the key file, the state directory and sbd are not checked. Host names are still resolved here.
-   */
-  readonly anyHost?: boolean;
 }
+
+const CHECK_OPTIONS: OptionSchemas<CheckFileOptions> = {
+  ...LOAD_OPTIONS,
+  startFaults: FUNCTION,
+  hostRoot: STRING,
+};
 
 /** A host that has every file that the configuration names. Its key is as long as one from `corosync-keygen`. */
 const ANY_HOST: Partial<ConfigEnvironment> = {
@@ -92,18 +125,27 @@ const ANY_HOST: Partial<ConfigEnvironment> = {
   readKeyFile: () => ({ lengthBytes: 256 }),
 };
 
+async function environmentFor(
+  map: ReadonlyConfigMap,
+  options: LoadConfigOptions,
+): Promise<ConfigEnvironment> {
+  return { ...(await hostEnvironment(map, options)), ...(options.anyHost && ANY_HOST) };
+}
+
 /**
  * Returns all findings about a configuration file on this machine. As with `loadConfig`, names are resolved and log
  * files are opened (and so created), unless `anyHost` is set.
  */
 export async function checkFile(path: string, options: CheckFileOptions = {}): Promise<readonly Finding[]> {
+  checkArgument("path", path, STRING);
+  checkOptions(options, CHECK_OPTIONS);
   try {
     const files = readConfigurationFiles(path, options.content);
     const errors: ConfigError[] = [];
     const skipsErrors = true;
     const accounts = options.accounts ?? (await hostAccounts(files, skipsErrors));
     const map = parseConfiguration(files, accounts, (error) => errors.push(error));
-    const environment = { ...(await hostEnvironment(map, options)), ...(options.anyHost && ANY_HOST) };
+    const environment = await environmentFor(map, options);
     const { configuration } = evaluate(map.copy(), environment);
     const validConfiguration = errors.length === 0 ? configuration : null;
     const startFaults = options.startFaults?.(map, validConfiguration) ?? [];

@@ -1,5 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { addNode, configVersion, listNodes, removeNode, withConfigVersion } from "./edit-configuration.ts";
+import { setValue } from "./set-value.ts";
 
 const ONE = `# The shop {
 totem {
@@ -64,7 +65,7 @@ describe("edits of corosync.conf", () => {
   });
 
   it.each([
-    [node("alpha", 2), 'If this host replaces it, first run "corosync-cluster remove alpha"'],
+    [node("alpha", 2), "already has a node named alpha"],
     [node("beta", 1), "The address 192.0.2.1 belongs to alpha"],
     [{ name: "beta", addresses: ["192.0.2.2"] }, "the cluster has 2, beta has 1"],
     [node("beta\nnodeid: 9", 2), "is not a valid name or address"],
@@ -75,5 +76,40 @@ describe("edits of corosync.conf", () => {
   it("refuse to remove an unknown node or the last one", () => {
     expect(() => removeNode(TWO, "gamma")).toThrow("no node gamma. Its nodes are: alpha, beta.");
     expect(() => removeNode(ONE, "alpha")).toThrow("last node");
+  });
+});
+
+describe("setValue", () => {
+  it("adds, changes and removes only the line of the key", () => {
+    const added = setValue(ONE, "totem.token", 5000);
+    expect(added).toBe(ONE.replace("7\n", "7\n  token: 5000\n"));
+    expect(setValue(added, "totem.token", "800")).toBe(added.replace("5000", "800"));
+    expect(setValue(added, "totem.token", null)).toBe(ONE);
+  });
+
+  it("adds missing sections in the style of the file, but not to remove a key", () => {
+    expect(setValue(ONE, "resources.system.poll", 1)).toBe(
+      `${ONE}resources {\n  system {\n    poll: 1\n  }\n}\n`,
+    );
+    expect(setValue(ONE, "logging.debug", null)).toBe(ONE);
+  });
+
+  it("selects a node by its position, and an interface by its link number", () => {
+    expect(setValue(THREE, "nodelist.node.1.name", "b")).toBe(THREE.replace("beta", "b"));
+    expect(setValue(THREE, "nodelist.node.1.name", null)).toBe(THREE.replace("    name: beta\n", ""));
+    const linked = setValue(ONE, "totem.interface.linknumber", 2);
+    expect(setValue(linked, "totem.interface.2.mcastport", 5407)).toContain(
+      "linknumber: 2\n    mcastport: 5407\n",
+    );
+  });
+
+  it.each([
+    ["nodelist.node.name", "b", "Select one, as in nodelist.node.0.name"],
+    ["nodelist.node.2.name", "b", "no section nodelist.node.2"],
+    ["totem.cluster_name", "a\ntoken: 1", "must not contain a line break"],
+    ["totem.token", "soon", "parser error"],
+    ["token", "1", 'key must be a path such as "totem.token"'],
+  ])("refuses %s: %j", (key, value, reason) => {
+    expect(() => setValue(TWO, key, value)).toThrow(reason);
   });
 });

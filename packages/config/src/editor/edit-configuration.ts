@@ -1,5 +1,7 @@
+import { checkArgument, checkOptions, STRING, STRINGS } from "@corosync/codec/internal";
 import { NODE_SECTION } from "@corosync/icmap/internal";
-import { ChangeError } from "./change-error.ts";
+import { ConfigEditError } from "./config-edit-error.ts";
+import { Outline, type Section } from "./outline.ts";
 
 // Edits of the text of corosync.conf. They keep comments, order and indentation, and change only the lines concerned.
 
@@ -43,13 +45,14 @@ export function hasNode(text: string, name: string): boolean {
 
 /**
  * Appends a node with the next id to the nodelist, raises `config_version`, and adapts `two_node` and `expected_votes`.
- * @throws ChangeError `invalid` if the name or an address is taken or malformed, or the number of links differs
+ * @throws ConfigEditError if the name or an address is taken or malformed, or the number of links differs
  */
 export function addNode(text: string, node: NewNode): string {
+  checkOptions(node, { name: STRING, addresses: STRINGS }, ["name", "addresses"]);
   const file = new Outline(text);
   const sections = file.sections(NODE_SECTION);
   const last = sections.at(-1);
-  if (last === undefined) throw new ChangeError("invalid", "corosync.conf has no nodelist.");
+  if (last === undefined) throw new ConfigEditError("invalid", "corosync.conf has no nodelist.");
   const nodes = sections.map(nodeOf);
   const nodeId = Math.max(0, ...nodes.map((one) => one.nodeId ?? 0)) + 1;
   const links = linkNumbers(last);
@@ -71,15 +74,19 @@ export function addNode(text: string, node: NewNode): string {
 /**
  * Removes a node from the nodelist, raises `config_version`, and adapts `two_node` and `expected_votes`.
  * @param name the node's name, one of its addresses, or its id
- * @throws ChangeError `invalid` if there is no such node, or it is the last one
+ * @throws ConfigEditError if there is no such node, or it is the last one
  */
 export function removeNode(text: string, name: string): string {
+  checkArgument("name", name, STRING);
   const file = new Outline(text);
   const section = nodeSection(file, name);
   if (section === undefined)
-    throw new ChangeError("invalid", `The cluster has no node ${name}. Its nodes are: ${nodeNames(text)}.`);
+    throw new ConfigEditError(
+      "invalid",
+      `The cluster has no node ${name}. Its nodes are: ${nodeNames(text)}.`,
+    );
   if (file.sections(NODE_SECTION).length === 1)
-    throw new ChangeError("invalid", `${name} is the last node of the cluster. Stop its daemon instead.`);
+    throw new ConfigEditError("invalid", `${name} is the last node of the cluster. Stop its daemon instead.`);
   const start = file.lines[section.start - 1]?.trim() === "" ? section.start - 1 : section.start;
   return afterNodelistChange(file.spliced(start, section.end + 1 - start, []), -nodeOf(section).votes);
 }
@@ -96,7 +103,7 @@ export function withConfigVersion(text: string, version: bigint): string {
 }
 
 function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: number): void {
-  const refuse = (reason: string) => new ChangeError("invalid", reason);
+  const refuse = (reason: string) => new ConfigEditError("invalid", reason);
   const malformed = [node.name, ...node.addresses].find((value) => !PLAIN_VALUE.test(value));
   if (malformed !== undefined) throw refuse(`${JSON.stringify(malformed)} is not a valid name or address.`);
   if (node.addresses.length !== linkCount) {
@@ -109,9 +116,9 @@ function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: nu
     const address = node.addresses.find((one) => other.addresses.includes(one));
     const owner = other.name ?? other.addresses[0];
     if (other.name === node.name)
-      throw refuse(
-        `The cluster already has a node named ${node.name}, at ${other.addresses.join(", ")}. If this host replaces it, ` +
-          `first run "corosync-cluster remove ${node.name}" on a node. Otherwise choose another --name.`,
+      throw new ConfigEditError(
+        "name-taken",
+        `The cluster already has a node named ${node.name}, at ${other.addresses.join(", ")}.`,
       );
     if (address !== undefined) throw refuse(`The address ${address} belongs to ${owner}.`);
   }
@@ -156,87 +163,4 @@ function nodeOf(section: Section): ListedNode {
 
 function linkNumbers({ entries }: Section): readonly string[] {
   return [...entries.keys()].flatMap((key) => RING_ADDRESS.exec(key)?.[1] ?? []).sort();
-}
-
-/** A key and its line, counted from 0. */
-interface Entry {
-  readonly line: number;
-  readonly value: string;
-}
-
-/** A section, with the lines of its braces. */
-interface Section {
-  readonly path: string;
-  readonly start: number;
-  end: number;
-  /** If a key is repeated, the last one counts. */
-  readonly entries: Map<string, Entry>;
-}
-
-/** The lines of a file and the sections that they form (spec config 1.2 to 1.4). Errors are left to the parser. */
-class Outline {
-  readonly lines: readonly string[];
-  readonly #newline: string;
-  readonly #sections: Section[] = [];
-
-  constructor(text: string) {
-    this.#newline = text.includes("\r\n") ? "\r\n" : "\n";
-    this.lines = text.split(/\r?\n/);
-    const open: Section[] = [];
-    for (const [line, content] of this.lines.map((one) => one.trim()).entries()) {
-      if (content.startsWith("#")) continue;
-      const outer = open.at(-1);
-      const colon = content.indexOf(":");
-      if (content.includes("{")) {
-        const name = content.slice(0, content.indexOf("{")).replace(/[\s:]+$/, "");
-        open.push({
-          path: outer ? `${outer.path}.${name}` : name,
-          start: line,
-          end: line,
-          entries: new Map(),
-        });
-      } else if (colon !== -1) {
-        outer?.entries.set(content.slice(0, colon).trim(), { line, value: content.slice(colon + 1).trim() });
-      } else if (content === "}" && outer !== undefined) {
-        outer.end = line;
-        this.#sections.push(open.pop()!);
-      }
-    }
-  }
-
-  sections(path: string): readonly Section[] {
-    return this.#sections.filter((section) => section.path === path);
-  }
-
-  entry(path: string, key: string): Entry | undefined {
-    return this.sections(path)
-      .flatMap(({ entries }) => entries.get(key) ?? [])
-      .at(-1);
-  }
-
-  indentOf(line: number): string {
-    return /^\s*/.exec(this.lines[line]!)![0];
-  }
-
-  indentWithin({ entries, start }: Section): string {
-    const [first] = entries.values();
-    return first === undefined ? `${this.indentOf(start)}\t` : this.indentOf(first.line);
-  }
-
-  /** Returns the text with a key set, or with null removed. A key of a section that the file lacks is not set. */
-  with(path: string, key: string, value: string | null): string {
-    const entry = this.entry(path, key);
-    if (entry !== undefined && value === null)
-      return new Outline(this.spliced(entry.line, 1, [])).with(path, key, null);
-    if (entry !== undefined)
-      return this.spliced(entry.line, 1, [`${this.indentOf(entry.line)}${key}: ${value}`]);
-    const [section] = this.sections(path);
-    if (section === undefined || value === null) return this.lines.join(this.#newline);
-    const after = Math.max(section.start, ...[...section.entries.values()].map(({ line }) => line));
-    return this.spliced(after + 1, 0, [`${this.indentWithin(section)}${key}: ${value}`]);
-  }
-
-  spliced(start: number, count: number, added: readonly string[]): string {
-    return this.lines.toSpliced(start, count, ...added).join(this.#newline);
-  }
 }
