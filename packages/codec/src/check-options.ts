@@ -1,6 +1,9 @@
 /** Checks the options that a program passes. Types do not protect JavaScript, and a misspelled option must not be ignored. */
 import * as v from "valibot";
 
+/** Lets a package declare a schema without depending on valibot. */
+export type Schema = v.GenericSchema;
+
 /** A schema for each option of a call. Its message completes the sentence "NAME must be …". */
 export type OptionSchemas<Options> = { readonly [Name in keyof Options]-?: v.GenericSchema };
 

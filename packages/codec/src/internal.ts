@@ -14,6 +14,7 @@ export {
   OBJECT,
   type OptionSchemas,
   POSITIVE,
+  type Schema,
   SIGNAL,
   STRING,
   STRING_OR_BYTES,

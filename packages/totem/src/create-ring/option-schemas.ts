@@ -1,14 +1,17 @@
-import { expecting } from "@corosync/codec/internal";
+import { expecting, type Schema } from "@corosync/codec/internal";
 
-export const MEMBERS = expecting(
+export const MEMBERS: Schema = expecting(
   "a list of { nodeId, addresses }",
   (value) => Array.isArray(value) && value.every(isMember),
 );
-export const TRANSPORT = expecting(
+export const TRANSPORT: Schema = expecting(
   "a transport, such as udpu({ port: 5405 })",
   (value) => typeof value === "function",
 );
-export const LOGGER = expecting("a pino logger", (value) => typeof Object(value).child === "function");
+export const LOGGER: Schema = expecting(
+  "a pino logger",
+  (value) => typeof Object(value).child === "function",
+);
 
 function isMember(value: unknown): boolean {
   const { nodeId, addresses } = Object(value);
