@@ -14,6 +14,8 @@ export interface Scenario {
   readonly linkTransports?: readonly string[];
   /** The errors that successive calls of `tryShutdown` get before one succeeds. */
   readonly refusals?: CsErrorName[];
+  /** Keys of the stats map. */
+  readonly statistics?: Readonly<Record<string, number>>;
   readonly unapplied?: string;
   readonly reloadError?: CsErrorName;
   readonly reopenError?: CsErrorName;
@@ -77,6 +79,7 @@ export function clusterOf(scenario: Scenario, done: string[]): Cluster {
     },
   };
   const cmap = {
+    statistics: { find: async (key: string) => ({ type: "u32", value: scenario.statistics?.[key] ?? 0 }) },
     find: async (key: string) => {
       if (key === "totem.transport" && scenario.transport === "udpu") return { type: "str", value: "udpu" };
       if (key === "config.reload_error_message" && scenario.unapplied !== undefined)

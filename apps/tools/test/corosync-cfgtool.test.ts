@@ -80,6 +80,7 @@ describe("corosync-cfgtool", () => {
     ["-n", { remote: true }, "\nnodeid: 2 reachable remote\n"],
     ["-n", { external: true }, "\nnodeid: 2 reachable external\n"],
     ["-n", { dynamicallyConnected: true }, " enabled connected dynconnected mtu: 1446\n"],
+    ["-n", { statistics: { "stats.knet.node2.link0.queue_delay": 600_000 } }, " slow: delayed by 600 ms\n"],
     ["-n", { linkTransports: ["sctp"] }, "\n   LINK: 0 sctp (10.66.0.1->10.66.0.2) "],
     ["-s", { links: 2, linkTransports: ["udp", "sctp"] }, "\nLINK ID 1 sctp\n"],
   ])("formats the output of %s for %j", async (arg, scenario, text) => {

@@ -1,4 +1,5 @@
 import type { Link } from "./link.ts";
+import { ROUND_MS } from "./queue-delay.ts";
 import { ReceiveWindow } from "./receive-window.ts";
 
 /** The maximum number of links between two hosts. */
@@ -43,8 +44,8 @@ export class Host {
   /** Whether messages came since the last ping that was not timed. */
   #heard = false;
   #heardMs = Number.NEGATIVE_INFINITY;
-  /** When a message or an untimed ping last moved the window forward. */
-  #advancedMs = Number.NEGATIVE_INFINITY;
+  /** When a message or a ping last had a number that was not behind the window. */
+  #currentMs = Number.NEGATIVE_INFINITY;
 
   constructor(readonly id: number) {}
 
@@ -108,32 +109,33 @@ export class Host {
       if (link === undefined) continue;
       const latencyMs = link.latencyUs / 1000;
       const dueMs = nowMs + CHECK_MS + 2 * latencyMs;
-      // The pings of one round leave within a millisecond of each other.
-      link.loss.hostAnswered(sentMs + 1, dueMs);
+      link.loss.hostAnswered(sentMs + ROUND_MS, dueMs);
     }
   }
 
+  /** The other links that are up. */
+  otherLinks(link: Link): readonly Link[] {
+    return this.#connectedLinks.filter((other) => other !== link);
+  }
+
   /**
-   * Compares the loss of the links that are up. A slower link is no alternative: a loss delays a few messages by a few
-   * round trips, but a slower link delays all.
-   * @returns the links that have become lossy or clean
+   * Decides which of the links that are up to avoid. A longer link is no alternative: a loss or a passing queue delays
+   * some messages, but a longer link delays all.
    */
-  judgeLoss(nowMs: number, avoids: boolean): readonly Link[] {
-    for (const link of this.links) link?.measureLoss(nowMs);
-    const measured = this.#connectedLinks.map((link) => ({
+  compareLinks(nowMs: number): void {
+    const links = this.#connectedLinks;
+    const measured = links.map((link) => ({
       link,
-      lost: link.loss.lost(nowMs),
+      overdue: link.loss.overdue(nowMs),
       rttMs: link.loss.minRttMs,
     }));
-    const changed: Link[] = [];
-    for (const { link, lost, rttMs } of measured) {
+    for (const { link, overdue, rttMs } of measured) {
       const alternatives = measured.filter((other) => isAsFast(other.rttMs, rttMs));
-      const leastLost = Math.min(...alternatives.map((other) => other.lost));
-      const wasLossy = link.isLossy;
-      link.judgeLoss(lost, leastLost, avoids);
-      if (link.isLossy !== wasLossy) changed.push(link);
+      link.compareOverdue(overdue, Math.min(...alternatives.map((other) => other.overdue)));
     }
-    return changed;
+    // A busy second lengthens all recent round trips of the other link, and must not end a hold-down.
+    for (const { link, rttMs } of measured)
+      link.judge(links.filter(({ queue }) => isAsFast(queue.shortestRttMs, rttMs)));
   }
 
   /** The link that a message came on: the first with that address. */
@@ -160,6 +162,7 @@ export class Host {
   pinged(link: Link, sequence: number, nowMs: number): void {
     const isLate = this.#timedSequence === 0 && nowMs - this.#heardMs <= OVERTAKEN_MS;
     if (sequence === 0 ? !isLate : this.#hasGoneBack(link, sequence, nowMs)) this.restarted();
+    this.#noteNumber(sequence, nowMs);
     this.#timedSequence = sequence;
   }
 
@@ -169,11 +172,12 @@ export class Host {
    */
   provenPinged(link: Link, sequence: number, nowMs: number): void {
     if (sequence !== 0 && this.#hasGoneBack(link, sequence, nowMs)) this.window.clear();
+    this.#noteNumber(sequence, nowMs);
   }
 
-  /** Whether a ping's number is below that of a message which cannot have overtaken it, even on a faster link. */
+  /** Whether a ping's number is behind, and no faster link shows that it has merely waited in a queue. */
   #hasGoneBack({ times }: Link, sequence: number, nowMs: number): boolean {
-    return this.window.isBehind(sequence) && nowMs - this.#advancedMs >= times.pongTimeoutMs;
+    return this.window.isBehind(sequence) && nowMs - this.#currentMs >= times.pongTimeoutMs;
   }
 
   /**
@@ -190,7 +194,7 @@ export class Host {
   }
 
   #noteNumber(sequence: number, nowMs: number): void {
-    if (sequence !== this.window.newest && !this.window.isBehind(sequence)) this.#advancedMs = nowMs;
+    if (!this.window.isBehind(sequence)) this.#currentMs = nowMs;
   }
 
   /** Forgets what was known about the host's previous process. */

@@ -77,8 +77,11 @@ export class LinkMonitor {
         link.mtu.pingAnswered(frame.timeMs);
         if (link.pongReceived()) this.#environment.oneWay(host.id, link.number, false);
         if (link.answered(frame.timeMs, nowMs)) this.linkUp(host, link);
-        if (frame.timeMs <= nowMs) host.answered(frame.timeMs, nowMs);
-        this.#judgeLoss(host, nowMs);
+        if (frame.timeMs <= nowMs && Number.isFinite(frame.timeMs)) {
+          host.answered(frame.timeMs, nowMs);
+          this.#measureDelay(host, link, frame.timeMs, nowMs);
+        }
+        this.#judgeLinks(host, nowMs);
         if (link.answers) this.#probe(link, nowMs);
         break;
       case FrameType.Probe:
@@ -177,6 +180,7 @@ export class LinkMonitor {
       // Answers that arrived while the process was paused have not been read yet.
       if (pauseMs > TICK_MS) link.extendTimeouts(pauseMs, nowMs);
       if (link.isLost(nowMs)) this.#linkDown(link);
+      if (link.queue.endHoldDown(nowMs)) this.#environment.log("notice", `${nameOf(link)} is no longer slow`);
       this.#table.changeMtu(link, () => link.mtu.judgeProbe());
       const hasPinged = link.answers && this.#probe(link, nowMs);
       if (hasPinged || !link.isPingDue(nowMs, repeatMs)) return;
@@ -225,12 +229,21 @@ export class LinkMonitor {
     sendConnected(number, hostId, this.#sender.sealControl(hostId, frame));
   }
 
-  #judgeLoss(host: Host, nowMs: number): void {
-    for (const { number, isLossy, lossPercent } of host.judgeLoss(
-      nowMs,
-      this.#table.topology.avoidsLossyLinks ?? true,
-    )) {
-      const name = `link: host: ${host.id} link: ${number}`;
+  #measureDelay(host: Host, link: Link, sentMs: number, nowMs: number): void {
+    const { queue } = link;
+    const wasSlow = queue.isSlow;
+    const others = host.otherLinks(link).map((other) => other.queue);
+    queue.answered(sentMs, nowMs, others, link.isAvoided && !link.isLossy);
+    if (wasSlow || !queue.isSlow) return;
+    const text = `is slow: its pings are delayed by ${Math.round(queue.delayMs)} ms`;
+    this.#environment.log("warning", `${nameOf(link)} ${text}`);
+  }
+
+  #judgeLinks(host: Host, nowMs: number): void {
+    for (const link of host.links) {
+      if (!link?.measureLoss(nowMs)) continue;
+      const { isLossy, lossPercent } = link;
+      const name = nameOf(link);
       if (isLossy) this.#environment.log("warning", `${name} has lost ${lossPercent} % of its recent pings`);
       else
         this.#environment.log(
@@ -238,6 +251,7 @@ export class LinkMonitor {
           `${name} is no longer lossy: it has lost ${lossPercent} % of its recent pings`,
         );
     }
+    if (this.#table.topology.avoidsLossyLinks ?? true) host.compareLinks(nowMs);
     this.#table.reroute([host]);
   }
 
@@ -258,6 +272,10 @@ export class LinkMonitor {
     const { kind } = this.#sender.compression;
     const frame = pingFrame(hostId, link.number, nowMs, sequence, timed || isNew, kind, nonce, receipt ?? []);
     this.#sender.sendControl(link, "ping", frame);
+    if (record === "checked" || !link.queue.isDelayed) return;
+    // Only a ping at the same moment on another link shows whether the link or a host causes the delay.
+    for (const other of this.#table.hosts.get(link.hostId)!.otherLinks(link))
+      this.#ping(other, true, "checked", nowMs);
   }
 
   /** Sends the next probe, followed by a ping, if a probe is due. Returns whether it sent one. */
@@ -293,9 +311,13 @@ export class LinkMonitor {
 
   #linkDown(link: Link): void {
     if (!link.down(this.#environment.now())) return;
-    this.#environment.log("info", `link: host: ${link.hostId} link: ${link.number} is down`);
+    this.#environment.log("info", `${nameOf(link)} is down`);
     this.#table.reroute([this.#table.hosts.get(link.hostId)!]);
   }
+}
+
+function nameOf({ hostId, number }: Link): string {
+  return `link: host: ${hostId} link: ${number}`;
 }
 
 function excuseSilence(host: Host): void {

@@ -2,6 +2,7 @@ import { invariantViolated } from "@corosync/codec";
 import { OneWayWatch } from "./one-way-watch.ts";
 import type { PathMtu } from "./path-mtu.ts";
 import { PingLoss } from "./ping-loss.ts";
+import { QueueDelay } from "./queue-delay.ts";
 
 /** The interval at which `KnetCore.tick` must be called to check the links. */
 export const TICK_MS = 200;
@@ -113,6 +114,7 @@ export class Link {
   /** The route that reaches only this host. */
   readonly route: Route;
   readonly loss = new PingLoss();
+  readonly queue = new QueueDelay();
   readonly #oneWay = new OneWayWatch();
   readonly #failuresMs: number[] = [];
   #state: LinkState = { name: "down" };
@@ -120,6 +122,7 @@ export class Link {
   #samples = 0;
   #lossPercent = 0;
   #isLossy = false;
+  #isBehind = false;
   #isAvoided = false;
   #isRefused = false;
   #acceptsConnected = false;
@@ -170,7 +173,7 @@ export class Link {
     return this.#isLossy;
   }
 
-  /** Whether the link carries no messages although it is up, because it loses far more than another that is as fast. */
+  /** Whether the link carries no messages although it is up, because it loses or delays far more than another. */
   get isAvoided(): boolean {
     return this.#isAvoided;
   }
@@ -279,19 +282,29 @@ export class Link {
     this.counters.addLatency(latencyUs, latencySamples);
   }
 
-  measureLoss(nowMs: number): void {
-    this.#lossPercent = this.loss.percent(nowMs);
+  /** Updates the loss that is reported, and returns whether the link has become lossy or clean. */
+  measureLoss(nowMs: number): boolean {
+    const { count, percent } = this.loss.lost(nowMs, this.queue.delayMs);
+    const wasLossy = this.#isLossy;
+    this.#lossPercent = percent;
+    if (this.connected) this.#isLossy = wasLossy ? count > CLEAN_PINGS : count >= LOSSY_PINGS;
+    return this.#isLossy !== wasLossy;
   }
 
   /**
-   * A link is avoided when it has lost far more pings than the best alternative, and until it has lost about as few. The
-   * gap between the two limits keeps links of similar quality from taking turns.
+   * A link falls behind when far more of its pings are overdue than on the best alternative, and until about as few are.
+   * The gap between the two limits keeps links of similar quality from taking turns.
    */
-  judgeLoss(lost: number, leastLost: number, avoids: boolean): void {
-    const isSomewhatWorse = lost > leastLost + CLEAN_PINGS;
-    const isFarWorse = lost >= 2 * leastLost + LOSSY_PINGS;
-    this.#isAvoided = avoids && (this.#isAvoided ? isSomewhatWorse : isFarWorse);
-    this.#isLossy = this.#isLossy ? lost > CLEAN_PINGS : lost >= LOSSY_PINGS;
+  compareOverdue(overdue: number, leastOverdue: number): void {
+    const isSomewhatWorse = overdue > leastOverdue + CLEAN_PINGS;
+    const isFarWorse = overdue >= 2 * leastOverdue + LOSSY_PINGS;
+    this.#isBehind = this.#isBehind ? isSomewhatWorse : isFarWorse;
+  }
+
+  /** Avoids the link if it is behind, or if it is slow and one of the alternatives is neither. */
+  judge(alternatives: readonly Link[]): void {
+    const isSound = (link: Link) => !link.#isBehind && !link.queue.isSlow;
+    this.#isAvoided = this.#isBehind || (this.queue.isSlow && alternatives.some(isSound));
   }
 
   /** Whether the host has not answered for too long. */

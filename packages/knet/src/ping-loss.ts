@@ -19,6 +19,8 @@ export class PingLoss {
   readonly #rttMs = new Float64Array(WINDOW).fill(Number.POSITIVE_INFINITY);
   #count = 0;
   #next = 0;
+  /** When the newest ping that has an answer was sent. */
+  #newestAnsweredMs = Number.NEGATIVE_INFINITY;
 
   pinged(nowMs: number): void {
     this.#sentMs[this.#next] = nowMs;
@@ -30,6 +32,7 @@ export class PingLoss {
 
   /** Records the answer to this link's ping of `sentMs`. */
   answered(sentMs: number, nowMs: number): void {
+    this.#newestAnsweredMs = Math.max(this.#newestAnsweredMs, sentMs);
     for (let i = 0; i < this.#count; i++) {
       if (this.#sentMs[i] !== sentMs) continue;
       this.#lostMs[i] = ANSWERED;
@@ -50,19 +53,27 @@ export class PingLoss {
       if (this.#lostMs[i] === UNDECIDED && this.#sentMs[i]! <= sentMs) this.#lostMs[i] = dueMs;
   }
 
-  /** The number of lost pings. */
-  lost(nowMs: number): number {
-    let lost = 0;
+  /** The number of pings whose answer is overdue. They are lost, or wait in a queue. */
+  overdue(nowMs: number): number {
+    let overdue = 0;
     for (let i = 0; i < this.#count; i++)
-      if (this.#lostMs[i] !== ANSWERED && this.#lostMs[i]! <= nowMs) lost++;
-    return lost;
+      if (this.#lostMs[i] !== ANSWERED && this.#lostMs[i]! <= nowMs) overdue++;
+    return overdue;
   }
 
-  /** The lost pings in whole percent of those that are lost or answered. */
-  percent(nowMs: number): number {
-    let decided = 0;
-    for (let i = 0; i < this.#count; i++) if (this.#lostMs[i]! <= nowMs) decided++;
-    return decided === 0 ? 0 : Math.round((100 * this.lost(nowMs)) / decided);
+  /**
+   * Counts the overdue pings that no queue explains: a later one has been answered on this link, and they have had twice
+   * the known delay. `percent` is their whole share of those that are lost or answered.
+   */
+  lost(nowMs: number, delayMs: number): { readonly count: number; readonly percent: number } {
+    const sentBeforeMs = Math.min(this.#newestAnsweredMs, nowMs - 2 * delayMs);
+    let count = 0;
+    let answered = 0;
+    for (let i = 0; i < this.#count; i++) {
+      if (this.#lostMs[i] === ANSWERED) answered++;
+      else if (this.#lostMs[i]! <= nowMs && this.#sentMs[i]! < sentBeforeMs) count++;
+    }
+    return { count, percent: count === 0 ? 0 : Math.round((100 * count) / (count + answered)) };
   }
 
   /** Forgets the pings since the last one that was answered. An outage says nothing about the link once it is over. */

@@ -177,15 +177,16 @@ describe("messages", () => {
     },
   );
 
-  it("are not delivered twice when they overtake the pings of a slow link", () => {
+  it.each([600, 2200])("are not delivered twice when they overtake pings that take %d ms", (delayMs) => {
     const network = connected(2, 2, { policy: "active" });
-    network.links[1]!.delayMs = 600;
+    network.host(1).core.multicast(pattern(10));
+    network.links[1]!.delayMs = delayMs;
     for (let burst = 0; burst < 40; burst++) {
       network.host(1).core.multicast(pattern(10));
       network.run(100 * (burst % 20));
     }
     network.run(1000);
-    expect(network.host(2).received).toHaveLength(40);
+    expect(network.host(2).received).toHaveLength(41);
     expect(network.host(2).log.join()).not.toContain("suspected");
   });
 

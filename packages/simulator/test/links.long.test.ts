@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { FAULT_MS, runScenario } from "../src/faults/scenario.ts";
 import { type Fault, PROFILES } from "../src/index.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";
 import { expectPasses, expectSeedPasses } from "./run-cluster.ts";
@@ -43,6 +44,17 @@ describe("a ring over two links of knet", () => {
       forMs: 8000,
     });
     expect(longestGap(deliveries, atMs, 13_000)).toBeLessThan(2000);
+  });
+
+  it.each([200, 600, 2200])("leaves one whose round trip grows by %d ms", async (queueMs) => {
+    const { medianDelayMs, rings } = await runScenario({
+      profile: { links: 2 },
+      faults: [{ kind: "link", atMs: FAULT_MS, link: 1, nodes: [3], delayMs: queueMs / 2, forMs: 20_000 }],
+      seconds: 20,
+      sendIntervalMs: 200,
+    });
+    expect(rings).toEqual([]);
+    expect(medianDelayMs).toBeLessThan(10);
   });
 
   it("passes all checks while the links fail in turn, and under chaos", async () => {

@@ -155,9 +155,9 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     // Hosts 1 and 2 are of different kinds, but must use the same keys for themselves and for each other.
     const statistics = async (number: number) => {
       const keys = await keysOf(cluster.lab.host(number), mix[number - 1]!, "-m", "stats", "stats.knet.");
-      // Only our daemon has ping_loss.
+      // Only our daemon has these.
       const lines = [...keys]
-        .filter(([key]) => !key.endsWith(".ping_loss"))
+        .filter(([key]) => !/\.(ping_loss|queue_delay)$/.test(key))
         .map(([key, value]) => {
           const name = key.replace(`node${number}.`, "self.").replace(`node${3 - number}.`, "other.");
           const isSettled = /\.(enabled|connected|mtu)$/.test(key);

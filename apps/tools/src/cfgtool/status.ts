@@ -9,6 +9,8 @@ export interface ToolLink extends NodeLinkStatus {
   readonly link: number;
   /** `udp` or `sctp` under knet; empty with udp and udpu. */
   readonly transport: string;
+  /** What a queue adds to the round trip. Only a link that counts as slow has it. */
+  readonly queueDelayMs?: number;
 }
 
 /** A node of the nodelist, as this node sees it. */
@@ -49,7 +51,14 @@ export async function readNodes(cluster: Cluster, warn: (text: string) => void):
       reachable: node.reachable,
       remote: node.remote,
       external: node.external,
-      links: links.map((link, number) => ({ link: number, transport: transports[number] ?? "", ...link })),
+      links: await Promise.all(
+        links.map(async (link, number) => ({
+          link: number,
+          transport: transports[number] ?? "",
+          ...link,
+          ...(link.enabled && (await queueDelayOf(cluster, nodeId, number))),
+        })),
+      ),
     });
   }
   return { localNodeId, transport, nodes };
@@ -68,6 +77,13 @@ async function statusOf(
     const onwire = { minimum: 0, maximum: 0, current: 0 };
     return { nodeId, reachable: false, remote: false, external: false, onwire, links: [] };
   }
+}
+
+async function queueDelayOf({ cmap }: Cluster, nodeId: number, link: number) {
+  const delayUs = await cmap.statistics.find(`stats.knet.node${nodeId}.link${link}.queue_delay`);
+  return delayUs?.type === "u32" && delayUs.value > 0
+    ? { queueDelayMs: Math.round(delayUs.value / 1000) }
+    : {};
 }
 
 async function textOf(cluster: Cluster, key: string): Promise<string | null> {
@@ -125,7 +141,8 @@ function nodeLines({ nodes, transport }: NodesView): string {
 function linkLine(link: ToolLink, arrow: string): string {
   const { source, destination, connected, dynamicallyConnected, mtuBytes } = link;
   const flags = `enabled${connected ? " connected" : ""}${dynamicallyConnected ? " dynconnected" : ""}`;
-  return `   LINK: ${link.link} ${link.transport} (${source}${arrow}${destination}) ${flags} mtu: ${mtuBytes}\n`;
+  const slow = link.queueDelayMs === undefined ? "" : ` slow: delayed by ${link.queueDelayMs} ms`;
+  return `   LINK: ${link.link} ${link.transport} (${source}${arrow}${destination}) ${flags} mtu: ${mtuBytes}${slow}\n`;
 }
 
 /**

@@ -61,6 +61,13 @@ describe("the metrics of a cluster", () => {
     ]);
   });
 
+  it("have the delay of a slow link in seconds, where the daemon measures it", async () => {
+    const state = cluster({ links: [link(2, { queueDelayMs: 600 }), link(2, { link: 1 })] });
+    expect(await samples(state, "corosync_link_queue")).toEqual([
+      'corosync_link_queue_delay_seconds{node_id="2",node="n2",link="0"} 0.6',
+    ]);
+  });
+
   it("are those that the Grafana dashboard shows", async () => {
     const board = readFileSync(new URL("../../grafana/corosync.json", import.meta.url), "utf8");
     const shown = [...board.matchAll(/\b(?:ha_cluster_)?corosync_[a-z_]+/g)].map(([name]) => name);

@@ -174,6 +174,12 @@ const METRICS: readonly Metric[] = [
     read: (state) => linkSamples(state, "lossPercent", 100),
   },
   {
+    type: "gauge",
+    name: "corosync_link_queue_delay_seconds",
+    help: "Delay of a link that counts as slow, otherwise 0 (knet; not on a C daemon)",
+    read: (state) => linkSamples(state, "queueDelayMs", MS_PER_SECOND),
+  },
+  {
     type: "counter",
     name: "corosync_link_downs_total",
     help: "Times that a link went down (knet)",
@@ -383,7 +389,7 @@ function linkSamples(
   const samples: MetricSample[] = [];
   for (const node of nodes) {
     for (const link of links) {
-      if (link.nodeId !== node.nodeId || link[key] === null) continue;
+      if (link.nodeId !== node.nodeId || link[key] === null || link[key] === undefined) continue;
       const labels = { ...nodeLabels(node), link: link.link };
       samples.push(sample(Number(link[key]) / divisor, labels));
     }

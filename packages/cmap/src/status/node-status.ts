@@ -72,6 +72,8 @@ const link = v.object({
   latencyMs: number,
   /** The loss of the last 64 pings. C Corosync does not measure it. */
   lossPercent: v.nullable(number),
+  /** What a queue adds to the round trip while the link counts as slow, and otherwise 0. Absent with C Corosync. */
+  queueDelayMs: v.optional(number),
   /** `downs` includes the time at which the link was configured. */
   ...v.entriesFromList(
     ["mtuBytes", "downs", "pings", "pongs", "sentBytes", "receivedBytes", "sendErrors"],

@@ -28,7 +28,7 @@ export const STATUS_KEYS = {
     ...STATISTICS.map((name) => `stats.${name}`),
   ],
   ofLink: (nodeId: number, link: number) =>
-    "connected mtu latency_ave ping_loss down_count tx_ping_packets rx_pong_packets tx_total_bytes rx_total_bytes tx_total_errors"
+    "connected mtu latency_ave ping_loss queue_delay down_count tx_ping_packets rx_pong_packets tx_total_bytes rx_total_bytes tx_total_errors"
       .split(" ")
       .map((name) => `stats.knet.node${nodeId}.link${link}.${name}`),
   otherPrefixes: [
@@ -176,6 +176,7 @@ function linksOf(values: MapValues): NodeStatus["links"] {
       connected: number(key) === 1,
       latencyMs: number(`${prefix}latency_ave`) / 1000,
       lossPercent: values.has(`${prefix}ping_loss`) ? number(`${prefix}ping_loss`) : null,
+      ...(values.has(`${prefix}queue_delay`) && { queueDelayMs: number(`${prefix}queue_delay`) / 1000 }),
       mtuBytes: number(`${prefix}mtu`),
       downs: number(`${prefix}down_count`),
       pings: number(`${prefix}tx_ping_packets`),

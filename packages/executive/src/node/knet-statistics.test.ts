@@ -6,10 +6,10 @@ import { createCompression } from "@corosync/knet/internal";
 import { describe, expect, it } from "vitest";
 import { KnetStatistics } from "./knet-statistics.ts";
 
-/** The keys of a link, as `corosync-cmapctl -m stats stats.knet.` of corosync 3.1.7 shows them, and our `ping_loss`. */
+/** The keys of a link, as `corosync-cmapctl -m stats stats.knet.` of corosync 3.1.7 shows them, and our two. */
 const LINK_KEYS =
   `connected u8, down_count u32, enabled u8, latency_ave u32, latency_max u32, latency_min u32,
-latency_samples u32, mtu u32, ping_loss u32, rx_data_bytes u64, rx_data_packets u64, rx_ping_bytes u64, rx_ping_packets u64,
+latency_samples u32, mtu u32, ping_loss u32, queue_delay u32, rx_data_bytes u64, rx_data_packets u64, rx_ping_bytes u64, rx_ping_packets u64,
 rx_pmtu_bytes u64, rx_pmtu_packets u64, rx_pong_bytes u64, rx_pong_packets u64, rx_total_bytes u64,
 rx_total_packets u64, rx_total_retries u64, tx_data_bytes u64, tx_data_errors u32, tx_data_packets u64,
 tx_data_retries u32, tx_ping_bytes u64, tx_ping_errors u32, tx_ping_packets u64, tx_ping_retries u32,

@@ -66,6 +66,7 @@ function linkToItself({ toSelf }: KnetCounters, counters: LinkCounters): Readonl
     connected: count("u8", () => 1),
     mtu: count("u32", () => LOOPBACK_MTU_BYTES),
     ping_loss: count("u32", () => 0),
+    queue_delay: count("u32", () => 0),
     ...ofCounters(counters),
     ...traffic("tx", { ...counters.tx, data: toSelf }),
     up_count: count("u32", () => counters.configurations),
@@ -87,8 +88,9 @@ function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Statistic>>
     enabled: count("u8", () => 1),
     connected: count("u8", () => (link.connected ? 1 : 0)),
     mtu: count("u32", () => core.linkMtuBytes(link)),
-    // In percent. C has no such key.
+    // In percent and in microseconds. C has neither key.
     ping_loss: count("u32", () => link.lossPercent),
+    queue_delay: count("u32", () => Math.min(1000 * link.queue.delayMs, NEVER_U32)),
     ...ofCounters(link.counters),
   };
 }

@@ -52,7 +52,7 @@ export function ownStatus(
   }
   for (const one of status.links) {
     const host = knet?.hosts.get(one.nodeId);
-    // The maps do not show which link is in use, because our knet avoids a connected link that loses packets.
+    // The maps do not show which link is in use, because our knet avoids a connected link that is lossy or slow.
     one.isInUse = host?.active.some(({ number }) => number === one.link) === true;
     const failuresMs = host?.links[one.link]?.failuresMs ?? [];
     one.failuresAgoMs = failuresMs.map(agoMs);

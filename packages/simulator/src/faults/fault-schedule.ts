@@ -132,7 +132,7 @@ export function drawFaults(
     ["disk", profile.diskStalls],
   ];
   const sum = rates.reduce((total, [, rate]) => total + rate, 0);
-  const faults = drawLinkFaults(random, profile, nodeIds, durationMs);
+  const faults = drawLinkFaults(random, profile, nodeIds, durationMs, sum === 0);
   if (sum === 0) return faults;
   for (let atMs = FIRST_FAULT_MS; ; ) {
     // Short gaps are mixed with long ones, so that some faults hit the recovery from the previous one.
@@ -152,16 +152,21 @@ function drawLinkFaults(
   { links, linkFaults }: Profile,
   nodeIds: readonly number[],
   durationMs: number,
+  areOnlyFaults: boolean,
 ): Fault[] {
   const faults: Fault[] = [];
   if (links === 0 || linkFaults === 0) return faults;
   for (let atMs = random.exponential(1000 / linkFaults); atMs < durationMs; ) {
+    // Without a cipher, knet takes the late first ping of a process for another restart (spec knet 6.3), and may then
+    // deliver a message twice. So a queue, of 32 to 1024 ms in each direction, is drawn only while no node starts.
+    const queues = areOnlyFaults && atMs >= FIRST_FAULT_MS ? [{ delayMs: 2 ** (5 + 5 * random.next()) }] : [];
     const conditions = random.pick<LinkConditions>([
       { loss: 1 },
       { loss: random.next() * 0.3 },
       { delayMs: random.next() * 20, jitterMs: random.next() * 5 },
       { duplication: random.next() * 0.5, reordering: random.next() * 0.5 },
       { passesBytes: 600 + random.below(900) },
+      ...queues,
     ]);
     const nodes = random.chance(0.5) ? nodeIds : [random.pick(nodeIds)];
     const forMs = 200 + random.exponential(3000);

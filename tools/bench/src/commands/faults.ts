@@ -15,6 +15,7 @@ import { compareWithC, FAULT_MS, KNOWN_CASES, runScenario } from "@corosync/simu
 import { benchCommand } from "../bench-command.ts";
 import { runBesideBusyPrograms, simulateBadDay } from "../faults/endurance.ts";
 import { FAULT_CASES, type FaultCase, type Figure } from "../faults/fault-cases.ts";
+import { SLOW_LINK_CASES } from "../faults/slow-link-cases.ts";
 import { measureUnstableNode } from "../faults/unstable-node.ts";
 import { unstableTables } from "../faults/unstable-tables.ts";
 import { isInstalled, startEtcdServers, startNatsServers } from "../peer-servers.ts";
@@ -155,7 +156,7 @@ export const faultsCommand = benchCommand(
       console.error(`${row}, ${column}: ${value.toFixed(1)}`);
       samples.push({ row, column, value });
     };
-    for (const fault of FAULT_CASES.filter(({ title }) => title.includes(only)))
+    for (const fault of [...FAULT_CASES, ...SLOW_LINK_CASES].filter(({ title }) => title.includes(only)))
       for (let round = 0; round < rounds; round++)
         for (const column of columns) {
           if (column === "etcd" || column === "NATS") {

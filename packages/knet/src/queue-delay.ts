@@ -1,0 +1,103 @@
+/** A round trip is delayed when it takes this much longer than the shortest one of its link. */
+const DELAY_MS = 100;
+/** A link is slow after this many late round trips, one after the other. A pause of either host explains only one. */
+const LATE_ROUND_TRIPS = 4;
+/** An overloaded host is prompt at times, so another link clears it only after this time without a delay. */
+const STEADY_MS = 5000;
+/** How long a link still counts as slow after its delay has ended. Each relapse multiplies that, up to the maximum. */
+const HOLD_DOWN_MS = 60_000;
+const RELAPSE_FACTOR = 8;
+const HOLD_DOWN_MAX_MS = 3_600_000;
+/** A queue that is still there so long after our traffic has left the link is not of our making. */
+const DRAINED_MS = 10_000;
+/** The pings of one round leave within this time of each other. */
+export const ROUND_MS = 1;
+
+type State =
+  | { readonly name: "prompt"; readonly sinceMs: number }
+  | { readonly name: "slow"; readonly sinceMs: number; readonly delayMs: number; readonly seenMs: number };
+
+/**
+ * Detects a standing queue on a link (spec knet 5.7). A round trip is made of the distance, the time that the hosts take,
+ * and the queue. The link's shortest round trip shows the first. A simultaneous ping on another link shows the second.
+ *
+ * If our own traffic fills the queue, the link recovers whenever it is avoided. The growing hold-down time then keeps
+ * the traffic from swinging between the links, as route flap damping does.
+ */
+export class QueueDelay {
+  #state: State = { name: "prompt", sinceMs: Number.NEGATIVE_INFINITY };
+  #holdDownMs = HOLD_DOWN_MS;
+  #shortestRttMs = Number.POSITIVE_INFINITY;
+  /** The round trip of the latest answer, and when its ping was sent. */
+  #rttMs = 0;
+  #sentMs = Number.NEGATIVE_INFINITY;
+  /** When the last delayed answer arrived. */
+  #delayedMs = Number.NEGATIVE_INFINITY;
+  /** The number of late round trips in a row, and when the last one ended. */
+  #lateCount = 0;
+  #countedMs = Number.NEGATIVE_INFINITY;
+
+  get isSlow(): boolean {
+    return this.#state.name === "slow";
+  }
+
+  /** What the queue last added to a round trip while the link counts as slow, and otherwise 0. */
+  get delayMs(): number {
+    return this.#state.name === "slow" ? this.#state.delayMs : 0;
+  }
+
+  /** Whether the latest answer was delayed, by the link or by a host. */
+  get isDelayed(): boolean {
+    return this.#rttMs - this.#shortestRttMs >= DELAY_MS;
+  }
+
+  /** The round trip without a queue. It is never forgotten, or a lasting queue would pass for distance. */
+  get shortestRttMs(): number {
+    return this.#shortestRttMs;
+  }
+
+  /**
+   * Records the answer to the ping of `sentMs`.
+   * @param others the host's other links that are up
+   * @param wasLeft whether overdue pings have already moved the traffic away. One late answer then shows why, and
+   * without it the traffic would return at once.
+   */
+  answered(sentMs: number, nowMs: number, others: readonly QueueDelay[], wasLeft: boolean): void {
+    this.#sentMs = sentMs;
+    this.#rttMs = nowMs - sentMs;
+    this.#shortestRttMs = Math.min(this.#shortestRttMs, this.#rttMs);
+    if (this.isDelayed) this.#delayedMs = nowMs;
+    const delayMs = this.#rttMs - this.#shortestRttMs;
+    const hasOvertaken = (other: QueueDelay) =>
+      other.#sentMs + ROUND_MS >= sentMs &&
+      nowMs - other.#delayedMs >= STEADY_MS &&
+      delayMs - other.#rttMs >= DELAY_MS;
+    const isLate = this.isSlow ? this.isDelayed : others.some(hasOvertaken);
+    if (!isLate) this.#lateCount = 0;
+    else if (sentMs >= this.#countedMs) {
+      this.#lateCount++;
+      this.#countedMs = nowMs;
+    }
+    if (this.#lateCount >= LATE_ROUND_TRIPS || (isLate && wasLeft && !this.isSlow))
+      this.#queueSeen(delayMs, nowMs);
+  }
+
+  /** Ends a hold-down whose time is over, and returns whether it has. */
+  endHoldDown(nowMs: number): boolean {
+    if (this.#state.name !== "slow" || nowMs - this.#state.seenMs < this.#holdDownMs) return false;
+    this.#state = { name: "prompt", sinceMs: nowMs };
+    this.#lateCount = 0;
+    return true;
+  }
+
+  #queueSeen(delayMs: number, nowMs: number): void {
+    const { name, sinceMs } = this.#state;
+    if (name === "prompt") {
+      const isRelapse = nowMs - sinceMs < this.#holdDownMs;
+      this.#holdDownMs = isRelapse
+        ? Math.min(RELAPSE_FACTOR * this.#holdDownMs, HOLD_DOWN_MAX_MS)
+        : HOLD_DOWN_MS;
+    } else if (nowMs - sinceMs > DRAINED_MS) this.#holdDownMs = HOLD_DOWN_MS;
+    this.#state = { name: "slow", sinceMs: name === "slow" ? sinceMs : nowMs, delayMs, seenMs: nowMs };
+  }
+}
