@@ -171,3 +171,55 @@ it("names the node that keeps encryption from being turned on, and not the files
   expect(names).toEqual(["key-change-blocked"]);
   expect(text).toMatch(/^Cause: .* is not encrypted.* by node 2/m);
 });
+
+describe("an interface that sends nothing while packets wait", () => {
+  const host = { interfaces: [device({ stuckBytes: 212_992 })] };
+
+  it("is the cause, and no firewall is blamed", () => {
+    expect(diagnosed({ ...BROKEN, host }).names).toEqual(["interface-stalled"]);
+  });
+
+  it("is not reported if its links work", () => {
+    expect(diagnosed({ host }).names).toEqual([]);
+  });
+});
+
+describe("packets that fail authentication", () => {
+  const reason = "Unable to decrypt packet: check authkey, crypto_cipher and crypto_hash";
+  const refusals = [{ from: "192.0.2.3", reason, agoMs: 2000 }];
+
+  it.each<[string, Difference]>([
+    ["this node accepts others", { daemon: { refusals } }],
+    ["the member that refuses them accepts others", { reports: { 2: { refusals } } }],
+    ["their sender is a C member over udpu", { daemon: { refusals, links: [] }, reports: { 3: null } }],
+    ["their link is down, but the node answers", { daemon: { refusals }, links: { "1-3": { pongs: 0 } } }],
+  ])("are damaged if %s", (_title, difference) => {
+    const { names, text } = diagnosed(difference);
+    expect(names[0]).toBe("damaged-packets");
+    expect(text).not.toContain("authkey");
+  });
+
+  it("have another key if none is accepted", () => {
+    expect(diagnosed({ missing: [3], daemon: { refusals } }).names).toEqual(["key-mismatch"]);
+  });
+
+  it("are forgotten once their sender has joined", () => {
+    const rings = [ring(1, { cause: "joined", joined: [3] })];
+    expect(diagnosed({ daemon: { refusals, rings } }).names).not.toContain("damaged-packets");
+  });
+});
+
+describe("a link that a daemon calls slow", () => {
+  const slow = { queueDelayMs: 600, isInUse: false, pongs: 120, lossPercent: 0 };
+
+  it("is reported with its delay, and the pings in its queue are not called lost", () => {
+    const { names, text } = diagnosed({ links: { "1-3": slow } });
+    expect(names).toEqual(["link-delay"]);
+    expect(text).toContain("were delayed by 600 ms, so messages take another link");
+  });
+
+  it("may lose packets too", () => {
+    const { names } = diagnosed({ links: { "1-3": { ...slow, lossPercent: 10 } } });
+    expect(names).toEqual(["link-delay", "packet-loss"]);
+  });
+});

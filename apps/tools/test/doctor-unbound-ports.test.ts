@@ -6,7 +6,7 @@ import { device, evidence } from "./doctor-evidence.ts";
 
 const RUNNING = evidence({}).settings!;
 const LINK = RUNNING.links[0]!;
-const OLD = { address: "192.0.2.1", port: 5405 };
+const OLD = { address: "192.0.2.1", port: 5405, unsentBytes: 0 };
 
 /** The file says 5500, and the daemon listens on 5405. */
 function keys({ sockets = [OLD], running = RUNNING, interfaces = [device()], transport = "udp" } = {}) {
@@ -15,7 +15,7 @@ function keys({ sockets = [OLD], running = RUNNING, interfaces = [device()], tra
 }
 
 it("a port of the file is not loaded if only another address has it", () => {
-  const sockets = [OLD, { address: "198.51.100.1", port: 5500 }];
+  const sockets = [OLD, { ...OLD, address: "198.51.100.1", port: 5500 }];
   expect(keys({ sockets })).toEqual(["totem.interface.0.mcastport"]);
 });
 

@@ -213,12 +213,12 @@ it("reads the addresses of UDP sockets as numbers in the machine's byte order", 
   const [loopback, first, last] =
     endianness() === "LE" ? ["0700007F", "000000FD", "01000000"] : ["7F000007", "FD000000", "00000001"];
   const tables: Record<string, string> = {
-    "/proc/net/udp": `sl local_address\n 3: ${loopback}:007B 00000000:0000 07\n`,
-    "/proc/net/udp6": `sl local_address\n 7: ${first}${"0".repeat(16)}${last}:151D ${ZERO}:0000 07\n`,
+    "/proc/net/udp": `sl local_address\n 3: ${loopback}:007B 00000000:0000 07 00034000:00000100\n`,
+    "/proc/net/udp6": `sl local_address\n 7: ${first}${"0".repeat(16)}${last}:151D ${ZERO}:0000 07 00000000:00000000\n`,
   };
   expect(boundUdpSockets({ ...LINUX, read: (path) => tables[path] ?? null })).toEqual([
-    { address: "127.0.0.7", port: 123 },
-    { address: "fd00::1", port: 5405 },
+    { address: "127.0.0.7", port: 123, unsentBytes: 212_992 },
+    { address: "fd00::1", port: 5405, unsentBytes: 0 },
   ]);
   expect(boundUdpSockets(WITHOUT_PROC)).toEqual([]);
 });
@@ -249,9 +249,14 @@ it("counts a device's errors and lost carriers, but not unknown protocols or its
   const files: Record<string, string> = {
     rx_errors: "2\n",
     tx_errors: "1\n",
+    tx_packets: "9\n",
     rx_dropped: "70\n",
     carrier_up_count: "3\n",
   };
   const read = (path: string) => files[path.split("/").at(-1)!] ?? null;
-  expect(readFaultCounts("eth0", { ...LINUX, read })).toEqual({ packetErrors: 3, carrierLosses: 2 });
+  expect(readFaultCounts("eth0", { ...LINUX, read })).toEqual({
+    packetErrors: 3,
+    carrierLosses: 2,
+    sentPackets: 9,
+  });
 });

@@ -68,6 +68,8 @@ export function readFaultCounts(
   readonly packetErrors: number;
   /** How often the carrier has returned after a loss. */
   readonly carrierLosses: number;
+  /** The packets that it has sent. A device that hangs counts no errors, but this stands still. */
+  readonly sentPackets: number;
 } {
   const count = (file: string) => Number(kernel.read(`/sys/class/net/${name}/${file}`)) || 0;
   // `rx_dropped` is left out, because it counts the packets of unknown protocols too.
@@ -75,5 +77,6 @@ export function readFaultCounts(
     packetErrors:
       count("statistics/rx_errors") + count("statistics/rx_missed_errors") + count("statistics/tx_errors"),
     carrierLosses: Math.max(0, count("carrier_up_count") - 1),
+    sentPackets: count("statistics/tx_packets"),
   };
 }

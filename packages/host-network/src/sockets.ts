@@ -7,16 +7,22 @@ export interface BoundSocket {
   /** A numeric address without a zone. */
   readonly address: string;
   readonly port: number;
+  /** The memory of the datagrams that it has sent, but that have not left the machine yet. */
+  readonly unsentBytes: number;
 }
 
 /** The UDP sockets of all processes in this network namespace. A family whose table cannot be read has none. */
 export function boundUdpSockets(kernel: Kernel = SYSTEM_KERNEL): readonly BoundSocket[] {
   const rows = ["udp", "udp6"].flatMap((name) => readTable(kernel, name).slice(1));
-  return rows.map(([, local = ""]) => {
+  return rows.map(([, local = "", , , queues = ""]) => {
     const [hex = "", port = ""] = local.split(":");
     const bytes = Buffer.from(hex, "hex");
     // Unlike the other tables, this one prints an IPv6 address as four numbers in the machine's byte order.
     if (bytes.length > 4 && endianness() === "LE") bytes.swap32();
-    return { address: addressOfHex(bytes.toString("hex")), port: Number.parseInt(port, 16) };
+    return {
+      address: addressOfHex(bytes.toString("hex")),
+      port: Number.parseInt(port, 16),
+      unsentBytes: Number.parseInt(queues, 16),
+    };
   });
 }

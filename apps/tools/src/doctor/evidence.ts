@@ -100,6 +100,8 @@ export interface HostInterface extends NetworkInterface {
   readonly newErrors?: number;
   /** How often its carrier has returned since the device was created. */
   readonly carrierLosses?: number;
+  /** If it sent nothing during the measurement: what waited all that time in the UDP sockets of its addresses. */
+  readonly stuckBytes?: number;
 }
 
 export type DaemonEvidence =

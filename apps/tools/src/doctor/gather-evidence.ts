@@ -17,7 +17,7 @@ import {
   type DaemonProcess,
   findDaemon,
   readHost,
-  readPacketErrors,
+  readNetworkCounts,
   unlessStalled,
 } from "./host-evidence.ts";
 import { listen } from "./listen.ts";
@@ -55,7 +55,7 @@ export async function gatherEvidence(
   const unknown: string[] = [];
   // A socket directory may belong to any of several nodes on this machine, so that no process can be matched to it.
   const process = env["COROSYNC_SOCKET_DIR"] ? null : findDaemon();
-  const errorsBefore = readPacketErrors();
+  const countsBefore = readNetworkCounts();
   waitFor("the daemon and the reports of the other nodes");
   const { daemon: asked, keys } = await askDaemon(process, sinceMs);
   const answers = asked.state === "answers" ? asked : null;
@@ -109,7 +109,7 @@ export async function gatherEvidence(
     ...(process === null ? [] : [{ use: "shared memory", path: "/dev/shm" } as const]),
   ];
   const [host, log] = await Promise.all([
-    readHost(directories, errorsBefore),
+    readHost(directories, countsBefore),
     hasFile ? readDaemonLog(logPath) : null,
   ]);
   const daemon =

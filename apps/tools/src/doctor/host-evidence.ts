@@ -5,6 +5,8 @@ import { uptime } from "node:os";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/codec/internal";
 import {
+  type BoundSocket,
+  boundUdpSockets,
   hasStrictReversePath,
   listInterfaces,
   localAddressesWithInterfaces,
@@ -18,21 +20,29 @@ const LIMIT_MS = 3000;
 const SHARED_MEMORY_MIN_BYTES = 4 << 20;
 const CLOCK_TICKS_PER_SECOND = 100;
 
-/** Returns the number of packet errors of each interface, by its name. */
-export function readPacketErrors(): ReadonlyMap<string, number> {
-  return new Map(listInterfaces().map(({ name }) => [name, readFaultCounts(name).packetErrors]));
+/** The counters of the interfaces, by their names, and the UDP sockets at one moment. */
+interface NetworkCounts {
+  readonly interfaces: ReadonlyMap<string, ReturnType<typeof readFaultCounts>>;
+  readonly sockets: readonly BoundSocket[];
+}
+
+export function readNetworkCounts(): NetworkCounts {
+  return {
+    interfaces: new Map(listInterfaces().map(({ name }) => [name, readFaultCounts(name)])),
+    sockets: boundUdpSockets(),
+  };
 }
 
 /**
  * Gathers the facts about this machine, except its routes.
- * @param errorsBefore the result of `readPacketErrors` before the measurement
+ * @param before the result of `readNetworkCounts` before the measurement
  */
 export async function readHost(
   directories: readonly Omit<DirectoryFault, "fault">[],
-  errorsBefore: ReadonlyMap<string, number>,
+  before: NetworkCounts,
 ): Promise<HostEvidence> {
   const [network, faults] = await Promise.all([
-    readInterfaces(errorsBefore),
+    readInterfaces(before),
     Promise.all(directories.map(async (one) => ({ ...one, fault: await directoryFault(one) }))),
   ]);
   return {
@@ -62,20 +72,31 @@ export async function output(program: string, args: readonly string[]): Promise<
 }
 
 async function readInterfaces(
-  errorsBefore: ReadonlyMap<string, number>,
+  before: NetworkCounts,
 ): Promise<Pick<HostEvidence, "interfaces" | "addressesOfUnknownInterface">> {
   const all = await localAddressesWithInterfaces();
   const addressesOf = (name: string | null) =>
     all.filter(({ interfaceName }) => interfaceName === name).map(({ address }) => address);
+  const sockets = boundUdpSockets();
+  const unsentBytes = (bound: readonly BoundSocket[], name: string) =>
+    bound
+      .filter(({ address }) => addressesOf(name).includes(address))
+      .reduce((sum, one) => sum + one.unsentBytes, 0);
   return {
     interfaces: listInterfaces().map((one) => {
-      const { packetErrors, carrierLosses } = readFaultCounts(one.name);
+      const { packetErrors, carrierLosses, sentPackets } = readFaultCounts(one.name);
+      const counted = before.interfaces.get(one.name);
+      // A device that has never counted a packet may have no counter.
+      const isIdle = sentPackets > 0 && sentPackets === counted?.sentPackets;
       return {
         ...one,
         addresses: addressesOf(one.name),
         hasStrictReversePath: hasStrictReversePath(one.name),
-        newErrors: packetErrors - (errorsBefore.get(one.name) ?? packetErrors),
+        newErrors: packetErrors - (counted?.packetErrors ?? packetErrors),
         carrierLosses,
+        stuckBytes: isIdle
+          ? Math.min(unsentBytes(before.sockets, one.name), unsentBytes(sockets, one.name))
+          : 0,
       };
     }),
     addressesOfUnknownInterface: addressesOf(null),

@@ -10,7 +10,7 @@ import { distinct, nodeNames } from "./wording.ts";
 export function causesInOwnNetwork(evidence: Evidence): readonly Cause[] {
   const groups = new Map<string, { fault: RouteFault; peers: PeerLink[] }>();
   for (const peer of peerLinks(evidence)) {
-    const fault = routeFault(peer, evidence);
+    const fault = routeFault(peer, evidence) ?? stalledInterface(peer);
     if (fault === null) continue;
     const key = `${peer.link} ${isSuspect(peer)} ${fault("", peer).text}`;
     groups.set(key, { fault, peers: [...(groups.get(key)?.peers ?? []), peer] });
@@ -52,6 +52,7 @@ export function hasKnownNetworkFault(evidence: Evidence, peer: PeerLink): boolea
   return (
     addressCauses(evidence, peer.link).length > 0 ||
     routeFault(peer, evidence) !== null ||
+    stalledInterface(peer) !== null ||
     peer.report?.interfaces.some((one) => one.link === peer.link && one.name === null) === true
   );
 }
@@ -126,6 +127,24 @@ function interfaceFault({ name, state }: HostInterface, role: string): Cause {
 
 /** Makes the cause for the nodes that share a fault. Its commands use the first of them as an example. */
 type RouteFault = (who: string, example: PeerLink) => Cause;
+
+/** Packets also wait for a machine that is down, but then the interface still sends ARP requests. */
+function stalledInterface(peer: PeerLink): RouteFault | null {
+  const { device, link } = peer;
+  if (!isSuspect(peer) || device?.state !== "up" || !device.stuckBytes) return null;
+  const { name, stuckBytes } = device;
+  return (who) =>
+    problem(
+      "interface-stalled",
+      `Interface ${name} of this machine has stopped sending: check the network card, its driver, its queueing discipline and the switch's flow control. Packets of link ${link} to ${who} wait for it.`,
+      [
+        `It sent no packet during the measurement, while ${stuckBytes} bytes waited in the send queues of its sockets.`,
+      ],
+      here(
+        `tc -statistics qdisc show dev ${name}; ethtool --statistics ${name}; journalctl -k | grep ${name}`,
+      ),
+    );
+}
 
 /** Compares the interface by which packets to a node really leave with the one that has this node's address. */
 function routeFault(peer: PeerLink, evidence: Evidence): RouteFault | null {

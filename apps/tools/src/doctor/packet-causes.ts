@@ -1,8 +1,21 @@
 import { isIPv6 } from "node:net";
-import { advice, type Cause, type CauseName, type Command, editFile, here, problem, there } from "./cause.ts";
-import type { Evidence, Packets, Settings } from "./evidence.ts";
-import { isBroken, type PeerLink, peerLinks, reportsOf } from "./peer-link.ts";
+import {
+  advice,
+  type Cause,
+  type CauseName,
+  type Command,
+  editFile,
+  here,
+  onNode,
+  problem,
+  there,
+} from "./cause.ts";
+import type { DaemonAnswers, Evidence, NodeReport, Packets, Settings } from "./evidence.ts";
+import { hasMember, isBroken, type PeerLink, peerLinks, reportOf, reportsOf } from "./peer-link.ts";
 import { capitalized, nodeName } from "./wording.ts";
+
+/** How knet and udpu refuse a packet that has another key, or was damaged on its way. */
+const NOT_AUTHENTIC = /Unable to decrypt|invalid digest/;
 
 /** A finding about a link that does not work. */
 export interface Found {
@@ -28,11 +41,23 @@ export function isReadable({ traffic }: Evidence): boolean | null {
 export function mismatchInPackets(peer: PeerLink, evidence: Evidence, settings: Settings): Found | null {
   const canRead = evidence.traffic?.hasKey === true && isReadable(evidence) !== false;
   const isHeard = (peer.traffic?.received.total ?? 0) > 0;
-  return (
+  const found =
     rewrittenSource(peer) ??
     (isHeard && canRead ? otherSettings(peer, settings) : null) ??
     (isHeard ? null : otherAddress(peer, evidence, settings)) ??
-    refusal(peer, evidence)
+    refusal(peer, evidence);
+  const { daemon } = evidence;
+  const hasSameKey = daemon.state === "answers" && accepts(daemon, daemon, peer.nodeId);
+  return found?.name === "key-mismatch" && hasSameKey ? null : found;
+}
+
+/** Whether a node has accepted packets of another during the measurement, so that their keys cannot differ. */
+function accepts(daemon: DaemonAnswers, report: NodeReport, senderId: number): boolean {
+  const isInWorkingRing = (nodeId: number) =>
+    hasMember(daemon, nodeId) && Boolean(daemon.messages?.delivered);
+  return (
+    report.links.some(({ nodeId, pongs }) => nodeId === senderId && pongs > 0) ||
+    [report.nodeId, senderId].every((id) => reportOf(daemon, id) !== null || isInWorkingRing(id))
   );
 }
 
@@ -184,7 +209,7 @@ function refusal(peer: PeerLink, { daemon, file }: Evidence): Found | null {
   const { from, reason } = daemon.refusals.find((one) => senders.includes(one.from)) ?? {};
   if (reason === undefined) return null;
   const evidence = [`This node says of ${from}: ${reason}`];
-  if (/Unable to decrypt|invalid digest/.test(reason))
+  if (NOT_AUTHENTIC.test(reason))
     return {
       name: "key-mismatch",
       text: (who) =>
@@ -255,8 +280,22 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
         ),
       );
   }
-  for (const { nodeId, refusals } of daemon.state === "answers" ? reportsOf(daemon) : [])
-    for (const { from, reason } of refusals) {
+  if (daemon.state !== "answers") return [...causes.values()];
+  for (const report of reportsOf(daemon))
+    for (const { from, reason, agoMs } of report.refusals) {
+      const { nodeId } = report;
+      const senderId = members.find(({ address, port }) =>
+        [address, `${address}:${port}`].includes(from),
+      )?.nodeId;
+      if (senderId !== undefined && NOT_AUTHENTIC.test(reason) && accepts(daemon, report, senderId)) {
+        // Before it joined, the node may really have had another key.
+        const hasJoinedSince = report.rings?.some(
+          (ring) => ring.agoMs < agoMs && ring.joined.includes(senderId),
+        );
+        if (!hasJoinedSince && !causes.has(from))
+          causes.set(from, damagedPackets(evidence, nodeId, senderId, from));
+        continue;
+      }
       const isMember = from.startsWith("node ") || members.some(({ address }) => address === from);
       const isExplained =
         strangers.some(([address]) => address === from) ||
@@ -266,4 +305,15 @@ export function causesInOtherPackets(evidence: Evidence, settings: Settings): re
       causes.set(from, isMember ? problem("packets-refused", text, []) : advice("foreign-packets", text, []));
     }
   return [...causes.values()];
+}
+
+function damagedPackets(evidence: Evidence, receiverId: number, senderId: number, address: string): Cause {
+  return problem(
+    "damaged-packets",
+    `Some packets from ${nodeName(evidence, senderId)} reach ${nodeName(evidence, receiverId)} damaged: check the network cards, their offloading, and the switches between them.`,
+    [
+      `Some packets from ${address} fail authentication. Others from that node pass, so the keys are the same.`,
+    ],
+    ...[senderId, receiverId].map((id) => onNode(evidence, id, "ip -statistics -statistics link")),
+  );
 }

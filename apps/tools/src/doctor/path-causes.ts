@@ -1,6 +1,6 @@
 import { type Cause, type CauseName, here, onNode, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
-import { hasMember, isBroken, peerLinks, reportOf, reportsOf } from "./peer-link.ts";
+import { hasMember, isBroken, isDelayed, peerLinks, reportOf, reportsOf } from "./peer-link.ts";
 import { isStarved, wasPaused } from "./reported-causes.ts";
 import type { Symptom } from "./symptoms.ts";
 import { distinct, duration, listed, nodeName, nodeNames } from "./wording.ts";
@@ -31,7 +31,12 @@ export function causesOnPaths(evidence: Evidence, symptoms: readonly Symptom[]):
   const slow = latencies(evidence, daemon).filter(neither(isStarved));
   // A daemon that waits for a CPU answers late, but it answers.
   const lossy = losses(evidence, daemon).filter(neither(wasPaused));
+  const delayed = queueDelays(evidence, daemon);
   const causes: Cause[] = [];
+  if (delayed.length > 0) {
+    const text = `has delayed packets by up to ${duration(Math.max(...delayed.map(({ value }) => value)))}. Look for traffic that saturates it, such as a backup or a migration.`;
+    causes.push(pathCause("link-delay", text, delayed, evidence));
+  }
   if (slow.length > 0) {
     const worstMs = Math.max(...slow.map(({ value }) => value));
     const { tokenMs } = daemon;
@@ -50,9 +55,25 @@ export function causesOnPaths(evidence: Evidence, symptoms: readonly Symptom[]):
     const text = `loses packets: up to ${Math.round(Math.max(...lossy.map(({ value }) => value)))} % of the round trips fail.`;
     causes.push(...interfaceErrors(evidence, daemon, lossy), pathCause("packet-loss", text, lossy, evidence));
   }
-  // Where packets are lost anyway, a large one proves nothing.
-  const sizes = lossy.length > 0 || slow.some(({ value }) => value >= SLOW_MS) ? [] : largePackets(evidence);
+  // Where packets are lost or late anyway, a large one proves nothing.
+  const sizes =
+    lossy.length > 0 || [...slow, ...delayed].some(({ value }) => value >= SLOW_MS)
+      ? []
+      : largePackets(evidence);
   return [...causes, ...sizes];
+}
+
+/** Passes on the links that the daemons have found to be slow. */
+function queueDelays(evidence: Evidence, daemon: DaemonAnswers): readonly Measured[] {
+  return reportsOf(daemon).flatMap((report) =>
+    report.links.flatMap(({ nodeId, link, isInUse, queueDelayMs }): Measured | [] => {
+      // The last delay to a node that has gone says nothing about why it has.
+      if (!queueDelayMs || !hasMember(report, nodeId)) return [];
+      const path = `from ${nodeName(evidence, report.nodeId)} to ${nodeName(evidence, nodeId)} on link ${link}`;
+      const seen = `Pings ${path} were delayed by ${duration(queueDelayMs)}${isInUse ? "" : ", so messages take another link"}.`;
+      return { nodeIds: [report.nodeId, nodeId], link, value: queueDelayMs, seen };
+    }),
+  );
 }
 
 function latencies(
@@ -85,6 +106,7 @@ function losses(evidence: Evidence, daemon: DaemonAnswers): readonly Measured[] 
       if (!hasMember(daemon, nodeId) && reportOf(daemon, nodeId) === null) continue;
       // The pings that were sent before a daemon had started say nothing about the link.
       if (pongs === 0 || (reportOf(daemon, nodeId)?.uptimeMs ?? STARTED_MS) < STARTED_MS) continue;
+      if (isDelayed(daemon, nodeIds, link) && !one.lossPercent) continue;
       if (isLossy(pings, pongs))
         found.push({
           nodeIds,

@@ -92,6 +92,19 @@ export function isDown({ connected, pings, pongs }: LinkReport): boolean {
   return !connected || (pings >= PINGS_MIN && pongs === 0);
 }
 
+/** Whether either end of a link says that it is slow. Answers that are missing may then still be in its queue. */
+export function isDelayed(
+  daemon: DaemonAnswers,
+  [one, other]: readonly [number, number],
+  link: number,
+): boolean {
+  const says = (from: number, to: number) =>
+    (reportOf(daemon, from)?.links ?? []).some(
+      (own) => own.nodeId === to && own.link === link && own.queueDelayMs,
+    );
+  return says(one, other) || says(other, one);
+}
+
 /** Whether a link is down, or its node is not in the ring. */
 export function isBroken({ isMember, knet }: PeerLink): boolean {
   return !isMember || (knet !== null && isDown(knet));
