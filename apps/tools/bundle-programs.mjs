@@ -20,6 +20,8 @@ for (const name of names) {
     external: ["koffi"],
     // A module of Node is left out when the code that imported it is, and so is a layout that nothing reads.
     treeshake: { moduleSideEffects: "no-external", manualPureFunctions: ["struct"] },
+    // A slow machine must not fail the build.
+    checks: { bundlerTimings: false },
     onLog: (_level, { message }) => {
       throw new Error(message);
     },

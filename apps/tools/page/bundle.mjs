@@ -11,6 +11,8 @@ const page = await rolldown({
   input: own("main.tsx"),
   platform: "browser",
   tsconfig: own("tsconfig.json"),
+  // A slow machine must not fail the build.
+  checks: { bundlerTimings: false },
   onLog: (_level, { message }) => {
     throw new Error(message);
   },

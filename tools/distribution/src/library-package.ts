@@ -141,6 +141,8 @@ async function bundleFiles(
     // An import is left out when the code that used it is, and so is a layout that nothing reads.
     treeshake: { moduleSideEffects: false, manualPureFunctions: ["struct"] },
     plugins: [compiledModules],
+    // A slow machine must not fail the build.
+    checks: { bundlerTimings: false },
     onLog: (_level, { message }) => {
       throw new Error(message);
     },

@@ -77,6 +77,8 @@ async function layOutService({ folder, manifest }: ClosurePackage, target: strin
     input: join(folder, "dist/index.js"),
     platform: "node",
     external: ["koffi"],
+    // A slow machine must not fail the build.
+    checks: { bundlerTimings: false },
     onLog: (_level, { message }) => {
       throw new Error(message);
     },
