@@ -16,9 +16,9 @@ const FAILURES = [
   { row: "the preferred of two links loses 20 %, all nodes send", label: "one of two links loses 20 %" },
   { row: "the only link to one node loses 10 %", label: "a node's only link loses 10 %" },
 ];
-/** The first cell of the table of unstable nodes. Its rows down to the sum are drawn, on a scale of their own. */
-const UNSTABLE_TABLE = "time without delivery, when one node";
-const UNSTABLE_PIXELS_A_SECOND = 2;
+/** The first cell of the table of lost hosts. Its rows down to the sum are drawn, on a scale of their own. */
+const UNSTABLE_TABLE = "hosts reset, when one host";
+const PIXELS_A_HOST = 120;
 const WIDTH = 720;
 const LEFT = 260;
 const PIXELS_A_SECOND = 21;
@@ -42,15 +42,15 @@ function cellsOf(markdown, title, later = 0) {
 }
 
 /**
- * Draws the stalls of C and of our nodes as a bar chart.
+ * Draws the stalls and the lost hosts of C and of our nodes as a bar chart.
  *
  * @param {string} markdown the text of docs/performance-appendix.md
  * @returns {string} an SVG image
  */
 export function stallChart(markdown) {
-  const bar = (name = "", colour = "", ms = 0, scale = PIXELS_A_SECOND) => {
+  const bar = (name = "", colour = "", ms = 0) => {
     const figure = `${(ms / 1000).toFixed(ms < 1000 ? 2 : 1)} s`;
-    return { name, colour, figure, width: (ms / 1000) * scale };
+    return { name, colour, figure, width: (ms / 1000) * PIXELS_A_SECOND };
   };
   const groups = FAILURES.map(({ row, label = row, option }) => {
     const [c, ours] = cellsOf(markdown, row);
@@ -58,14 +58,22 @@ export function stallChart(markdown) {
     if (option) bars.push(bar(`ours with ${option}`, "#18794e", cellsOf(markdown, row, 1)[1]));
     return { label, bars };
   });
-  const unstable = unstableRows(markdown).map(([label = "", ...cells]) => {
-    const [c, ours] = cells.slice(0, 2).map((cell) => 1000 * Number.parseFloat(cell));
-    const scale = UNSTABLE_PIXELS_A_SECOND;
-    return { label, bars: [bar("C", GREY, c, scale), bar("ours", BLUE, ours, scale)] };
+  const hosts = (name = "", colour = "", figure = "") => ({
+    name,
+    colour,
+    figure,
+    width: Number(figure) * PIXELS_A_HOST,
   });
-  return barChart("Stall after a failure", [
+  const unstable = unstableRows(markdown).map(([label = "", c, ours]) => ({
+    label,
+    bars: [hosts("C", GREY, c), hosts("ours", BLUE, ours)],
+  }));
+  return barChart("Stalls and lost hosts", [
     { heading: "Stall after a failure in a ring of three nodes (shorter is better)", groups },
-    { heading: "Time without delivery in 180 s, when one of three nodes …", groups: unstable },
+    {
+      heading: "Hosts reset by a model of a watchdog in selected events: one of three hosts …",
+      groups: unstable,
+    },
   ]);
 }
 

@@ -70,11 +70,11 @@ it("finds dead files and anchors, also on pages to which nothing links", () => {
   expect(deadLinks(folder)).toEqual([...dead, "gone.png"].map((link) => ({ page: "/api/page.html", link })));
 });
 
-it("the chart has the rows of unstable nodes, without their sum", () => {
+it("the chart has the rows of lost hosts, without their sum", () => {
   const table =
-    "| time without delivery, when one node | C | ours |\n|-|-|-|\n| flaps | 100.0 s | 10.0 s |\n| sum | 1 s | 1 s |\n";
+    "| hosts reset, when one host | C | ours |\n|-|-|-|\n| flaps | 3.00 | 0.45 |\n| sum | 1.00 | 1.00 |\n";
   const chart = stallChart(table + read("docs/performance-appendix.md"));
-  expect(chart.split(">flaps<")[1]?.match(/[\d.]+ s(?=<)/g)).toEqual(["100.0 s", "10.0 s"]);
+  expect(chart.split(">flaps<")[1]?.match(/[\d.]+(?=<)/g)).toEqual(["3.00", "0.45"]);
 });
 
 it("docs/stalls.svg shows the measured table; vitest -u draws it again", async () => {

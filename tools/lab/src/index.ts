@@ -1,7 +1,7 @@
 export { LabProcess, LineLog, type ProcessExit, WaitError, type WaitOptions } from "@corosync/lab-process";
 export { type CProgram, compileCProgram } from "./c-programs.ts";
-export { type Contender, type Figures, raisePriority, runCase } from "./comparison/case-run.ts";
-export { unstableLabCase } from "./comparison/unstable-case.ts";
+export { type Contender, type HostTrace, raisePriority, runCase } from "./comparison/case-run.ts";
+export type { LabCase, LabFault } from "./comparison/lab-case.ts";
 export type { ConfigOptions } from "./corosync-conf.ts";
 export {
   C_DAEMON_FILE,

@@ -138,10 +138,10 @@ export const faultsCommand = benchCommand(
 )
   .option("--only <text>", "run only the rows whose title contains this text, such as 'unstable'", "")
   .option("--contenders <names>", "the columns to measure", list(oneOf(...COLUMNS)), [...COLUMNS])
-  .option("--seconds <count>", "how long a node is unstable", integer(1, 3600), 180)
-  .option("--jobs <count>", "clusters with an unstable node that run at a time", integer(1, 100), 14)
+  .option("--mixed", "also run the events of an unstable host in mixed rings", false)
+  .option("--jobs <count>", "clusters with an unstable host that run at a time", integer(1, 100), 10)
   .option("--endurance", "instead, count false exclusions in a simulated day and ten busy minutes", false)
-  .action(async ({ rounds, only, contenders, seconds, jobs, endurance, markdown }) => {
+  .action(async ({ rounds, only, contenders, mixed, jobs, endurance, markdown }) => {
     if (endurance) {
       console.log(`a simulated day of 5 % loss and 100 ms of jitter: ${await simulateBadDay()} new rings`);
       const { rings, stallMs } = await runBesideBusyPrograms(ENCRYPTED_KNET);
@@ -179,7 +179,7 @@ export const faultsCommand = benchCommand(
       record(row, "ours", ours.medianDelayMs);
     }
     if (samples.length > 0) console.log(formatTable(cells(samples), markdown));
-    const runs = await measureUnstableNode({ only, contenders, rounds, seconds, jobs });
+    const runs = await measureUnstableNode({ only, contenders, rounds, mixed, jobs });
     for (const table of unstableTables(runs)) console.log(`\n${formatTable(table, markdown)}`);
     if (runs.some(({ figures }) => figures === null)) process.exitCode = 1;
   });

@@ -1,20 +1,18 @@
 import { expect, it } from "vitest";
 import { unstableTables } from "./unstable-tables.ts";
 
-function run(fault: string, ring: string, outageMs: number) {
-  return { fault, ring, figures: { pauseMs: 0, mergeMs: 0, unstable: { outageMs, excludesHealthy: false } } };
+function run(fault: string, ring: string, hostsReset: number) {
+  return { fault, ring, figures: { hostsReset, hostsLosingQuorum: 0, outageMs: 0, pauseMs: 0, returnMs: 0 } };
 }
 
-const RUNS = [run("flaps", "C", 30_000), run("flaps", "ours", 8000), run("freezes", "C", 10_000)];
+const RUNS = [run("flaps", "C", 3), run("flaps", "ours", 1), run("freezes", "C", 1)];
 
-it("adds up the outages, and compares the sums with C's", () => {
-  expect(unstableTables([...RUNS, run("freezes", "ours", 2000)])[0]!.slice(-2)).toEqual([
-    ["sum", "40.0 s", "10.0 s"],
-    ["sum / C", "1.00", "0.25"],
-  ]);
+it("adds up the hosts, and counts a reset that only one round had", () => {
+  const rounds = [0, 0, 0, 1].map((hosts) => run("freezes", "ours", hosts));
+  expect(unstableTables([...RUNS, ...rounds])[0]).toContainEqual(["sum", "4.00", "1.25"]);
 });
 
 it("gives no sum for a ring with a failed run", () => {
-  const [outages] = unstableTables([...RUNS, { fault: "freezes", ring: "ours", figures: null }]);
-  expect(outages).toContainEqual(["sum", "40.0 s", "failed"]);
+  const [resets] = unstableTables([...RUNS, { fault: "freezes", ring: "ours", figures: null }]);
+  expect(resets).toContainEqual(["sum", "4.00", "failed"]);
 });

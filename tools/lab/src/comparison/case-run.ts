@@ -4,7 +4,7 @@ import { compileCProgram } from "../c-programs.ts";
 import type { ConfigOptions } from "../corosync-conf.ts";
 import type { DaemonKind, DaemonNode } from "../daemon-node.ts";
 import { createLab, type Lab } from "../lab.ts";
-import { MembershipLog } from "../membership-log.ts";
+import { loggedAtMs, MembershipLog } from "../membership-log.ts";
 import { buildSites } from "../sites.ts";
 import type { LabCase, LabFault } from "./lab-case.ts";
 import { breakNetwork } from "./network-faults.ts";
@@ -34,7 +34,18 @@ export interface Figures {
   };
 }
 
+/** What the sender on a host saw. Times are those of `Date.now`, in ascending order. */
+export interface HostTrace {
+  /** When its own messages came back. */
+  readonly deliveriesMs: readonly number[];
+  /** Each daemon starts without quorum. */
+  readonly quorum: readonly { readonly atMs: number; readonly quorate: boolean }[];
+  readonly endMs: number;
+}
+
 export interface RunResult extends Figures {
+  /** One for each host, in the order of their numbers. */
+  readonly traces: readonly HostTrace[];
   /** The faults and the daemons' logs, in the order of time. */
   readonly log: readonly string[];
 }
@@ -103,7 +114,7 @@ async function starve({ process }: DaemonNode, stoppedMs: number, forMs: number)
 }
 
 class CaseRun {
-  readonly #watches: { readonly node: number; readonly watch: PauseWatch }[] = [];
+  readonly #senders: { readonly node: number; readonly watch: PauseWatch }[] = [];
   readonly #events: string[] = [];
 
   constructor(
@@ -207,8 +218,23 @@ class CaseRun {
     const sender = this.labCase.senders.find((one) => one.node === node);
     if (sender === undefined) return;
     const watch = new PauseWatch(this.lab.host(node), this.programFile, sender);
-    // The sender on an unstable node is only a load, and ends with its daemon.
-    if (!this.#isUnstable(node)) this.#watches.push({ node, watch });
+    this.#senders.push({ node, watch });
+  }
+
+  /** The senders whose pauses count. The one on an unstable node is not stopped, but ends with its daemon. */
+  get #watches() {
+    return this.#senders.filter(({ node }) => !this.#isUnstable(node));
+  }
+
+  #traceOf(node: number): HostTrace {
+    const lines = this.lab.host(node).nodes.flatMap(({ log }) => log.lines);
+    return {
+      deliveriesMs: this.#senders.flatMap((one) => (one.node === node ? one.watch.deliveriesMs : [])),
+      quorum: lines
+        .filter((line) => /Using quorum provider|within the (?:non-)?primary component/.test(line))
+        .map((line) => ({ atMs: loggedAtMs(line), quorate: line.includes("the primary") })),
+      endMs: Date.now(),
+    };
   }
 
   /** A repair takes time, above all a restart, so the next fault of a series may have to be shortened or left out. */
@@ -274,6 +300,7 @@ class CaseRun {
     return {
       pauseMs: Math.max(0, ...this.#watches.map(({ watch }) => watch.longestMs)),
       mergeMs,
+      traces: this.lab.numbers.map((node) => this.#traceOf(node)),
       log: [...this.#events, ...logs].sort((a, b) => time(a).localeCompare(time(b))),
     };
   }

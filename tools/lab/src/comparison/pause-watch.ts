@@ -1,4 +1,4 @@
-import type { LabProcess } from "@corosync/lab-process";
+import type { LabProcess, LineLog } from "@corosync/lab-process";
 import type { Host } from "../host.ts";
 import type { Sender } from "./lab-case.ts";
 
@@ -10,6 +10,7 @@ const OUTAGE_MIN_MS = 1000;
 
 /** Runs a sender, and measures for how much longer than its interval none of its messages came back. */
 export class PauseWatch {
+  readonly #daemonLog: LineLog;
   readonly #program: LabProcess;
   readonly #intervalMs: number;
   readonly #startedMs = monotonicMs();
@@ -19,6 +20,7 @@ export class PauseWatch {
   constructor(host: Host, programFile: string, { intervalMs, messageBytes }: Sender) {
     const command = [programFile, String(intervalMs), String(messageBytes), "trace"];
     this.#program = host.spawn(command, `cpg-stall on host ${host.number}`);
+    this.#daemonLog = host.node.log;
     this.#intervalMs = intervalMs;
   }
 
@@ -40,16 +42,26 @@ export class PauseWatch {
   end(): void {
     if (this.#endedMs !== null) return;
     const { running, title, errors } = this.#program;
-    if (!running) throw new Error(`${title} has failed: ${errors.tail()}`);
+    if (!running)
+      throw new Error(
+        `${title} has failed: ${errors.tail()}\nIts daemon's log ends with:\n${this.#daemonLog.tail(40)}`,
+      );
     this.#endedMs = monotonicMs();
     this.#program.signal("SIGKILL");
   }
 
+  /** When its messages came back, by the wall clock, which the daemons' logs use too. */
+  get deliveriesMs(): number[] {
+    const offsetMs = Date.now() - monotonicMs();
+    return this.#returnsMs().map((ms) => ms + offsetMs);
+  }
+
+  #returnsMs(): number[] {
+    return this.#program.log.lines.flatMap((line) => /^back (.+)$/.exec(line)?.[1] ?? []).map(Number);
+  }
+
   #pausesMs(): number[] {
-    const returns = this.#program.log.lines
-      .flatMap((line) => /^back (.+)$/.exec(line)?.[1] ?? [])
-      .map(Number);
-    const times = [this.#startedMs, ...returns, this.#endedMs ?? monotonicMs()];
+    const times = [this.#startedMs, ...this.#returnsMs(), this.#endedMs ?? monotonicMs()];
     return times.slice(1).map((ms, i) => Math.max(0, ms - times[i]! - this.#intervalMs));
   }
 }

@@ -14,7 +14,7 @@ interface UnstableNode {
 }
 
 /** Makes a case in which some nodes are unstable, and every node sends ten messages of 1000 bytes a second. */
-export function unstableLabCase(
+function unstableLabCase(
   { nodeCount, links }: Pick<LabCase, "nodeCount" | "links">,
   unstable: readonly UnstableNode[],
   seconds: number,
