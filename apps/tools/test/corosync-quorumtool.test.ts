@@ -276,11 +276,11 @@ describe("corosync-quorumtool --history", () => {
 
   it("shows a quarantine that began after the ring was formed", async () => {
     const time = new Date(2026, 10, 2, 9, 5, 7, 95);
-    const began = { time, event: "began", kind: "quarantined", harm: "failures", nodeIds: [3], ms: 25_000 };
+    const began = { time, event: "began", kind: "quarantined", harm: "stalls", nodeIds: [3], ms: 25_000 };
     const connect = async () =>
       Object.assign(new RecordedCluster(three), { history: [{ ...record, quarantines: [began] }] });
     expect((await run(["--history"], connect)).stdout).toMatch(
-      / 1\.0 s\n2026-11-02 09:05:07\.095 {2}g3 is quarantined .* failed again .* 25\.0 s .*\n$/,
+      / 1\.0 s\n2026-11-02 09:05:07\.095 {2}g3 is quarantined .* stalled .* 25\.0 s .*\n$/,
     );
     const { history } = JSON.parse((await run(["--history", "--json"], connect)).stdout);
     expect(history[0].quarantines).toEqual([{ ...began, time: time.toISOString() }]);

@@ -15,11 +15,8 @@ import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import type { ServiceOption } from "./load-services.ts";
 import { startNode } from "./start-node.ts";
 
-/**
- * Short timeouts are safe here: the nodes share one thread, so whatever delays one of them delays all. A test that kills
- * a node twice should not have to wait for the end of a quarantine.
- */
-const SETTINGS = { failureTimeoutMs: 200, joinMs: 30, mergeMs: 30, quarantineMs: 0 } satisfies TotemSettings;
+/** Short timeouts are safe here: the nodes share one thread, so whatever delays one of them delays all. */
+const SETTINGS = { failureTimeoutMs: 200, joinMs: 30, mergeMs: 30 } satisfies TotemSettings;
 /** The `ringIdDirectory` of a node whose ring ids and service states are kept in memory. It is never opened. */
 const NO_DIRECTORY = "";
 /** The partition of the hosts that are not cut off. */
@@ -29,7 +26,7 @@ const POLL_MS = 2;
 
 /** The options of `openTestCluster`. */
 export interface TestClusterOptions {
-  /** Ring settings. By default a node that is cut off or killed is excluded after 200 ms, and never quarantined. */
+  /** Ring settings. By default a node that is cut off or killed is excluded after 200 ms. */
   readonly settings?: TotemSettings;
   /** Your own services, which every node runs. */
   readonly services?: readonly ServiceOption[];

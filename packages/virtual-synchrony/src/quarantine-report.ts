@@ -10,7 +10,7 @@ export interface QuarantineReport {
    * - `split`: the ring has stalled, and no majority could decide.
    */
   readonly kind: string;
-  /** What the node that is kept out has caused: `stalls`, `failures` or `partition`. */
+  /** What the node that is kept out has caused: `stalls` or `partition`. */
   readonly harm: string;
   /** The nodes on the other side, as far as this node knows them. */
   readonly nodeIds: readonly number[];
@@ -26,7 +26,6 @@ export interface QuarantineEvent extends QuarantineReport {
 
 const HARMS = new Map([
   ["stalls", "the ring stalled while it did not answer reliably"],
-  ["failures", "it failed again soon after it rejoined"],
   ["partition", "it is cut off from some of the other nodes"],
 ]);
 

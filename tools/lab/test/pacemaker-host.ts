@@ -1,4 +1,4 @@
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { expect } from "vitest";
@@ -20,6 +20,15 @@ const CLUSTER_INFORMATION_BASE = `
   </configuration>
   <status/>
 </cib>
+`;
+
+/** A fence agent that appends its target to a file, and switches nothing off. */
+const FENCE_AGENT = `#!/bin/sh
+input=$(cat)
+case $input in
+*action=metadata*) echo '<resource-agent name="fence_record"><parameters/><actions/></resource-agent>' ;;
+*action=off*) echo "$input" | sed -n 's/^nodename=//p' >>/run/fenced ;;
+esac
 `;
 
 /** Debian's Pacemaker on a host whose corosync runs. */
@@ -57,6 +66,24 @@ export class PacemakerHost {
     const shell = ["sh", "-c", 'hostname "$1"; exec pacemakerd -f', "pacemaker", name];
     const process = host.spawn(["unshare", "--uts", ...inRoot(root, shell)], `pacemaker of ${name}`);
     return new PacemakerHost(host, name, root, process);
+  }
+
+  /** Turns fencing on for the whole cluster. @returns a function that lists the nodes fenced so far */
+  static async recordFencing(hosts: readonly PacemakerHost[]): Promise<() => string[]> {
+    const inRun = (one: PacemakerHost, name: string) => join(one.#host.directory, "run", name);
+    for (const one of hosts) {
+      writeFileSync(inRun(one, "fenced"), "");
+      mkdirSync(inRun(one, "agents"));
+      writeFileSync(inRun(one, "agents/fence_record"), FENCE_AGENT, { mode: 0o755 });
+      // Pacemaker looks for fence agents only there.
+      await one.#host.run("mount -t overlay -o lowerdir=/run/agents:/usr/sbin agents /usr/sbin".split(" "));
+    }
+    const first = hosts[0]!;
+    const device = '<primitive id="recorder" class="stonith" type="fence_record"/>';
+    await first.#host.run(["cibadmin", "--create", "--scope", "resources", "--xml-text", device]);
+    await first.#host.run(["crm_attribute", "--name", "stonith-enabled", "--update", "true"]);
+    await waitFor(async () => expect(await first.#status()).toMatch(/recorder.*Started/));
+    return () => hosts.flatMap((one) => readFileSync(inRun(one, "fenced"), "utf8").match(/.+/g) ?? []);
   }
 
   /** Resolves when this host shows the named nodes as online. */

@@ -1,4 +1,7 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import { waitFor } from "@corosync/lab-process";
 import { expect, it } from "vitest";
+import { watchStall } from "../src/index.ts";
 import { type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
 import { PacemakerHost } from "./pacemaker-host.ts";
 
@@ -33,3 +36,36 @@ it.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))(
     });
   },
 );
+
+it("Pacemaker fences a node that dies, but not one that keeps pausing for less than the token timeout", {
+  timeout: LIMIT_MS,
+}, () => {
+  const totem = { trust_port_unreachable: "yes" };
+  return withCluster(["ts", "ts", "ts"], { transport: "knet", votequorum: true, totem }, async (cluster) => {
+    const { lab } = cluster;
+    await cluster.startAll();
+    const hosts = await Promise.all(
+      lab.hosts.map((host) => PacemakerHost.start(host, `${lab.name}${host.number}`)),
+    );
+    const names = hosts.map(({ name }) => name);
+    await hosts[0]!.showsOnline(names);
+    const fenced = await PacemakerHost.recordFencing(hosts);
+
+    const endLoad = await watchStall([lab.host(1)], 100);
+    // The pauses add up to more than token plus consensus, which is 8 s.
+    for (let pause = 0; pause < 8; pause++) {
+      lab.node(3).process.signal("SIGSTOP");
+      // biome-ignore lint/plugin: the pause must stall the ring, and end well before the token timeout of 3650 ms
+      await sleep(2000);
+      lab.node(3).process.signal("SIGCONT");
+      // A watch begins when its first message has been delivered.
+      const endWatch = await watchStall([lab.host(3)]);
+      await endWatch();
+    }
+    await endLoad();
+
+    await lab.node(2).kill();
+    await waitFor(() => fenced().length > 0);
+    expect(fenced()).toEqual([names[1]]);
+  });
+});

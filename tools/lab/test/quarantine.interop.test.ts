@@ -1,16 +1,19 @@
 import { waitFor } from "@corosync/lab-process";
 import { expect, it } from "vitest";
-import type { ConfigOptions, Host } from "../src/index.ts";
+import { type ConfigOptions, type Host, watchStall } from "../src/index.ts";
 import { withCluster } from "./interop-cluster.ts";
 import { toolCommand } from "./node-tools.ts";
 
-function config(quarantineMs: number): ConfigOptions {
-  const totem = { quarantine_time: quarantineMs, trust_port_unreachable: "yes" };
-  return { transport: "knet", votequorum: true, totem };
-}
+/** Only the administrator ends the quarantine, so that the speed of the machine does not matter. */
+const QUARANTINE_MS = 600_000;
+const CONFIG: ConfigOptions = {
+  transport: "knet",
+  votequorum: true,
+  totem: { quarantine_time: QUARANTINE_MS },
+};
 
 const QUARANTINED =
-  "is quarantined by the majority, because it failed again soon after it rejoined. It rejoins after 600.0 s without faults";
+  "is quarantined by the majority, because the ring stalled while it did not answer reliably. It rejoins after 600.0 s without faults";
 
 /** Returns a tool's output, whatever its exit status. */
 function run(host: Host, tool: string, ...args: string[]): Promise<string> {
@@ -19,17 +22,16 @@ function run(host: Host, tool: string, ...args: string[]): Promise<string> {
   });
 }
 
-it("both sides report the quarantine of a node that crashes twice, and its return", () =>
-  // The time is long until the reload, so that the speed of the machine does not matter.
-  withCluster(["ts", "ts", "ts"], config(600_000), async (cluster) => {
+it("both sides report the quarantine of a node that stalls the ring, and corosync-cmapctl ends it", () =>
+  withCluster(["ts", "ts", "ts"], CONFIG, async (cluster) => {
     const { lab } = cluster;
-    for (const number of cluster.numbers) cluster.start(number);
-    for (let crash = 1; crash <= 2; crash++) {
-      await cluster.waitForRing([1, 2, 3]);
-      await cluster.node(3).kill();
-      await cluster.waitForRing([1, 2]);
-      cluster.start(3);
-    }
+    await cluster.startAll();
+    const endLoad = await watchStall([lab.host(1)], 100, 1000);
+    await lab.loss(3, 0.7);
+    await lab.node(1).waitForLog(new RegExp(QUARANTINED));
+    await cluster.waitForRing([1, 2]);
+    await lab.heal();
+    await endLoad();
     const third = `${lab.name}3`;
     const sides = [
       {
@@ -53,7 +55,7 @@ it("both sides report the quarantine of a node that crashes twice, and its retur
       sides.map(({ host, inLog }) => host.node.waitForLog(new RegExp(`${inLog} ${QUARANTINED}`))),
     );
     await Promise.all(
-      sides.map(async ({ host, inHistory, inDoctor, kind }) => {
+      sides.map(async ({ host, inLog, inHistory, inDoctor, kind }) => {
         const exporter = host.spawn([...toolCommand("ts", "corosync-exporter"), "--ui"], "exporter");
         await exporter.errors.waitFor(/^The page is at /);
         const script =
@@ -61,9 +63,12 @@ it("both sides report the quarantine of a node that crashes twice, and its retur
         const { log: served } = host.spawn([process.execPath, "--input-type=module", "-e", script], "reader");
         await served.waitFor(new RegExp(`"quarantine":"${third} ${QUARANTINED}`));
         expect(served.lines).toContain(
-          `corosync_node_quarantined{node_id="3",node="${third}",kind="${kind}",harm="failures",until="stable"} 1`,
+          `corosync_node_quarantined{node_id="3",node="${third}",kind="${kind}",harm="stalls",until="stable"} 1`,
         );
         expect(await historyOf(host)).toContain(`${inHistory} ${QUARANTINED}`);
+        expect(await run(host, "corosync-quorumtool", "-s")).toContain(
+          `${inLog.toLowerCase()} ${QUARANTINED}`,
+        );
 
         const causes: { name: string; text: string }[] = JSON.parse(
           await run(host, "corosync-doctor", "--json"),
@@ -75,8 +80,15 @@ it("both sides report the quarantine of a node that crashes twice, and its retur
       }),
     );
 
-    lab.writeConfig(config(1000));
-    await run(lab.host(1), "corosync-cfgtool", "-R");
+    for (const ms of [0, QUARANTINE_MS])
+      for (const host of lab.hosts)
+        await host.run([
+          ...toolCommand("c", "corosync-cmapctl"),
+          "-s",
+          "totem.quarantine_time",
+          "u32",
+          `${ms}`,
+        ]);
     await cluster.waitForRing([1, 2, 3]);
     for (const { host, inLog, inHistory } of sides) {
       await waitFor(async () =>

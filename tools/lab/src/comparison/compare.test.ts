@@ -22,8 +22,8 @@ it.each<[string, Figures[], string[]]>([
 const HARM = { outageMs: 10_000, excludesHealthy: false };
 
 it.each<[string, Partial<Figures>, string[]]>([
-  ["may keep it out for 40 s", { mergeMs: 40_000 }, []],
-  ["may not keep it out for longer", { mergeMs: 40_001 }, ["ours"]],
+  ["may keep it out for 10 s", { mergeMs: 10_000 }, []],
+  ["may not keep it out for longer", { mergeMs: 10_001 }, ["ours"]],
   ["are worse if short pauses add up", { unstable: { ...HARM, outageMs: 22_001 } }, ["ours"]],
   ["are worse if they exclude a healthy one", { unstable: { ...HARM, excludesHealthy: true } }, ["ours"]],
 ])("with an unstable node, our daemons %s", async (_, figures, expected) => {

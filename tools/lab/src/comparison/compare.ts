@@ -11,7 +11,7 @@ const OURS: readonly Contender[] = [
 const DECIDING_ROUNDS = 2;
 const ALLOWANCE_MS = 2000;
 /** An unstable node may take this long to return, however quick C is, because it has to be stable for a while. */
-const RETURN_MS = 40_000;
+const RETURN_MS = 10_000;
 
 /** In a sweep, the share of the cases that may be worse, and by how much the sum of the pauses may exceed C's. */
 const WORSE_SHARE = 0.05;

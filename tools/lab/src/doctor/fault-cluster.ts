@@ -55,11 +55,7 @@ export class FaultCluster implements AsyncDisposable {
     this.lab = lab;
     this.name = name;
     this.kind = kind;
-    // The faults follow each other within seconds, and none may show in the next one as a quarantine.
-    this.config = {
-      ...CONFIG[name],
-      ...(kind === "ts" && name !== "files" && { totem: { quarantine_time: 0 } }),
-    };
+    this.config = CONFIG[name];
   }
 
   /**
