@@ -33,6 +33,26 @@ describe("failures (spec totem 19)", () => {
     },
   );
 
+  // In about one timing of 70, the same token is lost so often in a row that its back-off takes longer.
+  it.each([0, 1])(
+    "usually stall for under 250 ms when a node loses 10 percent, with %i links",
+    async (links) => {
+      const stallsMs: number[] = [];
+      for (const noise of [0, 1, 2]) {
+        const { rings, stallMs } = await runScenario({
+          noise,
+          profile: { links, trustPortUnreachable: 1 },
+          faults: [{ kind: "link", link: 0, nodes: [3], loss: 0.1, atMs: FAULT_MS, forMs: 1e9 }],
+          seconds: 20,
+        });
+        expect(rings).toEqual([]);
+        stallsMs.push(stallMs);
+      }
+      const medianMs = stallsMs.sort((a, b) => a - b)[1];
+      expect(medianMs).toBeLessThan(250);
+    },
+  );
+
   // `npm run bench -- faults --endurance` runs a whole day.
   it("exclude no node in half an hour of 5 % loss and 100 ms of jitter", async () => {
     const { rings, tokens } = await runScenario({

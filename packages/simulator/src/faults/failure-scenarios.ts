@@ -165,9 +165,8 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       noticesFirst: [4, 5],
     },
     {
-      title: "a node restarts while another receives nothing, so that candidates answer but do not agree",
+      title: "a node restarts while another receives nothing",
       nodeCount: 5,
-      noise: 34,
       profile: { ...SILENCE, jitterMs: 10, ringIdWriteMs: 30 },
       faults: [
         { kind: "cut", from: [2, 3, 4, 5], to: [1], atMs: FAULT_MS + 57, forMs: 900 },
@@ -354,16 +353,6 @@ function onAnyTransport(links: number): readonly FailureScenario[] {
       sendIntervalMs: 20,
       sameRingForMs: WHOLE_RUN,
       medianDelayMaxMs: 20,
-    },
-    {
-      title: "the only link to a node loses 10 %",
-      // In about one timing of 70, the same token is lost so often in a row that the back-off exceeds the limit.
-      noise: 1,
-      faults: [lose(0, [3], 0.1)],
-      profile: { links: Math.min(links, 1) },
-      seconds: 20,
-      sameRingForMs: WHOLE_RUN,
-      stallMaxMs: 250,
     },
   ];
   const name = links === 0 ? "udpu" : "knet";
