@@ -1,6 +1,15 @@
 // @ts-check
 
 /**
+ * @param {string} file of the ring, which the tests of a single node with scripted peers must protect
+ * @param {string[]} more names of further test files
+ */
+const ringArea = (file, ...more) => ({
+  files: [`packages/totem/src/ring/${file}.ts`],
+  tests: ["protocol/*", ...more].map((name) => `packages/totem/test/${name}.test.ts`),
+});
+
+/**
  * The areas of mutation testing: patterns of the files to mutate, and of the tests that must notice. The tests run once
  * for each mutant, so they must be fast and start no process. The packages that the patterns name are loaded from their
  * sources, and all others from the build. `mutation/survivors/AREA.json` has the reasons why mutants may survive.
@@ -9,6 +18,24 @@
  * @type {Record<string, { files: string[], tests: string[], maxTurns?: number }>}
  */
 export const AREAS = {
+  gather: ringArea("gather", "membership-reason"),
+  commit: ringArea("commit"),
+  recovery: ringArea("recovery"),
+  "token-visit": ringArea("token-visit"),
+  delivery: ringArea("delivery"),
+  driver: {
+    // The file that is left out only passes calls on to Node.
+    files: ["packages/totem/src/driver/*.ts", "!packages/totem/src/driver/event-loop.ts"],
+    tests: ["packages/totem/src/driver.test.ts", "packages/totem/src/driver/*.test.ts"],
+    maxTurns: 1000,
+  },
+  "vote-count": {
+    files: ["packages/votequorum/src/engine/{decision,tie-breaker,vote-calculation}.ts"],
+    tests: [
+      "packages/votequorum/src/engine/*.test.ts",
+      "packages/votequorum/test/{scenarios,deciding-together,last-man-standing,device,requests,would-be-quorate}.test.ts",
+    ],
+  },
   leases: {
     files: ["packages/lock/src/{lock-leases,lock-session,locks}.ts"],
     tests: ["packages/lock/test/{lease-table,leases,locks,session}.test.ts"],

@@ -1,8 +1,9 @@
 import { encodeRequest } from "@corosync/service";
 import type { VotequorumEngineOptions } from "@corosync/votequorum";
 import { C_VOTEQUORUM_BEHAVIOUR, protocol } from "@corosync/votequorum/internal";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
+import { configuration } from "./vote-node.ts";
 
 const FOUR = [1, 2, 3, 4];
 
@@ -145,5 +146,44 @@ describe("last_man_standing among nodes that decide together", () => {
     cluster.form([1]);
     cluster.form([2]);
     expect(cluster.says(1, 2)).toEqual([true, true]);
+  });
+});
+
+describe("a node's own count (spec services-quorum-cmap-cfg 3.5)", () => {
+  it("does not let the tie breaker win against a half with more votes", () => {
+    const cluster = new VoteCluster();
+    const keys = configuration([1, 1, 1, 2], { auto_tie_breaker: 1, wait_for_all: 1 });
+    const behaviour = { weighTheOtherHalf: true, decideTogether: false };
+    for (const id of FOUR) cluster.start(id, keys, { behaviour });
+    for (const members of [FOUR, [1, 2], [3, 4]]) cluster.form(members);
+    expect(cluster.says(...FOUR)).toEqual([false, false, true, true]);
+  });
+
+  it("copes with a member that left before it sent its votes", () => {
+    const cluster = new VoteCluster(3);
+    cluster.boot(1);
+    const ringId = { representative: 1, sequence: 5 };
+    cluster.nodes.get(1)!.engine.sync!.init({ members: [1, 2], transitional: [1], ringId });
+    cluster.form([1]);
+    expect(cluster.says(1)).toEqual([false]);
+  });
+
+  it("leads to one decision for a new ring, after all votes are in", () => {
+    const isQuorate = vi.fn(() => true);
+    const cluster = new VoteCluster(3, {}, (id) => (id === 1 ? { isQuorate } : {}));
+    cluster.boot(1, 2, 3);
+    isQuorate.mockClear();
+    cluster.form([1, 2, 3]);
+    expect(isQuorate).toHaveBeenCalledOnce();
+  });
+
+  it("stores the expected votes only when they rise", () => {
+    const expectedVotesStore = { load: () => 0, save: vi.fn() };
+    const cluster = new VoteCluster(3, { expected_votes_tracking: 1 }, () => ({ expectedVotesStore }));
+    cluster.boot(1);
+    expect(expectedVotesStore.save).toHaveBeenLastCalledWith(3);
+    expectedVotesStore.save.mockClear();
+    cluster.form([1]);
+    expect(expectedVotesStore.save).not.toHaveBeenCalled();
   });
 });

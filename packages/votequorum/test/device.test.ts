@@ -310,3 +310,17 @@ describe("a node that is new to others (spec services-quorum-cmap-cfg 3.4)", () 
     expect(spokenOf(one)).toEqual([1, 0]);
   });
 });
+
+it("with master_wins, one member whose device votes makes a minority quorate", () => {
+  const cluster = new VoteCluster(6, { "device.model": "net", "device.votes": 1 });
+  cluster.boot(1, 2);
+  cluster.form([1, 2]);
+  const client = cluster.nodes.get(1)!.client();
+  register(client, "QD");
+  cluster.settle();
+  const fields = { name: "QD", allow: 1 };
+  client.request(encodeRequest(REQUEST_ID.deviceMasterWins, protocol.deviceMasterWinsRequest, fields));
+  poll(client, "QD", 1, RING);
+  cluster.settle();
+  expect(cluster.says(1)).toEqual([true]);
+});

@@ -150,3 +150,11 @@ describe("a ring with a full send queue", () => {
     expect(node.engine.sync!.process()).toBe(true);
   });
 });
+
+it("a new ring reports no expected votes if they stay the same", () => {
+  const cluster = ring(3);
+  const client = cluster.nodes.get(1)!.client();
+  track(client, TRACK.changes);
+  cluster.form([1, 2, 3]);
+  expect(reported(client).join()).not.toContain("expected");
+});

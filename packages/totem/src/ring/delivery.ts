@@ -36,7 +36,7 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
   if (isNew && sequenceLessThan(messages.highSeqReceived, seq)) {
     messages.highSeqReceived = seq;
   }
-  messages.advanceAru(core.state === "recovery" ? messages.recovery : messages.regular);
+  messages.advanceAru(messages.regular);
   if (core.state === "operational") deliverReceived(core);
   return null;
 }

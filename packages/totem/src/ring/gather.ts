@@ -109,7 +109,6 @@ export function joinTimerExpired(core: RingCore): void {
 function agreed(core: RingCore): boolean {
   const { gather } = core;
   const candidates = without(gather.processors, gather.failed);
-  if (candidates.length === 0) return gather.failedToReceive;
   return candidates.every((id) => gather.consensus.has(id));
 }
 

@@ -180,7 +180,7 @@ export function recoveryTokenVisit(core: RingCore, token: DataView): boolean {
       token.setInt32(flgAt, RetransFlg.set, true);
       recovery.setRetransFlg = true;
     }
-  } else if (token.getInt32(flgAt, true) !== RetransFlg.clear && recovery.setRetransFlg) {
+  } else if (recovery.setRetransFlg) {
     // This node set the flag, so it clears it, even if the value has changed on the way.
     token.setInt32(flgAt, RetransFlg.clear, true);
     recovery.setRetransFlg = false;

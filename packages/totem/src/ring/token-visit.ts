@@ -8,6 +8,7 @@ import { deliverReceived, freeMessages } from "./delivery.ts";
 import { allowedPackets, guardWindow, repairFlowControl, updateFlowControl } from "./flow-control.ts";
 import { abandonRecovery } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
+import { addAll } from "./node-set.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, requestMissing, trackUnansweredRequest } from "./retransmission.ts";
@@ -205,7 +206,7 @@ function declareFailedToReceive(core: RingCore): void {
   const { gather } = core;
   core.log("error", "FAILED TO RECEIVE");
   gather.failedToReceive = true;
-  if (!gather.failed.includes(core.nodeId)) gather.failed.push(core.nodeId);
+  addAll(gather.failed, [core.nodeId]);
   core.transitions.gather(GatherReason.failedToReceive);
 }
 

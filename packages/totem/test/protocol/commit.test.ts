@@ -128,3 +128,23 @@ describe("COMMIT while a member still gathers (spec totem 10.7, 13.6)", () => {
     expect(stateAfter(1500, [1, 2, 3], NO_FAILURE_TIMEOUT)).toBe("commit");
   });
 });
+
+describe("the commit token (spec totem 7.2, 7.3)", () => {
+  it("is not sent if the ring sequence cannot be stored", () => {
+    const ring = ringIn("gather", { nodeId: 2 }).agree([1, 2, 3]).forget();
+    ring.isDiskBroken = true;
+    expect(ring.commit().trace).toEqual(["persist 5"]);
+  });
+
+  it("causes no warning if its receiver is configured", () => {
+    expect(ringIn("gather").agree([1, 2, 3]).logs.join()).not.toContain("warning");
+  });
+
+  it("starts the ring after its second rotation, which a copy from the first is not taken for", () => {
+    const ring = ringIn("commit", { behaviour: TOTEM_BEHAVIOUR });
+    const token = (tokenSeq: number) =>
+      commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq });
+    expect(ring.receive(token(3)).receive(token(3)).tokens).toHaveLength(0);
+    expect(ring.receive(token(6)).tokens).toHaveLength(1);
+  });
+});

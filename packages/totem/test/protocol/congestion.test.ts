@@ -1,14 +1,21 @@
 import { describe, expect, it } from "vitest";
+import { totemConfig } from "../../src/ring/totem-config.ts";
 import { mcast, readToken } from "./scripted-packets.ts";
-import { ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
+import {
+  ringIn,
+  type ScriptedRing,
+  type ScriptedRingOptions,
+  TOKEN_MS,
+  WITH_C_NODES,
+} from "./scripted-ring.ts";
 
 const OLD_RING = { representative: 1, sequence: 5 };
 const SEQS = Array.from({ length: 40 }, (_, i) => i + 1);
 const LONG_ROTATION_MS = TOKEN_MS / 3;
 
 /** Returns node 2, which has forty packets of node 3. */
-function holder(bytes = 1400): ScriptedRing {
-  const ring = ringIn("operational", { nodeId: 2 });
+function holder(bytes = 1400, options: ScriptedRingOptions = {}): ScriptedRing {
+  const ring = ringIn("operational", { nodeId: 2, ...options });
   for (const seq of SEQS) ring.receive(mcast(3, OLD_RING, seq, "x".repeat(bytes)));
   return ring;
 }
@@ -42,4 +49,17 @@ describe("after a long rotation, the congestion window (spec totem 10.8)", () =>
 it("a new ring begins with a slow start (spec totem 10.8)", () => {
   const ring = recovering(32_768);
   expect([packetsOfVisit(ring), packetsOfVisit(ring), packetsOfVisit(ring)]).toEqual([2, 4, 8]);
+});
+
+it.each([
+  { title: "an unused window is open", idleMs: TOKEN_MS, packets: 16 },
+  { title: "with a failure timeout, it starts slowly", failureTimeoutMs: 800, idleMs: TOKEN_MS, packets: 2 },
+  { title: "the timing of C has no slow start", repairEarly: false, idleMs: 0, packets: 16 },
+])("$title (spec totem 10.8)", ({ failureTimeoutMs = 0, repairEarly = true, idleMs, packets }) => {
+  const ring = holder(32_768, { behaviour: { ...WITH_C_NODES, repairEarly } });
+  ring.ring.reconfigure(totemConfig(3, { failureTimeoutMs }));
+  for (let ms = 0; ms < idleMs; ms += 100) ring.pass(100).token({ seq: SEQS.length, aru: 0, aruAddr: 1 });
+  expect(packetsOfVisit(ring, { seq: SEQS.length, aru: 0, aruAddr: 1, requests: SEQS.slice(0, 16) })).toBe(
+    packets,
+  );
 });

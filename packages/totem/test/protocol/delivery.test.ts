@@ -91,3 +91,17 @@ describe("freeing (spec totem 11.4)", () => {
     expect(kept([{ aru: 3 }, { aru: 3 }], [1, 3])).toEqual([3]);
   });
 });
+
+it("a payload that the upper layer rejects is counted and reported (spec totem 11.3)", () => {
+  const ring = ringIn("operational");
+  ring.payloadFault = "no group";
+  expect(ring.receive(mcast(2, RING, 1, "m")).malformed).toEqual(["no group"]);
+  expect(ring.ring.counters.malformed_rx).toBe(1);
+});
+
+it("a multicast is safe only when two tokens in a row show that all have it (spec totem 11.4)", () => {
+  const ring = ringIn("operational");
+  ring.waiting.push("m");
+  expect(ring.token().token().ring.multicastsSafe).toBe(false);
+  expect(ring.token().ring.multicastsSafe).toBe(true);
+});

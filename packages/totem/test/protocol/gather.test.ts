@@ -1,10 +1,16 @@
-import { describe, expect, it } from "vitest";
+import { ByteSpan } from "@corosync/codec";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
+import { Quarantine, type Separation } from "../../src/ring/reachability/quarantine.ts";
+import { RingCore } from "../../src/ring/ring-core.ts";
+import { totemConfig } from "../../src/ring/totem-config.ts";
+import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
 import { NODE_ID_AT, PacketType } from "../../src/wire/header.ts";
+import { decodeJoin, PROCESSOR_COUNT_MAX } from "../../src/wire/join.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { encodeStabilityProbe } from "../../src/wire/stability-probe.ts";
 import { byNodeId, opinion } from "../situation.ts";
 import { commitToken, type JoinFields, join, mcast } from "./scripted-packets.ts";
-import { CONSENSUS_MS, ringIn, ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
+import { CONSENSUS_MS, ringIn, ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
 const joinsOf = (ring: ScriptedRing) => ring.ofType(PacketType.join).map(({ bytes }) => Buffer.from(bytes));
@@ -283,3 +289,178 @@ it.each([
     expect(ring.ring.state).toBe(state);
   },
 );
+
+const lastJoin = (ring: ScriptedRing) => decodeJoin(new ByteSpan(joinsOf(ring).at(-1)!));
+const joinOf = (from: number, fields: Partial<JoinFields> = {}) =>
+  join({ from, processors: [1, 2, 3], ringSequence: 5, ...fields });
+const leaveOf = (from: number, ringSequence = 5) =>
+  joinOf(from, { failed: [from], leave: true, ringSequence });
+const mergeDetectOf = (systemFrom: number) => encodeMergeDetect({ systemFrom, ringId: FOREIGN });
+const nodesUpTo = (length: number) => Array.from({ length }, (_, i) => i + 1);
+
+/** Returns a member of the ring of 1, 2 and 3 that has just entered GATHER. */
+function regathering(options?: ScriptedRingOptions): ScriptedRing {
+  const ring = ringIn("operational", options);
+  ring.ring.forceGather();
+  return ring.forget();
+}
+
+describe("the timing of joins (spec totem 6.2)", () => {
+  it("is delayed by send_join, but no further by news", () => {
+    const ring = regathering({ settings: { sendJoinMs: 21 } })
+      .pass(10)
+      .receive(mergeDetectOf(9));
+    expect(joinsOf(ring.pass(9))).toHaveLength(0);
+    expect(joinsOf(ring.pass(1))).toHaveLength(1);
+  });
+
+  it("is paced in a large cluster, except for the first of each GATHER", () => {
+    const ring = ringIn("gather", { nodeId: 2 }).agree(nodesUpTo(16)).commit();
+    expect(joinsOf(ring)).toEqual([]);
+    ring.ring.forceGather();
+    expect(ring.ofType(PacketType.join).map(({ to }) => to)).toEqual(["all"]);
+  });
+});
+
+describe("with a failure timeout (spec totem 13.6)", () => {
+  it.each([
+    ["a candidate that does not agree fails after two of them", [joinOf(3, { processors: [1, 3] })], 1600],
+    ["so does one that sends no join", [], 1600],
+    ["candidates that may be in COMMIT get the whole consensus timeout", [joinOf(3)], CONSENSUS_MS],
+  ])("%s", (_, joinsOf3, waitMs) => {
+    const ring = regathering();
+    ring.ring.reconfigure(totemConfig(3, { failureTimeoutMs: 800 }));
+    // This join is news, so it proposes the same members as this node without counting as agreement.
+    ring.receive(joinOf(2, { processors: [1, 2, 3, 9], failed: [9] }));
+    for (const packet of joinsOf3) ring.receive(packet);
+    expect(lastJoin(ring.pass(waitMs - 1)).failed).toEqual([9]);
+    expect(lastJoin(ring.pass(1)).failed).toEqual([9, 2, 3]);
+  });
+});
+
+it.each([
+  [[], "refused"],
+  [[joinOf(3)], "partialPartition"],
+])("a join voids the evidence that its sender's daemon has ended: %# (spec totem 13.6)", (joins, kind) => {
+  const ring = regathering({ settings: { trustPortUnreachable: true }, behaviour: TOTEM_BEHAVIOUR });
+  ring.ring.suspect(3, "refused");
+  for (const packet of joins) ring.pass(1).receive(packet);
+  expect(ring.agree([1, 2, 3], [3]).recover().install().reason?.left.at(-1)?.kind).toBe(kind);
+});
+
+describe("the lists of GATHER (spec totem 6.3)", () => {
+  it("are not changed by a join with this node's own id", () => {
+    expect(regathering().receive(joinOf(1, { failed: [1] })).trace).toEqual([]);
+  });
+
+  it("never outgrow a join", () => {
+    const ring = regathering()
+      .receive(joinOf(2, { processors: nodesUpTo(PROCESSOR_COUNT_MAX) }))
+      .forget();
+    ring.receive(joinOf(2, { processors: [1000] })).receive(mergeDetectOf(1000));
+    expect(ring.ring.processors).toHaveLength(PROCESSOR_COUNT_MAX);
+    expect(ring.trace).toEqual([]);
+  });
+
+  it("do not grow with the leave messages of strangers", () => {
+    const ring = ringIn("commit");
+    for (const id of [6, 7, 8, 9]) ring.receive(leaveOf(id));
+    expect(ring.ring.observe().sizes.nodes).toBe(3);
+  });
+
+  it("count a node as having left only for a leave message of this ring", () => {
+    const ring = ringIn("operational").receive(leaveOf(3, 1)).agree([1, 2, 3], [3]).recover().install();
+    expect(ring.logs.join()).not.toContain("LEAVE");
+    expect(ring.reason?.left.map(({ kind }) => kind)).not.toContain("shutDown");
+  });
+
+  it("start afresh once a node that failed to receive is alone", () => {
+    const ring = ringIn("operational", { settings: { failRecvConst: 1 } });
+    ring.token({ seq: 1, aru: 0, aruAddr: 1 }).token({ seq: 1, aru: 0, aruAddr: 1 }).agree([1, 2, 3], [1]);
+    ring.ring.forceGather();
+    expect(lastJoin(ring)).toMatchObject({ processors: [1], failed: [] });
+    expect(ring.agree([1, 2]).sent.at(-1)?.to).toBe(2);
+  });
+});
+
+describe("admission (spec totem 6.7)", () => {
+  const settings = { trustPortUnreachable: true };
+
+  it("ignores the join of an unlisted node", () => {
+    const ring = regathering();
+    ring.unlisted.push(9);
+    expect(ring.receive(joinOf(9, { processors: [9] })).ring.processors).toEqual([1, 2, 3]);
+  });
+
+  it("keeps the ring, and tells a newcomer so, if it excludes a member", () => {
+    const ring = ringIn("operational").receive(joinOf(9, { processors: [1, 2, 3, 9], failed: [3] }));
+    expect(ring.ring.state).toBe("operational");
+    expect(lastJoin(ring).failed).toEqual([9]);
+  });
+
+  it("ends the ring for a new member list only if it lacks a member", () => {
+    const ring = ringIn("operational", { settings });
+    ring.ring.memberListChanged();
+    expect(ring.ring.state).toBe("operational");
+    ring.unlisted.push(3);
+    ring.ring.memberListChanged();
+    expect(ring.agree([1, 2, 3], [3]).recover().install().reason?.cause).toMatchObject({
+      kind: "forced",
+      by: [3],
+    });
+  });
+
+  it.each([
+    ["gather", ["mergeDuringJoin"]],
+    ["commit", []],
+  ])("lets a hello exclude a candidate only in GATHER: %s", (state, reasons) => {
+    const ring = regathering({ settings });
+    if (state === "commit") ring.agree([1, 2, 3]);
+    ring.unlisted.push(3);
+    expect(ring.receive(mergeDetectOf(3)).gatherReasons).toEqual(reasons);
+  });
+
+  it("does not blame the path to a newcomer that has answered, but not agreed", () => {
+    const processors = [1, 2, 3, 9];
+    const ring = regathering().receive(joinOf(9, { processors })).pass(10).receive(joinOf(2, { processors }));
+    expect(lastJoin(ring.pass(CONSENSUS_MS)).failed).toContain(9);
+    expect(ring.ring.excluded.has(9)).toBe(false);
+  });
+
+  it("lets a new member end COMMIT, whatever ring it was heard in before", () => {
+    const ring = ringIn("gather", { nodeId: 2 }).agree([1, 2, 3]).receive(mergeDetectOf(3)).commit();
+    expect(ring.receive(joinOf(3)).gatherReasons.at(-1)).toBe("joinInCommit");
+  });
+});
+
+describe("a quarantined node (spec totem 6.8)", () => {
+  function ignoreWhile(isIgnored: RingCore["ignores"]): void {
+    const spy = vi.spyOn(RingCore.prototype, "ignores").mockImplementation(isIgnored);
+    onTestFinished(() => spy.mockRestore());
+  }
+
+  it.each([
+    ["join", joinOf(3), "operational"],
+    ["mcast", mcast(3, FOREIGN, 1, "m"), "operational"],
+    ["leave message", leaveOf(3), "gather"],
+  ])("is heard only when it leaves: its %s", (_, packet, state) => {
+    const ring = ringIn("operational");
+    ignoreWhile((id) => id === 3);
+    expect(ring.receive(packet).ring.state).toBe(state);
+  });
+
+  it("is proposed in the same join as the exclusion that releases it", () => {
+    const ring = ringIn("operational", { settings: { trustPortUnreachable: true } });
+    const separation = { kind: "quarantined", harm: "partition" } as Separation;
+    const spy = vi
+      .spyOn(Quarantine.prototype, "separations", "get")
+      .mockReturnValue(new Map([[9, separation]]));
+    onTestFinished(() => spy.mockRestore());
+    ignoreWhile(function (this: RingCore, id) {
+      return id === 9 && this.gather.failed.length === 0;
+    });
+    ring.unlisted.push(3);
+    ring.ring.memberListChanged();
+    expect(lastJoin(ring)).toMatchObject({ processors: [1, 2, 3, 9], failed: [3] });
+  });
+});

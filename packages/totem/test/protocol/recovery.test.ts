@@ -1,5 +1,7 @@
 import { describe, expect, it } from "vitest";
+import { SORT_QUEUE_SLOTS } from "../../src/ring/packet-store.ts";
 import { ENCAPSULATED_AT } from "../../src/wire/header.ts";
+import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { Encapsulated, Mcast } from "../../src/wire/mcast.ts";
 import { INITIAL_ARU } from "../wire-layout.ts";
 import { commitToken, join, mcast, mcastSeq, readToken } from "./scripted-packets.ts";
@@ -220,5 +222,126 @@ describe("token loss in RECOVERY (spec totem 8.5)", () => {
     expect(
       ring.logs.filter((line) => line.includes("Restoring instance->my_aru 1 my high seq received 3")),
     ).toHaveLength(1);
+  });
+});
+
+const ONE_PER_VISIT = { settings: { maxMessagesPackets: 1 } };
+const flagAfter = (ring: ScriptedRing, fields: Parameters<ScriptedRing["token"]>[0]) =>
+  readToken(ring.token(fields).tokens.at(-1)!).retransFlg;
+
+describe("the old messages to send (spec totem 8.1)", () => {
+  const COMPLETE = { ringId: OLD_RING, aru: 3, received: true };
+  const lagging = (aru: number) => ({ ringId: OLD_RING, aru, received: false });
+
+  it.each([
+    ["are those that any one member lacks", lagging(1), [2, 3]],
+    [
+      "do not depend on a node of another ring",
+      { ...lagging(1), ringId: { representative: 2, sequence: 5 } },
+      [],
+    ],
+    ["are none for an aru that no correct member has", lagging((3 - SORT_QUEUE_SLOTS) >>> 0), []],
+  ])("%s", (_, entryOf2, expected) => {
+    const ring = ringIn("operational");
+    for (const seq of [1, 2, 3]) ring.receive(mcast(3, OLD_RING, seq, "m"));
+    ring.agree([1, 2, 3]).recover((id) => (id === 2 ? entryOf2 : COMPLETE));
+    expect(ring.token().mcasts.map(inner)).toEqual(expected);
+  });
+
+  it("do not include holes, which would count as backlog", () => {
+    expect(readToken(recovering([1, 4], 0).token().tokens.at(-1)!).backlog).toBe(2);
+  });
+
+  it("are sent once, also when another member takes over some of them", () => {
+    const ring = recovering([1, 2, 3], 0, ONE_PER_VISIT).token();
+    ring.receive(mcast(3, ring.ring.ringId, 2, mcast(3, OLD_RING, 2, "")));
+    expect(ring.token({ seq: 2 }).mcasts.map(inner)).toEqual([1, 3]);
+    expect(ring.malformed).toEqual([]);
+  });
+
+  it("include one of which another member has sent only a part, which is reported", () => {
+    const ring = recovering([1], 0);
+    ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, 1, "").subarray(0, -1)));
+    expect(ring.token({ seq: 1 }).mcasts.map(inner)).toEqual([1]);
+    expect(ring.malformed).toEqual([expect.stringContaining("too short")]);
+  });
+
+  it("include one that another member has sent under a sequence number that was taken", () => {
+    const ring = recovering([1, 2], 0);
+    for (const oldSeq of [1, 2]) ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, oldSeq, "m")));
+    expect(ring.token({ seq: 1 }).mcasts.map(inner)).toEqual([2]);
+  });
+
+  it("are not freed by the aru of the new ring", () => {
+    const ring = recovering([1, 2, 3], 0).token().token().token();
+    expect(ring.ring.state).toBe("recovery");
+    expect(ring.ring.safeSeq).toBe(0);
+  });
+});
+
+describe("the retransmission flag (spec totem 8.3)", () => {
+  /** Returns node 3, which has two packets for node 2 and has not seen the token yet. */
+  function secondSender(): ScriptedRing {
+    const ring = ringIn("operational", { nodeId: 3, ...ONE_PER_VISIT });
+    for (const seq of [1, 2]) ring.receive(mcast(1, OLD_RING, seq, "m"));
+    const entry = () => ({ ringId: OLD_RING, aru: 0, received: false });
+    return ring.agree([1, 2, 3], [1]).commit(entry).recover(entry);
+  }
+
+  it("is cleared once by the member that has set it", () => {
+    const ring = secondSender();
+    expect([0, 1, 1].map((retransFlg) => flagAfter(ring, { retransFlg }))).toEqual([1, 0, 1]);
+  });
+
+  it("is not cleared by a sender that found it set", () => {
+    const ring = secondSender();
+    expect([1, 1].map((retransFlg) => flagAfter(ring, { retransFlg }))).toEqual([1, 1]);
+  });
+
+  it.each([
+    ["is cleared after ten idle rotations, whoever has set it", {}, 0],
+    ["stays while a member lacks a packet", { aru: 0, aruAddr: 3 }, 1],
+    ["stays while a request waits for room in the window", { requests: [1], fcc: 50 }, 1],
+  ])("%s", (_, fields, expected) => {
+    const ring = ringIn("recovery", { nodeId: 2 });
+    ring.receive(mcast(3, ring.ring.ringId, 1, mcast(3, OLD_RING, 1, "m")));
+    const flags = Array.from({ length: 12 }, () => flagAfter(ring, { seq: 1, retransFlg: 1, ...fields }));
+    expect(flags.slice(-2)).toEqual([1, expected]);
+  });
+});
+
+describe("the end of RECOVERY (spec totem 8.3)", () => {
+  it("waits until all have the recovered packets, in whatever order they arrive", () => {
+    const ring = recovering([], 2);
+    for (const seq of [2, 1]) ring.receive(mcast(3, ring.ring.ringId, seq, mcast(3, OLD_RING, seq, "m")));
+    for (let i = 0; i < 6; i++) ring.token({ seq: 2, aru: 1, aruAddr: 3 });
+    expect(ring.ring.state).toBe("recovery");
+    expect(ring.token().token().ring.state).toBe("operational");
+  });
+
+  it("does not wait for the new messages of a member that has installed the ring", () => {
+    const ring = ringIn("recovery", { nodeId: 2 }).token().token().token();
+    expect(ring.token({ seq: 1 }).ring.state).toBe("operational");
+  });
+
+  it("is not brought forward by a request for the held token", () => {
+    const ring = ringIn("recovery", { settings: { seqnoUnchangedConst: 2 } })
+      .token()
+      .token()
+      .token();
+    ring.waiting.push("m");
+    expect(ring.receive(encodeHoldCancel(2, ring.ring.ringId)).ring.state).toBe("recovery");
+  });
+
+  it("is when a message that arrived during GATHER is delivered", () => {
+    const ring = ringIn("operational").receive(mcast(3, OLD_RING, 1, "m1"));
+    ring.ring.forceGather();
+    ring
+      .receive(mcast(3, OLD_RING, 2, "m2"))
+      .agree([1, 2, 3])
+      .recover()
+      .token();
+    expect(ring.trace).not.toContain("deliver m2 from 3");
+    expect(ring.install().trace).toContain("deliver m2 from 3");
   });
 });

@@ -1,9 +1,9 @@
 import { ByteSpan } from "@corosync/codec";
-import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-synchrony";
-import { type RingId, type TotemSettings, totemConfig } from "../../src/index.ts";
+import type { ConfigurationChange, MembershipReason, RingId } from "@corosync/virtual-synchrony";
 import type { PacketSource, UpperLayer } from "../../src/ring/environment.ts";
 import { Ring } from "../../src/ring/ring.ts";
 import { GatherReason } from "../../src/ring/ring-core.ts";
+import { type TotemSettings, totemConfig } from "../../src/ring/totem-config.ts";
 import { TOTEM_BEHAVIOUR, type TotemBehaviour } from "../../src/totem-behaviour.ts";
 import type { CommitEntry } from "../../src/wire/commit-token.ts";
 import { PacketType, TYPE_AT } from "../../src/wire/header.ts";
@@ -42,6 +42,8 @@ export interface ScriptedRingOptions {
   readonly configured?: readonly number[];
   /** Where packets come from, if not from `waiting`. */
   readonly source?: PacketSource;
+  /** By default the transport has no links to check. */
+  readonly checkLinks?: (nodeId: number) => void;
 }
 
 /**
@@ -73,6 +75,12 @@ export class ScriptedRing implements PacketSource {
   readonly logs: string[] = [];
   readonly malformed: string[] = [];
   discarded = 0;
+  /** The nodes that the member list lacks. */
+  readonly unlisted: number[] = [];
+  /** What the upper layer finds wrong with each payload. */
+  payloadFault: string | null = null;
+  /** Whether the ring sequence cannot be stored, which stops the ring. */
+  isDiskBroken = false;
   /** Payloads to be multicast, one per packet. */
   readonly waiting: string[] = [];
   #wakeAtMs = Number.POSITIVE_INFINITY;
@@ -99,18 +107,22 @@ export class ScriptedRing implements PacketSource {
         multicastProbe: (packet) => {
           for (const to of options.peers ?? []) this.#record(to, packet);
         },
-        isListed: () => true,
+        isListed: (id) => !this.unlisted.includes(id),
         peers: () => options.peers ?? [],
         sendToken: (to, token, length) => {
           if (configured && !configured.includes(to)) return false;
           this.#record(to, token.slice(0, length));
           return true;
         },
+        ...(options.checkLinks && { checkLinks: options.checkLinks }),
         now: () => this.nowMs,
         wakeAt: (deadlineMs) => {
           this.#wakeAtMs = Math.min(this.#wakeAtMs, deadlineMs);
         },
-        persistRingSequence: (sequence) => this.trace.push(`persist ${sequence}`),
+        persistRingSequence: (sequence) => {
+          this.trace.push(`persist ${sequence}`);
+          if (this.isDiskBroken) this.ring.stop();
+        },
         discardPending: () => {
           this.discarded++;
         },
@@ -131,7 +143,7 @@ export class ScriptedRing implements PacketSource {
       nextPacket: (...target) => source.nextPacket(...target),
       receive: (from, payload) => {
         this.trace.push(`deliver ${Buffer.from(payload.copy()).toString("latin1")} from ${from}`);
-        return null;
+        return this.payloadFault;
       },
       configurationChanged: ({ reason, ...change }) => {
         this.changes.push(change);

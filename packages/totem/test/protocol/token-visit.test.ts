@@ -1,13 +1,23 @@
+import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { SORT_QUEUE_SLOTS } from "../../src/ring/packet-store.ts";
 import { TOTEM_BEHAVIOUR } from "../../src/totem-behaviour.ts";
+import { decodeCommitToken } from "../../src/wire/commit-token.ts";
 import { PacketType } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { Mcast } from "../../src/wire/mcast.ts";
 import { readRingId } from "../../src/wire/ring-id-field.ts";
 import { INITIAL_ARU, NO_ARU_ADDR } from "../wire-layout.ts";
-import { mcast, mcastSeq, readToken } from "./scripted-packets.ts";
-import { HOLD_MS, RETRANSMIT_MS, ringIn, type ScriptedRing, TOKEN_MS } from "./scripted-ring.ts";
+import { mcast, mcastSeq, orfToken, readToken } from "./scripted-packets.ts";
+import {
+  HEARTBEAT_MS,
+  HOLD_MS,
+  RETRANSMIT_MS,
+  ringIn,
+  type ScriptedRing,
+  TOKEN_MS,
+  WITH_C_NODES,
+} from "./scripted-ring.ts";
 
 const RING = { representative: 1, sequence: 5 };
 const lastToken = (ring: ScriptedRing) => readToken(ring.tokens.at(-1)!);
@@ -443,5 +453,118 @@ describe("no token is passed (spec totem 10, step 17)", () => {
       ring.forget().token();
       expect(ring.ofType(PacketType.orfToken)).toHaveLength(nodeId === 1 ? 0 : 1);
     }
+  });
+});
+
+it.each([
+  ["is truncated", 0, -1, "orf_token"],
+  ["would reuse sequence numbers", -1, undefined, "already forwarded"],
+  ["is further ahead than a member can store", SORT_QUEUE_SLOTS + 1, undefined, "ahead of"],
+])("a token is reported and dropped if it %s", (_, seq, end, words) => {
+  const ring = ringIn("operational").receive(orfToken({ ringId: RING, tokenSeq: 100, seq }).subarray(0, end));
+  expect(ring.malformed).toEqual([expect.stringContaining(words)]);
+  expect(ring.tokens).toEqual([]);
+});
+
+describe("a held token (spec totem 10.2)", () => {
+  /** Returns the representative, which will hold the next token. It has one message. */
+  const almostIdle = (behaviour = WITH_C_NODES) =>
+    ringIn("operational", {
+      behaviour,
+      settings: { seqnoUnchangedConst: 5, maxMessagesPackets: 1 },
+    })
+      .receive(mcast(2, RING, 1, "m"))
+      .token({ seq: 1 })
+      .token()
+      .token()
+      .token()
+      .token()
+      .token()
+      .forget();
+
+  it("allows no second visit to a node that has sent in the first", () => {
+    const ring = almostIdle();
+    ring.waiting.push("a", "b");
+    expect(
+      ring
+        .token()
+        .receive(encodeHoldCancel(2, RING))
+        .trace.filter((line) => line === "mcast"),
+    ).toHaveLength(1);
+  });
+
+  it("is released without a visit if nothing is queued", () => {
+    const ring = almostIdle().token();
+    ring.ring.onTokenSent(() => ring.trace.push("visit"));
+    expect(ring.receive(encodeHoldCancel(2, RING)).trace).toEqual(["orf_token"]);
+  });
+
+  it("is released after a millisecond while a member lacks a message", () => {
+    const ring = almostIdle({ ...WITH_C_NODES, measureRotation: true }).token({ aru: 0, aruAddr: 3 });
+    expect(ring.tokens).toHaveLength(0);
+    expect(ring.pass(1).tokens).toHaveLength(1);
+  });
+
+  it("is not held for an open request with cancel_token_hold_on_retransmit", () => {
+    const ring = ringIn("operational", {
+      settings: { seqnoUnchangedConst: 5, cancelTokenHoldOnRetransmit: true },
+    });
+    for (let i = 0; i < 7; i++) ring.token({ seq: 1, requests: [1], fcc: 1 });
+    expect(ring.tokens).toHaveLength(7);
+  });
+
+  it("is held after as many rotations if, as in C, every token counts (spec totem Q11)", () => {
+    const ring = ringIn("operational", {
+      behaviour: { ...WITH_C_NODES, judgeAcceptedTokensOnly: false },
+      settings: { seqnoUnchangedConst: 5 },
+    });
+    expect(ring.token().token().tokens).toHaveLength(1);
+  });
+});
+
+it.each([
+  ["does not restart the heartbeat", true, 30, [1, 1]],
+  ["restarts the heartbeat in C", false, 30, [0, 1]],
+  ["stops the heartbeat of an idle representative in C", false, 4, [0, 0]],
+])(
+  "a token of another ring %s (spec totem Q11)",
+  (_, judgeAcceptedTokensOnly, seqnoUnchangedConst, losses) => {
+    const ring = ringIn("operational", {
+      behaviour: { ...WITH_C_NODES, judgeAcceptedTokensOnly },
+      settings: { heartbeatFailuresAllowed: 2, seqnoUnchangedConst },
+    });
+    ring.pass(100).token({ ringId: { representative: 9, sequence: 9 } });
+    expect([HEARTBEAT_MS - 100, 100].map((ms) => ring.pass(ms).ring.counters.operational_token_lost)).toEqual(
+      losses,
+    );
+  },
+);
+
+describe("a missing message (spec totem 10.6, 13.2)", () => {
+  it.each([
+    ["makes the others check their links to the node after two rotations", 3, [1, 1, 1], [3]],
+    ["causes no check while the aru advances", 3, [0, 1, 2], []],
+    ["causes no check on the node that lacks it", 1, [2, 2, 2], []],
+  ])("%s", (_, aruAddr, arus, expected) => {
+    const checked: number[] = [];
+    const ring = ringIn("operational", { checkLinks: (id) => checked.push(id) })
+      .receive(mcast(2, RING, 1, "a"))
+      .receive(mcast(2, RING, 2, "b"));
+    for (const aru of arus) ring.token({ seq: 3, aru, aruAddr });
+    expect(checked).toEqual(expected);
+  });
+
+  it.each([
+    ["operational", "failedToReceive"],
+    ["recovery", "tokenLostInRecovery"],
+  ] as const)("ends the state %s if no member has it", (state, reason) => {
+    const ring = ringIn(state, { nodeId: 2 });
+    for (let i = 0; i < 100; i++) ring.token({ seq: 1, aru: 0, aruAddr: 2, requests: [1] });
+    expect(ring.gatherReasons).toEqual([reason]);
+  });
+
+  it("is no hole in the commit token if only the token has counted it", () => {
+    const [sent] = ringIn("operational").token({ seq: 1 }).agree([1, 2, 3]).ofType(PacketType.commitToken);
+    expect(decodeCommitToken(new ByteSpan(sent!.bytes)).entries[0]?.received).toBe(true);
   });
 });

@@ -1,7 +1,7 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { hasTieBreaker, parseTieBreakerNode, TIE_BREAKER } from "./tie-breaker.ts";
-import { calculateQuorum, type VoteCount } from "./vote-calculation.ts";
+import { hasTieBreaker, parseTieBreakerNode, TIE_BREAKER, winsTie } from "./tie-breaker.ts";
+import { calculateQuorum, possibleVotes, type VoteCount } from "./vote-calculation.ts";
 
 const count = (votes: readonly number[], more: Partial<VoteCount> = {}): VoteCount => ({
   members: votes.map((own) => ({ votes: own, expectedVotes: 0 })),
@@ -108,5 +108,39 @@ describe("the tie breaker", () => {
     expect(parseTieBreakerNode("+3\n1 0 5")?.nodeIds).toEqual([3, 1]);
     expect(parseTieBreakerNode("12abc 4")?.nodeIds).toEqual([12]);
     expect(["", "abc", "Lowest"].map(parseTieBreakerNode)).toEqual([null, null, null]);
+  });
+});
+
+it("allow_downscale keeps the members' expected votes unless a node has left", () => {
+  expect(calculate(expecting(7, [1], { allowDownscale: true, expectedVotesBarrier: 3 })).quorum).toBe(4);
+});
+
+it("a quorum device is one possible voter, whatever its votes", () => {
+  expect(possibleVotes(count([1, 1, 1], { deviceVotes: 2 }))).toEqual({ votes: 5, voters: 4 });
+});
+
+describe("the half with the tie breaker (spec services-quorum-cmap-cfg 3.5)", () => {
+  const half = {
+    votes: 2,
+    expectedVotes: 4,
+    quorum: 3,
+    votesGone: 2,
+    memberIds: [1, 2],
+    ring: [1, 2],
+    previousRing: [1, 2, 3, 4],
+    lowestId: 1,
+    highestId: 4,
+  };
+
+  it.each([
+    ["wins an even split", {}, true],
+    ["loses if the other half has enough nodes", { previousRing: [1, 2, 3, 4, 5] }, false],
+    ["loses if the other half has enough votes", { votesGone: 3 }, false],
+  ])("%s", (_, change, expected) => {
+    expect(winsTie({ type: TIE_BREAKER.lowest, nodeIds: [] }, { ...half, ...change })).toBe(expected);
+  });
+
+  it("may be named in a list with any white space", () => {
+    expect(parseTieBreakerNode("1\t2\v3")?.nodeIds).toEqual([1, 2, 3]);
   });
 });
