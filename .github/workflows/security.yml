@@ -25,7 +25,7 @@ jobs:
             ($pinned | parts) as $ours
             | map(select(.security).version | select(parts[0] == $ours[0] and parts > $ours)) | join(", ")')
           if [ -n "$newer" ]; then
-            echo "::error::Node $pinned lacks the security fixes of $newer. Pin the newest release: see docs/releasing.md."
+            echo "::error::Node $pinned lacks the security fixes of $newer. Pin the newest release: see docs/contributors/releasing.md."
             exit 1
           fi
       - name: Look for advisories about the locked dependencies

@@ -13,26 +13,33 @@ import { MANUAL_PAGE, pageOf } from "./pages.mjs";
 /** @type {{ text: string, entries: Entry[] }[]} */
 const SECTIONS = [
   {
-    text: "Tutorials",
-    entries: ["docs/local-cluster.md", "docs/first-cluster.md", "examples/chat/README.md", /^examples\//],
-  },
-  {
-    text: "How-to guides",
-    // A new file in docs/ appears here, until it is named in another section.
+    text: "Administrators",
     entries: [
-      "docs/deployment.md",
-      /^docs\/(?!protocol\/)/,
-      "docs/writing-a-service.md",
-      "CONTRIBUTING.md",
-      "docs/testing.md",
+      "docs/administrators/first-cluster.md",
+      "docs/administrators/migration.md",
+      "docs/administrators/daemon.md",
+      "docs/administrators/failures.md",
+      /^docs\/administrators\//,
+      "examples/daemon-container/README.md",
+      "SECURITY.md",
+      "CHANGELOG.md",
+      { text: "Manual pages", entries: [MANUAL_PAGE] },
+      {
+        text: "Appendices",
+        entries: [
+          "docs/administrators/compatibility-appendix.md",
+          "docs/administrators/performance-appendix.md",
+        ],
+      },
     ],
   },
   {
-    text: "Reference",
+    text: "Programmers",
     entries: [
-      "docs/daemon.md",
-      "docs/compatibility.md",
-      { text: "Manual pages", entries: [MANUAL_PAGE] },
+      "docs/programmers/local-cluster.md",
+      "docs/programmers/writing-a-service.md",
+      /^docs\/programmers\//,
+      { text: "Examples", entries: [/^examples\//] },
       {
         text: "Packages",
         entries: [
@@ -42,30 +49,15 @@ const SECTIONS = [
           /^(packages|apps|tools)\/.*README\.md$/,
         ],
       },
-      {
-        text: "Specification",
-        entries: ["docs/protocol/README.md", "docs/protocol/totem.md", /^docs\/protocol\//],
-      },
-      "docs/tool-output.md",
-      "docs/membership-order.md",
-      "docs/glossary.md",
-      "CHANGELOG.md",
-      {
-        text: "Appendices",
-        entries: ["docs/compatibility-appendix.md", "docs/performance-appendix.md", "docs/dependencies.md"],
-      },
     ],
   },
   {
-    text: "Explanation",
-    entries: [
-      "docs/architecture.md",
-      "docs/failures.md",
-      "docs/performance.md",
-      "docs/comparison.md",
-      "SECURITY.md",
-      "docs/doctor.md",
-    ],
+    text: "Contributors",
+    entries: ["CONTRIBUTING.md", "docs/architecture.md", /^docs\/contributors\//, "docs/dependencies.md"],
+  },
+  {
+    text: "Protocols",
+    entries: ["docs/protocol/README.md", "docs/protocol/totem.md", /^docs\/protocol\//, "docs/glossary.md"],
   },
 ];
 

@@ -20,10 +20,10 @@ describe("the sidebar", () => {
     const documents = listDocuments(root);
     const sections = sidebar(root, documents);
     expect(sections.map(({ text }) => text)).toEqual([
-      "Tutorials",
-      "How-to guides",
-      "Reference",
-      "Explanation",
+      "Administrators",
+      "Programmers",
+      "Contributors",
+      "Protocols",
     ]);
     expect([...links(sections), "/index.md"].sort()).toEqual(
       documents.map((path) => `/${pageOf(path)}`).sort(),
@@ -73,11 +73,11 @@ it("finds dead files and anchors, also on pages to which nothing links", () => {
 it("the chart has the rows of lost hosts, without their sum", () => {
   const table =
     "| hosts reset, when one host | C | ours |\n|-|-|-|\n| flaps | 3.00 | 0.45 |\n| sum | 1.00 | 1.00 |\n";
-  const chart = stallChart(table + read("docs/performance-appendix.md"));
+  const chart = stallChart(table + read("docs/administrators/performance-appendix.md"));
   expect(chart.split(">flaps<")[1]?.match(/[\d.]+(?=<)/g)).toEqual(["3.00", "0.45"]);
 });
 
-it("docs/stalls.svg shows the measured table; vitest -u draws it again", async () => {
-  const chart = stallChart(read("docs/performance-appendix.md"));
-  await expect(chart).toMatchFileSnapshot(join(root, "docs/stalls.svg"));
+it("docs/administrators/stalls.svg shows the measured table; vitest -u draws it again", async () => {
+  const chart = stallChart(read("docs/administrators/performance-appendix.md"));
+  await expect(chart).toMatchFileSnapshot(join(root, "docs/administrators/stalls.svg"));
 });

@@ -67,12 +67,12 @@ export function listSuites(root, firstSeed = "1") {
     },
     {
       name: "fuzz",
-      about: "five minutes of fuzzing (docs/testing.md)",
+      about: "five minutes of fuzzing (docs/contributors/testing.md)",
       command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300", ...seed],
     },
     ...Object.keys(AREAS).map((area) => ({
       name: `mutation-${area}`,
-      about: "mutation testing (docs/testing.md)",
+      about: "mutation testing (docs/contributors/testing.md)",
       command: ["node", "tools/test-run/mutation.mjs", area],
     })),
     {
@@ -139,7 +139,7 @@ export function listSuites(root, firstSeed = "1") {
       needsLab: true,
     },
     ...scenarios(root),
-    // C occasionally breaks virtual synchrony by itself: see docs/compatibility.md.
+    // C occasionally breaks virtual synchrony by itself: see docs/administrators/compatibility.md.
     inLab(
       "stress",
       "2 C nodes and 3 of ours under kills, pauses, partitions and loss",
@@ -156,13 +156,13 @@ export function listSuites(root, firstSeed = "1") {
     ),
     inLab(
       "comparison",
-      "40 random cases on real daemons, ours and C (docs/testing.md)",
+      "40 random cases on real daemons, ours and C (docs/contributors/testing.md)",
       "comparison",
       ...seed,
     ),
     inLab(
       "doctor",
-      "injects faults, asks corosync-doctor for their causes, and writes docs/doctor.md",
+      "injects faults, asks corosync-doctor for their causes, and writes docs/administrators/doctor.md",
       "doctor",
     ),
     inLab(

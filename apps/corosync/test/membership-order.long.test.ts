@@ -39,7 +39,7 @@ async function nextChange(membership: AsyncIterable<MembershipEvent>): Promise<M
   return events;
 }
 
-/** The events that `docs/membership-order.md` promises for every change, starting with the configuration. */
+/** The events that `docs/programmers/membership-order.md` promises for every change, starting with the configuration. */
 function changeTo(members: readonly number[], quorate: boolean): object[] {
   return [
     { type: "cpg", event: { type: "configuration", members } },

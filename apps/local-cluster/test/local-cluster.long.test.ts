@@ -96,7 +96,7 @@ describe("the cluster on this machine", () => {
     const printed = /COROSYNC_SOCKET_DIR=(\S+)/;
     await waitFor(() => expect(run.output).toMatch(printed));
     const program = /```js no-run\n(import \{ connect .*?)```/s.exec(
-      readFileSync(`${ROOT}/docs/local-cluster.md`, "utf8"),
+      readFileSync(`${ROOT}/docs/programmers/local-cluster.md`, "utf8"),
     )![1]!;
     const options = {
       cwd: ROOT,

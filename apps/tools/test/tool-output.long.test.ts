@@ -18,7 +18,10 @@ function failure(program: string, ...args: string[]): [number | null, string] {
 
 describe("the schema of what the tools print with --json", () => {
   it("accepts every example in the documentation", () => {
-    const document = readFileSync(new URL("../../../docs/tool-output.md", import.meta.url), "utf8");
+    const document = readFileSync(
+      new URL("../../../docs/administrators/tool-output.md", import.meta.url),
+      "utf8",
+    );
     const programs = new Set<string>();
     let program = "";
     for (const line of document.split("\n").map((text) => text.trim())) {

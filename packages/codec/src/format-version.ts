@@ -1,6 +1,6 @@
 /**
  * The versions of the formats that are this project's own, on the wire and on disk. Members tell each other the newest
- * one that they have, and use a format only when all have it. docs/upgrades.md has the rule and the promise.
+ * one that they have, and use a format only when all have it. See docs/administrators/upgrades.md.
  */
 
 /** The formats that a release can read and write. */

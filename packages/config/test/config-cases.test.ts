@@ -7,7 +7,7 @@ import { type ConfigCase, configCases } from "./config-cases.ts";
 import { knownDifferences } from "./known-differences.ts";
 import { outcomeOf, withoutSourcePositions } from "./printed-outcome.ts";
 
-const COMPATIBILITY = new URL("../../../docs/compatibility-appendix.md", import.meta.url);
+const COMPATIBILITY = new URL("../../../docs/administrators/compatibility-appendix.md", import.meta.url);
 
 /** Keys that services write when they start, not the configuration. */
 const SERVICE_KEYS =

@@ -2,7 +2,7 @@ import { EXIT_CODES } from "../src/config-error.ts";
 
 /** A deliberate difference from the C daemon, with our behaviour. */
 export interface KnownDifference {
-  /** The first column of its row in docs/compatibility-appendix.md, which describes C's behaviour. */
+  /** The first column of its row in docs/administrators/compatibility-appendix.md, which describes C's behaviour. */
   readonly documented: string;
   /** The output and exit code of `-t`, if they differ from C's. */
   readonly outcome?: { readonly exit: number; readonly stderr: string };

@@ -9,7 +9,7 @@ import { type EmbeddedCluster, openCluster } from "../src/index.ts";
 import { temporaryDirectory } from "./memory-ring.ts";
 
 const ROOT = join(import.meta.dirname, "../../..");
-const PAGE = readFileSync(join(ROOT, "docs/operations.md"), "utf8");
+const PAGE = readFileSync(join(ROOT, "docs/programmers/embedded-operations.md"), "utf8");
 
 /** The named shell blocks of the page. */
 function namedScripts(): Map<string, string> {

@@ -66,7 +66,7 @@ export class BenchCluster implements AsyncDisposable {
     await clientCommand(clientKind, "cpg-bench");
     const lab = await createLab(NODE_COUNT);
     try {
-      // Each daemon runs at its default real-time priority: C is much slower without it (docs/performance.md).
+      // Each daemon runs at its default real-time priority: C is much slower without it.
       lab.writeConfig({ ...options.network, realTime: true, totem: options.totem ?? {} });
       const everywhere: DaemonOptions = {
         ...(options.realTime === true && kind === "ts" && REAL_TIME),

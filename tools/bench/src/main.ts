@@ -11,7 +11,9 @@ import { storeCommand } from "./commands/store.ts";
 import { throughputCommand } from "./commands/throughput.ts";
 
 const program = new Command("npm run bench --")
-  .description("Benchmarks. `help <command>` lists the options of one; docs/performance.md has results.")
+  .description(
+    "Benchmarks. `help <command>` lists the options of one; docs/administrators/performance.md has results.",
+  )
   .addCommand(throughputCommand, { isDefault: true })
   .addCommand(serviceCommand)
   .addCommand(loadCommand)

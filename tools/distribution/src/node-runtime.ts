@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import type { Architecture } from "./architectures.ts";
 import { type ClosurePackage, packageClosure, readManifest } from "./package-closure.ts";
 
-/** The release of Node that the .deb and the .rpm carry. docs/releasing.md says how to change it. */
+/** The release of Node that the .deb and the .rpm carry. docs/contributors/releasing.md says how to change it. */
 export const NODE_VERSION = "24.24.0";
 /** The SHA-256 of its executable for Linux, by processor. */
 export const NODE_DIGESTS: Readonly<Record<Architecture, string>> = {

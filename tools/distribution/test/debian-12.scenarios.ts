@@ -115,7 +115,7 @@ describe("the Debian package on hosts with Debian 12 and without Node", { timeou
 
   it("gives way to Debian's corosync by the documented commands, which joins with the new key", async () => {
     const started = resourceStart();
-    const manual = readFileSync(join(root, "docs/migration.md"), "utf8");
+    const manual = readFileSync(join(root, "docs/administrators/migration.md"), "utf8");
     const [, commands] = /## Returning to Debian's corosync\n.*?```sh\n(.*?)```/s.exec(manual)!;
     const [, recordUnits] = /### 2\. .*?```sh\n(.*?)```/s.exec(manual)!;
     for (const machine of [beta, gamma]) {

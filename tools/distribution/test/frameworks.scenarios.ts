@@ -1,4 +1,4 @@
-/** The files of docs/recipes.md and of the adapters' README, with the real frameworks and the installed packages. */
+/** The files of docs/programmers/recipes.md and of the adapters' README, with real frameworks and installed packages. */
 
 import { execFile } from "node:child_process";
 import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
@@ -11,7 +11,7 @@ import { installInto } from "../src/install-into.ts";
 import { root } from "./build-distribution.ts";
 import { freePeers, freeTcpPort } from "./deployment/free-ports.ts";
 
-const RECIPES = readFileSync(join(root, "docs/recipes.md"), "utf8");
+const RECIPES = readFileSync(join(root, "docs/programmers/recipes.md"), "utf8");
 const ADAPTERS = readFileSync(join(root, "packages/adapters/README.md"), "utf8");
 const PACKAGES = ["adapters", "embedded", "lock", "replica"].map((name) => `@corosync/${name}`);
 const LIMIT_MS = 600_000;

@@ -131,7 +131,7 @@ it.each([
   "the migration guide's commands for $tool swap the daemon both ways, and keep its settings",
   { timeout: 600_000 },
   async ({ tool, flags, options }) => {
-    const guide = readFileSync(new URL("../../../docs/migration.md", import.meta.url), "utf8");
+    const guide = readFileSync(new URL("../../../docs/administrators/migration.md", import.meta.url), "utf8");
     const block = (heading: string) => /```sh\n(.*?)```/s.exec(guide.slice(guide.indexOf(heading)))![1]!;
     const host = await MachineCopy.startWithSystemd("alpha");
     onTestFinished(() => host.end());

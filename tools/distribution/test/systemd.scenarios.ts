@@ -45,7 +45,7 @@ it("under systemd and without real-time scheduling, the daemon starts, logs, and
     ),
   );
 
-  const guide = readFileSync(new URL("../../../docs/daemon.md", import.meta.url), "utf8");
+  const guide = readFileSync(new URL("../../../docs/administrators/daemon.md", import.meta.url), "utf8");
   const recipe = /### Rotating the key regularly.*?```sh\n(.*?)```/s.exec(guide)![1]!;
   const key = () => machine.run(["sha256sum", "/etc/corosync/authkey"]);
   const firstKey = key();
@@ -209,7 +209,7 @@ it("says how to start the daemon when it replaces one that was disabled, as pcs 
 it("two nodes with a quorum device stay quorate while the migration guide is followed, in both directions", {
   timeout: 900_000,
 }, async () => {
-  const guide = readFileSync(new URL("../../../docs/migration.md", import.meta.url), "utf8");
+  const guide = readFileSync(new URL("../../../docs/administrators/migration.md", import.meta.url), "utf8");
   const blocksFrom = (heading: string) =>
     [...guide.slice(guide.indexOf(heading)).matchAll(/```sh\n(.*?)```/gs)].map(([, commands]) => commands!);
   const [checkVotes, standby, recordUnits, migrate, checkNode, resume] = blocksFrom("## Migrating a node");

@@ -5,7 +5,10 @@ import { daemonCommand } from "../src/daemon-node.ts";
 import { createLab, type DaemonKind, type Host } from "../src/index.ts";
 
 const CALLS = "connect,setsockopt,/^sched_set,setpriority,ioprio_set,/^mlock,/^setrlimit,prlimit64";
-const APPENDIX = readFileSync(new URL("../../../docs/compatibility-appendix.md", import.meta.url), "utf8");
+const APPENDIX = readFileSync(
+  new URL("../../../docs/administrators/compatibility-appendix.md", import.meta.url),
+  "utf8",
+);
 
 /** Returns the text of the appendix's columns "only C" and "only here", from the rows that concern this network. */
 function documentedDifferences(transport: string, family: string): Record<DaemonKind, string> {

@@ -22,7 +22,7 @@ function buildSite() {
 it("npm run docs fails on a link to a heading that does not exist", { timeout: BUILD_MS }, async () => {
   const file = join(root, "docs/dead-link.md");
   onTestFinished(() => rmSync(file));
-  writeFileSync(file, "# Dead link\n\n[Nothing](daemon.md#no-such-heading)\n");
+  writeFileSync(file, "# Dead link\n\n[Nothing](administrators/daemon.md#no-such-heading)\n");
   await expect(buildSite()).rejects.toThrow(/dead link in .*dead-link\.html: .*daemon\.html#no-such-heading/);
 });
 
@@ -68,10 +68,10 @@ describe("the site in Chromium", { timeout: 120_000 }, () => {
   it("has four sections, and leads from the front page to a tutorial and a manual page", async () => {
     const page = await open("");
     expect(await page.locator(".VPSidebar h2").allTextContents()).toEqual([
-      "Tutorials",
-      "How-to guides",
-      "Reference",
-      "Explanation",
+      "Administrators",
+      "Programmers",
+      "Contributors",
+      "Protocols",
     ]);
     await page.getByRole("link", { name: "your first cluster" }).click();
     await heading(page, "A cluster of three hosts");
@@ -101,7 +101,7 @@ describe("the site in Chromium", { timeout: 120_000 }, () => {
     await heading(page, "Deploy the daemon");
   });
 
-  it.each(["", "docs/performance.html"])("shows the pictures of /%s", async (path) => {
+  it.each(["", "docs/administrators/performance.html"])("shows the pictures of /%s", async (path) => {
     const page = await open(path);
     const widths = await page.evaluate(
       "[...document.querySelectorAll('main img')].map((img) => img.naturalWidth)",

@@ -6,7 +6,7 @@ import { waitFor } from "@corosync/lab-process";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { createLab, type Host, type LabProcess } from "../src/index.ts";
 
-/** The oldest commit from which a rolling upgrade is promised; see docs/upgrades.md. */
+/** The oldest commit from which a rolling upgrade is promised; see docs/administrators/upgrades.md. */
 const PINNED_COMMIT = "9d3f141c3903ea8882b5b7b64f8d73a51c28dfde";
 const PRESENT = join(import.meta.dirname, "../../..");
 const MEMBER = join(import.meta.dirname, "upgrade-member.mjs");

@@ -5,7 +5,7 @@ import { isAboutLocalNode } from "./file-causes.ts";
 
 /**
  * Whether a corosync.conf that does not list this host is so because corosync-cluster removed the node. Its daemon has
- * then committed this very file, and the file before it listed the host. docs/daemon.md describes both files.
+ * then committed this very file, and the file before it listed the host. See docs/administrators/daemon.md.
  */
 export async function wasRemoved(path: string): Promise<boolean> {
   try {

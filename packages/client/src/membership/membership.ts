@@ -43,7 +43,7 @@ export interface MembershipServices {
 
 /**
  * The events of quorum, votequorum and process groups in one order, which is the same in every client:
- * `docs/membership-order.md`.
+ * `docs/programmers/membership-order.md`.
  */
 export class Membership implements Events<MembershipEvent>, AsyncDisposable {
   /** Resolves when the tracking ends, with null after `close` and otherwise with the error. */

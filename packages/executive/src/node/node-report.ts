@@ -28,7 +28,7 @@ interface ReportedNode extends StatusSources {
 
 /**
  * Lets clients survey the cluster, and answers the surveys of other nodes. A report is a `NodeStatus` in JSON.
- * docs/doctor.md describes the results.
+ * docs/administrators/doctor.md describes the results.
  * @returns a function that stops it
  */
 export function serveReports(

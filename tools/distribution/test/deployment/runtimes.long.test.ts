@@ -1,4 +1,4 @@
-/** What docs/deployment.md says of bundles, Bun, Deno, pm2 and node:cluster, with the real programs. */
+/** Runs what docs/programmers/embedded-deployment.md says of bundles, Bun, Deno, pm2 and node:cluster. */
 
 import { execFile } from "node:child_process";
 import { randomBytes } from "node:crypto";
@@ -24,7 +24,7 @@ import { INSTANCE, Instance } from "./start-instance.ts";
 
 const run = promisify(execFile);
 const ROOT = join(import.meta.dirname, "../../../..");
-const DOCUMENT = readFileSync(join(ROOT, "docs/deployment.md"), "utf8");
+const DOCUMENT = readFileSync(join(ROOT, "docs/programmers/embedded-deployment.md"), "utf8");
 const PROGRAMS = ["bun@1.5.0", "deno@2.9.6", "esbuild@0.28.2", "pm2@7.0.4"];
 const NPM_OPTIONS = ["--prefer-offline", "--ignore-scripts", "--no-audit", "--no-fund"];
 const READY = { live: true, ready: true, reasons: [], services: [] };

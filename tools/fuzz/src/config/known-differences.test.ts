@@ -4,7 +4,10 @@ import { KNOWN_DIFFERENCES } from "./known-differences.ts";
 
 describe("the known differences", () => {
   it.each(KNOWN_DIFFERENCES.map(({ name }) => [name]))("are documented: %s", (name) => {
-    const page = readFileSync(new URL("../../../../docs/compatibility-appendix.md", import.meta.url), "utf8");
+    const page = readFileSync(
+      new URL("../../../../docs/administrators/compatibility-appendix.md", import.meta.url),
+      "utf8",
+    );
     expect(page).toContain(`\n| ${name}`);
   });
 });

@@ -2,7 +2,7 @@ import type { Verdict } from "./verdict.ts";
 
 /** An intentional difference from C. */
 export interface KnownDifference {
-  /** The beginning of its line in docs/compatibility-appendix.md. */
+  /** The beginning of its line in docs/administrators/compatibility-appendix.md. */
   readonly name: string;
   applies(ours: Verdict, c: Verdict, text: string): boolean;
 }

@@ -8,7 +8,7 @@ import { faultPage } from "./fault-table.ts";
 import { FAULTS, HEALTHY } from "./faults.ts";
 import { detectable, runFaults } from "./run-faults.ts";
 
-const PAGE = resolve(import.meta.dirname, "../../../../docs/doctor.md");
+const PAGE = resolve(import.meta.dirname, "../../../../docs/administrators/doctor.md");
 
 const values = new Command("npm test -- doctor")
   .addOption(new Option("--kind <kind>", "test only our daemon, or only C's").choices(["ts", "c"] as const))

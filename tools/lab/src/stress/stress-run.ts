@@ -260,7 +260,10 @@ class StressRun {
   }
 }
 
-/** Whether the group has all clients. C may also keep processes of a killed daemon (docs/compatibility.md). */
+/**
+ * Whether the group has all clients. C may also keep processes of a killed daemon
+ * (docs/administrators/compatibility.md).
+ */
 function isComplete(members: readonly string[], clients: readonly string[], kind: DaemonKind): boolean {
   const complete = clients.every((address) => members.includes(address));
   return complete && (kind === "c" || members.length === clients.length);

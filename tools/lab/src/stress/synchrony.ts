@@ -21,7 +21,7 @@ export function brokenSynchrony(
     if (next === undefined && !(one.survived && other.survived)) continue;
     const path = ringsBetween(one, epoch, next);
     if (path.join() !== ringsBetween(other, otherEpoch, otherNext).join()) continue;
-    // C reports the changes of an aborted synchronization late, or never (docs/compatibility.md).
+    // C reports the changes of an aborted synchronization late, or never (docs/administrators/compatibility.md).
     const changes = [one, other].every(
       (each) => each.kind === "ts" || !abortedSynchronization(each, path.at(-1)!),
     );
@@ -140,7 +140,7 @@ class SharedEvents {
    * Whether the other client may have missed a message legitimately. First, a node that misses the start of a
    * fragmented message ignores the sender up to the next packet that ends with a whole message. Second, C counts a
    * duplicated token twice and frees messages that others still lack; if the sender is gone, or is a C node too, nobody
-   * can retransmit them (docs/compatibility.md). Such a loss is recorded for the other's `mayHave`.
+   * can retransmit them (docs/administrators/compatibility.md). Such a loss is recorded for the other's `mayHave`.
    */
   excuseMissAt(line: string | undefined, other: SharedEvents): boolean {
     if (line === undefined || other.#known.has(line)) return false;

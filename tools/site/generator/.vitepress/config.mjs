@@ -9,7 +9,7 @@ const base = process.env.DOCS_BASE ?? "/";
 // The API reference is not a page of this generator, so its links must bypass the router.
 const api = { text: "API reference", link: "/api/index.html", target: "_self" };
 const sections = sidebar(root, listDocuments(root));
-sections.find(({ text }) => text === "Reference").items.unshift(api);
+sections.find(({ text }) => text === "Programmers").items.push(api);
 
 export default defineConfig({
   title: "Corosync in TypeScript",
@@ -48,8 +48,8 @@ export default defineConfig({
   themeConfig: {
     nav: [
       { text: "The ring", link: "/packages/totem/" },
-      { text: "The daemon", link: "/docs/first-cluster" },
-      { text: "Services", link: "/docs/writing-a-service" },
+      { text: "The daemon", link: "/docs/administrators/first-cluster" },
+      { text: "Services", link: "/docs/programmers/writing-a-service" },
       api,
     ],
     sidebar: sections,
