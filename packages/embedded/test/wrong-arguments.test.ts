@@ -3,7 +3,7 @@ import { authkeyFromBytes, createEnvelope, generateAuthkey } from "@corosync/cry
 import { startExecutive } from "@corosync/executive";
 import * as ipc from "@corosync/ipc";
 import { defineService } from "@corosync/service";
-import { createRing, knet, udp, udpu } from "@corosync/totem";
+import { createMemoryNetwork, createRing, knet, udp, udpu } from "@corosync/totem";
 import { expect, it } from "vitest";
 import { type EmbeddedCluster, openCluster } from "../src/index.ts";
 
@@ -42,10 +42,17 @@ it.each<[message: string, entry: (...args: never) => unknown, args: unknown[]]>(
 
 it.each<[message: string, call: (cluster: EmbeddedCluster) => unknown]>([
   ["the group name must be a string", ({ cpg }) => cpg.join({ name: "orders" } as never)],
+  ["the key must be a string", ({ cmap }) => cmap.get(undefined as never)],
+  ["the type must be one of", ({ cmap }) => cmap.set("example.limit", "int" as "u32", 10)],
   ["groups must be a list of groups", (cluster) => cluster.membership({ groups: ["orders" as never] })],
   ['service must be the export "service"', (cluster) => cluster.service("jobs" as never)],
   ["signal must be an AbortSignal", ({ cpg }) => cpg.localNodeId(new AbortController() as never)],
 ])("a cluster says: %s", async (message, call) => {
   await using cluster = await openCluster();
   await expect(async () => call(cluster)).rejects.toThrow(message);
+});
+
+it("a ring refuses to block anything but a list of node ids", async () => {
+  await using joined = await createRing({ ...ring, transport: createMemoryNetwork().transport });
+  expect(() => joined.block(2 as never)).toThrow("nodeIds must be a list of node ids");
 });

@@ -61,6 +61,8 @@ export function inputValue(type: CmapType, input: number | bigint | string | Uin
     return { type, bytes };
   }
   if (type === "i64" || type === "u64") return bigValue(type, bigInput(type, input));
+  if (type !== "flt" && type !== "dbl" && !Object.hasOwn(RANGES, type))
+    throw new RangeError(`the type must be one of i8 to u64, flt, dbl, str and bin, but is ${type}`);
   if (typeof input !== "number")
     throw new RangeError(`a ${type} value must be a number, but is ${String(input)}`);
   if (type !== "flt" && type !== "dbl") {

@@ -1,3 +1,4 @@
+import { checkArgument, STRING } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { ask, CsError, encodeRequest, type ServiceConnector, SharedConnection } from "@corosync/service";
 import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
@@ -47,6 +48,7 @@ const PRINTABLE = /^[ -~]*$/;
  * @throws CsError CS_ERR_NAME_TOO_LONG, without a request as in libcmap; CS_ERR_INVALID_PARAM for a NUL
  */
 export function keyText(key: string, operation: string): string {
+  checkArgument("the key", key, STRING);
   const text = PRINTABLE.test(key) ? key : String.fromCharCode(...new TextEncoder().encode(key));
   if (text.length > KEY_MAX_BYTES) throw new CsError("CS_ERR_NAME_TOO_LONG", operation);
   if (text.includes("\0")) throw new CsError("CS_ERR_INVALID_PARAM", operation);

@@ -35,7 +35,7 @@ const FLOW_CONTROL_OPEN = 0;
 const DEFAULT_MAX_ASSEMBLY_BYTES = 4 * MAX_MESSAGE_BYTES;
 const DEFAULT_MAX_PENDING_BYTES = 1024 * 1024;
 
-const OPTIONS: OptionSchemas<JoinOptions> = {
+export const JOIN_OPTIONS: OptionSchemas<JoinOptions> = {
   receiver: expecting(
     "an object with a function message",
     (value) => typeof Object(value).message === "function",
@@ -100,7 +100,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
    *   connector; the signal's reason when it aborts
    */
   static async join(connector: ServiceConnector, name: GroupName, options: JoinOptions): Promise<CpgGroup> {
-    checkOptions(options, OPTIONS);
+    checkOptions(options, JOIN_OPTIONS);
     const group = new CpgGroup(groupNameBytes(name, "cpg join"), options);
     group.#session = await connector.session(
       {

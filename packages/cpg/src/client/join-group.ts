@@ -1,7 +1,8 @@
+import { checkOptions, STRING } from "@corosync/codec/internal";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { soleConnection } from "@corosync/service";
-import { CpgGroup } from "./cpg-group.ts";
+import { CpgGroup, JOIN_OPTIONS } from "./cpg-group.ts";
 import type { JoinOptions } from "./group-options.ts";
 import type { GroupName } from "./queries.ts";
 
@@ -17,6 +18,8 @@ export async function joinGroup(
   name: GroupName,
   options: Partial<JoinOptions> & { readonly socketDirectory?: string } = {},
 ): Promise<CpgGroup> {
+  // Otherwise a misspelled socketDirectory would look like a missing daemon.
+  checkOptions(options, { socketDirectory: STRING, ...JOIN_OPTIONS });
   // An empty variable counts as unset.
   const defaultDirectory = process.env["COROSYNC_SOCKET_DIR"] || undefined;
   const { socketDirectory = defaultDirectory, ...joinOptions } = options;

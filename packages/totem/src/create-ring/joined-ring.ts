@@ -21,7 +21,7 @@ import { sameRing } from "../wire/ring-id-field.ts";
 import { EventDispatcher } from "./event-dispatcher.ts";
 import type { RingEvent, RingEvents } from "./event-queue.ts";
 import { MulticastQueue } from "./multicast-queue.ts";
-import { MEMBERS } from "./option-schemas.ts";
+import { MEMBERS, NODE_IDS } from "./option-schemas.ts";
 import { RingError } from "./ring-error.ts";
 import { ringConfig } from "./ring-settings.ts";
 
@@ -216,6 +216,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
 
   /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */
   block(nodeIds: readonly number[]): void {
+    checkArgument("nodeIds", nodeIds, NODE_IDS);
     this.#running.transport.block(nodeIds);
   }
 

@@ -4,6 +4,10 @@ export const MEMBERS: Schema = expecting(
   "a list of { nodeId, addresses }",
   (value) => Array.isArray(value) && value.every(isMember),
 );
+export const NODE_IDS: Schema = expecting(
+  "a list of node ids",
+  (value) => Array.isArray(value) && value.every(Number.isInteger),
+);
 export const TRANSPORT: Schema = expecting(
   "a transport, such as udpu({ port: 5405 })",
   (value) => typeof value === "function",
