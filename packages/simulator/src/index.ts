@@ -8,7 +8,6 @@ export { FAULT_MS, runScenario, type Scenario } from "./faults/scenario.ts";
 export {
   checkUnstableCase,
   type Instability,
-  UNSTABLE_NODE_CASES,
   unstableCase,
   unstableFaults,
 } from "./faults/unstable-nodes.ts";

@@ -17,18 +17,6 @@ export type Instability = (
 };
 
 const NO_CARRIER = { kind: "loss", incoming: 1, outgoing: 1 } as const;
-const TEN_OF_FIFTEEN = { downMs: 10_000, upMs: 5000 };
-
-/** The faults that the benchmark measures on real daemons, by what the node does. */
-export const UNSTABLE_NODE_CASES: Readonly<Record<string, Instability>> = {
-  "loses 70 % of what it receives": { kind: "loss", incoming: 0.7, outgoing: 0 },
-  "loses 40 % of what it receives": { kind: "loss", incoming: 0.4, outgoing: 0 },
-  "loses 70 % of what it sends": { kind: "loss", incoming: 0, outgoing: 0.7 },
-  "has no carrier for 10 s of every 15": { ...NO_CARRIER, period: TEN_OF_FIFTEEN },
-  "has no carrier for 4.5 s of every 5.5": { ...NO_CARRIER, period: { downMs: 4500, upMs: 1000 } },
-  "freezes for 10 s of every 15": { kind: "pause", period: TEN_OF_FIFTEEN },
-  "crashes 5 s after each start": { kind: "kill", period: TEN_OF_FIFTEEN },
-};
 
 /** The faults of a node up to `seconds` after `FAULT_MS`. @param peers the nodes whose paths to it lose packets */
 export function unstableFaults(

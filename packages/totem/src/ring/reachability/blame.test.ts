@@ -124,7 +124,7 @@ describe("an accusation ends (spec totem 6.8)", () => {
     { silent: [3], ends: false },
   ])("after the quarantine time, if $silent were silent just before: $ends", ({ silent, ends }) => {
     const blame = accusing3();
-    probe(blame, 5, silent, LATER);
+    probe(blame, 16, silent, LATER);
     probe(blame, 5, [], LATER);
     expect(blame.isClear).toBe(ends);
   });

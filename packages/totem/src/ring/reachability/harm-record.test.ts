@@ -69,7 +69,8 @@ describe("an accusation (spec totem 6.8)", () => {
   it.each([
     { what: "half the loss", interval: { probes: missed(5) }, stays: true },
     { what: "a lighter loss", interval: { probes: missed(4) }, stays: false },
-    { what: "a path that is down", interval: { probes: { ...missed(4), isDown: true } }, stays: true },
+    { what: "a short outage", interval: { probes: { ...missed(15), isDown: true } }, stays: false },
+    { what: "a long outage", interval: { probes: { ...missed(16), isDown: true } }, stays: true },
     { what: "old misses", interval: { probes: { ...CLEAN, misses: 10 } }, stays: false },
     { what: "a loss that all paths have", interval: { probes: missed(10), isSuspect: false }, stays: false },
   ])("is renewed by $what: $stays", ({ interval, stays }) => {

@@ -43,10 +43,9 @@ export class HarmRecord {
 
     const accusation = this.#accusation;
     if (accusation === null) return;
-    const misses = probes.isDown ? PROBES_KEPT : probes.misses;
-    accusation.mostMisses = Math.max(accusation.mostMisses, misses);
-    // A far lighter loss than the one that did the harm must not keep the node out.
-    if (isSuspect && probes.hasMissedLast && 2 * misses >= accusation.mostMisses)
+    accusation.mostMisses = Math.max(accusation.mostMisses, probes.isDown ? PROBES_KEPT : probes.misses);
+    // A far lighter fault than the one that did the harm, such as a short stun, must not keep the node out.
+    if (isSuspect && probes.hasMissedLast && 2 * probes.misses >= accusation.mostMisses)
       accusation.faultMs = now.nowMs;
     // A large cluster sends few probes in that time, and perhaps no long one.
     if (now.nowMs - accusation.faultMs >= now.quarantineMs && probes.hasRecovered) this.pardon();
