@@ -21,7 +21,8 @@ console.log(`TEST_SEED=${seed}`);
 const rows = [];
 for (const { name, command, skipReason } of plan) {
   const startMs = performance.now();
-  const env = { TEST_SEED: seed, TEST_SUITE: name };
+  // A failed test prints its suite with -t, which vitest accepts only once.
+  const env = { TEST_SEED: seed, TEST_SUITE: command.includes("-t") ? "" : name };
   const passed = skipReason === undefined && (await run(name, command, { env })) === 0;
   if (!passed) process.exitCode = 1;
   const args = suites.length === 1 ? process.argv.slice(2) : [name];
