@@ -182,10 +182,13 @@ describe("packets that the network sends again (spec replay)", () => {
     ["challenge", "udpu", 3],
     ["challenge", "knet", 2],
   ] as const)(
-    "are noticed by this check when the %s is taken out, over %s",
-    async (part, _transport, seed) => {
+    "are noticed by a sweep of eight seeds when the %s is taken out, over %s",
+    async (part, _transport, firstSeed) => {
       takeOut(part);
-      expect(await effectOfReplay(seed)).toMatch(/regular|excluded|link|suspected|K1/);
+      // knet's own window drops most duplicates, so only about half of its seeds show an effect.
+      let effect: string | null = null;
+      for (let i = 0; i < 8; i++) effect ??= await effectOfReplay(firstSeed + 3 * i);
+      expect(effect).toMatch(/regular|excluded|link|suspected|K1/);
     },
   );
 });

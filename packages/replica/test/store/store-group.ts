@@ -57,6 +57,7 @@ export class StoreGroup {
     const ignore = () => undefined;
     const engine = {
       maxReconnectDelayMs: 0,
+      service: ignore,
       beforeClose: () => ignore,
       addReadinessCheck: (added: typeof check) => {
         check = added;
