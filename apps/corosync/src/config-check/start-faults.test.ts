@@ -47,7 +47,10 @@ describe("startFaults", () => {
       "quorum.device.votes must be specified when quorum.expected_votes is set",
     ],
   ])("finds what votequorum refuses: %j", async (quorum, nodes, line, reason) => {
-    expect(await findingsOf(quorum, "", nodes)).toEqual([`error ${line}: configuration error: ${reason}`]);
+    const findings = await findingsOf(quorum, "", nodes);
+    expect(findings.filter((one) => !one.startsWith("note"))).toEqual([
+      `error ${line}: configuration error: ${reason}`,
+    ]);
   });
 
   it("points at the key that is at fault, not at one whose name is in the message", async () => {

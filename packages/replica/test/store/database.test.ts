@@ -4,6 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { childEnvironment } from "@corosync/ipc/internal";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { checksumOf, DamageError, Database, damageOf } from "../../src/storage/database.ts";
 import { openSqlite } from "../../src/storage/sqlite.ts";
@@ -164,7 +165,7 @@ describe("the process that checks", () => {
 
   it("gets the file, the signal and a channel, but none of this program's flags", () => {
     const { signal } = new AbortController();
-    const options = { signal, execArgv: [], stdio: expect.arrayContaining(["ipc"]) };
+    const options = { signal, execArgv: [], env: childEnvironment(), stdio: expect.arrayContaining(["ipc"]) };
     expect(started(signal).fork).toHaveBeenCalledWith("check.js", ["store.db"], options);
   });
 
