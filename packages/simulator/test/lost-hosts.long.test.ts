@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { Violation } from "../src/checkers/violation.ts";
+import { ReferenceViolation } from "../src/differential/compare.ts";
 import { compareLostHosts } from "../src/differential/lost-hosts.ts";
 import { maintenanceCase } from "../src/differential/maintenance-case.ts";
 import { checkUnstableCase, type Scenario, unstableCase } from "../src/index.ts";
@@ -26,6 +27,8 @@ async function sweep(
   };
   for (let seed = FIRST_SEED; seed < FIRST_SEED + SEED_COUNT; seed++)
     await check(seed, compare).catch((error: Error) => {
+      if (error instanceof ReferenceViolation)
+        return console.log(`Seed ${seed} is not compared, because the ring of C violates ${error.message}`);
       console.log(
         `${error.message}\n  To repeat: TEST_SEED=${seed} HOST_SEEDS=1 npm test -- long -t "sweep of ${suite}"`,
       );

@@ -29,6 +29,14 @@ export interface Comparison {
 /** The ring with the timing of C has violated a property, for example by a storm of joins, and ours has not. */
 export class ReferenceViolation extends Error {}
 
+/** Runs a scenario with the timing of C on all nodes. @throws ReferenceViolation */
+export function runReference(scenario: Scenario): Promise<ScenarioOutcome> {
+  const cTimingIds = Array.from({ length: scenario.nodeCount ?? 3 }, (_, i) => i + 1);
+  return runScenario({ ...scenario, cTimingIds }).catch((error: Error) => {
+    throw error instanceof Violation ? new ReferenceViolation(error.message, { cause: error }) : error;
+  });
+}
+
 /** The numbers of timings after which the check ends if ours is not worse. */
 const STAGES = [1, 4, 12];
 
@@ -47,18 +55,11 @@ const IS_WORSE = {
  * @throws Violation when a checker finds one in our ring; ReferenceViolation
  */
 export async function compareWithC(scenario: Scenario, leastTimings = 1): Promise<Comparison> {
-  const { nodeCount = 3, profile } = scenario;
   const runs = { ours: [] as Figures[], c: [] as Figures[] };
   for (let timings = 1; ; timings++) {
     const noise = timings - 1;
     const outcome = await runScenario({ ...scenario, noise });
-    const reference = await runScenario({
-      ...scenario,
-      noise,
-      profile: { ...profile, cTiming: nodeCount },
-    }).catch((error: Error) => {
-      throw error instanceof Violation ? new ReferenceViolation(error.message, { cause: error }) : error;
-    });
+    const reference = await runReference({ ...scenario, noise });
     runs.ours.push(figuresOf(outcome));
     runs.c.push(figuresOf(reference));
     const isLast = timings >= STAGES.at(-1)!;

@@ -1,4 +1,5 @@
 import { runScenario, type Scenario, type ScenarioOutcome } from "../faults/scenario.ts";
+import { runReference } from "./compare.ts";
 
 /** The longest time without service that is safe under a watchdog of 60 s, which is fed every 10 s. */
 export const WATCHDOG_SAFE_MS = 45_000;
@@ -21,15 +22,14 @@ function lostHosts({ lostQuorum, withoutServiceMs }: ScenarioOutcome): LostHosts
 /**
  * Runs a scenario as it is, and with the timing of C on all nodes.
  * @returns the hosts lost in the first timing, and whether ours loses more than C in each of several timings
- * @throws Violation
+ * @throws Violation; ReferenceViolation
  */
 export async function compareLostHosts(
   scenario: Scenario,
 ): Promise<{ readonly ours: LostHosts; readonly c: LostHosts; readonly isWorse: boolean }> {
-  const cTimingIds = Array.from({ length: scenario.nodeCount ?? 3 }, (_, i) => i + 1);
   const compare = async (noise: number) => {
     const ours = lostHosts(await runScenario({ ...scenario, noise }));
-    const c = lostHosts(await runScenario({ ...scenario, noise, cTimingIds }));
+    const c = lostHosts(await runReference({ ...scenario, noise }));
     return { ours, c, isWorse: ours.fenced > c.fenced || ours.reset > c.reset };
   };
   const result = await compare(0);
