@@ -6,8 +6,8 @@ type Finding = Pick<Opinion, "isSuspect" | "accusation">;
 export type Findings = ReadonlyMap<number, ReadonlyMap<number, Finding>>;
 
 /** Whether the observer suspects or accuses the node. */
-export function isComplaint(finding: Finding | undefined): boolean {
-  return finding !== undefined && (finding.isSuspect || finding.accusation !== null);
+export function isComplaint(finding: Finding): boolean {
+  return finding.isSuspect || finding.accusation !== null;
 }
 
 /**

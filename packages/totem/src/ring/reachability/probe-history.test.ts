@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { ProbeHistory } from "./probe-history.ts";
+import { BAD_PATH_MISSES, ProbeHistory } from "./probe-history.ts";
 
 /** @param answers one digit for each interval, the oldest first: the number of answers that arrive in it */
 function after(answers: string): ProbeHistory {
@@ -55,4 +55,8 @@ describe("the history of probes (spec totem 6.8)", () => {
     expect(after(`10${"1".repeat(9)}`).isUp).toBe(false);
     expect(after(`0${"1".repeat(10)}`).isUp).toBe(true);
   });
+});
+
+it("a path that loses only the long probes, one of four, is bad (spec totem 6.8)", () => {
+  expect(after("1110".repeat(8)).misses).toBeGreaterThanOrEqual(BAD_PATH_MISSES);
 });

@@ -371,3 +371,10 @@ describe("probes continue without a stall (spec totem 6.8)", () => {
     expect(node.install([1]).needsProbes).toBe(true);
   });
 });
+
+it("a path is bad when either end has 8 misses on it (spec totem 6.7)", () => {
+  const node = new Node().probe(7, [3]).hear(2, { 3: opinion({ misses: 8 }) });
+  expect(node.quarantine.isBadPath(3, 2)).toBe(true);
+  expect(node.quarantine.isBadPath(1, 3)).toBe(false);
+  expect(node.probe(1, [3]).quarantine.isBadPath(1, 3)).toBe(true);
+});

@@ -226,7 +226,7 @@ export class Quarantine {
     );
     const findings = new Map([[this.#nodeId, own]]);
     for (const [author, { opinions }] of this.#received) {
-      if (isComplaint(own.get(author))) continue;
+      if (isComplaint(own.get(author)!)) continue;
       // A quorate ring is not broken up for the sake of another one.
       if (this.#inquorateSinceMs === null && !now.members.includes(author)) continue;
       const relevant = [...opinions].filter(
