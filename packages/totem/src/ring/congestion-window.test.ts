@@ -61,6 +61,14 @@ describe("the congestion window (spec totem 10.8)", () => {
     expect(sizesKiB).toEqual([64, 32, 16, 8, 4, 4]);
   });
 
+  it("is halved even if the last packet has exceeded it", () => {
+    const window = idleWindow();
+    const bytes = window.open(true, TIMEOUT_MS, 0);
+    window.sent(bytes + PACKET_BYTES - 1, 0);
+    window.returned(400, true, TIMEOUT_MS, 0);
+    expect(window.open(true, TIMEOUT_MS, 0)).toBe(bytes / 2);
+  });
+
   it("opens fully on a fast line, however long it is", () => {
     const window = idleWindow();
     expect(visits(window, { packetMs: 0.5, count: 7 })).toEqual([1, 2, 4, 8, 16, 17, 17]);

@@ -11,6 +11,7 @@ import {
 
 const OLD_RING = { representative: 1, sequence: 5 };
 const SEQS = Array.from({ length: 40 }, (_, i) => i + 1);
+const REQUESTING = { seq: SEQS.length, aru: 0, aruAddr: 1, requests: SEQS.slice(0, 16) };
 const LONG_ROTATION_MS = TOKEN_MS / 3;
 
 /** Returns node 2, which has forty packets of node 3. */
@@ -33,10 +34,15 @@ function packetsOfVisit(ring: ScriptedRing, fields: Parameters<ScriptedRing["tok
 describe("after a long rotation, the congestion window (spec totem 10.8)", () => {
   it("limits retransmissions, and leaves the other requests in the token", () => {
     const ring = holder();
-    const token = { seq: SEQS.length, aru: 0, aruAddr: 1, requests: SEQS.slice(0, 16) };
-    expect(packetsOfVisit(ring, token)).toBe(16);
-    expect(packetsOfVisit(ring.pass(LONG_ROTATION_MS), token)).toBe(8);
+    expect(packetsOfVisit(ring, REQUESTING)).toBe(16);
+    expect(packetsOfVisit(ring.pass(LONG_ROTATION_MS), REQUESTING)).toBe(8);
     expect(readToken(ring.tokens.at(-1)!).requests).toEqual(SEQS.slice(8, 16));
+  });
+
+  it("has no room for a new packet once retransmissions have used it up", () => {
+    const ring = holder().token(REQUESTING).pass(LONG_ROTATION_MS);
+    ring.waiting.push("new");
+    expect(ring.token(REQUESTING).waiting).toEqual(["new"]);
   });
 
   it("limits recovery", () => {
@@ -51,6 +57,13 @@ it("a new ring begins with a slow start (spec totem 10.8)", () => {
   expect([packetsOfVisit(ring), packetsOfVisit(ring), packetsOfVisit(ring)]).toEqual([2, 4, 8]);
 });
 
+it("the slow start begins again when a long synchronization ends (spec totem 10.8)", () => {
+  const ring = holder(32_768);
+  for (let ms = 0; ms < TOKEN_MS; ms += 100) ring.pass(100).token({ ...REQUESTING, requests: [] });
+  ring.ring.acknowledgeTransition();
+  expect(packetsOfVisit(ring, REQUESTING)).toBe(2);
+});
+
 it.each([
   { title: "an unused window is open", idleMs: TOKEN_MS, packets: 16 },
   { title: "with a failure timeout, it starts slowly", failureTimeoutMs: 800, idleMs: TOKEN_MS, packets: 2 },
@@ -59,7 +72,5 @@ it.each([
   const ring = holder(32_768, { behaviour: { ...WITH_C_NODES, repairEarly } });
   ring.ring.reconfigure(totemConfig(3, { failureTimeoutMs }));
   for (let ms = 0; ms < idleMs; ms += 100) ring.pass(100).token({ seq: SEQS.length, aru: 0, aruAddr: 1 });
-  expect(packetsOfVisit(ring, { seq: SEQS.length, aru: 0, aruAddr: 1, requests: SEQS.slice(0, 16) })).toBe(
-    packets,
-  );
+  expect(packetsOfVisit(ring, REQUESTING)).toBe(packets);
 });

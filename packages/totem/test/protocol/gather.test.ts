@@ -398,6 +398,13 @@ describe("admission (spec totem 6.7)", () => {
     expect(lastJoin(ring).failed).toEqual([9]);
   });
 
+  it("excludes a member that ends the ring by giving up on the majority, and not the nodes that it names", () => {
+    const processors = nodesUpTo(5);
+    const ring = ringIn("gather", { behaviour: TOTEM_BEHAVIOUR, peers: [2, 3, 4, 5] });
+    ring.agree(processors).recover().install();
+    expect(lastJoin(ring.receive(joinOf(5, { processors, failed: [2, 3, 4] }))).failed).toEqual([5]);
+  });
+
   it("ends the ring for a new member list only if it lacks a member", () => {
     const ring = ringIn("operational", { settings });
     ring.ring.memberListChanged();

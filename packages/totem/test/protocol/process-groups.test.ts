@@ -100,6 +100,15 @@ describe("packing (spec totem 14.3)", () => {
     expect(end.visit()).toHaveLength(1);
   });
 
+  it("does not split a service's message, so that a node that joins between two packets receives it", () => {
+    const sender = new GroupEnd(1);
+    const newcomer = new GroupEnd(2);
+    sender.send("a".repeat(1300));
+    sender.send("b".repeat(200));
+    receiveAll(sender.visit().slice(1), 1, newcomer);
+    expect(newcomer.delivered).toEqual(["b".repeat(200)]);
+  });
+
   it("fragments a long message and packs the next ones after its last fragment", () => {
     const sender = new GroupEnd(1);
     const receiver = new GroupEnd(2);
