@@ -1,5 +1,5 @@
 export { compareWithC } from "./differential/compare.ts";
-export { KNOWN_CASES, KNOWN_SEEDS } from "./differential/known-cases.ts";
+export { KNOWN_CASES } from "./differential/known-cases.ts";
 export { randomCase } from "./differential/random-case.ts";
 export { checkScenario, FAILURE_SCENARIOS } from "./faults/failure-scenarios.ts";
 export type { Fault } from "./faults/fault.ts";

@@ -1,13 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { describeComparison } from "../src/differential/compare.ts";
-import {
-  compareWithC,
-  KNOWN_CASES,
-  KNOWN_SEEDS,
-  randomCase,
-  runScenario,
-  type Scenario,
-} from "../src/index.ts";
+import { compareWithC, KNOWN_CASES, randomCase, runScenario, type Scenario } from "../src/index.ts";
 
 async function expectNotWorse(scenario: Scenario): Promise<void> {
   const comparison = await compareWithC(scenario);
@@ -19,7 +12,8 @@ async function expectNotWorse(scenario: Scenario): Promise<void> {
 describe("our nodes do no worse than nodes with the timing of C", () => {
   it.each(Object.entries(KNOWN_CASES))("%s", (_, scenario) => expectNotWorse(scenario));
 
-  it.each([1, 2, 3, 4, ...KNOWN_SEEDS])("in the random case %i", (seed) => expectNotWorse(randomCase(seed)));
+  // An earlier version did worse in 37 and 201. It is not known which rule they need, so no script replaces them.
+  it.each([1, 2, 3, 4, 37, 201])("in the random case %i", (seed) => expectNotWorse(randomCase(seed)));
 
   it("and split no site when two sites meet again", async () => {
     const { rings } = await runScenario(

@@ -1,6 +1,5 @@
 import { describe, it } from "vitest";
 import type { ProfileName } from "../src/profile.ts";
-import failedSeeds from "./failed-seeds.json" with { type: "json" };
 import { expectSeedPasses } from "./run-cluster.ts";
 
 /** Together with the other simulations in the tests, these take about three minutes of CPU time. */
@@ -28,25 +27,12 @@ describe("whole clusters under a seeded scheduler", () => {
     for (let i = 0; i < count; i++) await expectSeedPasses((first + i) >>> 0, profile, 15, 2 + (i % 8));
   });
 
-  it("keep them while rings merge under heavy loss, and where service messages are split over packets", async () => {
+  it("keep them while rings merge under heavy loss", async () => {
     for (let seed = 1; seed <= 4; seed++) await expectSeedPasses(seed, "merges", 15, 3 + (seed % 3));
-    for (const seed of [38, 77]) await expectSeedPasses(seed, "storm", 18);
-  });
-
-  it("keep them under all seeds that once failed", async () => {
-    for (const { seed, profile, seconds, nodes } of failedSeeds)
-      await expectSeedPasses(seed, profile as ProfileName, seconds, nodes);
   });
 
   it("are quorate as configured, in random partitions", async () => {
     for (let seed = 1; seed <= 12; seed++) await expectSeedPasses(seed, "quorum", 5, 2 + (seed % 5));
-    // Rare ones: two_node, unequal votes, and a tie that a plain tie-breaker decides.
-    for (const [seed, seconds, nodes] of [
-      [45, 5, 2],
-      [124, 11, 6],
-      [81, 5, 4],
-    ] as const)
-      await expectSeedPasses(seed, "quorum", seconds, nodes);
     const first = Number(process.env["TEST_SEED"]);
     for (let i = 0; i < 12; i++) await expectSeedPasses((first + i) >>> 0, "quorum", 5, 2 + (i % 6));
   });

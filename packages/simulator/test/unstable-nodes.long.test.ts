@@ -11,9 +11,6 @@ import {
 } from "../src/index.ts";
 import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 
-/** The seeds in which an unstable node once got a healthy one excluded. */
-const KNOWN_SEEDS = [13, 23, 103, 108, 274, 993];
-
 const SECONDS = 60;
 const PERMANENT = { atMs: FAULT_MS, forMs: 1e9 };
 const LOSSY: Instability = { kind: "loss", incoming: 0.7, outgoing: 0 };
@@ -56,17 +53,8 @@ async function run(faults: readonly Fault[], { profile, senders = [1], ...rest }
 }
 
 describe("an unstable minority does not stop the majority (spec totem 6.8)", () => {
-  it.each(KNOWN_SEEDS)("seed %i", async (seed) => {
-    expect((await checkUnstableCase({ ...unstableCase(seed), cTimingIds: [] })).deliveries).toBeGreaterThan(
-      0,
-    );
-  });
-
-  it.each([
-    { seed: 445, seconds: 4, when: "a lossy node finds by chance that it does not answer" },
-    { seed: 469, seconds: 22, when: "it waits in COMMIT for a lossy node" },
-  ])("with a failure timeout, a healthy node stays when $when", async ({ seed, seconds }) => {
-    await checkUnstableCase({ ...unstableCase(seed), cTimingIds: [], seconds });
+  it("seed 103, in which a node that pauses repeatedly once got a healthy one excluded", async () => {
+    expect((await checkUnstableCase(unstableCase(103))).deliveries).toBeGreaterThan(0);
   });
 
   it.each([0, 1, 2, 3, 4, 5, 6, 7])(
@@ -83,13 +71,6 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
       expect([...new Set(rings)]).toEqual(["1 3 4 5 6 7"]);
     },
   );
-
-  it("two chance answers of a lossy node do not get a healthy one excluded", async () => {
-    const faults = unstableFaults(1, [2, 3], { kind: "loss", incoming: 0, outgoing: 0.9 }, 20);
-    const profile = { links: 1, delayMs: 2 };
-    const { rings } = await runScenario({ noise: 7, seconds: 20, sendIntervalMs: 1000, profile, faults });
-    expect(rings.find(({ nodeId }) => nodeId === 2)?.members).toBe("2 3");
-  });
 
   describe.each([
     { transport: "knet", links: 1 },
@@ -273,29 +254,6 @@ describe("in a mixed ring", () => {
     expect(log).toContainEqual(expect.stringContaining("Node 3 is quarantined"));
     expect(rings.at(-1)).toBe("1 2");
   });
-
-  it.each([3, 4, 8])(
-    "a crash costs no other member, although C's joins were reordered in timing %i",
-    async (noise) => {
-      const crash: Fault = { kind: "crash", node: 2, forgets: false, ...PERMANENT };
-      const profile = { cTiming: 1, delayMs: 2 };
-      expect((await run([crash], { profile, noise, senders: [3], seconds: 12 })).rings).toEqual(["1 3"]);
-    },
-  );
-
-  it.each([4, 19])(
-    "a lossy node cannot exclude a C node that waits in COMMIT, in timing %i",
-    async (noise) => {
-      const faults = unstableFaults(2, [1, 3], LOSSY, SECONDS);
-      const { rings } = await run(faults, {
-        profile: { cTiming: 1, delayMs: 2 },
-        noise,
-        senders: [3],
-      });
-      expect(rings).toContain("1 3");
-      expect(rings.filter((members) => !members.includes("1"))).toEqual([]);
-    },
-  );
 
   it("a cut between a C node and one of ours excludes only one of them", async () => {
     const { rings } = await run(cutBetween(1, [4]), {

@@ -47,9 +47,6 @@ function longLine(nodes: number[][], line: Omit<Line, "between">, bytesPerSecond
   };
 }
 
-/** The random cases in which an earlier version did worse than C. */
-export const KNOWN_SEEDS = [5, 37, 58, 114, 151, 189, 201, 305, 578, 766, 904];
-
 /** The cases in which an earlier version did worse than C, or an excluded node is quorate for long, by their titles. */
 export const KNOWN_CASES = {
   "two sites meet again, one path 2 s later than the others": sitesMeet(1, 5),
