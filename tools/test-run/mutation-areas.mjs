@@ -29,6 +29,10 @@ export const AREAS = {
     tests: ["packages/totem/src/driver.test.ts", "packages/totem/src/driver/*.test.ts"],
     maxTurns: 1000,
   },
+  "link-choice": {
+    files: ["packages/knet/src/{host,link,ping-loss,queue-delay}.ts"],
+    tests: ["packages/knet/src/{ping-loss,queue-delay}.test.ts", "packages/knet/test/{host,link}.test.ts"],
+  },
   "vote-count": {
     files: ["packages/votequorum/src/engine/{decision,tie-breaker,vote-calculation}.ts"],
     tests: [
