@@ -5,7 +5,7 @@ import { DEFAULT_DEVICE_SYNC_TIMEOUT_MS, DEFAULT_DEVICE_TIMEOUT_MS } from "./vot
 
 /** The votes in the list of nodes. */
 export interface NodeListVotes {
-  readonly nodeIds: readonly number[];
+  readonly votesById: ReadonlyMap<number, number>;
   readonly nodeCount: number;
   readonly ownVotes: number;
   readonly allVotes: number;
@@ -23,7 +23,7 @@ export interface DeviceConfiguration {
 export function readNodeListVotes(map: Icmap): NodeListVotes | null {
   const ownPosition = map.number("nodelist.local_node_pos", "u32");
   if (ownPosition === undefined) return null;
-  const nodeIds: number[] = [];
+  const votesById = new Map<number, number>();
   let nodeCount = 0;
   let ownVotes = 0;
   let allVotes = 0;
@@ -35,12 +35,12 @@ export function readNodeListVotes(map: Icmap): NodeListVotes | null {
     if (position === null || position === last) continue;
     last = position;
     nodeCount++;
-    nodeIds.push(map.number(nodeKey(position, "nodeid"), "u32") ?? 0);
     const votes = map.number(nodeKey(position, "quorum_votes"), "u32") ?? 1;
+    votesById.set(map.number(nodeKey(position, "nodeid"), "u32") ?? 0, votes);
     allVotes = (allVotes + votes) >>> 0;
     if (position === ownPosition) ownVotes = votes;
   }
-  return { nodeIds, nodeCount, ownVotes, allVotes };
+  return { votesById, nodeCount, ownVotes, allVotes };
 }
 
 /** The quorum device; null when none is configured. */

@@ -65,7 +65,7 @@ class ConfigurationReader {
       this.state.publishTieBreaker();
     }
     this.#takeDevice();
-    options.nodeIds = this.nodeList?.nodeIds ?? [];
+    options.listedVotes = this.nodeList?.votesById ?? new Map();
     options.hasOddVotes = this.allVotes % 2 === 1;
     options.hasDevice = this.device !== null;
     options.twoNode = this.#isSet("quorum.two_node");

@@ -25,6 +25,8 @@ interface Statement {
  *   `auto_tie_breaker` with `wait_for_all` and an odd number of votes. A ring must then descend from the last quorate
  *   ring that any member remembers: it needs more than half of that ring's votes, or half and its tie breaker. A
  *   restarted node remembers no ring and does not count. A ring of all nodes is exempt from this rule.
+ * - A ring that broke while it formed (an attempt) may have become quorate on its other members. The same share of its
+ *   votes is needed too, unless it cannot have been quorate.
  */
 export class SharedVerdict {
   #members: readonly number[] = [];
@@ -115,8 +117,18 @@ export class SharedVerdict {
     const last = remembered.reduce((latest, ring) => (ring.sequence > latest.sequence ? ring : latest));
     const attempts = this.#histories
       .flatMap((history) => history.attempts)
-      .filter((ring) => ring.sequence > last.sequence && !this.#isVoid(ring));
-    return [last, ...attempts].every((ring) => this.#outweighs(ring));
+      .filter((ring) => ring.sequence > last.sequence && !this.#isVoid(ring))
+      .sort((a, b) => a.sequence - b.sequence);
+    const possiblyQuorate = [last];
+    for (const ring of attempts)
+      if (possiblyQuorate.some((earlier) => this.#mayDescend(ring, earlier))) possiblyQuorate.push(ring);
+    return possiblyQuorate.every((ring) => this.#outweighs(ring));
+  }
+
+  /** Whether an attempted ring had at least half of the votes of an earlier ring. */
+  #mayDescend({ members }: RememberedRing, earlier: RememberedRing): boolean {
+    const along = members.filter((id) => earlier.members.includes(id));
+    return this.#votesOf(along) * 2 >= this.#votesOf(earlier.members);
   }
 
   /** Whether an attempted ring can be ignored: one of its members is here and never took part, or knows the outcome. */
@@ -149,7 +161,8 @@ export class SharedVerdict {
   }
 
   #votesOf(nodeIds: readonly number[]): number {
-    return nodeIds.reduce((sum, id) => sum + this.#statements.get(id)!.votes, 0);
+    const votesOf = (id: number) => this.#statements.get(id)?.votes ?? this.options.assumedVotes(id);
+    return nodeIds.reduce((sum, id) => sum + votesOf(id), 0);
   }
 }
 

@@ -61,12 +61,12 @@ export class VoteState extends VoteSettings {
     return this.quorate && !this.host.quorum.suspended;
   }
 
-  /** Records the ring that is forming as an attempt, if it could become quorate. */
+  /**
+   * Records the ring that is forming as an attempt, however small it is: another member may know of a later quorate
+   * ring, from which it descends.
+   */
   attemptRing(): void {
-    const { last } = this.#memory;
-    if (last === null || !this.options.goesByDescent) return;
-    const along = this.members.filter((id) => last.members.includes(id));
-    if (this.#votesOf(along) * 2 < this.#votesOf(last.members)) return;
+    if (this.#memory.last === null || !this.options.goesByDescent) return;
     const { ringId, members } = this;
     this.#memory.attempt({ sequence: ringId.sequence, expectedVotes: this.#votesOf(members), members });
   }
@@ -80,9 +80,12 @@ export class VoteState extends VoteSettings {
     this.#memory.decided({ sequence: ringId.sequence, expectedVotes, members }, this.quorate);
   }
 
-  /** Sums the votes of these nodes, capped to fit a message field. An unknown node counts as one vote. */
+  /** Sums the votes of these nodes, capped to fit a message field. */
   #votesOf(nodeIds: readonly number[]): number {
-    const votes = nodeIds.reduce((sum, id) => sum + (this.find(id)?.votes ?? 1), 0);
+    const votes = nodeIds.reduce(
+      (sum, id) => sum + (this.find(id)?.votes ?? this.options.assumedVotes(id)),
+      0,
+    );
     return Math.min(votes, 2 ** 32 - 1);
   }
 
