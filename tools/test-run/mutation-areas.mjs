@@ -40,6 +40,13 @@ export const AREAS = {
       "packages/votequorum/test/{scenarios,deciding-together,last-man-standing,device,requests,would-be-quorate}.test.ts",
     ],
   },
+  "quorum-decision": {
+    files: ["packages/votequorum/src/engine/shared-verdict.ts"],
+    tests: [
+      "packages/votequorum/src/engine/shared-verdict.test.ts",
+      "packages/votequorum/test/descent.test.ts",
+    ],
+  },
   leases: {
     files: ["packages/lock/src/{lock-leases,lock-session,locks}.ts"],
     tests: ["packages/lock/test/{lease-table,leases,locks,session}.test.ts"],
