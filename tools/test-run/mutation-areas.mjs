@@ -23,6 +23,10 @@ export const AREAS = {
   recovery: ringArea("recovery"),
   "token-visit": ringArea("token-visit"),
   delivery: ringArea("delivery"),
+  "reachability-adapters": {
+    files: ["packages/totem/src/ring/{admission,stability}.ts"],
+    tests: ["packages/totem/test/{admission,stability,protocol/installation,protocol/timers}.test.ts"],
+  },
   driver: {
     // The file that is left out only passes calls on to Node.
     files: ["packages/totem/src/driver/*.ts", "!packages/totem/src/driver/event-loop.ts"],

@@ -25,7 +25,6 @@ export function situation(facts: Facts = {}): Situation {
     isGatherNew: false,
     isListed: () => true,
     wouldBeQuorate: (ids) => 2 * ids.length > peers.length + 1,
-    isSuspect: () => false,
     instabilityOf: () => 0,
     isBadPath: () => false,
     isAnswering: () => false,

@@ -51,8 +51,6 @@ export function situation(core: RingCore): Situation {
     wouldBeQuorate: (nodeIds) =>
       environment.wouldBeQuorate?.(nodeIds) ?? isMajority(nodeIds.length, { peers }),
     // With a failure timeout, the first exclusion may be due before many probes have been sent.
-    isSuspect: (nodeId) =>
-      blame.isSuspect(nodeId) || blame.probesOf(nodeId).isFailing || detector.isSilent(nodeId, nowMs),
     instabilityOf: (nodeId) =>
       detector.isSilent(nodeId, nowMs) ? PROBES_KEPT : core.quarantine.instabilityOf(nodeId, peers),
     isBadPath: (one, other) => core.quarantine.isBadPath(one, other),
@@ -107,7 +105,7 @@ export function noteTimedOut(core: RingCore, nodeIds: readonly number[]): void {
 
 /** Records that the new members are about to replace the old ones. */
 export function noteInstalled(core: RingCore): void {
-  if (core.behaviour.handlePartialPartitions) core.reachability.installed(core.newMembers, situation(core));
+  core.reachability.installed(core.newMembers, situation(core));
   core.quarantine.installed(core.newMembers, situation(core));
   core.hello.dueMs = core.nowMs;
 }

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import type { ConfigurationChange, MembershipReason, RingId } from "@corosync/virtual-synchrony";
-import type { PacketSource, UpperLayer } from "../../src/ring/environment.ts";
+import type { PacketSource, RingEnvironment, UpperLayer } from "../../src/ring/environment.ts";
 import { Ring } from "../../src/ring/ring.ts";
 import { GatherReason } from "../../src/ring/ring-core.ts";
 import { type TotemSettings, totemConfig } from "../../src/ring/totem-config.ts";
@@ -42,8 +42,8 @@ export interface ScriptedRingOptions {
   readonly configured?: readonly number[];
   /** Where packets come from, if not from `waiting`. */
   readonly source?: PacketSource;
-  /** By default the transport has no links to check. */
-  readonly checkLinks?: (nodeId: number) => void;
+  /** By default the transport has none of these, and a majority is quorate. */
+  readonly environment?: Pick<RingEnvironment, "checkLinks" | "ping" | "fragmentBytes" | "wouldBeQuorate">;
 }
 
 /**
@@ -114,7 +114,7 @@ export class ScriptedRing implements PacketSource {
           this.#record(to, token.slice(0, length));
           return true;
         },
-        ...(options.checkLinks && { checkLinks: options.checkLinks }),
+        ...options.environment,
         now: () => this.nowMs,
         wakeAt: (deadlineMs) => {
           this.#wakeAtMs = Math.min(this.#wakeAtMs, deadlineMs);

@@ -547,7 +547,7 @@ describe("a missing message (spec totem 10.6, 13.2)", () => {
     ["causes no check on the node that lacks it", 1, [2, 2, 2], []],
   ])("%s", (_, aruAddr, arus, expected) => {
     const checked: number[] = [];
-    const ring = ringIn("operational", { checkLinks: (id) => checked.push(id) })
+    const ring = ringIn("operational", { environment: { checkLinks: (id) => checked.push(id) } })
       .receive(mcast(2, RING, 1, "a"))
       .receive(mcast(2, RING, 2, "b"));
     for (const aru of arus) ring.token({ seq: 3, aru, aruAddr });

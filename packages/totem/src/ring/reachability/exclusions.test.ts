@@ -11,7 +11,7 @@ import {
 import type { Join } from "../../wire/join.ts";
 import { without } from "../node-set.ts";
 import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
-import { Attempt, Peer } from "./peer.ts";
+import { Attempt, LONG_AGO, Peer } from "./peer.ts";
 
 type Peers = Record<number, Partial<Peer>>;
 
@@ -135,6 +135,11 @@ describe("of the two ends of a broken path, a node excludes (spec totem 6.7)", (
     expect(excluded({ 3: SILENT, 2: cutFrom(3) }, { members: [1, 2], ...unstable(2) })).toEqual([3]);
   });
 
+  it("that one too if no majority is within reach", () => {
+    const facts = { members: [1, 3], gather: { processors: [1, 2, 3] }, ...unstable(3) };
+    expect(excluded({ 2: SILENT, 3: cutFrom(2) }, facts)).toEqual([2]);
+  });
+
   it("then the one outside a ring of the majority", () => {
     expect(excluded({ 3: cutFrom(2, 4) }, { members: [1, 3, 5], ...unstable(3) })).toEqual([4, 2]);
   });
@@ -157,6 +162,10 @@ describe("of the two ends of a broken path, a node excludes (spec totem 6.7)", (
   it("then the one with the higher id", () => {
     expect(excluded({ 2: cutFrom(3) })).toEqual([3]);
     expect(excluded({ 3: cutFrom(2) }, { gather: { processors: ALL.toReversed() } })).toEqual([3]);
+  });
+
+  it("never a silent bystander, which may still be quorate", () => {
+    expect(excluded({ 2: cutFrom(3), 5: SILENT })).toEqual([3]);
   });
 
   it("never itself", () => {
@@ -186,7 +195,11 @@ describe("nodes that are a majority and all reach each other (spec totem 6.7)", 
     const peers: Peers = {};
     for (const id of ALL) {
       const unheard = cuts.filter(([one]) => one === id).map(([, other]) => other);
-      peers[id] = { heardMs: START_MS, ...reporting(...unheard), ...failing(unheard.slice(0, 1)) };
+      peers[id] = {
+        heardMs: id === nodeId ? LONG_AGO : START_MS,
+        ...reporting(...unheard),
+        ...failing(unheard.slice(0, 1)),
+      };
     }
     return without(ALL, chooseExclusions({ ...evidence(peers, facts), nodeId }));
   }
@@ -217,6 +230,11 @@ describe("nodes that are a majority and all reach each other (spec totem 6.7)", 
     const isBadPath = (...path: Path) => ["1,4", "2,5"].includes(path.join());
     expect(excluded({ 3: cutFrom(4, 5) })).toEqual([3]);
     expect(excluded({ 3: cutFrom(4, 5) }, { isBadPath })).toEqual([5, 4]);
+  });
+
+  it("do not count on a node that sends no joins", () => {
+    expect(excluded({ 2: cutFrom(3, 4) }, unstable(3, 4))).toEqual([4, 3]);
+    expect(excluded({ 2: cutFrom(3, 4), 5: SILENT }, unstable(3, 4))).toEqual([2]);
   });
 
   it("exclude nobody for the probes alone", () => {

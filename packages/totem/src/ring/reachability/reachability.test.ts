@@ -596,3 +596,9 @@ describe("the record of a node (spec totem 6.7)", () => {
     expect(reachability.observe(2).isHeard(now)).toBe(true);
   });
 });
+
+it("an ignored node that was one of ours can be found to run C", () => {
+  const { reachability, now } = new Node().join(3);
+  reachability.foundToRunC(3, now);
+  expect(reachability.observe(3).kind).toBe("c");
+});

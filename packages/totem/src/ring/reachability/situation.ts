@@ -27,8 +27,6 @@ export interface Situation {
   readonly peers: readonly number[];
   /** Whether a ring of these nodes would have quorum. */
   wouldBeQuorate(nodeIds: readonly number[]): boolean;
-  /** Whether a node misses far more probes than most do, or has just stopped answering. */
-  isSuspect(nodeId: number): boolean;
   /** The rating of `rateInstability`, which is 0 for a stable node, and the highest for one that has just fallen silent. */
   instabilityOf(nodeId: number): number;
   /** Whether either of two nodes says that the other misses many of its probes. */
