@@ -30,3 +30,10 @@ it.each([
     expect(mergeMs).toBeLessThan(3000);
   },
 );
+
+it.each([1, 2, 3])("cuts that stay cause no further rings: seed %i", async (seed) => {
+  const scenario = randomCuts(seed);
+  const faults = scenario.faults.map((fault) => ({ ...fault, forMs: 1e9 }));
+  const { rings } = await runScenario({ ...scenario, faults, seconds: 50 });
+  expect(rings.filter(({ atMs }) => atMs >= 25_000)).toEqual([]);
+});
