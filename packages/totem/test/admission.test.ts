@@ -167,6 +167,11 @@ describe("hellos", () => {
     expect(withoutNode3({ environment, settings: { quarantineMs: NO_QUARANTINE } }).probes).toEqual([]);
   });
 
+  it("announce the next ring early, even with the same report", () => {
+    const node = withoutNode3().pass(NEWS_MS).agree([1, 2]).recover().install();
+    expect(hellosIn(node, 0)).toEqual(["unheard"]);
+  });
+
   it("replace the merge detects of an idle ring", () => {
     const node = withoutNode3();
     for (let i = 0; i < 40; i++) node.token();

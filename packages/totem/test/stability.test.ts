@@ -73,6 +73,21 @@ describe("stability probes", () => {
     expect(node.forget().pass(STALL_MS).probes).toMatchObject([{ opinions: new Map() }]);
   });
 
+  it("begin again for a stall that had only just begun when they ended", () => {
+    const node = new ProbedRing().pass(STALL_MS).deliver(FAILOVER_MS - INTERVAL_MS);
+    expect(
+      node
+        .pass(STALL_MS - 1)
+        .forget()
+        .pass(1).probes,
+    ).toHaveLength(1);
+  });
+
+  it("begin without the opinions that have expired meanwhile", () => {
+    const node = new ProbedRing().says(2, 3, { misses: 20 }).deliver(FAILOVER_MS);
+    expect(node.pass(STALL_MS).situation.isBadPath(2, 3)).toBe(false);
+  });
+
   it("are answered with their time and length, up to a full datagram; answers are not", () => {
     const node = new ProbedRing();
     node.probe(2, { sentMs: 7 }, 500).probe(2, { sentMs: 8 }, 5000).probe(2, { isAnswer: true });
