@@ -1,3 +1,5 @@
+import { encodeRequest } from "@corosync/service";
+import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
 import { configuration, type QuorumKeys } from "./vote-node.ts";
@@ -8,6 +10,7 @@ import { configuration, type QuorumKeys } from "./vote-node.ts";
  * - `123/2`: their ring breaks while it forms, and only node 2 learns the outcome
  * - `window:12`: the window of last_man_standing ends on these nodes
  * - `restart:1`
+ * - `votes:1=3`: an administrator gives node 1 three votes
  */
 function play(votes: readonly number[], quorum: QuorumKeys, script: string): void {
   const cluster = new VoteCluster();
@@ -20,6 +23,11 @@ function play(votes: readonly number[], quorum: QuorumKeys, script: string): voi
     else if (step.startsWith("restart")) {
       cluster.kill(ids[0]!);
       start(ids[0]!);
+    } else if (step.startsWith("votes")) {
+      const fields = { nodeId: ids[0]!, votes: ids[1]! };
+      const request = encodeRequest(protocol.REQUEST_ID.setVotes, protocol.setVotesRequest, fields);
+      cluster.nodes.get(fields.nodeId)!.client().request(request);
+      cluster.settle();
     } else {
       cluster.form(ids);
       expect(cluster.says(...ids), step).toEqual(ids.map(() => step.endsWith("+")));
@@ -51,6 +59,16 @@ describe("with auto_tie_breaker, wait_for_all and an odd number of votes, a ring
     ["continues with half of the last ring and its tie breaker", [1, 1, 1, 1, 1], "2345+ 145- 23+"],
     ["never continues with far less than half of all votes", [1, 1, 1, 1, 1], "123+ 12+ 1-"],
     ["heeds an interrupted ring of exactly half", [1, 1, 1, 1, 1], "1234+ 12/1 234-"],
+    [
+      "weighs an interrupted ring by votes that were raised at run time",
+      [1, 1, 1, 1, 1],
+      "votes:1=3 12/1 1+ 2345-",
+    ],
+    [
+      "weighs an interrupted ring by votes that were lowered at run time",
+      [1, 1, 1, 1, 1, 1, 3],
+      "votes:7=1 1234/12 3456-",
+    ],
     ["weighs an interrupted ring by its votes", [3, 1, 1, 1, 1], "12/1 1+ 2345-"],
     [
       "knows the votes of a node that its members have not met since their restart",

@@ -125,10 +125,14 @@ export class SharedVerdict {
     return possiblyQuorate.every((ring) => this.#outweighs(ring));
   }
 
-  /** Whether an attempted ring had at least half of the votes of an earlier ring. */
-  #mayDescend({ members }: RememberedRing, earlier: RememberedRing): boolean {
-    const along = members.filter((id) => earlier.members.includes(id));
-    return this.#votesOf(along) * 2 >= this.#votesOf(earlier.members);
+  /**
+   * Whether an attempted ring may have had half of the votes of an earlier ring. The votes of an absent node can differ
+   * from the node list, so the sums that were recorded with the rings count too.
+   */
+  #mayDescend({ members, expectedVotes }: RememberedRing, earlier: RememberedRing): boolean {
+    const newcomers = members.filter((id) => !earlier.members.includes(id));
+    const votes = Math.max(this.#votesOf(members), expectedVotes) - this.#votesOf(newcomers);
+    return votes * 2 >= Math.min(this.#votesOf(earlier.members), earlier.expectedVotes);
   }
 
   /** Whether an attempted ring can be ignored: one of its members is here and never took part, or knows the outcome. */
