@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
-import { describeComparison } from "../src/differential/compare.ts";
-import { compareWithC, KNOWN_CASES, randomCase, runScenario, type Scenario } from "../src/index.ts";
+import { describeComparison, ReferenceViolation } from "../src/differential/compare.ts";
+import { compareWithC, FAULT_MS, KNOWN_CASES, randomCase, runScenario, type Scenario } from "../src/index.ts";
 
 async function expectNotWorse(scenario: Scenario): Promise<void> {
   const comparison = await compareWithC(scenario);
@@ -31,4 +31,12 @@ describe("our nodes do no worse than nodes with the timing of C", () => {
     expect(worse).toEqual(["bothQuorateMs"]);
     expect(ours.bothQuorateMs).toBeGreaterThan(7000);
   });
+});
+
+it("a ring of C whose programs have not started is no reference, because it would show no pauses", async () => {
+  const scenario: Scenario = {
+    faults: [{ kind: "pause", node: 1, atMs: 5000, forMs: FAULT_MS }],
+    seconds: 1,
+  };
+  await expect(compareWithC(scenario)).rejects.toThrow(ReferenceViolation);
 });

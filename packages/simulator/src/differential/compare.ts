@@ -60,6 +60,8 @@ export async function compareWithC(scenario: Scenario, leastTimings = 1): Promis
     const noise = timings - 1;
     const outcome = await runScenario({ ...scenario, noise });
     const reference = await runReference({ ...scenario, noise });
+    if (!reference.hadStarted)
+      throw new ReferenceViolation("liveness: it delivers nothing before the faults begin");
     runs.ours.push(figuresOf(outcome));
     runs.c.push(figuresOf(reference));
     const isLast = timings >= STAGES.at(-1)!;

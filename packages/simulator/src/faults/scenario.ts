@@ -60,6 +60,8 @@ export interface ScenarioOutcome {
   readonly medianDelayMs: number;
   /** The messages that the programs received, summed over all programs. */
   readonly deliveries: number;
+  /** Whether a message was delivered before `FAULT_MS`. A program that has yet to join its group measures no pauses. */
+  readonly hadStarted: boolean;
   /** For how long a running node was quorate although a later quorate ring had excluded it. */
   readonly bothQuorateMs: number;
   /** The rings that nodes installed, in order. */
@@ -132,6 +134,7 @@ class Observer implements Workload {
     packetsPerNode: 0,
     medianDelayMs: 0,
     deliveries: 0,
+    hadStarted: false as boolean,
     bothQuorateMs: 0,
     rings: [] as ScenarioOutcome["rings"][number][],
     log: [] as ScenarioOutcome["log"][number][],
@@ -241,6 +244,7 @@ class Observer implements Workload {
       if (program.sentMs.push(nowMs) === 1) program.waitsSinceMs = nowMs;
     } else if (kind === "deliver" && program !== undefined) {
       if (atMs >= 0) this.outcome.deliveries++;
+      else this.outcome.hadStarted = true;
       if (!text.includes(` gets ${nodeId}/${program.pid} `)) return;
       const sentMs = program.sentMs.shift()!;
       if (atMs >= 0) this.#delaysMs.push(nowMs - sentMs);
