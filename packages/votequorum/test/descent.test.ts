@@ -12,7 +12,7 @@ import { configuration, type QuorumKeys } from "./vote-node.ts";
  * - `restart:1`
  * - `votes:1=3`: an administrator gives node 1 three votes
  */
-function play(votes: readonly number[], quorum: QuorumKeys, script: string): void {
+function play(votes: readonly number[], quorum: QuorumKeys, script: string): VoteCluster {
   const cluster = new VoteCluster();
   const start = (id: number) => cluster.start(id, configuration(votes, quorum));
   cluster.form(votes.map((_, i) => start(i + 1).nodeId));
@@ -33,7 +33,25 @@ function play(votes: readonly number[], quorum: QuorumKeys, script: string): voi
       expect(cluster.says(...ids), step).toEqual(ids.map(() => step.endsWith("+")));
     }
   }
+  return cluster;
 }
+
+describe("within a ring, the members decide again", () => {
+  it("when a node gets more votes", () => {
+    expect(play([1, 1, 1, 1], {}, "12- votes:1=2").says(1, 2)).toEqual([true, true]);
+  });
+
+  it("when a node says that it leaves", () => {
+    const cluster = play([1, 1, 1], { allow_downscale: 1 }, "12+");
+    cluster.shutDown(2);
+    expect(cluster.says(1)).toEqual([false]);
+  });
+});
+
+it("a node takes the messages of an interrupted ring, as C does", () => {
+  const { nodes } = play([1, 1, 1], {}, "23+ votes:3=2 13/ 12+");
+  expect(nodes.get(1)!.client().info(3).votes).toBe(2);
+});
 
 describe("with last_man_standing, a ring", () => {
   it.each([
@@ -44,6 +62,19 @@ describe("with last_man_standing, a ring", () => {
     ["needs a majority of an interrupted ring, too", 5, "123/12 window:12 12+ 345-"],
     ["continues with a majority of both", 5, "123/ 234+"],
     ["does not take a restarted member's word that it failed", 5, "123/1 restart:2 2345-"],
+    [
+      "stays quorate when as many restarted nodes join it",
+      5,
+      "123+ window:123 12+ window:12 restart:3 restart:4 1234+",
+    ],
+    ["ignores an interrupted half, which has no tie breaker", 4, "12/ 234+"],
+    ["ignores any number of interrupted rings of one", 3, `${"3/ ".repeat(40)}13+`],
+    [
+      "does not count a member that has lost track of its interrupted rings",
+      5,
+      `123/12 window:12 12+ ${"34/ ".repeat(33)}345-`,
+    ],
+    ["forgets interrupted rings once it is quorate", 3, "12/ 12+ ".repeat(40).trim()],
     ["ignores an interrupted ring of a minority", 5, "12/ 134+"],
     ["stays quorate when a node returns from an interrupted ring", 5, "123+ window:123 12+ 345- 345/ 124+"],
     [
@@ -68,6 +99,11 @@ describe("with auto_tie_breaker, wait_for_all and an odd number of votes, a ring
       "weighs an interrupted ring by votes that were lowered at run time",
       [1, 1, 1, 1, 1, 1, 3],
       "votes:7=1 1234/12 3456-",
+    ],
+    [
+      "expects a restarted node to have its listed votes again",
+      [1, 1, 3],
+      "votes:3=1 restart:3 123/3 3+ 12-",
     ],
     ["weighs an interrupted ring by its votes", [3, 1, 1, 1, 1], "12/1 1+ 2345-"],
     [

@@ -24,6 +24,13 @@ describe("last_man_standing (spec services-quorum-cmap-cfg 3.7)", () => {
     expect(expectedAfterWindow(cluster)).toBe(3);
   });
 
+  it("begins its window again when another node leaves", () => {
+    const cluster = new VoteCluster(5, { last_man_standing: 1 });
+    cluster.boot(1, 2, 3, 4, 5);
+    for (const count of [5, 4, 3]) cluster.form([1, 2, 3, 4, 5].slice(0, count));
+    expect(cluster.nodes.get(1)!.timers).toHaveLength(1);
+  });
+
   it("lowers nothing in a ring that no node has left", () => {
     const cluster = four();
     cluster.form([1, 2, 3]);

@@ -134,7 +134,8 @@ describe("an interrupted ring that the members do not outweigh", () => {
     const decide = (sequence: number) => {
       const [large, small] = [ring(3, [1, 2, 3, 4]), ring(sequence, [1, 4])];
       const inLarge = { last, attempts: [large] };
-      return verdict().of([1, 2, 3, 5], { last, attempts: [small, large] }, inLarge, inLarge, { last });
+      const withTieBreaker = new Verdict({ lastManStanding: true, ...tieBreaker("highest") }, last.members);
+      return withTieBreaker.of([1, 2, 3, 5], { last, attempts: [small, large] }, inLarge, inLarge, { last });
     };
     expect(decide(4)).toBe(false);
     expect(decide(2)).toBe(true);

@@ -126,13 +126,15 @@ export class SharedVerdict {
   }
 
   /**
-   * Whether an attempted ring may have had half of the votes of an earlier ring. The votes of an absent node can differ
-   * from the node list, so the sums that were recorded with the rings count too.
+   * Whether an attempted ring may have outweighed an earlier ring. The votes of an absent node can differ from
+   * the node list, so the sums that were recorded with the rings count too.
    */
   #mayDescend({ members, expectedVotes }: RememberedRing, earlier: RememberedRing): boolean {
     const newcomers = members.filter((id) => !earlier.members.includes(id));
     const votes = Math.max(this.#votesOf(members), expectedVotes) - this.#votesOf(newcomers);
-    return votes * 2 >= Math.min(this.#votesOf(earlier.members), earlier.expectedVotes);
+    const all = Math.min(this.#votesOf(earlier.members), earlier.expectedVotes);
+    if (votes * 2 !== all) return votes * 2 > all;
+    return members.includes(tieWinner(this.options.tieBreaker, earlier.members));
   }
 
   /** Whether an attempted ring can be ignored: one of its members is here and never took part, or knows the outcome. */

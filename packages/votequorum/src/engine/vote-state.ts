@@ -52,8 +52,9 @@ export class VoteState extends VoteSettings {
     const { nodeIds, hasDevice, allowDownscale } = this.options;
     if (!this.decidesTogether || hasDevice || nodeIds.length === 0) return null;
     const leastExpectedVotes = allowDownscale ? this.expectedVotesBarrier : 0;
-    const { last, attempts } = this.#memory;
-    return { quorate: this.quorate, leastExpectedVotes, last, attempts };
+    // A ring is not its own rival. If it had to outweigh itself, restarted nodes that join would cost it quorum.
+    const attempts = this.#memory.attempts.filter(({ sequence }) => sequence !== this.ringId.sequence);
+    return { quorate: this.quorate, leastExpectedVotes, last: this.#memory.last, attempts };
   }
 
   /** Whether clients are told that this node is quorate. */
@@ -62,31 +63,28 @@ export class VoteState extends VoteSettings {
   }
 
   /**
-   * Records the ring that is forming as an attempt, however small it is: another member may know of a later quorate
+   * Records the ring that is forming as an attempt, even if it looks hopeless: another member may know of a later quorate
    * ring, from which it descends.
    */
   attemptRing(): void {
-    if (this.#memory.last === null || !this.options.goesByDescent) return;
-    const { ringId, members } = this;
-    this.#memory.attempt({ sequence: ringId.sequence, expectedVotes: this.#votesOf(members), members });
+    const { ringId, members, options } = this;
+    if (this.#memory.last === null || !options.goesByDescent || members.length === 1) return;
+    // A node that has restarted has the votes of the node list, whatever it last stated.
+    const votes = members.map((id) => Math.max(this.#votesOf(id), options.assumedVotes(id)));
+    this.#memory.attempt({ sequence: ringId.sequence, expectedVotes: sumOf(votes), members });
   }
 
   /** Records the decision about the current ring. */
   rememberRing(): void {
     const { ringId, us, options } = this;
     const members = options.goesByDescent ? this.members : [];
-    const votes = this.#votesOf(members);
+    const votes = sumOf(members.map((id) => this.#votesOf(id)));
     const expectedVotes = options.lastManStanding ? Math.max(us.expectedVotes, votes) : votes;
     this.#memory.decided({ sequence: ringId.sequence, expectedVotes, members }, this.quorate);
   }
 
-  /** Sums the votes of these nodes, capped to fit a message field. */
-  #votesOf(nodeIds: readonly number[]): number {
-    const votes = nodeIds.reduce(
-      (sum, id) => sum + (this.find(id)?.votes ?? this.options.assumedVotes(id)),
-      0,
-    );
-    return Math.min(votes, 2 ** 32 - 1);
+  #votesOf(nodeId: number): number {
+    return this.find(nodeId)?.votes ?? this.options.assumedVotes(nodeId);
   }
 
   get voteCount(): VoteCount {
@@ -118,6 +116,12 @@ export class VoteState extends VoteSettings {
     this.publish("lowest_node_id", "u32", lowest);
     this.publish("highest_node_id", "u32", highest);
   }
+}
+
+/** Sums votes, capped to fit a message field. */
+function sumOf(votes: readonly number[]): number {
+  const sum = votes.reduce((total, one) => total + one, 0);
+  return Math.min(sum, 2 ** 32 - 1);
 }
 
 /** The most consecutive unfinished rings that a node remembers. */
