@@ -172,6 +172,10 @@ describe("hellos", () => {
     expect(hellosIn(node, 0)).toEqual(["unheard"]);
   });
 
+  it("stop when the ring ends", () => {
+    expect(hellosIn(withoutNode3().joins(2), HELLO_MS)).toEqual([]);
+  });
+
   it("replace the merge detects of an idle ring", () => {
     const node = withoutNode3();
     for (let i = 0; i < 40; i++) node.token();
@@ -243,6 +247,12 @@ describe("a join from outside the ring", () => {
     ]);
     expect(installed().receive(mcast(3, OTHER_RING, 1, "m")).ring.state).toBe("gather");
   });
+});
+
+it("a join in GATHER is evidence even if its lists are outdated", () => {
+  const node = new ProbedRing().joins(2, { processors: upTo(4) });
+  node.unlisted.push(4);
+  expect(node.joins(3).lastJoin?.failed).toEqual([4]);
 });
 
 describe("a node that is not in the member list", () => {

@@ -11,6 +11,7 @@ const PACKET = new ByteSpan(BYTES);
 function storing({ hasPeers = true, store }: { hasPeers?: boolean; store?: RingIdStore["store"] } = {}) {
   const loop = new ManualLoop();
   const calls: string[] = [];
+  const packets: ByteSpan[] = [];
   const writes: ((error?: Error) => void)[] = [];
   const write = () =>
     new Promise<void>((resolve, reject) => writes.push((error) => (error ? reject(error) : resolve())));
@@ -23,7 +24,11 @@ function storing({ hasPeers = true, store }: { hasPeers?: boolean; store?: RingI
     failed: ({ message }) => calls.push(message),
     send: (nodeId) => calls.push(`send ${nodeId}`),
     wake: () => calls.push("wake"),
-    receive: (_, from) => (from === "commit" ? pause.store(8) : calls.push(from)),
+    receive: (packet, from) => {
+      packets.push(packet);
+      if (from === "commit") pause.store(8);
+      else calls.push(from);
+    },
   });
   pause.store(4);
   const endWrite = async (error?: Error) => {
@@ -31,7 +36,7 @@ function storing({ hasPeers = true, store }: { hasPeers?: boolean; store?: RingI
     await setImmediate();
     loop.turn();
   };
-  return { pause, loop, calls, writes, endWrite };
+  return { pause, loop, calls, packets, writes, endWrite };
 }
 
 it("a synchronous store causes no pause, and no wait at the end", async () => {
@@ -63,6 +68,15 @@ describe("after the write", () => {
     expect(calls.splice(0)).toEqual(["send 2", "wake", "first"]);
     await endWrite();
     expect(calls).toEqual(["wake", "last"]);
+  });
+
+  it("a packet has its bytes, although the socket has used its buffer again", async () => {
+    const { pause, packets, endWrite } = storing();
+    const buffer = Uint8Array.of(7);
+    pause.holdIncoming(new ByteSpan(buffer), "peer");
+    buffer.fill(0);
+    await endWrite();
+    expect([...packets[0]!.copy()]).toEqual([7]);
   });
 
   it("discarded packets are not received", async () => {

@@ -69,7 +69,6 @@ export function enterCommit(core: RingCore, token: CommitToken): void {
   core.counters.continuous_gather = 0;
   core.flow.transmitCount = 0;
   core.flow.previousBacklog = 0;
-  core.flow.currentBacklog = 0;
   forwardCommitToken(core, token);
   core.armTokenTimers();
 }

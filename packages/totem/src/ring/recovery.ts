@@ -51,7 +51,6 @@ export function enterRecovery(
   if (core.behaviour.repairEarly) core.congestion.restart(core.nowMs);
   core.armTokenTimers();
   core.counters.recovery_entered++;
-  core.counters.continuous_gather = 0;
 }
 
 function logPositions(core: RingCore, token: CommitToken): void {
@@ -193,8 +192,5 @@ export function recoveryTokenVisit(core: RingCore, token: DataView): boolean {
   const isComplete = recovery.retransFlgCount > 2 && allReceived;
   recovery.rotationCounter = isComplete ? recovery.rotationCounter + 1 : 0;
   // Only an aru that has lasted for a whole rotation holds for every member.
-  if (recovery.rotationCounter < 2) return false;
-  recovery.rotationCounter = 0;
-  recovery.retransFlgCount = 0;
-  return true;
+  return recovery.rotationCounter >= 2;
 }

@@ -45,6 +45,11 @@ describe("after a long rotation, the congestion window (spec totem 10.8)", () =>
     expect(ring.token(REQUESTING).waiting).toEqual(["new"]);
   });
 
+  it("does not take the load of other members for the distance", () => {
+    const ring = holder().pass(LONG_ROTATION_MS);
+    expect(packetsOfVisit(ring, REQUESTING)).toBe(3);
+  });
+
   it("limits recovery", () => {
     const ring = recovering();
     expect(packetsOfVisit(ring)).toBe(17);

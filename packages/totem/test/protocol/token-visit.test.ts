@@ -568,3 +568,28 @@ describe("a missing message (spec totem 10.6, 13.2)", () => {
     expect(decodeCommitToken(new ByteSpan(sent!.bytes)).entries[0]?.received).toBe(true);
   });
 });
+
+it("a wrong fcc is reset once the ring has been quiet for four rotations (spec totem 10.1)", () => {
+  const ring = ringIn("operational");
+  for (let i = 0; i < 4; i++) ring.token({ fcc: 50 });
+  expect(ring.tokens.map((token) => readToken(token).fcc)).toEqual([50, 50, 50, 0]);
+});
+
+it("the time that a visit takes is counted as workload (spec totem 15.2)", () => {
+  const ring = ringIn("operational");
+  ring.ring.clearCounters();
+  ring.waiting.push("m");
+  ring.beginVisit = () => {
+    ring.nowMs += 7;
+  };
+  expect(ring.token().pass(2000).ring.counters.avg_token_workload).toBe(7);
+});
+
+it("a released token has the whole retransmit timeout to come back (spec totem 10.2)", () => {
+  const ring = ringIn("operational");
+  while (!ring.ring.tokenHeld) ring.token();
+  ring.pass(500).ring.wakeHeldToken();
+  ring.loopBack().pass(0);
+  const before = ring.ring.counters.token_retx;
+  expect(ring.pass(RETRANSMIT_MS - 1).ring.counters.token_retx).toBe(before);
+});
