@@ -53,5 +53,5 @@ function whyNot({ needsLab, programs = [] }) {
 
 /** @param {string} name @param {string} minutes @param {string} result */
 function row(name, minutes, result) {
-  return `${name.padEnd(28)}${minutes.padStart(7)}  ${result}`;
+  return `${name.padEnd(32)}${minutes.padStart(7)}  ${result}`;
 }

@@ -257,7 +257,7 @@ export function selectSuites(suites, args) {
       ...(unknown === "--help" ? [] : [`there is no suite ${unknown}`]),
       "usage: npm test [-- SUITE... | -- SUITE ARGUMENT...]",
       ...[...suites, nightly].map(
-        ({ name, about, needsLab }) => `  ${name.padEnd(27)}${about}${needsLab ? "; needs root" : ""}`,
+        ({ name, about, needsLab }) => `  ${name.padEnd(32)}${about}${needsLab ? "; needs root" : ""}`,
       ),
     ].join("\n"),
   );
