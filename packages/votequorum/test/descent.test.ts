@@ -82,7 +82,9 @@ describe("with last_man_standing, a ring", () => {
       7,
       "1457+ window:1457 147+ window:147 1237+ 123+ window:123 23456/3 356+ 124-",
     ],
-  ])("%s", (_, size, script) => play(new Array(size).fill(1), { last_man_standing: 1 }, script));
+  ])("%s", (_, size, script) => {
+    play(new Array(size).fill(1), { last_man_standing: 1 }, script);
+  });
 });
 
 describe("with auto_tie_breaker, wait_for_all and an odd number of votes, a ring", () => {
@@ -111,5 +113,7 @@ describe("with auto_tie_breaker, wait_for_all and an odd number of votes, a ring
       [1, 1, 1, 1, 3],
       "1234+ restart:1 1234+ restart:2 1234+ restart:3 1234+ 12345/45 45+ 123-",
     ],
-  ])("%s", (_, votes, script) => play(votes, { auto_tie_breaker: 1, wait_for_all: 1 }, script));
+  ])("%s", (_, votes, script) => {
+    play(votes, { auto_tie_breaker: 1, wait_for_all: 1 }, script);
+  });
 });
