@@ -11,6 +11,8 @@ const SEED_COUNT = Number(process.env["HOST_SEEDS"] ?? 6);
 const FIRST_SEED = process.env["HOST_SEEDS"] ? Number(process.env["TEST_SEED"]) : 1;
 /** By how much the sum of the lost hosts may exceed that of C. */
 const HOSTS_FACTOR = 1.1;
+/** The share of the cases that may miss a limit of our own. About 1 % do, and 6 % without the quarantine. */
+const BEYOND_LIMIT_SHARE = 0.02;
 const TIMEOUT_MS = SEED_COUNT * 100_000;
 /** These say that a case was slow, or cost a host or a packet. A violation of any other property fails the sweep. */
 const COUNTED = /^(U\d|L5|K2)$/;
@@ -21,7 +23,7 @@ async function sweep(
   worseShare: number,
   check: (seed: number, compare: (scenario: Scenario) => Promise<void>) => Promise<unknown>,
 ): Promise<void> {
-  const sums = { ours: 0, c: 0, worseCases: 0 };
+  const sums = { ours: 0, c: 0, worseCases: 0, beyondLimit: 0 };
   const compare = async (scenario: Scenario) => {
     const { ours, c, isWorse } = await compareLostHosts(scenario);
     sums.ours += ours.fenced;
@@ -37,11 +39,13 @@ async function sweep(
       );
       if (!(error instanceof Violation && COUNTED.test(error.property))) throw error;
       sums.worseCases++;
+      if (error.property !== "U4") sums.beyondLimit++;
     });
   console.log(
     `${suite}: ${sums.worseCases} of ${SEED_COUNT} cases are worse; hosts lost ${sums.ours} : ${sums.c}`,
   );
   expect(sums.worseCases).toBeLessThanOrEqual(worseShare * SEED_COUNT);
+  expect(sums.beyondLimit).toBeLessThanOrEqual(BEYOND_LIMIT_SHARE * SEED_COUNT);
   expect(sums.ours).toBeLessThanOrEqual(HOSTS_FACTOR * sums.c);
 }
 
