@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it } from "vitest";
 import { type ConfigOptions, type Host, watchStall } from "../src/index.ts";
@@ -22,15 +23,26 @@ function run(host: Host, tool: string, ...args: string[]): Promise<string> {
   });
 }
 
+/**
+ * Stops a daemon for a little less than a failover. Each time adds to its harm, whereas under random loss chance decides
+ * whether the node splits off before it is quarantined.
+ */
+async function stun({ node }: Host): Promise<void> {
+  process.kill(node.pid, "SIGSTOP");
+  // biome-ignore lint/plugin: the pause must outlast the token timeout
+  await sleep(7500);
+  process.kill(node.pid, "SIGCONT");
+  // biome-ignore lint/plugin: the node must run for long enough to stay a member
+  await sleep(500);
+}
+
 it("both sides report the quarantine of a node that stalls the ring, and corosync-cmapctl ends it", () =>
   withCluster(["ts", "ts", "ts"], CONFIG, async (cluster) => {
     const { lab } = cluster;
     await cluster.startAll();
     const endLoad = await watchStall([lab.host(1)], 100, 1000);
-    await lab.loss(3, 0.7);
-    await lab.node(1).waitForLog(new RegExp(QUARANTINED));
+    while (!lab.node(1).log.lines.some((line) => line.includes(QUARANTINED))) await stun(lab.host(3));
     await cluster.waitForRing([1, 2]);
-    await lab.heal();
     await endLoad();
     const third = `${lab.name}3`;
     const sides = [
