@@ -1,5 +1,7 @@
-import { createRing, type OpenTransport, type Transport } from "@corosync/totem";
-import { beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { createRing, type OpenTransport, RingIdFile, type Transport } from "@corosync/totem";
+import { afterEach, beforeEach, expect, it, onTestFinished, vi } from "vitest";
+import { connectNode } from "../src/embedded-cluster.ts";
+import { startNode } from "../src/start-node.ts";
 import { memoryRing } from "./memory-ring.ts";
 
 const IDS = [1, 2, 3];
@@ -12,14 +14,19 @@ let third: Transport;
 
 beforeEach(() => {
   warnings = [];
-  const spy = vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(`${text}`));
-  vi.useFakeTimers({ toFake: ["setTimeout", "clearTimeout", "performance"], shouldAdvanceTime: true });
+  vi.spyOn(process, "emitWarning").mockImplementation((text) => void warnings.push(`${text}`));
+  // Nothing may take real time. Fake seconds would pass during a write, and a node whose disk stalls gives up quorum.
+  vi.spyOn(RingIdFile.prototype, "store").mockResolvedValue();
+  vi.useFakeTimers();
   // This runs after the nodes have been closed.
   onTestFinished(() => {
     vi.useRealTimers();
-    spy.mockRestore();
+    vi.restoreAllMocks();
   });
 });
+
+// Closing the nodes needs a running clock.
+afterEach(() => void vi.setTimerTickMode("nextTimerAsync"));
 
 function keepingThird(open: OpenTransport): OpenTransport {
   return async (input) => {
@@ -37,6 +44,14 @@ async function advanceUntil(isDone: () => boolean | Promise<boolean>): Promise<v
   }
 }
 
+/** Lets fake time pass until the promise settles. */
+async function settled<T>(promise: Promise<T>): Promise<T> {
+  const onSettled = vi.fn();
+  promise.then(onSettled, onSettled);
+  await advanceUntil(() => onSettled.mock.calls.length > 0);
+  return await promise;
+}
+
 /** Node 3 loses all but its multicasts, so it takes part in every attempt to form a ring, and none succeeds. */
 async function destabilizeThird(): Promise<void> {
   const fault = vi.spyOn(third, "sendToken").mockReturnValue(true);
@@ -46,8 +61,10 @@ async function destabilizeThird(): Promise<void> {
 
 it("createRing warns of a quarantine on both sides, and reconfigure ends it", async () => {
   const { members, transport } = memoryRing(3).options;
-  const rings = await Promise.all(
-    IDS.map((nodeId) => createRing({ nodeId, members, transport: keepingThird(transport), settings })),
+  const rings = await settled(
+    Promise.all(
+      IDS.map((nodeId) => createRing({ nodeId, members, transport: keepingThird(transport), settings })),
+    ),
   );
   for (const ring of rings) onTestFinished(() => ring.close());
   const isWhole = () => rings.every((ring) => ring.members.length === 3);
@@ -62,19 +79,26 @@ it("createRing warns of a quarantine on both sides, and reconfigure ends it", as
 });
 
 it("health names a quarantine on both sides, and cmap.set ends it", async () => {
-  const ring = memoryRing(3);
-  const transport = keepingThird(ring.options.transport);
-  const nodes = await Promise.all(IDS.map((id) => ring.open(id, { transport, settings })));
-  const healthOf = (id: number) => nodes[id - 1]!.health({ timeoutMs: 20_000 });
-  const isThirdQuorate = () => nodes[2]!.quorum.isQuorate();
-  for (const { quorum } of nodes) await advanceUntil(() => quorum.isQuorate());
+  const { options } = memoryRing(3);
+  // `openCluster` would load modules, which takes real time.
+  const openNode = async (nodeId: number) => {
+    const transport = keepingThird(options.transport);
+    const { open, leave } = await startNode({ ...options, nodeId, transport, settings });
+    const cluster = await connectNode({ open }, { end: leave });
+    onTestFinished(() => cluster.close());
+    return cluster;
+  };
+  const nodes = await settled(Promise.all(IDS.map(openNode)));
+  const healthOf = (id: number) => settled(nodes[id - 1]!.health({ timeoutMs: 20_000 }));
+  const isThirdQuorate = () => settled(nodes[2]!.quorum.isQuorate());
+  for (const { quorum } of nodes) await advanceUntil(() => settled(quorum.isQuorate()));
   await destabilizeThird();
   await advanceUntil(async () => !(await isThirdQuorate()));
   expect(await healthOf(1)).toMatchObject({ ready: true, warnings: [OF_THIRD] });
   expect((await healthOf(3)).reasons).toContainEqual(OF_ITSELF);
 
   for (const value of [0, settings.quarantineMs])
-    for (const { cmap } of nodes) await cmap.set("totem.quarantine_time", "u32", value);
+    for (const { cmap } of nodes) await settled(cmap.set("totem.quarantine_time", "u32", value));
   await advanceUntil(isThirdQuorate);
   expect(await healthOf(1)).not.toHaveProperty("warnings");
 });
