@@ -27,6 +27,7 @@ export default {
   name: "Corosync API reference",
   entryPoints: [
     "../../packages/*/src/index.ts",
+    "!../../packages/support/src/index.ts",
     "../../packages/*/src/testing/index.ts",
     "../../packages/embedded/src/testing.ts",
     "../../packages/adapters/src/{express-session,keyv,rate-limiter-flexible,socket-io/adapter}.ts",

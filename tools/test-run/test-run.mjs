@@ -25,6 +25,7 @@ const OTHER_NODE = "22.12.0";
 const ON_OTHER_NODE = [
   "packages/ipc/",
   "packages/native/",
+  "packages/support/src/system/",
   "transport-compliance",
   "apps/corosync/test/daemon.long",
 ];

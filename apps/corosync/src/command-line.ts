@@ -1,4 +1,4 @@
-import { getopt } from "@corosync/codec/internal";
+import { getopt } from "@corosync/support";
 
 /** The action that the command line asks for (spec config 10.1). */
 export type CommandLine =

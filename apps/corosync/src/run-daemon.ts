@@ -1,11 +1,11 @@
 import { hostname } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
-import { strerror } from "@corosync/codec/internal";
 import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
 import { libqbWarnings, unencryptedRing } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
 import { loadNative, type Native } from "@corosync/native";
+import { strerror } from "@corosync/support";
 import { KnetTransport } from "@corosync/totem/internal";
 import type { CommandLine } from "./command-line.ts";
 import { DaemonExit, EXIT } from "./exit.ts";

@@ -1,6 +1,6 @@
 import { lstatSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { processExists } from "@corosync/ipc/internal";
+import { processExists } from "@corosync/support/system";
 
 export const FOLDER_PREFIX = "corosync-";
 /** The file with the pid of the process that removes the folder on exit. A folder that is to be kept has none. */

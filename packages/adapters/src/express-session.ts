@@ -1,6 +1,6 @@
 import type { Cluster } from "@corosync/client";
 import type { ReplicatedMap } from "@corosync/replica";
-import { BOOLEAN, checkOptions, type OptionSchemas } from "@corosync/service/internal";
+import { BOOLEAN, checkOptions, type OptionSchemas } from "@corosync/support";
 import session, { type SessionData } from "express-session";
 import * as v from "valibot";
 import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";

@@ -1,6 +1,6 @@
 import { EventEmitter } from "node:events";
 import type { Cluster } from "@corosync/client";
-import { checkOptions } from "@corosync/service/internal";
+import { checkOptions } from "@corosync/support";
 import { STORE_OPTIONS, type Store, StoreMap, type StoreOptions } from "./store-map.ts";
 
 /** An entry of `KeyvStore.setMany`. */

@@ -1,6 +1,6 @@
 import type { Cluster } from "@corosync/client";
 import { NotAppliedError, type ReplicatedMap } from "@corosync/replica";
-import { BOOLEAN, checkOptions, NOT_NEGATIVE, type OptionSchemas, STRING } from "@corosync/service/internal";
+import { BOOLEAN, checkOptions, NOT_NEGATIVE, type OptionSchemas, STRING } from "@corosync/support";
 import limiters, {
   type IRateLimiterStoreOptions,
   type RateLimiterRes,

@@ -13,7 +13,7 @@ import {
   type WaitOptions,
 } from "@corosync/replica";
 import { MAP_OPTIONS } from "@corosync/replica/internal";
-import { type OptionSchemas, STRING } from "@corosync/service/internal";
+import { type OptionSchemas, STRING } from "@corosync/support";
 import { WAIT_MS, WAIT_MS_SCHEMA } from "./wait-ms.ts";
 
 /** The options that all stores have. All but `name` and `waitMs` are those of `replicatedMap`. */

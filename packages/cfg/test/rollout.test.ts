@@ -1,5 +1,5 @@
+import { csErrorCode } from "@corosync/ipc/internal";
 import { requestHeader } from "@corosync/service";
-import { csErrorCode } from "@corosync/service/internal";
 import { TestClient, TestNode } from "@corosync/service/testing";
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";

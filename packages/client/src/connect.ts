@@ -3,21 +3,19 @@ import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { Quorum } from "@corosync/quorum";
 import { CsError, type ListenOptions, type ServiceClient } from "@corosync/service";
+import { type EventOf, type EventType, pause } from "@corosync/service/internal";
 import {
   BOOLEAN,
   checkArgument,
   checkOptions,
-  type EventOf,
-  type EventType,
   expecting,
   FUNCTION,
   NUMBER,
   type OptionSchemas,
-  pause,
   SIGNAL,
   STRING,
   STRINGS,
-} from "@corosync/service/internal";
+} from "@corosync/support";
 import { Votequorum } from "@corosync/votequorum";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import { Cmap, Pload } from "./cmap.ts";

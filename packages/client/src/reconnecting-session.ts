@@ -7,7 +7,7 @@ import {
   type SessionHandler,
   whenAborted,
 } from "@corosync/service";
-import { deferred } from "@corosync/service/internal";
+import { deferred } from "@corosync/support";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 
 /** What a session needs from the cluster's connections. */

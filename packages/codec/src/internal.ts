@@ -1,26 +1,4 @@
 // For the other packages of this project. Any release may change these.
-export { abortable, abortableOpening, whenAborted } from "./abortable.ts";
-export {
-  BOOLEAN,
-  BYTES,
-  CHECKED_LATER,
-  checkArgument,
-  checkOptions,
-  expecting,
-  FUNCTION,
-  FUNCTION_OR_NULL,
-  NOT_NEGATIVE,
-  NUMBER,
-  OBJECT,
-  type OptionSchemas,
-  POSITIVE,
-  type Schema,
-  SIGNAL,
-  STRING,
-  STRING_OR_BYTES,
-  STRINGS,
-} from "./check-options.ts";
-export { type Deferred, deferred } from "./deferred.ts";
 export {
   FORMATS,
   type Formats,
@@ -29,10 +7,4 @@ export {
   withStamp,
   writeStamp,
 } from "./format-version.ts";
-export { type CommandLine, type FoundOption, getopt, type OptionSyntax } from "./getopt.ts";
-export { InvariantError } from "./invariant.ts";
-export { LOG_LEVELS, type LogLevel } from "./log-level.ts";
-export { LogLimiter, type PeerError } from "./log-limiter.ts";
-export { errorNumber, strerror, strerrorWithNumber } from "./strerror.ts";
 export { tryDecode } from "./struct.ts";
-export { Waiters } from "./waiters.ts";

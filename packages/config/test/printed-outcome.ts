@@ -1,4 +1,4 @@
-import { LOG_LEVELS, type LogLevel } from "@corosync/codec/internal";
+import { LOG_LEVELS, type LogLevel } from "@corosync/support";
 import { evaluate } from "../src/evaluation/evaluate.ts";
 import { ConfigError, type ConfigMap, type LogSettings } from "../src/index.ts";
 import { parseConfiguration } from "../src/parser/parse-configuration.ts";

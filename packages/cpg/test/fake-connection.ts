@@ -1,9 +1,9 @@
 import { ByteSpan } from "@corosync/codec";
-import { deferred } from "@corosync/codec/internal";
 import { protocol } from "@corosync/cpg/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { CS_OK } from "@corosync/ipc/internal";
 import { requestHeader, responseHeader } from "@corosync/service";
+import { deferred } from "@corosync/support";
 
 const LOCAL_NODE_ID = 1;
 const REMOTE_NODE_ID = 2;

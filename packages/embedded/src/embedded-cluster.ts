@@ -9,7 +9,7 @@ import {
 } from "@corosync/client";
 import { type ClientConnection, CsError } from "@corosync/ipc";
 import { STORE_HOST, type StoreHost, storeOf } from "@corosync/replica/internal";
-import { checkOptions, SIGNAL } from "@corosync/service/internal";
+import { checkOptions, SIGNAL } from "@corosync/support";
 import { parsePeers } from "./peer-list.ts";
 import { PeersClient } from "./peers-client.ts";
 import { PROBLEM_PREFIX } from "./problems.ts";

@@ -1,16 +1,10 @@
 import { resolve } from "node:path";
 import { checkSecrets } from "@corosync/crypto/internal";
-import { lockDirectory } from "@corosync/ipc/internal";
+import { CsError } from "@corosync/ipc";
 import { storeDirectory, storeSettings } from "@corosync/replica/internal";
-import {
-  BOOLEAN,
-  CHECKED_LATER,
-  checkOptions,
-  memoryStorage,
-  type OptionSchemas,
-  SIGNAL,
-  STRING,
-} from "@corosync/service/internal";
+import { memoryStorage } from "@corosync/service/internal";
+import { BOOLEAN, CHECKED_LATER, checkOptions, type OptionSchemas, SIGNAL, STRING } from "@corosync/support";
+import { lockDirectory } from "@corosync/support/system";
 import type { Logger, TotemSettings } from "@corosync/totem";
 import * as v from "valibot";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
@@ -209,6 +203,7 @@ async function openAlone(common: CommonOptions): Promise<EmbeddedCluster> {
   }
   const path = checkDirectory(common.stateDirectory);
   const unlock = await lockDirectory(path).catch((error) => Promise.reject(refusal(path, error)));
+  if (unlock === null) throw refusal(path, new CsError("CS_ERR_BUSY", `storage ${path}`));
   const opening = openInThisThread({ ...options, ringIdDirectory: path }, { engines }, { path, unlock });
   await opening.catch(unlock);
   return await opening;

@@ -1,4 +1,4 @@
-import { ByteSpan, CodecError, invariantViolated } from "@corosync/codec";
+import { ByteSpan, CodecError } from "@corosync/codec";
 import { isLoopback } from "@corosync/config/internal";
 import type { ClusterNode } from "@corosync/executive/internal";
 import { allVotes, isMajorityOfNodes, type StoreLink } from "@corosync/replica/internal/link";
@@ -16,6 +16,7 @@ import {
   type SyncStart,
   sendResponse,
 } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import type { PeerDiscovery } from "./peer-discovery.ts";
 import { parsePeer } from "./peer-list.ts";
 import {

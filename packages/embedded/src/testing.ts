@@ -3,13 +3,8 @@ import { resolve } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import type { ClusterNode, NodePlatform } from "@corosync/executive/internal";
 import { service as lockService } from "@corosync/lock";
-import {
-  CHECKED_LATER,
-  checkOptions,
-  memoryStorage,
-  type OptionSchemas,
-  STRING,
-} from "@corosync/service/internal";
+import { memoryStorage } from "@corosync/service/internal";
+import { CHECKED_LATER, checkOptions, type OptionSchemas, STRING } from "@corosync/support";
 import { createMemoryNetwork, type Member, type TotemSettings } from "@corosync/totem";
 import { connectNode, type EmbeddedCluster } from "./embedded-cluster.ts";
 import type { ServiceOption } from "./load-services.ts";

@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { processExists } from "@corosync/ipc/internal";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import { OutcomeUnknownError } from "@corosync/service";
+import { processExists } from "@corosync/support/system";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { openTestCluster } from "../src/testing.ts";

@@ -1,5 +1,4 @@
-import { type ByteSpan, invariantViolated } from "@corosync/codec";
-import { abortable, deferred, whenAborted } from "@corosync/codec/internal";
+import type { ByteSpan } from "@corosync/codec";
 import { Icmap } from "@corosync/icmap";
 import type { ConnectionHandler, PeerCredentials, TransportServer } from "@corosync/ipc";
 import { Errno } from "@corosync/ipc/internal";
@@ -11,6 +10,7 @@ import {
   type SyncCallbacks,
 } from "@corosync/service";
 import { ACCEPTED, FLOW_CONTROL, memoryStorage } from "@corosync/service/internal";
+import { abortable, deferred, invariantViolated, whenAborted } from "@corosync/support";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
 import { MemberKeys } from "./map-keys.ts";

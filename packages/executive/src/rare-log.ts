@@ -1,5 +1,5 @@
-import { LogLimiter } from "@corosync/codec/internal";
 import type { LogLevel } from "@corosync/service";
+import { LogLimiter } from "@corosync/support";
 
 /** Writes a log line. `subsystem` is the name that the C daemon's log shows in brackets, e.g. `MAIN`. */
 export type ExecutiveLog = (subsystem: string, level: LogLevel, text: string) => void;

@@ -1,5 +1,6 @@
-import { ByteSpan, CodecError, invariantViolated } from "@corosync/codec";
+import { ByteSpan, CodecError } from "@corosync/codec";
 import type { SyncCallbacks } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-messages.ts";
 

@@ -8,7 +8,7 @@ import {
   POSITIVE,
   SIGNAL,
   STRING,
-} from "@corosync/codec/internal";
+} from "@corosync/support";
 import type { ClientConnection } from "./protocol/connection.ts";
 import { CS_OK, CsError } from "./protocol/cs-error.ts";
 import { MessageHeader, REQUEST_HEADER_BYTES, RESPONSE_HEADER_BYTES } from "./protocol/frame.ts";

@@ -8,7 +8,7 @@ import {
   type OptionSchemas,
   POSITIVE,
   STRING,
-} from "@corosync/codec/internal";
+} from "@corosync/support";
 import {
   ACCEPTED,
   type ConnectionHandler,

@@ -1,7 +1,7 @@
 import { ByteSpan } from "@corosync/codec";
-import { LogLimiter, type PeerError } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
 import { MESSAGE_LANE, type ReplayGuard } from "@corosync/crypto/internal";
+import { LogLimiter, type PeerError } from "@corosync/support";
 import {
   DATA_HEADER_BYTES,
   FRAME_BYTES_MIN,

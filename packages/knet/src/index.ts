@@ -1,4 +1,4 @@
-export type { LogLevel } from "@corosync/codec/internal";
+export type { LogLevel } from "@corosync/support";
 export type { LinkPolicy } from "./host.ts";
 export { KnetCore } from "./knet-core.ts";
 export type { KnetHost, KnetTopology } from "./knet-environment.ts";

@@ -1,6 +1,6 @@
-import type { PeerError } from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
 import { ReplayGuard } from "@corosync/crypto/internal";
+import type { PeerError } from "@corosync/support";
 import { FrameReceiver } from "./frame-receiver.ts";
 import { FrameSender } from "./frame-sender.ts";
 import type { Host } from "./host.ts";

@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
 import type { FillRandom } from "@corosync/crypto";
+import type { LogLevel } from "@corosync/support";
 import type { LinkPolicy } from "./host.ts";
 import type { LinkTimes } from "./link.ts";
 

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { OneWayWatch } from "./one-way-watch.ts";
 import type { PathMtu } from "./path-mtu.ts";
 import { PingLoss } from "./ping-loss.ts";

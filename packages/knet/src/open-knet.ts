@@ -1,9 +1,9 @@
 import { isIPv4, SocketAddress } from "node:net";
 import type { ByteSpan } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
-import { checkArgument, expecting, FUNCTION_OR_NULL, OBJECT } from "@corosync/codec/internal";
 import { fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE } from "@corosync/crypto/internal";
+import type { LogLevel } from "@corosync/support";
+import { checkArgument, expecting, FUNCTION_OR_NULL, OBJECT } from "@corosync/support";
 import type { LinkPolicy } from "./host.ts";
 import { KnetCore } from "./knet-core.ts";
 import type { HostEvents, KnetEnvironment, KnetHost, KnetTopology } from "./knet-environment.ts";

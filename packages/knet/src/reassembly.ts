@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { FRAGMENTS_MAX, MESSAGE_BYTES_MAX } from "./frame.ts";
 
 /** The maximum number of messages from one sender that are reassembled at the same time. */

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { Reassembly } from "./reassembly.ts";
 
 /** The number of messages remembered for each sender. */

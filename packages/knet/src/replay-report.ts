@@ -1,5 +1,5 @@
-import { type LogLevel, LogLimiter } from "@corosync/codec/internal";
 import type { Verdict } from "@corosync/crypto/internal";
+import { type LogLevel, LogLimiter } from "@corosync/support";
 
 const LOG_INTERVAL_MS = 60_000;
 /** A process that has just started is unproven for a round trip, which is not worth a warning. */

@@ -1,5 +1,6 @@
 import { CsError, type ServiceClient, type ServicePackage } from "@corosync/service";
-import { CLUSTER, checkArgument, STRING } from "@corosync/service/internal";
+import { CLUSTER } from "@corosync/service/internal";
+import { checkArgument, STRING } from "@corosync/support";
 import { LockEngine } from "./lock-engine.ts";
 import { type AcquireOptions, type Lock, Locks } from "./locks.ts";
 

@@ -1,7 +1,8 @@
-import { CodecError, invariantViolated } from "@corosync/codec";
+import { CodecError } from "@corosync/codec";
 import { nodeKey } from "@corosync/icmap";
 import type { ServiceHost, SyncCallbacks, SyncStart } from "@corosync/service";
 import { multicastAll, type OutgoingMessage } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import type { LeaseTable } from "./lock-leases.ts";
 import { CLAIMS_MAX, type Claim, MESSAGE, type Message } from "./protocol.ts";
 

@@ -1,7 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection, ServiceConnector } from "@corosync/service";
 import { abortable, ask, CsError, SharedConnection, whenAborted } from "@corosync/service";
-import { checkArgument, checkOptions, NOT_NEGATIVE, SIGNAL, STRING } from "@corosync/service/internal";
+import { checkArgument, checkOptions, NOT_NEGATIVE, SIGNAL, STRING } from "@corosync/support";
 import { type Clock, SYSTEM_CLOCK } from "./clock.ts";
 import { EVENT, REQUEST, STATUS_ANSWER } from "./protocol.ts";
 

@@ -1,4 +1,4 @@
-import { csErrorCode } from "@corosync/service/internal";
+import { csErrorCode } from "@corosync/ipc/internal";
 import { beforeEach, describe, expect, it } from "vitest";
 import { MESSAGE, type Message, REQUEST } from "../src/protocol.ts";
 import { LockCluster, LockNode, stateMessage } from "./lock-cluster.ts";

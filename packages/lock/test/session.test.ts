@@ -1,4 +1,4 @@
-import { csErrorCode } from "@corosync/service/internal";
+import { csErrorCode } from "@corosync/ipc/internal";
 import { TestClient } from "@corosync/service/testing";
 import { beforeEach, describe, expect, it } from "vitest";
 import { EVENT, type Format, MESSAGE, REQUEST } from "../src/protocol.ts";

@@ -1,4 +1,4 @@
-import { checkArgument, OBJECT } from "@corosync/codec/internal";
+import { checkArgument, OBJECT } from "@corosync/support";
 import { createDefinedClient, type DefinedClient } from "./client/defined-client.ts";
 import type { TypedEvent } from "./client/listeners.ts";
 import { DefinedEngine } from "./defined/defined-engine.ts";

@@ -1,7 +1,8 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { Formats, LogLevel } from "@corosync/codec/internal";
+import type { Formats } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
+import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { QuorumState } from "./quorum-state.ts";
 import type { ServiceStorage } from "./service-storage.ts";

@@ -1,8 +1,10 @@
-export type { Formats, LogLevel } from "@corosync/codec/internal";
-export { abortable, FORMATS, whenAborted } from "@corosync/codec/internal";
+export type { Formats } from "@corosync/codec/internal";
+export { FORMATS } from "@corosync/codec/internal";
 export type { ClientConnection, ServerConnection } from "@corosync/ipc";
 export { CsError } from "@corosync/ipc";
 export type { CsErrorName } from "@corosync/ipc/internal";
+export type { LogLevel } from "@corosync/support";
+export { abortable, whenAborted } from "@corosync/support";
 export type { RingId } from "@corosync/virtual-synchrony";
 export { NotAppliedError, OutcomeUnknownError, ServiceError, TooLargeError } from "./client/call-errors.ts";
 export type {

@@ -1,23 +1,5 @@
 // For the other packages of this project. Any release may change these.
 
-export {
-  abortableOpening,
-  BOOLEAN,
-  CHECKED_LATER,
-  checkArgument,
-  checkOptions,
-  deferred,
-  expecting,
-  FUNCTION,
-  NOT_NEGATIVE,
-  NUMBER,
-  type OptionSchemas,
-  POSITIVE,
-  SIGNAL,
-  STRING,
-  STRINGS,
-} from "@corosync/codec/internal";
-export { CS_OK, csErrorCode } from "@corosync/ipc/internal";
 export { createDefinedClient } from "./client/defined-client.ts";
 export { EVENT_BYTES } from "./client/event-stream.ts";
 export { type EventOf, type EventType, Listeners } from "./client/listeners.ts";

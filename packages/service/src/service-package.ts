@@ -1,4 +1,4 @@
-import { expecting } from "@corosync/codec/internal";
+import { expecting } from "@corosync/support";
 import type { ServiceConnector } from "./client/service-connector.ts";
 import type { ServiceEngine } from "./engine.ts";
 

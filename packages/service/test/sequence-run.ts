@@ -1,8 +1,9 @@
 import assert from "node:assert/strict";
+import { CS_OK } from "@corosync/ipc/internal";
 import { encodeCall } from "../src/client/call-queue.ts";
 import { compareEpochs } from "../src/defined/plan.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
-import { CS_OK, LOSS_NOTICE, serialize } from "../src/internal.ts";
+import { LOSS_NOTICE, serialize } from "../src/internal.ts";
 import { TestClient, type TestNode } from "../src/testing/index.ts";
 import { JournalRing } from "./journal-ring.ts";
 

@@ -1,12 +1,5 @@
-import {
-  checkOptions,
-  expecting,
-  FUNCTION,
-  OBJECT,
-  type OptionSchemas,
-  POSITIVE,
-} from "@corosync/codec/internal";
 import type { DefinedService } from "@corosync/service";
+import { checkOptions, expecting, FUNCTION, OBJECT, type OptionSchemas, POSITIVE } from "@corosync/support";
 import { Violation } from "./checkers/violation.ts";
 import { PROFILES } from "./profile.ts";
 import { runSimulation, type SimulationOptions } from "./simulation.ts";

@@ -1,12 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
-import {
-  type LogLevel,
-  LogLimiter,
-  type PeerError,
-  STAMP_BYTES,
-  unreadableFormat,
-  withStamp,
-} from "@corosync/codec/internal";
+import { STAMP_BYTES, unreadableFormat, withStamp } from "@corosync/codec/internal";
+import { type LogLevel, LogLimiter, type PeerError } from "@corosync/support";
 import type { QuarantineEvent } from "@corosync/virtual-synchrony";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { type EventLoop, SYSTEM_LOOP } from "./driver/event-loop.ts";

@@ -1,5 +1,5 @@
-export type { LogLevel } from "@corosync/codec/internal";
 export { CipherSuiteError, type CryptoLibrary } from "@corosync/crypto";
+export type { LogLevel } from "@corosync/support";
 export type { RingId } from "@corosync/virtual-synchrony";
 export { type CreateRingOptions, createRing } from "./create-ring/create-ring.ts";
 export type { RingEvent, RingEvents, RingMembership, RingMessage } from "./create-ring/event-queue.ts";

@@ -1,11 +1,11 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname } from "node:path";
-import { strerror } from "@corosync/codec/internal";
 import type { SystemSettings } from "@corosync/config";
 import type { Listen } from "@corosync/executive";
 import { AddressInUseError, listenStream, serviceAddress } from "@corosync/ipc";
 import { BacklogLimit, ConnectionLimit, isAddressServed } from "@corosync/ipc/internal";
 import type { Native } from "@corosync/native";
+import { strerror } from "@corosync/support";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { LogSystem } from "../logging/log-system.ts";
 import { alreadyRunning } from "../process/pid-file.ts";

@@ -2,9 +2,9 @@ import { renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { rename, rm, symlink, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { encodeFlightData, type FlightRecorder } from "@corosync/blackbox";
-import { strerror } from "@corosync/codec/internal";
 import type { StateDirectory } from "@corosync/executive/internal";
-import { setRunningTimeout } from "@corosync/ipc/internal";
+import { strerror } from "@corosync/support";
+import { setRunningTimeout } from "@corosync/support/system";
 import type { LogSystem, SubsystemLog } from "./log-system.ts";
 
 /** How long a request waits for its dump. A slow disk may take several seconds for the 8 MiB. */

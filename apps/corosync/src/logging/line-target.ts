@@ -1,7 +1,7 @@
 import { closeSync, constants, openSync } from "node:fs";
 import { open } from "node:fs/promises";
 import { resolve } from "node:path";
-import { strerrorWithNumber } from "@corosync/codec/internal";
+import { strerrorWithNumber } from "@corosync/support";
 import { pino } from "pino";
 
 /** A destination for log lines. It never blocks the caller: lines that do not fit are dropped and counted. */

@@ -1,5 +1,5 @@
-import { strerrorWithNumber } from "@corosync/codec/internal";
 import type { LogSettings } from "@corosync/config";
+import { strerrorWithNumber } from "@corosync/support";
 import { DaemonExit, EXIT } from "../exit.ts";
 import type { Starter } from "../process/background.ts";
 import { isStderrJournal } from "../process/systemd.ts";

@@ -2,7 +2,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { type NodeStatus, parseExits } from "@corosync/cmap/internal";
 import type { StateDirectory } from "@corosync/executive/internal";
-import { replaceFile } from "@corosync/ipc/internal";
+import { replaceFile } from "@corosync/support/system";
 
 const FILE_NAME = "last_exits";
 const RUNS_MAX = 10;

@@ -10,9 +10,9 @@ import {
   unlinkSync,
   writeSync,
 } from "node:fs";
-import { strerror } from "@corosync/codec/internal";
-import { processName } from "@corosync/ipc/internal";
 import type { Native } from "@corosync/native";
+import { strerror } from "@corosync/support";
+import { processName } from "@corosync/support/system";
 import { DaemonExit, EXIT } from "../exit.ts";
 
 const PID_FILE_MODE = 0o640;

@@ -1,9 +1,9 @@
 import { accessSync, constants as fsConstants, writeFileSync } from "node:fs";
 import { constants } from "node:os";
 import { join } from "node:path";
-import { strerror, strerrorWithNumber } from "@corosync/codec/internal";
 import type { SystemSettings } from "@corosync/config";
 import type { Native } from "@corosync/native";
+import { strerror, strerrorWithNumber } from "@corosync/support";
 import type { SubsystemLog } from "../logging/log-system.ts";
 
 type Scheduling = Pick<SystemSettings, "realtimeScheduling" | "priority" | "moveToRootCgroup">;

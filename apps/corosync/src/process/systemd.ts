@@ -1,7 +1,7 @@
 import { spawn } from "node:child_process";
 import { closeSync, fstatSync, write } from "node:fs";
-import { strerror } from "@corosync/codec/internal";
 import { loadUnixSockets } from "@corosync/native/unix-socket";
+import { strerror } from "@corosync/support";
 
 const STDERR = 2;
 /** Runs its arguments when it reads a line, and nothing if the daemon exits first. */

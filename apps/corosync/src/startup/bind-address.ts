@@ -1,7 +1,7 @@
 import { setTimeout as delay } from "node:timers/promises";
-import { strerrorWithNumber } from "@corosync/codec/internal";
 import type { Configuration } from "@corosync/config";
 import { findLocalAddress, isTentative, readInterface } from "@corosync/host-network";
+import { strerrorWithNumber } from "@corosync/support";
 import type { SubsystemLog } from "../logging/log-system.ts";
 
 /**

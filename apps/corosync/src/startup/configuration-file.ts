@@ -10,7 +10,6 @@ import {
   type StagedFile,
   type StampedFile,
 } from "@corosync/cfg/internal";
-import { strerror } from "@corosync/codec/internal";
 import {
   type AuthkeyFile,
   ConfigError,
@@ -32,7 +31,8 @@ import { Authkey } from "@corosync/crypto";
 import type { StoreHost } from "@corosync/executive/internal";
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
-import { replaceFile, syncDirectory, writeNewFile } from "@corosync/ipc/internal";
+import { strerror } from "@corosync/support";
+import { replaceFile, syncDirectory, writeNewFile } from "@corosync/support/system";
 import { startFaults } from "../config-check/start-faults.ts";
 import { KeyFile } from "./key-file.ts";
 import { checkReplaceable, STAGED, targetOf, unless, writeStaged } from "./staged-file.ts";

@@ -1,13 +1,13 @@
 import { constants, open } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { NodeStatus } from "@corosync/cmap/internal";
-import { strerror } from "@corosync/codec/internal";
 import { ConfigError, type Configuration } from "@corosync/config";
 import { changedKeys } from "@corosync/config/internal";
 import { AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
 import { MAX_AUTHKEY_BYTES, suiteFingerprint } from "@corosync/crypto/internal";
 import type { Icmap } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
+import { strerror } from "@corosync/support";
 import { fileOrigin, parseWithoutLookups } from "./configuration-file.ts";
 
 type FileStatus = NonNullable<NodeStatus["file"]>;

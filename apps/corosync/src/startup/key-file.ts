@@ -5,7 +5,7 @@ import { readAuthkey } from "@corosync/config";
 import type { Authkey } from "@corosync/crypto";
 import { KeyRecipient, suiteFingerprint } from "@corosync/crypto/internal";
 import type { StoreHost } from "@corosync/executive/internal";
-import { syncDirectory } from "@corosync/ipc/internal";
+import { syncDirectory } from "@corosync/support/system";
 import { checkReplaceable, STAGED, targetOf, writeStaged } from "./staged-file.ts";
 
 /** The authkey of a running daemon, as far as a rollout replaces it. Calls must not overlap. */

@@ -1,8 +1,8 @@
 import { constants } from "node:fs";
 import { access, type FileHandle, link, realpath, rm, stat } from "node:fs/promises";
 import { dirname } from "node:path";
-import { strerror } from "@corosync/codec/internal";
-import { writeNewFile } from "@corosync/ipc/internal";
+import { strerror } from "@corosync/support";
+import { writeNewFile } from "@corosync/support/system";
 
 /** The ending of a file that waits beside the one that it may replace. */
 export const STAGED = ".staged";

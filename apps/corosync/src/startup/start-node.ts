@@ -1,4 +1,3 @@
-import { strerrorWithNumber } from "@corosync/codec/internal";
 import type { Configuration, LogSettings } from "@corosync/config";
 import { type ConfigurationReading, knetLinks } from "@corosync/config/internal";
 import { CipherSuiteError, type PacketEnvelope } from "@corosync/crypto";
@@ -15,6 +14,7 @@ import {
 import { CompressionError } from "@corosync/knet";
 import type { Native } from "@corosync/native";
 import type { ServiceEngine } from "@corosync/service";
+import { strerrorWithNumber } from "@corosync/support";
 import {
   knet,
   type OpenTotemOptions,

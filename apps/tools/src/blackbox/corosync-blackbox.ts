@@ -3,8 +3,8 @@ import { join } from "node:path";
 import { setTimeout as delay } from "node:timers/promises";
 import { FlightDataError, flightDataText, readFlightData } from "@corosync/blackbox";
 import { levelName } from "@corosync/blackbox/internal";
-import { getopt, type OptionSyntax, strerrorWithNumber } from "@corosync/codec/internal";
-import { processName } from "@corosync/ipc/internal";
+import { getopt, type OptionSyntax, strerrorWithNumber } from "@corosync/support";
+import { processName } from "@corosync/support/system";
 import { isCProgram } from "../c-program.ts";
 import { ToolFailure } from "../tool-failure.ts";
 

@@ -1,5 +1,5 @@
 import { type Cluster, CsError } from "@corosync/client";
-import { type FoundOption, getopt, type OptionSyntax } from "@corosync/codec/internal";
+import { type FoundOption, getopt, type OptionSyntax } from "@corosync/support";
 import { attempt } from "../daemon-call.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { awaitRing } from "./ring-timeout.ts";

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { strerror } from "@corosync/codec/internal";
+import { strerror } from "@corosync/support";
 import { type ChangeContext, type ChangeFlags, runChange } from "./change-command.ts";
 import { ChangeError } from "./change-error.ts";
 

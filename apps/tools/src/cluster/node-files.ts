@@ -5,7 +5,7 @@ import { listNodes, type NewNode } from "@corosync/config";
 import { parseConfiguration, parseIpAddress } from "@corosync/config/internal";
 import { nodeKey } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
-import { replaceFileSync } from "@corosync/ipc/internal";
+import { replaceFileSync } from "@corosync/support/system";
 
 /** The settings of the examples that Debian's corosync package and ours install as corosync.conf. */
 const EXAMPLE_SETTINGS: Readonly<Record<string, string>> = {

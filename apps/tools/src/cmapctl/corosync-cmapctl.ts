@@ -1,5 +1,5 @@
 import { type Cluster, type CmapClient, CsError, type CsErrorName } from "@corosync/client";
-import { getopt, strerror } from "@corosync/codec/internal";
+import { getopt, strerror } from "@corosync/support";
 import { attempt } from "../daemon-call.ts";
 import { SUCCESS_JSON, ToolFailure } from "../tool-failure.ts";
 import { type Action, type CmapctlCommand, readCommand, SYNTAX } from "./options.ts";

@@ -1,5 +1,5 @@
 import type { CmapMapName } from "@corosync/client/internal";
-import type { CommandLine } from "@corosync/codec/internal";
+import type { CommandLine } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
 
 export type Action =

@@ -1,6 +1,6 @@
 import { isUtf8 } from "node:buffer";
 import { type Cluster, CsError, type GroupEntry } from "@corosync/client";
-import { type FoundOption, getopt } from "@corosync/codec/internal";
+import { type FoundOption, getopt } from "@corosync/support";
 import { attempt } from "../daemon-call.ts";
 import { ToolFailure } from "../tool-failure.ts";
 

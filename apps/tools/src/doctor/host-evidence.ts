@@ -3,7 +3,6 @@ import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { access, constants, statfs } from "node:fs/promises";
 import { uptime } from "node:os";
 import { promisify } from "node:util";
-import { strerror } from "@corosync/codec/internal";
 import {
   type BoundSocket,
   boundUdpSockets,
@@ -12,7 +11,8 @@ import {
   localAddressesWithInterfaces,
   readFaultCounts,
 } from "@corosync/host-network";
-import { setRunningTimeout } from "@corosync/ipc/internal";
+import { strerror } from "@corosync/support";
+import { setRunningTimeout } from "@corosync/support/system";
 import type { DirectoryFault, HostEvidence } from "./evidence.ts";
 
 const LIMIT_MS = 3000;

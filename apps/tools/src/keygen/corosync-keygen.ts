@@ -1,7 +1,7 @@
 import { closeSync, fchmodSync, openSync, readSync, writeSync } from "node:fs";
-import { type FoundOption, getopt, type OptionSyntax, strerror } from "@corosync/codec/internal";
 import { generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
+import { type FoundOption, getopt, type OptionSyntax, strerror } from "@corosync/support";
 import { failureJson, ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-keygen";

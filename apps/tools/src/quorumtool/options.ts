@@ -1,4 +1,4 @@
-import { getopt } from "@corosync/codec/internal";
+import { getopt } from "@corosync/support";
 import { ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-quorumtool";

@@ -1,8 +1,8 @@
 import { spawn } from "node:child_process";
 import type { IncomingMessage } from "node:http";
 import { connect } from "node:net";
-import { whenAborted } from "@corosync/codec/internal";
 import type { HealthProbe } from "@corosync/sam";
+import { whenAborted } from "@corosync/support";
 
 /** How a program's health is judged: by its own SAM health checks, by the lines it writes, or by external probes. */
 export type ProgramHealth =

@@ -1,9 +1,9 @@
 import { constants } from "node:os";
 import { Option } from "@commander-js/extra-typings";
 import { CsError } from "@corosync/client";
-import { strerror } from "@corosync/codec/internal";
 import { type SuperviseOptions, type SupervisionEvent, type Supervisor, supervise } from "@corosync/sam";
 import type { SamCluster } from "@corosync/sam/internal";
+import { strerror } from "@corosync/support";
 import { integer, repeated, toolCommand, usageExitCode } from "../tool-command.ts";
 import { CheckError, type ProgramHealth, readChecks } from "./checks.ts";
 

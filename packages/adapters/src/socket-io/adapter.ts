@@ -1,5 +1,5 @@
 import type { Cluster } from "@corosync/client";
-import { checkOptions, type OptionSchemas, POSITIVE, STRING } from "@corosync/service/internal";
+import { checkOptions, type OptionSchemas, POSITIVE, STRING } from "@corosync/support";
 import { Adapter, type BroadcastOptions, type Room, type Session } from "socket.io-adapter";
 import { WAIT_MS, WAIT_MS_SCHEMA } from "../wait-ms.ts";
 import type { Command, Response, Selection } from "./messages.ts";

@@ -1,7 +1,8 @@
 import { randomInt } from "node:crypto";
 import { setTimeout as delay } from "node:timers/promises";
 import { type Cluster, type CpgGroup, type CpgMember, CsError } from "@corosync/client";
-import { LogLimiter, unreadableFormat } from "@corosync/codec/internal";
+import { unreadableFormat } from "@corosync/codec/internal";
+import { LogLimiter } from "@corosync/support";
 import { History } from "./history.ts";
 import { type Command, decodeMessage, encodeMessage, type Message, type Response } from "./messages.ts";
 

@@ -1,5 +1,5 @@
-import { invariantViolated } from "@corosync/codec";
 import type { ServiceHost } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 import { type RolloutEnvironment, refusalToTransfer } from "./environment.ts";
 import {

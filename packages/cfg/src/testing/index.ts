@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type { ConfigurationStore, StagedFile, StampedFile } from "../rollout/environment.ts";
 import type { FileCheck } from "../rollout/messages.ts";
 

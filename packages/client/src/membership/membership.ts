@@ -8,7 +8,7 @@ import {
   type Subscription,
   type SubscriptionEvent,
 } from "@corosync/service";
-import { checkOptions, deferred, expecting, SIGNAL } from "@corosync/service/internal";
+import { checkOptions, deferred, expecting, SIGNAL } from "@corosync/support";
 import type { Votequorum } from "@corosync/votequorum";
 import type { VotequorumEvent } from "@corosync/votequorum/internal";
 import {

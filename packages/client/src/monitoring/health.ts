@@ -1,6 +1,6 @@
 import type { ServiceStatus } from "@corosync/cmap/internal";
 import { abortable, whenAborted } from "@corosync/service";
-import { deferred } from "@corosync/service/internal";
+import { deferred } from "@corosync/support";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import type { Cpg } from "../cpg.ts";
 import type { OptionalServices } from "./optional-services.ts";

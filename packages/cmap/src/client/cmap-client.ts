@@ -1,7 +1,8 @@
 import type { Struct } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
+import { csErrorCode } from "@corosync/ipc/internal";
 import { abortable, ask, CsError, encodeRequest, type ServiceConnector } from "@corosync/service";
-import { csErrorCode, responseError } from "@corosync/service/internal";
+import { responseError } from "@corosync/service/internal";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import { adjustRequest, deleteRequest, encodeSetRequest, getRequest } from "../protocol/requests.ts";
 import { decodeValue, getResponse } from "../protocol/responses.ts";

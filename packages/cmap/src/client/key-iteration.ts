@@ -1,6 +1,6 @@
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
-import { abortableOpening } from "@corosync/service/internal";
+import { abortableOpening } from "@corosync/support";
 import { REQUEST_ID, valueType } from "../protocol/message-ids.ts";
 import { handleRequest, iterInitRequest } from "../protocol/requests.ts";
 import { handleResponse, iterNextResponse } from "../protocol/responses.ts";

@@ -1,6 +1,6 @@
-import { checkArgument, STRING } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { ask, CsError, encodeRequest, type ServiceConnector, SharedConnection } from "@corosync/service";
+import { checkArgument, STRING } from "@corosync/support";
 import { KEY_MAX_BYTES } from "../protocol/mar-name.ts";
 import { MAP_NUMBER, REQUEST_ID } from "../protocol/message-ids.ts";
 import { setCurrentMapRequest } from "../protocol/requests.ts";

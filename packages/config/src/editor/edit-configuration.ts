@@ -1,5 +1,5 @@
-import { checkArgument, checkOptions, STRING, STRINGS } from "@corosync/codec/internal";
 import { NODE_SECTION } from "@corosync/icmap/internal";
+import { checkArgument, checkOptions, STRING, STRINGS } from "@corosync/support";
 import { ConfigEditError } from "./config-edit-error.ts";
 import { Outline, type Section } from "./outline.ts";
 

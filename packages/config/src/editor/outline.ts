@@ -1,4 +1,4 @@
-import { checkArgument, STRING } from "@corosync/codec/internal";
+import { checkArgument, STRING } from "@corosync/support";
 
 /** A key and its line, counted from 0. */
 interface Entry {

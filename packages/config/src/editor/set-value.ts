@@ -1,4 +1,4 @@
-import { checkArgument, expecting } from "@corosync/codec/internal";
+import { checkArgument, expecting } from "@corosync/support";
 import { parseConfig } from "../parser/parse-config.ts";
 import { ConfigEditError } from "./config-edit-error.ts";
 import { Outline } from "./outline.ts";

@@ -1,4 +1,4 @@
-import { LOG_LEVELS, type LogLevel } from "@corosync/codec/internal";
+import { LOG_LEVELS, type LogLevel } from "@corosync/support";
 import { ON_OFF } from "../catalogue/catalogue-key.ts";
 import { keyName } from "../catalogue/key-catalogue.ts";
 import { PRIORITIES, SWITCH, SYSLOG_FACILITIES } from "../catalogue/other-keys.ts";

@@ -1,6 +1,6 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { strerror } from "@corosync/codec/internal";
+import { strerror } from "@corosync/support";
 import { ConfigError, LineError } from "../config-error.ts";
 import type { AccountLookup } from "../parser/accounts.ts";
 import { type ConfigurationFiles, parseConfiguration } from "../parser/parse-configuration.ts";

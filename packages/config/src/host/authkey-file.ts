@@ -1,7 +1,7 @@
 import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
-import { strerror } from "@corosync/codec/internal";
 import { type Authkey, AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
+import { strerror } from "@corosync/support";
 
 const ROOT_UID = 0;
 const PERMISSION_BITS = 0o7777;

@@ -1,6 +1,6 @@
 import { closeSync, constants, openSync, readdirSync, readSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { strerror } from "@corosync/codec/internal";
+import { strerror } from "@corosync/support";
 import { ConfigError } from "../config-error.ts";
 import type { FileContent } from "../parser/file-outline.ts";
 import type { ConfigurationFiles, SkippedFile } from "../parser/parse-configuration.ts";

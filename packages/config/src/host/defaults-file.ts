@@ -1,6 +1,6 @@
 /// <reference path="./ini.d.ts" />
 import { readFile } from "node:fs/promises";
-import { strerror } from "@corosync/codec/internal";
+import { strerror } from "@corosync/support";
 import { parse } from "ini";
 import type { Finding } from "../findings/finding.ts";
 import { nearest } from "../findings/nearest.ts";

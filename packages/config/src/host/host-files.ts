@@ -1,6 +1,6 @@
 import { accessSync, closeSync, constants, openSync, readSync, statSync } from "node:fs";
 import { resolve } from "node:path";
-import { errorNumber, strerror } from "@corosync/codec/internal";
+import { errorNumber, strerror } from "@corosync/support";
 import type { ConfigEnvironment, KeyFileResult, LogFileFailure } from "../evaluation/environment.ts";
 
 /** The length of the longest key; the rest of a longer file is ignored. */

@@ -8,7 +8,7 @@ import {
   type OptionSchemas,
   STRING,
   STRING_OR_BYTES,
-} from "@corosync/codec/internal";
+} from "@corosync/support";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";

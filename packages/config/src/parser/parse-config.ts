@@ -1,4 +1,4 @@
-import { checkArgument, STRING } from "@corosync/codec/internal";
+import { checkArgument, STRING } from "@corosync/support";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { parseConfiguration } from "./parse-configuration.ts";
 

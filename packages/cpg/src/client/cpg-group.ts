@@ -1,13 +1,4 @@
 import type { ByteSpan } from "@corosync/codec";
-import {
-  BOOLEAN,
-  checkOptions,
-  deferred,
-  expecting,
-  NUMBER,
-  type OptionSchemas,
-  SIGNAL,
-} from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import {
   abortable,
@@ -22,6 +13,15 @@ import {
   type Session,
 } from "@corosync/service";
 import { EVENT_BYTES, type EventOf, type EventType, encodeBareRequest } from "@corosync/service/internal";
+import {
+  BOOLEAN,
+  checkOptions,
+  deferred,
+  expecting,
+  NUMBER,
+  type OptionSchemas,
+  SIGNAL,
+} from "@corosync/support";
 import { MAX_MESSAGE_BYTES, REQUEST_ID } from "../protocol/message-ids.ts";
 import { leaveRequest } from "../protocol/requests.ts";
 import type { CpgEvent } from "./cpg-event.ts";

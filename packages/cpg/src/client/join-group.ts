@@ -1,7 +1,7 @@
-import { checkOptions, STRING } from "@corosync/codec/internal";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { soleConnection } from "@corosync/service";
+import { checkOptions, STRING } from "@corosync/support";
 import { CpgGroup, JOIN_OPTIONS } from "./cpg-group.ts";
 import type { JoinOptions } from "./group-options.ts";
 import type { GroupName } from "./queries.ts";

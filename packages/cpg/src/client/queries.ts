@@ -1,7 +1,7 @@
-import { checkArgument, STRING_OR_BYTES } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { abortable, ask, CsError, decodeResponse, encodeRequest } from "@corosync/service";
-import { abortableOpening, encodeBareRequest, requireOk } from "@corosync/service/internal";
+import { encodeBareRequest, requireOk } from "@corosync/service/internal";
+import { abortableOpening, checkArgument, STRING_OR_BYTES } from "@corosync/support";
 import { CPG_NAME_MAX_BYTES } from "../protocol/cpg-name.ts";
 import { ITERATION_TYPE, REQUEST_ID } from "../protocol/message-ids.ts";
 import { iterationInitializeName, iterationRequest, membershipGetRequest } from "../protocol/requests.ts";

@@ -1,7 +1,8 @@
 import { readFileSync } from "node:fs";
 import { ByteSpan } from "@corosync/codec";
+import { CS_OK } from "@corosync/ipc/internal";
 import { decodeResponse, encodeRequest, requestHeader, responseHeader } from "@corosync/service";
-import { CS_OK, encodeBareRequest } from "@corosync/service/internal";
+import { encodeBareRequest } from "@corosync/service/internal";
 import { describe, expect, it } from "vitest";
 import {
   confchgHeader,

@@ -6,7 +6,6 @@ import {
 } from "@corosync/cfg/internal";
 import { createCmapEngine } from "@corosync/cmap";
 import { ClientStatistics, MembershipHistory, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
-import { invariantViolated } from "@corosync/codec";
 import type { Configuration } from "@corosync/config";
 import { type CpgServiceEngine, createCpgEngine } from "@corosync/cpg";
 import type { Icmap } from "@corosync/icmap";
@@ -15,6 +14,7 @@ import { createQuorumEngine } from "@corosync/quorum";
 import { startYkd } from "@corosync/quorum/internal";
 import { createMonEngine, createWdEngine, type WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import { createVotequorumEngine } from "@corosync/votequorum";

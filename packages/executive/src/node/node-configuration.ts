@@ -1,4 +1,3 @@
-import { invariantViolated } from "@corosync/codec";
 import type { Configuration } from "@corosync/config";
 import { inlineKey, ringMembers } from "@corosync/config/internal";
 import type { CpgBehaviour } from "@corosync/cpg/internal";
@@ -7,6 +6,7 @@ import { authkeyFromConfig } from "@corosync/crypto/internal";
 import type { Icmap } from "@corosync/icmap";
 import type { CompressionSettings } from "@corosync/knet";
 import { COMPRESSION_NAMES } from "@corosync/knet/internal";
+import { invariantViolated } from "@corosync/support";
 import type { Member, TotemConfig } from "@corosync/totem";
 import type { TotemBehaviour } from "@corosync/totem/internal";
 import type { VotequorumBehaviour } from "@corosync/votequorum/internal";

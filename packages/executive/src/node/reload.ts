@@ -1,6 +1,5 @@
 import type { ReloadOutcome } from "@corosync/cfg/internal";
 import { BLOCKED_CRYPTO_KEYS } from "@corosync/cmap/internal";
-import { strerror } from "@corosync/codec/internal";
 import { ConfigError, type ConfigMap, type Configuration } from "@corosync/config";
 import {
   type ConfigEnvironment,
@@ -17,6 +16,7 @@ import {
 import { AuthkeyError, CipherSuiteError } from "@corosync/crypto";
 import type { Icmap } from "@corosync/icmap";
 import { CompressionError } from "@corosync/knet";
+import { strerror } from "@corosync/support";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
 import type { ExecutiveLog } from "../rare-log.ts";
 import { isKnet } from "./link-status.ts";

@@ -1,6 +1,6 @@
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { replaceFile } from "@corosync/ipc/internal";
+import { replaceFile } from "@corosync/support/system";
 import type { ExpectedVotesStore } from "@corosync/votequorum/internal";
 import type { StateDirectory } from "./state-directory.ts";
 

@@ -2,8 +2,8 @@ import { randomBytes } from "node:crypto";
 import { readFileSync, statSync } from "node:fs";
 import { type FileHandle, rename } from "node:fs/promises";
 import { join } from "node:path";
-import { fileIdentity, isSameFile, probeBirthTimes, replaceFile } from "@corosync/ipc/internal";
 import type { ServiceStorage } from "@corosync/service";
+import { fileIdentity, isSameFile, probeBirthTimes, replaceFile } from "@corosync/support/system";
 import { readSnapshotFile, readSnapshotHeader, writeSnapshotFile } from "./snapshot-file.ts";
 import type { StateDirectory } from "./state-directory.ts";
 

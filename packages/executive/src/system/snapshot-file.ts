@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { closeSync, openSync, readSync } from "node:fs";
 import { type FileHandle, open, rm } from "node:fs/promises";
-import { replaceFile } from "@corosync/ipc/internal";
+import { replaceFile } from "@corosync/support/system";
 
 const LENGTH_BYTES = 4;
 const HASH_BYTES = 32;

@@ -1,4 +1,7 @@
 import { mkdir } from "node:fs/promises";
+import { Icmap, nodeKey } from "@corosync/icmap";
+import { listenStream, serviceAddress } from "@corosync/ipc";
+import { memoryStorage } from "@corosync/service/internal";
 import {
   abortable,
   CHECKED_LATER,
@@ -9,10 +12,7 @@ import {
   type OptionSchemas,
   SIGNAL,
   STRING,
-} from "@corosync/codec/internal";
-import { Icmap, nodeKey } from "@corosync/icmap";
-import { listenStream, serviceAddress } from "@corosync/ipc";
-import { memoryStorage } from "@corosync/service/internal";
+} from "@corosync/support";
 import { type JoinedRing, type Logger, RingError } from "@corosync/totem";
 import { LOGGER, subsystemLogs, takeUnstartedRing } from "@corosync/totem/internal";
 import { type AccessPolicy, accessPolicy } from "../access-policy.ts";

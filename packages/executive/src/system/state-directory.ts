@@ -2,7 +2,7 @@ import { readFileSync, realpathSync, statSync } from "node:fs";
 import { mkdir } from "node:fs/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Icmap } from "@corosync/icmap";
-import { setRunningTimeout } from "@corosync/ipc/internal";
+import { setRunningTimeout } from "@corosync/support/system";
 import type { ExecutiveLog } from "../rare-log.ts";
 
 /** A write that takes longer than this while the thread runs counts as stalled, in milliseconds. */

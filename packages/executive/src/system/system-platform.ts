@@ -1,6 +1,6 @@
 import { lookup } from "node:dns/promises";
 import { fillSystemRandom } from "@corosync/crypto";
-import { processName } from "@corosync/ipc/internal";
+import { processName } from "@corosync/support/system";
 import { RingIdFile } from "@corosync/totem";
 import { SYSTEM_LOOP } from "@corosync/totem/internal";
 import type { NodePlatform } from "../node/platform.ts";

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { deferred } from "@corosync/codec/internal";
+import { deferred } from "@corosync/support";
 import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import { type ClientConnection, FlowControl } from "../protocol/connection.ts";
 import { CsError } from "../protocol/cs-error.ts";

@@ -1,4 +1,5 @@
-import { ByteSpan, invariantViolated } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { FRAME_HEADER_BYTES, type FrameType, writeFrameHeader } from "./frame.ts";
 
 /** A buffer that collects the output for one write. */

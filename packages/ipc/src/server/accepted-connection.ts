@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { InvariantError } from "@corosync/codec/internal";
+import { InvariantError } from "@corosync/support";
 import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
 import {
   type ConnectionHandler,

@@ -1,4 +1,4 @@
-import { InvariantError, LogLimiter } from "@corosync/codec/internal";
+import { InvariantError, LogLimiter } from "@corosync/support";
 import type {
   ByteChannel,
   ByteSink,

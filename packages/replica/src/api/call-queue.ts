@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type { Clock } from "../store/clock.ts";
 import type { Answer, Request } from "../store/store-messages.ts";
 import { onLimit, type WaitOptions } from "./wait-limit.ts";

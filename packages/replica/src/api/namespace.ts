@@ -1,11 +1,6 @@
 import { abortable, CsError, type ListenOptions, whenAborted } from "@corosync/service";
-import {
-  checkArgument,
-  checkOptions,
-  type EventOf,
-  type EventType,
-  Listeners,
-} from "@corosync/service/internal";
+import { type EventOf, type EventType, Listeners } from "@corosync/service/internal";
+import { checkArgument, checkOptions } from "@corosync/support";
 import type { ReplicaEvent } from "../protocol/host.ts";
 import { because, type ReadOnlyReason } from "../protocol/read-only-reason.ts";
 import { encodeKey } from "../store/entry.ts";

@@ -1,15 +1,7 @@
 import type { Cluster } from "@corosync/client";
 import { type CsError, EventStream } from "@corosync/service";
-import {
-  BOOLEAN,
-  CLUSTER,
-  checkArgument,
-  checkOptions,
-  type OptionSchemas,
-  SIGNAL,
-  STRING,
-  VALUES,
-} from "@corosync/service/internal";
+import { CLUSTER, VALUES } from "@corosync/service/internal";
+import { BOOLEAN, checkArgument, checkOptions, type OptionSchemas, SIGNAL, STRING } from "@corosync/support";
 import * as v from "valibot";
 import { decodeKey, dumpLines, type Entry, encodeKey, hasExpired } from "../store/entry.ts";
 import { type Gap, type MapChange, sizeOfChange, WATCHERS } from "../store/store-messages.ts";

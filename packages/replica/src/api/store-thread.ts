@@ -1,5 +1,5 @@
 import { MessageChannel, type MessagePort, type Worker } from "node:worker_threads";
-import { startThread } from "@corosync/ipc/internal";
+import { startThread } from "@corosync/support/system";
 import { ExitLock } from "../storage/exit-lock.ts";
 import type { StoreEndpoint, WorkerData } from "../store/store-messages.ts";
 

@@ -1,5 +1,5 @@
 import { whenAborted } from "@corosync/service";
-import { type OptionSchemas, POSITIVE, SIGNAL } from "@corosync/service/internal";
+import { type OptionSchemas, POSITIVE, SIGNAL } from "@corosync/support";
 import type { Clock } from "../store/clock.ts";
 
 /** The longest delay of a Node timer, about 24 days. A timer with a longer one expires at once. */

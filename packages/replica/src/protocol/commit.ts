@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type { GroupMember } from "./host.ts";
 import type { Log, TermStart } from "./log.ts";
 import { isMajorityOfNodes, isQuorum } from "./voters.ts";

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { splitFields } from "./fields.ts";
 import { type CommandsEntry, isWrite, Log, type Position, sizeOf } from "./log.ts";
 import { parseSnapshotHead, type SnapshotHead } from "./messages.ts";

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type { Voters } from "./voters.ts";
 
 /** Where a state is kept. All voters must agree on this. */

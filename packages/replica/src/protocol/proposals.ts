@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 
 /** The most messages that wait for the ring. Commands proposed while a member is at the limit share a later message. */
 const MESSAGES_IN_FLIGHT = 4;

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { isQuorum, type Voters } from "./voters.ts";
 
 /** The most rounds that wait for their confirmations. Reads that begin meanwhile share the next. */

@@ -1,6 +1,6 @@
-import { invariantViolated } from "@corosync/codec";
 import type { Formats } from "@corosync/codec/internal";
 import { CsError } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import { Availability } from "./availability.ts";
 import { Progress } from "./commit.ts";
 import { type Application, Copy } from "./copy.ts";

@@ -3,6 +3,7 @@ import * as fs from "node:fs";
 import { mkdir, realpath } from "node:fs/promises";
 import { constants, tmpdir } from "node:os";
 import { dirname, join } from "node:path";
+import { CsError } from "@corosync/service";
 import {
   type FileIdentity,
   fileIdentity,
@@ -10,8 +11,7 @@ import {
   probeBirthTimes,
   replaceFile,
   syncDirectory,
-} from "@corosync/ipc/internal";
-import { CsError } from "@corosync/service";
+} from "@corosync/support/system";
 import { CheckpointReserve } from "./checkpoint-reserve.ts";
 import { DamageError, PAGE_BYTES } from "./database.ts";
 import { BUSY_MS, type Connection, codeOf, openSqlite } from "./sqlite.ts";
@@ -97,6 +97,10 @@ export class StoreDirectory implements Directory {
     for (let child = path; child !== last; child = dirname(child)) await syncDirectory(dirname(child));
     const hasBirth = await probeBirthTimes(path);
     const unlock = await lockDirectory(path);
+    if (unlock === null) {
+      const advice = "The directory is in use by another program, or by another store in this program.";
+      throw new CsError("CS_ERR_BUSY", `storage ${path}`, { advice });
+    }
     try {
       const names = fs.readdirSync(path);
       const other = names.find((name) => !OWN_FILES.test(name));

@@ -8,8 +8,8 @@
  * the log grows, so it also reveals a backup that was written over the existing files.
  */
 
-import { invariantViolated } from "@corosync/codec";
-import { type FileIdentity, isSameFile } from "@corosync/ipc/internal";
+import { invariantViolated } from "@corosync/support";
+import { type FileIdentity, isSameFile } from "@corosync/support/system";
 import type { Entry, LogPrefix } from "../protocol/log.ts";
 import { decodeEntry, encodeEntry } from "../protocol/messages.ts";
 import type { Persistence, RecordHead } from "../protocol/persistence.ts";

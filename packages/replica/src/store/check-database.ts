@@ -2,7 +2,7 @@
 
 import { fork } from "node:child_process";
 import { once } from "node:events";
-import { childEnvironment } from "@corosync/ipc/internal";
+import { childEnvironment } from "@corosync/support/system";
 import { STORE_FORMATS, unreadableStore } from "../protocol/store-format.ts";
 import { DamageError, Database, damageOf } from "../storage/database.ts";
 import { readLog } from "../storage/log-storage.ts";

@@ -5,8 +5,8 @@
  */
 import type { MessagePort } from "node:worker_threads";
 import type { Cluster, CpgGroup } from "@corosync/client";
-import { invariantViolated } from "@corosync/codec";
 import { CsError } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import { followNodeList, type NodeList, ringAddress } from "./node-list.ts";
 import {
   type FromStore,

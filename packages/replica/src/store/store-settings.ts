@@ -1,4 +1,4 @@
-import { BOOLEAN, checkOptions, type OptionSchemas, STRING } from "@corosync/service/internal";
+import { BOOLEAN, checkOptions, type OptionSchemas, STRING } from "@corosync/support";
 import * as v from "valibot";
 import { LIMIT_BYTES } from "./store-limits.ts";
 

@@ -1,6 +1,6 @@
 import { randomInt } from "node:crypto";
-import { invariantViolated } from "@corosync/codec";
 import type { CsError } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import { joinFields } from "../protocol/fields.ts";
 import type { Process, ReplicaEvent, ReplicaHost } from "../protocol/host.ts";
 import type { Outcome, Proposal } from "../protocol/proposals.ts";

@@ -4,7 +4,7 @@
  * A snapshot that arrives is written to a table of its own, which one transaction then renames to `entries`. The table
  * that it replaces is deleted in slices.
  */
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { checkFormat } from "../protocol/store-format.ts";
 import { checksumOf, DamageError, type Database, PAGE_BYTES } from "../storage/database.ts";
 import {

@@ -4,7 +4,7 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { childEnvironment } from "@corosync/ipc/internal";
+import { childEnvironment } from "@corosync/support/system";
 import { afterEach, beforeEach, describe, expect, it, vi } from "vitest";
 import { checksumOf, DamageError, Database, damageOf } from "../../src/storage/database.ts";
 import { openSqlite } from "../../src/storage/sqlite.ts";

@@ -1,6 +1,6 @@
 import { constants } from "node:os";
 import { CsError } from "@corosync/client";
-import { BYTES, checkArgument, checkOptions, FUNCTION, FUNCTION_OR_NULL } from "@corosync/codec/internal";
+import { BYTES, checkArgument, checkOptions, FUNCTION, FUNCTION_OR_NULL } from "@corosync/support";
 import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";
 import { encodeCommand, MAX_STORED_BYTES } from "../protocol/commands.ts";

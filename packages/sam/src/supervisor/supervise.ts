@@ -10,7 +10,7 @@ import {
   type OptionSchemas,
   STRING,
   STRINGS,
-} from "@corosync/codec/internal";
+} from "@corosync/support";
 import { daemonCluster } from "../cluster/daemon-cluster.ts";
 import { ProcessKeys } from "../cluster/process-keys.ts";
 import { QuorumWatch } from "../cluster/quorum-watch.ts";

@@ -1,6 +1,6 @@
 import { inspect } from "node:util";
 import { CsError } from "@corosync/client";
-import { BOOLEAN, CHECKED_LATER, OBJECT, type OptionSchemas } from "@corosync/codec/internal";
+import { BOOLEAN, CHECKED_LATER, OBJECT, type OptionSchemas } from "@corosync/support";
 import type { SamCluster } from "../cluster/sam-cluster.ts";
 import {
   type FailureReason,

@@ -1,6 +1,6 @@
-import { whenAborted } from "@corosync/codec/internal";
 import { type ClientConnection, CsError } from "@corosync/ipc";
 import { CS_OK, csErrorCode } from "@corosync/ipc/internal";
+import { whenAborted } from "@corosync/support";
 import {
   decodeText,
   encodeText,

@@ -1,5 +1,5 @@
-import { abortable } from "@corosync/codec/internal";
 import { CsError } from "@corosync/ipc";
+import { abortable } from "@corosync/support";
 import type { StandardSchemaV1 } from "@standard-schema/spec";
 import type { ArgumentOf, ServiceDefinition, StateLost, Synchronized } from "../defined/definition.ts";
 import { decodeText, LOSS_REPORT_PREFIX, REQUEST } from "../defined/protocol.ts";

@@ -1,5 +1,5 @@
-import { abortable, whenAborted } from "@corosync/codec/internal";
 import { CsError } from "@corosync/ipc";
+import { abortable, whenAborted } from "@corosync/support";
 
 /** The list is compacted when this many of its events have been taken. */
 const COMPACT_AT = 1024;

@@ -1,4 +1,4 @@
-import { checkArgument, FUNCTION, whenAborted } from "@corosync/codec/internal";
+import { checkArgument, FUNCTION, whenAborted } from "@corosync/support";
 
 /** An event with a discriminating `type`. */
 export interface TypedEvent {

@@ -1,4 +1,4 @@
-import { abortable } from "@corosync/codec/internal";
+import { abortable } from "@corosync/support";
 
 /** Waits for `ms` milliseconds. @throws the signal's reason when it aborts */
 export async function pause(ms: number, signal: AbortSignal | undefined): Promise<void> {

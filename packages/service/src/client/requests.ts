@@ -1,8 +1,8 @@
 import type { Struct } from "@corosync/codec";
-import { abortable } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { CsError } from "@corosync/ipc";
 import { CS_OK } from "@corosync/ipc/internal";
+import { abortable } from "@corosync/support";
 import { requestHeader, responseError, writeRequestHeader } from "../message-header.ts";
 
 /** Encodes a request that consists of the header only. */

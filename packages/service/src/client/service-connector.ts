@@ -1,5 +1,5 @@
-import { whenAborted } from "@corosync/codec/internal";
 import type { ClientConnection, CsError } from "@corosync/ipc";
+import { whenAborted } from "@corosync/support";
 
 /**
  * Connects the client of a service to its engine. `connect()` of `@corosync/client` creates a connector for each

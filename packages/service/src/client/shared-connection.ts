@@ -1,6 +1,6 @@
-import { Waiters } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import { CsError } from "@corosync/ipc";
+import { Waiters } from "@corosync/support";
 import type { ServiceConnector, SessionHandler } from "./service-connector.ts";
 
 /** Options for the connections that a `SharedConnection` hands out. */

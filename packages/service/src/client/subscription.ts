@@ -1,6 +1,6 @@
 import { type ByteSpan, CodecError } from "@corosync/codec";
-import { deferred } from "@corosync/codec/internal";
 import type { ClientConnection, CsError } from "@corosync/ipc";
+import { deferred } from "@corosync/support";
 import { EventStream, type EventStreamOptions, type Events } from "./event-stream.ts";
 import type { TypedEvent } from "./listeners.ts";
 import type {

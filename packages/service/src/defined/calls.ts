@@ -1,5 +1,6 @@
-import { type ByteSpan, invariantViolated } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import type { ServerConnection } from "@corosync/ipc";
+import { invariantViolated } from "@corosync/support";
 import { responseHeader } from "../message-header.ts";
 import { writeResponseHeader } from "../responses.ts";
 import { encodeText, REPLY_CODES, REQUEST, type Reply } from "./protocol.ts";

@@ -1,6 +1,6 @@
-import { invariantViolated } from "@corosync/codec";
 import { NODE_PREFIX } from "@corosync/icmap/internal";
 import type { ServerConnection } from "@corosync/ipc";
+import { invariantViolated } from "@corosync/support";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost, SyncCallbacks } from "../engine.ts";
 import type { ServiceOutline } from "./definition.ts";
 import { MESSAGE } from "./messages.ts";

@@ -1,5 +1,5 @@
-import { invariantViolated } from "@corosync/codec";
-import { abortable, unreadableFormat } from "@corosync/codec/internal";
+import { unreadableFormat } from "@corosync/codec/internal";
+import { abortable, invariantViolated } from "@corosync/support";
 import * as v from "valibot";
 import type { ServiceHost } from "../engine.ts";
 import {

@@ -20,7 +20,7 @@
  * Epochs grow with the ring's sequence, which a node saves before it joins a ring. So a round that was given up cannot
  * outrank a later one.
  */
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { startTimeMs } from "./agreed-time.ts";
 import { FIRST_VERSION, type ServiceOutline } from "./definition.ts";
 import { contains, joinHistories } from "./history.ts";

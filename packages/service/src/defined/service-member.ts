@@ -1,5 +1,6 @@
-import { type ByteSpan, invariantViolated } from "@corosync/codec";
+import type { ByteSpan } from "@corosync/codec";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
+import { invariantViolated } from "@corosync/support";
 import type { ServiceHost, SyncStart } from "../engine.ts";
 import { requestHeader } from "../message-header.ts";
 import { Outbox } from "../outbox.ts";

@@ -1,4 +1,4 @@
-import type { LogLevel } from "@corosync/codec/internal";
+import type { LogLevel } from "@corosync/support";
 import type { ServiceHost } from "../engine.ts";
 import type { ServiceOutline } from "./definition.ts";
 

@@ -1,4 +1,5 @@
-import { ByteSpan, invariantViolated } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { requestHeader } from "../message-header.ts";
 import { callerOf, isCallerOn, type Member } from "./caller.ts";
 import type { Call, Client, SentCommand } from "./calls.ts";

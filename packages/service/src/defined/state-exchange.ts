@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { estimateTimeMs } from "./agreed-time.ts";
 import { FIRST_VERSION } from "./definition.ts";
 import type { Copy, Message, Piece } from "./messages.ts";

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type { TypedEvent } from "../client/listeners.ts";
 import type { ServiceSettings } from "../service-package.ts";
 import { isCallerOn, NO_CALLER, nodeOfCaller } from "./caller.ts";

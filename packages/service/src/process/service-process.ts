@@ -1,5 +1,5 @@
 import { type ChildProcess, fork } from "node:child_process";
-import { childEnvironment, threadFile } from "@corosync/ipc/internal";
+import { childEnvironment, threadFile } from "@corosync/support/system";
 import type { ServiceOutline } from "../defined/definition.ts";
 import type { FromProcess, Load, Report, ToProcess } from "./process-messages.ts";
 

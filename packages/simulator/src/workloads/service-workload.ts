@@ -1,4 +1,3 @@
-import { checkArgument, NOT_NEGATIVE } from "@corosync/codec/internal";
 import {
   type ClientConnection,
   CsError,
@@ -17,6 +16,7 @@ import {
   outlineOf,
   type Task,
 } from "@corosync/service/internal";
+import { checkArgument, NOT_NEGATIVE } from "@corosync/support";
 import { ServiceChecker } from "../checkers/service-checker.ts";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";

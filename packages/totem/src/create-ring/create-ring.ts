@@ -1,3 +1,4 @@
+import type { CryptoLibrary } from "@corosync/crypto";
 import {
   BOOLEAN,
   CHECKED_LATER,
@@ -7,8 +8,7 @@ import {
   type OptionSchemas,
   SIGNAL,
   STRING,
-} from "@corosync/codec/internal";
-import type { CryptoLibrary } from "@corosync/crypto";
+} from "@corosync/support";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import { openTotem, type TotemDriver } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";

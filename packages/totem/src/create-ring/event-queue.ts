@@ -1,4 +1,4 @@
-import { abortable, type Deferred, deferred } from "@corosync/codec/internal";
+import { abortable, type Deferred, deferred } from "@corosync/support";
 import type { RingId } from "@corosync/virtual-synchrony";
 import { RingError } from "./ring-error.ts";
 

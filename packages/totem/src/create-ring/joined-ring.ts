@@ -9,7 +9,7 @@ import {
   OBJECT,
   SIGNAL,
   Waiters,
-} from "@corosync/codec/internal";
+} from "@corosync/support";
 import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { TotemDriver } from "../driver.ts";
 import { requireDistinctAddresses } from "../member-list.ts";

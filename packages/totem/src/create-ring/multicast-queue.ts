@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import { whenAborted } from "@corosync/codec/internal";
+import { whenAborted } from "@corosync/support";
 import type { ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import { RingError } from "./ring-error.ts";
 

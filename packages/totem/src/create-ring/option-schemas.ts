@@ -1,4 +1,4 @@
-import { expecting, type Schema } from "@corosync/codec/internal";
+import { expecting, type Schema } from "@corosync/support";
 
 export const MEMBERS: Schema = expecting(
   "a list of { nodeId, addresses }",

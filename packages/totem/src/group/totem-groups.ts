@@ -1,4 +1,5 @@
-import { ByteSpan, invariantViolated } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type {
   ConfigurationChange,
   GroupReceiver,

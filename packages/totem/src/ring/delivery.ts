@@ -1,4 +1,5 @@
-import { ByteSpan, invariantViolated } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { ENCAPSULATED_AT, NODE_ID_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast, mcastFault } from "../wire/mcast.ts";
 import { isRingIdAt, readRingId, sameRing } from "../wire/ring-id-field.ts";

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
+import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange } from "@corosync/virtual-synchrony";
 
 /** Packets that are sent together, as slices of one buffer. A batch is reused, so it is valid only during a call. */

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
 import {

@@ -1,4 +1,5 @@
-import { ByteSpan, invariantViolated } from "@corosync/codec";
+import { ByteSpan } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { sequenceAfter, sequenceDistance } from "./sequence.ts";
 
 /** The slots of a sort queue in C (spec totem 3.2), which limit how many packets can be unfreed. */

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type {
   CauseKind,
   JoinedKind,

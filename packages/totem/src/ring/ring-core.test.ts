@@ -1,4 +1,4 @@
-import { InvariantError } from "@corosync/codec/internal";
+import { InvariantError } from "@corosync/support";
 import { describe, expect, it } from "vitest";
 import { TOTEM_BEHAVIOUR } from "../totem-behaviour.ts";
 import type { RingEnvironment, UpperLayer } from "./environment.ts";

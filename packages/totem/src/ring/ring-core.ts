@@ -1,5 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
-import { type LogLevel, LogLimiter } from "@corosync/codec/internal";
+import { invariantViolated, type LogLevel, LogLimiter } from "@corosync/support";
 import type { RingId } from "@corosync/virtual-synchrony";
 import type { TotemBehaviour } from "../totem-behaviour.ts";
 import type { CommitToken } from "../wire/commit-token.ts";

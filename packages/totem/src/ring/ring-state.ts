@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type { CauseKind, Reason, RingId } from "@corosync/virtual-synchrony";
 import { NO_NODE } from "../wire/header.ts";
 import type { Report } from "../wire/merge-detect.ts";

@@ -1,5 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { NO_NODE, NOT_MCAST, PacketType, writeHeader } from "../wire/header.ts";
 import { OrfToken, orfTokenFault, orfTokenLength } from "../wire/orf-token.ts";
 import { isRingIdAt } from "../wire/ring-id-field.ts";

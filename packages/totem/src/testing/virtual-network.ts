@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
+import type { LogLevel } from "@corosync/support";
 import type { ConfigurationChange, MembershipReason } from "@corosync/virtual-synchrony";
 import type { PacketBatch, RingEnvironment } from "../ring/environment.ts";
 import { type TotemConfig, type TotemSettings, totemConfig } from "../ring/totem-config.ts";

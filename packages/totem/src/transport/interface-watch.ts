@@ -1,5 +1,5 @@
-import type { LogLevel } from "@corosync/codec/internal";
 import type { SendOutcome } from "@corosync/knet/internal";
+import type { LogLevel } from "@corosync/support";
 
 /** Errors that mean that the local network is down, whatever the destination. */
 const DOWN_CODES: ReadonlySet<string> = new Set([

@@ -1,4 +1,7 @@
 import type { ByteSpan } from "@corosync/codec";
+import { ChangingEnvelope } from "@corosync/crypto/internal";
+import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
+import type { HostEvents } from "@corosync/knet/internal";
 import {
   checkOptions,
   expecting,
@@ -9,10 +12,7 @@ import {
   OBJECT,
   type OptionSchemas,
   STRING,
-} from "@corosync/codec/internal";
-import { ChangingEnvelope } from "@corosync/crypto/internal";
-import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "@corosync/knet";
-import type { HostEvents } from "@corosync/knet/internal";
+} from "@corosync/support";
 import type { PacketBatch } from "../ring/environment.ts";
 import { sendRefusalText } from "../ring/send-refusal.ts";
 import { HEADER_BYTES, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../wire/header.ts";

@@ -1,5 +1,4 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
 import type { FillRandom, PacketEnvelope } from "@corosync/crypto";
 import {
   ALL_RECEIVERS,
@@ -9,6 +8,7 @@ import {
   type Verdict,
 } from "@corosync/crypto/internal";
 import { ReplayReport } from "@corosync/knet/internal";
+import type { LogLevel } from "@corosync/support";
 import { sendRefusalText } from "../ring/send-refusal.ts";
 import {
   type ChallengeKind,

@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
-import type { LogLevel } from "@corosync/codec/internal";
 import type { PacketEnvelope, PacketFormat } from "@corosync/crypto";
+import type { LogLevel } from "@corosync/support";
 import type { PacketBatch } from "../ring/environment.ts";
 import type { TotemConfig } from "../ring/totem-config.ts";
 

@@ -1,13 +1,6 @@
 import { isIP, isIPv6 } from "node:net";
-import {
-  BOOLEAN,
-  expecting,
-  type LogLevel,
-  NUMBER,
-  type OptionSchemas,
-  STRING,
-} from "@corosync/codec/internal";
 import type { PacketEnvelope } from "@corosync/crypto";
+import { BOOLEAN, expecting, type LogLevel, NUMBER, type OptionSchemas, STRING } from "@corosync/support";
 import type { Member, TransportInput } from "./transport.ts";
 
 /** IP and UDP headers, which C counts against netmtu only with encryption (spec totem 16). */

@@ -1,7 +1,7 @@
 import type { RemoteInfo } from "node:dgram";
 import { isIP, isIPv4, isIPv6 } from "node:net";
-import { checkOptions, FUNCTION_OR_NULL, NUMBER, type OptionSchemas, STRING } from "@corosync/codec/internal";
 import { hasLinkScope, isCongested, trafficClassOf, withoutZone } from "@corosync/knet/internal";
+import { checkOptions, FUNCTION_OR_NULL, NUMBER, type OptionSchemas, STRING } from "@corosync/support";
 import type { PacketBatch } from "../ring/environment.ts";
 import { bindWhenPossible } from "./bind-when-possible.ts";
 import { DatagramTransport } from "./datagram-transport.ts";

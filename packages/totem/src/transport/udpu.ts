@@ -1,17 +1,17 @@
 import {
+  type OpenDatagramSocket,
+  openPeerSocket,
+  type PeerSocket,
+  trafficClassOf,
+} from "@corosync/knet/internal";
+import {
   BOOLEAN,
   checkOptions,
   FUNCTION,
   FUNCTION_OR_NULL,
   NUMBER,
   type OptionSchemas,
-} from "@corosync/codec/internal";
-import {
-  type OpenDatagramSocket,
-  openPeerSocket,
-  type PeerSocket,
-  trafficClassOf,
-} from "@corosync/knet/internal";
+} from "@corosync/support";
 import type { PacketBatch } from "../ring/environment.ts";
 import { bindWhenPossible } from "./bind-when-possible.ts";
 import { DatagramTransport } from "./datagram-transport.ts";

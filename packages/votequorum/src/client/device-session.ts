@@ -1,5 +1,4 @@
 import type { ByteSpan } from "@corosync/codec";
-import { Waiters } from "@corosync/codec/internal";
 import type { ClientConnection } from "@corosync/ipc";
 import type { RingId } from "@corosync/service";
 import {
@@ -11,6 +10,7 @@ import {
   type SubscriptionEvent,
   subscribe,
 } from "@corosync/service";
+import { Waiters } from "@corosync/support";
 import { REQUEST_ID } from "../protocol/message-ids.ts";
 import {
   deviceMasterWinsRequest,

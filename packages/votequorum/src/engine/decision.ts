@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import type { Notifications } from "./notifications.ts";
 import { winsTie } from "./tie-breaker.ts";

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type { NodeInfo, QuorumHistory, RememberedRing } from "../protocol/ring-messages.ts";
 import { TIE_BREAKER, type TieBreaker } from "./tie-breaker.ts";
 import type { VoteOptions } from "./vote-options.ts";

@@ -1,5 +1,5 @@
-import { invariantViolated } from "@corosync/codec";
 import type { SyncCallbacks, SyncStart } from "@corosync/service";
+import { invariantViolated } from "@corosync/support";
 import { DEVICE_OPERATION, NODE_FLAG, NODE_STATE } from "../protocol/message-ids.ts";
 import type { Decision } from "./decision.ts";
 import type { Notifications } from "./notifications.ts";

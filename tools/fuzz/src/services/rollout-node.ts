@@ -1,8 +1,9 @@
 import { createRolloutEngine, type RolloutServiceEngine, type RolloutState } from "@corosync/cfg/internal";
 import { MemoryDisk, MemoryStore } from "@corosync/cfg/testing";
 import { CodecError } from "@corosync/codec";
+import { csErrorCode } from "@corosync/ipc/internal";
 import { requestHeader, responseHeader } from "@corosync/service";
-import { csErrorCode, writeRequestHeader } from "@corosync/service/internal";
+import { writeRequestHeader } from "@corosync/service/internal";
 import { TestClient, TestNode } from "@corosync/service/testing";
 import { OutOfBandChannel } from "@corosync/virtual-synchrony/internal";
 import { rolloutMessages } from "../internals.ts";

@@ -1,7 +1,7 @@
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { processExists } from "@corosync/ipc/internal";
+import { processExists } from "@corosync/support/system";
 
 const NAME = /^fuzz-ringid-([0-9]+)-/;
 

@@ -1,4 +1,4 @@
-import { InvariantError } from "@corosync/codec/internal";
+import { InvariantError } from "@corosync/support";
 import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
 import { FlowControl } from "../../protocol/connection.ts";
 import { FRAME_HEADER_BYTES, FRAME_TYPE_AT, FrameType, ProtocolError } from "../../protocol/frame.ts";

@@ -1,5 +1,5 @@
 import { join } from "node:path";
-import { checkArgument, STRING } from "@corosync/codec/internal";
+import { checkArgument, STRING } from "@corosync/support";
 
 /** The size of a Unix socket's name, in bytes. */
 const SUN_PATH_BYTES = 108;

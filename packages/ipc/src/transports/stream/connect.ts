@@ -1,5 +1,5 @@
 import type { Socket } from "node:net";
-import { whenAborted } from "@corosync/codec/internal";
+import { whenAborted } from "@corosync/support";
 import { ClientHandshake, type HandshakeResult } from "../../client/client-handshake.ts";
 import { type ClientLimits, IpcClient } from "../../client/ipc-client.ts";
 import type { ByteChannel } from "../../protocol/byte-channel.ts";

@@ -6,6 +6,7 @@ import cluster from "node:cluster";
 import { once } from "node:events";
 import { connect, type Server, Socket } from "node:net";
 import { loadUnixSockets, type OpenUnixSocket } from "@corosync/native/unix-socket";
+import { isListening } from "@corosync/support/system";
 import { describeAddress } from "./address.ts";
 
 /** The most connections that may wait to be accepted, as in libqb (spec ipc 2.2). */
@@ -58,26 +59,9 @@ export async function listenSocket(listener: Server, address: string): Promise<v
   }
 }
 
-/** The errors of `connect` that mean that no process is listening. */
-const NOT_LISTENING = new Set(["ECONNREFUSED", "ENOENT", "ENOTDIR", "ENOTSOCK"]);
-/** The listener's backlog is full, it has just closed the connection, or the socket belongs to another user. */
-const UNAVAILABLE = new Set(["EAGAIN", "ECONNRESET", "EACCES"]);
-
-/**
- * Whether a process listens on an address from `serviceAddress`. The result is also true when this user is denied
- * access, because the address is unavailable in that case too.
- * @throws an error of `connectSocket` that does not answer the question
- */
-export async function isAddressServed(address: string): Promise<boolean> {
-  try {
-    (await connectSocket(address)).destroy();
-    return true;
-  } catch (error) {
-    const { code = "" } = error as NodeJS.ErrnoException;
-    if (NOT_LISTENING.has(code)) return false;
-    if (UNAVAILABLE.has(code)) return true;
-    throw error;
-  }
+/** Whether a process listens on an address from `serviceAddress`. See `isListening`. */
+export function isAddressServed(address: string): Promise<boolean> {
+  return isListening(connectSocket(address));
 }
 
 function isNameRefused(error: unknown, address: string): boolean {

@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { addAll, without } from "../node-set.ts";
 import { isClearlyWorse } from "./instability.ts";
 import { isPathFault, type Observation } from "./peer.ts";

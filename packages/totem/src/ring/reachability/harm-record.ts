@@ -1,4 +1,4 @@
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { PROBES_KEPT, type ProbeHistory } from "./probe-history.ts";
 import { pauseLimitMs, type Situation } from "./situation.ts";
 

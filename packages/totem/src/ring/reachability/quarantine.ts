@@ -12,7 +12,7 @@
  * accusation, and at once when an opponent fails that was needed for quorum.
  */
 
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import type { Harm, Opinion, Opinions } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 import { Blame } from "./blame.ts";

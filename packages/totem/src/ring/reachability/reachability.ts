@@ -21,7 +21,7 @@
  * C nodes answer a hello with a join, as they do any merge detect.
  */
 
-import { invariantViolated } from "@corosync/codec";
+import { invariantViolated } from "@corosync/support";
 import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
 import { without } from "../node-set.ts";

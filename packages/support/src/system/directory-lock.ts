@@ -1,10 +1,9 @@
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { open, readdir, rm } from "node:fs/promises";
-import { createServer } from "node:net";
+import { connect, createServer } from "node:net";
 import { join } from "node:path";
-import { CsError } from "./protocol/cs-error.ts";
-import { isAddressServed } from "./transports/stream/open-socket.ts";
+import { isListening } from "./listening.ts";
 
 const PREFIX = ".lock-";
 
@@ -12,10 +11,9 @@ const PREFIX = ".lock-";
  * Makes sure that only one process, or one part of it, uses a directory. Node has no file locks, and a process id means
  * nothing across containers. So each user listens on a socket in the directory, which refuses connections once its
  * process has ended. Each listens before it looks for others, so two that start together cannot both succeed.
- * @returns a function that releases the directory
- * @throws CsError CS_ERR_BUSY
+ * @returns a function that releases the directory, or null if it is in use
  */
-export async function lockDirectory(directory: string): Promise<() => Promise<void>> {
+export async function lockDirectory(directory: string): Promise<(() => Promise<void>) | null> {
   // The path of a socket can have only about 100 bytes, but Linux offers a short one for every open directory.
   const handle = await open(directory, "r");
   const base = process.platform === "linux" ? `/proc/self/fd/${handle.fd}` : directory;
@@ -31,9 +29,10 @@ export async function lockDirectory(directory: string): Promise<() => Promise<vo
     await once(server, "listening");
     for (const name of await readdir(directory)) {
       if (!name.startsWith(PREFIX) || name === own) continue;
-      if (await isAddressServed(join(base, name))) {
-        const advice = "The directory is in use by another program, or by another store in this program.";
-        throw new CsError("CS_ERR_BUSY", `storage ${directory}`, { advice });
+      const probe = connect({ path: join(base, name) });
+      if (await isListening(once(probe, "connect").then(() => probe))) {
+        await unlock();
+        return null;
       }
       await rm(join(directory, name), { force: true });
     }

@@ -1,0 +1,9 @@
+// For the other packages of this project. Any release may change these.
+
+export { replaceFile, replaceFileSync, syncDirectory, writeNewFile } from "./atomic-write.ts";
+export { lockDirectory } from "./directory-lock.ts";
+export { type FileIdentity, fileIdentity, isSameFile, probeBirthTimes } from "./file-identity.ts";
+export { isListening } from "./listening.ts";
+export { processExists, processName } from "./processes.ts";
+export { setRunningTimeout } from "./running-timeout.ts";
+export { childEnvironment, startThread, threadFile } from "./start-thread.ts";
