@@ -16,6 +16,7 @@ import { Totem } from "./totem.ts";
 import type { TotemBehaviour } from "./totem-behaviour.ts";
 import type { Member, OpenTransport, Transport, TransportReceiver } from "./transport/transport.ts";
 import { introduces, PacketType, TYPE_AT } from "./wire/header.ts";
+import { FRAME_BYTES_MAX } from "./wire/mcast.ts";
 import { decodeOutOfBand, encodeOutOfBand, OUT_OF_BAND_BYTES } from "./wire/out-of-band.ts";
 
 /** The parts and settings of a ring member, besides its transport. */
@@ -105,7 +106,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     const { nodeId, config, loop = SYSTEM_LOOP, transitions, behaviour } = options;
     this.#loop = loop;
     this.#listed = options.members;
-    const { packetBytes } = transport;
+    const packetBytes = Math.min(transport.packetBytes, FRAME_BYTES_MAX);
     this.totem = new Totem(nodeId, config, this, { packetBytes, transitions, behaviour });
     this.#outdated = new OutdatedPackets(this.totem, transport);
     this.#pacer = new TokenPacer({

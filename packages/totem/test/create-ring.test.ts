@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, describe, expect, it } from "vitest";
-import type { TotemSettings } from "../src/index.ts";
+import type { OpenTransport, TotemSettings } from "../src/index.ts";
 import { createMemoryNetwork, createRing, type JoinedRing, type RingEvent } from "../src/index.ts";
 import { LONG_TIMEOUTS, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
@@ -15,7 +15,7 @@ afterEach(async () => {
 
 async function openRings(
   count: number,
-  options: { maxQueuedBytes?: number; settings?: TotemSettings } = {},
+  options: { maxQueuedBytes?: number; settings?: TotemSettings; transport?: OpenTransport } = {},
 ): Promise<JoinedRing[]> {
   const { transport } = createMemoryNetwork();
   const members = Array.from({ length: count }, (_, i) => ({ nodeId: i + 1, addresses: [UNUSED_ADDRESS] }));
@@ -112,6 +112,17 @@ describe("createRing", () => {
     expect(sinceMerge[2]).toEqual(sinceMerge[0]);
     const longMessages = messagesIn(seen[0]!).filter(({ prefix }) => prefix.includes("before"));
     expect(longMessages).toHaveLength(3);
+  });
+
+  it("delivers long messages over a transport that takes packets of 256 KiB", async () => {
+    const network = createMemoryNetwork();
+    const [sender, receiver] = await openRings(2, {
+      transport: async (input) => Object.assign(await network.transport(input), { packetBytes: 262_144 }),
+    });
+    const seen = record(receiver!);
+    const lengths = [100_000, 1_000_000, 20];
+    for (const length of lengths) await sender!.multicast(text("m", length));
+    await waitFor(() => expect(messagesIn(seen).map(({ length }) => length)).toEqual(lengths));
   });
 
   it("continues a second iteration where the first stopped, until the ring is left", async () => {

@@ -34,7 +34,7 @@ export interface TransportInput {
   readonly log: (level: LogLevel, text: string) => void;
   /**
    * Present if the ring has a secret. The transport must then call it while it opens, and protect every packet with the
-   * envelope that it returns.
+   * envelope that it returns. An envelope encrypts and authenticates, but does not recognize replayed packets.
    */
   readonly envelope?: (format: PacketFormat) => PacketEnvelope;
   /**
@@ -93,7 +93,7 @@ export interface LinkStatus {
 export interface Transport {
   /** The UDP port of the members without a `port` of their own, if there is one. Used in log messages. */
   readonly port?: number | undefined;
-  /** The longest packet that the transport accepts, in bytes. The ring fills its packets up to this length. */
+  /** The longest packet that the transport accepts, in bytes. The ring fills its packets up to this length, or 64 KiB. */
   readonly packetBytes: number;
   /** The longest packet that fits one datagram now, in bytes. A transport that does not fragment packets omits it. */
   readonly fragmentBytes?: number;
