@@ -1,4 +1,12 @@
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -16,6 +24,11 @@ beforeEach(() => {
   writeFileSync(join(folder, "authkey"), "secret", { mode: 0o400 });
 });
 afterEach(() => rmSync(parent, { recursive: true, force: true }));
+
+function commandLines(): string {
+  const pids = readdirSync("/proc").filter((name) => /^\d+$/.test(name));
+  return pids.map((pid) => readFileSync(`/proc/${pid}/cmdline`, "utf8")).join();
+}
 
 /** Starts a process that guards the folder and then reports that it has done so. */
 async function owner(more: string) {
@@ -45,5 +58,7 @@ it("removes the folder although another process still adds files to it", async (
 it("keeps no process alive, and leaves the folder when it is released", async () => {
   const child = await owner(`release(); console.log("released");`);
   await child.exited;
+  // A guard that still ran would remove the folder only now. Its command line names the folder.
+  await waitFor(() => expect(commandLines()).not.toContain(folder));
   expect(existsSync(folder)).toBe(true);
 });

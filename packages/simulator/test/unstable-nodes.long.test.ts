@@ -220,22 +220,17 @@ describe.each([3, 4])("a quarantined node that is needed among %i", (nodeCount) 
 });
 
 describe("two nodes", () => {
-  const runPair = (incoming: number, links: number, noise: number) =>
+  const runPair = (incoming: number, links: number) =>
     run(unstableFaults(2, [1], { ...LOSSY, incoming }, SECONDS), {
       nodeCount: 2,
-      noise,
       profile: { links },
       quorum: { ...PLAIN_QUORUM, switches: new Set(["two_node"]) },
     });
 
   it.each([0, 1])("split when their ring stalls, with %i links", async (links) => {
-    const { stallMs, rings } = await runPair(0.85, links, 0);
+    const { stallMs, rings } = await runPair(0.85, links);
     expect(rings).toContain("1");
     expect(stallMs).toBeLessThan(20_000);
-  });
-
-  it.each([0, 1, 2, 3, 4, 5, 6, 7])("split even if new rings form meanwhile, in timing %i", async (noise) => {
-    expect((await runPair(0.7, 1, noise)).stallMs).toBeLessThan(20_000);
   });
 });
 

@@ -35,6 +35,14 @@ describe("a stall (spec totem 6.8)", () => {
     expect(node.probes).toHaveLength(1);
   });
 
+  it("splits two nodes even if new rings form meanwhile", () => {
+    const node = new ProbedRing({ peers: [2] }, [1, 2]);
+    const deadlineMs = node.nowMs + 20_000;
+    while (node.nowMs < deadlineMs && node.ring.separations.size === 0)
+      node.agree([1, 2]).recover().install().token().token().play(STALL_MS, []);
+    expect(node.ring.separations.get(2)?.kind).toBe("split");
+  });
+
   it("does not include the time for which an idle token is held", () => {
     const node = new ProbedRing();
     for (let i = 0; i < 40; i++) node.token();
