@@ -50,6 +50,8 @@ export interface SimulationOptions {
    * the run ends as soon as all nodes have one ring.
    */
   readonly settles?: "cluster" | "ring" | "nothing";
+  /** Multiplies the time that the nodes have for forming that ring (L5). Default 1. */
+  readonly limitFactor?: number | undefined;
   /** False if the workload may send for ever, as a service with a repeating timer does. */
   readonly becomesIdle?: boolean;
   /** An additional workload, whose services run on all nodes. */
@@ -165,7 +167,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     flow.end();
     for (const workload of workloads) workload.end();
     if (settles === "cluster") await settle(cluster, options.becomesIdle);
-    if (settles === "ring") await settleRing(cluster, Math.max(0, ...faults.map(endOf)));
+    if (settles === "ring") await settleRing(cluster, Math.max(0, ...faults.map(endOf)), options.limitFactor);
     if (settles !== "nothing") for (const workload of workloads) await workload.settled(cluster);
   } catch (error) {
     violation = error as Error;

@@ -52,10 +52,10 @@ export async function settle(cluster: Cluster, becomesIdle = true): Promise<void
  * Ends all faults, and checks only that the nodes form one ring (L5). The caller's load continues meanwhile.
  * @param faultsEndMs when the last fault has ended, or would end
  */
-export async function settleRing(cluster: Cluster, faultsEndMs: number): Promise<void> {
+export async function settleRing(cluster: Cluster, faultsEndMs: number, limitFactor?: number): Promise<void> {
   const wholeSinceMs = Math.min(faultsEndMs, cluster.context.scheduler.nowMs);
   await endFaults(cluster);
-  await merged(cluster, wholeSinceMs);
+  await merged(cluster, wholeSinceMs, limitFactor);
 }
 
 async function endFaults(cluster: Cluster): Promise<void> {

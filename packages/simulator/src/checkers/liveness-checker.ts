@@ -97,10 +97,10 @@ function formationBoundMs({ ids, ringConfigs, nodes, linkUpMs, context }: Watche
  * timeouts, whatever their programs send meanwhile.
  * @param wholeSinceMs when the last fault ended
  */
-export async function merged(cluster: WatchedCluster, wholeSinceMs: number): Promise<void> {
+export async function merged(cluster: WatchedCluster, wholeSinceMs: number, limitFactor = 1): Promise<void> {
   const { scheduler, profile } = cluster.context;
   const timeoutsMs = cluster.ringConfigs.map((one) => one.tokenTimeoutMs + one.consensusMs + one.mergeMs);
-  const boundMs = 2 * Math.max(...timeoutsMs) * (1 + 2 * profile.clockSkew);
+  const boundMs = limitFactor * 2 * Math.max(...timeoutsMs) * (1 + 2 * profile.clockSkew);
   const done = (): boolean => cluster.isOneRing(cluster.ids);
   const endMs = Math.max(scheduler.nowMs, wholeSinceMs + boundMs);
   if (await reaches(cluster, endMs, done)) return;

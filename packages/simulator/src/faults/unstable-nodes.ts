@@ -123,13 +123,13 @@ function drawInstability(random: SeededRandom): Instability {
  * @throws Violation
  */
 export async function checkUnstableCase(scenario: UnstableCase): Promise<ScenarioOutcome> {
-  const { nodeCount, unstable, profile } = scenario;
+  const { nodeCount, unstable, profile, limitFactor = 1 } = scenario;
   const outcome = await runScenario(scenario);
   const { tokenTimeoutMs, consensusMs } = totemConfig(nodeCount);
   const longestMs = Math.round(Math.max(0, ...outcome.outages.map(({ ms }) => ms)));
   // The rule acts after a failover and 8 s, and the lossy node then has to be told.
   const oneNodeMs = tokenTimeoutMs + consensusMs + 12_000;
-  const longestMaxMs = unstable.length === 1 ? oneNodeMs : WATCHDOG_SAFE_MS;
+  const longestMaxMs = limitFactor * (unstable.length === 1 ? oneNodeMs : WATCHDOG_SAFE_MS);
   if (longestMs > longestMaxMs)
     throw new Violation("U1", `the longest outage is ${longestMs} ms, but the limit is ${longestMaxMs} ms`);
   // Outages may repeat for ever, as long as the deliveries in between make up for their part beyond the timeout.
