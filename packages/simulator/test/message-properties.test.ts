@@ -137,7 +137,7 @@ describe("a message whose fragments span configuration changes", () => {
     return { trace, first: first!, fourth: fourth!, message };
   }
 
-  it("is skipped by a node that has been in another ring since its first fragment", () => {
+  it("may not be skipped by a node that has been in another ring since its first fragment", () => {
     const { trace, first, fourth, message } = cut();
     for (const checks of [first, fourth]) checks.committed(ring(51));
     trace.install(first, ring(51), [1, 4], [1, 4]); // node 4 gives this ring up
@@ -147,12 +147,7 @@ describe("a message whose fragments span configuration changes", () => {
     trace.step([first, fourth], ring(59), [1, 4]);
     trace.packet(fourth, [message.subarray(9)], 0, 1);
     const next = trace.send(fourth);
-    const accepted = () => {
-      trace.deliver(fourth, message);
-      for (const checks of [first, fourth]) trace.deliver(checks, next);
-      trace.step([first, fourth], ring(63), [1, 4]);
-    };
-    expect(violated(accepted)).toBeNull();
+    rejects("M4", () => trace.deliver(first, next));
   });
 
   it("is delivered by all nodes that stayed with its sender", () => {

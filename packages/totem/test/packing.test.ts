@@ -125,20 +125,6 @@ describe("packing", () => {
     expect(numbers.slice(253, 257)).toEqual([254, 255, 1, 2]);
     expect(numbers.at(-1)).toBe(NO_FRAGMENT);
   });
-
-  it("ends a packet after a message that a configuration change interrupted, so that joiners lose nothing else", () => {
-    const packer = new Packer();
-    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(2000, 1)), undefined);
-    nextPacket(packer);
-    packer.configurationChanged();
-    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(10, 2)), undefined);
-    packer.fifo.push(NO_PREFIX, new ByteSpan(pattern(5000, 3)), undefined);
-    const tail = requirePacket(packer);
-    expect(describePacket(tail)).toEqual({ fragmented: NO_FRAGMENT, continuation: 1, lengths: [600] });
-    const rest: ByteSpan[] = [tail];
-    for (const packet of drain(packer)) rest.push(packet);
-    expect(assemble(rest).map((m) => m.length)).toEqual([10, 5000]);
-  });
 });
 
 describe("assembly", () => {

@@ -26,27 +26,6 @@ function nameOf(text: string): string {
   return text.slice(0, text.indexOf(" "));
 }
 
-const senderOf = (name: string): string => name.slice(0, name.indexOf(":"));
-
-/**
- * A message that a configuration change cut in two reaches only the nodes that received its beginning. It is its
- * sender's first message in the new ring, so only each sender's first message may be missing at the other node
- * (spec totem 14.5, and 19, deviation 8).
- */
-function heardByBoth(names: readonly string[], other: readonly string[]): string[] {
-  const known = new Set(other);
-  const heard = new Set<string>();
-  return names.filter((name) => {
-    const first = !heard.has(senderOf(name));
-    heard.add(senderOf(name));
-    return !first || known.has(name);
-  });
-}
-
-function expectSame(a: readonly string[], b: readonly string[], where: string): void {
-  expect(heardByBoth(a, b), where).toEqual(heardByBoth(b, a));
-}
-
 function stretches(seen: readonly Seen[]): Stretch[] {
   const result: Stretch[] = [];
   let current: { ring: string; regular: string[]; transitional: string[] } | null = null;
@@ -97,11 +76,8 @@ function checkVirtualSynchrony(incarnations: readonly Incarnation[]): void {
         continue;
       }
       const where = `${step}, nodes ${other.nodeId} and ${nodeId}`;
-      expectSame(
-        [...stretch.regular, ...stretch.transitional],
-        [...other.stretch.regular, ...other.stretch.transitional],
-        where,
-      );
+      expect(stretch.regular, where).toEqual(other.stretch.regular);
+      expect(stretch.transitional, where).toEqual(other.stretch.transitional);
     }
   }
 }
@@ -183,7 +159,7 @@ function runFaults(seed: number): void {
       const sinceChange = seen.slice(lastChange + 1);
       return sinceChange.flatMap((event) => (event.kind === "message" ? [nameOf(event.text)] : []));
     });
-    for (const names of last) expectSame(names, last[0]!, `seed ${seed}`);
+    for (const names of last) expect(names, `seed ${seed}`).toEqual(last[0]);
   }
   for (const incarnation of incarnations) checkIncarnation(incarnation);
   checkVirtualSynchrony(incarnations);

@@ -79,8 +79,8 @@ export interface TotemGroup {
   /**
    * Multicasts a message to all members of the group, this node included. Returns false, and sends nothing,
    * when the queue is full. The bytes are copied before the call returns.
-   * While the services synchronize, a message without a payload is split only if it exceeds a packet.
-   * Services send such messages, and a member that has just joined would not get one that was split.
+   * A message without a payload is split only if it exceeds a packet, so that it cannot straddle the end of a
+   * synchronization.
    */
   multicast(header: ByteSpan, payload?: ByteSpan): boolean;
 }

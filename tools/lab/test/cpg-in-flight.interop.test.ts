@@ -112,7 +112,7 @@ function expectIsolation(clients: readonly StressClient[], seen: ReadonlyMap<Str
 }
 
 /**
- * The messages that a member saw after the merge, except those that only its half can have. If a message began in the
+ * The messages that a member saw after the merge, except those that only its half can have. If a C node began a message in the
  * half's ring and ended in the new one, the other half ignores its sender up to the first packet that ends with a whole
  * message (spec totem 14.5). That affects one batch at most, and nothing later.
  */
@@ -123,7 +123,7 @@ function sharedAfterMerge(ours: Segments, theirs: Segments, half: readonly numbe
   const shared = ours.after.filter((line) => {
     const sender = senderOf(line);
     if (known.has(line)) heard.add(sender);
-    else if (half.includes(sender) && !heard.has(sender)) {
+    else if (half.includes(sender) && FOUR[sender - 1] === "c" && !heard.has(sender)) {
       ignored.push(line);
       return false;
     }

@@ -4,7 +4,6 @@ import {
   type OrderedMessage,
   type Position,
   type RingInstance,
-  sharedRings,
 } from "./incarnation.ts";
 import { Violation } from "./violation.ts";
 import type { Trailer } from "./wire-format.ts";
@@ -36,9 +35,7 @@ const STEPS_MAX = 400;
  * Compares the deliveries of the incarnations with the order in which messages were sent, and with each other.
  *
  * One rule covers M2, M3, M4 and M8: in a ring's regular configuration, an incarnation delivers that ring's messages
- * from the first on, without gaps. The one exception is a message that was begun in an earlier ring. It is skipped by
- * exactly those nodes that have not been in the same rings as its sender since then, because they discarded its first
- * fragments when they saw the sender leave (spec totem 14.5).
+ * from the first on, without gaps.
  */
 export class DeliveryChecker {
   readonly #steps = new Map<string, DeliveryLog>();
@@ -50,13 +47,13 @@ export class DeliveryChecker {
     trailer: Trailer,
     contentHash: number,
     transitionalMembers: readonly number[] | null,
-  ): OrderedMessage | null {
+  ): void {
     const { incarnation, ring } = log;
     const { nodeId, number, hash } = trailer;
     const name = `message ${number} of node ${nodeId}`;
     if (hash !== contentHash || nodeId !== from)
       throw new Violation("M1", `node ${incarnation.name} delivers a damaged ${name}, from ${from}`);
-    if (ring.ambiguous) return null;
+    if (ring.ambiguous) return;
     if (transitionalMembers === null && !log.members.includes(from))
       throw new Violation(
         "M3",
@@ -75,7 +72,6 @@ export class DeliveryChecker {
       );
     log.last = message;
     if (transitionalMembers !== null) log.transitional.push(message);
-    return message;
   }
 
   /**
@@ -105,7 +101,7 @@ export class DeliveryChecker {
     if (ring.ambiguous) return;
     for (let index = log.next; index < ring.end; index++) {
       const message = ring.message(index);
-      if (message !== null && !isCut(message, incarnation))
+      if (message !== null)
         throw new Violation("M8", `node ${incarnation.name} did not deliver ${describeMessage(message)}`);
     }
   }
@@ -139,15 +135,10 @@ function find(log: DeliveryLog, trailer: Trailer, mayPassHoles: boolean): Ordere
       log.next++;
       return message;
     }
-    if (!mayPassHoles && !isCut(message, incarnation))
+    if (!mayPassHoles)
       throw new Violation("M4", `node ${incarnation.name} skips ${describeMessage(message)}`);
   }
   return null;
-}
-
-/** Whether an incarnation missed the first fragments of a message. */
-export function isCut({ begunIn, ring, sender }: OrderedMessage, incarnation: Incarnation): boolean {
-  return begunIn !== ring && !sharedRings(incarnation, sender, begunIn, ring);
 }
 
 /** Compares the deliveries of two incarnations that left a ring together. Returns what is wrong, or null. */
@@ -156,11 +147,11 @@ function differenceOf(a: DeliveryLog, b: DeliveryLog): string | null {
   const [from, to] = [Math.min(a.regularEnd!, b.regularEnd!), Math.max(a.regularEnd!, b.regularEnd!)];
   for (let index = from; index < to; index++) {
     const message = ring.message(index);
-    if (message !== null && !isCut(message, a.regularEnd === to ? b.incarnation : a.incarnation))
+    if (message !== null)
       return `only one delivers ${describeMessage(message)} before the transitional configuration`;
   }
-  const first = a.transitional.filter((message) => !isCut(message, b.incarnation));
-  const second = b.transitional.filter((message) => !isCut(message, a.incarnation));
+  const first = a.transitional;
+  const second = b.transitional;
   for (let i = 0; i < Math.max(first.length, second.length); i++)
     if (first[i] !== second[i])
       return `only one delivers ${describeMessage((first[i] ?? second[i])!)} after the transitional configuration`;

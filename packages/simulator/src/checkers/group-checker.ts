@@ -124,8 +124,7 @@ const VIEWS_MAX = 400;
 
 /**
  * Checks virtual synchrony for processes: if their nodes went through the same rings, the processes of a
- * group see the same messages and changes in the same order. One may miss a message only if it was begun
- * before their nodes met.
+ * group see the same messages and changes in the same order.
  */
 export class GroupChecker {
   readonly #views = new Map<string, { log: GroupLog; events: readonly string[] }>();
@@ -151,11 +150,9 @@ export class GroupChecker {
       if (this.#views.size > VIEWS_MAX) this.#views.delete(this.#views.keys().next().value!);
       return;
     }
-    const here = events.filter((event) => !known.log.rings.missed(event));
-    const there = known.events.filter((event) => !log.rings.missed(event));
-    for (let i = 0; i < Math.max(here.length, there.length); i++) {
-      if (here[i] === there[i]) continue;
-      const text = `event ${i} is ${here[i] ?? "missing"} and ${there[i] ?? "missing"}`;
+    for (let i = 0; i < Math.max(events.length, known.events.length); i++) {
+      if (events[i] === known.events[i]) continue;
+      const text = `event ${i} is ${events[i] ?? "missing"} and ${known.events[i] ?? "missing"}`;
       throw new Violation("CPG", `${log.name} and ${known.log.name}, ${key}: ${text}`);
     }
   }

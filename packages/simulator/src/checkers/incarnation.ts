@@ -64,14 +64,6 @@ export class Incarnation {
   }
 }
 
-/** Whether two incarnations went through the same rings from one to another, so that neither saw the other leave. */
-export function sharedRings(a: Incarnation, b: Incarnation, from: RingInstance, to: RingInstance): boolean {
-  const path = a.between(from, to);
-  const other = b.between(from, to);
-  if (path === null || other === null || path.length !== other.length) return false;
-  return path.every((ring, i) => ring === other[i] && !ring.ambiguous);
-}
-
 /** One ring. Two rings can have the same id if a representative made the second one in a later incarnation. */
 export class RingInstance {
   /** `1.59`; `1.59/2` when its name was used before. */
@@ -165,8 +157,6 @@ export interface OrderedMessage extends Position, Pick<SentMessage, "number" | "
   readonly sender: Incarnation;
   /** Sequence of the packet that completed it. */
   readonly seq: number;
-  /** The ring in which its first byte was sent. */
-  readonly begunIn: RingInstance;
 }
 
 /** The number of tokens remembered for each ring, in order to recognize late copies. */

@@ -37,6 +37,12 @@ export class MessageOrder {
     const open = sender.open[queue]!;
     const fragmented = view.getUint8(FRAGMENTED_AT);
     const continuation = view.getUint8(CONTINUATION_AT);
+    const isEmpty = fragmented === 0 && view.getUint16(LENGTHS_AT, true) === 0;
+    if (isEmpty && open.fragment !== 0) {
+      // The sender abandons the fragments. M7 requires that it sends the message again.
+      open.close();
+      return;
+    }
     if (continuation !== open.fragment)
       throw new Violation(
         "M1",
@@ -46,7 +52,6 @@ export class MessageOrder {
     let at = LENGTHS_AT + 2 * count;
     for (let i = 0; i < count; i++) {
       const length = view.getUint16(LENGTHS_AT + 2 * i, true);
-      open.begunIn ??= ring;
       open.add(view, at, length);
       at += length;
       if (i < count - 1 || fragmented === 0) {
@@ -98,7 +103,6 @@ export class MessageOrder {
       ring,
       index: ring.end,
       seq,
-      begunIn: open.begunIn!,
     };
     const own = synchronizing ? 1 : 0;
     if (number <= last[own] || (queue === 1 && own === 0))
@@ -125,7 +129,6 @@ function checkCause(cause: Position | null, message: OrderedMessage): void {
 export class OpenMessage {
   /** Number of the fragment that the next packet continues; 0 when it begins a message. */
   fragment = 0;
-  begunIn: RingInstance | null = null;
   lengthBytes = 0;
   /** The last bytes sent: the trailer when the message is complete. */
   readonly tail = new DataView(new ArrayBuffer(TRAILER_BYTES));
@@ -140,7 +143,7 @@ export class OpenMessage {
   }
 
   close(): void {
-    this.begunIn = null;
+    this.fragment = 0;
     this.lengthBytes = 0;
   }
 }

@@ -2,8 +2,8 @@ import type { ByteSpan } from "@corosync/codec";
 import type { RingId } from "@corosync/totem";
 import type { ConfigurationChange } from "@corosync/totem/internal";
 import { ConfigurationChecker } from "./configuration-checker.ts";
-import { DeliveryChecker, DeliveryLog, isCut } from "./delivery-checker.ts";
-import { Incarnation, type OrderedMessage, RingInstances } from "./incarnation.ts";
+import { DeliveryChecker, DeliveryLog } from "./delivery-checker.ts";
+import { Incarnation, RingInstances } from "./incarnation.ts";
 import { MessageOrder } from "./message-order.ts";
 import { PacketChecker } from "./packet-checker.ts";
 import { RingStateChecker } from "./ring-state-checker.ts";
@@ -21,8 +21,6 @@ export class ClusterRingChecks {
   readonly deliveries = new DeliveryChecker();
   readonly tokens: TokenChecker;
   readonly ringStates = new RingStateChecker();
-  /** The client messages whose first fragments some nodes may have missed, by `node/pid:number`. */
-  readonly cut = new Map<string, OrderedMessage>();
 
   /**
    * The number of token copies that must be lost before a ring of all nodes may end (L4), in runs that disturb only
@@ -157,16 +155,8 @@ export class RingChecks {
     const { log, configurations, cluster, incarnation } = this;
     if (log === null)
       throw new Violation("C1", `node ${incarnation.name} delivers before the first configuration`);
-    const message = cluster.deliveries.delivered(
-      log,
-      from,
-      trailer,
-      contentHash,
-      configurations.transitionalMembers,
-    );
+    cluster.deliveries.delivered(log, from, trailer, contentHash, configurations.transitionalMembers);
     this.onDelivery();
-    if (message !== null && message.client !== null && message.begunIn !== message.ring)
-      remember(cluster.cut, message.client, message);
   }
 
   /** Checks that every multicast has been delivered: M7 for the node's own messages, M8 for all. */
@@ -181,17 +171,4 @@ export class RingChecks {
     if (log !== null) cluster.deliveries.checkQuiescent(log);
     cluster.ringStates.checkDrained(incarnation);
   }
-
-  /** Whether this incarnation missed the first fragments of a process's message. */
-  missed(client: string): boolean {
-    const message = this.cluster.cut.get(client);
-    return message !== undefined && isCut(message, this.incarnation);
-  }
-}
-
-const CUT_MAX = 10_000;
-
-function remember(map: Map<string, OrderedMessage>, key: string, message: OrderedMessage): void {
-  map.set(key, message);
-  if (map.size > CUT_MAX) map.delete(map.keys().next().value!);
 }

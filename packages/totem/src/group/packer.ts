@@ -39,8 +39,8 @@ export class Packer {
   readonly fifo = new MessageFifo();
   /** Number of the fragment that the next packet continues. */
   #continuation = NO_FRAGMENT;
-  /** The message being continued was begun before the last configuration change. */
-  #continuesOldMessage = false;
+  /** The last fragment sent of a message that starts over, until the receivers have been told to drop it. */
+  #abandoned = NO_FRAGMENT;
 
   /** Whether the first message of the FIFO is partly sent. */
   get midMessage(): boolean {
@@ -53,24 +53,24 @@ export class Packer {
   }
 
   /**
-   * Must be called when the configuration changes. New members cannot assemble a partly sent message, and ignore this
-   * node up to a packet that ends with a whole message (spec totem 14.5). Such a packet must follow directly, or they
-   * would lose further messages.
+   * Sends the partly sent message again from its beginning, after a packet that makes the receivers drop its fragments.
+   * A new member has none of them, and would miss a message that the others deliver (spec totem 14.5).
    */
-  configurationChanged(): void {
-    this.#continuesOldMessage = this.midMessage;
+  abandonFragments(): void {
+    if (!this.midMessage) return;
+    this.#abandoned = this.#continuation;
+    this.beginAgain();
   }
 
-  /** Sends the partly sent message again from its beginning. */
+  /** Sends the partly sent message again from its beginning. The receivers must have dropped its fragments. */
   beginAgain(): void {
     this.fifo.restoreFirst();
     this.#continuation = NO_FRAGMENT;
-    this.#continuesOldMessage = false;
   }
 
   /**
    * Writes the next packet at `offset`. A message that must stay whole does not begin in a packet that has
-   * too little room for it: if the members changed then, new ones would never get the message.
+   * too little room for it.
    * @param limitBytes longest packet
    * @param canBegin whether a message that does not fit this packet may be begun in it
    * @returns its length; 0 when there is nothing to send
@@ -82,6 +82,7 @@ export class Packer {
     limitBytes: number,
     canBegin: MayBegin = always,
   ): number {
+    if (this.#abandoned !== NO_FRAGMENT) return this.#writeAbandonment(view, offset);
     const { fifo } = this;
     const budget = limitBytes - TotempgHeader.lengthsAt;
     let count = 0;
@@ -105,20 +106,37 @@ export class Packer {
       count++;
       used += LENGTH_BYTES + piece;
       dataBytes += piece;
-      if (this.#continuesOldMessage && count === 1) break;
     }
     if (count === 0) return 0;
-    view.setInt16(offset + TotempgHeader.versionAt, TOTEMPG_VERSION, true);
-    view.setInt16(offset + TotempgHeader.typeAt, TOTEMPG_TYPE, true);
-    view.setUint8(offset + TotempgHeader.fragmentedAt, fragmented);
-    view.setUint8(offset + TotempgHeader.continuationAt, this.#continuation);
-    view.setUint16(offset + TotempgHeader.countAt, count, true);
-    const headerBytes = TotempgHeader.lengthsAt + LENGTH_BYTES * count;
+    const headerBytes = writeHeader(view, offset, fragmented, this.#continuation, count);
     fifo.take(target, offset + headerBytes, dataBytes);
     this.#continuation = fragmented;
-    if (fragmented === NO_FRAGMENT) this.#continuesOldMessage = false;
     return headerBytes + dataBytes;
   }
+
+  /** Ends the message with an empty piece whose number no receiver expects, so that all of them drop it, as C does. */
+  #writeAbandonment(view: DataView, offset: number): number {
+    const unexpected = fragmentAfter(this.#abandoned);
+    this.#abandoned = NO_FRAGMENT;
+    view.setUint16(offset + TotempgHeader.lengthsAt, 0, true);
+    return writeHeader(view, offset, NO_FRAGMENT, unexpected, 1);
+  }
+}
+
+/** Returns the length of the header with its `count` lengths, which the caller writes. */
+function writeHeader(
+  view: DataView,
+  offset: number,
+  fragmented: number,
+  continuation: number,
+  count: number,
+): number {
+  view.setInt16(offset + TotempgHeader.versionAt, TOTEMPG_VERSION, true);
+  view.setInt16(offset + TotempgHeader.typeAt, TOTEMPG_TYPE, true);
+  view.setUint8(offset + TotempgHeader.fragmentedAt, fragmented);
+  view.setUint8(offset + TotempgHeader.continuationAt, continuation);
+  view.setUint16(offset + TotempgHeader.countAt, count, true);
+  return TotempgHeader.lengthsAt + LENGTH_BYTES * count;
 }
 
 const FIRST_BYTES = 64 * 1024;
@@ -202,7 +220,7 @@ export class MessageFifo {
     this.#forget(length);
   }
 
-  /** Makes a partly taken first message whole again. Does not work after `removeFrom` or `insertAt`. */
+  /** Makes a partly taken first message whole again. */
   restoreFirst(): void {
     const takenBytes = this.#takenBytes;
     if (takenBytes === 0) return;
@@ -214,8 +232,12 @@ export class MessageFifo {
 
   /** Removes the messages from the `index`-th on and returns them, in order. */
   removeFrom(index: number): WaitingMessage[] {
+    // A partly taken message keeps its beginning, because it may have to start over.
+    const takenBytes = this.#takenBytes;
+    this.restoreFirst();
     const all = this.#takeMessages(this.#messageCount);
     for (const message of all.slice(0, index)) this.#putBack(message);
+    if (index > 0) this.take(new Uint8Array(takenBytes), 0, takenBytes);
     return all.slice(index);
   }
 
@@ -227,7 +249,6 @@ export class MessageFifo {
 
   #takeMessages(count: number): WaitingMessage[] {
     const messages: WaitingMessage[] = [];
-    this.#takenBytes = 0;
     for (let i = 0; i < count; i++) {
       const bytes = new Uint8Array(this.lengthOf(0));
       const whole = this.isWhole(0);

@@ -188,6 +188,14 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     return true;
   }
 
+  #beginSynchronization(joined: readonly number[]): void {
+    this.#assemblingTransitional = true;
+    // All members have the fragments that were sent so far, so a long message need not lose its progress.
+    if (joined.length === 0) return;
+    this.#normal.abandonFragments();
+    this.#transitional.abandonFragments();
+  }
+
   /** Ends the transition at the regular configuration, before any packet of the new ring is packed or delivered. */
   #endTransition(): void {
     this.#normal.beginAgain();
@@ -315,13 +323,9 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
       this.#normalAssemblies.delete(nodeId);
       this.#transitionalAssemblies.delete(nodeId);
     }
-    if (change.kind === "transitional") {
-      this.#normal.configurationChanged();
-      this.#transitional.configurationChanged();
-    } else if (this.#transitions === "immediate") {
-      this.#endTransition();
-    } else {
-      this.#assemblingTransitional = true;
+    if (change.kind === "regular") {
+      if (this.#transitions === "immediate") this.#endTransition();
+      else this.#beginSynchronization(change.joined);
     }
     for (const { receiver } of this.#joined) receiver.configurationChanged?.(change);
     this.#updateLevel();

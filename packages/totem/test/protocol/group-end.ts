@@ -42,12 +42,16 @@ export class GroupEnd {
   }
 
   /** A configuration change as the ring reports it: queues switch at the transitional one. */
-  change(kind: "transitional" | "regular", left: readonly number[] = []): this {
+  change(
+    kind: "transitional" | "regular",
+    left: readonly number[] = [],
+    joined: readonly number[] = [],
+  ): this {
     this.groups.configurationChanged({
       kind,
       members: [1, 2],
       left,
-      joined: [],
+      joined,
       ringId: { representative: 1, sequence: 5 },
     });
     if (kind === "transitional") this.#waitingTransAck = true;

@@ -100,7 +100,7 @@ describe("packing (spec totem 14.3)", () => {
     expect(end.visit()).toHaveLength(1);
   });
 
-  it("does not split a service's message, so that a node that joins between two packets receives it", () => {
+  it("does not split a service's message that fits a packet", () => {
     const sender = new GroupEnd(1);
     const newcomer = new GroupEnd(2);
     sender.send("a".repeat(1300));
@@ -176,6 +176,94 @@ describe("assembly (spec totem 14.5)", () => {
     again.send("back");
     receiveAll(again.visit(), 1, receiver);
     expect(receiver.delivered).toEqual(["back"]);
+  });
+});
+
+describe("a partly sent message at a configuration change (spec totem 14.5)", () => {
+  /** It takes more packets than there are fragment numbers. */
+  const LONG = Array.from({ length: 60_000 }, (_, i) => `${i}`.padEnd(7)).join("");
+
+  /** Node 1 sends to all others. The ring begins with nodes 1 and 2, in its synchronization. */
+  function ringOfTwo() {
+    const sender = new GroupEnd(1);
+    const ends = [sender, new GroupEnd(2)];
+    const change = (joined: number[] = []) => {
+      ends.push(...joined.map((id) => new GroupEnd(id)));
+      for (const end of ends) end.change("transitional").change("regular", [], joined);
+    };
+    const synchronized = () => {
+      for (const end of ends) end.groups.acknowledgeTransition();
+    };
+    const visit = (allowed = 1000) => {
+      const packets = sender.visit(allowed);
+      for (const end of ends) receiveAll(packets, 1, end);
+    };
+    const expectAtAll = (...expected: string[]) => {
+      for (const { delivered, malformed } of ends) {
+        expect(delivered.map((text) => (text === LONG ? "long" : text.slice(0, 20)))).toEqual(expected);
+        expect(malformed).toEqual([]);
+      }
+    };
+    return { sender, change, synchronized, visit, expectAtAll };
+  }
+
+  function partlySent(packets: number) {
+    const ring = ringOfTwo();
+    ring.synchronized();
+    ring.sender.send(LONG);
+    ring.sender.send("next");
+    ring.visit(packets);
+    return ring;
+  }
+
+  it.each([1, 254, 255, 256])("reaches old and new members once, after %i fragments", (fragments) => {
+    const ring = partlySent(fragments);
+    ring.change([3]);
+    ring.synchronized();
+    ring.visit();
+    ring.expectAtAll("long", "next");
+  });
+
+  it.each([0, 1, 2])("does so when another node joins %i packets later", (packets) => {
+    const ring = partlySent(5);
+    ring.change([3]);
+    ring.synchronized();
+    ring.visit(packets);
+    ring.change([4]);
+    ring.synchronized();
+    ring.visit();
+    ring.expectAtAll("long", "next");
+  });
+
+  it("does so after a message of an earlier synchronization was queued behind it", () => {
+    const ring = partlySent(5);
+    ring.change();
+    ring.sender.send("left over");
+    ring.synchronized();
+    ring.visit(1);
+    ring.change([3]);
+    ring.synchronized();
+    ring.visit();
+    ring.expectAtAll("long", "left over", "next");
+  });
+
+  it("does so if it belongs to an interrupted synchronization", () => {
+    const ring = ringOfTwo();
+    ring.sender.send(LONG);
+    ring.visit(5);
+    ring.change([3]);
+    ring.visit();
+    ring.expectAtAll("long");
+  });
+
+  it("keeps its progress through rings that gain no member", () => {
+    const ring = partlySent(5);
+    for (let i = 0; i < 20; i++) {
+      ring.change();
+      ring.synchronized();
+      ring.visit(17);
+    }
+    ring.expectAtAll("long", "next");
   });
 });
 

@@ -89,14 +89,15 @@ describe("disagreements", () => {
     expect(disagreements([one, other])).toEqual([]);
   });
 
-  it("allows a client to miss a sender's messages until it first hears it after a merge", () => {
-    const meet = (...rest: string[]) => {
-      const one = record("1:10", "1.4 1.8", [JOINS[0]!, ring("1.4"), ring("1.8"), ...rest]);
+  it("allows a client to miss only a C sender's messages until it first hears it after a merge", () => {
+    const meet = (kind: "c" | "ts", ...rest: string[]) => {
+      const one = record("1:10", "1.4 1.8", [JOINS[0]!, ring("1.4"), ring("1.8"), ...rest], kind);
       const other = record("2:20", "2.4 1.8", [JOINS[1]!, ring("2.4"), ring("1.8"), ...messages("1:10", 2)]);
       return disagreements([one, other]).filter((finding) => finding.startsWith("between rings"));
     };
-    expect(meet(...messages("1:10", 0, 1, 2))).toEqual([]);
-    expect(meet(...messages("1:10", 0, 1, 2, 3))).toHaveLength(1);
+    expect(meet("ts", ...messages("1:10", 0, 1, 2))).toHaveLength(1);
+    expect(meet("c", ...messages("1:10", 0, 1, 2))).toEqual([]);
+    expect(meet("c", ...messages("1:10", 0, 1, 2, 3))).toHaveLength(1);
   });
 
   it("compares group changes with C only until a synchronization is aborted", () => {

@@ -29,7 +29,8 @@ export function brokenSynchrony(
       together: ringsTogether(one, other, epoch.ring),
       changes,
       departed: departedSenders(epoch, next, otherEpoch, otherNext),
-      onC: next === undefined ? new Set<string>() : onC,
+      onC,
+      hasEnded: next !== undefined,
     };
     const finding = differentEvents(
       new SharedEvents(one, other, epoch, comparison),
@@ -89,8 +90,10 @@ interface Comparison {
   readonly together: ReadonlySet<string>;
   /** Whether a sender did not continue into the next ring. */
   readonly departed: (sender: string) => boolean;
-  /** Senders on C nodes, which may have freed their messages too early. */
+  /** Senders on C nodes. */
   readonly onC: ReadonlySet<string>;
+  /** Whether another ring has followed. */
+  readonly hasEnded: boolean;
   /** Whether changes of the group must be the same too. */
   readonly changes: boolean;
 }
@@ -103,6 +106,7 @@ class SharedEvents {
   readonly #isC: boolean;
   readonly #departed: (sender: string) => boolean;
   readonly #onC: ReadonlySet<string>;
+  readonly #hasEnded: boolean;
   /** Whether this client lost a message of a departed node. All later ones of departed nodes are then lost too. */
   #afterLoss = false;
   /** Nodes that the client's daemon knows to have processes in the group; C drops what others send. */
@@ -114,7 +118,7 @@ class SharedEvents {
     { history, kind }: ClientRecord,
     other: ClientRecord,
     { ring, events }: Epoch,
-    { together, changes, departed, onC }: Comparison,
+    { together, changes, departed, onC, hasEnded }: Comparison,
   ) {
     this.title = history.title;
     const late = [history, other.history].filter((each) => ringOfJoin(each) === ring);
@@ -125,6 +129,7 @@ class SharedEvents {
     this.#isC = kind === "c";
     this.#departed = departed;
     this.#onC = onC;
+    this.#hasEnded = hasEnded;
     this.#knownNodes = nodesInGroup(history.epochs, ring);
     for (const epoch of history.epochs) {
       if (together.has(epoch.ring ?? "")) for (const line of epoch.events) this.hear(line);
@@ -137,7 +142,7 @@ class SharedEvents {
   }
 
   /**
-   * Whether the other client may have missed a message legitimately. First, a node that misses the start of a
+   * Whether the other client may have missed a message legitimately. First, a node that misses the start of a C node's
    * fragmented message ignores the sender up to the next packet that ends with a whole message. Second, C counts a
    * duplicated token twice and frees messages that others still lack; if the sender is gone, or is a C node too, nobody
    * can retransmit them (docs/administrators/compatibility.md). Such a loss is recorded for the other's `mayHave`.
@@ -146,9 +151,10 @@ class SharedEvents {
     if (line === undefined || other.#known.has(line)) return false;
     const sender = seenMessage(line)?.sender;
     if (sender === undefined) return false;
-    if (!other.#heard.has(sender) || (other.#isC && !other.#knownNodes.has(nodeOf(sender)))) return true;
+    if (this.#onC.has(sender) && !other.#heard.has(sender)) return true;
+    if (other.#isC && !other.#knownNodes.has(nodeOf(sender))) return true;
     if (!this.#isC) return false;
-    if (!this.#departed(sender)) return this.#onC.has(sender);
+    if (!this.#departed(sender)) return this.#hasEnded && this.#onC.has(sender);
     other.#afterLoss = true;
     return true;
   }
