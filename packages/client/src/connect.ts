@@ -2,7 +2,7 @@ import { CfgClient } from "@corosync/cfg";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { Quorum } from "@corosync/quorum";
-import { CsError, type ListenOptions, type ServiceClient } from "@corosync/service";
+import { abortable, CsError, type ListenOptions, type ServiceClient } from "@corosync/service";
 import { type EventOf, type EventType, pause } from "@corosync/service/internal";
 import {
   BOOLEAN,
@@ -105,10 +105,10 @@ export interface Cluster extends AsyncDisposable {
   ): () => void;
   /**
    * Has `close` wait for `hook` while the connections are still open, so that what was built on the cluster can end in
-   * good order. Returns a function that removes the hook.
+   * good order. It runs once, and its errors are ignored. Returns a function that removes the hook.
    */
   beforeClose(hook: () => Promise<void>): () => void;
-  /** Closes what was opened on the cluster, leaves all groups and closes all connections. */
+  /** Closes what was opened on the cluster, leaves all groups and closes all connections. Further calls wait for the first. */
   close(): Promise<void>;
 }
 
@@ -150,15 +150,20 @@ export async function connect(options: ConnectOptions = {}): Promise<Cluster> {
     if (connections.reconnect === null || !waitUntilReady) await find();
     else await waitForExecutive(find, new BackOff(connections.reconnect), signal);
   } catch (error) {
-    await connections.close();
+    await abortable(connections.close(), signal);
     throw error;
   }
   const hooks = new Set<() => Promise<void>>();
-  const close = async () => {
+  const runHooksAndClose = async () => {
     monitor.state = "closing";
-    if (hooks.size > 0) await Promise.allSettled([...hooks].map((hook) => hook()));
+    if (hooks.size > 0) await Promise.allSettled([...hooks].map(async (hook) => await hook()));
     await connections.close();
     monitor.state = "closed";
+  };
+  let closing: Promise<void> | undefined;
+  const close = () => {
+    closing ??= runHooksAndClose();
+    return closing;
   };
   const cmap = new Cmap(connections.of("cmap"));
   const services = {

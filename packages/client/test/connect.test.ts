@@ -4,7 +4,7 @@ import { protocol } from "@corosync/cpg/internal";
 import { CsError } from "@corosync/ipc";
 import { Errno } from "@corosync/ipc/internal";
 import { encodeBareRequest } from "@corosync/service/internal";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { FakeExecutive } from "./fake-executive.ts";
 
 const NODE_ID_AT = protocol.localGetResponse.at.nodeId;
@@ -29,6 +29,20 @@ describe("connect", () => {
     await cluster.close();
     expect(service.closed).toBe(1);
     await expect(cluster.cpg.localNodeId()).rejects.toThrow("CS_ERR_");
+  });
+
+  it("runs each hook once and closes its connection, although a hook throws", async () => {
+    const service = new FakeExecutive();
+    const cluster = await connect({ open: service.open });
+    cluster.beforeClose(() => {
+      throw new Error("a faulty hook");
+    });
+    const hook = vi.fn(async () => undefined);
+    cluster.beforeClose(hook);
+    await Promise.all([cluster.close(), cluster.close()]);
+    await cluster.close();
+    expect(hook).toHaveBeenCalledOnce();
+    expect(service.closed).toBe(1);
   });
 
   it("rejects invalid reconnect delays immediately", async () => {

@@ -3,7 +3,7 @@ import { type CmapTracking, type CmapType, protocol, StatisticsMap } from "@coro
 import { bigValue, numberValue, stringValue } from "@corosync/icmap/internal";
 import { TestConnector } from "@corosync/service/testing";
 import fc from "fast-check";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { CmapNode } from "./cmap-node.ts";
 
 function client(statistics = new StatisticsMap(), handled?: (requestId: number | null) => void) {
@@ -19,6 +19,19 @@ async function all<T>(items: AsyncIterable<T>): Promise<T[]> {
 }
 
 const code = (name: string) => expect.objectContaining({ code: name });
+
+it.each(["keys", "entries"] as const)("%s ends at an abort although the daemon hangs", async (method) => {
+  const { connector, cmap } = client();
+  for (let i = 0; i < 100; i++) await cmap.set(`many.${i}`, "u8", i);
+  const abort = new AbortController();
+  const listing = cmap[method]("many.", { signal: abort.signal });
+  await listing.next();
+  vi.spyOn(await connector.shared(), "request").mockImplementation(() => {
+    abort.abort(new Error("too slow"));
+    return new Promise(() => undefined);
+  });
+  await expect(all<unknown>(listing)).rejects.toThrow("too slow");
+});
 
 describe("values through the client", () => {
   const samples: readonly (readonly [CmapType, number | bigint | string | Uint8Array])[] = [

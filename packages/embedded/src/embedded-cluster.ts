@@ -72,10 +72,15 @@ export async function connectNode(options: ConnectOptions, node: NodeParts): Pro
     await node.end();
     throw error;
   });
-  const close = async () => {
+  const leave = async () => {
     await client.close();
     const notSaved = await node.end();
     if (notSaved !== null) throw notSaved;
+  };
+  let leaving: Promise<void> | undefined;
+  const close = () => {
+    leaving ??= leave();
+    return leaving;
   };
   const gauges = STORE_GAUGES.map(({ name, field, help }) => ({
     name,

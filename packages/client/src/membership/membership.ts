@@ -2,6 +2,7 @@ import type { CpgGroup } from "@corosync/cpg";
 import type { Quorum } from "@corosync/quorum";
 import type { QuorumEvent } from "@corosync/quorum/internal";
 import {
+  abortable,
   CsError,
   EventStream,
   type Events,
@@ -91,7 +92,7 @@ export class Membership implements Events<MembershipEvent>, AsyncDisposable {
     try {
       votes = hasProvider ? await voteEvents(services.votequorum, tracking) : null;
     } catch (error) {
-      await quorum.close();
+      await abortable(quorum.close(), signal);
       throw error;
     }
     const abort = new AbortController();

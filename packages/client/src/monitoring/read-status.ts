@@ -12,7 +12,7 @@ import {
 } from "@corosync/cmap/internal";
 import type { Quorum } from "@corosync/quorum";
 import type { QuorumChange, QuorumEvent } from "@corosync/quorum/internal";
-import { CsError, type Subscription, type SubscriptionEvent } from "@corosync/service";
+import { abortable, CsError, type Subscription, type SubscriptionEvent } from "@corosync/service";
 import type { QuarantineReport } from "@corosync/virtual-synchrony";
 import type { Votequorum } from "@corosync/votequorum";
 import type { Cmap } from "../cmap.ts";
@@ -122,7 +122,7 @@ export async function presentQuorum(
       if (event.type === "quorum") return event;
     throw new CsError("CS_ERR_LIBRARY", "quorum dispatch");
   } finally {
-    await tracking.close();
+    await abortable(tracking.close(), signal);
   }
 }
 

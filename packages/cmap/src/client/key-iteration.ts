@@ -53,7 +53,7 @@ export async function* iterateKeys(
     }
   } finally {
     // A connection that broke has closed the iteration already.
-    await close(iteration).catch(() => undefined);
+    await abortable(close(iteration), signal).catch(() => undefined);
   }
 }
 

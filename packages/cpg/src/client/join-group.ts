@@ -1,6 +1,6 @@
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
-import { soleConnection } from "@corosync/service";
+import { abortable, soleConnection } from "@corosync/service";
 import { checkOptions, STRING } from "@corosync/support";
 import { CpgGroup, JOIN_OPTIONS } from "./cpg-group.ts";
 import type { JoinOptions } from "./group-options.ts";
@@ -23,9 +23,11 @@ export async function joinGroup(
   // An empty variable counts as unset.
   const defaultDirectory = process.env["COROSYNC_SOCKET_DIR"] || undefined;
   const { socketDirectory = defaultDirectory, ...joinOptions } = options;
+  const { signal } = options;
   const connection = await connectStream({
     address: serviceAddress("cpg", socketDirectory),
     startAdvice: START_THE_DAEMON,
+    ...(signal && { signal }),
   });
   try {
     return await CpgGroup.join(soleConnection(connection), name, {
@@ -33,7 +35,7 @@ export async function joinGroup(
       pid: options.pid ?? process.pid,
     });
   } catch (error) {
-    await connection.close();
+    await abortable(connection.close(), signal);
     throw error;
   }
 }

@@ -103,7 +103,6 @@ export async function* iterateGroups(
     if (!(error instanceof CsError && error.code === "CS_ERR_NO_SECTIONS")) throw error;
   } finally {
     // A connection that broke has closed the iteration already.
-    const closing = close(iteration).catch(() => undefined);
-    if (signal?.aborted !== true) await closing;
+    await abortable(close(iteration), signal).catch(() => undefined);
   }
 }

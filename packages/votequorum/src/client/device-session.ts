@@ -2,6 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import type { ClientConnection } from "@corosync/ipc";
 import type { RingId } from "@corosync/service";
 import {
+  abortable,
   ask,
   CsError,
   encodeRequest,
@@ -123,7 +124,7 @@ export class QuorumDevice implements AsyncDisposable {
       const request = encodeRequest(REQUEST_ID.deviceUnregister, deviceNameRequest, { name: this.#name });
       await this.#ask(request, "votequorum qdevice_unregister", signal);
     } finally {
-      await this.close();
+      await abortable(this.close(), signal);
     }
   }
 
