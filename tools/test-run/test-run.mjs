@@ -18,7 +18,8 @@ const mustRunAll = /^(1|true)$/i.test(process.env["CI"] ?? "");
 const UNIT = "vitest.workspace.ts";
 const INTEROP = "tools/test-run/vitest.interop.ts";
 /** Files named `*.long.test.ts` take several seconds or more, and run with CI set. */
-const WITHOUT_LONG = { env: { TESTS_LEFT_OUT: "**/*.long.test.ts" } };
+const LONG = "**/*.long.test.ts";
+const SHORT = "**/!(*.long).test.ts";
 const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
 /** The libuv of this release refuses libqb's socket names. These tests depend on sockets, threads and processes. */
 const OTHER_NODE = "22.12.0";
@@ -95,15 +96,25 @@ async function checks(more, options) {
 }
 
 async function unit() {
-  if (!mustRunAll) return vitest("unit tests", [UNIT], WITHOUT_LONG);
-  const leftOut = `${SIMULATIONS} ${process.env["TESTS_LEFT_OUT"] ?? ""}`.trim();
-  await vitest("unit tests and long tests", [UNIT], { env: { TESTS_LEFT_OUT: leftOut } });
+  /** @param {string} patterns */
+  const without = (patterns) => ({
+    env: { TESTS_LEFT_OUT: `${patterns} ${process.env["TESTS_LEFT_OUT"] ?? ""}`.trim() },
+  });
+  await vitest("unit tests", [UNIT], without(LONG));
+  if (mustRunAll)
+    await vitest("long tests", [UNIT], without(`${SHORT} ${SIMULATIONS}`), await vitestOnPackagedNode());
+}
+
+/** The daemons and clients that tests start inherit this Node, which is the one that administrators get. */
+async function vitestOnPackagedNode() {
+  const { NODE_VERSION } = await import("../distribution/dist/node-runtime.js");
+  return vitestOnNode(NODE_VERSION);
 }
 
 /** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */
 async function interop() {
   const reason = whyNoInterop(await interopLacks(root), namespaceFault);
-  if (reason === undefined) await vitest("interop tests", [INTEROP]);
+  if (reason === undefined) await vitest("interop tests", [INTEROP], {}, await vitestOnPackagedNode());
   else fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
 }
 

@@ -57,7 +57,7 @@ function clientOfStalledDaemon() {
   const handshake = { maxMessageBytes: MAX_MESSAGE_BYTES, reader: new FrameReader(MAX_MESSAGE_BYTES) };
   const client = new IpcClient(channel, handshake, loop);
   channel.sink = client;
-  return { loop, events, requests, socket, client };
+  return { loop, buffers, events, requests, socket, client };
 }
 
 it("does not disconnect before a stalled daemon has read the requests", () => {
@@ -73,6 +73,18 @@ it("does not disconnect before a stalled daemon has read the requests", () => {
   loop.advance(10);
   expect(client.pendingBytes).toBe(0);
   expect(socket.destroyed).toBe(true);
+});
+
+it("names an unknown error of the ring buffers, and does not blame the daemon", async () => {
+  const { buffers, socket, client } = clientOfStalledDaemon();
+  buffers.event.read = () => {
+    throw new TypeError("unexpected");
+  };
+  socket.sink.received(new Uint8Array(1));
+  socket.sink.gone();
+  expect((await client.closed)?.message).toBe(
+    "connection lost: CS_ERR_LIBRARY. Caused by TypeError: unexpected",
+  );
 });
 
 it("delivers the remaining events of a closed daemon, even while paused", () => {

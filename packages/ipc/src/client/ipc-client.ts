@@ -50,6 +50,8 @@ const DEFAULT_CLIENT_LIMITS: ClientLimits = {
 const LOST_ADVICE =
   "Either the node has stopped, or it has disconnected this program, for example for its backlog of unread events. " +
   "The node's log tells which. After a backlog, read events faster, or raise system.ipc_backlog_limit.";
+/** The errors of a socket whose other end has been closed. */
+const CLOSED_BY_SERVER: readonly unknown[] = ["ECONNRESET", "EPIPE"];
 
 interface DrainWaiter {
   readonly resolve: () => void;
@@ -226,8 +228,10 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   ended(error: Error | null): void {
-    if (this.#state === "open") this.#lost(error ?? new Error("the server closed the connection"));
-    else this.#channel.destroy();
+    if (this.#state !== "open") this.#channel.destroy();
+    else if (error === null) this.#lost(new Error("the server closed the connection"));
+    else if ("code" in error && CLOSED_BY_SERVER.includes(error.code)) this.#lost(error);
+    else this.#break(error);
   }
 
   gone(): void {
@@ -355,8 +359,7 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   /** The server has ended the connection. */
   #lost(cause: Error): void {
-    if (cause instanceof CsError || cause instanceof ProtocolError) this.#break(cause);
-    else this.#break(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: LOST_ADVICE }));
+    this.#break(new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: LOST_ADVICE }));
   }
 
   /** The connection failed; `closed` resolves when the channel is gone. */
@@ -364,7 +367,9 @@ export class IpcClient implements ClientConnection, ByteSink {
     if (this.#state !== "open") return;
     this.#state = "closing";
     this.#error =
-      cause instanceof CsError ? cause : new CsError("CS_ERR_LIBRARY", "connection lost", { cause });
+      cause instanceof CsError
+        ? cause
+        : new CsError("CS_ERR_LIBRARY", "connection lost", { cause, advice: `Caused by ${cause}` });
     this.#rejectAll(this.#error);
     this.#channel.destroy();
   }

@@ -59,7 +59,8 @@ class OpenedRingBuffer {
   readonly wordCount: number;
   readonly #header: number;
   readonly #data: number;
-  readonly #number = new DataView(new ArrayBuffer(WORD_BYTES));
+  /** Not a DataView, which the file calls of Node 24 refuse in optimized code. */
+  readonly #number = Buffer.alloc(WORD_BYTES);
   constructor(header: number, data: number) {
     this.#header = header;
     this.#data = data;
@@ -90,17 +91,17 @@ class OpenedRingBuffer {
 
   protected headerWord(at: number): number {
     readSync(this.#header, this.#number, 0, WORD_BYTES, at);
-    return this.#number.getUint32(0, true);
+    return this.#number.readUInt32LE();
   }
 
   /** Writes a header word. The write is not atomic, so the daemon may see it half done. */
   protected setHeaderWord(at: number, value: number): void {
-    this.#number.setUint32(0, value, true);
+    this.#number.writeUInt32LE(value);
     writeSync(this.#header, this.#number, 0, WORD_BYTES, at);
   }
 
   protected setHeaderByte(at: number, value: number): void {
-    this.#number.setUint8(0, value);
+    this.#number.writeUInt8(value);
     writeSync(this.#header, this.#number, 0, 1, at);
   }
 

@@ -13,7 +13,8 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   readonly #header: number;
   readonly #data: number;
   readonly #words: SharedWords;
-  readonly #number = new DataView(new ArrayBuffer(WORD_BYTES));
+  /** Not a DataView, which the file calls of Node 24 refuse in optimized code. */
+  readonly #number = Buffer.alloc(WORD_BYTES);
   #lastReadWord = 0;
   /** The read position that was last published to the client. */
   #released = 0;
@@ -62,12 +63,12 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
 
   #headerWord(at: number): number {
     readWhole(this.#header, this.#number, at);
-    return this.#number.getUint32(0, true);
+    return this.#number.readUInt32LE();
   }
 
   /** Writes a header word that the client never changes. */
   #setWord(at: number, value: number): void {
-    this.#number.setUint32(0, value, true);
+    this.#number.writeUInt32LE(value);
     writeSync(this.#header, this.#number, 0, WORD_BYTES, at);
   }
 
@@ -96,7 +97,7 @@ export class FileRingBuffer implements IncomingRingBuffer, WritableRingBuffer {
   }
 }
 
-function readWhole(descriptor: number, into: NodeJS.ArrayBufferView, at: number): void {
+function readWhole(descriptor: number, into: Uint8Array, at: number): void {
   if (readSync(descriptor, into, 0, into.byteLength, at) !== into.byteLength)
     throw new ProtocolError("it truncated its ring buffer files");
 }

@@ -158,5 +158,5 @@ function chownTo(client: PeerCredentials, change: (uid: number, gid: number) => 
 }
 
 function writeWord(descriptor: number, at: number, value: number): void {
-  writeSync(descriptor, new Uint32Array([value]), 0, WORD_BYTES, at);
+  writeSync(descriptor, new Uint8Array(Uint32Array.of(value).buffer), 0, WORD_BYTES, at);
 }
