@@ -1,7 +1,7 @@
 import { type CpgEvent, CpgGroup } from "@corosync/cpg";
 import { protocol } from "@corosync/cpg/internal";
 import { soleConnection } from "@corosync/service";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { CpgNode, nameBytes } from "./cpg-node.ts";
 import { FakeConnection } from "./fake-connection.ts";
 import { OK, TOO_BIG } from "./result-codes.ts";
@@ -55,6 +55,70 @@ describe("the announced length of a message", () => {
     await expect(group.multicastBatch([nameBytes("a"), long])).rejects.toThrow(refused);
     expect(connection.read()).toEqual([]);
     expect(connection.requests.some(({ id }) => id === REQUEST_ID.partialMcast)).toBe(false);
+  });
+});
+
+describe("a long message whose beginning a member has not received", () => {
+  const part = new Uint8Array(10);
+  const MISSED = {
+    code: "CS_ERR_INTERRUPT",
+    message: expect.stringMatching(/process 100 .* Join the group again/),
+  };
+
+  const MERGE = { members: [5, 100], left: [], joined: [100] };
+
+  async function merged() {
+    const member = await joined();
+    member.connection.change(MERGE);
+    await member.next();
+    return member;
+  }
+
+  it("ends the group after a merge, where the others deliver it", async () => {
+    const { connection, next } = await merged();
+    connection.fragment(100, PARTIAL_TYPE.continued, 30, part);
+    connection.message(2, 101, nameBytes("before"));
+    connection.fragment(100, PARTIAL_TYPE.last, 30, part);
+    connection.message(2, 101, nameBytes("after"));
+    expect(await next()).toHaveProperty("data", nameBytes("before"));
+    await expect(next()).rejects.toMatchObject(MISSED);
+  });
+
+  it("ends the group of a joiner, even if it arrives together with the join", async () => {
+    const connection = new FakeConnection();
+    const change = connection.change.bind(connection);
+    connection.change = (join) => {
+      change({ ...join, members: [5, 100] });
+      connection.fragment(100, PARTIAL_TYPE.last, 30, part);
+    };
+    const group = await CpgGroup.join(soleConnection(connection), "g", { pid: 5 });
+    expect(connection.closing).toBe(true);
+    expect(await group.closed).toMatchObject(MISSED);
+  });
+
+  it("is reported to a receiver that wants to continue", async () => {
+    const connection = new FakeConnection();
+    const receiver = { message: vi.fn(), missed: vi.fn() };
+    await CpgGroup.join(soleConnection(connection), "g", { pid: 5, receiver });
+    connection.change(MERGE);
+    connection.fragment(100, PARTIAL_TYPE.last, 30, part);
+    connection.message(2, 101, nameBytes("after"));
+    expect(receiver.missed).toHaveBeenCalledExactlyOnceWith(expect.objectContaining({ pid: 100 }));
+    expect(receiver.message).toHaveBeenCalledOnce();
+  });
+
+  it("is no error if its sender starts it again", async () => {
+    const { connection, next } = await merged();
+    for (const type of [PARTIAL_TYPE.continued, PARTIAL_TYPE.first, PARTIAL_TYPE.last])
+      connection.fragment(100, type, 20, part);
+    expect(await next()).toHaveProperty("data", new Uint8Array(20));
+  });
+
+  it("is not confused with a malformed one, which nobody delivers", async () => {
+    const { connection, next } = await merged();
+    for (const type of Object.values(PARTIAL_TYPE)) connection.fragment(100, type, 15, part);
+    connection.message(2, 101, nameBytes("after"));
+    expect(await next()).toHaveProperty("data", nameBytes("after"));
   });
 });
 

@@ -85,6 +85,8 @@ export class ServerGroup {
           if ((joined.length > 0 || isCutOff) && this.history.lastSequence > 0)
             this.record("", { kind: "mark" });
         },
+        // It was sent before the two servers met, and is lost like the broadcasts before it.
+        missed: () => this.history.clear(),
         disconnected: () => {
           this.#setPeers([], this.#peers);
           this.history.disconnected();

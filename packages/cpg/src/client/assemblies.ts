@@ -35,6 +35,8 @@ const GROWTH_FACTOR = 4;
  */
 export class Assemblies {
   readonly #inFlight = new Map<string, Assembly>();
+  /** The members that have begun no message since they met this process, and may be in the middle of an earlier one. */
+  readonly #newlyMet = new Set<string>();
   #bytes = 0;
   malformed = 0;
 
@@ -43,9 +45,10 @@ export class Assemblies {
 
   /**
    * Adds a fragment.
-   * @returns the message if it is complete, "tooBig" if a limit is exceeded, and otherwise null
+   * @returns the message if it is complete, "missed" if it is complete only for the members that have its beginning,
+   *   "tooBig" if a limit is exceeded, and otherwise null
    */
-  take(fragment: Fragment, event: ByteSpan, dataAt: number): Uint8Array | null | "tooBig" {
+  take(fragment: Fragment, event: ByteSpan, dataAt: number): Uint8Array | null | "missed" | "tooBig" {
     const { type, messageLength, fragmentLength } = fragment;
     const sender = keyOf(fragment);
     if (type === PARTIAL_TYPE.first) {
@@ -56,9 +59,9 @@ export class Assemblies {
     }
     // There is no assembly if we joined, or the sender left, in the middle of the message.
     const assembly = this.#inFlight.get(sender);
-    if (assembly === undefined) return null;
-    const end = assembly.length + fragmentLength;
     const last = type === PARTIAL_TYPE.last;
+    if (assembly === undefined) return last && this.#newlyMet.has(sender) ? "missed" : null;
+    const end = assembly.length + fragmentLength;
     const expected = assembly.messageLength;
     if (messageLength !== expected || end > expected || (last && end < expected)) {
       this.malformed++;
@@ -75,6 +78,11 @@ export class Assemblies {
     return assembly.message;
   }
 
+  /** Records that a process is in the group with this one from now on. */
+  meet(member: CpgMember): void {
+    this.#newlyMet.add(keyOf(member));
+  }
+
   /** Drops the incomplete message of a process that has left. */
   forget(member: CpgMember): void {
     this.#drop(keyOf(member));
@@ -83,6 +91,7 @@ export class Assemblies {
   #drop(sender: string): void {
     this.#bytes -= this.#inFlight.get(sender)?.length ?? 0;
     this.#inFlight.delete(sender);
+    this.#newlyMet.delete(sender);
   }
 }
 

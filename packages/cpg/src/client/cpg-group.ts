@@ -24,7 +24,7 @@ import {
 } from "@corosync/support";
 import { MAX_MESSAGE_BYTES, REQUEST_ID } from "../protocol/message-ids.ts";
 import { leaveRequest } from "../protocol/requests.ts";
-import type { CpgEvent } from "./cpg-event.ts";
+import type { CpgEvent, CpgMember } from "./cpg-event.ts";
 import { EventReader, type GroupObserver } from "./event-reader.ts";
 import type { CpgReceiver, JoinOptions } from "./group-options.ts";
 import { requestJoin } from "./join-request.ts";
@@ -53,7 +53,8 @@ type State = "joining" | "joined" | "disconnected" | "closed";
 
 /**
  * Membership in a closed process group. Iterating it yields the group's events, starting with this process's own join.
- * Every member sees the same messages and changes in the same order.
+ * Every member sees the same messages and changes in the same order. The group ends with CS_ERR_INTERRUPT if this process
+ * joins, or a partition heals, in the middle of a message of about 1 MiB or more; join it again then.
  */
 export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   readonly name: Uint8Array;
@@ -110,6 +111,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       },
       options.signal,
     );
+    // The events that arrived together with the join may have ended the group before it had a session to close.
+    if (group.#failure !== null) void group.#session.close();
     return group;
   }
 
@@ -265,6 +268,10 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
         this.#finish(new CsError("CS_ERR_NOT_EXIST", "cpg group was left"));
         void this.#disconnect();
       },
+      missed: (sender) => {
+        if (receiver?.missed === undefined) this.#fail(missedMessage(sender));
+        else receiver.missed(sender);
+      },
       tooBig: () => this.#fail(new CsError("CS_ERR_NO_MEMORY", "cpg message assembly")),
     };
   }
@@ -349,6 +356,14 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     this.#refuse(error);
     void this.#session?.close();
   }
+}
+
+function missedMessage({ nodeId, pid }: CpgMember): CsError {
+  return new CsError("CS_ERR_INTERRUPT", "cpg message assembly", {
+    advice:
+      `Other members have received a long message that process ${pid} of node ${nodeId} began before it was in the ` +
+      "group with this process. Join the group again, and repeat the state transfer.",
+  });
 }
 
 type Delivery = Pick<GroupObserver, "message" | "membership" | "configuration">;

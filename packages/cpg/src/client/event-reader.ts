@@ -20,6 +20,8 @@ export interface GroupObserver {
   ownJoin(): void;
   /** Called just after the membership event in which this process leaves. */
   ownLeave(): void;
+  /** Other members deliver a fragmented message here, whose beginning this process did not get. */
+  missed(sender: CpgMember): void;
   /** A fragmented message exceeds the assembly limit, so delivery cannot continue. */
   tooBig(): void;
 }
@@ -89,6 +91,7 @@ export class EventReader {
     }
     const data = this.#assemblies.take(fragment, event, partialDeliverHeader.size);
     if (data === "tooBig") this.#observer.tooBig();
+    else if (data === "missed") this.#observer.missed({ nodeId: fragment.nodeId, pid: fragment.pid });
     else if (data !== null) this.#observer.message(fragment.nodeId, fragment.pid, new ByteSpan(data), data);
   }
 
@@ -102,6 +105,7 @@ export class EventReader {
     };
     for (const member of membership.left) this.#assemblies.forget(member);
     const entered = membership.joined.some((member) => this.#isMe(member));
+    for (const member of entered ? membership.members : membership.joined) this.#assemblies.meet(member);
     if (entered) this.#observer.ownJoin();
     this.#observer.membership(membership);
     if (entered) {

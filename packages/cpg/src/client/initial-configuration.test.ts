@@ -20,6 +20,7 @@ function group({ initialConfiguration = true } = {}) {
       configuration: (event) => events.push(`ring ${event.ringId.sequence}`),
       ownJoin: () => undefined,
       ownLeave: () => undefined,
+      missed: () => undefined,
       tooBig: () => undefined,
     },
     { maxAssemblyBytes: 1000, initialConfiguration },

@@ -189,6 +189,8 @@ export class StoreLink {
                 post({ type: "address", nodeId, address }),
               );
           },
+          // It was sent in an earlier view, so the members that get it ignore it.
+          missed: () => undefined,
           disconnected: () => post({ type: "disconnected" }),
         },
       });
