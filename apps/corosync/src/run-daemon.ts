@@ -248,8 +248,8 @@ class Daemon {
       stateDirectory,
       readConfiguration: () => file.read(),
       configurationFile: file,
-      describeFiles: async (running, key) => ({
-        file: await compareFiles(running, key),
+      describeFiles: async (loaded, key) => ({
+        file: await compareFiles(loaded, key),
         exits: exits.earlier,
       }),
       applyLogging: (next) => this.#targets.reconfigure(next),

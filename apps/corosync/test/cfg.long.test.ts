@@ -143,8 +143,8 @@ describe("cfg in the daemon", () => {
       edit(node, "nodelist {", "service {\nname: @corosync/lock\n}\nnodelist {");
     }
     await cfg.reload();
-    expect((await cmap.get("config.reload_error_message")).value).toBe(
-      "take effect at the next start: quorum.wait_for_all, quorum.last_man_standing, service",
+    expect((await cmap.get("config.reload_restart_keys")).value).toBe(
+      "quorum.wait_for_all quorum.last_man_standing service",
     );
     for (const daemon of again) {
       for (const key of ["quorum.wait_for_all", "quorum.last_man_standing", "service"]) {
@@ -156,7 +156,7 @@ describe("cfg in the daemon", () => {
       edit(node, "service {\nname: @corosync/lock\n}\n", "");
     }
     await cfg.reload();
-    expect(await cmap.find("config.reload_error_message")).toBeUndefined();
+    expect(await cmap.find("config.reload_restart_keys")).toBeUndefined();
   });
 
   it("keeps everything when the file of this node is wrong, and reports the error to the requesting client", async () => {

@@ -17,6 +17,7 @@ export interface Scenario {
   /** Keys of the stats map. */
   readonly statistics?: Readonly<Record<string, number>>;
   readonly unapplied?: string;
+  readonly restartKeys?: string;
   readonly reloadError?: CsErrorName;
   readonly reopenError?: CsErrorName;
 }
@@ -82,6 +83,8 @@ export function clusterOf(scenario: Scenario, done: string[]): Cluster {
     statistics: { find: async (key: string) => ({ type: "u32", value: scenario.statistics?.[key] ?? 0 }) },
     find: async (key: string) => {
       if (key === "totem.transport" && scenario.transport === "udpu") return { type: "str", value: "udpu" };
+      if (key === "config.reload_restart_keys" && scenario.restartKeys !== undefined)
+        return { type: "str", value: scenario.restartKeys };
       if (key === "config.reload_error_message" && scenario.unapplied !== undefined)
         return { type: "str", value: scenario.unapplied };
       const link = /^totem\.interface\.(\d)\.knet_transport$/.exec(key)?.[1];

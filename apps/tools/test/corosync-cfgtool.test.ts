@@ -101,6 +101,14 @@ describe("corosync-cfgtool", () => {
     expect(await run(long.split(" "), KNET)).toEqual(await run(short.split(" "), KNET));
   });
 
+  it("warns of changes that wait for a restart, and succeeds as in C", async () => {
+    expect(await run(["-R"], { ...KNET, restartKeys: "a.b c.d" })).toMatchObject({
+      exit: 0,
+      stdout: "Reloading corosync.conf...\nDone\n",
+      stderr: "Warning: these changes take effect at the next start: a.b, c.d\n",
+    });
+  });
+
   it("names what a reload could not apply", async () => {
     const { exit, stdout, stderr } = await run(["-R"], { ...KNET, unapplied: "cannot be changed: a.b" });
     expect(stdout).toBe(
@@ -209,7 +217,7 @@ describe("corosync-cfgtool --json", () => {
     expect(await json(["-a", "2"], KNET)).toEqual({ exit: 0, stderr: "", value: addresses });
     for (const argv of [["-L"], ["-H"], ["-k", "2"]])
       expect(await json(argv, KNET)).toEqual({ exit: 0, stderr: "", value: { ok: true } });
-    expect((await json(["-R"], KNET)).value).toEqual({ ok: true, unapplied: null });
+    expect((await json(["-R"], KNET)).value).toEqual({ ok: true, unapplied: null, restartKeys: [] });
     expect(await json(["-R"], { ...KNET, unapplied: "x" })).toMatchObject({
       exit: 1,
       value: { ok: false, unapplied: "x" },

@@ -1,6 +1,9 @@
+import { loadConfig, parseConfig, setValue } from "@corosync/config";
 import type { Route } from "@corosync/host-network";
+import { plainValue } from "@corosync/icmap/internal";
 import { describe, expect, it } from "vitest";
 import { diagnose } from "../src/doctor/diagnose.ts";
+import { compareFile } from "../src/doctor/file-comparison.ts";
 import { reportText } from "../src/doctor/report.ts";
 import { type Difference, device, evidence, ring, traffic } from "./doctor-evidence.ts";
 
@@ -222,4 +225,45 @@ describe("a link that a daemon calls slow", () => {
     const { names } = diagnosed({ links: { "1-3": { ...slow, lossPercent: 10 } } });
     expect(names).toEqual(["link-delay", "packet-loss"]);
   });
+});
+
+describe("a file that differs from what a C daemon runs with", () => {
+  const node = (id: number) => `node {\nnodeid: ${id}\nring0_addr: 127.0.0.${id}\n}\n`;
+  const FILE = `totem {\nversion: 2\n}\nnodelist {\n${node(1)}${node(3)}}\n`;
+  const keys = new Map([...parseConfig(FILE)].map(([key, value]) => [key, `${plainValue(value)}`]));
+
+  it.each([
+    ["totem.transport", "knet", "healthy", /^$/],
+    ["totem.token", "5000", "problem", /^corosync-cfgtool -R/],
+    ["system.sched_rr", "no", "healthy", /^systemctl restart/],
+    ["totem.netmtu", "1400", "healthy", /on all nodes, since they must agree/],
+    ["totem.transport", "udpu", "problem", /restore totem.transport/],
+    ["nodelist.node.1.ring0_addr", "127.0.0.33", "problem", /address of node 3, stop it, remove it/],
+  ])("in %s: %s gets the verdict %s and the command %s", async (key, value, wanted, command) => {
+    const { configuration } = await loadConfig("c", { content: setValue(FILE, key, value), anyHost: true });
+    const { verdict, causes } = diagnose(evidence({ file: await compareFile(configuration!, keys, true) }));
+    expect([verdict, causes[0]?.commands[0]?.line ?? ""]).toEqual([wanted, expect.stringMatching(command)]);
+  });
+});
+
+it("a file that has a node's new address is not blamed for the old one", () => {
+  const links = [
+    { link: 0, port: 5405, localAddress: null, members: [{ nodeId: 3, address: "192.0.2.33" }] },
+  ];
+  const peers = { "192.0.2.3": null, "192.0.2.33": traffic(3) };
+  expect(diagnosed({ missing: [3], peers, file: { links } }).text).toContain("remove that node and reload");
+});
+
+it("a clone is told about its host name, and not that it lacks the original's address", () => {
+  const text = "The host name n1 selects node n1, but this machine has the address of node n3";
+  const finding = {
+    severity: "warning",
+    location: "c:1",
+    key: null,
+    text,
+    reason: "",
+    suggestion: null,
+  } as const;
+  const { names } = diagnosed({ host: { interfaces: [] }, file: { findings: [finding] } });
+  expect(names).toEqual(["wrong-host-name", "file-setting"]);
 });

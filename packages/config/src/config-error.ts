@@ -89,6 +89,8 @@ export interface ConfigErrorDetails {
   /** The lowest and the highest valid number, in the unit of the key. */
   readonly min?: number | bigint;
   readonly max?: number | bigint;
+  /** The path of the section around a syntax error, or "" at the top level. */
+  readonly section?: string;
   /** The line on which the unclosed section begins. */
   readonly sectionLine?: number;
   /** The line at fault. Only syntax errors have it; for the others, ask `ConfigMap.position` about `key`. */

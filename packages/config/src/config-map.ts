@@ -140,6 +140,17 @@ export class ConfigMap extends TypedMap implements Iterable<[key: string, value:
   }
 }
 
+/** Returns the value of a key as text, whatever its type, or undefined if the key is absent. */
+export function valueText(map: Pick<TypedMap, "get">, key: string): string | undefined {
+  const value = map.get(key);
+  return value && String(plainValue(value));
+}
+
+/** Returns the keys that only one of two maps has, or that they give different values. */
+export function differingKeys(a: ReadonlyConfigMap, b: ReadonlyConfigMap): readonly string[] {
+  return [...new Set([...a.keys(), ...b.keys()])].filter((key) => valueText(a, key) !== valueText(b, key));
+}
+
 /** Copies the keys of a configuration into a node's map. */
 export function storeConfiguration(
   map: Icmap,

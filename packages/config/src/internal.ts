@@ -1,9 +1,16 @@
 // For the other packages of this project. Any release may change these.
 export { catalogueKey, filePath } from "./catalogue/key-catalogue.ts";
 export { storeConfiguration } from "./config-map.ts";
-export { configVersion, hasNode, nodeNames, withConfigVersion } from "./editor/edit-configuration.ts";
+export {
+  configVersion,
+  hasNode,
+  nodeNames,
+  nodesOf,
+  withConfigVersion,
+} from "./editor/edit-configuration.ts";
 export { ipAddress, isLoopback, parseIpAddress } from "./evaluation/addresses/ip-address.ts";
 export { knetLinks, ringMembers } from "./evaluation/configuration.ts";
+export { changedKeys } from "./evaluation/effective-values.ts";
 export type { ConfigEnvironment } from "./evaluation/environment.ts";
 export { evaluate } from "./evaluation/evaluate.ts";
 export type { SubsystemLogSettings } from "./evaluation/logging.ts";
@@ -13,10 +20,15 @@ export type { StartFault } from "./findings/finding.ts";
 export { withoutSecret } from "./findings/secret-lines.ts";
 export { readConfigurationFiles } from "./host/configuration-files.ts";
 export { checkDefaultsFiles } from "./host/defaults-file.ts";
+export { hostEnvironment } from "./host/host-environment.ts";
 export { libqbWarnings } from "./host/libqb.ts";
-export { type ConfigurationReading, readConfiguration, readLogSettings } from "./host/load-config.ts";
+export {
+  ASSUMED_FILES,
+  type ConfigurationReading,
+  readConfiguration,
+  readLogSettings,
+} from "./host/load-config.ts";
 export { type ConfigurationFiles, parseConfiguration } from "./parser/parse-configuration.ts";
-export { changedKeys } from "./reload/changed-keys.ts";
 export {
   NodeReload,
   type PreparedChange,

@@ -5,6 +5,7 @@ import {
   type IcmapValue,
   numberOf,
   numberValue,
+  plainValue,
   stringValue,
   textOf,
 } from "./icmap-value.ts";
@@ -20,10 +21,16 @@ export abstract class TypedMap {
   /** Stores a value. */
   abstract set(key: string, value: IcmapValue): void;
 
-  /** Returns a number, or undefined if the key is absent or has another type. */
-  number(key: string, type: IcmapNumberType): number | undefined {
+  /**
+   * Returns a number, or undefined if the key is absent or has another type.
+   * @param type by default any numeric type, including a 64-bit one if a number can hold the value exactly
+   */
+  number(key: string, type?: IcmapNumberType): number | undefined {
     const found = this.get(key);
-    return found?.type === type ? numberOf(found) : undefined;
+    if (type !== undefined) return found?.type === type ? numberOf(found) : undefined;
+    const value = found && plainValue(found);
+    if (typeof value === "bigint" && Number.isSafeInteger(Number(value))) return Number(value);
+    return typeof value === "number" ? value : undefined;
   }
 
   /** Returns an unsigned 64-bit integer, or undefined if the key is absent or has another type. */

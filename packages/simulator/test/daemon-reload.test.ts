@@ -51,9 +51,7 @@ it("runs the daemon's reload, which changes the ring and reports what needs a re
     await reload(cluster);
     for (const { daemon, executive } of cluster.nodes) {
       expect(daemon.ringConfig.tokenTimeoutMs).toBe(1500);
-      expect(executive.map.string("config.reload_error_message")).toBe(
-        "take effect at the next start: quorum.allow_downscale",
-      );
+      expect(executive.map.string("config.reload_restart_keys")).toBe("quorum.allow_downscale");
     }
   });
 });

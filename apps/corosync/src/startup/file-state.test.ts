@@ -2,6 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadConfig } from "@corosync/config";
+import { NodeReload } from "@corosync/config/internal";
 import { nodeMap } from "@corosync/executive/internal";
 import { afterAll, expect, it } from "vitest";
 import { fileComparison } from "./file-state.ts";
@@ -42,13 +43,23 @@ ring0_addr: 127.0.0.1
 it.each([
   ["nothing", "", "", []],
   ["the port", "5405", "5500", ["totem.interface.0.mcastport"]],
-  ["a removed port", "mcastport: 5405\n", "", ["totem.interface.0.mcastport"]],
+  ["a removed default", "mcastport: 5405\n", "", []],
+  ["a removed setting", "sched_rr: no\n", "", ["system.sched_rr"]],
   ["a link's priority", "priority: 2", "priority: 3", ["totem.interface.0.knet_link_priority"]],
   ["the key", "aaaa", "bbbb", ["totem.key"]],
   ["logging", "debug: off", "debug: on", ["logging.debug"]],
   ["the system section", "sched_rr: no", "sched_rr: yes", ["system.sched_rr"]],
   ["a resource", "timeout: 6", "timeout: 9", ["resources.watchdog_timeout"]],
 ])("reports what is not loaded after a change of %s", async (_title, from, to, notLoaded) => {
+  expect(await compared(from, to)).toMatchObject({ notLoaded, error: null });
+});
+
+it("reports what a reload would leave for a restart, or why it would fail", async () => {
+  expect((await compared("5405", "5500")).restartKeys).toEqual(["totem.interface.0.mcastport"]);
+  expect((await compared("nodeid: 1", "nodeid: 2")).refusal?.error).toContain("from 1 to 2");
+});
+
+async function compared(from: string, to: string) {
   const path = join(folder, "corosync.conf");
   writeFileSync(path, FILE);
   const { configuration } = await loadConfig(path, { defaultStateDirectory: folder });
@@ -56,5 +67,10 @@ it.each([
   // The watchdog service writes the timeout that the device has granted.
   map.setNumber("resources.watchdog_timeout", "u32", 30);
   writeFileSync(path, FILE.replace(from, to));
-  expect(await fileComparison(path, map)(configuration!, 0)).toMatchObject({ notLoaded, error: null });
-});
+  const reload = new NodeReload(map, configuration!, {
+    prepare: () => expect.unreachable(),
+    log: () => undefined,
+  });
+  const loaded = { running: configuration!, restartKeys: [], preview: reload.preview.bind(reload) };
+  return fileComparison(path, map)(loaded, 0);
+}

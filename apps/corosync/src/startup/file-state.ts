@@ -1,63 +1,81 @@
 import { constants, open } from "node:fs/promises";
 import { resolve } from "node:path";
 import type { NodeStatus } from "@corosync/cmap/internal";
-import { ConfigError, type Configuration } from "@corosync/config";
-import { changedKeys } from "@corosync/config/internal";
+import { ConfigError, type ConfigMap, type Configuration } from "@corosync/config";
+import { ASSUMED_FILES, changedKeys, hostEnvironment } from "@corosync/config/internal";
 import { AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
 import { MAX_AUTHKEY_BYTES, suiteFingerprint } from "@corosync/crypto/internal";
+import type { LoadedFile } from "@corosync/executive/internal";
 import type { Icmap } from "@corosync/icmap";
-import { plainValue } from "@corosync/icmap/internal";
 import { strerror } from "@corosync/support";
 import { fileOrigin, parseWithoutLookups } from "./configuration-file.ts";
 
 type FileStatus = NonNullable<NodeStatus["file"]>;
 
 const FILE_BYTES_MAX = 1024 * 1024;
+/** The report has little room, and a refusal may name every address of the nodelist. */
+const REFUSAL_CHARACTERS_MAX = 400;
 /** The keys whose values in the map are rewritten or hidden. They are compared with the file that was loaded. */
 const AS_LOADED = /^(resources\.|totem\.key$)/;
 
 /**
  * Returns a function that compares the files on disk with what the daemon runs with, for its report. It never blocks,
- * and while a disk does not answer, later calls wait for the same read.
+ * and while a disk or the name service does not answer, later calls wait for the same read.
  */
 export function fileComparison(
   path: string,
   map: Icmap,
-): (running: Configuration, keyFingerprint: number) => Promise<FileStatus> {
+): (loaded: LoadedFile, keyFingerprint: number) => Promise<FileStatus> {
   let pending: Promise<FileStatus> | null = null;
-  const compare = async (running: Configuration, keyFingerprint: number): Promise<FileStatus> => {
-    const compared = await compareFile(path, running, map);
-    const keyError = await compareKey(running, keyFingerprint);
+  const compare = async (loaded: LoadedFile, keyFingerprint: number): Promise<FileStatus> => {
+    const compared = await compareFile(path, loaded, map);
+    const keyError = await compareKey(loaded.running, keyFingerprint);
     pending = null;
     return { path, notLoaded: [], error: null, keyError, ...compared };
   };
-  return (running, keyFingerprint) => {
-    pending ??= compare(running, keyFingerprint);
+  return (loaded, keyFingerprint) => {
+    pending ??= compare(loaded, keyFingerprint);
     return pending;
   };
 }
 
-async function compareFile(path: string, { cmap }: Configuration, map: Icmap): Promise<Partial<FileStatus>> {
+async function compareFile(path: string, loaded: LoadedFile, map: Icmap): Promise<Partial<FileStatus>> {
   try {
     const main = { path, content: await readStart(path, FILE_BYTES_MAX) };
     if (main.content.length === FILE_BYTES_MAX) return {};
-    const running = (key: string) => {
-      const live = map.has(key) && !AS_LOADED.test(key) ? map.get(key) : undefined;
-      // A reload deletes a removed key from the map even if its value stays in force until a restart.
-      const value = live ?? (key.startsWith("logging.") ? undefined : cmap.get(key));
-      return value && String(plainValue(value));
-    };
-    const changed = changedKeys(
-      parseWithoutLookups(main),
-      running,
-      cmap.keys().filter((key) => cmap.position(key) !== undefined),
-    ).filter((key) => !key.startsWith("uidgid."));
+    const file = parseWithoutLookups(main);
+    const changed = changedKeys(inForce(loaded.running, map, file), file).filter(
+      (key) => !key.startsWith("uidgid."),
+    );
     const { digest, isCommitted } = await fileOrigin(path, Buffer.from(main.content).toString());
-    return { notLoaded: changed.slice(0, 20), origin: { digest: digest.slice(0, 8), isCommitted } };
+    return {
+      notLoaded: [...new Set([...changed.slice(0, 20), ...loaded.restartKeys])],
+      origin: { digest: digest.slice(0, 8), isCommitted },
+      ...(changed.length === 0 ? { restartKeys: [...loaded.restartKeys] } : await preview(loaded, file)),
+    };
   } catch (error) {
     // The message of a syntax error may quote a line, which could hold the key.
     return { error: error instanceof ConfigError ? "it has a syntax error" : strerror(error) };
   }
+}
+
+/** Returns the keys that the daemon has loaded, with the values that clients have given them or those of `file` since. */
+function inForce({ cmap }: Configuration, map: Icmap, file: ConfigMap): ConfigMap {
+  const keys = cmap.copy();
+  for (const key of [...cmap.keys(), ...file.keys()].filter((one) => !AS_LOADED.test(one))) {
+    if (map.has(key)) keys.set(key, map.get(key)!, cmap.position(key) ?? file.position(key));
+    // A reload deletes any other removed key from the map even if its value stays in force until a restart.
+    else if (key.startsWith("logging.")) keys.delete(key);
+  }
+  return keys;
+}
+
+/** Asks what a reload would do. The key and log files are not opened, because that would block. */
+async function preview(loaded: LoadedFile, file: ConfigMap): Promise<Partial<FileStatus>> {
+  const environment = await hostEnvironment(file, { allowUnresolved: true });
+  const plan = loaded.preview(file, { ...environment, ...ASSUMED_FILES });
+  if (plan.configuration !== null) return { restartKeys: [...plan.fixed] };
+  return { refusal: { error: plan.error.slice(0, REFUSAL_CHARACTERS_MAX), remedy: plan.remedy } };
 }
 
 async function compareKey({ crypto, system }: Configuration, fingerprint: number): Promise<string | null> {

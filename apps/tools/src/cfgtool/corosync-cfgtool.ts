@@ -11,6 +11,7 @@ const REASON = "Killed by corosync-cfgtool";
 const SHUTDOWN_ATTEMPTS = 30;
 const SHUTDOWN_PAUSE_MS = 1_000;
 const RELOAD_ERROR_KEY = "config.reload_error_message";
+const RESTART_KEYS_KEY = "config.reload_restart_keys";
 
 const USAGE = `corosync-cfgtool [[-i <interface ip>] [-b] -s] [-R] [-L] [-k nodeid] [-a nodeid] [-h] [-H]
 
@@ -177,14 +178,17 @@ async function reload(cluster: Cluster, { json }: CfgtoolOptions, io: CfgtoolIo)
     );
   } catch (error) {
     if (!(error instanceof ToolFailure) || error.code !== "CS_ERR_INVALID_PARAM") throw error;
-    const reason = await reloadError(cluster);
+    const reason = await textOf(cluster, RELOAD_ERROR_KEY);
     if (reason === null) throw error;
     throw new ToolFailure(`${error.message}\n${reason}`, error.code, error.exitCode, reason);
   }
-  const text = await reloadError(cluster);
-  if (json) printJson({ ok: text === null, unapplied: text }, io);
+  const text = await textOf(cluster, RELOAD_ERROR_KEY);
+  const restartKeys = (await textOf(cluster, RESTART_KEYS_KEY))?.split(" ") ?? [];
+  if (json) printJson({ ok: text === null, unapplied: text, restartKeys }, io);
   else {
     io.stdout("Done\n");
+    if (restartKeys.length > 0)
+      io.stderr(`Warning: these changes take effect at the next start: ${restartKeys.join(", ")}\n`);
     if (text !== null) {
       io.stdout(`ERROR from reload: ${text} - see syslog for more information\n`);
       io.stderr("Errors in applying config, corosync.conf might not match the running system\n");
@@ -193,9 +197,9 @@ async function reload(cluster: Cluster, { json }: CfgtoolOptions, io: CfgtoolIo)
   return text === null ? 0 : 1;
 }
 
-/** Returns the daemon's error message for the last reload, or null. */
-async function reloadError(cluster: Cluster): Promise<string | null> {
-  const value = await cluster.cmap.find(RELOAD_ERROR_KEY);
+/** Returns a string of the daemon's map, or null. */
+async function textOf(cluster: Cluster, key: string): Promise<string | null> {
+  const value = await cluster.cmap.find(key);
   return value?.type === "str" ? value.value : null;
 }
 

@@ -119,7 +119,8 @@ class Change {
     if (state.ring === 0) return "another change is in progress, or the members keep changing";
     const edited = options.edit(state.text);
     const least = BigInt(state.highestVersion) + 1n;
-    const text = configVersion(edited) < least ? withConfigVersion(edited, least) : edited;
+    const given = parseText(edited).u64("totem.config_version") ?? 0n;
+    const text = given < least ? withConfigVersion(edited, least) : edited;
     const next = parseText(text);
     const version = next.u64("totem.config_version") ?? 0n;
     if (version > least && version > VERSION_JUMP_MAX)

@@ -76,7 +76,11 @@ export interface PlanInput extends PlanOptions {
 export const PROXMOX_FILE = "/etc/pve/corosync.conf";
 
 /** The keys that follow from the number of nodes. */
-const VOTE_KEYS: readonly string[] = ["quorum.two_node", "quorum.expected_votes"];
+const VOTE_KEYS: readonly string[] = [
+  "quorum.two_node",
+  "quorum.auto_tie_breaker_node",
+  "quorum.expected_votes",
+];
 /** The keys in which the daemons must agree in order to hear each other. */
 const NETWORK_KEY = /^totem\.(transport|interface\.\d+\.(mcastport|mcastaddr|broadcast))$/;
 

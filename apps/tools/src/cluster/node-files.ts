@@ -1,8 +1,7 @@
 import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import type { ReadonlyConfigMap } from "@corosync/config";
-import { listNodes, type NewNode } from "@corosync/config";
-import { parseConfiguration, parseIpAddress } from "@corosync/config/internal";
+import type { NewNode, ReadonlyConfigMap } from "@corosync/config";
+import { nodesOf, parseConfiguration, parseIpAddress } from "@corosync/config/internal";
 import { nodeKey } from "@corosync/icmap";
 import { plainValue } from "@corosync/icmap/internal";
 import { replaceFileSync } from "@corosync/support/system";
@@ -43,7 +42,7 @@ export function summarize(text: string): ConfigurationSummary {
   const settings = parseConfiguration(files, { userId: () => 0, groupId: () => 0 }, () => {
     hasErrors = true;
   });
-  const nodes = listNodes(text).map(({ name, addresses }) => ({
+  const nodes = nodesOf(settings).map(({ name, addresses }) => ({
     name: name ?? addresses[0] ?? "",
     addresses: addresses.map((address) => parseIpAddress(address)?.text ?? address),
   }));

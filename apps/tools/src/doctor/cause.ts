@@ -11,6 +11,7 @@ export const CAUSES = {
   "daemon-stopped": "present",
   "file-error": "present",
   "state-directory": "present",
+  "wrong-host-name": "present",
   "interface-down": "present",
   "no-carrier": "present",
   "interface-stalled": "present",

@@ -49,6 +49,12 @@ export interface FileEvidence {
   readonly unencrypted?: string;
   /** Keys whose value in the file is not the one that the daemon runs with. */
   readonly notLoaded: readonly string[];
+  /** Those of them that a reload would leave for the next start. Our daemon has this and `refusal` in its report. */
+  readonly restartKeys?: readonly string[];
+  /** Why a reload would refuse the file, and how to make the change instead. */
+  readonly refusal?: { readonly error: string; readonly remedy: string | null };
+  /** The links as the file has them. Absent if it is invalid. */
+  readonly links?: readonly SettingsLink[];
 }
 
 /** The configuration as far as a diagnosis needs it. */

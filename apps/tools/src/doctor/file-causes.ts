@@ -1,5 +1,5 @@
 import { advice, type Cause, here, onNode, problem } from "./cause.ts";
-import type { Evidence, FileEvidence, FileFinding } from "./evidence.ts";
+import type { Evidence, FileEvidence, FileFinding, NodeReport } from "./evidence.ts";
 import { isAloneOnLoopback } from "./network-causes.ts";
 import { isReadable } from "./packet-causes.ts";
 import { reportsOf } from "./peer-link.ts";
@@ -9,6 +9,10 @@ const OWN_PACKETS = "The key, cipher and hash on disk do not open the packets th
 
 /** The keys that only a restart loads, and on which all nodes of a ring must agree. */
 const NEEDS_FULL_RESTART = /^totem\.(transport|interface\.\d+\.(mcastport|mcastaddr|broadcast))$/;
+/** The keys that turn encryption on or off, for which udp and udpu need a restart of all nodes. */
+const ENCRYPTION = /^totem\.(secauth|crypto_cipher|crypto_hash)$/;
+/** The keys in which nodes may differ, so that they can restart one after the other. */
+const OF_ONE_NODE = /^(system\.|resources\.|service|totem\.block_unlisted_ips)/;
 
 /** Finds faults in the nodes' files and keys, and differences between those and what the daemons run with. */
 export function causesInFiles(evidence: Evidence): readonly Cause[] {
@@ -134,40 +138,11 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
           onNode(evidence, nodeId, `corosync -t -c ${path}`),
         ),
       );
-    // A key without effect need not be loaded.
     const changed = [...new Set([...(own?.notLoaded ?? []), ...(compared?.notLoaded ?? [])])].filter(
-      (key) =>
-        !own?.findings.some((finding) => finding.key === key && isWithoutEffect(key, finding)) &&
-        !(blockedCrypto && key.startsWith("totem.crypto_")),
+      (key) => !(blockedCrypto && key.startsWith("totem.crypto_")),
     );
-    // No reload gives a node another address, and this one has no peers that its restart could disturb.
-    const needsRestart = isAloneOnLoopback(evidence) && changed.some((key) => key.startsWith("nodelist."));
-    const splitting = changed.filter((key) => NEEDS_FULL_RESTART.test(key));
-    // Administrators often turn on debugging for a while.
-    const isHarmless = changed.every((key) => key.startsWith("logging."));
     if (changed.length > 0 && !isRefused)
-      causes.push(
-        (isHarmless ? advice : problem)(
-          "not-loaded",
-          `The daemon does not run with what ${where} says: the file was changed and the change was not loaded, or the running value was changed.`,
-          [
-            `These keys differ: ${distinct([...splitting, ...changed])
-              .slice(0, 8)
-              .join(", ")}.`,
-            ...splitting.map(
-              (key) =>
-                `A reload does not change ${key}, and a node that restarts with the new value cannot reach those that run with the old one. Restore it, or stop all nodes before you start any.`,
-            ),
-          ],
-          onNode(
-            evidence,
-            nodeId,
-            needsRestart
-              ? "systemctl restart corosync   # a reload cannot move this node from its loopback address"
-              : "corosync-cfgtool -R   # once the file is right on all nodes; some keys need a restart, as the log then says",
-          ),
-        ),
-      );
+      causes.push(unloadedKeys(evidence, nodeId, `${path}`, changed, compared ?? own ?? {}));
     const keyError =
       compared?.keyError ?? (isLocal && daemon.isC && isReadable(evidence) === false ? OWN_PACKETS : null);
     if (keyError !== null && !isRefused && !blockedCrypto)
@@ -181,6 +156,56 @@ function notLoaded(evidence: Evidence): readonly Cause[] {
       );
   }
   return causes;
+}
+
+/** Advises a reload only if the node's plan for one says that it would load some of the changed keys. */
+function unloadedKeys(
+  evidence: Evidence,
+  nodeId: number,
+  path: string,
+  changed: readonly string[],
+  { restartKeys, refusal }: Partial<FileEvidence> | NonNullable<NodeReport["file"]>,
+): Cause {
+  const waits = (key: string) => restartKeys?.some((one) => key === one || key.startsWith(`${one}.`));
+  const splitting = changed.filter((key) => {
+    // The port of a link that is added or removed does not wait. Without a plan, it is assumed to.
+    if (NEEDS_FULL_RESTART.test(key)) return waits(key) ?? true;
+    const mayNameGroup = key === "totem.cluster_name" && evidence.settings?.transport === "udp";
+    return waits(key) && (ENCRYPTION.test(key) || mayNameGroup);
+  });
+  // Administrators often turn on debugging for a while.
+  const isHarmless =
+    splitting.length === 0 && changed.every((key) => waits(key) || key.startsWith("logging."));
+  const command = () => {
+    // This node has no peers that its restart could disturb.
+    if (isAloneOnLoopback(evidence) && changed.some((key) => key.startsWith("nodelist.")))
+      return "systemctl restart corosync   # a reload cannot move this node from its loopback address";
+    if (refusal?.remedy) return `editor ${path}   # ${refusal.remedy}`;
+    if (refusal) return `corosync -t -c ${path}   # if the file is valid, only a restart loads it`;
+    if (splitting.length > 0) return `editor ${path}   # restore ${splitting.join(", ")}`;
+    if (changed.every((key) => waits(key) && OF_ONE_NODE.test(key)))
+      return "systemctl restart corosync   # when this node may leave the cluster; one node at a time";
+    if (changed.every(waits))
+      return "systemctl stop corosync   # during maintenance, on all nodes, since they must agree; then start them";
+    return "corosync-cfgtool -R   # once the file is right on all nodes; some keys need a restart, as the log then says";
+  };
+  const why = changed.every(waits)
+    ? "the change takes effect at its next start"
+    : "the file was changed and the change was not loaded, or the running value was changed";
+  const named = distinct([...splitting, ...changed]).slice(0, 8);
+  return (isHarmless ? advice : problem)(
+    "not-loaded",
+    `The daemon does not run with what ${path} on ${nodeName(evidence, nodeId)} says: ${why}.`,
+    [
+      `These keys differ: ${named.join(", ")}.`,
+      ...(refusal ? [`A reload would be refused. ${refusal.error}`] : []),
+      ...splitting.map(
+        (key) =>
+          `A reload does not change ${key}, and a node that restarts with the new value cannot reach those that run with the old one. Restore it, or stop all nodes before you start any.`,
+      ),
+    ],
+    onNode(evidence, nodeId, command()),
+  );
 }
 
 /** Files that corosync-cluster has never written may differ, for example in comments or in the settings of a host. */
@@ -206,11 +231,6 @@ function conflict(evidence: Evidence): readonly Cause[] {
       here("corosync-cfgtool -R   # after copying the right file to all nodes"),
     ),
   ];
-}
-
-function isWithoutEffect(key: string, { text }: FileFinding): boolean {
-  // The rest of the file decides whether these have an effect, and the daemon may run with another file.
-  return !/^(nodelist|quorum)\./.test(key) && /has no effect|does not use|^unknown (key|section)/.test(text);
 }
 
 function sentence({ location, text }: FileFinding): string {

@@ -4,15 +4,16 @@ import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
 import { parseExits } from "@corosync/cmap/internal";
 import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
-import { changedKeys, inlineKey, isLoopback, unencryptedRing } from "@corosync/config/internal";
+import { inlineKey, isLoopback, unencryptedRing } from "@corosync/config/internal";
 import type { Authkey } from "@corosync/crypto";
 import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
 import { boundUdpSockets, isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
-import { type Asked, askDaemon } from "./ask-daemon.ts";
+import { askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
 import { isAboutLocalNode } from "./file-causes.ts";
+import { compareFile } from "./file-comparison.ts";
 import {
   type DaemonProcess,
   findDaemon,
@@ -31,8 +32,6 @@ const DEFAULT_FILE = "/etc/corosync/corosync.conf";
 const USUAL_MTU_BYTES = 1500;
 const DENIED = "Permission denied";
 const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
-/** The key is secret, and the others do not come from the file. */
-const NOT_COMPARED = /^(totem\.key|quorum\.cancel_wait_for_all|nodelist\.local_node_pos)$/;
 /** The bounds of the capture time. Knet sends a ping every quarter of the token timeout. */
 const LISTEN_MIN_MS = 1500;
 const LISTEN_MAX_MS = 10_000;
@@ -95,7 +94,10 @@ export async function gatherEvidence(
     isRemoved: asked.state === "absent" && findings.some(isAboutLocalNode) && (await wasRemoved(filePath)),
     keyWarning: warning,
     ...(unencrypted && { unencrypted: `${unencrypted.text}. ${unencrypted.reason}` }),
-    notLoaded: configuration === null || keys === null ? [] : notLoaded(configuration, keys),
+    ...(written && { links: written.links }),
+    ...(configuration && keys
+      ? await compareFile(configuration, keys, answers?.isC === true)
+      : { notLoaded: [] }),
   };
 
   waitFor("this machine's log, disks and interfaces");
@@ -125,7 +127,13 @@ export async function gatherEvidence(
   const local: Evidence = {
     ...{ windowMs, settings, host, daemon, log, unknown },
     ...{
-      file: hasFile ? { ...file, notLoaded: [...file.notLoaded, ...unbound] } : null,
+      file: hasFile
+        ? {
+            ...file,
+            notLoaded: [...file.notLoaded, ...unbound],
+            ...(file.restartKeys && { restartKeys: [...file.restartKeys, ...unbound] }),
+          }
+        : null,
       traffic: null,
       probes: {},
     },
@@ -235,22 +243,6 @@ function keyOf(
     unknown.push(`whether the other nodes have the same key: ${error.message}`);
     return { key: null, warning: null };
   }
-}
-
-/**
- * Returns the keys that differ between the file and the daemon's map, except those that the daemon changes itself. Our
- * daemon also compares the other sections, because it still has the file that it loaded.
- */
-function notLoaded({ cmap }: Configuration, keys: NonNullable<Asked["keys"]>): readonly string[] {
-  const isCompared = (key: string) =>
-    /^(nodelist|totem|quorum|logging|system)\./.test(key) && !NOT_COMPARED.test(key);
-  const changed = changedKeys(
-    cmap,
-    (key) => keys.get(key)?.toString(),
-    [...keys.keys()].filter(isCompared),
-  ).filter((key) => isCompared(key) || key.startsWith("uidgid.config."));
-  // Before 3.1.10, C keeps the text of this key, such as "af41", and does not use it.
-  return changed.filter((key) => key !== "totem.ip_dscp" || typeof keys.get(key) !== "string");
 }
 
 /** Reads how our daemon's last runs ended. */

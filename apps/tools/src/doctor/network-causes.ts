@@ -2,7 +2,7 @@ import { isIPv4 } from "node:net";
 import { dirname } from "node:path";
 import { isLoopback } from "@corosync/config/internal";
 import { advice, type Cause, here, problem } from "./cause.ts";
-import type { Evidence, HostInterface } from "./evidence.ts";
+import type { Evidence, FileFinding, HostInterface } from "./evidence.ts";
 import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
 import { distinct, nodeNames } from "./wording.ts";
 
@@ -19,7 +19,25 @@ export function causesInOwnNetwork(evidence: Evidence): readonly Cause[] {
     const nodeIds = distinct(peers.map(({ nodeId }) => nodeId));
     return fault(nodeNames(evidence, nodeIds), peers[0]!);
   });
-  return [...addressCauses(evidence), ...inRoutes, ...loopbackOnly(evidence)];
+  const misnamed = evidence.file?.findings.find(isAboutHostName);
+  const inAddresses = addressCauses(evidence);
+  // The addresses that this machine seems to lack are then those of another node, which may be using them.
+  if (misnamed !== undefined && inAddresses.length > 0)
+    return [
+      problem(
+        "wrong-host-name",
+        `${misnamed.text}.`,
+        [misnamed.reason],
+        here(
+          "hostnamectl set-hostname NAME && systemctl restart corosync   # with this node's name in the nodelist",
+        ),
+      ),
+    ];
+  return [...inAddresses, ...inRoutes, ...loopbackOnly(evidence)];
+}
+
+function isAboutHostName({ text }: FileFinding): boolean {
+  return /^The host name \S+ selects node/.test(text);
 }
 
 /** Whether this node is the only one of its nodelist and has only loopback addresses, as in the packages' example file. */

@@ -96,15 +96,23 @@ function otherAddress(peer: PeerLink, evidence: Evidence, settings: Settings): F
       (received.links.length === 0 || received.links.includes(peer.link)),
   );
   if (other === undefined) return null;
-  const why =
-    isIPv6(other[0]) === isIPv6(peer.address)
+  const written = evidence.file?.links?.find(({ link }) => link === peer.link)?.members;
+  const isInFile = written?.some(({ nodeId, address }) => nodeId === peer.nodeId && address === other[0]);
+  const why = isInFile
+    ? "The file has the new address, but the daemon still runs with the old one."
+    : isIPv6(other[0]) === isIPv6(peer.address)
       ? "The nodelists or host names differ, or NAT rewrites the address."
       : "One uses IPv4 and the other IPv6: the host names resolve differently, or the nodelists or totem.ip_version differ.";
   return {
     name: "address-mismatch",
     text: (who) => `Packets from ${who} come from ${other[0]}, but this node expects ${peer.address}. ${why}`,
     evidence: [`${other[1].received.total} packets with node id ${peer.nodeId} came from ${other[0]}.`],
-    commands: editFile(evidence, `ring${peer.link}_addr of node ${peer.nodeId}`),
+    commands: editFile(
+      evidence,
+      isInFile
+        ? `stop node ${peer.nodeId}; on the others, remove that node and reload, then add it again and reload; start it`
+        : `ring${peer.link}_addr of node ${peer.nodeId}`,
+    ),
   };
 }
 

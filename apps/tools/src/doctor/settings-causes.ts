@@ -64,11 +64,15 @@ function mismatch(
   [first, ...others]: readonly Difference[],
 ): Cause {
   const odd = first!.groups.at(-1)![1][0]!;
+  const isMoved = /^ring\d_addr/.test(first!.key) && first!.groups.every(([value]) => value !== "not set");
+  const then = isMoved
+    ? "then restart those that run with another value, which no reload changes"
+    : "then: corosync-cfgtool -R";
   return problem(
     name,
     `${summary}: ${describe(evidence, first!)}`,
     others.slice(0, LINES_MAX).map((one) => describe(evidence, one)),
-    ...editFile(evidence, "make it the same on all nodes, then: corosync-cfgtool -R", odd),
+    ...editFile(evidence, `make it the same on all nodes, ${then}`, odd),
   );
 }
 

@@ -71,9 +71,11 @@ export class CfgClient {
 
   /**
    * Makes every node read its configuration file again, and resolves when this node has done so. This node lists the
-   * settings that it could not change under the key `config.reload_error_message`; other nodes write them to their
-   * logs. The call fails with CS_ERR_INVALID_PARAM if this node cannot use its file. With a new key, cipher or hash, it
-   * also waits until that is in use, or until after 10 s the same map key names the members that have not loaded it.
+   * keys that wait for a restart under `config.reload_restart_keys`, and what failed under
+   * `config.reload_error_message`; other nodes write both to their logs.
+   *
+   * The call fails with CS_ERR_INVALID_PARAM if this node cannot use its file. With a new key, cipher or hash, it
+   * also waits until that is in use, or until after 10 s the error message names the members that have not loaded it.
    */
   async reload(signal?: AbortSignal): Promise<void> {
     await this.#askOnOwnConnection(encodeBareRequest(REQUEST_ID.reloadConfig), "cfg reload_config", signal);

@@ -163,6 +163,10 @@ const schema = v.object({
     v.object({
       path: text,
       notLoaded: v.array(text),
+      /** Those of these keys that a reload would leave for the next start. */
+      restartKeys: v.optional(v.array(text)),
+      /** Why a reload would refuse the file, and how to make the change instead. */
+      refusal: v.optional(v.object({ error: text, remedy: v.nullable(text) })),
       error: v.nullable(text),
       keyError: v.nullable(text),
       /** The start of the file's SHA-256, and whether corosync-cluster has installed it. */

@@ -1,4 +1,5 @@
 import { describe, expect, it } from "vitest";
+import { parseConfig } from "../parser/parse-config.ts";
 import { addNode, configVersion, listNodes, removeNode, withConfigVersion } from "./edit-configuration.ts";
 import { setValue } from "./set-value.ts";
 
@@ -41,6 +42,20 @@ describe("edits of corosync.conf", () => {
   it.each(["auto_tie_breaker: 1", "device {\nmodel: net\n}"])("do not set two_node beside %j", (other) => {
     const text = ONE.replace("provider:", `${other}\nprovider:`);
     expect(addNode(text, node("beta", 2))).not.toContain("two_node");
+  });
+
+  it.each([
+    ["quorum.two_node", "0", "0"],
+    ["quorum.auto_tie_breaker_node", "5 6 4", "5 4"],
+    ["quorum.auto_tie_breaker_node", "6", null],
+  ])("turn %s: %s into %s when node 6 is removed", (key, before, after) => {
+    const removed = removeNode(setValue(THREE, key, before), "6");
+    expect(removed).toBe(setValue(removed, key, after));
+  });
+
+  it("refuse malformed text, and nodelists that overwrite each other", () => {
+    expect(() => removeNode(`${TWO}logging {`, "beta")).toThrow("Missing closing brace");
+    expect(() => addNode(TWO + ONE, node("gamma", 3))).toThrow("would change other nodes");
   });
 
   it("adapt expected_votes by the votes of the node", () => {
@@ -94,17 +109,38 @@ describe("setValue", () => {
     expect(setValue(ONE, "logging.debug", null)).toBe(ONE);
   });
 
+  it("removes a whole subsection, and every line of a repeated key", () => {
+    expect(setValue(setValue(ONE, "quorum.device.net.host", "q"), "quorum.device", null)).toBe(ONE);
+    expect(setValue(ONE.replace("7\n", "7\ntoken: 1\ntoken: 2\n"), "totem.token", null)).toBe(ONE);
+  });
+
+  it("refuses an edit that changes how another line is read", () => {
+    const legacy = "totem {\ninterface {\nringnumber: 1\nttl: 2\n}\n}\n";
+    expect(() => setValue(legacy, "totem.transport", "knet")).toThrow("also change totem.interface.1.ttl");
+  });
+
+  it("writes numbers that are read without their type", () => {
+    const keys = parseConfig(setValue(ONE, "uidgid.config.uid.7", 1));
+    const names = ["totem.version", "totem.config_version", "uidgid.config.uid.7", "quorum.provider"];
+    expect(names.map((key) => keys.number(key))).toEqual([2, 7, 1, undefined]);
+  });
+
   it("selects a node by its position, and an interface by its link number", () => {
     expect(setValue(THREE, "nodelist.node.1.name", "b")).toBe(THREE.replace("beta", "b"));
     expect(setValue(THREE, "nodelist.node.1.name", null)).toBe(THREE.replace("    name: beta\n", ""));
-    const linked = setValue(ONE, "totem.interface.linknumber", 2);
+    const linked = setValue(ONE, "totem.interface.2.ttl", 1);
     expect(setValue(linked, "totem.interface.2.mcastport", 5407)).toContain(
-      "linknumber: 2\n    mcastport: 5407\n",
+      "  interface {\n    linknumber: 2\n    ttl: 1\n    mcastport: 5407\n  }\n",
     );
   });
 
   it.each([
-    ["nodelist.node.name", "b", "Select one, as in nodelist.node.0.name"],
+    ["nodelist.node.name", "b", "as in nodelist.node.0.name"],
+    ["totem.interface.mcastport", null, "as parseConfig does"],
+    ["totem.interface.0.colour", "red", "would not be read as asked"],
+    ["totem.cluster_name", " padded", "would not be read as asked"],
+    ["nodelist.node.0", null, "would not be read as asked"],
+    ["logging.logger_subsys.CPG.subsys", "CFG", "would not be read as asked"],
     ["nodelist.node.2.name", "b", "no section nodelist.node.2"],
     ["totem.cluster_name", "a\ntoken: 1", "must not contain a line break"],
     ["totem.token", "soon", "parser error"],

@@ -1,9 +1,15 @@
+import { nodeKey } from "@corosync/icmap";
 import { NODE_SECTION } from "@corosync/icmap/internal";
 import { checkArgument, checkOptions, STRING, STRINGS } from "@corosync/support";
+import type { ReadonlyConfigMap } from "../config-map.ts";
+import { nodePositions, ringAddresses } from "../evaluation/node-keys.ts";
+import { parseConfig, parseText } from "../parser/parse-config.ts";
 import { ConfigEditError } from "./config-edit-error.ts";
-import { Outline, type Section } from "./outline.ts";
+import { indentOf, indentWithin, lineAt, spliced } from "./lines.ts";
+import { setValue } from "./set-value.ts";
 
 // Edits of the text of corosync.conf. They keep comments, order and indentation, and change only the lines concerned.
+// All of them throw the ConfigError of `parseConfig` for malformed text.
 
 /** A node to add. */
 export interface NewNode {
@@ -24,11 +30,20 @@ export interface ListedNode {
 
 /** Names and addresses may come from another host, and must not be able to add lines or sections. */
 const PLAIN_VALUE = /^[\w.:%-]{1,253}$/;
-const RING_ADDRESS = /^ring(\d+)_addr$/;
 
 /** Returns the nodes of the nodelist, in the order of the file. */
 export function listNodes(text: string): readonly ListedNode[] {
-  return new Outline(text).sections(NODE_SECTION).map(nodeOf);
+  return nodesOf(parseConfig(text));
+}
+
+/** Like `listNodes`, for a file that has been parsed. */
+export function nodesOf(keys: ReadonlyConfigMap): readonly ListedNode[] {
+  return positionsOf(keys).map((position) => ({
+    name: keys.string(nodeKey(position, "name")) ?? null,
+    nodeId: keys.number(nodeKey(position, "nodeid")) ?? null,
+    addresses: Array.from(ringAddresses(keys, position), ({ address }) => address),
+    votes: keys.number(nodeKey(position, "quorum_votes")) ?? 1,
+  }));
 }
 
 /** Returns the names of the nodes, for a message. */
@@ -40,7 +55,7 @@ export function nodeNames(text: string): string {
 
 /** Whether the nodelist has a node with this name, address or id. */
 export function hasNode(text: string, name: string): boolean {
-  return nodeSection(new Outline(text), name) !== undefined;
+  return findNode(listNodes(text), name) !== undefined;
 }
 
 /**
@@ -49,17 +64,16 @@ export function hasNode(text: string, name: string): boolean {
  */
 export function addNode(text: string, node: NewNode): string {
   checkOptions(node, { name: STRING, addresses: STRINGS }, ["name", "addresses"]);
-  const file = new Outline(text);
-  const sections = file.sections(NODE_SECTION);
-  const last = sections.at(-1);
+  const { keys, sections } = parseText(text);
+  const nodes = nodesOf(keys);
+  const last = sections.findLast(({ path }) => path === NODE_SECTION);
   if (last === undefined) throw new ConfigEditError("invalid", "corosync.conf has no nodelist.");
-  const nodes = sections.map(nodeOf);
   const nodeId = Math.max(0, ...nodes.map((one) => one.nodeId ?? 0)) + 1;
-  const links = linkNumbers(last);
+  const links = Array.from(ringAddresses(keys, positionsOf(keys).at(-1) ?? 0), (one) => one.linkNumber);
   checkNewNode(node, nodes, links.length);
-  const outer = file.indentOf(last.start);
-  const inner = file.indentWithin(last);
-  const isSpaced = sections.length > 1 && file.lines[last.start - 1]?.trim() === "";
+  const outer = indentOf(lineAt(text, last.start));
+  const inner = indentWithin(text, last);
+  const isSpaced = nodes.length > 1 && lineAt(text, last.start - 1).trim() === "";
   const added = [
     ...(isSpaced ? [""] : []),
     `${outer}node {`,
@@ -68,38 +82,48 @@ export function addNode(text: string, node: NewNode): string {
     ...links.map((link, index) => `${inner}ring${link}_addr: ${node.addresses[index]}`),
     `${outer}}`,
   ];
-  return afterNodelistChange(file.spliced(last.end + 1, 0, added), 1);
+  const wanted = [...nodes, { name: node.name, nodeId, addresses: node.addresses, votes: 1 }];
+  return afterNodelistChange(spliced(text, last.end + 1, 0, added), wanted, 1);
 }
 
 /**
- * Removes a node from the nodelist, raises `config_version`, and adapts `two_node` and `expected_votes`.
+ * Removes a node from the nodelist, raises `config_version`, and adapts `two_node`, `expected_votes` and
+ * `auto_tie_breaker_node`. If that names no other node, it is removed, so that the lowest id breaks ties.
  * @param name the node's name, one of its addresses, or its id
  * @throws ConfigEditError if there is no such node, or it is the last one
  */
 export function removeNode(text: string, name: string): string {
   checkArgument("name", name, STRING);
-  const file = new Outline(text);
-  const section = nodeSection(file, name);
-  if (section === undefined)
+  const { keys, sections } = parseText(text);
+  const nodes = nodesOf(keys);
+  const node = findNode(nodes, name);
+  if (node === undefined)
     throw new ConfigEditError(
       "invalid",
       `The cluster has no node ${name}. Its nodes are: ${nodeNames(text)}.`,
     );
-  if (file.sections(NODE_SECTION).length === 1)
+  if (nodes.length === 1)
     throw new ConfigEditError("invalid", `${name} is the last node of the cluster. Stop its daemon instead.`);
-  const start = file.lines[section.start - 1]?.trim() === "" ? section.start - 1 : section.start;
-  return afterNodelistChange(file.spliced(start, section.end + 1 - start, []), -nodeOf(section).votes);
+  const position = positionsOf(keys)[nodes.indexOf(node)];
+  const section = sections.findLast(({ prefix }) => prefix === `${NODE_SECTION}.${position}`);
+  if (section === undefined) throw new ConfigEditError("invalid", `${name} has no node section.`);
+  const start = lineAt(text, section.start - 1).trim() === "" ? section.start - 1 : section.start;
+  const wanted = nodes.filter((other) => other !== node);
+  const edited = afterNodelistChange(spliced(text, start, section.end + 1 - start), wanted, -node.votes);
+  const tieBreakers = keys.string("quorum.auto_tie_breaker_node")?.split(/\s+/) ?? [];
+  const remaining = tieBreakers.filter((id) => Number.parseInt(id, 10) !== node.nodeId);
+  if (remaining.length === tieBreakers.length) return edited;
+  return setValue(edited, "quorum.auto_tie_breaker_node", remaining.join(" ") || null);
 }
 
-/** Returns `totem.config_version`, or 0 if the file has none or it is not a number. */
+/** Returns `totem.config_version`, or 0 if the file has none. */
 export function configVersion(text: string): bigint {
-  const value = new Outline(text).entry("totem", "config_version")?.value ?? "";
-  return /^\d+$/.test(value) ? BigInt(value) : 0n;
+  return parseConfig(text).u64("totem.config_version") ?? 0n;
 }
 
 /** Sets `totem.config_version`. The value 0 removes it. */
 export function withConfigVersion(text: string, version: bigint): string {
-  return new Outline(text).with("totem", "config_version", version === 0n ? null : String(version));
+  return setValue(text, "totem.config_version", version === 0n ? null : version);
 }
 
 function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: number): void {
@@ -125,42 +149,31 @@ function checkNewNode(node: NewNode, nodes: readonly ListedNode[], linkCount: nu
 }
 
 /** @param addedVotes the votes that the nodelist has gained; negative if it has lost some */
-function afterNodelistChange(text: string, addedVotes: number): string {
+function afterNodelistChange(text: string, wanted: readonly ListedNode[], addedVotes: number): string {
+  const keys = parseConfig(text);
+  if (JSON.stringify(nodesOf(keys)) !== JSON.stringify(wanted))
+    throw new ConfigEditError("invalid", "The edit would change other nodes. Put all nodes in one nodelist.");
   let edited = withConfigVersion(text, configVersion(text) + 1n);
-  const file = new Outline(edited);
-  if (file.entry("quorum", "provider")?.value !== "corosync_votequorum") return edited;
-  const expected = Number(file.entry("quorum", "expected_votes")?.value ?? 0);
-  if (expected > 0)
-    edited = file.with("quorum", "expected_votes", String(Math.max(1, expected + addedVotes)));
-  return new Outline(edited).with("quorum", "two_node", needsTwoNode(file) ? "1" : null);
+  if (keys.string("quorum.provider") !== "corosync_votequorum") return edited;
+  const expected = keys.number("quorum.expected_votes");
+  if (expected) edited = setValue(edited, "quorum.expected_votes", Math.max(1, expected + addedVotes));
+  // An administrator who has turned it off may have no fencing, without which two_node is unsafe.
+  if (keys.number("quorum.two_node") === 0) return edited;
+  return setValue(edited, "quorum.two_node", needsTwoNode(keys) ? 1 : null);
 }
 
 /** Two equal nodes need `two_node` to survive a failure, unless the file breaks the tie in another way. */
-function needsTwoNode(file: Outline): boolean {
-  const [first, second, ...more] = file.sections(NODE_SECTION).map(nodeOf);
-  const hasTieBreaker = Number(file.entry("quorum", "auto_tie_breaker")?.value ?? 0) !== 0;
-  const hasDevice = file.entry("quorum.device", "model") !== undefined;
-  return more.length === 0 && first?.votes === second?.votes && !hasTieBreaker && !hasDevice;
+function needsTwoNode(keys: ReadonlyConfigMap): boolean {
+  const [first, second, ...more] = nodesOf(keys);
+  const breaksTies = keys.number("quorum.auto_tie_breaker") || keys.get("quorum.device.model");
+  return more.length === 0 && first?.votes === second?.votes && !breaksTies;
 }
 
-function nodeSection(file: Outline, name: string): Section | undefined {
-  const sections = file.sections(NODE_SECTION);
-  const nodes = sections.map(nodeOf);
-  const named = nodes.findIndex((node) => node.name === name);
-  const other = nodes.findIndex((node) => node.addresses.includes(name) || String(node.nodeId) === name);
-  return sections[named === -1 ? other : named];
+function findNode(nodes: readonly ListedNode[], name: string): ListedNode | undefined {
+  const named = nodes.find((node) => node.name === name);
+  return named ?? nodes.find((node) => node.addresses.includes(name) || node.nodeId?.toString() === name);
 }
 
-function nodeOf(section: Section): ListedNode {
-  const value = (key: string) => section.entries.get(key)?.value;
-  return {
-    name: value("name") ?? null,
-    nodeId: value("nodeid") === undefined ? null : Number(value("nodeid")),
-    addresses: linkNumbers(section).map((link) => value(`ring${link}_addr`)!),
-    votes: Number(value("quorum_votes") ?? 1),
-  };
-}
-
-function linkNumbers({ entries }: Section): readonly string[] {
-  return [...entries.keys()].flatMap((key) => RING_ADDRESS.exec(key)?.[1] ?? []).sort();
+function positionsOf(keys: ReadonlyConfigMap): readonly number[] {
+  return nodePositions(keys).toSorted((a, b) => a - b);
 }

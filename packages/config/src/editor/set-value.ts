@@ -1,10 +1,20 @@
 import { checkArgument, expecting } from "@corosync/support";
-import { parseConfig } from "../parser/parse-config.ts";
+import { keyName, sectionOf } from "../catalogue/key-catalogue.ts";
+import { differingKeys, valueText } from "../config-map.ts";
+import { parseConfig, parseText } from "../parser/parse-config.ts";
 import { ConfigEditError } from "./config-edit-error.ts";
-import { Outline } from "./outline.ts";
+import { indentStep, indentWithin, lineAt, spliced } from "./lines.ts";
 
-/** A section's path, optionally a number, and a name. */
-const KEY = /^([a-z][\w-]*(?:\.[a-z][\w-]*)*)(?:\.(\d+))?\.([\w-]+)$/i;
+const KEY = /^[\w/-]+(\.[\w/-]+)+$/;
+/** The sections of which a file may have several, with the key that tells them apart. */
+const NAMING_KEYS: ReadonlyMap<string, string> = new Map([
+  ["totem.interface", "linknumber"],
+  ["logging.logger_subsys", "subsys"],
+  ["logging.logging_daemon", "name"],
+]);
+/** Lines that the map has under another name, or not at all. */
+const NOT_IN_MAP =
+  /^(nodelist\.node\.\D|uidgid\.[ug]id$|totem\.interface\.(\D|\d+\.(link|ring)number)|logging\.(logger_subsys|logging_daemon)\.[a-z_]+$)/;
 const KEY_SCHEMA = expecting(
   'a path such as "totem.token"',
   (key) => typeof key === "string" && KEY.test(key),
@@ -16,39 +26,75 @@ const VALUE_SCHEMA = expecting(
 
 /**
  * Returns the text with one key set, or with null removed. Comments and layout stay, and so does `config_version`.
- * @param key such as `totem.token`; a missing section is added. A number selects one of several existing sections:
- *   `totem.interface.1.mcastport` by its link number, and others by position from 0, as in `nodelist.node.0.name`.
- * @throws ConfigEditError if the key does not select one section, or the value would not stay on its line; ConfigError
- *   if `parseConfig` refuses the result
+ * @param key as `parseConfig` names it: `totem.token`, `totem.interface.1.mcastport` for link 1, `nodelist.node.0.name`
+ *   for the first node. A missing section is added, except for a node. Null also removes a subsection: `quorum.device`.
+ * @throws ConfigError if `parseConfig` refuses the text or the result; ConfigEditError if the result would differ from
+ *   the text in anything but what was asked
  */
 export function setValue(text: string, key: string, value: string | number | bigint | null): string {
   checkArgument("key", key, KEY_SCHEMA);
   checkArgument("value", value, VALUE_SCHEMA);
-  if (/[\r\n{]/.test(`${value}`))
-    throw new ConfigEditError("invalid", `The value of ${key} must not contain a line break or "{".`);
-  const [, path = "", number, name = ""] = KEY.exec(key)!;
-  let file = new Outline(text);
-  const index = number === undefined ? undefined : indexOf(file, path, Number(number));
-  if (index === undefined && file.sections(path).length > 1)
-    throw new ConfigEditError(
-      "invalid",
-      `There are several sections ${path}. Select one, as in ${path}.0.${name}.`,
-    );
-  if (value !== null && file.sections(path).length === 0) {
-    // With an unclosed brace, the new section would end up inside another.
-    parseConfig(text);
-    file = file.withSection(path);
-  }
-  const edited = file.with(path, name, value === null ? null : `${value}`, index);
-  parseConfig(edited);
+  const refusal = (reason: string) => new ConfigEditError("invalid", `Cannot change ${key}: ${reason}.`);
+  if (/[\r\n{]/.test(`${value}`)) throw refusal('a value must not contain a line break or "{"');
+  const { keys, sections } = parseText(text);
+  const isAsked = (other: string) => other === key || (value === null && other.startsWith(`${key}.`));
+  if (NOT_IN_MAP.test(key) && !keys.keys().some(isAsked))
+    throw refusal("name the key as parseConfig does, as in nodelist.node.0.name or totem.interface.1.ttl");
+  if (key.startsWith("service.") && sections.filter(({ path }) => path === "service").length > 1)
+    throw refusal("there are several service sections");
+  if (value !== null && valueText(keys, key) === `${value}`) return text;
+
+  const edited = value === null ? without(text, key) : withValue(text, key, `${value}`);
+  const result = parseConfig(edited);
+  // The parser accepts several spellings of a number, such as af41 for ip_dscp.
+  const isNumber = result.number(key) !== undefined && !key.startsWith("uidgid.");
+  const isDone =
+    value === null ? !result.keys().some(isAsked) : isNumber || valueText(result, key) === `${value}`;
+  if (!isDone) throw refusal("the edited file would not be read as asked");
+  const newName = `${sectionOf(key)}.${NAMING_KEYS.get(sectionOf(sectionOf(key)))}`;
+  const other = differingKeys(keys, result).find(
+    (one) => !isAsked(one) && (one !== newName || keys.get(one)),
+  );
+  if (other !== undefined) throw refusal(`that would also change ${other}`);
   return edited;
 }
 
-function indexOf(file: Outline, path: string, number: number): number {
-  const numbers = file.sections(path).map(({ entries }, position) => {
-    if (path !== "totem.interface") return position;
-    return Number((entries.get("linknumber") ?? entries.get("ringnumber"))?.value ?? 0);
-  });
-  if (numbers.includes(number)) return numbers.lastIndexOf(number);
-  throw new ConfigEditError("invalid", `There is no section ${path}.${number}.`);
+/** Removes the sections with this name, or else the lines of the key: a repeated one counts once the other is gone. */
+function without(text: string, key: string): string {
+  const { keys, sections } = parseText(text);
+  const named = sections.filter(({ path, prefix }) => path === key || prefix === key);
+  if (named.length > 0)
+    return named.reduceRight((rest, { start, end }) => spliced(rest, start, end + 1 - start), text);
+  const position = keys.position(key);
+  return position === undefined ? text : without(spliced(text, position.line, 1), key);
+}
+
+function withValue(text: string, key: string, value: string): string {
+  const line = parseConfig(text).position(key)?.line;
+  if (line !== undefined) {
+    const replaced = lineAt(text, line).replace(/(:[ \t]*).*?(?=[ \t]*\r?$)/s, (_, colon) => colon + value);
+    return text
+      .split("\n")
+      .with(line - 1, replaced)
+      .join("\n");
+  }
+  const [, kind, id] = /^uidgid\.config\.([ug]id)\.(\d+)$/.exec(key) ?? [];
+  if (kind !== undefined) return inserted(text, "uidgid", [`${kind}: ${id}`]);
+  return inserted(text, sectionOf(key), [`${keyName(key)}: ${value}`]);
+}
+
+/** Adds lines at the end of the section whose keys have this prefix, and adds that section if it is missing. */
+function inserted(text: string, prefix: string, lines: readonly string[]): string {
+  if (prefix === "") return spliced(text, text.split("\n").findLastIndex(Boolean) + 2, 0, lines);
+  const section = parseText(text).sections.findLast((one) => one.prefix === prefix);
+  if (section !== undefined) {
+    const indented = lines.map((line) => indentWithin(text, section) + line);
+    return spliced(text, section.end, 0, indented);
+  }
+  const naming = NAMING_KEYS.get(sectionOf(prefix));
+  const path = naming === undefined ? prefix : sectionOf(prefix);
+  if (/\.\d+$/.test(path)) throw new ConfigEditError("invalid", `There is no section ${path}.`);
+  const content = naming === undefined ? lines : [`${naming}: ${keyName(prefix)}`, ...lines];
+  const indented = content.map((line) => indentStep(text) + line);
+  return inserted(text, sectionOf(path), [`${keyName(path)} {`, ...indented, "}"]);
 }

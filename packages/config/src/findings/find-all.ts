@@ -1,6 +1,7 @@
 import { keyName } from "../catalogue/key-catalogue.ts";
 import type { ConfigError, FilePosition } from "../config-error.ts";
 import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
+import { wrongHostName } from "../evaluation/addresses/local-node.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { evaluate } from "../evaluation/evaluate.ts";
@@ -18,7 +19,6 @@ import {
   type Mark,
   markedPart,
   SourceLines,
-  unparsedLines,
 } from "./source-lines.ts";
 
 /** The maximum number of findings for one file. */
@@ -106,7 +106,10 @@ class Checker {
   /** Evaluation stops at the first error, so it is repeated, each time with the last error taken out of the map. */
   evaluate(parsed: ConfigMap, syntaxErrors: readonly ConfigError[]): readonly Finding[] {
     const map = parsed.copy();
-    const ignored = unparsedLines(syntaxErrors, this.#lines);
+    // A setting that is reported as missing may be in a line that could not be parsed, such as `nodelist.node.id 1`.
+    const ignored = syntaxErrors.map(
+      ({ details }) => `${details.section}.${this.#lines.line(details.position).trim()}`,
+    );
     const findings: Finding[] = [];
     const seen = new Set<string>();
     while (findings.length < MAX_FINDINGS) {
@@ -191,7 +194,7 @@ class Checker {
     const { draft } = readTotem(map.copy(), this.#environment, system.stateDirectory);
     const reason = "Since Corosync 3, the nodelist replaces bindnetaddr, member sections and totem.nodeid.";
     const outdated = totemWarnings(draft).map((warning) => ({ ...warning, reason }));
-    return [...outdated, ...riskySettings(cmap)].map((warning) => ({
+    return [...outdated, ...riskySettings(cmap), ...wrongHostName(map, this.#environment)].map((warning) => ({
       severity: "warning",
       ...this.locate(positionOf(map, warning.key), "line"),
       ...warning,

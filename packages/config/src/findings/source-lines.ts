@@ -1,4 +1,4 @@
-import type { ConfigError, FilePosition } from "../config-error.ts";
+import type { FilePosition } from "../config-error.ts";
 import type { FileContent } from "../parser/file-outline.ts";
 import { cutLines } from "../parser/grammar.ts";
 import type { ConfigurationFiles } from "../parser/parse-configuration.ts";
@@ -66,26 +66,6 @@ export class SourceLines {
 
 function decodeLine(bytes: Uint8Array): string {
   return utf8.decode(bytes.subarray(0, SHOWN_BYTES + 1));
-}
-
-/**
- * Returns the lines that could not be parsed, each prefixed with its section path: `nodelist.node.id 1`. A setting that
- * is later reported as missing may be in one of them.
- */
-export function unparsedLines(errors: readonly ConfigError[], source: SourceLines): string[] {
-  return errors.flatMap(({ details: { position } }) => {
-    if (position === undefined) return [];
-    const open: string[] = [];
-    for (let line = 1; line < position.line; line++) {
-      const text = source.line({ ...position, line }).trim();
-      if (text.startsWith("#")) continue;
-      const brace = text.indexOf("{");
-      if (brace !== -1) open.push(text.slice(0, brace).trim());
-      else if (text.startsWith("}")) open.pop();
-    }
-    const path = [...open, source.line(position).trim()];
-    return [path.join(".")];
-  });
 }
 
 /** The part of a line that a finding is about. */

@@ -1,4 +1,5 @@
 import { execFile } from "node:child_process";
+import { readFile } from "node:fs/promises";
 import { promisify } from "node:util";
 import { strerror } from "@corosync/support";
 import { ConfigError, LineError } from "../config-error.ts";
@@ -66,11 +67,14 @@ async function getent(database: Database, name: string, signal: AbortSignal): Pr
       signal,
       maxBuffer: MAX_ENTRY_BYTES,
     });
-    // Entries of both kinds begin with `NAME:PASSWORD:ID`.
-    const id = /^[^:]*:[^:]*:([0-9]+)/.exec(stdout)?.[1];
-    return id === undefined ? null : Number(id);
+    return idInEntry(stdout);
   } catch (error) {
-    if ((error as { code?: unknown }).code === EXIT_NOT_FOUND) return null;
+    const { code } = error as { code?: unknown };
+    if (code === EXIT_NOT_FOUND) return null;
+    // A container image may lack getent. A name that is not in the file may still exist, so it is not called unknown.
+    const entries = code === "ENOENT" ? await readFile(`/etc/${database}`, "utf8").catch(() => "") : "";
+    const entry = entries.split("\n").find((line) => line.split(":")[0] === name);
+    if (entry !== undefined) return idInEntry(entry);
     const reason = signal.aborted ? `no answer within ${TIMEOUT_MS / 1000} s` : strerror(error).trim();
     return new LineError(
       "unknown-account",
@@ -78,4 +82,10 @@ async function getent(database: Database, name: string, signal: AbortSignal): Pr
       { key: database === "passwd" ? "uidgid.uid" : "uidgid.gid", value: name },
     );
   }
+}
+
+/** Entries of both kinds begin with `NAME:PASSWORD:ID`. */
+function idInEntry(entry: string): number | null {
+  const id = /^[^:]*:[^:]*:([0-9]+)/.exec(entry)?.[1];
+  return id === undefined ? null : Number(id);
 }

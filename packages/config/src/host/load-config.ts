@@ -118,8 +118,7 @@ const CHECK_OPTIONS: OptionSchemas<CheckFileOptions> = {
 };
 
 /** A host that has every file that the configuration names. Its key is as long as one from `corosync-keygen`. */
-const ANY_HOST: Partial<ConfigEnvironment> = {
-  isFirstNode: true,
+export const ASSUMED_FILES: Partial<ConfigEnvironment> = {
   openLogFile: () => null,
   enterDirectory: () => null,
   readKeyFile: () => ({ lengthBytes: 256 }),
@@ -129,7 +128,8 @@ async function environmentFor(
   map: ReadonlyConfigMap,
   options: LoadConfigOptions,
 ): Promise<ConfigEnvironment> {
-  return { ...(await hostEnvironment(map, options)), ...(options.anyHost && ANY_HOST) };
+  const environment = await hostEnvironment(map, options);
+  return options.anyHost ? { ...environment, ...ASSUMED_FILES, isFirstNode: true } : environment;
 }
 
 /**

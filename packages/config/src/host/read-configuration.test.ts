@@ -107,9 +107,11 @@ describe("names in uidgid", () => {
     await expect(pending).rejects.toThrow(/:2: .*"getent passwd": no answer within 30 s/);
   });
 
-  it("are an error that names getent if that is missing", async () => {
+  it("come from the files in /etc if getent is missing, which the error for other names says", async () => {
     directory(null);
-    configure("gid: root");
+    configure("uid: root\ngid: root");
+    expect(await ids()).toEqual(["uidgid.config.gid.0", "uidgid.config.uid.0"]);
+    configure("gid: roo");
     await expect(ids()).rejects.toThrow('"getent group": No such file or directory');
   });
 });

@@ -23,7 +23,13 @@ export interface SectionReader<S> {
    */
   item(path: string, value: string, state: S, position: FilePosition): void;
   /** Called when a section ends. @param path its dotted path */
-  leave(path: string, state: S): void;
+  leave(path: string, state: S, lines: SectionLines): void;
+}
+
+/** The lines of a section's two braces, counted from 1. */
+export interface SectionLines {
+  readonly start: number;
+  readonly end: number;
 }
 
 interface OpenSection<S> {
@@ -47,17 +53,18 @@ export function readSections<S>(
   tolerate?: (error: ConfigError) => void,
 ): void {
   let line = BEFORE_FIRST_LINE;
+  const sections = new OpenSections(reader);
   const attempt = (step: () => void): void => {
+    const section = sections.innermost.path;
     try {
       step();
     } catch (error) {
       if (!(error instanceof LineError)) throw error;
-      const fault = parserError(file, line, error);
+      const fault = parserError(file, line, section, error);
       if (tolerate === undefined) throw fault;
       tolerate(fault);
     }
   };
-  const sections = new OpenSections(reader);
   for (const bytes of cutLines(content)) {
     line++;
     attempt(() => sections.readLine(lineText(bytes), { file, line }));
@@ -81,10 +88,14 @@ class OpenSections<S> {
     };
   }
 
+  get innermost(): OpenSection<S> {
+    return this.#open.at(-1) ?? this.#topLevel;
+  }
+
   readLine(text: string, position: FilePosition): void {
     const line = trimBlanks(text);
     if (line === "" || line.startsWith("#")) return;
-    const section = this.#open.at(-1) ?? this.#topLevel;
+    const section = this.innermost;
     const brace = line.indexOf("{");
     const colon = line.indexOf(":");
     if (brace !== -1) this.#enter(section, line.slice(0, brace), line.slice(brace + 1), position.line);
@@ -92,7 +103,7 @@ class OpenSections<S> {
       const path = keyPath(section.path, line.slice(0, colon));
       if (!section.skipped)
         this.#reader.item(path, trimBlanks(line.slice(colon + 1)), section.state, position);
-    } else if (line.includes("}")) this.#leave(section, line);
+    } else if (line.includes("}")) this.#leave(section, line, position.line);
     else throw new LineError("invalid-line", "Line is not opening or closing section or key value");
   }
 
@@ -113,7 +124,7 @@ class OpenSections<S> {
     this.#open[this.#open.length - 1] = { path, state, line, skipped: outer.skipped };
   }
 
-  #leave(section: OpenSection<S>, line: string): void {
+  #leave(section: OpenSection<S>, line: string, end: number): void {
     const closed = this.#open.pop();
     if (line !== "}")
       throw new LineError(
@@ -121,7 +132,7 @@ class OpenSections<S> {
         "Extra characters before or after closing bracket '}'",
       );
     if (closed === undefined) throw new LineError("unexpected-closing-brace", "Unexpected closing brace");
-    if (!section.skipped) this.#reader.leave(section.path, section.state);
+    if (!section.skipped) this.#reader.leave(section.path, section.state, { start: section.line, end });
   }
 }
 
@@ -170,10 +181,11 @@ function isBlank(character: string | undefined): boolean {
   return character === " " || character === "\t";
 }
 
-function parserError(file: string, line: number, { code, message, details }: LineError): ConfigError {
+function parserError(file: string, line: number, section: string, error: LineError): ConfigError {
+  const { code, message, details } = error;
   const prefix = `parser error: ${file}:${line}: `;
   const summary = displayText(message);
-  const decoded = { ...details, position: { file, line } };
+  const decoded = { ...details, section: displayText(section), position: { file, line } };
   if (details.key !== undefined) decoded.key = displayText(details.key);
   if (details.value !== undefined) decoded.value = displayText(details.value);
   return new TextEncoder().encode(prefix + summary).length > MAX_ERROR_BYTES

@@ -1,9 +1,10 @@
 import type { IcmapValue } from "@corosync/icmap";
 import { numberValue } from "@corosync/icmap/internal";
+import { catalogueKey } from "../catalogue/key-catalogue.ts";
 import type { FilePosition } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { rawString } from "./byte-text.ts";
-import { INTERFACE_NUMBERS, INTERFACE_TEXTS, parseInteger } from "./values.ts";
+import { INTERFACE_TEXTS, parseInteger } from "./values.ts";
 
 const SECTION = "totem.interface.";
 
@@ -30,11 +31,11 @@ export class InterfaceSection {
    */
   take(path: string, text: string, position: FilePosition): boolean {
     const name = path.slice(SECTION.length);
-    const number = INTERFACE_NUMBERS.get(name);
-    if (number !== undefined) {
-      const value = parseInteger(path, text, number.type, number.maximum);
+    const { type = "str", maximum } = catalogueKey(path) ?? {};
+    if (type !== "str" && type !== "u64") {
+      const value = parseInteger(path, text, type, maximum);
       if (name === "linknumber") this.#linkNumber = value;
-      else this.#values.set(name, { value: numberValue(number.type, value), position });
+      else this.#values.set(name, { value: numberValue(type, value), position });
       return true;
     }
     if (this.#ringNumbers && name === "ringnumber" && /^[0-7]$/.test(text)) {
@@ -50,12 +51,13 @@ export class InterfaceSection {
     this.#members.push({ address, position });
   }
 
-  /** Stores the collected keys. Members are numbered from the last one, as C does. */
-  store(map: ConfigMap): void {
-    const link = `${SECTION}${this.#linkNumber ?? this.#ringNumber}.`;
-    for (const [name, { value, position }] of this.#values) map.store(link + name, value, position);
+  /** Stores the collected keys, and returns their prefix. Members are numbered from the last one, as C does. */
+  store(map: ConfigMap): string {
+    const link = `${SECTION}${this.#linkNumber ?? this.#ringNumber}`;
+    for (const [name, { value, position }] of this.#values) map.store(`${link}.${name}`, value, position);
     this.#members.reverse().forEach(({ address, position }, index) => {
-      map.set(`${link}member.${index}`, rawString(address), position);
+      map.set(`${link}.member.${index}`, rawString(address), position);
     });
+    return link;
   }
 }

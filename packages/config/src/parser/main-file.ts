@@ -1,14 +1,14 @@
 import type { KeyType } from "../catalogue/catalogue-key.ts";
-import { sectionOf } from "../catalogue/key-catalogue.ts";
+import { catalogueKey, sectionOf } from "../catalogue/key-catalogue.ts";
 import { type FilePosition, LineError } from "../config-error.ts";
 import { type ConfigMap, MAX_KEY_CHARACTERS } from "../config-map.ts";
 import { type AccountLookup, storeAccount } from "./accounts.ts";
 import type { FileOutline } from "./file-outline.ts";
-import type { SectionReader } from "./grammar.ts";
+import type { SectionLines, SectionReader } from "./grammar.ts";
 import { InterfaceSection } from "./interface-section.ts";
 import { LoggerSection } from "./logger-section.ts";
 import { ServiceSectionReader } from "./service-section.ts";
-import { checkChoice, NUMBER_KEYS, typedValue } from "./values.ts";
+import { checkChoice, typedValue } from "./values.ts";
 
 /** The sections in which some keys are special. Nested sections inherit this state (spec config 1.6). */
 const SPECIAL_SECTIONS = [
@@ -35,9 +35,19 @@ type SpecialSection = (typeof SPECIAL_SECTIONS)[number];
 /** The special section that a line is in, or null. */
 type FileState = SpecialSection | null;
 
+/** A section of corosync.conf. */
+export interface Section extends SectionLines {
+  /** Its path in the file, such as `totem.interface`. */
+  readonly path: string;
+  /** What its keys begin with in the map, such as `totem.interface.1`. */
+  readonly prefix: string;
+}
+
 /** Reads corosync.conf into a map. */
 export class MainFileReader implements SectionReader<FileState> {
   readonly topLevel = null;
+  /** The sections that have been read, in the order of their ends. */
+  readonly sections: Section[] = [];
   #nodeNumber = 0;
   #link: InterfaceSection;
   #logger = new LoggerSection("logger_subsys");
@@ -71,17 +81,19 @@ export class MainFileReader implements SectionReader<FileState> {
     return special;
   }
 
-  leave(path: string, state: FileState): void {
+  leave(path: string, state: FileState, lines: SectionLines): void {
     // A section nested in a special one has its state, but does not end it.
-    if (path !== state) return;
-    if (state === "totem.interface") this.#link.store(this.#map);
-    else if (state === "nodelist.node") this.#nodeNumber++;
-    else if (state === "logging.logger_subsys" || state === "logging.logging_daemon") {
-      this.#logger.store(this.#map);
-    } else if (state === "service") {
-      const section = this.#service.section();
-      if (section !== null) this.#map.addService(section);
-    }
+    this.sections.push({ ...lines, path, prefix: path === state ? this.#finish(state) : path });
+  }
+
+  /** Stores what a section has collected, and returns the prefix of its keys. */
+  #finish(path: SpecialSection): string {
+    if (path === "totem.interface") return this.#link.store(this.#map);
+    if (path === "nodelist.node") return `${path}.${this.#nodeNumber++}`;
+    if (path.startsWith("logging.")) return this.#logger.store(this.#map);
+    const service = path === "service" ? this.#service.section() : null;
+    if (service !== null) this.#map.addService(service);
+    return path;
   }
 
   item(path: string, value: string, state: FileState, position: FilePosition): void {
@@ -131,7 +143,7 @@ export class MainFileReader implements SectionReader<FileState> {
   #addNodeKey(path: string, value: string, position: FilePosition): void {
     const name = path.slice("nodelist.node.".length);
     const key = `nodelist.node.${this.#nodeNumber}.${name}`.slice(0, MAX_KEY_CHARACTERS);
-    this.#map.store(key, typedValue(key, value, NUMBER_KEYS.get(path) ?? "str"), position);
+    this.#map.store(key, typedValue(key, value, catalogueKey(path)?.type ?? "str"), position);
   }
 }
 
@@ -143,7 +155,7 @@ function keyType(path: string, state: FileState): KeyType {
     case "quorum":
     case "quorum.device":
       if (sectionOf(path) !== state) return "str";
-      return NUMBER_KEYS.get(path) ?? "str";
+      return catalogueKey(path)?.type ?? "str";
     case "resources":
       return path.endsWith(".watchdog_timeout") ? "u32" : "str";
     case "resources.system":

@@ -1,6 +1,8 @@
 import { checkArgument, STRING } from "@corosync/support";
-import type { ReadonlyConfigMap } from "../config-map.ts";
-import { parseConfiguration } from "./parse-configuration.ts";
+import { ConfigMap, type ReadonlyConfigMap } from "../config-map.ts";
+import { fileOutline } from "./file-outline.ts";
+import { readSections } from "./grammar.ts";
+import { MainFileReader, type Section } from "./main-file.ts";
 
 /**
  * Parses the text of a corosync.conf into typed keys, without defaults. It reads and creates no files and resolves no
@@ -8,9 +10,17 @@ import { parseConfiguration } from "./parse-configuration.ts";
  * @throws ConfigError for the first line with a syntax error or an invalid value
  */
 export function parseConfig(text: string): ReadonlyConfigMap {
+  return parseText(text).keys;
+}
+
+/** Like `parseConfig`, but also returns where the sections are. */
+export function parseText(text: string): { keys: ConfigMap; sections: readonly Section[] } {
   checkArgument("text", text, STRING);
   const main = { path: "corosync.conf", content: new TextEncoder().encode(text) };
-  return parseConfiguration({ main, uidgid: [] }, { userId: () => null, groupId: () => null }, (error) => {
+  const keys = new ConfigMap();
+  const reader = new MainFileReader(keys, { userId: () => null, groupId: () => null }, fileOutline(main));
+  readSections(main.path, main.content, reader, (error) => {
     if (error.code !== "unknown-account") throw error;
   });
+  return { keys, sections: reader.sections };
 }

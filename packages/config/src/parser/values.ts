@@ -1,38 +1,10 @@
 import type { IcmapValue } from "@corosync/icmap";
 import { bigValue, numberValue } from "@corosync/icmap/internal";
 import type { IntegerType, KeyType } from "../catalogue/catalogue-key.ts";
-import { KEY_CATALOGUE } from "../catalogue/key-catalogue.ts";
+import { catalogueKey } from "../catalogue/key-catalogue.ts";
 import { LineError, quotingError } from "../config-error.ts";
 import { rawString } from "./byte-text.ts";
 import { parseDscp } from "./dscp.ts";
-
-/** Keys that are not strings, by their path in the file (spec config 2). */
-export const NUMBER_KEYS = numberKeys();
-
-function numberKeys(): ReadonlyMap<string, Exclude<KeyType, "str">> {
-  const types = new Map<string, Exclude<KeyType, "str">>();
-  for (const { path, type } of KEY_CATALOGUE) if (type !== "str") types.set(path, type);
-  return types;
-}
-
-const INTERFACE = "totem.interface.";
-
-interface InterfaceNumber {
-  readonly type: IntegerType;
-  readonly maximum: number | undefined;
-}
-
-/** The numeric keys of an interface section, with any limits below those of their types (spec config 2.2). */
-export const INTERFACE_NUMBERS = interfaceNumbers();
-
-function interfaceNumbers(): ReadonlyMap<string, InterfaceNumber> {
-  const numbers = new Map<string, InterfaceNumber>();
-  for (const { path, type, maximum } of KEY_CATALOGUE) {
-    if (!path.startsWith(INTERFACE) || type === "str" || type === "u64") continue;
-    numbers.set(path.slice(INTERFACE.length), { type, maximum });
-  }
-  return numbers;
-}
 
 /** The string keys of an interface section that are stored under the number of their link. */
 export const INTERFACE_TEXTS: ReadonlySet<string> = new Set([
@@ -103,53 +75,18 @@ export function parseUnsigned64(key: string, text: string): bigint {
   );
 }
 
-interface Choices {
-  readonly allowed: readonly string[];
-  /** The error message. With `listed`, the allowed values are appended to it. */
-  readonly error: string;
-  readonly listed?: true;
-}
-
-const YES_NO = ["yes", "no"];
-
-/** Keys whose values the parser checks (spec config 2.1, 2.5). */
-const KEY_CHOICES: ReadonlyMap<string, Choices> = new Map<string, Choices>([
-  ["totem.ip_version", { allowed: ["ipv4", "ipv6", "ipv6-4", "ipv4-6"], error: "Invalid ip_version type" }],
-  ["totem.crypto_model", { allowed: ["nss", "openssl"], error: "Invalid crypto model.", listed: true }],
-  [
-    "totem.crypto_cipher",
-    { allowed: ["none", "aes256", "aes192", "aes128"], error: "Invalid cipher type.", listed: true },
-  ],
-  [
-    "totem.crypto_hash",
-    {
-      allowed: ["none", "md5", "sha1", "sha256", "sha384", "sha512"],
-      error: "Invalid hash type.",
-      listed: true,
-    },
-  ],
-  [
-    "totem.knet_compression_model",
-    {
-      allowed: ["zlib", "lz4", "lz4hc", "lzo2", "lzma", "bzip2", "zstd"],
-      error: "Invalid compression model.",
-      listed: true,
-    },
-  ],
-  ["system.qb_ipc_type", { allowed: ["native", "shm", "socket"], error: "Invalid system.qb_ipc_type" }],
-  [
-    "system.crypto_library",
-    { allowed: ["openssl", "noble"], error: "Invalid system.crypto_library.", listed: true },
-  ],
-  ["system.sched_rr", { allowed: YES_NO, error: "Invalid system.sched_rr value" }],
-  [
-    "system.move_to_root_cgroup",
-    { allowed: ["yes", "no", "auto"], error: "Invalid system.move_to_root_cgroup" },
-  ],
-  [
-    "system.allow_knet_handle_fallback",
-    { allowed: YES_NO, error: "Invalid system.allow_knet_handle_fallback" },
-  ],
+/** The messages for keys whose values the parser checks (spec config 2.1, 2.5). `%s` stands for the allowed values. */
+const CHOICE_ERRORS: ReadonlyMap<string, string> = new Map([
+  ["totem.ip_version", "Invalid ip_version type"],
+  ["totem.crypto_model", "Invalid crypto model. Should be %s"],
+  ["totem.crypto_cipher", "Invalid cipher type. Should be %s"],
+  ["totem.crypto_hash", "Invalid hash type. Should be %s"],
+  ["totem.knet_compression_model", "Invalid compression model. Should be %s"],
+  ["system.qb_ipc_type", "Invalid system.qb_ipc_type"],
+  ["system.crypto_library", "Invalid system.crypto_library. Should be %s"],
+  ["system.sched_rr", "Invalid system.sched_rr value"],
+  ["system.move_to_root_cgroup", "Invalid system.move_to_root_cgroup"],
+  ["system.allow_knet_handle_fallback", "Invalid system.allow_knet_handle_fallback"],
 ]);
 
 /** Added to C's message about a CTR cipher, which alone would suggest a typing error. */
@@ -162,14 +99,13 @@ const NO_CTR =
  * @throws LineError with the C daemon's message
  */
 export function checkChoice(key: string, value: string, legacyCiphers: boolean): void {
-  const choices = KEY_CHOICES.get(key);
-  if (choices === undefined || choices.allowed.includes(value)) return;
+  const error = CHOICE_ERRORS.get(key);
+  const choices = catalogueKey(key)?.choices ?? [];
   // 3des is valid in the packet format of 2.x, which udp and udpu use when they encrypt (spec totem 16).
-  if (legacyCiphers && key === "totem.crypto_cipher" && value === "3des") return;
-  // "none" is the documented default, so it is accepted here although C refuses it (spec config 17).
-  if (key === "totem.knet_compression_model" && value === "none") return;
-  const { allowed, error } = choices;
-  const message = choices.listed ? `${error} Should be ${listed(allowed)}` : error;
+  if (error === undefined || (choices.includes(value) && (legacyCiphers || value !== "3des"))) return;
+  // The message lists what C accepts. It refuses the documented default of the compression model (spec config 17).
+  const allowed = choices.filter((one) => one !== (key === "totem.knet_compression_model" ? "none" : "3des"));
+  const message = error.replace("%s", listed(allowed));
   const note = key === "totem.crypto_cipher" && /^aes\d+-ctr$/.test(value) ? NO_CTR : "";
   throw new LineError("invalid-choice", message + note, { key, value, allowed });
 }

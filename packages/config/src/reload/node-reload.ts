@@ -4,11 +4,12 @@ import type { ConfigMap } from "../config-map.ts";
 import { type Configuration, type RingMember, ringMembers } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import type { ReloadStage } from "./evaluate-reload.ts";
-import { FixedKeys } from "./fixed-keys.ts";
 import { RELOAD_BEHAVIOUR, type ReloadBehaviour } from "./reload-behaviour.ts";
-import { ownAddressChanges, planReload, type ReloadPlan } from "./reload-plan.ts";
+import { ownAddressChanges, planReload, type Refused, type ReloadPlan } from "./reload-plan.ts";
 
 const ERROR_KEY = "config.reload_error_message";
+/** Not part of the error message, because `corosync-cfgtool -R` fails if there is one, ours as well as C's. */
+const RESTART_KEY = "config.reload_restart_keys";
 /** The values of `config.reload_status`. */
 export const CS_OK = 1;
 export const CS_ERR_INVALID_PARAM = 7;
@@ -21,6 +22,8 @@ const FAILURES: Readonly<Record<ReloadStage, string>> = {
 
 /** A change that has been prepared and can no longer be refused. */
 export interface PreparedChange {
+  /** Changed keys that go into the map, but that the node reads only when it starts. */
+  readonly restartKeys?: readonly string[];
   /**
    * Applies the change.
    * @param failed called with failures that become known later
@@ -64,7 +67,7 @@ export interface ReloadReport {
 /** The configuration that a reload would lead to and the changed keys that it would leave alone, or why it would fail. */
 export type ReloadPreview =
   | { readonly configuration: Configuration; readonly fixed: readonly string[] }
-  | { readonly configuration: null; readonly error: string };
+  | { readonly configuration: null; readonly error: string; readonly remedy: string | null };
 
 /**
  * Reloads the configuration of one node in five stages (spec config 8). It reads the file, compares it with the running
@@ -75,7 +78,6 @@ export class NodeReload {
   readonly #map: Icmap;
   readonly #target: ReloadTarget;
   readonly #behaviour: ReloadBehaviour;
-  readonly #fixed: FixedKeys;
   #running: Configuration;
   /** The texts under `ERROR_KEY` for the program that asked for the last reload. */
   #reported: string[] = [];
@@ -89,7 +91,6 @@ export class NodeReload {
   ) {
     this.#map = map;
     this.#running = started;
-    this.#fixed = new FixedKeys(started);
     this.#target = target;
     this.#behaviour = behaviour;
   }
@@ -101,7 +102,7 @@ export class NodeReload {
 
   /** Begins a reload, before the file is read. Finish it with `unreadable` or `reload`. */
   begin(): void {
-    if (this.#behaviour.reportsUnapplied) this.#map.delete(ERROR_KEY);
+    for (const key of [ERROR_KEY, RESTART_KEY]) this.#map.delete(key);
     this.#reported = [];
     this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 1);
   }
@@ -125,7 +126,7 @@ export class NodeReload {
     for (const text of ownAddressChanges(this.#running, environment))
       this.#target.log("CFG", "warning", text);
     const prepared = this.#prepare(plan);
-    const report = prepared === null ? this.#refuse(plan) : this.#commit(files, plan, prepared);
+    const report = prepared === null ? this.#refuse(plan) : this.#commit(plan, prepared);
     this.#map.setNumber("config.reload_status", "i32", report.ok ? CS_OK : CS_ERR_INVALID_PARAM);
     this.#map.setNumber("config.totemconfig_reload_in_progress", "u8", 0);
     this.#map.setNumber("config.reload_in_progress", "u8", 0);
@@ -136,8 +137,7 @@ export class NodeReload {
   preview(files: ConfigMap, environment: ConfigEnvironment): ReloadPreview {
     const { outcome, fixed } = this.#plan(files, environment);
     if (outcome.configuration !== null) return { configuration: outcome.configuration, fixed };
-    const { stage, reason, addressChanges } = outcome;
-    return { configuration: null, error: [`${FAILURES[stage]}: ${reason}`, ...addressChanges].join("; ") };
+    return { configuration: null, error: refusalTexts(outcome).join("; "), remedy: outcome.remedy ?? null };
   }
 
   #plan(files: ConfigMap, environment: ConfigEnvironment): ReloadPlan {
@@ -145,7 +145,6 @@ export class NodeReload {
       live: this.#map,
       running: this.#running,
       members: this.#target.members ?? ringMembers(this.#running),
-      fixed: this.#fixed,
       files,
       environment,
       behaviour: this.#behaviour,
@@ -154,35 +153,28 @@ export class NodeReload {
 
   /** @returns null when the node cannot use the file; the reason has been logged and reported to the client */
   #prepare({ outcome, fixed }: ReloadPlan): PreparedChange | null {
-    this.#reportFixed(fixed);
-    if (outcome.configuration === null) {
-      for (const text of outcome.addressChanges) this.#target.log("TOTEM", "error", text);
-      this.#reportRefusal(outcome.stage, outcome.reason, outcome.addressChanges);
-      return null;
-    }
+    this.#logWaiting(fixed, "cannot be changed at run-time");
+    if (outcome.configuration === null) return this.#reportRefusal(outcome);
     try {
       return this.#target.prepare(outcome.configuration, this.#running);
     } catch (error) {
       if (!(error instanceof ReloadRefusal)) throw error;
-      this.#reportRefusal(error.stage, error.message);
-      return null;
+      return this.#reportRefusal({ configuration: null, stage: error.stage, reason: error.message });
     }
   }
 
-  #reportRefusal(stage: ReloadStage, reason: string, details: readonly string[] = []): void {
-    const text = `${FAILURES[stage]}: ${reason}`;
-    this.#target.log("CFG", "error", text);
-    this.#report([text, ...details]);
+  #reportRefusal(refused: Refused): null {
+    for (const text of refused.addressChanges ?? []) this.#target.log("TOTEM", "error", text);
+    const texts = refusalTexts(refused);
+    this.#target.log("CFG", "error", texts[0]);
+    this.#report([...texts, ...(refused.remedy === undefined ? [] : [refused.remedy])]);
+    return null;
   }
 
-  #reportFixed(keys: readonly string[]): void {
-    for (const key of keys) {
-      this.#target.log(
-        "CFG",
-        "notice",
-        `Modified entry '${key}' in corosync.conf cannot be changed at run-time`,
-      );
-    }
+  #logWaiting(keys: readonly string[], text: string): void {
+    const level = this.#behaviour.reportsUnapplied ? "warning" : "notice";
+    for (const key of keys)
+      this.#target.log("CFG", level, `Modified entry '${key}' in corosync.conf ${text}`);
   }
 
   #refuse({ deletions }: ReloadPlan): ReloadReport {
@@ -190,18 +182,20 @@ export class NodeReload {
     return { ok: false, unapplied: [] };
   }
 
-  #commit(files: ConfigMap, plan: ReloadPlan, prepared: PreparedChange): ReloadReport {
-    const { deletions, values, fixed, outcome } = plan;
+  #commit({ deletions, values, fixed, outcome }: ReloadPlan, prepared: PreparedChange): ReloadReport {
     for (const key of deletions) this.#map.delete(key);
     for (const [key, value] of values) this.#map.set(key, value);
-    const unapplied = fixed.length === 0 ? [] : [`cannot be changed at run-time: ${fixed.join(", ")}`];
+    const { restartKeys = [] } = prepared;
+    this.#logWaiting(restartKeys, "takes effect at the next start");
+    const waiting = [...fixed, ...restartKeys].join(" ");
+    if (waiting !== "" && this.#behaviour.reportsUnapplied) this.#map.setString(RESTART_KEY, waiting);
+    const unapplied: string[] = [];
     if (outcome.configuration !== null) {
       if (outcome.loggingError !== null) {
         const text = `The log settings were not changed: ${outcome.loggingError}`;
         this.#target.log("CFG", "error", text);
         unapplied.push(text);
       }
-      this.#fixed.adopt(files, outcome.configuration, !plan.cryptoFixed);
       this.#running = outcome.configuration;
     }
     const reported = this.#reported;
@@ -223,4 +217,8 @@ export class NodeReload {
     const truncated = new TextEncoder().encode(text).subarray(0, MAX_VALUE_BYTES);
     this.#map.set(ERROR_KEY, stringValue(truncated));
   }
+}
+
+function refusalTexts({ stage, reason, addressChanges = [] }: Refused): [string, ...string[]] {
+  return [`${FAILURES[stage]}: ${reason}`, ...addressChanges];
 }

@@ -6,11 +6,11 @@ export interface ReloadBehaviour {
   readonly endsUnreadable: boolean;
   /** Ping times are derived from the token timeout of the new file. C uses the previous timeout. */
   readonly pingTimesFromNewToken: boolean;
-  /** The keys that are added to `totem.interface` at startup are kept. C loses them in the first reload. */
+  /** The derived keys of links are those of a start. C loses some, and keeps the ping times of removed links. */
   readonly keepsInterfaceKeys: boolean;
   /**
-   * Every setting that could not be changed is named in the log and under `config.reload_error_message`. C does not
-   * mention removed keys or interface keys, and reports nothing to the requesting program.
+   * Every setting that could not be changed is named in the log and to the requesting program. C does not
+   * mention removed keys, logs the others as notices, and tells the program nothing.
    */
   readonly reportsUnapplied: boolean;
 }

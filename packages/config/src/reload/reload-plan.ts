@@ -5,7 +5,7 @@ import { allAddresses, isHostName } from "../evaluation/addresses/name-resolutio
 import type { Configuration, RingMember } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { evaluateReload, type ReloadStage } from "./evaluate-reload.ts";
-import { type FixedKeys, sameValue } from "./fixed-keys.ts";
+import { CRYPTO_KEYS, fixedKeys, restoreKeys } from "./fixed-keys.ts";
 import type { ReloadBehaviour } from "./reload-behaviour.ts";
 
 /** Keys with these prefixes are deleted, in this order, if the file no longer has them (spec config 8, step 5). */
@@ -25,8 +25,6 @@ export interface ReloadPlan {
   readonly deletions: readonly string[];
   /** Keys of the file whose change has to wait for a restart. */
   readonly fixed: readonly string[];
-  /** Whether the encryption settings are among the keys that may not change. */
-  readonly cryptoFixed: boolean;
   /** Keys to set, in order; many of them have their value already. */
   readonly values: readonly (readonly [key: string, value: IcmapValue])[];
   /** The configuration that follows, or the reason why there is none. */
@@ -46,7 +44,9 @@ export interface Refused {
   readonly stage: ReloadStage;
   readonly reason: string;
   /** Changes of addresses, which the ring logs first. */
-  readonly addressChanges: readonly string[];
+  readonly addressChanges?: readonly string[];
+  /** How to make the change instead, if the file itself is valid. */
+  readonly remedy?: string;
 }
 
 /** The input of a plan. */
@@ -56,7 +56,6 @@ export interface ReloadInput {
   readonly running: Configuration;
   /** The members of the ring, with the addresses that their names have now. */
   readonly members: readonly RingMember[];
-  readonly fixed: FixedKeys;
   /** The keys of the files as they are now. */
   readonly files: ConfigMap;
   readonly environment: ConfigEnvironment;
@@ -65,27 +64,23 @@ export interface ReloadInput {
 
 /** Compares the files with the running configuration, without changing anything. */
 export function planReload(input: ReloadInput): ReloadPlan {
-  const plan = planWith(input, { cryptoFixed: false });
+  const fixed = fixedKeys(input.running, input.files);
+  const plan = planWith(input, fixed);
   const { configuration } = plan.outcome;
   // udp and udpu cannot turn encryption on or off at run time: the ring would have to accept both kinds of packets.
   const switches = configuration !== null && encrypted(configuration) !== encrypted(input.running);
-  return switches && configuration.transport !== "knet" ? planWith(input, { cryptoFixed: true }) : plan;
+  return switches && configuration.transport !== "knet" ? planWith(input, [...fixed, ...CRYPTO_KEYS]) : plan;
 }
 
 function encrypted({ crypto }: Configuration): boolean {
   return crypto.keySource.from !== "none";
 }
 
-function planWith(input: ReloadInput, { cryptoFixed }: Pick<ReloadPlan, "cryptoFixed">): ReloadPlan {
+function planWith(input: ReloadInput, fixed: readonly string[]): ReloadPlan {
   const { files, running, behaviour } = input;
   const environment = withOwnAddresses(input.environment, running);
-  const changed = changedFixedKeys(input, cryptoFixed);
   const evaluated = files.copy();
-  for (const key of changed) {
-    const started = input.fixed.started(key);
-    if (started === undefined) evaluated.delete(key);
-    else evaluated.set(key, started, running.cmap.position(key));
-  }
+  const changed = restoreKeys(evaluated, running.cmap, fixed);
   const pings = behaviour.pingTimesFromNewToken ? {} : { pingTokenTimeoutMs: running.totem.tokenTimeoutMs };
   const evaluation = evaluateReload(evaluated, environment, running, pings);
   const outcome = outcomeOf(input, evaluation);
@@ -93,9 +88,10 @@ function planWith(input: ReloadInput, { cryptoFixed }: Pick<ReloadPlan, "cryptoF
     key.startsWith("totem.interface.") && evaluated.get(key) !== undefined;
   const kept = (key: string) =>
     files.get(key) !== undefined || (behaviour.keepsInterfaceKeys && isDerivedInterfaceKey(key));
+  const pingKeys = behaviour.keepsInterfaceKeys ? [...input.live.keys(PING_PREFIX)] : [];
+  const ofRemovedLinks = pingKeys.filter((key) => evaluated.get(key) === undefined);
   return {
-    deletions: [...deletions(input.live, kept), ...deletionsElsewhere(input)],
-    cryptoFixed,
+    deletions: [...deletions(input.live, kept), ...deletionsElsewhere(input), ...ofRemovedLinks],
     fixed: changed.filter((key) => behaviour.reportsUnapplied || files.get(key) !== undefined),
     values: outcome.configuration === null ? [] : values(evaluated, new Set(changed), kept),
     outcome,
@@ -132,35 +128,40 @@ export function ownAddressChanges(running: Configuration, environment: ConfigEnv
   });
 }
 
-function changedFixedKeys({ files, fixed, behaviour }: ReloadInput, crypto: boolean): readonly string[] {
-  const names = fixed.names(files, behaviour.reportsUnapplied, crypto);
-  return names.filter((key) => !sameValue(files.get(key), fixed.started(key)));
-}
-
 function outcomeOf(
   { running, members }: ReloadInput,
   evaluation: ReturnType<typeof evaluateReload>,
 ): Planned | Refused {
   if (evaluation.configuration === null) {
     const { stage, error } = evaluation;
-    return { configuration: null, stage, reason: error.message, addressChanges: [] };
+    return { configuration: null, stage, reason: error.message };
   }
   const { configuration, loggingError } = evaluation;
-  const changes = addressChanges(running, members, configuration);
+  const { changes, nodeIds } = addressChanges(running, members, configuration);
   if (changes.length > 0) {
     const reason =
       "To reconfigure an interface it must be deleted and recreated. A working interface needs to be available to corosync at all times";
-    return { configuration: null, stage: "interfaces", reason, addressChanges: changes };
+    const remedy =
+      nodeIds.size === 1 && members.length > 1
+        ? `To change the address of node ${[...nodeIds]}, stop it, remove it from the nodelist of the others and reload; then add it with the new address, reload again and start it`
+        : "If another link works, remove this link and reload, then add it and reload again. Otherwise stop all nodes before you start any";
+    return { configuration: null, stage: "interfaces", reason, addressChanges: changes, remedy };
   }
   const reason = identityChange(running, configuration);
-  if (reason !== null) return { configuration: null, stage: "validation", reason, addressChanges: [] };
+  if (reason !== null) return { configuration: null, stage: "validation", reason };
   return { configuration, loggingError: loggingError?.message ?? null };
 }
 
-/** Detects a change of the node's identity, which a running ring cannot handle. */
+/** Detects a change of the node's identity or sockets, which a running ring cannot handle. */
 function identityChange(running: Configuration, next: Configuration): string | null {
   if (next.membersListed !== running.membersListed) {
     return "A nodelist can not be added or removed at run-time";
+  }
+  for (const { linkNumber, port } of running.links) {
+    const link = next.links.find((one) => one.linkNumber === linkNumber);
+    // Only knet can replace a link. A default port moves when another link with `broadcast` comes or goes.
+    if (link === undefined ? running.transport !== "knet" : link.port !== port)
+      return `The number and the port of link ${linkNumber} can not change at run-time`;
   }
   if (next.nodeId === running.nodeId) return null;
   return `The nodeid of this node can not change from ${running.nodeId} to ${next.nodeId} at run-time`;
@@ -207,12 +208,9 @@ function byLink(keys: readonly string[]): readonly string[] {
  * Describes changes to the knet transport or to a node's address on an existing link, in the wording of the C daemon
  * (spec config 8, step 8). A host name that stays the same is no change, wherever it points now.
  */
-function addressChanges(
-  running: Configuration,
-  current: readonly RingMember[],
-  next: Configuration,
-): readonly string[] {
+function addressChanges(running: Configuration, current: readonly RingMember[], next: Configuration) {
   const changes: string[] = [];
+  const nodeIds = new Set<number>();
   for (const link of next.links) {
     const before = running.links.find(({ linkNumber }) => linkNumber === link.linkNumber);
     if (before === undefined) continue;
@@ -232,10 +230,11 @@ function addressChanges(
       // A name may resolve differently than when the file was read, so the address in use is compared.
       const old = listed.hostName === null ? listed.address : inUse;
       if (old === null || address === null || old === address) continue;
+      nodeIds.add(nodeId);
       changes.push(
         `new config has different address for link ${linkNumber} (addr changed from ${old} to ${address}). Internal value was NOT changed.`,
       );
     }
   }
-  return changes;
+  return { changes, nodeIds };
 }

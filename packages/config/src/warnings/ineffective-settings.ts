@@ -4,7 +4,7 @@ import type { ReadonlyConfigMap } from "../config-map.ts";
 import { parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { OWN_SUBSYSTEMS } from "../evaluation/logging.ts";
 import { nodeKeys } from "../evaluation/node-keys.ts";
-import { isWithoutNodelist } from "../evaluation/totem/without-nodelist.ts";
+import { transportOf } from "../evaluation/totem/without-nodelist.ts";
 import { overruledSetting } from "./overruled-settings.ts";
 
 /** A file may repeat a key any number of times, and each warning is logged. */
@@ -26,7 +26,7 @@ type Problem = Pick<IneffectiveSetting, "at" | "message" | "reason">;
 
 /** Returns the settings that are ignored because of the transport, other keys, or the limits of this version. */
 export function ineffectiveSettings(map: ReadonlyConfigMap): readonly IneffectiveSetting[] {
-  const transport = map.string("totem.transport") ?? (isWithoutNodelist(map) ? "udp" : "knet");
+  const transport = transportOf(map);
   const repeated = repeatedAddresses(map);
   const settings: IneffectiveSetting[] = [];
   for (const key of map.keys()) {
@@ -148,7 +148,7 @@ function ofQuorum(map: ReadonlyConfigMap, key: string): Problem | null {
   ) {
     return without("quorum.device.model", 'The model selects the quorum device. Add "model: net".');
   }
-  if (key === "quorum.last_man_standing_window" && !isOn(map, "quorum.last_man_standing")) {
+  if (key === "quorum.last_man_standing_window" && !map.number("quorum.last_man_standing")) {
     return without(
       "quorum.last_man_standing",
       "It sets how long last_man_standing waits before it lowers the expected votes.",
@@ -160,10 +160,6 @@ function ofQuorum(map: ReadonlyConfigMap, key: string): Problem | null {
     return { at: "key", message: "has no effect with a nodelist", reason };
   }
   return null;
-}
-
-function isOn(map: ReadonlyConfigMap, key: string): boolean {
-  return (map.number(key, "u8") ?? 0) !== 0;
 }
 
 /** Addresses that an earlier node has on the same link. */

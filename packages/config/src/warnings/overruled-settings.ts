@@ -1,7 +1,7 @@
 import { filePath } from "../catalogue/key-catalogue.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys } from "../evaluation/node-keys.ts";
-import { isWithoutNodelist } from "../evaluation/totem/without-nodelist.ts";
+import { cipherSuite } from "../evaluation/totem/crypto-settings.ts";
 
 /** Why a setting is ignored: the text that follows its key in a warning, and an explanation. */
 interface Overruled {
@@ -15,12 +15,8 @@ const because = (applies: boolean, message: string, reason: string) => (applies 
 const isOn = (map: ReadonlyConfigMap, key: string) => (map.number(key, "u8") ?? 0) !== 0;
 
 function isEncrypted(map: ReadonlyConfigMap): boolean {
-  const secauth = map.string("totem.secauth");
-  const byDefault = isWithoutNodelist(map) ? secauth !== "off" : secauth === "on";
-  return ["totem.crypto_cipher", "totem.crypto_hash"].some((key) => {
-    const name = map.string(key);
-    return name === undefined ? byDefault : name !== "none";
-  });
+  const { cipher, hash } = cipherSuite(map);
+  return cipher !== "none" || hash !== "none";
 }
 
 const withoutEncryption: Rule = (map) =>

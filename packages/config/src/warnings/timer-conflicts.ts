@@ -1,9 +1,7 @@
 import { MAX_LINKS } from "../catalogue/catalogue-key.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
-import { nodeKeys } from "../evaluation/node-keys.ts";
-import { UNSET } from "../evaluation/totem/totem-draft.ts";
-import { pingTimers } from "../evaluation/totem/totem-timers.ts";
-import { volatileTotem } from "../evaluation/totem/totem-validation.ts";
+import { effectiveValues } from "../evaluation/effective-values.ts";
+import { ringKeys } from "../evaluation/node-keys.ts";
 
 /** Two timers, each valid by itself, that cannot work together. C Corosync accepts them. */
 export interface TimerConflict {
@@ -56,28 +54,9 @@ export function timerConflicts(
 
 /** Returns the conflicts among the timers that a file sets or implies. It need not be the file of this host. */
 export function timerConflictsInFile(map: ReadonlyConfigMap): readonly TimerConflict[] {
-  const transport = map.string("totem.transport") ?? "knet";
-  const names = [...nodeKeys(map)].map(({ name }) => name);
-  const nodesOn = (link: number) => names.filter((name) => name === `ring${link}_addr`).length;
-  const { totem } = volatileTotem(map, nodesOn(0), transport === "knet");
-  const timersMs = new Map([
-    ["totem.token", totem.tokenTimeoutMs],
-    ["totem.token_retransmit", totem.tokenRetransmitMs],
-    ["totem.hold", totem.holdMs],
-    ["totem.send_join", totem.sendJoinMs],
-    ["totem.consensus", totem.consensusMs],
-  ]);
-  for (let link = 0; link < MAX_LINKS; link++) {
-    if (nodesOn(link) === 0) continue;
-    const prefix = `totem.interface.${link}.`;
-    const configured = {
-      pingIntervalMs: map.number(`${prefix}knet_ping_interval`, "u32") ?? UNSET,
-      pingTimeoutMs: map.number(`${prefix}knet_ping_timeout`, "u32") ?? UNSET,
-      pongCount: map.number(`${prefix}knet_pong_count`, "u32") ?? UNSET,
-    };
-    const { pingIntervalMs, pingTimeoutMs } = pingTimers(configured, totem.tokenTimeoutMs);
-    timersMs.set(`${prefix}knet_ping_interval`, pingIntervalMs);
-    timersMs.set(`${prefix}knet_ping_timeout`, pingTimeoutMs);
-  }
-  return timerConflicts(timersMs, transport);
+  const effective = effectiveValues(map);
+  const rules = [...RING_RULES, ...LINK_RULES.filter((_, link) => ringKeys(map, link).length > 0)];
+  const keys = rules.flatMap(({ shorter, longer }) => [shorter, longer]);
+  const timersMs = new Map(keys.map((key) => [key, Number(effective(key))]));
+  return timerConflicts(timersMs, effective("totem.transport")!);
 }

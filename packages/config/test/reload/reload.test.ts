@@ -18,6 +18,7 @@ const file = ({ totem = "", nodes = nodeSection(1) + nodeSection(2), more = "" }
   `totem {\nversion: 2\ntransport: udpu\n${totem}}\nnodelist {\n${nodes}}\n${more}`;
 
 const ERROR_KEY = "config.reload_error_message";
+const RESTART_KEY = "config.reload_restart_keys";
 
 /** Records all key changes from now on. */
 function events(harness: ReloadHarness): string[] {
@@ -153,13 +154,12 @@ describe("a setting that cannot change at run time", () => {
       more: "system {\nipc_socket_dir: /run/other\n}\n",
     });
     const names = ["totem.cluster_name", "system.ipc_socket_dir", "totem.interface.0.mcastport"];
-    const { ok, unapplied } = harness.reload(text);
-    expect(ok).toBe(true);
-    expect(unapplied).toEqual([`cannot be changed at run-time: ${names.join(", ")}`]);
-    expect(harness.map.string(ERROR_KEY)).toBe(unapplied[0]);
+    expect(harness.reload(text)).toEqual({ ok: true, unapplied: [] });
+    expect(harness.map.has(ERROR_KEY)).toBe(false);
+    expect(harness.map.string(RESTART_KEY)).toBe(names.join(" "));
     expect(harness.logLines).toEqual(
       names.map(
-        (name) => `notice  [CFG   ] Modified entry '${name}' in corosync.conf cannot be changed at run-time`,
+        (name) => `warning [CFG   ] Modified entry '${name}' in corosync.conf cannot be changed at run-time`,
       ),
     );
     for (const name of names) expect(harness.map.has(name)).toBe(false);
@@ -171,35 +171,25 @@ describe("a setting that cannot change at run time", () => {
     const harness = new ReloadHarness(file(), environment);
     harness.reload(file().replace("transport: udpu\n", ""));
     expect(harness.node.running.transport).toBe("udpu");
-    expect(harness.map.string(ERROR_KEY)).toBe("cannot be changed at run-time: totem.transport");
+    expect(harness.map.string(RESTART_KEY)).toBe("totem.transport");
     expect(harness.map.has("totem.transport")).toBe(false);
     harness.reload(file());
-    expect(harness.map.has(ERROR_KEY)).toBe(false);
+    expect(harness.map.has(RESTART_KEY)).toBe(false);
     expect(harness.map.string("totem.transport")).toBe("udpu");
   });
 
   it("includes whether the ring is encrypted, but not how", () => {
     const crypto = (hash: string) => file({ totem: `crypto_hash: ${hash}\n` });
     const bare = new ReloadHarness(file(), environment);
-    expect(bare.reload(crypto("sha256"))).toEqual({
-      ok: true,
-      unapplied: ["cannot be changed at run-time: totem.crypto_hash"],
-    });
+    bare.reload(crypto("sha256"));
+    expect(bare.map.string(RESTART_KEY)).toBe("totem.crypto_hash");
     expect(bare.node.running.crypto.hash).toBe("none");
     const sealed = new ReloadHarness(crypto("sha256"), environment);
     expect(sealed.reload(crypto("sha512"))).toEqual({ ok: true, unapplied: [] });
     expect(sealed.node.running.crypto.hash).toBe("sha512");
-    expect(sealed.reload(file()).unapplied).toEqual(["cannot be changed at run-time: totem.crypto_hash"]);
+    sealed.reload(file());
+    expect(sealed.map.string(RESTART_KEY)).toBe("totem.crypto_hash");
     expect(sealed.node.running.crypto.hash).toBe("sha512");
-  });
-
-  it("is compared with the start, not with the file before", () => {
-    const harness = new ReloadHarness(file({ totem: "cluster_name: a\n" }), environment);
-    harness.reload(file({ totem: "cluster_name: b\n" }));
-    harness.reload(file({ totem: "cluster_name: b\n" }));
-    expect(harness.node.running.clusterName).toBe("a");
-    expect(harness.map.string(ERROR_KEY)).toBe("cannot be changed at run-time: totem.cluster_name");
-    expect(harness.reload(file({ totem: "cluster_name: a\n" })).unapplied).toEqual([]);
   });
 });
 
@@ -280,6 +270,7 @@ describe("an applied file", () => {
     );
     expect(harness.reload(file({ nodes: nodeSection(1) + nodeSection(3) })).ok).toBe(true);
     expect(harness.reload(file({ nodes: nodeSection(1) + nodeSection(3, "10.66.0.9") })).ok).toBe(false);
+    expect(harness.map.string(ERROR_KEY)).toContain("To change the address of node 3, stop it, remove it");
     expect(harness.logLines).toContain(
       "error   [TOTEM ] new config has different address for link 0 (addr changed from 10.66.0.3 to 10.66.0.9). Internal value was NOT changed.",
     );

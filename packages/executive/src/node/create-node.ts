@@ -189,7 +189,7 @@ class RunningNode implements ClusterNode {
     this.#executive = this.#createExecutive(services);
     await this.executive.serve(platform.listen);
     this.#watchKeys();
-    this.#stopReports = serveReports(nodeId, this, this.#statistics, platform);
+    this.#stopReports = serveReports(nodeId, this, this.#statistics, platform, this.#reloader);
     this.ring.start();
     this.#names.start();
   }

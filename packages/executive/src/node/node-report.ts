@@ -3,9 +3,9 @@ import type { IcmapValue } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { encodeStatus, keysOf, ownStatus, type StatusSources } from "./own-status.ts";
 import type { NodePlatform } from "./platform.ts";
+import type { Reloader } from "./reload.ts";
 import { KEYLESS_FINGERPRINT, type RingCrypto } from "./ring-crypto.ts";
 import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";
-import { UntilRestart } from "./until-restart.ts";
 
 /** A client starts a survey by writing any value to this key. */
 const SURVEY_TRIGGER = "runtime.survey";
@@ -36,12 +36,12 @@ export function serveReports(
   node: ReportedNode,
   statistics: StatisticsMap,
   platform: NodePlatform,
+  reloader: Reloader | null,
 ): () => void {
   const { loop } = platform;
   const { ring, map } = node;
   const startedMs = loop.now();
   const host = platform.observeHost?.();
-  const untilRestart = node.file && new UntilRestart(node.file);
   let cancelRemoval = (): void => undefined;
   let surveys = 0;
 
@@ -58,18 +58,11 @@ export function serveReports(
     const addresses = ring.members.find((member) => member.nodeId === nodeId)?.addresses ?? [];
     const measured = host?.measure(addresses) ?? {};
     const cancelTimeout = loop.setTimer(HOST_TIMEOUT_MS, () => finish(measured));
-    const { file, crypto } = node;
-    if (file === null || platform.describeFiles === undefined) finish(measured);
+    if (reloader === null || platform.describeFiles === undefined) finish(measured);
     else
       void platform
-        .describeFiles(file, crypto?.fingerprint ?? KEYLESS_FINGERPRINT)
-        .then(({ file: compared, exits }) => {
-          // A reload puts these keys into the map, but they take effect only at the next start.
-          const notLoaded = [
-            ...new Set([...(compared?.notLoaded ?? []), ...(untilRestart?.preview(file) ?? [])]),
-          ];
-          finish({ ...measured, exits, file: compared && { ...compared, notLoaded } });
-        });
+        .describeFiles(reloader, node.crypto?.fingerprint ?? KEYLESS_FINGERPRINT)
+        .then((files) => finish({ ...measured, ...files }));
   };
   const surveyor = new Surveyor({
     nodeId,

@@ -133,7 +133,7 @@ export interface NodePlatform {
    * Describes the files on disk for the node's report: how they differ from what the node runs with, and how its
    * earlier runs ended. It must not reject.
    */
-  describeFiles?(running: Configuration, keyFingerprint: number): Promise<Pick<NodeStatus, "file" | "exits">>;
+  describeFiles?(loaded: LoadedFile, keyFingerprint: number): Promise<Pick<NodeStatus, "file" | "exits">>;
   /** Reopens the log files after a rotation. */
   reopenLogFiles?(): void;
   /** Writes the flight recorder to a file. It resolves with whether that succeeded, and must not reject. */
@@ -142,4 +142,11 @@ export interface NodePlatform {
   removeZeroCopyFile?(path: string, client: PeerCredentials): void;
   /** Wraps the process groups that the executive uses, so that a simulation can check what passes through them. */
   observeGroups?(groups: ProcessGroups): ProcessGroups;
+}
+
+/** The configuration that a node has loaded, and what a reload would make of another. */
+export interface LoadedFile extends Pick<StoreHost, "preview"> {
+  readonly running: Configuration;
+  /** The keys that a reload has put into the map, but that take effect only at the next start. */
+  readonly restartKeys: readonly string[];
 }

@@ -67,6 +67,11 @@ export class Reloader implements ReloadTarget {
     return this.#node.ring.members;
   }
 
+  /** The keys that a reload has put into the map, but that take effect only at the next start. */
+  get restartKeys(): readonly string[] {
+    return this.#untilRestart.keys(this.running);
+  }
+
   /** Reads the file synchronously. If it contains names, the reload continues once they are resolved. */
   reload(done: (outcome: ReloadOutcome) => void): void {
     const finish = ({ ok }: ReloadReport): void => {
@@ -96,7 +101,7 @@ export class Reloader implements ReloadTarget {
     const preview = this.#reload.preview(files, environment);
     const { configuration } = preview;
     if (configuration === null) return preview;
-    return { configuration, fixed: [...preview.fixed, ...this.#untilRestart.preview(configuration)] };
+    return { configuration, fixed: [...preview.fixed, ...this.#untilRestart.keys(configuration)] };
   }
 
   prepare(next: Configuration, running: Configuration): PreparedChange {
@@ -106,6 +111,7 @@ export class Reloader implements ReloadTarget {
     // changes made at run time.
     const newLogging = next.logging !== running.logging;
     return {
+      restartKeys: this.#untilRestart.keys(next),
       apply: (failed) => {
         this.#applyRing(next, failed);
         acceptKey();
@@ -113,9 +119,8 @@ export class Reloader implements ReloadTarget {
         this.publishCrypto();
         compress();
         for (const text of next.riskWarnings) this.log("CFG", "warning", text);
-        const restartNotes = this.#reportUntilRestart(next);
-        const loggingFailures = newLogging ? this.#applyLogging(next) : [];
-        return [...restartNotes, ...loggingFailures];
+        this.#untilRestart.applied(next);
+        return newLogging ? this.#applyLogging(next) : [];
       },
     };
   }
@@ -194,15 +199,6 @@ export class Reloader implements ReloadTarget {
       });
     }
     this.#node.reconfigureRing(next.totem);
-  }
-
-  /** Returns the changes that need a restart, and logs them, since on most nodes no client awaits the result. */
-  #reportUntilRestart(next: Configuration): readonly string[] {
-    const keys = this.#untilRestart.keys(next);
-    for (const key of keys) {
-      this.log("CFG", "notice", `Modified entry '${key}' in corosync.conf takes effect at the next start`);
-    }
-    return keys.length === 0 ? [] : [`take effect at the next start: ${keys.join(", ")}`];
   }
 
   #applyLogging({ logging }: Configuration): readonly string[] {

@@ -85,11 +85,19 @@ describe("UntilRestart", () => {
     ["totem.block_unlisted_ips", {}, { totem: "block_unlisted_ips: no" }],
     ["quorum.allow_downscale", {}, { quorum: "allow_downscale: 1" }],
     ["quorum.wait_for_all", {}, WAITS],
-    ["quorum.wait_for_all", {}, { quorum: "wait_for_all: 0" }],
+    ["quorum.wait_for_all", { quorum: "two_node: 1" }, { quorum: "two_node: 1\nwait_for_all: 0" }],
     ["quorum.last_man_standing", WAITS, { quorum: "wait_for_all: 1\nlast_man_standing: 1" }],
-    ["quorum.last_man_standing_window", {}, { quorum: "last_man_standing_window: 5000" }],
+    [
+      "quorum.last_man_standing_window",
+      { quorum: "last_man_standing: 1" },
+      { quorum: "last_man_standing: 1\nlast_man_standing_window: 5000" },
+    ],
     ["quorum.auto_tie_breaker", {}, { quorum: "auto_tie_breaker: 1" }],
-    ["quorum.auto_tie_breaker_node", {}, { quorum: "auto_tie_breaker_node: highest" }],
+    [
+      "quorum.auto_tie_breaker_node",
+      { quorum: "auto_tie_breaker: 1" },
+      { quorum: "auto_tie_breaker: 1\nauto_tie_breaker_node: highest" },
+    ],
     ["quorum.expected_votes_tracking", {}, { quorum: "expected_votes_tracking: 1" }],
     ["resources.watchdog_device", {}, { more: watchdog("/dev/watchdog") }],
     ["resources.watchdog_device", { more: watchdog("/dev/one") }, { more: watchdog("/dev/other") }],
@@ -100,14 +108,23 @@ describe("UntilRestart", () => {
     expect(keys(next, next)).toEqual([]);
   });
 
-  it("treats all spellings of a disabled watchdog as equal", () => {
-    expect(keys({}, { more: watchdog("off") })).toEqual([]);
+  it.each<File>([
+    { more: watchdog("off") },
+    { totem: "block_unlisted_ips: yes" },
+    { quorum: "wait_for_all: 0\nallow_downscale: 0\nlast_man_standing_window: 5\nauto_tie_breaker_node: 2" },
+  ])("does not name a default or a key without effect: %j", (file) => {
+    expect([...keys({}, file), ...keys(file, {})]).toEqual([]);
+  });
+
+  it("names wait_for_all if it replaces two_node, which the running node still follows", () => {
+    expect(keys({ quorum: "two_node: 1" }, WAITS)).toEqual(["quorum.wait_for_all"]);
   });
 
   it("names last_man_standing when votes that forbid it are gone", () => {
     const quorum = "wait_for_all: 1\nlast_man_standing: 1";
     const until = new UntilRestart(configuration({ quorum }));
     expect(until.keys(configuration({ quorum, votes: 3 }))).toEqual([]);
+    until.applied(configuration({ quorum, votes: 3 }));
     expect(until.keys(configuration({ quorum }))).toEqual(["quorum.last_man_standing"]);
   });
 

@@ -1,5 +1,6 @@
 import type { Configuration } from "@corosync/config";
-import { NODE_PREFIX, plainValue } from "@corosync/icmap/internal";
+import { changedKeys } from "@corosync/config/internal";
+import { NODE_PREFIX } from "@corosync/icmap/internal";
 
 /** Keys that votequorum reads only at startup (spec quorum 3.3), although the map accepts changes, as in C. */
 const VOTEQUORUM_KEYS: readonly string[] = [
@@ -12,13 +13,12 @@ const VOTEQUORUM_KEYS: readonly string[] = [
   "quorum.expected_votes_tracking",
 ];
 
-/** For this key, 0 differs from absent: if it is absent, wait_for_all follows two_node. */
-const UNLIKE_ABSENT_WHEN_0 = "quorum.wait_for_all";
-
 const LAST_MAN_STANDING = "quorum.last_man_standing";
 
 /** The device is opened only at startup, because closing a running watchdog may reboot the machine. */
 const WATCHDOG_DEVICE = "resources.watchdog_device";
+
+const KEYS = ["totem.block_unlisted_ips", ...VOTEQUORUM_KEYS, WATCHDOG_DEVICE];
 
 /** Finds the changed keys that take effect only at the next start, although C does not treat them as fixed. */
 export class UntilRestart {
@@ -31,27 +31,28 @@ export class UntilRestart {
     this.#hadMoreVotes = givesMoreVotes(started);
   }
 
-  /** @param next the configuration that has been applied */
-  keys(next: Configuration): readonly string[] {
+  /** Notes a configuration that has been applied. */
+  applied(next: Configuration): void {
     this.#hadMoreVotes ||= givesMoreVotes(next);
-    return this.preview(next);
   }
 
-  /** Returns the keys for a configuration that may never be applied. */
-  preview(next: Configuration): readonly string[] {
+  /** Returns the keys of a configuration that would wait for the next start. */
+  keys(next: Configuration): readonly string[] {
     const started = this.#started;
-    const keys: string[] = [];
-    if (started.totem.blockUnlistedIps !== next.totem.blockUnlistedIps) keys.push("totem.block_unlisted_ips");
-    if (started.cmap.string("quorum.provider") === "corosync_votequorum") {
-      const changed = (key: string) => voteOption(started, key) !== voteOption(next, key);
-      // Extra votes have turned last_man_standing off. Without them, a restart would turn it on again.
-      const hasLostMoreVotes = this.#hadMoreVotes && !givesMoreVotes(next);
-      const wouldBeReenabled = hasLostMoreVotes && voteOption(next, LAST_MAN_STANDING) !== undefined;
-      for (const key of VOTEQUORUM_KEYS) {
-        if (changed(key) || (key === LAST_MAN_STANDING && wouldBeReenabled)) keys.push(key);
-      }
+    // The other keys are those of the new file, because a default such as that of wait_for_all follows them.
+    const inForce = next.cmap.copy();
+    for (const key of KEYS) {
+      const value = started.cmap.get(key);
+      if (value === undefined) inForce.delete(key);
+      else inForce.set(key, value, started.cmap.position(key));
     }
-    if (watchdog(started) !== watchdog(next)) keys.push(WATCHDOG_DEVICE);
+    const changed = new Set(changedKeys(inForce, next.cmap));
+    // Extra votes have turned last_man_standing off. Without them, a restart would turn it on again.
+    const hasLostMoreVotes = this.#hadMoreVotes && !givesMoreVotes(next);
+    const countsVotes = started.cmap.string("quorum.provider") === "corosync_votequorum";
+    if (countsVotes && hasLostMoreVotes && next.cmap.number(LAST_MAN_STANDING))
+      changed.add(LAST_MAN_STANDING);
+    const keys = KEYS.filter((key) => changed.has(key));
     if (loaded(started) !== loaded(next)) keys.push("service");
     return keys;
   }
@@ -62,17 +63,6 @@ function givesMoreVotes({ cmap, membersListed }: Configuration): boolean {
   // Without a nodelist, quorum.votes gives the votes of this node.
   if (!membersListed && exceedsOneVote("quorum.votes")) return true;
   return cmap.keysUnder(NODE_PREFIX).some((key) => key.endsWith(".quorum_votes") && exceedsOneVote(key));
-}
-
-function voteOption({ quorum }: Configuration, key: string): unknown {
-  const found = quorum.get(key);
-  const value = found && plainValue(found);
-  return value === 0 && key !== UNLIKE_ABSENT_WHEN_0 ? undefined : value;
-}
-
-function watchdog({ cmap }: Configuration): unknown {
-  const device = cmap.string(WATCHDOG_DEVICE);
-  return device === "off" ? undefined : device;
 }
 
 /** The `service` sections, as text that does not depend on their positions or on the order of their keys. */

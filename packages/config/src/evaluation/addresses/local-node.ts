@@ -1,7 +1,8 @@
+import { nodeKey } from "@corosync/icmap";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { nodeKeys } from "../node-keys.ts";
-import { sameAddress } from "./ip-address.ts";
+import { isLoopback, sameAddress } from "./ip-address.ts";
 import { allAddresses } from "./name-resolution.ts";
 
 interface Candidate {
@@ -36,6 +37,18 @@ export function findLocalNodeOnAnyLink(
     if (text !== undefined && isOwn(text, environment)) positions.add(position);
   }
   return positions.size === 1 ? [...positions][0]! : null;
+}
+
+/** Warns if the host name selects one node while the addresses are those of another, as on a cloned machine. */
+export function wrongHostName(map: ReadonlyConfigMap, environment: ConfigEnvironment) {
+  const named = byHostName(localNodeCandidates(map), environment.hostName);
+  const interfaces = environment.interfaces.filter(({ address }) => !isLoopback(address.text));
+  const addressed = findLocalNodeOnAnyLink(map, { ...environment, interfaces });
+  if (environment.isFirstNode || named === null || addressed === null || named === addressed) return [];
+  const label = (at: number) => map.string(nodeKey(at, "name")) ?? map.string(nodeKey(at, "ring0_addr"));
+  const text = `The host name ${environment.hostName} selects node ${label(named)}, but this machine has the address of node ${label(addressed)}`;
+  const reason = `If this machine is ${label(addressed)}, correct its host name and restart the daemon. Otherwise correct the nodelist.`;
+  return [{ key: nodeKey(named, map.get(nodeKey(named, "name")) ? "name" : "ring0_addr"), text, reason }];
 }
 
 /** The names and first addresses of all nodes, in the order in which they are tried. */

@@ -4,6 +4,7 @@ import { stringBytes } from "@corosync/icmap/internal";
 import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { type TotemDraft, totemError } from "./totem-draft.ts";
+import { isWithoutNodelist } from "./without-nodelist.ts";
 
 /** Where the key is stored. Its bytes are fetched only when they are needed. */
 export type KeySource =
@@ -30,15 +31,8 @@ export function readCrypto(
   { map, environment, withoutNodelist, warnings }: TotemDraft,
   stateDirectory: string,
 ): CryptoSettings {
-  const secauth = map.string("totem.secauth");
-  if (withoutNodelist && secauth === undefined) warnings.add("secauthUnset");
-  // 2.x encrypts by default (spec config 6.1).
-  const secure = withoutNodelist ? secauth !== "off" : secauth === "on";
-  const secureHash = withoutNodelist ? "sha1" : "sha256";
-  const defaultCipher = secure ? "aes256" : "none";
-  const defaultHash = secure ? secureHash : "none";
-  const cipher = choice(CIPHER_NAMES, map.string("totem.crypto_cipher")) ?? defaultCipher;
-  const hash = choice(HASH_NAMES, map.string("totem.crypto_hash")) ?? defaultHash;
+  if (withoutNodelist && map.get("totem.secauth") === undefined) warnings.add("secauthUnset");
+  const { cipher, hash } = cipherSuite(map);
   if (cipher !== "none" && hash === "none") {
     throw totemError("cipher-without-hash", "crypto_cipher requires crypto_hash with value other than none", {
       key: "totem.crypto_cipher",
@@ -53,6 +47,21 @@ export function readCrypto(
     hash,
     keySource: needsKey ? findKey(map, environment, stateDirectory) : { from: "none" },
   };
+}
+
+/** Returns the cipher and the hash, and whether `secauth` is on, which decides their defaults. */
+export function cipherSuite(map: ReadonlyConfigMap): {
+  secauth: boolean;
+  cipher: CipherName;
+  hash: HashName;
+} {
+  // 2.x encrypts by default (spec config 6.1).
+  const isLegacy = isWithoutNodelist(map);
+  const secauth = isLegacy ? map.string("totem.secauth") !== "off" : map.string("totem.secauth") === "on";
+  const secureHash = isLegacy ? "sha1" : "sha256";
+  const cipher = choice(CIPHER_NAMES, map.string("totem.crypto_cipher")) ?? (secauth ? "aes256" : "none");
+  const hash = choice(HASH_NAMES, map.string("totem.crypto_hash")) ?? (secauth ? secureHash : "none");
+  return { secauth, cipher, hash };
 }
 
 function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory: string): KeySource {

@@ -134,7 +134,11 @@ function publishMulticast({ map, configuredLinks }: TotemDraft): void {
  * The multicast address of a cluster that configures none (spec config 3.6).
  * @param clusterName C adds up its bytes as signed chars
  */
-function automaticMulticastAddress(clusterName: Uint8Array, linkNumber: number, family: IpFamily): IpAddress {
+export function automaticMulticastAddress(
+  clusterName: Uint8Array,
+  linkNumber: number,
+  family: IpFamily,
+): IpAddress {
   let sum = 0;
   for (const signedByte of Int8Array.from(clusterName)) sum = (2 * sum + signedByte) & U16_MASK;
   const id = (sum + linkNumber) & U16_MASK;

@@ -8,7 +8,7 @@ import { bindLinksFromNodelist, readInterfaceLinks } from "./interface-links.ts"
 import { readNodelist } from "./nodelist.ts";
 import { LINK_MODES, TotemDraft, type TransportName, totemError } from "./totem-draft.ts";
 import { readPingTimers, readTotemTimers, type TotemTimers } from "./totem-timers.ts";
-import { isWithoutNodelist, readNodeWithoutNodelist } from "./without-nodelist.ts";
+import { isWithoutNodelist, readNodeWithoutNodelist, transportOf } from "./without-nodelist.ts";
 
 const MAX_LINK_MODE_BYTES = 63;
 
@@ -75,13 +75,7 @@ export function rereadTotem(
 
 function newDraft(map: ConfigMap, environment: ConfigEnvironment, allowUnresolved: boolean): TotemDraft {
   const withoutNodelist = isWithoutNodelist(map);
-  const draft = new TotemDraft(
-    map,
-    environment,
-    readTransport(map, withoutNodelist),
-    withoutNodelist,
-    allowUnresolved,
-  );
+  const draft = new TotemDraft(map, environment, readTransport(map), withoutNodelist, allowUnresolved);
   if (withoutNodelist) draft.warnings.add("withoutNodelist");
   return draft;
 }
@@ -108,8 +102,8 @@ function readListedNodes(draft: TotemDraft): void {
   }
 }
 
-function readTransport(map: ConfigMap, withoutNodelist: boolean): TransportName {
-  const word = map.string("totem.transport") ?? (withoutNodelist ? "udp" : "knet");
+function readTransport(map: ConfigMap): TransportName {
+  const word = transportOf(map);
   if (word === "udpu" || word === "udp" || word === "knet") return word;
   throw totemError("invalid-choice", "Invalid transport type. Should be udpu, udp or knet", {
     key: "totem.transport",

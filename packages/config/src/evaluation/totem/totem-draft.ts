@@ -5,7 +5,7 @@ import {
   type ConfigErrorDetails,
   PARSE_ERROR_PREFIX,
 } from "../../config-error.ts";
-import type { ConfigMap } from "../../config-map.ts";
+import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
 import { type IpAddress, parseIpAddress } from "../addresses/ip-address.ts";
 import { type IpVersion, resolveAddress } from "../addresses/name-resolution.ts";
 import type { ConfigEnvironment } from "../environment.ts";
@@ -123,22 +123,13 @@ export function totemError(
   return new ConfigError("totem", code, summary, details, prefix);
 }
 
-function ipVersion(map: ConfigMap, transport: TransportName, withoutNodelist: boolean): IpVersion {
-  switch (map.string("totem.ip_version")) {
-    case "ipv4":
-      return "ipv4";
-    case "ipv6":
-      return "ipv6";
-    case "ipv4-6":
-      return "ipv4-6";
-    case "ipv6-4":
-      return "ipv6-4";
-    default:
-      if (transport !== "udp") return "ipv6-4";
-      if (!withoutNodelist) return "ipv4";
-      // The IPv6 example in C's corosync_overview(8) sets no ip_version.
-      return parseIpAddress(map.string("totem.interface.0.bindnetaddr") ?? "")?.family ?? "ipv4";
-  }
+/** Returns `totem.ip_version`, which the parser has checked, or its default. */
+export function ipVersion(map: ReadonlyConfigMap, transport: string, withoutNodelist: boolean): IpVersion {
+  const configured = map.string("totem.ip_version") as IpVersion | undefined;
+  if (configured !== undefined || transport !== "udp") return configured ?? "ipv6-4";
+  if (!withoutNodelist) return "ipv4";
+  // The IPv6 example in C's corosync_overview(8) sets no ip_version.
+  return parseIpAddress(map.string("totem.interface.0.bindnetaddr") ?? "")?.family ?? "ipv4";
 }
 
 /** The values of `totem.transport`. */

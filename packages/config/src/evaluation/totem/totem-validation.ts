@@ -1,11 +1,10 @@
-import { plainValue } from "@corosync/icmap/internal";
 import {
   ConfigError,
   type ConfigErrorCode,
   type ConfigErrorDetails,
   PARSE_ERROR_PREFIX,
 } from "../../config-error.ts";
-import { ConfigMap, type ReadonlyConfigMap } from "../../config-map.ts";
+import { ConfigMap, type ReadonlyConfigMap, valueText } from "../../config-map.ts";
 import { nodeKeys, nodePositions, ringKeys } from "../node-keys.ts";
 import { isMulticastAddress } from "./interface-links.ts";
 import { LINK_MODES, type Link, NO_NODE_ID, type TotemDraft, UNSET } from "./totem-draft.ts";
@@ -60,8 +59,8 @@ function invalid(code: ConfigErrorCode, summary: string, details: ConfigErrorDet
 
 /** The details for a key with its value, if it has one. */
 function about(map: ConfigMap, key: string): ConfigErrorDetails {
-  const value = map.get(key);
-  return value === undefined ? { key } : { key, value: String(plainValue(value)) };
+  const value = valueText(map, key);
+  return value === undefined ? { key } : { key, value };
 }
 
 function validateLink({ map, transport, nodeId, broadcast }: TotemDraft, link: Link): void {
@@ -197,6 +196,7 @@ function validateMembers(map: ConfigMap, links: readonly Link[]): void {
     }
     if (links.some(({ members }) => members.length !== memberCount)) {
       throw invalid("missing-link-address", "Not all nodes have the same number of links", {
+        key: oddLinkKey(map, links),
         relatedKeys: ringKeys(map),
       });
     }
@@ -216,6 +216,14 @@ function validateMembers(map: ConfigMap, links: readonly Link[]): void {
       relatedKeys: ringKeys(map, linkNumber),
     });
   }
+}
+
+/** Returns a key of a node that lacks a link. If most nodes lack it, returns a key that adds the link instead. */
+function oddLinkKey(map: ConfigMap, links: readonly Link[]): string {
+  const { linkNumber, members } = links.reduce((a, b) => (b.members.length < a.members.length ? b : a));
+  const lacking = nodePositions(map).filter((at) => !members.some(({ position }) => position === at));
+  const adding = [...ringKeys(map, linkNumber), ...map.keysUnder(`totem.interface.${linkNumber}.`)];
+  return (lacking.length > members.length ? adding : map.keysUnder(`nodelist.node.${lacking[0]}.`))[0] ?? "";
 }
 
 /**

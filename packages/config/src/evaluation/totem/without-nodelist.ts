@@ -23,6 +23,11 @@ export function isWithoutNodelist(map: ReadonlyConfigMap): boolean {
   return transport === "udp";
 }
 
+/** Returns `totem.transport` or its default. The value is not checked. */
+export function transportOf(map: ReadonlyConfigMap): string {
+  return map.string("totem.transport") ?? (isWithoutNodelist(map) ? "udp" : "knet");
+}
+
 /**
  * This node and its ring in a file without nodelist (spec config 6.2): the id is `totem.nodeid`, or
  * comes from the address that is bound; members are those that the interface section names.

@@ -1,0 +1,65 @@
+import type { ConfigMap, Configuration } from "@corosync/config";
+import {
+  ASSUMED_FILES,
+  catalogueKey,
+  changedKeys,
+  evaluate,
+  filePath,
+  hostEnvironment,
+  NodeReload,
+} from "@corosync/config/internal";
+import { Icmap } from "@corosync/icmap";
+import type { Asked } from "./ask-daemon.ts";
+import type { FileEvidence } from "./evidence.ts";
+
+type RunningKeys = NonNullable<Asked["keys"]>;
+
+/** Our daemon also compares the other sections, because it still has the file that it loaded. */
+const COMPARED = /^(nodelist|totem|quorum|logging|system)\./;
+/** The key is secret, and the others do not come from the file. */
+const NOT_COMPARED = /^(totem\.key|quorum\.cancel_wait_for_all|nodelist\.local_node_pos)$/;
+
+/**
+ * Compares the file with the daemon's map.
+ * @param isC whether to plan a reload in the daemon's place. Our daemon does that itself, for its report.
+ */
+export async function compareFile(
+  { cmap }: Configuration,
+  keys: RunningKeys,
+  isC: boolean,
+): Promise<Pick<FileEvidence, "notLoaded" | "restartKeys" | "refusal">> {
+  const loaded = withRunningValues(cmap.copy(), keys);
+  const notLoaded = changedKeys(loaded, cmap);
+  if (!isC || notLoaded.length === 0) return { notLoaded };
+  const environmentOf = async (map: ConfigMap) => ({ ...(await hostEnvironment(map, {})), ...ASSUMED_FILES });
+  const running = evaluate(loaded, await environmentOf(loaded)).configuration;
+  if (running === null) return { notLoaded };
+  const reload = new NodeReload(new Icmap(), running, {
+    prepare: () => ({ apply: () => [] }),
+    log: () => undefined,
+  });
+  const file = cmap.copy();
+  const plan = reload.preview(file, await environmentOf(file));
+  if (plan.configuration !== null) return { notLoaded, restartKeys: plan.fixed };
+  return { notLoaded, refusal: { error: plan.error, remedy: plan.remedy } };
+}
+
+/** Turns the keys of the file into those of the file that the daemon has loaded, as far as its map shows them. */
+function withRunningValues(map: ConfigMap, keys: RunningKeys): ConfigMap {
+  const isCompared = (key: string) => COMPARED.test(key) && !NOT_COMPARED.test(key);
+  for (const key of map.keys())
+    if (!keys.has(key) && (isCompared(key) || key.startsWith("uidgid.config."))) map.delete(key);
+  for (const [key, value] of keys) {
+    const type = catalogueKey(filePath(key))?.type ?? "str";
+    // Before 3.1.10, C keeps the text of this key, such as "af41", and does not use it.
+    if (!isCompared(key) || (key === "totem.ip_dscp" && typeof value === "string")) continue;
+    const isDerived = map.get(key) !== undefined && map.position(key) === undefined;
+    // C has our own numeric keys as text, and a client may have written anything.
+    if (type === "str" || !/^-?\d+$/.test(`${value}`)) map.setString(key, `${value}`);
+    else if (type === "u64") map.setU64(key, BigInt(value));
+    else map.setNumber(key, type, Number(value));
+    // A key without a position would count as derived, and its removal from the file would go unnoticed.
+    if (!isDerived) map.set(key, map.get(key)!, { file: "cmap", line: 1 });
+  }
+  return map;
+}
