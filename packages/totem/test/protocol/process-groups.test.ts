@@ -235,13 +235,13 @@ describe("a partly sent message at a configuration change (spec totem 14.5)", ()
     ring.expectAtAll("long", "next");
   });
 
-  it("does so after a message of an earlier synchronization was queued behind it", () => {
+  it.each([[[]], [[3]]])("stays whole when a synchronization queues behind it and %j join", (joined) => {
     const ring = partlySent(5);
     ring.change();
     ring.sender.send("left over");
     ring.synchronized();
     ring.visit(1);
-    ring.change([3]);
+    ring.change(joined);
     ring.synchronized();
     ring.visit();
     ring.expectAtAll("long", "left over", "next");
