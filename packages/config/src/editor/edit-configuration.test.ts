@@ -67,6 +67,18 @@ describe("edits of corosync.conf", () => {
     expect(addNode(text, node("delta", 4))).toContain("expected_votes: 6\n");
   });
 
+  it.each([
+    { algorithm: "lms", votes: 2, ofTwo: 1, ofFour: 3 },
+    { algorithm: "lms", votes: 1, ofTwo: 1, ofFour: 1 },
+    { algorithm: "ffsplit", votes: 2, ofTwo: 2, ofFour: 2 },
+  ])("adapt the $votes votes of a device as $algorithm needs", ({ algorithm, votes, ofTwo, ofFour }) => {
+    const lines = (nodes: number, own: number) =>
+      `\nexpected_votes: ${nodes + own}\ndevice {\nmodel: net\nvotes: ${own}\nnet {\nalgorithm: ${algorithm}\n}\n}\n`;
+    const text = THREE.replace("provider:", `${lines(3, votes)}provider:`);
+    expect(removeNode(text, "gamma")).toContain(lines(2, ofTwo));
+    expect(addNode(text, node("delta", 4))).toContain(lines(4, ofFour));
+  });
+
   it.each(["beta", "192.0.2.2", "5"])(
     "restore the file, but for its version, by removing %s again",
     (name) => {

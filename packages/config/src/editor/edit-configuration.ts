@@ -59,7 +59,8 @@ export function hasNode(text: string, name: string): boolean {
 }
 
 /**
- * Appends a node with the next id to the nodelist, raises `config_version`, and adapts `two_node` and `expected_votes`.
+ * Appends a node with the next id to the nodelist, raises `config_version`, and adapts `two_node`, `expected_votes` and
+ * the votes of an `lms` quorum device.
  * @throws ConfigEditError if the name or an address is taken or malformed, or the number of links differs
  */
 export function addNode(text: string, node: NewNode): string {
@@ -87,7 +88,7 @@ export function addNode(text: string, node: NewNode): string {
 }
 
 /**
- * Removes a node from the nodelist, raises `config_version`, and adapts `two_node`, `expected_votes` and
+ * Removes a node from the nodelist, raises `config_version`, and adapts the same keys as `addNode`, and
  * `auto_tie_breaker_node`. If that names no other node, it is removed, so that the lowest id breaks ties.
  * @param name the node's name, one of its addresses, or its id
  * @throws ConfigEditError if there is no such node, or it is the last one
@@ -155,11 +156,27 @@ function afterNodelistChange(text: string, wanted: readonly ListedNode[], addedV
     throw new ConfigEditError("invalid", "The edit would change other nodes. Put all nodes in one nodelist.");
   let edited = withConfigVersion(text, configVersion(text) + 1n);
   if (keys.string("quorum.provider") !== "corosync_votequorum") return edited;
+  let gained = addedVotes;
+  const deviceVotes = keys.number("quorum.device.votes");
+  if (deviceVotes !== undefined && keys.string("quorum.device.net.algorithm") === "lms") {
+    const votes = lmsDeviceVotes(deviceVotes, wanted, addedVotes);
+    edited = setValue(edited, "quorum.device.votes", votes);
+    gained += votes - deviceVotes;
+  }
   const expected = keys.number("quorum.expected_votes");
-  if (expected) edited = setValue(edited, "quorum.expected_votes", Math.max(1, expected + addedVotes));
+  if (expected) edited = setValue(edited, "quorum.expected_votes", Math.max(1, expected + gained));
   // An administrator who has turned it off may have no fencing, without which two_node is unsafe.
   if (keys.number("quorum.two_node") === 0) return edited;
   return setValue(edited, "quorum.two_node", needsTwoNode(keys) ? 1 : null);
+}
+
+/**
+ * An `lms` device needs one vote less than all nodes, so that it makes one node quorate, and all nodes are quorate without
+ * it. A lower number that the administrator has chosen is not raised.
+ */
+function lmsDeviceVotes(before: number, nodes: readonly ListedNode[], addedVotes: number): number {
+  const most = Math.max(0, nodes.reduce((sum, { votes }) => sum + votes, 0) - 1);
+  return before === most - addedVotes ? most : Math.min(before, most);
 }
 
 /** Two equal nodes need `two_node` to survive a failure, unless the file breaks the tie in another way. */
