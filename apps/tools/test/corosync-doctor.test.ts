@@ -345,6 +345,11 @@ const ADVICE: readonly (readonly [CauseName, string, Difference])[] = [
     "a key without effect",
     { file: { findings: [finding("warning", "unknown key totem.tokn")] } },
   ],
+  [
+    "needs-fencing",
+    "last_man_standing",
+    { file: { findings: [finding("note", "quorum.last_man_standing is safe only with fencing")] } },
+  ],
   ["key-file", "a key that everybody can read", { file: { keyWarning: "Authkey /a has mode 0644." } }],
 
   [

@@ -29,12 +29,6 @@ it.each<[string, Difference, readonly CauseName[], string]>([
     ["wait-for-all", "unknown"],
     "waits for node 3",
   ],
-  [
-    "last_man_standing",
-    withheld({ lastManStanding: true }),
-    ["last-quorate-ring", "unknown"],
-    "node 3 (n3) may have continued alone",
-  ],
   ["a quorum that stayed high", withheld({ quorum: 3 }), ["quorum-not-lowered", "unknown"], "larger cluster"],
   ["a minority", withheld({}, 3), ["unknown", "too-few-votes"], "without node 3"],
   [
@@ -58,6 +52,14 @@ it.each<[string, Difference, readonly CauseName[], string]>([
   const { causes } = diagnose(evidence(difference));
   expect(causes.map(({ name }) => name)).toEqual(names);
   expect(causes.find(({ name }) => name !== "unknown")!.text).toContain(text);
+});
+
+it.each([
+  ["1", ["too-few-expected-votes"]],
+  ["2", []],
+])("judges expected_votes: %s for three nodes, although the running value has risen", (value, names) => {
+  const { causes } = diagnose(evidence({ shared: { "quorum.expected_votes": value } }));
+  expect(causes.map(({ name }) => name)).toEqual(names);
 });
 
 it("says that only the absence of a node is unexplained", () => {

@@ -286,6 +286,22 @@ describe("risky settings", () => {
     expect(read(text).risks).toEqual([]);
   });
 
+  it.each([
+    ["expected_votes: 3", "^warning 7: quorum.expected_votes is 3, but there are 4 votes"],
+    ["expected_votes: 5\ndevice {\nmodel: net\nvotes: 3\n}", "is 5, but there are 7 votes"],
+    ["last_man_standing: 1", "^note 7: quorum.last_man_standing is safe only with fencing"],
+    ["auto_tie_breaker: 1\nauto_tie_breaker_node: 3 1", "several ids is safe only with fencing"],
+    ["auto_tie_breaker: 1\nwait_for_all: 1", "wait_for_all is safe only with fencing"],
+    ["expected_votes: 4", null],
+    ["expected_votes: 1\nallow_downscale: 1", null],
+    ["auto_tie_breaker: 1\nauto_tie_breaker_node: 3", null],
+    ["wait_for_all: 1\nauto_tie_breaker_node: 3 1", null],
+  ])("says whether %j lets two parts of four nodes be quorate", (lines, text) => {
+    const { summaries } = read(twoNode.replace("two_node: 1", lines) + nodes(4));
+    const risks = summaries.filter((one) => /at once|fencing/.test(one));
+    expect(risks).toEqual(text === null ? [] : [expect.stringMatching(text)]);
+  });
+
   it("accepts two_node with two nodes", () => {
     expect(read(`${twoNode}${nodes(2)}`)).toMatchObject({ risks: [], summaries: [] });
   });

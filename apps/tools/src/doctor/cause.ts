@@ -49,7 +49,6 @@ export const CAUSES = {
   "too-many-expected-votes": "votes",
   "too-few-expected-votes": "votes",
   "wait-for-all": "votes",
-  "last-quorate-ring": "votes",
   "quorum-not-lowered": "votes",
   // Causes on other nodes.
   "peer-daemon-absent": "present",
@@ -96,6 +95,7 @@ export const CAUSES = {
   "loopback-only": "none",
   "no-quorum-provider": "none",
   "two-node-missing": "none",
+  "needs-fencing": "none",
   "file-setting": "none",
   "key-file": "none",
   /** There are symptoms, and none of the above explains them. It is listed first, or after a rule that withholds quorum. */

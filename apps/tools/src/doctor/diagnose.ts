@@ -27,7 +27,7 @@ export interface Diagnosis {
 
 const ORDER = Object.keys(CAUSES);
 /** The rules that withhold quorum from a ring with enough votes. They matter more than why the others are missing. */
-const WITHHOLDING: readonly CauseName[] = ["wait-for-all", "last-quorate-ring", "quorum-not-lowered"];
+const WITHHOLDING: readonly CauseName[] = ["wait-for-all", "quorum-not-lowered"];
 
 /**
  * Finds out what is wrong with a cluster. The symptoms decide whether it is sick. A cause is named only where the

@@ -75,6 +75,11 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
       evidence: warnings.map(findingText),
       commands: [here(`editor ${file.path}`)],
     });
+  const unfenced = file.findings.filter(({ text }) => text.endsWith("is safe only with fencing"));
+  if (unfenced.length > 0)
+    causes.push(
+      advice("needs-fencing", sentence(unfenced[0]!), unfenced.map(findingText), here("man 5 votequorum")),
+    );
   if (file.keyWarning !== null)
     causes.push({
       name: "key-file",

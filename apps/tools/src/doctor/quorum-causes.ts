@@ -9,8 +9,8 @@ type Votes = NonNullable<SeenNode["votes"]>;
 const ONLY_IF_DOWN = "on one node, and only if you are sure that the missing nodes are down";
 
 /**
- * Names the rule by which votequorum withholds quorum from this node (spec services-quorum-cmap-cfg 3.5, and
- * `SharedVerdict`). Why nodes are missing is another question.
+ * Names the rule by which votequorum withholds quorum from this node (spec services-quorum-cmap-cfg 3.5).
+ * Why nodes are missing is another question.
  */
 export function whyInquorate(evidence: Evidence, daemon: DaemonAnswers, own: Votes): Cause | null {
   if (daemon.quorate !== false) return null;
@@ -34,18 +34,7 @@ export function whyInquorate(evidence: Evidence, daemon: DaemonAnswers, own: Vot
       [count],
       ...release,
     );
-  if (hasEnough) {
-    if (!own.lastManStanding || daemon.isC || missing.length === 0) return null;
-    return problem(
-      "last-quorate-ring",
-      `last_man_standing is set, and this ring lacks a majority of the last quorate ring: ${absent} may have continued alone.`,
-      [
-        count,
-        "A node that has restarted does not count as a member of that ring. A ring of all nodes is always quorate.",
-      ],
-      ...release,
-    );
-  }
+  if (hasEnough) return null;
   if (2 * totalVotes > expected)
     return problem(
       "quorum-not-lowered",
@@ -69,7 +58,7 @@ export function whyInquorate(evidence: Evidence, daemon: DaemonAnswers, own: Vot
   const rule = daemon.settings["quorum.auto_tie_breaker_node"] ?? "lowest";
   return problem(
     "tie-breaker",
-    "This node's ring has exactly half of the votes, and auto_tie_breaker does not choose it: the tie breaker is in the other half, or no member has been quorate since it started.",
+    "This node's ring has exactly half of the votes, and auto_tie_breaker does not choose it: the tie breaker is in the other half, or this node has not been quorate since it started.",
     [count, `auto_tie_breaker_node is "${rule}".`],
   );
 }

@@ -39,7 +39,8 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
       listed === 0);
   const expects = `The cluster expects ${Math.max(own.expectedVotes, own.highestExpected)} votes, but has only ${reachable} in total.`;
   const needed = `${own.quorum} votes are needed; the nodelist has ${listed}.`;
-  if (expectsTooMany && listed > 0 && (isSet("expected_votes_tracking") || own.allowDownscale))
+  const isTracked = isSet("expected_votes_tracking") || own.allowDownscale;
+  if (expectsTooMany && listed > 0 && isTracked)
     add(
       "tracked-expected-votes",
       "problem",
@@ -56,12 +57,23 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
       `editor ${path}   # remove quorum.expected_votes, check quorum_votes; then: corosync-cfgtool -R`,
     );
   const mayShrink = own.lastManStanding || own.allowDownscale || own.twoNode || own.autoTieBreaker;
-  if (!mayShrink && own.highestExpected < listed && 2 * own.quorum <= listed)
+  // The running value rises as nodes join, but every start begins with the configured one.
+  const configured = isTracked ? 0 : Number(daemon.settings["quorum.expected_votes"] ?? 0);
+  const quorumAtStart = Math.floor(configured / 2) + 1;
+  if (configured > 0 && listed > 0 && 2 * quorumAtStart <= listed + deviceVotes)
+    add(
+      "too-few-expected-votes",
+      "problem",
+      `Two parts of the cluster can be quorate at once: quorum.expected_votes is ${configured}, but there are ${listed + deviceVotes} votes.`,
+      `Nodes that start apart from the others have a quorum of ${quorumAtStart}.`,
+      `editor ${path}   # remove quorum.expected_votes on all nodes; when all are members: corosync-cfgtool -R`,
+    );
+  else if (!mayShrink && own.highestExpected < listed && 2 * own.quorum <= listed)
     add(
       "too-few-expected-votes",
       "problem",
       `Expected votes are lowered to ${own.highestExpected}, although the nodelist has ${listed}: this part of the cluster and another can be quorate at once.`,
-      `Quorum is ${own.quorum}. ${isSet("expected_votes") ? "quorum.expected_votes is set." : "The value was set at run time, as by corosync-quorumtool -e."}`,
+      `Quorum is ${own.quorum}. The value was set at run time, as by corosync-quorumtool -e, or comes from another node.`,
       `corosync-quorumtool -e ${listed}`,
     );
   for (const { nodeId, isMember, votes, listedVotes: written } of daemon.nodes) {

@@ -27,7 +27,7 @@ export function readRings({ members }: VoteSituation, texts: readonly string[]):
 
 /**
  * `forecastRings` for a kind of daemon. The first ring that needs the quarantined nodes for quorum admits them.
- * @param isC whether the nodes run C Corosync, where each decides by its own count
+ * @param isC whether the nodes run C Corosync, whose tie breaker counts nodes instead of votes
  */
 export function forecast(
   situation: VoteSituation,

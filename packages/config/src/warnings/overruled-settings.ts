@@ -101,7 +101,7 @@ const RULES: Readonly<Record<string, Rule>> = {
     return because(
       other !== undefined,
       `has no effect with ${other}`,
-      "The daemon starts with the highest expected votes that it has recorded, or else with those of the nodelist.",
+      "The daemon starts with the highest expected votes that it has recorded, or with those of the nodelist if they are more.",
     );
   },
   "quorum.auto_tie_breaker_node": (map, key) => {

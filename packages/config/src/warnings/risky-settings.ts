@@ -1,6 +1,8 @@
+import { nodeKey } from "@corosync/icmap";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
 import { NO_FAILURE_TIMEOUT } from "../evaluation/totem/totem-timers.ts";
+import { overruledSetting } from "./overruled-settings.ts";
 import { timerConflictsInFile } from "./timer-conflicts.ts";
 
 /** The longest advisable time without a ring. Common watchdogs fire after 60 s, and the new ring needs time too. */
@@ -18,12 +20,7 @@ export interface RiskySetting {
 
 /** Returns the risky settings of an evaluated configuration. */
 export function riskySettings(map: ReadonlyConfigMap): readonly RiskySetting[] {
-  return [
-    ...twoNodeWithMoreNodes(map),
-    ...longStall(map),
-    ...missingCoefficient(map),
-    ...conflictingTimers(map),
-  ];
+  return [...quorumRisks(map), ...longStall(map), ...missingCoefficient(map), ...conflictingTimers(map)];
 }
 
 function conflictingTimers(map: ReadonlyConfigMap): readonly RiskySetting[] {
@@ -34,11 +31,64 @@ function conflictingTimers(map: ReadonlyConfigMap): readonly RiskySetting[] {
   }));
 }
 
+function quorumRisks(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  if (map.string("quorum.provider") !== "corosync_votequorum") return [];
+  const risks = [...twoNodeWithMoreNodes(map), ...lowExpectedVotes(map)];
+  return risks.filter(({ key }) => overruledSetting(map, key) === null);
+}
+
+function lowExpectedVotes(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  const key = "quorum.expected_votes";
+  const expected = map.number(key, "u32") ?? 0;
+  const votes = nodePositions(map).map((at) => map.number(nodeKey(at, "quorum_votes"), "u32") ?? 1);
+  const deviceVotes = map.string("quorum.device.model") ? (map.number("quorum.device.votes", "u32") ?? 0) : 0;
+  const total = votes.reduce((sum, own) => sum + own, deviceVotes);
+  const quorum = Math.floor(expected / 2) + 1;
+  if (expected === 0 || votes.length < 2 || 2 * quorum > total) return [];
+  return [
+    {
+      key,
+      text: `${key} is ${expected}, but there are ${total} votes: two parts of the cluster can be quorate at once`,
+      reason: `Nodes that start apart from the others have a quorum of ${quorum}. Remove expected_votes on all nodes, and reload when all are members.`,
+    },
+  ];
+}
+
+/**
+ * Returns the options with which a node decides from its own past, which another ring does not share. They deserve only a
+ * note, because the cluster may well have fencing.
+ */
+export function settingsThatNeedFencing(map: ReadonlyConfigMap): readonly RiskySetting[] {
+  if (map.string("quorum.provider") !== "corosync_votequorum") return [];
+  const isOn = (name: string) => Boolean(map.number(`quorum.${name}`, "u8"));
+  const isList = /^\d+\s+\d/.test(map.string("quorum.auto_tie_breaker_node") ?? "");
+  const options = [
+    { name: "last_man_standing", detail: "", applies: isOn("last_man_standing") },
+    {
+      name: "auto_tie_breaker_node",
+      detail: " with several ids",
+      applies: isOn("auto_tie_breaker") && isList,
+    },
+    {
+      name: "auto_tie_breaker",
+      detail: " with wait_for_all",
+      applies: isOn("auto_tie_breaker") && isOn("wait_for_all"),
+    },
+  ];
+  return options
+    .filter(({ name, applies }) => applies && overruledSetting(map, `quorum.${name}`) === null)
+    .map(({ name, detail }) => ({
+      key: `quorum.${name}`,
+      text: `quorum.${name}${detail} is safe only with fencing`,
+      reason:
+        "After several failures, two parts of the cluster can be quorate at once. A quorum device is recommended instead; see votequorum(5).",
+    }));
+}
+
 function twoNodeWithMoreNodes(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const key = "quorum.two_node";
   const nodeCount = nodePositions(map).length;
-  const countsVotes = map.string("quorum.provider") === "corosync_votequorum";
-  if (!countsVotes || !map.number(key, "u8") || nodeCount <= 2) return [];
+  if (!map.number(key, "u8") || nodeCount <= 2) return [];
   return [
     {
       key,
