@@ -41,14 +41,7 @@ export const AREAS = {
     files: ["packages/votequorum/src/engine/{decision,tie-breaker,vote-calculation}.ts"],
     tests: [
       "packages/votequorum/src/engine/*.test.ts",
-      "packages/votequorum/test/{scenarios,deciding-together,last-man-standing,device,requests,would-be-quorate}.test.ts",
-    ],
-  },
-  "quorum-decision": {
-    files: ["packages/votequorum/src/engine/shared-verdict.ts"],
-    tests: [
-      "packages/votequorum/src/engine/shared-verdict.test.ts",
-      "packages/votequorum/test/descent.test.ts",
+      "packages/votequorum/test/{scenarios,comparison,counting,last-man-standing,device,requests,would-be-quorate}.test.ts",
     ],
   },
   leases: {

@@ -106,7 +106,7 @@ export async function runSimulation(options: SimulationOptions): Promise<Simulat
     resources: [],
   };
   const config = ringConfig(settings, start.sequenceOrigin);
-  const checks = new ClusterChecks(config, nodeIds, quorum, profile.cNodes + cTimingIds.length === 0);
+  const checks = new ClusterChecks(config, nodeIds, quorum);
   const faults =
     options.faults ?? drawFaults(source(0x5eed), profile, nodeIds, durationMs, config.tokenTimeoutMs);
   // Only knet finds the MTU of a path, and none below the minimum of IPv4.

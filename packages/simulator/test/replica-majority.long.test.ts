@@ -3,7 +3,7 @@ import { QuorumDevice } from "@corosync/votequorum/internal";
 import { expect, it } from "vitest";
 import type { Cluster } from "../src/cluster.ts";
 import { type Fault, PROFILES, runSimulation } from "../src/index.ts";
-import { PLAIN_QUORUM, type QuorumSettings } from "../src/node/quorum-settings.ts";
+import { PLAIN_QUORUM, type QuorumSettings, type QuorumSwitch } from "../src/node/quorum-settings.ts";
 import { ReplicaWorkload } from "../src/workloads/replica-workload.ts";
 
 const SPLIT_MS = 3000;
@@ -12,15 +12,18 @@ const END_MS = 10_000;
 
 /** Notes which nodes are quorate and which replicas are writable, well after the network has split. */
 class WatchedWorkload extends ReplicaWorkload {
+  lookMs = LOOK_MS;
   seen = {};
+  quorateRings = 0;
 
   override start(cluster: Cluster): void {
     super.start(cluster);
     const { scheduler, settings } = cluster.context;
     if (settings.quorum.deviceVotes !== undefined)
       for (const nodeId of cluster.ids) runDevice(cluster, nodeId).catch((error) => this.failed(error));
-    scheduler.queue.after(LOOK_MS, () => {
+    scheduler.queue.after(this.lookMs, () => {
       const quorate = cluster.ids.filter((id) => cluster.node(id).executive.quorum.quorate);
+      this.quorateRings = new Set(quorate.map((id) => cluster.node(id).executive.quorum.view.join())).size;
       this.seen = { quorate, writable: this.writableNodes };
     });
   }
@@ -64,6 +67,45 @@ it.each<[string, number, Partial<QuorumSettings>, number[], number[]]>([
     });
     expect(violation).toBeNull();
     expect(workload.seen).toEqual({ quorate, writable });
+    expect(workload.checker.acknowledged).toBeGreaterThan(100);
+    expect(workload.checker.excused).toBe(0);
+  },
+);
+
+it.each<[string, number, QuorumSwitch[], string | null, number[][][], number[]]>([
+  ["last_man_standing", 5, ["last_man_standing"], null, [[[4, 5]], [[3], [4, 5]], [[1, 2]]], [3, 4, 5]],
+  ["a list of tie breakers", 4, ["auto_tie_breaker"], "1 3", [[[3], [4]], [[1, 2]]], []],
+  [
+    "a tie breaker with wait_for_all",
+    5,
+    ["auto_tie_breaker", "wait_for_all"],
+    null,
+    [[[3]], [[1, 3]]],
+    [2, 4, 5],
+  ],
+])(
+  "stays safe while two rings are quorate through %s",
+  async (_, nodeCount, switches, tieBreakerNode, splits, writable) => {
+    const stepMs = LOOK_MS - SPLIT_MS;
+    const workload = new WatchedWorkload(1, 30, { deaths: 0 });
+    workload.lookMs = SPLIT_MS + splits.length * stepMs - 1;
+    const { violation } = await runSimulation({
+      seed: 1,
+      nodeCount,
+      durationMs: workload.lookMs + END_MS - LOOK_MS,
+      profile: { ...PROFILES.calm, tokenTimeoutMs: 1000 },
+      quorum: { ...PLAIN_QUORUM, switches: new Set(switches), tieBreakerNode },
+      faults: splits.map((sides, i) => ({
+        kind: "partition",
+        atMs: SPLIT_MS + i * stepMs,
+        sides,
+        forMs: stepMs,
+      })),
+      workload,
+    });
+    expect(violation).toBeNull();
+    expect(workload.seen).toMatchObject({ writable });
+    expect(workload.quorateRings).toBe(2);
     expect(workload.checker.acknowledged).toBeGreaterThan(100);
     expect(workload.checker.excused).toBe(0);
   },

@@ -4,7 +4,6 @@ import { Icmap, type IcmapValue } from "@corosync/icmap";
 import { parseNodeKey, plainValue } from "@corosync/icmap/internal";
 import type { VoteInformation } from "./client/vote-information.ts";
 import { QuorumConfigurationError, readConfiguration } from "./engine/configuration.ts";
-import { SharedVerdict } from "./engine/shared-verdict.ts";
 import { winsTie } from "./engine/tie-breaker.ts";
 import { calculateQuorum } from "./engine/vote-calculation.ts";
 import { VoteSettings } from "./engine/vote-settings.ts";
@@ -117,15 +116,14 @@ export function forecastChange(situation: VoteSituation, next: VoteRules): Chang
   const between = decide(past, staying, casts);
   const { settings } = past;
   if (settings.options.trackExpectedVotes) settings.trackedExpectedVotes = past.expectedVotes;
-  const wentByDescent = settings.options.goesByDescent;
   read(settings, next, "runtime");
-  // Nodes remember the members of a quorate ring only while the rules require descent.
-  const isForgotten = settings.options.goesByDescent && !wentByDescent;
+  // The nodes count once with the new expected votes and the old quorum. A tie may be none at that moment.
+  const lasts = between.votes >= between.needed || between.votes === settings.us.expectedVotes >>> 1;
+  // A reload forms no ring, so the tie breaker still weighs the nodes that have just left.
   const reloaded: Past = {
     ...past,
-    previous: staying,
-    wasQuorate: between.quorate,
-    lastQuorate: isForgotten ? [] : between.quorate ? staying : past.lastQuorate,
+    wasQuorate: between.quorate && lasts,
+    lastQuorate: between.quorate ? staying : past.lastQuorate,
   };
   return {
     before,
@@ -225,27 +223,10 @@ function decide(
     { allowDecrease: true, maxExpected: 0 },
   );
   const figures = { votes, expected, needed };
-  const isShared = past.behaviour.decideTogether && !options.hasDevice;
-  return {
-    quorate: isShared ? sharedVerdict(past, ring, expected) : ownCount(past, ring, figures),
-    ...figures,
-  };
+  return { quorate: isQuorate(past, ring, figures), ...figures };
 }
 
-function sharedVerdict(past: Past, ring: readonly Voter[], expectedVotes: number): boolean {
-  const { settings, wasQuorate, lastQuorate } = past;
-  const lastVotes = Math.max(votesOf(lastQuorate), settings.options.lastManStanding ? past.expectedVotes : 0);
-  const last =
-    lastQuorate.length === 0 ? null : { sequence: 1, expectedVotes: lastVotes, members: idsOf(lastQuorate) };
-  const history = { quorate: wasQuorate, leastExpectedVotes: 0, last, attempts: [] };
-  const verdict = new SharedVerdict(settings.options);
-  verdict.begin(idsOf(ring));
-  for (const { nodeId, votes } of ring)
-    verdict.heard(nodeId, { nodeId, votes, expectedVotes, flags: 0 }, history);
-  return verdict.decide() === true;
-}
-
-function ownCount(
+function isQuorate(
   past: Past,
   ring: readonly Voter[],
   { votes, expected, needed }: Omit<QuorumFigures, "quorate">,

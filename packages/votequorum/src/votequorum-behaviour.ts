@@ -8,21 +8,14 @@ export interface VotequorumBehaviour {
    * nodes instead of their votes, so with unequal votes both sides of a partition can be quorate.
    */
   readonly weighTheOtherHalf: boolean;
-  /**
-   * If all members of a ring support it, they decide about quorum from the same messages and therefore agree. In C each
-   * node decides from its own past, so one member may be quorate while another is not.
-   */
-  readonly decideTogether: boolean;
 }
 
 /** The choices of this implementation. */
 export const VOTEQUORUM_BEHAVIOUR: VotequorumBehaviour = {
   weighTheOtherHalf: true,
-  decideTogether: true,
 };
 
 /** The choices of corosync 3.1.7. */
 export const C_VOTEQUORUM_BEHAVIOUR: VotequorumBehaviour = {
   weighTheOtherHalf: false,
-  decideTogether: false,
 };

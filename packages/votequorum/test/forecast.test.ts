@@ -172,11 +172,15 @@ describe("the forecast agrees with running engines", () => {
       engines.reload(staying, next);
       const after = engines.figures(staying);
       // Whether wait_for_all lets a ring regain quorum by a reload depends on the order of its messages.
-      const mayWait = !between.quorate && cluster.options.some((one) => /wait_for_all|two_node/.test(one));
+      const mayLapse = !between.quorate || between.votes < between.needed;
+      const mayWait = mayLapse && cluster.options.some((one) => /wait_for_all|two_node/.test(one));
       const quorate = after.quorate && (!mayWait || forecast?.after.quorate);
       expect(forecast).toEqual({ before, between, after: { ...after, quorate } });
     };
     fc.assert(fc.property(clusters, fc.boolean(), check), RUNS);
+    const nodes = (...votes: (1 | 2)[]) => [0, 2, 3].map((fate, index) => ({ fate, votes: votes[index]! }));
+    check({ options: ["auto_tie_breaker"], nodes: nodes(1, 2, 1) }, false);
+    check({ options: ["auto_tie_breaker", "wait_for_all"], nodes: nodes(2, 1, 1) }, false);
   });
 
   it.each(["split", "started"] as const)("on a group of nodes that have %s", (history) => {

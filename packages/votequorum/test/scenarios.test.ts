@@ -1,6 +1,5 @@
-import { isDeepStrictEqual } from "node:util";
 import { encodeRequest, responseHeader } from "@corosync/service";
-import { protocol, VOTEQUORUM_BEHAVIOUR } from "@corosync/votequorum/internal";
+import { protocol } from "@corosync/votequorum/internal";
 import { describe, expect, it } from "vitest";
 import type { Action, RecordedSettings } from "./added-actions.ts";
 import { nodeIdsOf, playable, type RecordedNode, writeKeys } from "./recorded-scenarios.ts";
@@ -30,11 +29,7 @@ class Player {
   /** Clients that are quorum devices, by node id. */
   readonly #devices = new Map<number, VoteClient>();
 
-  /** @param decideTogether false to let each node decide by its own count, as in C */
-  constructor(
-    readonly scenario: string,
-    readonly decideTogether: boolean,
-  ) {}
+  constructor(readonly scenario: string) {}
 
   play(action: Action): void {
     const [name, argument] = action;
@@ -79,8 +74,7 @@ class Player {
     const barrier = this.#barrierFile;
     const store = { load: () => barrier ?? 0, save: () => undefined };
     const keys = (map: VoteNode["map"]) => writeKeys(map, this.#settings!, this.#nodeIds, host);
-    const behaviour = { ...VOTEQUORUM_BEHAVIOUR, decideTogether: this.decideTogether };
-    this.cluster.start(this.#id(host), keys, { expectedVotesStore: store, behaviour });
+    this.cluster.start(this.#id(host), keys, { expectedVotesStore: store });
   }
 
   /** Devices that a synchronization waits for poll at once. */
@@ -182,7 +176,7 @@ describe("recorded scenarios of C (spec services-quorum-cmap-cfg 8)", () => {
   });
 
   it.each(playable)("$scenario", ({ scenario, steps }) => {
-    const player = new Player(scenario, false);
+    const player = new Player(scenario);
     for (const { step, actions, nodes } of steps) {
       for (const action of actions) player.play(action);
       for (const [host, recorded] of Object.entries(nodes)) {
@@ -190,19 +184,6 @@ describe("recorded scenarios of C (spec services-quorum-cmap-cfg 8)", () => {
         expect({ step, host, ...ours }).toEqual({ step, host, ...pick(recorded) });
       }
     }
-  });
-
-  it("give the same results when nodes decide together, except for a ring that disagrees and halves that both boot", () => {
-    const different = playable.flatMap(({ scenario, steps }) => {
-      const player = new Player(scenario, true);
-      return steps.flatMap(({ step, actions, nodes }) => {
-        for (const action of actions) player.play(action);
-        const isDifferent = ([host, recorded]: [string, RecordedNode]) =>
-          !isDeepStrictEqual(shown(player.node(host)), pick(recorded));
-        return Object.entries(nodes).some(isDifferent) ? [`${scenario.split(":")[0]}: ${step}`] : [];
-      });
-    });
-    expect(different).toEqual(["S4b: n3+n4 at boot", "S10: n2 back"]);
   });
 });
 

@@ -53,13 +53,6 @@ export class VoteCluster {
     return waiting;
   }
 
-  /** Forms a ring that breaks when all have sent their state, but only the nodes of `finished` have decided. */
-  interrupt(members: readonly number[], finished: readonly number[]): void {
-    this.#ring.change(...members).next();
-    for (const nodeId of members)
-      this.#ring.node(nodeId).engine.sync![finished.includes(nodeId) ? "activate" : "abort"]();
-  }
-
   /** Finishes the synchronization on every member, once none has to wait. */
   activate(): void {
     for (const _ of this.#change);

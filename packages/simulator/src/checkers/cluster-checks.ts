@@ -22,10 +22,9 @@ export class ClusterChecks {
   /** Regular configurations that nodes installed. */
   configurations = 0;
 
-  /** @param together see `VoteChecker` */
-  constructor(limits: TokenLimits, nodeIds: readonly number[], quorum: QuorumSettings, together = true) {
+  constructor(limits: TokenLimits, nodeIds: readonly number[], quorum: QuorumSettings) {
     this.rings = new ClusterRingChecks(limits, nodeIds.length);
-    this.votes = new VoteChecker(quorum, nodeIds, together);
+    this.votes = new VoteChecker(quorum, nodeIds);
   }
 
   /** Creates the checks for a new incarnation of a node. */

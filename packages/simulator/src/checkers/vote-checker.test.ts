@@ -11,8 +11,8 @@ type Rings = readonly (readonly [ids: readonly number[], quorate: readonly numbe
 class HandMade {
   readonly #checker: VoteChecker;
 
-  constructor(settings: Partial<QuorumSettings> = {}, ids: readonly number[] = FOUR, together = false) {
-    this.#checker = new VoteChecker({ ...PLAIN_QUORUM, ...settings }, ids, together);
+  constructor(settings: Partial<QuorumSettings> = {}, ids: readonly number[] = FOUR) {
+    this.#checker = new VoteChecker({ ...PLAIN_QUORUM, ...settings }, ids);
     for (const id of ids) this.#checker.begin(id);
   }
 
@@ -61,29 +61,8 @@ describe("VoteChecker", () => {
     expect(() => new HandMade(settings).settle([FOUR, [1, 2, 3]])).toThrow(/^V1: members .* disagree/);
   });
 
-  it("V1, V2: requires agreement and at most one quorate ring with any settings, if nodes decide together", () => {
-    for (const name of ["auto_tie_breaker", "last_man_standing", "allow_downscale"] as const) {
-      const cluster = (together: boolean) => new HandMade({ switches: new Set([name]) }, FOUR, together);
-      const disagree = (together: boolean) => () => cluster(together).settle([[1, 2], [1]], [[3, 4], []]);
-      const both = (together: boolean) => () =>
-        cluster(together).settle(
-          [
-            [1, 2],
-            [1, 2],
-          ],
-          [
-            [3, 4],
-            [3, 4],
-          ],
-        );
-      expect(disagree(true)).toThrow(/^V1: members .* disagree/);
-      expect(both(true)).toThrow(/^V2: /);
-      for (const parts of [disagree, both]) expect(parts(false)).not.toThrow();
-    }
-  });
-
   it("V1: detects a view that differs from the ring", () => {
-    const checker = new VoteChecker(PLAIN_QUORUM, FOUR, false);
+    const checker = new VoteChecker(PLAIN_QUORUM, FOUR);
     const node = { nodeId: 1, executive: { quorum: { view: [1, 2], quorate: false } } };
     expect(() => checker.settled([node], [[1]])).toThrow("V1: the view of node 1 is 1,2 in a ring of 1");
   });

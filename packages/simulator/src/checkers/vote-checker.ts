@@ -44,11 +44,10 @@ export class VoteChecker {
   readonly #mostVotes = new Map<number, number>();
   #leastExpected = Number.POSITIVE_INFINITY;
 
-  /** @param together true if all nodes decide together, false if some count votes on their own, as in C */
-  constructor(settings: QuorumSettings, nodeIds: readonly number[], together: boolean) {
+  constructor(settings: QuorumSettings, nodeIds: readonly number[]) {
     this.#settings = settings;
     this.#nodeIds = nodeIds;
-    this.#guarantees = guaranteesOf(settings, nodeIds, together);
+    this.#guarantees = guaranteesOf(settings, nodeIds);
     const isTracked = settings.switches.has("expected_votes_tracking");
     // The tracked value replaces the key, and there is none at the first start (3.3).
     this.#expectedVotes = (!isTracked && settings.expectedVotes) || votesOf(settings, nodeIds);
@@ -176,17 +175,17 @@ interface Guarantees {
 }
 
 /**
- * Returns the guarantees for a configuration. They are weaker if some nodes count votes on their own:
- * - Such a node counts a new member only once its message arrives, so a ring in which one member replaces another may
+ * Returns the guarantees for a configuration. Every exception must be stated in votequorum's README.
+ * - A node counts a new member only once its message arrives, so a ring in which one member replaces another may
  *   briefly seem to lose quorum. With wait_for_all, message order then decides whether the node waits again.
  * - last_man_standing and allow_downscale lower the expected votes only on quorate nodes, and a tie breaker depends on
  *   each node's history (3.5, 3.9). Nodes that come from different rings may therefore disagree.
  * - A tie breaker list uses only the previous ring, which may have been short-lived; the manual asks for wait_for_all.
  *
- * In any ring, last_man_standing uses the number of members as the expected votes, and all nodes may be back when its
+ * last_man_standing uses the number of members as the expected votes, and all nodes may be back when its
  * window ends (3.8). If that number exceeds the total of all votes, wait_for_all waits for ever.
  */
-function guaranteesOf(settings: QuorumSettings, nodeIds: readonly number[], together: boolean): Guarantees {
+function guaranteesOf(settings: QuorumSettings, nodeIds: readonly number[]): Guarantees {
   const { switches, tieBreakerNode, votes, expectedVotes } = settings;
   const shrinks = switches.has("last_man_standing") || switches.has("allow_downscale");
   const ties = switches.has("auto_tie_breaker");
@@ -196,7 +195,7 @@ function guaranteesOf(settings: QuorumSettings, nodeIds: readonly number[], toge
   const even = nodeIds.length % 2 === 0;
   const plainTie = ties && !shrinks && !list && votes.size === 0 && expectedVotes === 0 && even;
   return {
-    agree: together || (!shrinks && !ties && !waits),
+    agree: !shrinks && !ties && !waits,
     // Tracking keeps the highest expected votes, which do not change here.
     majorityRules: [...switches].every((name) => name === "expected_votes_tracking"),
     needsMajority: !shrinks && !ties && !twoNode,
@@ -205,7 +204,7 @@ function guaranteesOf(settings: QuorumSettings, nodeIds: readonly number[], toge
     wholeIsQuorate:
       !(waits && switches.has("last_man_standing")) || nodeIds.length <= votesOf(settings, nodeIds),
     tieWinner: !plainTie ? null : tieBreakerNode === "highest" ? Math.max(...nodeIds) : Math.min(...nodeIds),
-    allowsSplitBrain: (wereWhole) => twoNode || (!together && (wereWhole ? list && !waits : ties || shrinks)),
+    allowsSplitBrain: (wereWhole) => twoNode || (wereWhole ? list && !waits : ties || shrinks),
   };
 }
 

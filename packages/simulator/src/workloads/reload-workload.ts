@@ -93,12 +93,12 @@ export class ReloadWorkload implements Workload {
   /** Checks that votes set by a reload decide quorum in partitions just as votes set at startup do. */
   async #voteAfterReload(cluster: Cluster): Promise<void> {
     const { ids } = cluster;
-    const { checks, profile } = cluster.context;
+    const { checks } = cluster.context;
     const drawn = changeSettings(this.#random, this.#settings, ids);
     // A cluster that expects more votes than there are may never be quorate.
     const quorum = { ...drawn.quorum, expectedVotes: 0 };
     await this.#reload(cluster, { ...drawn, quorum }, ids);
-    checks.votes = new VoteChecker(quorum, ids, profile.cNodes === 0);
+    checks.votes = new VoteChecker(quorum, ids);
     for (const { nodeId, executive } of cluster.nodes)
       checks.votes.reported(nodeId, ids, executive.quorum.quorate);
     await voteInPartitions(cluster, this.#random, VOTES_AFTER_RELOAD);

@@ -5,7 +5,6 @@ import { DEFAULT_DEVICE_SYNC_TIMEOUT_MS, DEFAULT_DEVICE_TIMEOUT_MS } from "./vot
 
 /** The votes in the list of nodes. */
 export interface NodeListVotes {
-  readonly votesById: ReadonlyMap<number, number>;
   readonly nodeCount: number;
   readonly ownVotes: number;
   readonly allVotes: number;
@@ -19,11 +18,10 @@ export interface DeviceConfiguration {
   readonly syncTimeoutMs: number;
 }
 
-/** Votes by node, when the configuration lists the nodes and this one is among them. */
+/** The listed votes, when the configuration lists the nodes and this one is among them. */
 export function readNodeListVotes(map: Icmap): NodeListVotes | null {
   const ownPosition = map.number("nodelist.local_node_pos", "u32");
   if (ownPosition === undefined) return null;
-  const votesById = new Map<number, number>();
   let nodeCount = 0;
   let ownVotes = 0;
   let allVotes = 0;
@@ -36,11 +34,10 @@ export function readNodeListVotes(map: Icmap): NodeListVotes | null {
     last = position;
     nodeCount++;
     const votes = map.number(nodeKey(position, "quorum_votes"), "u32") ?? 1;
-    votesById.set(map.number(nodeKey(position, "nodeid"), "u32") ?? 0, votes);
     allVotes = (allVotes + votes) >>> 0;
     if (position === ownPosition) ownVotes = votes;
   }
-  return { votesById, nodeCount, ownVotes, allVotes };
+  return { nodeCount, ownVotes, allVotes };
 }
 
 /** The quorum device; null when none is configured. */

@@ -57,7 +57,8 @@ export class ConfigurationWatch {
       return;
     }
     // Restating clears the sums from the period in which some nodes had the new file and others the old. C keeps them.
-    this.readAgain(key === RELOADING);
+    // A tracked value is not restated, because it may be stale and would then lower the quorum.
+    this.readAgain(key === RELOADING && !this.state.options.trackExpectedVotes);
   }
 
   /** @param restates whether to announce the expected votes even if they have not changed */

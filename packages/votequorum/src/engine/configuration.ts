@@ -65,8 +65,6 @@ class ConfigurationReader {
       this.state.publishTieBreaker();
     }
     this.#takeDevice();
-    options.listedVotes = this.nodeList?.votesById ?? new Map();
-    options.hasOddVotes = this.allVotes % 2 === 1;
     options.hasDevice = this.device !== null;
     options.twoNode = this.#isSet("quorum.two_node");
     if (this.nodeList === null && this.expectedVotes === 0) {
@@ -205,7 +203,9 @@ class ConfigurationReader {
   #takeVotes(): void {
     const { state, expectedVotes } = this;
     const { us, device, options, host } = state;
-    const expected = options.trackExpectedVotes ? state.trackedExpectedVotes : expectedVotes;
+    // The file may be older than the node list. A reload keeps the tracked value until the new nodes join, as in C.
+    const tracked = Math.max(state.trackedExpectedVotes, this.runtime ? 0 : this.allVotes);
+    const expected = options.trackExpectedVotes ? tracked : expectedVotes;
     if (this.nodeList === null) us.votes = host.map.number("quorum.votes", "u32") ?? 1;
     else {
       us.votes = this.nodeList.ownVotes;

@@ -37,14 +37,14 @@ export class Decision {
     state.quorum = result.quorum & 0xff;
     state.setExpectedOfMembers(voters);
     this.#count(result.totalVotes);
-    this.conclude();
+    this.#conclude();
   }
 
-  /** Adopts the ring's shared decision or, if there is none, this node's own. */
-  conclude(): void {
+  /** Makes the count the decision that clients see, unless a ring is forming. */
+  #conclude(): void {
     const { state } = this;
     if (state.forming.waits) return;
-    const quorate = this.isQuorate?.() ?? state.shared.decide() ?? state.counted;
+    const quorate = this.isQuorate?.() ?? state.counted;
     const changed = quorate !== state.quorate;
     if (changed)
       state.host.log(
@@ -52,7 +52,6 @@ export class Decision {
         quorate ? "quorum regained, resuming activity" : "quorum lost, blocking activity",
       );
     state.quorate = quorate;
-    state.rememberRing();
     if (changed && !state.synchronizing) this.report();
   }
 

@@ -9,11 +9,10 @@ import {
   RECONFIGURE,
 } from "../protocol/message-ids.ts";
 import {
-  decodeNodeStatement,
   deviceReconfigure,
   deviceRegistration,
   type NodeInfo,
-  type NodeStatement,
+  nodeInfo,
   reconfigure,
 } from "../protocol/ring-messages.ts";
 import type { Decision } from "./decision.ts";
@@ -43,9 +42,9 @@ export class Deliveries {
   /** Handlers by function. */
   handlers(): readonly MessageHandler[] {
     return [
-      this.#handler({ decodeSpan: (message) => this.#statement(message) }, (sender, statement) => {
-        if (statement.nodeId === DEVICE_NODE_ID) this.#deviceInfo(sender, statement.votes);
-        else this.#nodeInfo(sender, statement);
+      this.#handler(nodeInfo, (sender, info) => {
+        if (info.nodeId === DEVICE_NODE_ID) this.#deviceInfo(sender, info.votes);
+        else this.#nodeInfo(sender, info);
       }),
       this.#handler(reconfigure, (sender, { parameter, nodeId, value }) =>
         this.#reconfigure(sender, parameter, nodeId, value),
@@ -64,8 +63,7 @@ export class Deliveries {
     layout: { decodeSpan(message: ByteSpan): T },
     handle: (sender: number, message: T) => void,
   ): MessageHandler {
-    const { state, decision } = this.#parts;
-    const { host, forming } = state;
+    const { host, forming } = this.#parts.state;
     return (sender: number, message: ByteSpan) => {
       let fields: T;
       try {
@@ -75,22 +73,11 @@ export class Deliveries {
         host.logRarely("warning", `message ${sender}`, `from node ${sender}: ${error.message}`);
         return;
       }
-      const take = () => {
-        handle(sender, fields);
-        decision.conclude();
-      };
-      if (!forming.keep(sender, take)) take();
+      forming.handle(sender, () => handle(sender, fields));
     };
   }
 
-  #statement(message: ByteSpan): NodeStatement {
-    const statement = decodeNodeStatement(message);
-    const ofNode = statement.nodeId !== DEVICE_NODE_ID;
-    if (ofNode && statement.history === null) this.#parts.state.forming.keepOrder();
-    return statement;
-  }
-
-  #nodeInfo(sender: number, info: NodeStatement): void {
+  #nodeInfo(sender: number, info: NodeInfo): void {
     const { state, decision } = this.#parts;
     const { host } = state;
     if (info.nodeId !== sender) {
@@ -114,8 +101,6 @@ export class Deliveries {
       state: node.state,
     };
     const leaving = this.#take(node, info);
-    state.shared.heard(info.nodeId, info, info.history);
-    if (leaving) state.shared.left(info.nodeId);
     const adopted = this.#adopt(info);
     const quorate = node.has(NODE_FLAG.quorate);
     const believed = quorate || state.options.trackExpectedVotes;
@@ -181,7 +166,6 @@ export class Deliveries {
     const { state, decision, notifications } = this.#parts;
     if (parameter === RECONFIGURE.expectedVotes) {
       state.setExpectedOfMembers(value);
-      state.shared.expectedVotesChanged(value);
       notifications.notifyExpectedVotes();
       state.setExpectedVotesBarrier(value);
       if (state.options.trackExpectedVotes)
@@ -194,11 +178,9 @@ export class Deliveries {
         return;
       }
       node.votes = value;
-      state.shared.votesChanged(nodeId, value);
       decision.recalculate({ allowDecrease: true });
     } else if (parameter === RECONFIGURE.cancelWaitForAll) {
       state.setWaitForAllStatus(false);
-      state.shared.release();
       state.host.log("info", `wait_for_all_status reset by user on node ${nodeId}.`);
       decision.recalculate();
     } else this.#ignored(sender, `reconfiguration of unknown parameter ${parameter}`);

@@ -15,50 +15,41 @@ const BEFORE_FIRST = 3;
 /**
  * Holds back the members' messages while a ring forms, then handles them in the order in which a ring of C nodes
  * delivers them. The values that a node adopts depend on which member sends first, and among our nodes that is a race
- * of microseconds. If any member decides by its own count, as C nodes do, the messages are handled in the order of
- * arrival.
+ * of microseconds. With wait_for_all, another order can cost a quorum that C keeps. The order applies beside C members
+ * too: every node counts for itself, so this one then decides as it would in a ring of C nodes.
  */
 export class FormingRing {
   #held: HeldMessage[] | null = null;
-  #inArrivalOrder = false;
+  #members: readonly number[] = [];
 
   /** Whether messages are being held back, so that the ring cannot decide yet. */
   get waits(): boolean {
     return this.#held !== null;
   }
 
-  /** @param waits false when this node decides by its own count and handles each message at once */
-  begin(waits: boolean): void {
+  /**
+   * @param members sorted by id
+   * @param waits false to handle each message at once
+   */
+  begin(members: readonly number[], waits: boolean): void {
     // As in C, messages count even if their ring never finished forming.
-    this.#takeAll();
-    this.#held = waits ? [] : null;
-    this.#inArrivalOrder = false;
+    this.complete();
+    this.#members = members;
+    if (waits) this.#held = [];
   }
 
-  /** @returns false when the caller must handle the message itself */
-  keep(sender: number, take: () => void): boolean {
-    if (this.#held?.push({ sender, take }) === HELD_MAX) {
-      this.#takeAll();
-      this.#held = null;
-      return true;
-    }
-    return this.waits;
+  /** Handles a message, now or when the ring has formed. */
+  handle(sender: number, take: () => void): void {
+    if (this.#held === null) take();
+    else if (this.#held.push({ sender, take }) === HELD_MAX) this.complete();
   }
 
-  /** Keeps the order of arrival, because a member decides by its own count. */
-  keepOrder(): void {
-    this.#inArrivalOrder = true;
-  }
-
-  /** Handles the held messages, once all members have sent theirs. @param members sorted by id */
-  complete(members: readonly number[]): void {
-    const turn = (sender: number) => (members.indexOf(sender) + BEFORE_FIRST) % members.length;
-    if (!this.#inArrivalOrder) this.#held?.sort((a, b) => turn(a.sender) - turn(b.sender));
-    this.#takeAll();
+  /** Handles the held messages, and holds back no more. */
+  complete(): void {
+    if (this.#held === null) return;
+    const turn = ({ sender }: HeldMessage) =>
+      (this.#members.indexOf(sender) + BEFORE_FIRST) % this.#members.length;
+    for (const { take } of this.#held.sort((a, b) => turn(a) - turn(b))) take();
     this.#held = null;
-  }
-
-  #takeAll(): void {
-    for (const { take } of this.#held ?? []) take();
   }
 }

@@ -1,12 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { DEVICE_NODE_ID, RING_FN } from "../protocol/message-ids.ts";
-import {
-  deviceReconfigure,
-  deviceRegistration,
-  encodeNodeStatement,
-  nodeInfo,
-  reconfigure,
-} from "../protocol/ring-messages.ts";
+import { deviceReconfigure, deviceRegistration, nodeInfo, reconfigure } from "../protocol/ring-messages.ts";
 import type { VoteState } from "./vote-state.ts";
 
 interface Waiting {
@@ -59,13 +53,7 @@ export class RingSender {
       fn: RING_FN.nodeInfo,
       subject: "node",
       encode: () =>
-        encodeNodeStatement({
-          nodeId: us.id,
-          votes: us.votes,
-          expectedVotes: us.expectedVotes,
-          flags: us.flags,
-          history: this.state.history,
-        }),
+        nodeInfo.encode({ nodeId: us.id, votes: us.votes, expectedVotes: us.expectedVotes, flags: us.flags }),
     });
   }
 

@@ -30,8 +30,8 @@ export class Synchronization implements SyncCallbacks {
   init({ members, ringId }: SyncStart): void {
     const { state, device, sender } = this.#parts;
     state.synchronizing = true;
-    state.forming.begin(state.history !== null);
-    state.shared.begin(members);
+    // The ring may wait long for a quorum device, whose registration must not be held back meanwhile.
+    state.forming.begin(members, !state.options.hasDevice);
     sender.ringChanged();
     this.#stateSent = false;
     if (members.length > 1) state.us.setFlag(NODE_FLAG.first, false);
@@ -44,7 +44,6 @@ export class Synchronization implements SyncCallbacks {
     state.previousMembers = state.members;
     state.members = members;
     state.ringId = ringId;
-    state.attemptRing();
     device.syncStarted();
   }
 
@@ -63,7 +62,7 @@ export class Synchronization implements SyncCallbacks {
   activate(): void {
     const { state, decision } = this.#parts;
     if (!state.synchronizing) invariantViolated(`ring ${state.ringId.sequence} is activated without an init`);
-    state.forming.complete(state.members);
+    state.forming.complete();
     decision.recalculate();
     decision.report();
     state.synchronizing = false;

@@ -1,4 +1,4 @@
-import { NO_TIE_BREAKER, TIE_BREAKER, type TieBreaker } from "./tie-breaker.ts";
+import { NO_TIE_BREAKER, type TieBreaker } from "./tie-breaker.ts";
 
 /** The poll timeouts of a quorum device in milliseconds: in normal operation, and during a synchronization. */
 export const DEFAULT_DEVICE_TIMEOUT_MS = 10_000;
@@ -19,28 +19,8 @@ export class VoteOptions {
   lastManStandingWindowMs = DEFAULT_LAST_MAN_STANDING_WINDOW_MS;
   allowDownscale = false;
   trackExpectedVotes = false;
-  /** The votes in the node list, by node id; empty without one. */
-  listedVotes: ReadonlyMap<number, number> = new Map();
-  /** Whether the votes in the node list add up to an odd number. */
-  hasOddVotes = false;
   /** A quorum device is configured. */
   hasDevice = false;
   deviceTimeoutMs = DEFAULT_DEVICE_TIMEOUT_MS;
   deviceSyncTimeoutMs = DEFAULT_DEVICE_SYNC_TIMEOUT_MS;
-
-  /** The ids in the node list. */
-  get nodeIds(): readonly number[] {
-    return [...this.listedVotes.keys()];
-  }
-
-  /** The votes to assume for a node that has not stated its own. */
-  assumedVotes(nodeId: number): number {
-    return this.listedVotes.get(nodeId) ?? 1;
-  }
-
-  /** Whether less than half of the votes can be quorate, so that rings must show descent. Never with `two_node`. */
-  get goesByDescent(): boolean {
-    const breaksOddTies = this.tieBreaker.type !== TIE_BREAKER.none && this.waitForAll && this.hasOddVotes;
-    return !this.twoNode && (this.lastManStanding || breaksOddTies);
-  }
 }

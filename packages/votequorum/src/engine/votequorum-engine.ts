@@ -94,7 +94,7 @@ class VotequorumEngine implements VotequorumServiceEngine {
   start(host: ServiceHost): void {
     host.quorum.provide();
     const { behaviour = VOTEQUORUM_BEHAVIOUR, expectedVotesStore = NO_STORE } = this.#options;
-    const state = new VoteState(host, expectedVotesStore, behaviour.decideTogether);
+    const state = new VoteState(host, expectedVotesStore);
     const notifications = new Notifications(state);
     host.quorum.subscribe(() => {
       if (host.quorum.suspended) notifications.notifyQuorum();

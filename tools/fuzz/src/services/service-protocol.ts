@@ -184,14 +184,11 @@ function quorumProtocol(): ServiceProtocol {
 
 function votequorumProtocol(): ServiceProtocol {
   const { RESPONSE_ID: id, EVENT_ID, getInfoResponse, ...layouts } = votequorum.protocol;
-  const { decodeNodeStatement, reconfigure, deviceRegistration, deviceReconfigure } = layouts;
-  const others = [reconfigure, deviceRegistration, deviceReconfigure];
+  const { nodeInfo, reconfigure, deviceRegistration, deviceReconfigure } = layouts;
+  const messages = [nodeInfo, reconfigure, deviceRegistration, deviceReconfigure];
   return {
     responses: [fixed(id.getInfo, getInfoResponse), ...new Array<ExpectedResponse>(9).fill(bare(id.status))],
-    messages: [
-      (message) => decodeNodeStatement(new ByteSpan(message)),
-      ...others.map((layout) => (message: Uint8Array) => layout.decode(message)),
-    ],
+    messages: messages.map((layout) => (message: Uint8Array) => layout.decode(message)),
     readEvent: eventReader({
       [EVENT_ID.quorum]: layouts.decodeQuorumEvent,
       [EVENT_ID.expectedVotes]: layouts.decodeExpectedVotesEvent,
