@@ -1,11 +1,15 @@
+import { lookup } from "node:dns/promises";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadConfig } from "@corosync/config";
 import { NodeReload } from "@corosync/config/internal";
 import { nodeMap } from "@corosync/executive/internal";
-import { afterAll, expect, it } from "vitest";
+import { deferred } from "@corosync/support";
+import { afterAll, expect, it, vi } from "vitest";
 import { fileComparison } from "./file-state.ts";
+
+vi.mock("node:dns/promises");
 
 const folder = mkdtempSync(join(tmpdir(), "corosync-file-state-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -47,6 +51,7 @@ it.each([
   ["a removed setting", "sched_rr: no\n", "", ["system.sched_rr"]],
   ["a link's priority", "priority: 2", "priority: 3", ["totem.interface.0.knet_link_priority"]],
   ["the key", "aaaa", "bbbb", ["totem.key"]],
+  ["the source of the key", "key:", "keyfile: /etc/corosync/authkey\nkey:", ["totem.keyfile"]],
   ["logging", "debug: off", "debug: on", ["logging.debug"]],
   ["the system section", "sched_rr: no", "sched_rr: yes", ["system.sched_rr"]],
   ["a resource", "timeout: 6", "timeout: 9", ["resources.watchdog_timeout"]],
@@ -59,7 +64,24 @@ it("reports what a reload would leave for a restart, or why it would fail", asyn
   expect((await compared("nodeid: 1", "nodeid: 2")).refusal?.error).toContain("from 1 to 2");
 });
 
+it("compares the file while the name service does not answer, and plans again once it does", async () => {
+  const compare = await comparison("node {", "node {\nnodeid: 2\nring0_addr: beta.example\n}\nnode {");
+  const answer = deferred<never>();
+  vi.mocked(lookup).mockClear().mockReturnValue(answer.promise);
+  for (const status of [await compare(), await compare()]) {
+    expect(status.notLoaded).toContain("nodelist.node.0.ring0_addr");
+    expect([status.error, status.restartKeys, status.refusal]).toEqual([null, undefined, undefined]);
+  }
+  expect(lookup).toHaveBeenCalledTimes(1);
+  answer.reject(new Error("EAI_AGAIN"));
+  expect((await compare()).restartKeys).toEqual([]);
+});
+
 async function compared(from: string, to: string) {
+  return (await comparison(from, to))();
+}
+
+async function comparison(from: string, to: string) {
   const path = join(folder, "corosync.conf");
   writeFileSync(path, FILE);
   const { configuration } = await loadConfig(path, { defaultStateDirectory: folder });
@@ -72,5 +94,6 @@ async function compared(from: string, to: string) {
     log: () => undefined,
   });
   const loaded = { running: configuration!, restartKeys: [], preview: reload.preview.bind(reload) };
-  return fileComparison(path, map)(loaded, 0);
+  const compare = fileComparison(path, map);
+  return () => compare(loaded, 0);
 }

@@ -7,28 +7,32 @@ import { AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
 import { MAX_AUTHKEY_BYTES, suiteFingerprint } from "@corosync/crypto/internal";
 import type { LoadedFile } from "@corosync/executive/internal";
 import type { Icmap } from "@corosync/icmap";
-import { strerror } from "@corosync/support";
+import { abortable, strerror } from "@corosync/support";
 import { fileOrigin, parseWithoutLookups } from "./configuration-file.ts";
 
 type FileStatus = NonNullable<NodeStatus["file"]>;
+type Preview = (loaded: LoadedFile, file: ConfigMap) => Promise<Partial<FileStatus>>;
 
 const FILE_BYTES_MAX = 1024 * 1024;
 /** The report has little room, and a refusal may name every address of the nodelist. */
 const REFUSAL_CHARACTERS_MAX = 400;
+/** The node sends its report after 500 ms, with or without the comparison. */
+const LOOKUP_TIMEOUT_MS = 200;
 /** The keys whose values in the map are rewritten or hidden. They are compared with the file that was loaded. */
 const AS_LOADED = /^(resources\.|totem\.key$)/;
 
 /**
  * Returns a function that compares the files on disk with what the daemon runs with, for its report. It never blocks,
- * and while a disk or the name service does not answer, later calls wait for the same read.
+ * and while a disk does not answer, later calls wait for the same read.
  */
 export function fileComparison(
   path: string,
   map: Icmap,
 ): (loaded: LoadedFile, keyFingerprint: number) => Promise<FileStatus> {
   let pending: Promise<FileStatus> | null = null;
+  const preview = timelyPreview();
   const compare = async (loaded: LoadedFile, keyFingerprint: number): Promise<FileStatus> => {
-    const compared = await compareFile(path, loaded, map);
+    const compared = await compareFile(path, loaded, map, preview);
     const keyError = await compareKey(loaded.running, keyFingerprint);
     pending = null;
     return { path, notLoaded: [], error: null, keyError, ...compared };
@@ -39,7 +43,12 @@ export function fileComparison(
   };
 }
 
-async function compareFile(path: string, loaded: LoadedFile, map: Icmap): Promise<Partial<FileStatus>> {
+async function compareFile(
+  path: string,
+  loaded: LoadedFile,
+  map: Icmap,
+  preview: Preview,
+): Promise<Partial<FileStatus>> {
   try {
     const main = { path, content: await readStart(path, FILE_BYTES_MAX) };
     if (main.content.length === FILE_BYTES_MAX) return {};
@@ -70,8 +79,24 @@ function inForce({ cmap }: Configuration, map: Icmap, file: ConfigMap): ConfigMa
   return keys;
 }
 
+/** Returns a preview that is empty if the name service is slow. It starts no lookups while earlier ones are pending. */
+function timelyPreview(): Preview {
+  let pending: ReturnType<Preview> | null = null;
+  return async (loaded, file) => {
+    if (pending !== null) return {};
+    pending = previewReload(loaded, file).finally(() => {
+      pending = null;
+    });
+    const timeout = AbortSignal.timeout(LOOKUP_TIMEOUT_MS);
+    return abortable(pending, timeout).catch((error) => {
+      if (error !== timeout.reason) throw error;
+      return {};
+    });
+  };
+}
+
 /** Asks what a reload would do. The key and log files are not opened, because that would block. */
-async function preview(loaded: LoadedFile, file: ConfigMap): Promise<Partial<FileStatus>> {
+async function previewReload(loaded: LoadedFile, file: ConfigMap): Promise<Partial<FileStatus>> {
   const environment = await hostEnvironment(file, { allowUnresolved: true });
   const plan = loaded.preview(file, { ...environment, ...ASSUMED_FILES });
   if (plan.configuration !== null) return { restartKeys: [...plan.fixed] };

@@ -63,6 +63,7 @@ export function effectiveValues(file: ReadonlyConfigMap): (key: string) => strin
       "totem.secauth": () => secauth,
       "totem.crypto_cipher": () => cipher,
       "totem.crypto_hash": () => hash,
+      "totem.keyfile": () => (map.get("totem.key") ? "none, because the key is inline" : written),
       "totem.nodeid": () => isWithoutNodelist(map) && written,
       "totem.interface.bindnetaddr": () => ringKeys(map, link).length > 0 || written,
       "totem.interface.mcastport": () =>
