@@ -236,7 +236,9 @@ describe("a file that differs from what a C daemon runs with", () => {
     ["totem.transport", "knet", "healthy", /^$/],
     ["totem.token", "5000", "problem", /^corosync-cfgtool -R/],
     ["system.sched_rr", "no", "healthy", /^systemctl restart/],
-    ["totem.netmtu", "1400", "healthy", /on all nodes, since they must agree/],
+    ["totem.netmtu", "1400", "healthy", /^editor .* the same on all nodes.* stop all before/],
+    ["totem.ip_dscp", "40", "healthy", /one node at a time/],
+    ["nodelist.node.0.nodeid", "2", "problem", /stop all nodes before you start any/],
     ["totem.transport", "udpu", "problem", /restore totem.transport/],
     ["nodelist.node.1.ring0_addr", "127.0.0.33", "problem", /address of node 3, stop it, remove it/],
   ])("in %s: %s gets the verdict %s and the command %s", async (key, value, wanted, command) => {

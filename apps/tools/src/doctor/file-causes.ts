@@ -12,7 +12,7 @@ const NEEDS_FULL_RESTART = /^totem\.(transport|interface\.\d+\.(mcastport|mcasta
 /** The keys that turn encryption on or off, for which udp and udpu need a restart of all nodes. */
 const ENCRYPTION = /^totem\.(secauth|crypto_cipher|crypto_hash)$/;
 /** The keys in which nodes may differ, so that they can restart one after the other. */
-const OF_ONE_NODE = /^(system\.|resources\.|service|totem\.block_unlisted_ips)/;
+const OF_ONE_NODE = /^(system\.|resources\.|service|totem\.(block_unlisted_ips|ip_dscp))/;
 
 /** Finds faults in the nodes' files and keys, and differences between those and what the daemons run with. */
 export function causesInFiles(evidence: Evidence): readonly Cause[] {
@@ -186,12 +186,13 @@ function unloadedKeys(
     if (isAloneOnLoopback(evidence) && changed.some((key) => key.startsWith("nodelist.")))
       return "systemctl restart corosync   # a reload cannot move this node from its loopback address";
     if (refusal?.remedy) return `editor ${path}   # ${refusal.remedy}`;
-    if (refusal) return `corosync -t -c ${path}   # if the file is valid, only a restart loads it`;
+    if (refusal)
+      return `corosync -t -c ${path}   # if the file is valid, restore the old one, or stop all nodes before you start any`;
     if (splitting.length > 0) return `editor ${path}   # restore ${splitting.join(", ")}`;
     if (changed.every((key) => waits(key) && OF_ONE_NODE.test(key)))
       return "systemctl restart corosync   # when this node may leave the cluster; one node at a time";
     if (changed.every(waits))
-      return "systemctl stop corosync   # during maintenance, on all nodes, since they must agree; then start them";
+      return `editor ${path}   # make it the same on all nodes, since they must agree; during maintenance, stop all before you start any`;
     return "corosync-cfgtool -R   # once the file is right on all nodes; some keys need a restart, as the log then says";
   };
   const why = changed.every(waits)
