@@ -1,6 +1,7 @@
+import { numberValue } from "@corosync/icmap/internal";
 import type { ConfigMap, ReadonlyConfigMap } from "../config-map.ts";
 import type { Configuration } from "../evaluation/configuration.ts";
-import { changedKeys } from "../evaluation/effective-values.ts";
+import { changedKeys, effectiveValues } from "../evaluation/effective-values.ts";
 import { ringKeys } from "../evaluation/node-keys.ts";
 
 /** Keys that cannot change while the daemon runs, in the order in which C reports them (spec config 8, step 6). */
@@ -55,4 +56,17 @@ export function restoreKeys(next: ConfigMap, running: ReadonlyConfigMap, keys: r
   const others = keys.filter((key) => !changed.includes(key));
   const restored = [...changed, ...restoreKeys(next, running, others)];
   return keys.filter((key) => restored.includes(key));
+}
+
+/** Like `restoreKeys`, for default ports, which move when another link with `broadcast` comes or goes. */
+export function restorePorts(next: ConfigMap, { links, transport }: Configuration): string[] {
+  const effective = effectiveValues(next);
+  return links.flatMap(({ linkNumber, port }) => {
+    const key = `totem.interface.${linkNumber}.mcastport`;
+    const [addressKey] = ringKeys(next, linkNumber);
+    if (transport !== "knet" || addressKey === undefined || effective(key) === `${port}`) return [];
+    // With a position, the port counts as written, so that the doctor sees that the file differs.
+    next.set(key, numberValue("u16", port), next.position(addressKey));
+    return key;
+  });
 }

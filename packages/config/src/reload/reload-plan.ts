@@ -5,7 +5,7 @@ import { allAddresses, isHostName } from "../evaluation/addresses/name-resolutio
 import type { Configuration, RingMember } from "../evaluation/configuration.ts";
 import type { ConfigEnvironment } from "../evaluation/environment.ts";
 import { evaluateReload, type ReloadStage } from "./evaluate-reload.ts";
-import { CRYPTO_KEYS, fixedKeys, restoreKeys } from "./fixed-keys.ts";
+import { CRYPTO_KEYS, fixedKeys, restoreKeys, restorePorts } from "./fixed-keys.ts";
 import type { ReloadBehaviour } from "./reload-behaviour.ts";
 
 /** Keys with these prefixes are deleted, in this order, if the file no longer has them (spec config 8, step 5). */
@@ -80,7 +80,9 @@ function planWith(input: ReloadInput, fixed: readonly string[]): ReloadPlan {
   const { files, running, behaviour } = input;
   const environment = withOwnAddresses(input.environment, running);
   const evaluated = files.copy();
-  const changed = restoreKeys(evaluated, running.cmap, fixed);
+  const changed = [
+    ...new Set([...restoreKeys(evaluated, running.cmap, fixed), ...restorePorts(evaluated, running)]),
+  ];
   const pings = behaviour.pingTimesFromNewToken ? {} : { pingTokenTimeoutMs: running.totem.tokenTimeoutMs };
   const evaluation = evaluateReload(evaluated, environment, running, pings);
   const outcome = outcomeOf(input, evaluation);
@@ -157,12 +159,8 @@ function identityChange(running: Configuration, next: Configuration): string | n
   if (next.membersListed !== running.membersListed) {
     return "A nodelist can not be added or removed at run-time";
   }
-  for (const { linkNumber, port } of running.links) {
-    const link = next.links.find((one) => one.linkNumber === linkNumber);
-    // Only knet can replace a link. A default port moves when another link with `broadcast` comes or goes.
-    if (link === undefined ? running.transport !== "knet" : link.port !== port)
-      return `The number and the port of link ${linkNumber} can not change at run-time`;
-  }
+  if (running.transport !== "knet" && next.links[0]?.linkNumber !== running.links[0]?.linkNumber)
+    return `The link of ${running.transport} can not be renumbered at run-time`;
   if (next.nodeId === running.nodeId) return null;
   return `The nodeid of this node can not change from ${running.nodeId} to ${next.nodeId} at run-time`;
 }

@@ -1,4 +1,4 @@
-import { ConfigError, type Configuration } from "@corosync/config";
+import { ConfigError, type Configuration, parseConfig } from "@corosync/config";
 import { changedKeys } from "@corosync/config/internal";
 import fc from "fast-check";
 import { expect, it } from "vitest";
@@ -50,6 +50,23 @@ it.each(["knet", "udpu", "udp"])(
   },
 );
 
+it.each([
+  ["removed", 5407],
+  ["added", 5406],
+])("when a link with broadcast is %s, the next link keeps port %i until a restart", (change, port) => {
+  const files = [fileOf({ "totem.interface.0.broadcast": "yes" }, [0, 1]), fileOf({}, [1])];
+  const [first, next] = change === "removed" ? files : files.toReversed();
+  const harness = new ReloadHarness(first!, environment);
+  for (const file of [next!, next!, first!]) {
+    expect(harness.reload(file)).toEqual({ ok: true, unapplied: [] });
+    const { links, cmap } = harness.node.running;
+    const waiting = file === next ? ["totem.interface.1.mcastport"] : [];
+    expect(links.at(-1)?.port).toBe(port);
+    expect(harness.map.string("config.reload_restart_keys")).toBe(waiting[0]);
+    expect(changedKeys(cmap, parseConfig(file))).toEqual(waiting);
+  }
+});
+
 function startOrNull(settings: Settings, links: readonly number[]): Configuration | null {
   try {
     return started(fileOf(settings, links), environment);
@@ -77,13 +94,18 @@ it("a reload gives the settings of a fresh start, except for the keys that it sa
       const before = harness.node.running;
       const { ok, unapplied } = harness.reload(fileOf(settings, links));
       // A file that is valid with other values of these need not be so with the running ones.
-      const isOtherNetwork = ["totem.transport", "totem.ip_version", "totem.interface.0.broadcast"].some(
+      const isOtherNetwork = ["totem.transport", "totem.ip_version"].some(
         (key) => settings[key] || inForce[key],
       );
       if (!ok && isOtherNetwork) continue;
       expect({ ok, unapplied }).toEqual({ ok: true, unapplied: [] });
       const waiting = harness.map.string("config.reload_restart_keys")?.split(" ") ?? [];
       inForce = { ...settings, ...Object.fromEntries(waiting.map((key) => [key, inForce[key] ?? null])) };
+      // A default port waits too if `broadcast` would move it.
+      for (const { linkNumber, port } of before.links) {
+        const key = `totem.interface.${linkNumber}.mcastport`;
+        if (waiting.includes(key)) inForce = { ...inForce, [key]: `${port}` };
+      }
       const fresh = startOrNull(inForce, links)!;
       expect(effects(harness.node.running)).toEqual(effects(fresh));
       const keys = [...new Set([...harness.map.keys(), ...fresh.cmap.keys()])];

@@ -87,6 +87,11 @@ describe("an invalid file", () => {
       reason: "Configuration is not valid: The nodeid of this node can not change from 1 to 5 at run-time",
     },
     {
+      what: "another number for the link of udpu",
+      text: file().replaceAll("ring0_", "ring1_"),
+      reason: "Configuration is not valid: The link of udpu can not be renumbered at run-time",
+    },
+    {
       what: "a cipher without hash",
       text: file({ totem: "crypto_cipher: aes256\n" }),
       reason:
