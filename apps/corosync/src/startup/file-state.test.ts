@@ -1,15 +1,14 @@
-import { lookup } from "node:dns/promises";
+import dns from "node:dns/promises";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { syncBuiltinESMExports } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { loadConfig } from "@corosync/config";
 import { NodeReload } from "@corosync/config/internal";
 import { nodeMap } from "@corosync/executive/internal";
 import { deferred } from "@corosync/support";
-import { afterAll, expect, it, vi } from "vitest";
+import { afterAll, expect, it, onTestFinished, vi } from "vitest";
 import { fileComparison } from "./file-state.ts";
-
-vi.mock("node:dns/promises");
 
 const folder = mkdtempSync(join(tmpdir(), "corosync-file-state-"));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -67,7 +66,12 @@ it("reports what a reload would leave for a restart, or why it would fail", asyn
 it("compares the file while the name service does not answer, and plans again once it does", async () => {
   const compare = await comparison("node {", "node {\nnodeid: 2\nring0_addr: beta.example\n}\nnode {");
   const answer = deferred<never>();
-  vi.mocked(lookup).mockClear().mockReturnValue(answer.promise);
+  const lookup = vi.spyOn(dns, "lookup").mockReturnValue(answer.promise);
+  syncBuiltinESMExports();
+  onTestFinished(() => {
+    lookup.mockRestore();
+    syncBuiltinESMExports();
+  });
   for (const status of [await compare(), await compare()]) {
     expect(status.notLoaded).toContain("nodelist.node.0.ring0_addr");
     expect([status.error, status.restartKeys, status.refusal]).toEqual([null, undefined, undefined]);
