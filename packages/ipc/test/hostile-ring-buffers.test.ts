@@ -119,7 +119,8 @@ it.each(ATTEMPTS)("a client that %s is disconnected, and others are not", async 
   const { socket, paths } = await intruder();
   expect(existsSync(`${paths.event}-header`)).toBe(true);
   socket.write(attempt(paths));
-  await once(socket, "close");
+  // If notifications are left unread, the socket closes with ECONNRESET.
+  await waitFor(() => socket.closed);
   expect(lines).toEqual([expect.stringMatching(reason)]);
   await waitFor(() => !existsSync(dirname(paths.request)));
   const answer = await other.request(shortRequest(1));

@@ -1,6 +1,7 @@
 import { once } from "node:events";
 import { readSync, writeSync } from "node:fs";
 import { connect } from "node:net";
+import { loadNative } from "@corosync/native";
 import type { ClientConnection, ClientLimits } from "../src/index.ts";
 import { CsError } from "../src/protocol/cs-error.ts";
 import { HeadAt, HelloAt } from "../src/protocol/handshake.ts";
@@ -9,11 +10,14 @@ import type { SharedMemory } from "../src/transports/libqb/shared-memory.ts";
 import { performHandshake } from "../src/transports/stream/connect.ts";
 import type { GetPeerCredentials } from "../src/transports/stream/socket-channel.ts";
 
+const systemMemory = (await loadNative())?.shareMemory();
+
 /** Emulates shared memory with file I/O. Both ends run in one thread, so it needs neither atomics nor wake-ups. */
 export const memoryOfFiles: SharedMemory = {
   pageBytes: 4096,
   directAccess: false,
   semaphoreShared: 0x80,
+  duplicate: (descriptor) => systemMemory!.duplicate(descriptor),
   shareWords(descriptor) {
     const word = new DataView(new ArrayBuffer(WORD_BYTES));
     const add = (at: number, amount: number) => {

@@ -44,6 +44,8 @@ export interface SharedMemory {
   readonly directAccess: boolean;
   /** The value that the C library writes into a semaphore which several processes use. */
   readonly semaphoreShared: number;
+  /** Returns a second descriptor, closed on exec, for the socket that announces messages. @throws the system error */
+  duplicate(descriptor: number): number;
   /** Maps the words of a file. @param descriptor open for reading and writing */
   shareWords(descriptor: number, lengthBytes: number): SharedWords;
 }

@@ -19,6 +19,7 @@ const SYS_FUTEX: Partial<Record<NodeJS.Architecture, number>> = {
  */
 const LEAST_PAGE_BYTES: Partial<Record<NodeJS.Architecture, number>> = { ppc64: 16 * 1024 };
 
+const F_DUPFD_CLOEXEC = 1030;
 const PROT_READ_AND_WRITE = 3;
 const MAP_SHARED = 1;
 const FUTEX_WAKE_OP = 5;
@@ -46,6 +47,7 @@ export function linuxSharedMemory(
   if (number === undefined) return null;
   const map = library.func("mmap", "intptr_t", ["uintptr_t", "size_t", "int", "int", "int", "int64_t"]);
   const unmap = library.func("munmap", "int", ["uintptr_t", "size_t"]);
+  const control = library.func("fcntl", "int", ["int", "int", "..."]);
   const pageSize = library.func("getpagesize", "int", []);
   const futexArguments = ["long", "uintptr_t", "int", "int", "size_t", "uintptr_t", "uint32_t"];
   const systemCall = library.func("syscall", "long", futexArguments);
@@ -73,6 +75,12 @@ export function linuxSharedMemory(
     pageBytes: Math.max(pageSize(), LEAST_PAGE_BYTES[process.arch] ?? 0),
     directAccess: isGlibc && endianness() === "LE",
     semaphoreShared: isGlibc ? 0x80 : 0,
+
+    duplicate(descriptor) {
+      const copy = control(descriptor, F_DUPFD_CLOEXEC, "int", 0);
+      if (copy === -1) throw systemError("fcntl", koffi.errno());
+      return copy;
+    },
 
     shareWords(descriptor, lengthBytes) {
       const start = Number(map(0, lengthBytes, PROT_READ_AND_WRITE, MAP_SHARED, descriptor, 0));

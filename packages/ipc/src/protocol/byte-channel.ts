@@ -17,6 +17,9 @@ export interface ByteSink {
 /** The sink of a channel that nobody uses yet. */
 export const NO_SINK: ByteSink = { received() {}, written() {}, ended() {}, gone() {} };
 
+/** Why a sink takes no more data: it continues in the next turn of the event loop, or is blocked for an unknown time. */
+export type PauseReason = "yielding" | "blocked";
+
 /** A two-way stream of bytes: a socket, or a pipe within the process. */
 export interface ByteChannel {
   /** Receives the channel's data and events. The owner must set it before returning to the event loop. */
@@ -29,8 +32,17 @@ export interface ByteChannel {
   readonly flowControl?: number;
   /** Announces that a response is expected, for channels that have to poll for it. */
   expectResponse?(): void;
-  /** Stops the calls of `received`. Data that is already in flight may still arrive. */
-  pause(): void;
+  /**
+   * Makes a socket read at most `maxBytes` at a time, and nothing while it is paused. Call it before the first write.
+   * @param duplicate returns a second file descriptor for the socket
+   * @throws the system error
+   */
+  limitReads?(maxBytes: number, duplicate: (descriptor: number) => number): void;
+  /**
+   * Stops the calls of `received`. Data that is already in flight may still arrive.
+   * @param reason `blocked` by default; a further call replaces it
+   */
+  pause(reason?: PauseReason): void;
   resume(): void;
   /** Ends the stream after all that was written. */
   end(): void;
@@ -68,7 +80,7 @@ export interface LibqbConnection {
 }
 
 /** Creates the ring buffers for a libqb client. If that fails, it rejects with the system error. */
-export type LibqbAcceptor = (client: LibqbClient) => Promise<LibqbConnection>;
+export type LibqbAcceptor = (client: LibqbClient, socket: ByteChannel) => Promise<LibqbConnection>;
 
 /** The server's check of a client's identity. */
 export interface IdentityCheck {

@@ -1,6 +1,6 @@
 import { ByteSpan } from "@corosync/codec";
 import { InvariantError } from "@corosync/support";
-import type { ByteChannel, ByteSink, TaskScheduler } from "../protocol/byte-channel.ts";
+import type { ByteChannel, ByteSink, PauseReason, TaskScheduler } from "../protocol/byte-channel.ts";
 import {
   type ConnectionHandler,
   FlowControl,
@@ -78,7 +78,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
   #flushLast = false;
   /** Whether the handler answered `later` and has not been asked again. */
   #deferred = false;
-  #paused = false;
+  #pause: PauseReason | null = null;
   readonly #throttle: RequestThrottle;
   #turnScheduled = false;
   /** The flow-control word that was last sent to the client. */
@@ -236,45 +236,45 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
 
   /** Handles what has been received, as far as flow control and this turn's share allow. */
   #work(): void {
-    let left: "none" | "more" | "waiting" = "none";
+    let pause: PauseReason | null = null;
     try {
-      left = this.#handleRequests();
+      pause = this.#handleRequests();
     } catch (error) {
       if (error instanceof InvariantError) throw error;
       this.#drop(error instanceof Error ? error.message : String(error));
     }
     if (this.#state === "closing" || this.#state === "closed") return;
-    if (left === "none" && this.#state === "draining") {
+    if (pause === null && this.#state === "draining") {
       this.#finish();
       return;
     }
-    this.#setPaused(left !== "none");
-    if (left === "more") this.wake();
+    this.#setPause(pause);
+    if (pause === "yielding") this.wake();
   }
 
-  /** @returns whether requests remain: `more` for the next turn, `waiting` if they are blocked, or `none` */
-  #handleRequests(): "none" | "more" | "waiting" {
+  /** @returns why requests remain, or null if none do */
+  #handleRequests(): PauseReason | null {
     const server = this.#server;
     const reader = this.#reader;
     while (reader.peek()) {
-      if (this.#deferred) return "waiting";
-      if (this.#throttle.holdIfBacklogged(this.#output.pendingBytes)) return "waiting";
-      if (this.#requestsLeft <= 0 || this.#bytesLeft <= 0) return "more";
+      if (this.#deferred) return "blocked";
+      if (this.#throttle.holdIfBacklogged(this.#output.pendingBytes)) return "blocked";
+      if (this.#requestsLeft <= 0 || this.#bytesLeft <= 0) return "yielding";
       const request = reader.body;
       this.#checkRequest(reader.type, request);
       const outcome = server.handler.request(this, request);
       if (outcome === "later") {
         this.#deferred = true;
         this.counters.deferred++;
-        return "waiting";
+        return "blocked";
       }
       this.counters.requests++;
       this.#requestsLeft--;
       this.#bytesLeft -= request.length;
       reader.advance();
-      if (this.#state === "closing" || this.#state === "closed") return "none";
+      if (this.#state === "closing" || this.#state === "closed") return null;
     }
-    return "none";
+    return null;
   }
 
   #checkRequest(type: FrameType, request: ByteSpan): void {
@@ -294,11 +294,11 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     this.wake();
   }
 
-  #setPaused(paused: boolean): void {
-    if (this.#paused === paused) return;
-    this.#paused = paused;
-    if (paused) this.#channel.pause();
-    else this.#channel.resume();
+  #setPause(pause: PauseReason | null): void {
+    if (this.#pause === pause) return;
+    this.#pause = pause;
+    if (pause === null) this.#channel.resume();
+    else this.#channel.pause(pause);
   }
 
   #finish(): void {
@@ -310,7 +310,7 @@ export class AcceptedConnection implements ServerConnection, ByteSink, Reader {
     if (broken) this.#channel.destroy();
     else {
       this.#channel.end();
-      this.#setPaused(false);
+      this.#setPause(null);
     }
     this.#server.notifyClosed(this);
     if (!this.#channelGone)

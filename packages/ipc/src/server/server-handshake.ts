@@ -144,7 +144,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     }
     this.#maxMessageBytes = Math.min(maxMessageBytes, limits.maxMessageBytes);
     this.#state = { name: "checking" };
-    libqb({ id: this.#id, credentials, maxMessageBytes: this.#maxMessageBytes }).then(
+    libqb({ id: this.#id, credentials, maxMessageBytes: this.#maxMessageBytes }, this.#channel).then(
       (connection) => this.#attachLibqb(connection, credentials),
       (error: unknown) =>
         this.#refuseLibqb(`cannot create its shared memory: ${reasonOf(error)}`, errnoOf(error)),

@@ -1,3 +1,4 @@
+import { resolve } from "node:path";
 import { BenchCluster, type BenchClusterOptions } from "../bench-cluster.ts";
 import { benchCommand, inTurns, secondsOption } from "../bench-command.ts";
 import { KIND_NAMES, ratesIn } from "../client-command.ts";
@@ -24,18 +25,17 @@ const NO_FILES = { files: 0, fileBytes: 0 };
 /** The seconds after a start that are measured one by one. They also warm our daemons up. */
 const FIRST_SECONDS = 5;
 
-async function measureStart(cluster: BenchCluster): Promise<Sample[]> {
+async function measureStart(cluster: BenchCluster, column: string): Promise<Sample[]> {
   const samples: Sample[] = [];
   for (let second = 1; second <= FIRST_SECONDS; second++) {
     const { writesPerSecond } = await cluster.measureFileSystem(2, { ...NO_FILES, seconds: 1 });
     const row = `pmxcfs writes on node 2, second ${second} after the start`;
-    samples.push({ row, column: KIND_NAMES[cluster.kind], value: writesPerSecond });
+    samples.push({ row, column, value: writesPerSecond });
   }
   return samples;
 }
 
-async function measureRates(cluster: BenchCluster, seconds: number): Promise<Sample[]> {
-  const column = KIND_NAMES[cluster.kind];
+async function measureRates(cluster: BenchCluster, column: string, seconds: number): Promise<Sample[]> {
   const samples: Sample[] = [];
   for (const host of HOSTS) {
     const { writesPerSecond } = await cluster.measureFileSystem(host, { ...NO_FILES, seconds });
@@ -55,26 +55,36 @@ async function measureRates(cluster: BenchCluster, seconds: number): Promise<Sam
   return samples;
 }
 
-async function measureLatencies(cluster: BenchCluster, seconds: number): Promise<Sample[]> {
+async function measureLatencies(cluster: BenchCluster, column: string, seconds: number): Promise<Sample[]> {
   const samples: Sample[] = [];
   for (const host of HOSTS) {
     const value = median(await cluster.latencies("c", LATENCY_RATE, seconds, host));
-    samples.push({ row: `on node ${host}`, column: KIND_NAMES[cluster.kind], value });
+    samples.push({ row: `on node ${host}`, column, value });
   }
   return samples;
 }
 
 export const cClientsCommand = benchCommand("c-clients", "how fast C programs are served, compared with C")
   .addOption(secondsOption())
-  .action(async ({ rounds, seconds, markdown }) => {
+  .option("--beside <checkout>", "also measure the daemons of this built checkout")
+  .action(async ({ rounds, seconds, markdown, beside }) => {
+    const contenders = (["ts", "c"] as const).map((kind) => ({
+      kind,
+      column: KIND_NAMES[kind],
+      options: CLUSTER,
+    }));
+    if (beside !== undefined) {
+      const checkout = resolve(process.env["INIT_CWD"] ?? ".", beside);
+      contenders.push({ kind: "ts", column: "other checkout", options: { ...CLUSTER, checkout } });
+    }
     const rates: Sample[] = [];
     const latencies: Sample[] = [];
-    for (const kind of inTurns(rounds, ["ts", "c"] as const)) {
-      await using cluster = await BenchCluster.start(kind, CLUSTER);
-      rates.push(...(await measureStart(cluster)), ...(await measureRates(cluster, seconds)));
-      latencies.push(...(await measureLatencies(cluster, seconds)));
+    for (const { kind, column, options } of inTurns(rounds, contenders)) {
+      await using cluster = await BenchCluster.start(kind, options);
+      rates.push(...(await measureStart(cluster, column)), ...(await measureRates(cluster, column, seconds)));
+      latencies.push(...(await measureLatencies(cluster, column, seconds)));
     }
-    console.log(formatTable(sampleCells("a C program, times a second", rates), markdown));
+    console.log(formatTable(sampleCells("a C program, times a second", rates, "first"), markdown));
     const title = `median latency at ${LATENCY_RATE} messages a second, µs`;
-    console.log(`\n${formatTable(sampleCells(title, latencies), markdown)}`);
+    console.log(`\n${formatTable(sampleCells(title, latencies, "first"), markdown)}`);
   });

@@ -1,5 +1,11 @@
 import { InvariantError } from "@corosync/support";
-import { type ByteChannel, type ByteSink, NO_SINK, type TaskScheduler } from "../../protocol/byte-channel.ts";
+import {
+  type ByteChannel,
+  type ByteSink,
+  NO_SINK,
+  type PauseReason,
+  type TaskScheduler,
+} from "../../protocol/byte-channel.ts";
 import { FlowControl } from "../../protocol/connection.ts";
 import { FRAME_HEADER_BYTES, FRAME_TYPE_AT, FrameType, ProtocolError } from "../../protocol/frame.ts";
 import {
@@ -34,6 +40,8 @@ const MIN_POLL_MS = 1;
 const MAX_POLL_MS = 64;
 /** Restarts the back-off, so that the next delay is the shortest. */
 const NO_BACKOFF_MS = 0;
+/** The rest of a ring buffer of 1 MiB has room for a full socket and one more read, with requests of up to 2.6 KiB. */
+const UNPACED_SHARE = 1 / 8;
 
 /**
  * Presents shared-memory ring buffers, and the socket that announces their messages, as a channel of frames (spec ipc
@@ -47,12 +55,17 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   readonly #requests: RingBufferReader;
   readonly #responses: WriteQueue;
   readonly #events: WriteQueue;
+  /** Requests that take less of the ring buffer than this are not paced. */
+  readonly #unpacedBytes: number;
   readonly #pacing = new RequestPacing();
   #open = true;
-  #paused = false;
+  #pause: PauseReason | null = null;
+  #socketPaused = false;
   #scheduled = false;
   /** The number of announced requests not read yet. */
   #unreadRequests = 0;
+  /** The mean length of the requests that were read last, as an estimate for those that follow. */
+  #requestBytes = 0;
   /** The flow-control word that was last published to the client. */
   #flowControl: number = FlowControl.open;
   #pollMs = MIN_POLL_MS;
@@ -68,6 +81,7 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     this.#socket = socket;
     this.#buffers = buffers;
     this.#loop = loop;
+    this.#unpacedBytes = maxMessageBytes * UNPACED_SHARE;
     this.#requests = new RingBufferReader(buffers.request, FrameType.request, maxMessageBytes);
     this.#responses = new WriteQueue(new RingBufferWriter(buffers.response), () => undefined);
     this.#events = new WriteQueue(new RingBufferWriter(buffers.event), () => this.sink.written());
@@ -82,15 +96,17 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   }
 
   writeResponses(bytes: Uint8Array): void {
-    if (this.#open) this.#guard(() => this.#respond(bytes));
+    // Nobody would read them, and queued responses would hold up the last requests forever.
+    if (!this.#socketEnded) this.#guard(() => this.#respond(bytes));
   }
 
-  pause(): void {
-    this.#paused = true;
+  pause(reason: PauseReason = "blocked"): void {
+    this.#pause = reason;
+    this.#paceSocket();
   }
 
   resume(): void {
-    this.#paused = false;
+    this.#pause = null;
     if (this.#scheduled) return;
     this.#scheduled = true;
     this.#loop.schedule(() => {
@@ -133,9 +149,19 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
     this.#announce(0);
   }
 
-  ended(): void {
+  ended(error: Error | null): void {
     this.#socketEnded = true;
-    this.#guard(() => this.#takeRequests());
+    this.#responses.drop();
+    this.#guard(() => {
+      // A write to a client that has exited breaks the socket, and Node discards the notifications that it still held.
+      if (error !== null) {
+        this.#requests.release();
+        const { request } = this.#buffers;
+        const written = Math.min(request.messageCount(), maxMessageCount(request.wordCount));
+        this.#unreadRequests = Math.max(this.#unreadRequests, written);
+      }
+      this.#takeRequests();
+    });
   }
 
   gone(): void {
@@ -162,17 +188,35 @@ export class LibqbServerChannel implements ByteChannel, ByteSink {
   #takeRequests(): void {
     let taken = 0;
     // Stop reading requests while the client does not read its responses.
-    while (this.#unreadRequests > 0 && !this.#paused && this.#open && this.#responses.isEmpty) {
+    while (this.#unreadRequests > 0 && this.#pause === null && this.#open && this.#responses.isEmpty) {
       const { count, frames } = this.#requests.take(this.#unreadRequests);
       this.#unreadRequests -= count;
       taken += count;
+      this.#requestBytes = frames.length / count;
       this.sink.received(frames);
     }
     if (!this.#open) return;
-    // While events are queued, the pacing decides when the client gets space for more requests.
-    if (this.#events.isEmpty || this.#pacing.maySend) this.#requests.release();
+    // While events are queued, the pacing decides when the client gets space for more large requests. With small ones
+    // it cannot fall behind, because each of its reads takes many events.
+    const isSmall = this.#requestBytes < this.#unpacedBytes;
+    if (this.#events.isEmpty || isSmall || this.#pacing.maySend) this.#requests.release();
     this.#pacing.sent(taken);
+    this.#paceSocket();
     if (this.#socketEnded && this.#unreadRequests === 0) this.#reportEnd(null);
+  }
+
+  /**
+   * Leaves notifications in the socket while many announced requests wait to be taken. libqb waits at a full socket, which
+   * paces the client. At a full ring buffer it returns "try again" instead, after which pmxcfs sleeps for 100 ms. But
+   * libqb waits by spinning (spec ipc 5.4), so the socket is read whenever requests wait for more than their turn.
+   */
+  #paceSocket(): void {
+    const isBlocked = this.#pause === "blocked" || !this.#responses.isEmpty;
+    const paused = this.#unreadRequests * this.#requestBytes > this.#unpacedBytes && !isBlocked;
+    if (paused === this.#socketPaused) return;
+    this.#socketPaused = paused;
+    if (paused) this.#socket.pause();
+    else this.#socket.resume();
   }
 
   #reportEnd(error: Error | null): void {
@@ -255,10 +299,10 @@ const MIN_TIMEOUT_MS = 10;
 const MAX_TIMEOUT_MS = 250;
 
 /**
- * Decides when a client whose event ring buffer is full may send again. A client that alternates between sending and
- * reading, as a single-threaded program does, gets room for its next request once it has read. Otherwise it would send
- * twice for each read, and its event queue would grow until it is disconnected. A client that reads only after many
- * requests may continue after a timeout.
+ * Decides when a client whose event ring buffer is full may send another large request. A client that alternates
+ * between sending and reading, as a single-threaded program does, gets room for its next request once it has read.
+ * Otherwise it would send twice for each read, and its event queue would grow until `RequestThrottle` stalls it. A
+ * client that reads only after many requests may continue after a timeout.
  */
 class RequestPacing {
   /** The number of requests sent before the latest events arrived, when the client may have found nothing to read. */

@@ -23,6 +23,8 @@ export interface SharedMemory {
   readonly directAccess: boolean;
   /** The value with which the C library marks a semaphore as shared between processes. */
   readonly semaphoreShared: number;
+  /** Returns a second descriptor, closed on exec, for the socket that announces messages. @throws the system error */
+  duplicate(descriptor: number): number;
   /** Maps the words of a file that is open for reading and writing. */
   shareWords(descriptor: number, lengthBytes: number): SharedWords;
 }

@@ -1,12 +1,12 @@
 import { writeSync } from "node:fs";
-import type { Socket } from "node:net";
+import { Socket } from "node:net";
 import type { ByteChannel, ByteSink } from "../../protocol/byte-channel.ts";
 import type { PeerCredentials } from "../../protocol/connection.ts";
 
 /** A unix stream socket as a byte channel. The socket must allow half-open connections. */
 export class SocketChannel implements ByteChannel {
   sink: ByteSink;
-  readonly #socket: Socket;
+  #socket: Socket;
   #ended = false;
   #error: Error | null = null;
   readonly #written = (error?: Error | null): void => {
@@ -20,6 +20,26 @@ export class SocketChannel implements ByteChannel {
     socket.on("data", ({ buffer, byteOffset, byteLength }: Uint8Array) =>
       this.sink.received(new Uint8Array(buffer, byteOffset, byteLength)),
     );
+    this.#watchForEnd(socket);
+  }
+
+  /** Only the option `onread` limits reads, and a server cannot set it. So a new socket object replaces the accepted one. */
+  limitReads(maxBytes: number, duplicate: (descriptor: number) => number): void {
+    const accepted = this.#socket;
+    const descriptor = socketDescriptor(accepted);
+    if (descriptor === null) return;
+    const buffer = new Uint8Array(maxBytes);
+    const callback = (length: number) => {
+      this.sink.received(buffer.slice(0, length));
+      return true;
+    };
+    const options = { fd: duplicate(descriptor), allowHalfOpen: true, onread: { buffer, callback } };
+    this.#socket = new Socket(options);
+    this.#watchForEnd(this.#socket);
+    accepted.removeAllListeners("end").removeAllListeners("close").destroy();
+  }
+
+  #watchForEnd(socket: Socket): void {
     socket.on("end", () => this.#end());
     socket.on("error", (error) => {
       this.#error = error;
