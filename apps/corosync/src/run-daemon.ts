@@ -29,7 +29,7 @@ import {
 import { type ExitReason, handleSignals, handleStopSignals, StopRequest } from "./process/signals.ts";
 import { runsInRealtime, setNice } from "./process/startup-priority.ts";
 import { isStderrJournal, systemdReady } from "./process/systemd.ts";
-import { openTestControl } from "./process/test-control.ts";
+import { openTestControl, testHostName } from "./process/test-control.ts";
 import { announceBindAddress } from "./startup/bind-address.ts";
 import { ConfigurationFile } from "./startup/configuration-file.ts";
 import { fileComparison } from "./startup/file-state.ts";
@@ -300,7 +300,9 @@ class Daemon {
   }
 
   #loadOptions(paths: DefaultPaths): LoadConfigOptions {
+    const hostName = testHostName();
     return {
+      ...(hostName && { hostName }),
       testOnly: this.#command.testOnly,
       // The test answers as C does, so that it still finds a mistyped name.
       allowUnresolved: !this.#command.testOnly,

@@ -7,7 +7,6 @@ const settings = {
   keyPath: "/c/authkey",
   tokenTimeoutMs: 1_000,
   nodeCount: 3,
-  hostName: "box",
   services: [],
 };
 const layout: NodeLayout = {
@@ -23,17 +22,13 @@ const layout: NodeLayout = {
 describe("corosyncConf", () => {
   const text = corosyncConf(settings, layout);
 
-  it("lists all nodes, and gives the machine's name to the one it is for", () => {
+  it("lists all nodes, under the same names in every file", () => {
     expect([...text.matchAll(/ring0_addr: (.*)/g)].map((match) => match[1])).toEqual([
       "127.0.0.1",
       "127.0.0.2",
       "127.0.0.3",
     ]);
-    expect([...text.matchAll(/ name: (.*)/g)].map((match) => match[1])).toEqual(["node1", "box", "node3"]);
-  });
-
-  it("gives no other node the name of a machine that is called node1", () => {
-    expect(corosyncConf({ ...settings, hostName: "node1" }, layout).match(/name: node1/g)).toHaveLength(1);
+    expect([...text.matchAll(/ name: (.*)/g)].map((match) => match[1])).toEqual(["node1", "node2", "node3"]);
   });
 
   it("configures two encrypted knet links on the given ports, and the node's own folders", () => {

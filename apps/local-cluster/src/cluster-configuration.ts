@@ -18,8 +18,6 @@ export interface ClusterSettings {
   readonly keyPath: string;
   readonly tokenTimeoutMs: number;
   readonly nodeCount: number;
-  /** Name of this machine. */
-  readonly hostName: string;
   /** The absolute paths of the services to load. */
   readonly services: readonly string[];
 }
@@ -32,17 +30,14 @@ export function nodeAddress(node: number, link = 0): string {
   return `127.0.${link}.${node}`;
 }
 
-/**
- * The corosync.conf of one node. A daemon finds itself in the nodelist by the name of its machine (spec
- * config 3.4); several on one machine are distinguished by giving that name to a different node in each file.
- */
+/** A node's name in the nodelist. Its daemon is given this as the host name, by which it finds itself (spec config 3.4). */
+export function nodeName(node: number): string {
+  return `node${node}`;
+}
+
+/** The corosync.conf of one node. */
 export function corosyncConf(settings: ClusterSettings, layout: NodeLayout): string {
-  // No other node may have the machine's name.
-  const prefix = /^node/i.test(settings.hostName) ? "peer" : "node";
-  const nodes = Array.from({ length: settings.nodeCount }, (_, index) => {
-    const node = index + 1;
-    return nodeSection(node, node === layout.number ? settings.hostName : `${prefix}${node}`);
-  });
+  const nodes = Array.from({ length: settings.nodeCount }, (_, index) => nodeSection(index + 1));
   return `totem {
   version: 2
   cluster_name: ${settings.clusterName}
@@ -85,9 +80,9 @@ function interfaceSection(port: number, link: number): string {
   }`;
 }
 
-function nodeSection(node: number, name: string): string {
+function nodeSection(node: number): string {
   return `  node {
-    name: ${name}
+    name: ${nodeName(node)}
     nodeid: ${node}
     ring0_addr: ${nodeAddress(node, 0)}
     ring1_addr: ${nodeAddress(node, 1)}

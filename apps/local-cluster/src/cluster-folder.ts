@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { hostname, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fillSystemRandom, generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES } from "@corosync/crypto/internal";
@@ -57,7 +57,6 @@ export async function createClusterFolder(
     keyPath,
     tokenTimeoutMs: TOKEN_TIMEOUT_MS,
     nodeCount,
-    hostName: hostname(),
     services,
   };
   const nodes = numbersTo(nodeCount).map((number) => nodeLayout(path, number));

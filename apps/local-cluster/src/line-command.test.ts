@@ -24,6 +24,7 @@ describe("a typed line", () => {
     ["note: see 2", "say", 1, "note: see 2"],
     ["kill 3", "kill", 3],
     ["stop 1", "stop", 1],
+    ["start 3", "startNode", 3],
     ["restart   2 ", "restart", 2],
     ["heal", "heal"],
     ["cut link 1", "setLink", 1, false],

@@ -6,6 +6,7 @@ export interface Controls {
   say(node: number, text: string): Promise<void>;
   kill(node: number): Promise<void>;
   stop(node: number): Promise<void>;
+  startNode(node: number): Promise<void>;
   restart(node: number): Promise<void>;
   /** Nodes on different sides do not hear each other; every node is on exactly one side. */
   partition(sides: readonly (readonly number[])[]): void;
@@ -19,6 +20,7 @@ export const HELP = `Type a line and node 1 multicasts it; every node shows when
   2: text            multicast the text from node 2
   kill 3             kill node 3 (SIGKILL); the others must detect the failure
   stop 3             stop node 3 cleanly (SIGTERM); it notifies the others
+  start 3            start node 3 again
   restart 3          start node 3, stopping it first if it is running
   partition 1 2 | 3  partition the network between the groups of nodes
   heal               remove all partitions and restore all links
@@ -26,7 +28,7 @@ export const HELP = `Type a line and node 1 multicasts it; every node shows when
   heal link 1        restore link 1
   members            show the ring and the group as each node sees them
   help               show this help
-  quit               stop all nodes and exit (also Ctrl-D)`;
+  quit               stop all nodes and exit (also exit, or Ctrl-D)`;
 
 /**
  * Runs a typed command. A line that is not a command is sent as a message.
@@ -46,9 +48,9 @@ export async function runCommand(line: string, cluster: Controls): Promise<strin
   } else if (change !== undefined) cluster.setLink(linkNumber(link), change === "heal");
   else if (text === "heal") cluster.heal();
   else if (arg === "partition") cluster.partition(sidesOf(text.slice(arg.length), cluster));
-  else if (arg === "kill" || arg === "stop" || arg === "restart") {
+  else if (arg === "kill" || arg === "stop" || arg === "start" || arg === "restart") {
     if (rest.length !== 1) throw new Error(`usage: ${arg} NODE`);
-    await cluster[arg](nodeNumber(rest[0]!, cluster));
+    await cluster[arg === "start" ? "startNode" : arg](nodeNumber(rest[0]!, cluster));
   } else if (text !== "") await cluster.say(1, text);
   return undefined;
 }

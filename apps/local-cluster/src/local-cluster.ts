@@ -106,6 +106,13 @@ export class LocalCluster {
     await this.#startNode(node);
   }
 
+  /** @throws Error if the node is running */
+  async startNode(number: number): Promise<void> {
+    const node = this.#node(number);
+    if (node.process.running) throw new Error(`node ${number} is already running`);
+    await this.#startNode(node);
+  }
+
   /** Cuts the network between the sides. */
   partition(sides: readonly (readonly number[])[]): void {
     this.#block(blockedBy(sides));

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
-import type { NodeLayout } from "./cluster-configuration.ts";
+import { type NodeLayout, nodeName } from "./cluster-configuration.ts";
 
 /** How a daemon ended. */
 export interface NodeExit {
@@ -55,7 +55,11 @@ export class NodeProcess {
     const args = ["-f", "-c", this.#layout.configPath, "-l", this.#layout.pidPath];
     const child = spawn(process.execPath, [this.#entryPath, ...args], {
       stdio: ["ignore", "ignore", "pipe", "ipc"],
-      env: { ...process.env, COROSYNC_TEST_CONTROL: "1" },
+      env: {
+        ...process.env,
+        COROSYNC_TEST_CONTROL: "1",
+        COROSYNC_TEST_HOST_NAME: nodeName(this.#layout.number),
+      },
     });
     this.#child = child;
     this.#expected = false;

@@ -18,7 +18,7 @@ export class Prompt {
     this.#lines.prompt(true);
   }
 
-  /** Runs the commands that the user types. Resolves on `quit`, Ctrl-D, Ctrl-C or when the signal aborts. */
+  /** Runs the commands that the user types. Resolves on `quit`, `exit`, Ctrl-D, Ctrl-C or when the signal aborts. */
   run(signal: AbortSignal): Promise<void> {
     return new Promise((resolve) => {
       const end = () => this.#lines.close();
@@ -30,7 +30,7 @@ export class Prompt {
         resolve();
       });
       this.#lines.on("line", (line) => {
-        if (line.trim() === "quit") {
+        if (["quit", "exit"].includes(line.trim())) {
           end();
           return;
         }

@@ -61,8 +61,8 @@ async function runIn(
   try {
     event(null, "start", `${args.nodes} nodes, encrypted; files in ${path}`);
     await cluster.start();
-    const { number, socketDirectory } = layouts[0]!;
-    event(number, "start", `to connect your own programs, set COROSYNC_SOCKET_DIR=${socketDirectory}`);
+    for (const { number, socketDirectory } of layouts)
+      event(number, "start", `to connect your own programs, set COROSYNC_SOCKET_DIR=${socketDirectory}`);
     event(null, "start", `watch the cluster in a browser: ${await page.listen()}`);
     if (args.seconds === null) {
       const prompt = new Prompt(cluster);

@@ -13,7 +13,7 @@ class Run extends LabProcess {
   readonly code = this.exited.then(({ code }) => code);
 
   constructor(...args: string[]) {
-    super([process.execPath, ENTRY, ...args], { stdio: ["ignore", "pipe", "pipe"], mergeErrors: true });
+    super([process.execPath, ENTRY, ...args], { mergeErrors: true });
   }
 
   get output(): string {
@@ -89,6 +89,20 @@ describe("the cluster on this machine", () => {
     expect(run.daemons).toHaveLength(2);
     expect(run.daemons.filter(alive)).toEqual([]);
     expect(existsSync(run.folder)).toBe(false);
+  });
+
+  it("prints each node's socket directory, starts a killed node again, and ends on exit", async () => {
+    const run = start("--nodes", "2", "--run", "/dev/null");
+    await waitFor(() => expect(run.output).toContain("Type a line"));
+    expect(new Set(run.output.match(/COROSYNC_SOCKET_DIR=\S+/g)).size).toBe(2);
+    run.write("start 2");
+    await waitFor(() => expect(run.output).toContain("node 2 is already running"));
+    run.write("kill 2");
+    await waitFor(() => expect(run.output).toMatch(/node 2 +stop /));
+    run.write("start 2");
+    await waitFor(() => expect(run.daemons).toHaveLength(3));
+    run.write("exit");
+    expect(await run.code).toBe(0);
   });
 
   it("runs two copies of the tutorial's program in one group", async () => {

@@ -1,6 +1,7 @@
 import type { LeftKind, Reason } from "@corosync/virtual-synchrony";
 import { describeCause, describeLeft } from "@corosync/virtual-synchrony/internal";
 import type { NodesChange, PageNode, PageRing } from "../src/exporter/page-state.ts";
+import { repeatsDepartures } from "./ring-cause.ts";
 
 interface Props {
   readonly rings: readonly PageRing[];
@@ -35,7 +36,9 @@ export function History({ rings, nodes }: Props) {
                   <bdi>{ring.members.map(name).join(", ")}</bdi>
                 </p>
               )}
-              {ring.cause !== null && <p class="quiet">because {describeCause(ring.cause, name)}</p>}
+              {ring.cause !== null && !repeatsDepartures(ring) && (
+                <p class="quiet">because {describeCause(ring.cause, name)}</p>
+              )}
               <p class="quiet">{ringText(ring)}</p>
             </div>
           </li>

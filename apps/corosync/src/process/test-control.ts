@@ -46,6 +46,11 @@ export function openTestControl(parentGone: () => void): TestControl | null {
   };
 }
 
+/** The name under which a daemon with test control finds itself in the nodelist, so that several can share a machine. */
+export function testHostName(): string | undefined {
+  return process.env[CONTROL_VARIABLE] === "1" ? process.env["COROSYNC_TEST_HOST_NAME"] : undefined;
+}
+
 function areNumbers(value: unknown): value is readonly number[] {
   return Array.isArray(value) && value.every((number) => Number.isInteger(number) && number >= 0);
 }
