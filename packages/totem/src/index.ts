@@ -1,3 +1,4 @@
+export { ByteSpan } from "@corosync/codec";
 export { CipherSuiteError, type CryptoLibrary } from "@corosync/crypto";
 export type { LogLevel } from "@corosync/support";
 export type { RingId } from "@corosync/virtual-synchrony";

@@ -4,6 +4,8 @@ import { createMemoryNetwork, knet, type OpenTransport, udp, udpu } from "../src
 import { transportCases } from "../src/transport-compliance.ts";
 import { envelope, freePort, loopbackNetwork, MULTICAST_GROUP, openDatagramSocket } from "./socket-ring.ts";
 
+const { tcp } = await import(new URL("../../../examples/ring/tcp-transport.mjs", import.meta.url).href);
+
 const TRANSPORTS: Readonly<Record<string, (port: number) => OpenTransport>> = {
   udpu: (port) => udpu({ port }),
   "udpu with sockets of @corosync/native": (port) => udpu({ port, openDatagramSocket }),
@@ -12,6 +14,7 @@ const TRANSPORTS: Readonly<Record<string, (port: number) => OpenTransport>> = {
   "udp with broadcast, encrypted": (port) => udp({ port, group: "broadcast", envelope: envelope(1) }),
   knet: (port) => knet({ links: [{ port }] }),
   "knet with sockets of @corosync/native": (port) => knet({ links: [{ port }], openDatagramSocket }),
+  "the example over TCP": tcp,
   "a memory network": () => createMemoryNetwork().transport,
 };
 
