@@ -59,8 +59,12 @@ describe("commands and queries", () => {
     );
     await expect(client.add(() => 1)).rejects.toThrow("CS_ERR_INVALID_PARAM");
     await expect(client.add("x".repeat(2 ** 20))).rejects.toThrow(TooLargeError);
+    await expect(client.add(Buffer.alloc(787_000))).rejects.toThrow(
+      /serialized call has 1049\d{3} bytes.* 786,000/,
+    );
     await client.addLength({ text: "four" });
     expect(await client.all()).toEqual([4]);
+    await client.add(Buffer.alloc(786_000));
   });
 
   it("take an argument that is nested more deeply than a recursive parser could follow", async () => {
@@ -100,7 +104,7 @@ describe("commands and queries", () => {
   it("say so when their result is too large", async () => {
     const client = JournalRing.formed().on(1);
     await expect(client.huge()).rejects.toThrow(
-      "It has run, but its result cannot be sent. It is larger than 1 MiB.",
+      "It has run, but its result cannot be sent. It is larger than 1 MiB when serialized.",
     );
   });
 

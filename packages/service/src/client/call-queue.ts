@@ -4,6 +4,7 @@ import { whenAborted } from "@corosync/support";
 import {
   decodeText,
   encodeText,
+  MAX_BYTES,
   REPLY_CODES,
   REQUEST,
   SERVICE_FORMATS,
@@ -245,7 +246,10 @@ function mayBeApplied({ isSent, request }: Call): boolean {
 /** The result is valid until the next text is encoded. @throws TooLargeError */
 export function encodeCall(id: number, text: string, operation: string): Uint8Array {
   const request = encodeText(requestHeader.size, text)?.subarray();
-  if (request === undefined) throw new TooLargeError(operation, "The argument must be smaller than 1 MiB.");
+  if (request === undefined) {
+    const advice = `The serialized call has ${Buffer.byteLength(text)} bytes, but the limit is ${MAX_BYTES - requestHeader.size}. Binary data grows by a third when it is serialized, so about 786,000 bytes of it fit.`;
+    throw new TooLargeError(operation, advice);
+  }
   writeRequestHeader(request, id);
   return stampRequest(request, SERVICE_FORMATS);
 }

@@ -15,7 +15,7 @@ const MAX_QUERIES = 64;
 export const SUCCESS: Reply = { kind: "result", text: "" };
 const TOO_LARGE: Reply = {
   kind: "unsendable",
-  text: "It has run, but its result cannot be sent. It is larger than 1 MiB.",
+  text: "It has run, but its result cannot be sent. It is larger than 1 MiB when serialized.",
 };
 
 export interface Client {

@@ -330,7 +330,7 @@ function orFailure<Result>(work: () => Result): Result | Failure {
 /** Refuses a huge text here, so that the ring's thread never gets it. The exact limit is in bytes, and is checked there. */
 function serializeBounded(value: unknown): string {
   const text = serialize(value);
-  if (text.length > MAX_BYTES) throw new RangeError("It is larger than 1 MiB.");
+  if (text.length > MAX_BYTES) throw new RangeError("It is larger than 1 MiB when serialized.");
   return text;
 }
 

@@ -113,7 +113,7 @@ export class Subscribers {
     const text = events[Math.floor(batch.written / receivers.length)]!;
     const bytes = encodeReply(REQUEST.subscribe, { kind: "result", text });
     if (bytes === null) {
-      this.lose("It is larger than 1 MiB.");
+      this.lose("It is larger than 1 MiB when serialized.");
       return;
     }
     do {
