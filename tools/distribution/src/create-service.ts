@@ -1,6 +1,7 @@
 import { execFileSync } from "node:child_process";
 import { cpSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { VERSION as ROLLDOWN_VERSION } from "rolldown";
 import { installInto } from "./install-into.ts";
 
 /** The name in examples/service, which is the template. */
@@ -24,10 +25,16 @@ export async function createService(root: string, folder: string): Promise<void>
     version: "1.0.0",
     type: "module",
     exports: "./dist/service.js",
-    scripts: { build: "tsc", test: "tsc && node --test dist/service.test.js" },
+    files: ["dist", "!dist/*.test.*", "vendor"],
+    scripts: {
+      build: "tsc && rolldown --config",
+      test: "npm run build && node --test dist/service.test.js",
+      prepack: "npm run build",
+    },
     dependencies: { valibot: "^1.6.0" },
     devDependencies: {
       "@types/node": devDependencies["@types/node"],
+      rolldown: `^${ROLLDOWN_VERSION}`,
       typescript: devDependencies.typescript,
     },
   };
@@ -38,7 +45,8 @@ export async function createService(root: string, folder: string): Promise<void>
   try {
     cpSync(join(root, "examples", "service"), folder, { recursive: true });
     rename("src/service.ts", 'name: "');
-    rename("README.md", "../");
+    rename("README.md", "/");
+    rename("rolldown.config.mjs", "/");
     writeFileSync(join(folder, "package.json"), `${JSON.stringify(manifest, null, 2)}\n`);
     writeFileSync(join(folder, ".gitignore"), "node_modules/\ndist/\n");
     await installInto(

@@ -8,6 +8,8 @@ export interface Manifest {
   readonly exports?: Readonly<Record<string, { readonly default: string }>>;
   readonly license?: string;
   readonly bin?: Readonly<Record<string, string>>;
+  readonly packageManager?: string;
+  readonly peerDependencies?: Readonly<Record<string, string>>;
   readonly dependencies?: Readonly<Record<string, string>>;
   readonly optionalDependencies?: Readonly<Record<string, string>>;
 }

@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { existsSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { copyFileSync, existsSync, mkdtempSync, readFileSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -17,7 +17,7 @@ const create = (folder: string, env = {}) =>
   });
 
 describe("npm run create-service", () => {
-  it("makes a project outside the checkout, which passes its test and runs on three daemons", {
+  it("makes a project outside the checkout, which passes its test and runs as one file on three daemons", {
     timeout: 300_000,
   }, async () => {
     expect((await create("my-pool")).stdout).toContain(
@@ -27,11 +27,18 @@ describe("npm run create-service", () => {
     expect(readFileSync(join(project, "src/service.ts"), "utf8")).toContain('name: "my-pool"');
     expect((await run("npm", ["test", "--prefix", project])).stdout).toMatch(/ pass 1\n/);
 
+    const packed = await run("npm", ["pack", "--dry-run", "--json", "--ignore-scripts"], { cwd: project });
+    expect(packed.stdout).toContain('"dist/service.js"');
+    // Outside the project, the file cannot import any package.
+    const bundle = join(parent, "my-pool.mjs");
+    copyFileSync(join(project, "dist/my-pool.mjs"), bundle);
+    expect(statSync(bundle).size).toBeLessThan(1_000_000);
+
     const start = [process.execPath, join(ROOT, "apps/local-cluster/dist/main.js")];
     await using cluster = new LabProcess([
       ...start,
       "--service",
-      project,
+      bundle,
       "--run",
       join(project, "dist/main.js"),
     ]);
