@@ -33,7 +33,9 @@ export async function installInto(root: string, project: string, names: readonly
   });
   const paths = tarballs.map((tarball) => `./${relative(project, tarball)}`);
   const options = { cwd: project, stdio: "inherit" } as const;
-  if (isPnpm) execFileSync("pnpm", ["add", "--ignore-workspace-root-check", ...paths], options);
+  // pnpm fails until the project says whether koffi's install script may run. Its prebuilt binary needs none.
+  if (isPnpm)
+    execFileSync("pnpm", ["add", "--ignore-workspace-root-check", "--allow-build=!koffi", ...paths], options);
   else execFileSync("npm", ["install", "--prefix", project, ...tarballs], options);
 }
 
