@@ -21,21 +21,17 @@ export async function installInto(root: string, project: string, names: readonly
   );
   if (unknown !== undefined)
     throw new Error(`"${unknown}" is not a package of this workspace, such as @corosync/client`);
-  const isPnpm = usesPnpm(project);
-  if (isPnpm && spawnSync("pnpm", ["--version"], { cwd: project }).status !== 0)
-    throw new Error(`${project} uses pnpm, but "pnpm --version" fails there. Install pnpm, and try again.`);
+  const pnpmArgs = usesPnpm(project) ? pnpmAddArguments(project) : null;
   const vendor = join(project, "vendor", "corosync");
   mkdirSync(vendor, { recursive: true });
   const folders = packageClosure(root, names).flatMap(({ own, folder }) => (own ? [folder] : []));
   const tarballs = await withPublished(root, folders, (copies) => {
-    if (isPnpm) copies.forEach(declareAsPeers);
+    if (pnpmArgs) copies.forEach(declareAsPeers);
     return packFolders(copies, vendor);
   });
   const paths = tarballs.map((tarball) => `./${relative(project, tarball)}`);
   const options = { cwd: project, stdio: "inherit" } as const;
-  // pnpm fails until the project says whether koffi's install script may run. Its prebuilt binary needs none.
-  if (isPnpm)
-    execFileSync("pnpm", ["add", "--ignore-workspace-root-check", "--allow-build=!koffi", ...paths], options);
+  if (pnpmArgs) execFileSync("pnpm", [...pnpmArgs, ...paths], options);
   else execFileSync("npm", ["install", "--prefix", project, ...tarballs], options);
 }
 
@@ -46,6 +42,16 @@ function usesPnpm(folder: string): boolean {
   const declared = has("package.json") ? readManifest(folder).packageManager : undefined;
   if (declared !== undefined) return declared.startsWith("pnpm@");
   return !has("package-lock.json") && dirname(folder) !== folder && usesPnpm(dirname(folder));
+}
+
+/** @throws Error if pnpm does not run */
+function pnpmAddArguments(project: string): string[] {
+  const { status, stdout } = spawnSync("pnpm", ["--version"], { cwd: project, encoding: "utf8" });
+  if (status !== 0)
+    throw new Error(`${project} uses pnpm, but "pnpm --version" fails there. Install pnpm, and try again.`);
+  // Since version 11, pnpm fails until it is told whether koffi's install script may run. The prebuilt binary needs none.
+  const denial = Number.parseInt(stdout, 10) >= 11 ? ["--allow-build=!koffi"] : [];
+  return ["add", "--ignore-workspace-root-check", ...denial];
 }
 
 /** pnpm looks for the dependencies of a tarball in the registry, but takes its peer dependencies from the project. */
