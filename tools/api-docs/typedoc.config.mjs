@@ -26,8 +26,7 @@ function nameModules(app) {
 export default {
   name: "Corosync API reference",
   entryPoints: [
-    "../../packages/*/src/index.ts",
-    "!../../packages/support/src/index.ts",
+    "../../packages/!(support)/src/index.ts",
     "../../packages/*/src/testing/index.ts",
     "../../packages/embedded/src/testing.ts",
     "../../packages/adapters/src/{express-session,keyv,rate-limiter-flexible,socket-io/adapter}.ts",
