@@ -39,7 +39,7 @@ it("each call gets its first reply, in the order of the calls", () => {
   calls.answer(d, result("d"));
   calls.answer(c!, result("c"));
   calls.answer(calls.add(client, REQUEST.query, 1), result("é".repeat(600_000)));
-  expect(responses()).toEqual(["result a", "result b", "result c", "result d", "unsendable MiB."]);
+  expect(responses()).toEqual(["result a", "result b", "result c", "result d", "unsendable serialized."]);
   expect([client.isDeferred, room.freed]).toEqual([false, 0]);
 });
 
