@@ -111,6 +111,7 @@ export class FrameReceiver {
     }
     count(link.counters.rx.data, frame.length);
     if (!this.#applyReplayProtection(link, nowMs)) return;
+    link.pings.heard();
     // A host that sends messages hears us, so the link is up before all pings are answered, as with libknet 1.27.
     if (!host.reachable && link.answers) this.#monitor.linkUp(host, link);
     if (!host.reachable) {

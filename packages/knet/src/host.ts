@@ -10,9 +10,8 @@ const OVERTAKEN_MS = 50;
 
 /** The shortest interval between the pings of `checkLinks`, and the least time that an answer may take. */
 const CHECK_MS = 10;
-/** The interval after such pings that got no answer. It doubles each time, up to the maximum. */
-const UNANSWERED_CHECK_MS = 100;
-const UNANSWERED_CHECK_MAX_MS = 1000;
+/** For so long after such a ping, messages to the host count as possibly lost. */
+const CHECKED_FOR_MS = 1000;
 /** The answer to an older ping of `KnetCore.ping` is too late to count. */
 const REQUESTED_PINGS_KEPT = 3;
 /** How much round trips vary within a local network. */
@@ -35,10 +34,9 @@ export class Host {
   /** Whether a new process has pinged, replacing the one that sent messages, and has sent none itself yet. */
   hasRestarted = false;
   /** When the latest pings of `KnetCore.ping` were sent, and whether one has been answered since. */
-  #requestedMs: readonly number[] = [];
+  #requestedMs: readonly (readonly number[])[] = [];
   #hasRequestedAnswer = false;
   #checkedMs = Number.NEGATIVE_INFINITY;
-  #checkIntervalMs = CHECK_MS;
   #timedSequence = 0;
   #untimedSequence = 0;
   /** Whether messages came since the last ping that was not timed. */
@@ -62,6 +60,7 @@ export class Host {
     const chosen = linksFor(policy, this.#connectedLinks);
     const same = chosen.length === this.active.length && chosen.every((link, i) => link === this.active[i]);
     this.active = chosen;
+    for (const { queue } of chosen) queue.wasUsed = true;
     if (!this.reachable) this.window.clear();
     // Another process may answer next.
     if (!this.reachable && !same) this.compression = 0;
@@ -76,39 +75,34 @@ export class Host {
     return this.reachable && this.#connectedLinks.every((link) => link.isRefused);
   }
 
-  /**
-   * Whether to send additional pings now. While the last ones have no answer on any link, more of them would show
-   * nothing about the links, and would only add to the queue of a slow host.
-   */
+  /** Whether to ask for additional pings now. Those of one burst would all meet the same fate. */
   takeCheck(nowMs: number): boolean {
-    if (nowMs - this.#checkedMs < this.#checkIntervalMs) return false;
+    if (nowMs - this.#checkedMs < CHECK_MS) return false;
     this.#checkedMs = nowMs;
-    const doubledMs = Math.max(2 * this.#checkIntervalMs, UNANSWERED_CHECK_MS);
-    this.#checkIntervalMs = Math.min(doubledMs, UNANSWERED_CHECK_MAX_MS);
     return true;
   }
 
-  /** Records a ping of `KnetCore.ping`, and returns whether an earlier one has been answered since the last call. */
-  takeRequestedAnswer(sentMs: number): boolean {
+  /** Records the pings of `KnetCore.ping`, and returns whether an earlier one has been answered since the last call. */
+  takeRequestedAnswer(sentMs: readonly number[]): boolean {
     const hasAnswer = this.#hasRequestedAnswer;
     this.#hasRequestedAnswer = false;
     this.#requestedMs = [sentMs, ...this.#requestedMs].slice(0, REQUESTED_PINGS_KEPT);
     return hasAnswer;
   }
 
-  /** Whether messages to the host have seemed to be lost within the longest interval between additional pings. */
+  /** Whether messages to the host have recently seemed to be lost. */
   isBeingChecked(nowMs: number): boolean {
-    return nowMs - this.#checkedMs < UNANSWERED_CHECK_MAX_MS;
+    return nowMs - this.#checkedMs < CHECKED_FOR_MS;
   }
 
   /** Records that the host has answered the ping of `sentMs`. It is alive, so its other links must now answer theirs. */
   answered(sentMs: number, nowMs: number): void {
-    if (this.#requestedMs.includes(sentMs)) this.#hasRequestedAnswer = true;
-    if (sentMs >= this.#checkedMs) this.#checkIntervalMs = CHECK_MS;
+    if (this.#requestedMs.flat().includes(sentMs)) this.#hasRequestedAnswer = true;
     for (const link of this.links) {
       if (link === undefined) continue;
       const latencyMs = link.latencyUs / 1000;
       const dueMs = nowMs + CHECK_MS + 2 * latencyMs;
+      link.pings.hostAnswered(sentMs + ROUND_MS);
       link.loss.hostAnswered(sentMs + ROUND_MS, dueMs);
     }
   }

@@ -132,14 +132,14 @@ export class KnetCore {
   }
 
   /**
-   * Pings a host on all links now, at most every 10 ms. Call it while messages to the host seem to be lost: a few such
-   * calls show which link loses them, and messages then take another.
+   * Pings a host on all links whose window is open, at most every 10 ms. Call it while messages to the host seem to be
+   * lost: a few such calls show which link loses them, and messages then take another.
    */
   checkLinks(hostId: number): void {
     this.#monitor.checkLinks(hostId);
   }
 
-  /** Sends an additional ping on each link to a host. Returns whether one of these was answered since the last call. */
+  /** Asks for a ping on each link to a host. Returns whether one of these was answered since the last call. */
   ping(hostId: number): boolean {
     return this.#monitor.ping(hostId);
   }

@@ -20,8 +20,8 @@ export interface KnetTopology {
   /** Up to 8 links, indexed by link number. An unused number has null. */
   readonly links: readonly (LinkTimes | null)[];
   readonly policy: LinkPolicy;
-  /** Whether to avoid a link that loses or delays far more than another. Default true; libknet goes by priority alone. */
-  readonly avoidsLossyLinks?: boolean;
+  /** Whether to repeat unanswered pings, and to avoid lossy or slow links. Default true; libknet does neither. */
+  readonly measuresLinks?: boolean;
   /** A fixed MTU, including the IP header, or 0 to discover the MTU. */
   readonly mtuBytes: number;
   readonly mtuSearchIntervalMs: number;

@@ -20,8 +20,6 @@ import type { ReplayReport } from "./replay-report.ts";
 const CONNECTED_PING_MS = Number.POSITIVE_INFINITY;
 /** With more hosts than this, they take turns in having their path MTU confirmed. */
 const FEW_HOSTS = 5;
-/** What each further host adds to the wait before a ping is repeated. All hosts repeat theirs to one that is busy. */
-const REPEAT_PER_HOST_MS = 20;
 
 /** Sends and answers pings and MTU probes, and takes links up and down (spec knet 5, 7). */
 export class LinkMonitor {
@@ -47,6 +45,10 @@ export class LinkMonitor {
     this.#tickedMs = environment.now();
   }
 
+  get #measuresLinks(): boolean {
+    return this.#table.topology.measuresLinks ?? true;
+  }
+
   /** Pings and probes are answered at once, because other hosts use them to measure the link. */
   take(frame: ReceivedFrame, host: Host, link: Link): void {
     const { rx } = link.counters;
@@ -54,6 +56,7 @@ export class LinkMonitor {
     const isPing = frame.type === FrameType.Ping || frame.type === FrameType.Pong;
     if (frame.length < (isPing ? PING_BYTES : PROBE_HEADER_BYTES)) return;
     if (!this.#applyReplayProtection(frame, host, link, nowMs)) return;
+    link.pings.heard();
     const isProven = frame.label.kind === "labelled" && this.#guard.labels(host.id);
     switch (frame.type) {
       case FrameType.Ping:
@@ -173,17 +176,18 @@ export class LinkMonitor {
     this.#hostInTurn = [...this.#table.hosts.values()][
       Math.floor(nowMs / PROOF_INTERVAL_MS) % this.#table.hosts.size
     ];
-    const repeatMs = REPEAT_PER_HOST_MS * Math.max(0, this.#table.hosts.size - FEW_HOSTS);
     // A change of cipher or hash changes the room that is left for data.
     this.#table.logMtu();
     this.#table.eachLink((link) => {
       // Answers that arrived while the process was paused have not been read yet.
       if (pauseMs > TICK_MS) link.extendTimeouts(pauseMs, nowMs);
       if (link.isLost(nowMs)) this.#linkDown(link);
-      if (link.queue.endHoldDown(nowMs)) this.#environment.log("notice", `${nameOf(link)} is no longer slow`);
+      const was = link.queue.state === "slow" ? "slow" : "held down";
+      if (link.queue.endHoldDown(nowMs))
+        this.#environment.log("notice", `${nameOf(link)} is no longer ${was}`);
       this.#table.changeMtu(link, () => link.mtu.judgeProbe());
       const hasPinged = link.answers && this.#probe(link, nowMs);
-      if (hasPinged || !link.isPingDue(nowMs, repeatMs)) return;
+      if (hasPinged || !link.isPingDue(nowMs, this.#measuresLinks)) return;
       this.#ping(link, true);
       if (link.connected && !link.acceptsConnected) this.#pingConnected(link);
     });
@@ -191,16 +195,18 @@ export class LinkMonitor {
 
   checkLinks(hostId: number): void {
     const host = this.#table.hosts.get(hostId);
-    if (!host?.takeCheck(this.#environment.now())) return;
-    for (const link of host.links) if (link !== undefined) this.#check(link);
+    const nowMs = this.#environment.now();
+    if (!host?.takeCheck(nowMs)) return;
+    for (const link of host.links) if (link?.pings.isOpen(nowMs)) this.#check(link);
   }
 
   ping(hostId: number): boolean {
     const host = this.#table.hosts.get(hostId);
     if (host === undefined) return false;
     const nowMs = this.#environment.now();
-    for (const link of host.links) if (link !== undefined) this.#ping(link, true, "checked", nowMs);
-    return host.takeRequestedAnswer(nowMs);
+    for (const link of host.links) if (link?.pings.isOpen(nowMs)) this.#ping(link, true, "checked", nowMs);
+    // While a window is closed, the newest ping in it stands in for the requested one.
+    return host.takeRequestedAnswer(host.links.flatMap((link) => link?.pings.newestMs ?? []));
   }
 
   /** Sends an untimed ping on every link. */
@@ -231,11 +237,15 @@ export class LinkMonitor {
 
   #measureDelay(host: Host, link: Link, sentMs: number, nowMs: number): void {
     const { queue } = link;
-    const wasSlow = queue.isSlow;
+    const before = queue.state;
     const others = host.otherLinks(link).map((other) => other.queue);
     queue.answered(sentMs, nowMs, others, link.isAvoided && !link.isLossy);
-    if (wasSlow || !queue.isSlow) return;
-    const text = `is slow: its pings are delayed by ${Math.round(queue.delayMs)} ms`;
+    if (queue.state === before) return;
+    const delay = `${Math.round(queue.delayMs)} ms`;
+    const text =
+      queue.state === "slow"
+        ? `is slow: its pings are delayed by ${delay}`
+        : `was interrupted for ${delay}, by a burst of traffic or a loss of carrier`;
     this.#environment.log("warning", `${nameOf(link)} ${text}`);
   }
 
@@ -251,7 +261,7 @@ export class LinkMonitor {
           `${name} is no longer lossy: it has lost ${lossPercent} % of its recent pings`,
         );
     }
-    if (this.#table.topology.avoidsLossyLinks ?? true) host.compareLinks(nowMs);
+    if (this.#measuresLinks) host.compareLinks(nowMs);
     this.#table.reroute([host]);
   }
 
@@ -272,10 +282,10 @@ export class LinkMonitor {
     const { kind } = this.#sender.compression;
     const frame = pingFrame(hostId, link.number, nowMs, sequence, timed || isNew, kind, nonce, receipt ?? []);
     this.#sender.sendControl(link, "ping", frame);
-    if (record === "checked" || !link.queue.isDelayed) return;
+    if (record === "checked" || !link.queue.isDelayed || !this.#measuresLinks) return;
     // Only a ping at the same moment on another link shows whether the link or a host causes the delay.
     for (const other of this.#table.hosts.get(link.hostId)!.otherLinks(link))
-      this.#ping(other, true, "checked", nowMs);
+      if (other.pings.isOpen(nowMs)) this.#ping(other, true, "checked", nowMs);
   }
 
   /** Sends the next probe, followed by a ping, if a probe is due. Returns whether it sent one. */

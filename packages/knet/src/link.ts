@@ -2,6 +2,7 @@ import { invariantViolated } from "@corosync/support";
 import { OneWayWatch } from "./one-way-watch.ts";
 import type { PathMtu } from "./path-mtu.ts";
 import { PingLoss } from "./ping-loss.ts";
+import { PingWindow } from "./ping-window.ts";
 import { QueueDelay } from "./queue-delay.ts";
 
 /** The interval at which `KnetCore.tick` must be called to check the links. */
@@ -50,6 +51,7 @@ export class LinkCounters {
   configurations = 1;
   ups = 0;
   downs = 0;
+  /** As in C, these are the extremes of the average, not of the round trips. */
   latencyMinUs = Number.POSITIVE_INFINITY;
   latencyMaxUs = 0;
   /** The link has an average of its own for its timeouts, which `clear` must not change. */
@@ -60,8 +62,8 @@ export class LinkCounters {
   addLatency(latencyUs: number, samplesMax: number): void {
     this.latencySamples = Math.min(this.latencySamples + 1, samplesMax);
     this.latencyMeanUs += (latencyUs - this.latencyMeanUs) / this.latencySamples;
-    this.latencyMinUs = Math.min(this.latencyMinUs, latencyUs);
-    this.latencyMaxUs = Math.max(this.latencyMaxUs, latencyUs);
+    this.latencyMinUs = Math.min(this.latencyMinUs, this.latencyMeanUs);
+    this.latencyMaxUs = Math.max(this.latencyMaxUs, this.latencyMeanUs);
   }
 
   /** Sets all counters to zero. */
@@ -114,12 +116,15 @@ export class Link {
   /** The route that reaches only this host. */
   readonly route: Route;
   readonly loss = new PingLoss();
+  readonly pings = new PingWindow();
   readonly queue = new QueueDelay();
   readonly #oneWay = new OneWayWatch();
   readonly #failuresMs: number[] = [];
   #state: LinkState = { name: "down" };
   #latencyUs = 0;
   #samples = 0;
+  /** When the last round trip ended that the counters include. */
+  #sampledMs = Number.NEGATIVE_INFINITY;
   #lossPercent = 0;
   #isLossy = false;
   #isBehind = false;
@@ -227,17 +232,16 @@ export class Link {
   }
 
   /**
-   * Whether to ping in this tick, because the interval would end before the next one. An unanswered ping is repeated at
-   * once; otherwise a single lost packet would take the link down, as it does in C. A link that has never been up is
+   * Whether to ping in this tick, because the interval would end before the next one. A link that has never been up is
    * pinged on every tick once the host answers, so that a starting cluster gets its links quickly.
-   * @param repeatMs the least wait for an answer; at most a third of the interval applies
+   * @param repeats whether to repeat an unanswered ping, or else a single lost packet takes the link down, as in C
    */
-  isPingDue(nowMs: number, repeatMs: number): boolean {
+  isPingDue(nowMs: number, repeats: boolean): boolean {
     const waitedMs = nowMs - this.#pingedMs;
-    if (this.#unanswered && waitedMs < Math.min(repeatMs, this.times.pingIntervalMs / 3)) return false;
-    if (this.#state.name === "probing" && this.#state.answers > 0 && this.counters.ups === 0) return true;
-    if (this.connected && this.#unanswered && waitedMs > (2 * this.#latencyUs) / 1000) return true;
-    return waitedMs + TICK_MS > this.times.pingIntervalMs;
+    if (waitedMs + TICK_MS > this.times.pingIntervalMs) return true;
+    if (!this.pings.isOpen(nowMs)) return false;
+    if (this.#state.name === "probing") return this.#state.answers > 0 && this.counters.ups === 0;
+    return repeats && this.connected && this.#unanswered && waitedMs > (2 * this.#latencyUs) / 1000;
   }
 
   /** Records that a ping was sent. */
@@ -250,6 +254,7 @@ export class Link {
 
   /** Records an additional ping. Many of these fit into a short pause of the host, so they do not count as ignored. */
   checked(nowMs: number): void {
+    this.pings.sent(nowMs);
     if (this.connected) this.loss.pinged(nowMs);
   }
 
@@ -264,9 +269,9 @@ export class Link {
     this.#unanswered = false;
     this.#isRefused = false;
     this.loss.answered(sentMs, nowMs);
-    const { pongTimeoutMs, latencySamples, pongCount, pingIntervalMs } = this.times;
+    const { pongTimeoutMs, pongCount, pingIntervalMs } = this.times;
     if (latencyMs > pongTimeoutMs) return false;
-    this.#measure(latencyMs * 1000, latencySamples);
+    this.#measure(sentMs, nowMs);
     if (state.name === "up") return false;
     // After a failure, `pongCount` stands for a time, which additional pings must not shorten.
     const isAdditional = sentMs - this.#countedMs + TICK_MS <= pingIntervalMs;
@@ -276,9 +281,14 @@ export class Link {
     return state.answers > pongCount;
   }
 
-  #measure(latencyUs: number, latencySamples: number): void {
+  #measure(sentMs: number, nowMs: number): void {
+    const { latencySamples } = this.times;
+    const latencyUs = 1000 * (nowMs - sentMs);
     this.#samples = Math.min(this.#samples + 1, latencySamples);
     this.#latencyUs += (latencyUs - this.#latencyUs) / this.#samples;
+    // A pause of the host counts once, however many additional pings have waited for it.
+    if (sentMs < this.#sampledMs) return;
+    this.#sampledMs = nowMs;
     this.counters.addLatency(latencyUs, latencySamples);
   }
 
@@ -301,10 +311,10 @@ export class Link {
     this.#isBehind = this.#isBehind ? isSomewhatWorse : isFarWorse;
   }
 
-  /** Avoids the link if it is behind, or if it is slow and one of the alternatives is neither. */
+  /** Avoids the link if it is behind, or if an alternative is not, and has been free of a queue for longer. */
   judge(alternatives: readonly Link[]): void {
-    const isSound = (link: Link) => !link.#isBehind && !link.queue.isSlow;
-    this.#isAvoided = this.#isBehind || (this.queue.isSlow && alternatives.some(isSound));
+    const isBetter = (link: Link) => !link.#isBehind && link.queue.isBetterThan(this.queue);
+    this.#isAvoided = this.#isBehind || alternatives.some(isBetter);
   }
 
   /** Whether the host has not answered for too long. */

@@ -15,7 +15,7 @@ class Links {
     this.ping([0]);
   }
 
-  /** Makes one round trip after the other, with these delays. Returns whether the link is slow then. */
+  /** Makes one round trip after the other, with these delays. Returns whether the link is held down then. */
   ping(delaysMs: readonly number[], { wasLeft = false, otherEarlierMs = 0 } = {}): boolean {
     for (const delayMs of delaysMs) {
       const sentMs = this.nowMs;
@@ -23,7 +23,7 @@ class Links {
       this.nowMs += DISTANCE_MS + delayMs;
       this.queue.answered(sentMs, this.nowMs, [this.other, new QueueDelay()], wasLeft);
     }
-    return this.queue.isSlow;
+    return this.queue.state !== "prompt";
   }
 
   /** Waits for the end of the hold-down, and returns how many minutes that took. */
@@ -36,7 +36,7 @@ class Links {
 
 const QUEUE = [200, 200, 200, 200];
 
-describe("a link is slow (spec knet 5.7)", () => {
+describe("a link is held down (spec knet 5.7)", () => {
   it.each([
     ["after four late round trips", [110, 110, 110, 110], {}, true],
     ["not if the other link's round trip explains enough of them", [109, 109, 109, 109], {}, false],
@@ -49,11 +49,17 @@ describe("a link is slow (spec knet 5.7)", () => {
     expect(new Links().ping(delaysMs, options)).toBe(isSlow);
   });
 
+  it("as interrupted after one late answer, and as slow only after four", () => {
+    const links = new Links();
+    const states = QUEUE.map((delayMs) => links.ping([delayMs], { wasLeft: true }) && links.queue.state);
+    expect(states).toEqual(["interrupted", "interrupted", "interrupted", "slow"]);
+  });
+
   it("not if one pause delays many pings", () => {
     const { queue, other } = new Links();
     other.answered(500, 510, [], false);
     for (const sentMs of [100, 200, 300, 400, 500]) queue.answered(sentMs, 1000, [other], false);
-    expect(queue.isSlow).toBe(false);
+    expect(queue.state).toBe("prompt");
   });
 
   it.each([
@@ -74,14 +80,35 @@ describe("the hold-down of a slow link (spec knet 5.7)", () => {
     links.ping([300], { wasLeft: true });
     expect(links.queue.delayMs).toBe(100);
     links.holdDownMinutes();
-    expect(links.queue).toMatchObject({ isSlow: false, delayMs: 0, shortestRttMs: DISTANCE_MS });
+    expect(links.queue).toMatchObject({ state: "prompt", delayMs: 0, shortestRttMs: DISTANCE_MS });
     expect(links.queue.endHoldDown(links.nowMs)).toBe(false);
+  });
+
+  it("does not grow if the link has carried no messages in between", () => {
+    const links = new Links();
+    links.queue.wasUsed = true;
+    links.ping(QUEUE);
+    links.holdDownMinutes();
+    links.ping(QUEUE);
+    expect(links.holdDownMinutes()).toBe(1);
+  });
+
+  it.each([
+    ["is prompt again, and was so first", [...QUEUE, 0], [...QUEUE, 200], true],
+    ["is still delayed", QUEUE, [...QUEUE, 200], false],
+    ["had its queue just as recently", [...QUEUE, 0], QUEUE, false],
+  ])("makes it better than another slow link if it %s: %j, %j, %s", (_, delaysMs, otherMs, isBetter) => {
+    const [one, other] = [new Links(), new Links()];
+    one.ping(delaysMs);
+    other.ping(otherMs);
+    expect(one.queue.isBetterThan(other.queue)).toBe(isBetter);
   });
 
   it("grows with each relapse up to an hour, and is short again after as long without one", () => {
     const links = new Links();
     const minutes = [0, 0, 7, 59, 60].map((promptMinutes) => {
       links.nowMs += Math.max(0, promptMinutes * MINUTE_MS - QUEUE.length * (DISTANCE_MS + 200));
+      links.queue.wasUsed = true;
       links.ping(QUEUE);
       return links.holdDownMinutes();
     });
@@ -95,6 +122,7 @@ describe("the hold-down of a slow link (spec knet 5.7)", () => {
     const links = new Links();
     links.ping(QUEUE);
     links.holdDownMinutes();
+    links.queue.wasUsed = true;
     links.ping([...QUEUE, 5000 - DISTANCE_MS, staysMs - 5000 - DISTANCE_MS]);
     expect(links.holdDownMinutes()).toBe(minutes);
   });

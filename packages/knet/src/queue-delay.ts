@@ -13,9 +13,20 @@ const DRAINED_MS = 10_000;
 /** The pings of one round leave within this time of each other. */
 export const ROUND_MS = 1;
 
+/**
+ * - prompt: no delay counts against the link
+ * - interrupted: the traffic has left it, and a late answer has come. That may have been a queue that the traffic took
+ *   with it, or a lost carrier, for whose return the kernel keeps a few packets
+ * - slow: it has had a standing queue
+ */
 type State =
   | { readonly name: "prompt"; readonly sinceMs: number }
-  | { readonly name: "slow"; readonly sinceMs: number; readonly delayMs: number; readonly seenMs: number };
+  | {
+      readonly name: "interrupted" | "slow";
+      readonly sinceMs: number;
+      readonly delayMs: number;
+      readonly seenMs: number;
+    };
 
 /**
  * Detects a standing queue on a link (spec knet 5.7). A round trip is made of the distance, the time that the hosts take,
@@ -37,18 +48,27 @@ export class QueueDelay {
   #lateCount = 0;
   #countedMs = Number.NEGATIVE_INFINITY;
 
-  get isSlow(): boolean {
-    return this.#state.name === "slow";
+  /** Whether the link has been chosen for messages since its last hold-down. Otherwise a relapse is not of our making. */
+  wasUsed = false;
+
+  get state(): State["name"] {
+    return this.#state.name;
   }
 
-  /** What the queue last added to a round trip while the link counts as slow, and otherwise 0. */
+  /** What was last added to a round trip while the link is held down, and otherwise 0. */
   get delayMs(): number {
-    return this.#state.name === "slow" ? this.#state.delayMs : 0;
+    return this.#state.name === "prompt" ? 0 : this.#state.delayMs;
   }
 
   /** Whether the latest answer was delayed, by the link or by a host. */
   get isDelayed(): boolean {
     return this.#rttMs - this.#shortestRttMs >= DELAY_MS;
+  }
+
+  /** Whether to leave the other link for this one. If both are held down, its delay must have ended, and first. */
+  isBetterThan(other: QueueDelay): boolean {
+    if (other.#state.name === "prompt") return false;
+    return this.#state.name === "prompt" || (!this.isDelayed && this.#state.seenMs < other.#state.seenMs);
   }
 
   /** The round trip without a queue. It is never forgotten, or a lasting queue would pass for distance. */
@@ -72,32 +92,33 @@ export class QueueDelay {
       other.#sentMs + ROUND_MS >= sentMs &&
       nowMs - other.#delayedMs >= STEADY_MS &&
       delayMs - other.#rttMs >= DELAY_MS;
-    const isLate = this.isSlow ? this.isDelayed : others.some(hasOvertaken);
+    const isLate = this.state === "prompt" ? others.some(hasOvertaken) : this.isDelayed;
     if (!isLate) this.#lateCount = 0;
     else if (sentMs >= this.#countedMs) {
       this.#lateCount++;
       this.#countedMs = nowMs;
     }
-    if (this.#lateCount >= LATE_ROUND_TRIPS || (isLate && wasLeft && !this.isSlow))
-      this.#queueSeen(delayMs, nowMs);
+    if (this.#lateCount >= LATE_ROUND_TRIPS) this.#holdDown("slow", delayMs, nowMs);
+    else if (isLate && wasLeft && this.state === "prompt") this.#holdDown("interrupted", delayMs, nowMs);
   }
 
   /** Ends a hold-down whose time is over, and returns whether it has. */
   endHoldDown(nowMs: number): boolean {
-    if (this.#state.name !== "slow" || nowMs - this.#state.seenMs < this.#holdDownMs) return false;
+    if (this.#state.name === "prompt" || nowMs - this.#state.seenMs < this.#holdDownMs) return false;
     this.#state = { name: "prompt", sinceMs: nowMs };
     this.#lateCount = 0;
+    this.wasUsed = false;
     return true;
   }
 
-  #queueSeen(delayMs: number, nowMs: number): void {
+  #holdDown(next: "interrupted" | "slow", delayMs: number, nowMs: number): void {
     const { name, sinceMs } = this.#state;
     if (name === "prompt") {
-      const isRelapse = nowMs - sinceMs < this.#holdDownMs;
+      const isRelapse = this.wasUsed && nowMs - sinceMs < this.#holdDownMs;
       this.#holdDownMs = isRelapse
         ? Math.min(RELAPSE_FACTOR * this.#holdDownMs, HOLD_DOWN_MAX_MS)
         : HOLD_DOWN_MS;
     } else if (nowMs - sinceMs > DRAINED_MS) this.#holdDownMs = HOLD_DOWN_MS;
-    this.#state = { name: "slow", sinceMs: name === "slow" ? sinceMs : nowMs, delayMs, seenMs: nowMs };
+    this.#state = { name: next, sinceMs: name === "prompt" ? nowMs : sinceMs, delayMs, seenMs: nowMs };
   }
 }

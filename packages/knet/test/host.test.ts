@@ -49,6 +49,10 @@ describe("the choice of links (spec knet 5.6, 5.7)", () => {
     expect(hostWith(conditions, policy).active.map(({ number }) => number)).toEqual(numbers);
   });
 
+  it("marks only the chosen link as used", () => {
+    expect(hostWith([{}, {}]).links.flatMap((link) => link!.queue.wasUsed)).toEqual([true, false]);
+  });
+
   it("reports a change when one link replaces another", () => {
     const host = hostWith([{}, {}, REFUSED], "rr");
     expect(host.choose("rr")).toBe(false);
@@ -95,15 +99,21 @@ describe("a host", () => {
     expect(first((waitedMs) => link.loss.overdue(105 + waitedMs) > 0)).toBe(10 + 2 * 30);
   });
 
-  it("is checked ever more rarely until it answers the latest check", () => {
+  it("is checked at most every 10 ms, and counts as being checked for a second", () => {
     const host = hostWith();
-    const nextCheckMs = () => first((nowMs) => host.takeCheck(nowMs));
-    expect(Array.from({ length: 6 }, nextCheckMs)).toEqual([0, 100, 300, 700, 1500, 2500]);
-    host.answered(1500, 2501);
-    expect(nextCheckMs()).toBe(3500);
-    host.answered(3500, 3501);
-    expect(nextCheckMs()).toBe(3510);
-    expect(first((nowMs) => !host.isBeingChecked(nowMs))).toBe(4510);
+    expect(host.takeCheck(100)).toBe(true);
+    expect(first((nowMs) => host.takeCheck(nowMs))).toBe(110);
+    expect(first((nowMs) => !host.isBeingChecked(nowMs))).toBe(1110);
+  });
+
+  it("that has answered a round on one link may be pinged again on all", () => {
+    const host = hostWith([{}, {}]);
+    const link = host.links[2]!;
+    link.checked(101);
+    link.checked(111);
+    expect(link.pings.isOpen(112)).toBe(false);
+    host.answered(100, 112);
+    expect(link.pings.isOpen(112)).toBe(true);
   });
 
   it.each([
@@ -112,10 +122,10 @@ describe("a host", () => {
     [25, false],
   ])("has answered one of the last three requested pings with that of %i ms: %s", (sentMs, hasAnswer) => {
     const host = hostWith();
-    for (const nowMs of [10, 20, 30, 40]) expect(host.takeRequestedAnswer(nowMs)).toBe(false);
+    for (const nowMs of [10, 20, 30, 40]) expect(host.takeRequestedAnswer([nowMs])).toBe(false);
     host.answered(sentMs, 45);
-    expect(host.takeRequestedAnswer(50)).toBe(hasAnswer);
-    expect(host.takeRequestedAnswer(60)).toBe(false);
+    expect(host.takeRequestedAnswer([50])).toBe(hasAnswer);
+    expect(host.takeRequestedAnswer([60])).toBe(false);
   });
 });
 

@@ -422,20 +422,36 @@ describe("links", () => {
   });
 });
 
-describe("an unanswered ping", () => {
-  it.each([
-    [6, 10],
-    [20, 5],
-  ])("among %i hosts is sent %i times in two seconds", (count, pings) => {
-    const times = { priority: 1, pingIntervalMs: 2000, pongTimeoutMs: 8000, pongCount: 2, latencySamples: 8 };
-    const network = new VirtualLinks(count, 1, { links: [times] });
+describe("a host that does not answer (spec knet 5.7)", () => {
+  /** The pings that host 2 is sent in six seconds, of which three are heartbeats. `step` runs every 20 ms. */
+  function pingsSent(step: (network: VirtualLinks) => unknown, measuresLinks = true): number {
+    const times = { priority: 1, pingIntervalMs: 2000, pongTimeoutMs: 9000, pongCount: 2, latencySamples: 8 };
+    const network = new VirtualLinks(2, 1, { links: [times], measuresLinks });
     network.run(1000);
-    network.links[0]!.dropsTo.add(2);
-    network.run(2000);
+    network.host(2).paused = true;
     const { counters } = network.host(1).core.hosts.get(2)!.links[0]!;
     counters.clear();
-    network.run(2000);
-    expect(counters.tx.ping.packets).toBe(pings);
+    for (let ms = 0; ms < 6000; ms += 20) {
+      step(network);
+      network.run(20);
+    }
+    return counters.tx.ping.packets;
+  }
+
+  it("gets only a few additional pings, whoever asks for them", () => {
+    const pings = pingsSent((network) => {
+      network.host(1).core.checkLinks(2);
+      network.host(1).core.ping(2);
+    });
+    expect(pings).toBeLessThan(10);
+  });
+
+  it("is pinged on every tick while its messages arrive", () => {
+    expect(pingsSent((network) => network.host(2).core.send(1, pattern(10)))).toBeGreaterThan(20);
+  });
+
+  it("gets only the heartbeat from a host that acts as libknet", () => {
+    expect(pingsSent(() => {}, false)).toBe(3);
   });
 });
 

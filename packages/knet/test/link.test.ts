@@ -71,19 +71,19 @@ describe("a link goes down", () => {
 describe("the next ping is due", () => {
   const INTERVAL = 900 - TICK_MS + 1;
   it.each([
-    ["in the last tick of the interval", upLink, 0, 0, INTERVAL],
-    ["after two round trips without an answer", () => upLink(30), null, 0, 61],
-    ["no sooner than the caller allows a repetition", upLink, null, 100, 100],
-    ["after a third of the interval, whatever the caller allows", upLink, null, 800, 300],
-    ["at the interval while the link is down", newLink, null, 0, INTERVAL],
-    ["at once when a new link has answered", newLink, 0, 100, 0],
-    ["at the interval if that answer was too slow", () => newLink({ pongTimeoutMs: 5 }), 6, 0, INTERVAL],
-    ["at the interval when a link returns", failedLink, 0, 0, INTERVAL],
-  ])("%s", (_, create, rttMs, repeatMs, dueMs) => {
+    ["in the last tick of the interval", upLink, 0, true, INTERVAL],
+    ["after two round trips without an answer", () => upLink(100), null, true, 201],
+    ["no sooner than the window allows a repetition", upLink, null, true, 150],
+    ["at the interval without repetitions", upLink, null, false, INTERVAL],
+    ["at the interval while the link is down", newLink, null, true, INTERVAL],
+    ["at once when a new link has answered", newLink, 0, true, 0],
+    ["at the interval if that answer was too slow", () => newLink({ pongTimeoutMs: 5 }), 6, true, INTERVAL],
+    ["at the interval when a link returns", failedLink, 0, true, INTERVAL],
+  ])("%s", (_, create, rttMs, repeats, dueMs) => {
     const link = create();
     link.pinged(1000);
     if (rttMs !== null) link.answered(1000, 1000 + rttMs);
-    expect(first((waitedMs) => link.isPingDue(1000 + waitedMs, repeatMs))).toBe(dueMs);
+    expect(first((waitedMs) => link.isPingDue(1000 + waitedMs, repeats))).toBe(dueMs);
   });
 });
 
@@ -164,14 +164,21 @@ it("a link trusts the connected socket only after an answer to it", () => {
 describe("the counters of a link", () => {
   it("average the recent round trips, and leave the link its own average when they are cleared", () => {
     const link = newLink();
-    for (const rttMs of [10, 50, 20]) link.answered(100, 100 + rttMs);
+    for (const [i, rttMs] of [10, 50, 20].entries()) link.answered(50 * i, 50 * i + rttMs);
     expect(link.counters).toMatchObject({
       latencyMinUs: 10_000,
-      latencyMaxUs: 50_000,
+      latencyMaxUs: 30_000,
       latencyMeanUs: 25_000,
     });
     link.counters.clear();
     expect(link.latencyUs).toBe(25_000);
+  });
+
+  it("count a pause of the host once, however many pings have waited for it", () => {
+    const link = newLink({ latencySamples: 100 });
+    for (let sentMs = 0; sentMs < 9; sentMs++) link.answered(sentMs, sentMs);
+    for (const sentMs of [1000, 1010, 1200, 1500]) link.answered(sentMs, 2000);
+    expect(link.counters.latencyMaxUs).toBe(100_000);
   });
 
   it("add up traffic until they are cleared", () => {

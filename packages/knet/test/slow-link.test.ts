@@ -99,6 +99,20 @@ describe("a link with a queue (spec knet 5.7)", () => {
     expect(network.until(() => inUse()[0] === 0)).toBeLessThan(1000);
   });
 
+  it("is left once for a link that is prompt again, although that is still held down", () => {
+    const { network, setRtt, inUse, logged, runChecking } = twoLinks();
+    setRtt(1, 200);
+    network.run(8000);
+    setRtt(1, LOCAL_MS);
+    network.run(10_000);
+    setRtt(0, 600);
+    for (let ms = 0; ms < 30_000; ms += 100) {
+      if (inUse()[0] === 0) runChecking(100);
+      else network.run(100);
+    }
+    expect(logged(/best link/)).toEqual([expect.stringContaining("best link: 1")]);
+  });
+
   it("takes over at once if the other link is cut during its hold-down", () => {
     const { network, setRtt, inUse, runChecking } = twoLinks();
     setRtt(0, 300);
@@ -117,6 +131,17 @@ describe("no link is slow (spec knet 5.7)", () => {
     runChecking(20_000);
     expect(inUse()).toEqual([0]);
     expect(logged(/slow/)).toEqual([]);
+  });
+
+  it.each([600, 2500])("if its pings wait %i ms for the carrier, but it is held down", (outageMs) => {
+    const { network, inUse, logged, runChecking } = twoLinks();
+    for (let flap = 0; flap < 5; flap++) {
+      network.links[0]!.heldUntilMs = network.nowMs + outageMs;
+      runChecking(200);
+      network.run(outageMs + 4000);
+    }
+    expect(logged(/slow|interrupted/)).toEqual([expect.stringContaining("link: 0 was interrupted")]);
+    expect(inUse()).toEqual([1]);
   });
 
   it("if all have a queue", () => {

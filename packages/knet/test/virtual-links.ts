@@ -15,6 +15,8 @@ export interface VirtualLink {
   /** The MTU of the hosts' routes. */
   routeMtuBytes: number;
   delayMs: number;
+  /** Until this time datagrams wait at their sender, as they do for a lost carrier. */
+  heldUntilMs: number;
   /** Decides whether to drop a datagram. */
   loses: (datagram: Uint8Array) => boolean;
   /** How many times each datagram arrives. */
@@ -63,6 +65,7 @@ export class VirtualLinks {
       passesBytes: 65_507,
       routeMtuBytes: 1500,
       delayMs: 0.2,
+      heldUntilMs: 0,
       loses: () => false,
       copies: 1,
       dropsTo: new Set<number>(),
@@ -130,7 +133,7 @@ export class VirtualLinks {
   }
 
   #send(from: number, link: number, to: readonly number[], datagrams: Datagrams): boolean {
-    const { cut, passesBytes, delayMs, loses, copies, dropsTo } = this.links[link]!;
+    const { cut, passesBytes, delayMs, heldUntilMs, loses, copies, dropsTo } = this.links[link]!;
     for (const hostId of to) {
       for (let i = 0; i < datagrams.count; i++) {
         const at = datagrams.offsets[i]!;
@@ -141,7 +144,8 @@ export class VirtualLinks {
           if (host?.paused) this.#at(this.nowMs + 1, arrive);
           else host?.core.receive(bytes, 0, bytes.length, `10.0.${link}.${from}`);
         };
-        for (let copy = 0; copy < copies; copy++) this.#at(this.nowMs + delayMs * (copy + 1), arrive);
+        for (let copy = 0; copy < copies; copy++)
+          this.#at(Math.max(this.nowMs, heldUntilMs) + delayMs * (copy + 1), arrive);
       }
     }
     return false;

@@ -90,7 +90,9 @@ function ofLink(link: Link, core: KnetCore): Readonly<Record<string, Statistic>>
     mtu: count("u32", () => core.linkMtuBytes(link)),
     // In percent and in microseconds. C has neither key.
     ping_loss: count("u32", () => link.lossPercent),
-    queue_delay: count("u32", () => Math.min(1000 * link.queue.delayMs, NEVER_U32)),
+    queue_delay: count("u32", () =>
+      link.queue.state === "slow" ? Math.min(1000 * link.queue.delayMs, NEVER_U32) : 0,
+    ),
     ...ofCounters(link.counters),
   };
 }

@@ -93,7 +93,7 @@ export class NodeKnet implements Transport, KnetControl {
     return {
       ...this.#links,
       hostId: this.owner.nodeId,
-      avoidsLossyLinks: this.isOurs,
+      measuresLinks: this.isOurs,
       hosts: this.#members.map(({ nodeId, addresses }) => ({ hostId: nodeId, addresses })),
     };
   }
