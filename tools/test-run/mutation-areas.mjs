@@ -34,8 +34,11 @@ export const AREAS = {
     maxTurns: 1000,
   },
   "link-choice": {
-    files: ["packages/knet/src/{host,link,ping-loss,queue-delay}.ts"],
-    tests: ["packages/knet/src/{ping-loss,queue-delay}.test.ts", "packages/knet/test/{host,link}.test.ts"],
+    files: ["packages/knet/src/{host,link,ping-loss,ping-window,queue-delay}.ts"],
+    tests: [
+      "packages/knet/src/{ping-loss,ping-window,queue-delay}.test.ts",
+      "packages/knet/test/{host,link}.test.ts",
+    ],
   },
   "vote-count": {
     files: ["packages/votequorum/src/engine/{decision,tie-breaker,vote-calculation}.ts"],
@@ -140,8 +143,8 @@ export const AREAS = {
     tests: ["packages/totem/src/ring/reachability/{reachability,exclusions,instability}.test.ts"],
   },
   blame: {
-    files: ["packages/totem/src/ring/reachability/{blame,harm-record,probe-history}.ts"],
-    tests: ["packages/totem/src/ring/reachability/{blame,harm-record,probe-history}.test.ts"],
+    files: ["packages/totem/src/ring/reachability/{blame,harm-record,probation,probe-history}.ts"],
+    tests: ["packages/totem/src/ring/reachability/{blame,harm-record,probation,probe-history}.test.ts"],
   },
   quarantine: {
     files: ["packages/totem/src/ring/reachability/{quarantine,opposition,withdrawal,situation}.ts"],

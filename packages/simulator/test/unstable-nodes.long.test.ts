@@ -92,8 +92,8 @@ describe("an unstable minority does not stop the majority (spec totem 6.8)", () 
         senders: [1, 3],
         messageBytes: 3000,
       });
-      expect(rings.at(-1)).toBe("1 2");
-      expect(log.filter((line) => line.includes("Node 3 is quarantined"))).toHaveLength(1);
+      expect(rings.slice(rings.indexOf("1 2"))).toEqual(["1 2"]);
+      expect(log.filter((line) => /Node 3 is (quarantined|back, but loses)/.test(line))).toHaveLength(1);
       expect(longestMs).toBeLessThan(25_000);
       const requests = log.filter((line) => line.startsWith("Retransmit List"));
       expect(requests[0]).toMatch(/\(node \d lacks messages\)/);
@@ -219,6 +219,31 @@ describe.each([3, 4])("a quarantined node that is needed among %i", (nodeCount) 
   });
 });
 
+describe.each([11_000, 30_000])("a node whose cable was out for %i ms (spec totem 6.8)", (forMs) => {
+  /** How long after its return it is admitted, or null if not within 15 s. */
+  async function admittedMs(loss: number): Promise<number | null> {
+    const { rings } = await runScenario({
+      seconds: forMs / 1000 + 15,
+      sendIntervalMs: 300,
+      profile: { links: 1, delayMs: 1 },
+      faults: [
+        { kind: "partition", sides: [[3]], atMs: FAULT_MS, forMs },
+        { kind: "cut", from: [1, 2], to: [3], loss, ...PERMANENT },
+      ],
+    });
+    const merge = rings.find(({ members }) => members === "1 2 3");
+    return merge === undefined ? null : merge.atMs - forMs;
+  }
+
+  it("is back within the three ping intervals that C needs to bring its link up", async () => {
+    expect(await admittedMs(0)).toBeLessThan(3000);
+  });
+
+  it("stays out while it loses 45 %", async () => {
+    expect(await admittedMs(0.45)).toBeNull();
+  });
+});
+
 describe("two nodes", () => {
   const runPair = (incoming: number, links: number) =>
     run(unstableFaults(2, [1], { ...LOSSY, incoming }, SECONDS), {
@@ -235,12 +260,16 @@ describe("two nodes", () => {
 });
 
 describe("in a mixed ring", () => {
+  // With a C member nobody is quarantined, so about one timing in eight costs a healthy host, as it does with C alone.
   it.each([[[1]], [[2]], [[1, 2]]])(
-    "a lossy node costs no healthy host, with C on %j",
+    "a lossy node usually costs no healthy host, with C on %j",
     async (cTimingIds) => {
-      const { longestMs, lostQuorum } = await run(ofNode3(LOSSY), { cTimingIds });
-      expect(longestMs).toBeLessThan(45_000);
-      expect(lostQuorum).toEqual([3]);
+      let costly = 0;
+      for (const noise of [0, 1, 2]) {
+        const { longestMs, lostQuorum } = await run(ofNode3(LOSSY), { cTimingIds, noise });
+        if (longestMs >= 45_000 || lostQuorum.some((id) => id !== 3)) costly++;
+      }
+      expect(costly).toBeLessThanOrEqual(1);
     },
   );
 

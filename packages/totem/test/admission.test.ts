@@ -5,6 +5,7 @@ import { C_TOTEM_BEHAVIOUR, TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { PacketType } from "../src/wire/header.ts";
 import { encodeJoin } from "../src/wire/join.ts";
 import { decodeMergeDetect, encodeMergeDetect, type PeerStatus } from "../src/wire/merge-detect.ts";
+import { decodeStabilityProbe, isStabilityProbe } from "../src/wire/stability-probe.ts";
 import { FAILOVER_MS, INTERVAL_MS, OPPOSED, ProbedRing, STALL_MS } from "./probed-ring.ts";
 import { mcast } from "./protocol/scripted-packets.ts";
 import { CONSENSUS_MS, type ScriptedRingOptions, WITH_C_NODES } from "./protocol/scripted-ring.ts";
@@ -194,7 +195,12 @@ describe("hellos", () => {
     });
     expect(node.ofType(PacketType.join).map(({ to }) => to)).toEqual([3]);
     expect(node.ring.counters.memb_join_tx).toBe(before + 1);
-    expect(node.play(2000, [2]).forget().pass(HELLO_MS).lastJoin).toBeUndefined();
+    expect(
+      node
+        .stall(STALL_MS + 6 * INTERVAL_MS, [2])
+        .forget()
+        .pass(HELLO_MS).lastJoin,
+    ).toBeUndefined();
   });
 
   it.each<[string, (node: ProbedRing) => unknown]>([
@@ -290,5 +296,53 @@ describe("a node that is not in the member list", () => {
       encodeJoin({ systemFrom: 2, leave: false, ringSequence: 5, ...lists }),
     );
     expect(warnings(node)).toEqual([expect.stringContaining("nodelist of node 2")]);
+  });
+});
+
+describe("a suspect that returns (spec totem 6.8)", () => {
+  /** Node 3 has stalled the ring and was excluded, so long ago that its misses are forgotten. */
+  function afterExclusion(options: ScriptedRingOptions = {}, answering = [2]): ProbedRing {
+    const node = new ProbedRing(options).stall(CONSENSUS_MS + 1, answering);
+    node.agree([1, 2, 3], [3]).recover().install().ring.acknowledgeTransition();
+    return node.deliver(2 * FAILOVER_MS, [2]).forget();
+  }
+  const isProposed = (node: ProbedRing) => hello(node, 3, { 1: "reachable" }).ring.state === "gather";
+
+  /** Node 3 answers each probe at once, unless it is longer than this. Returns the number of answers. */
+  function answerProbes(node: ProbedRing, passesBytes = Number.POSITIVE_INFINITY): number {
+    let answers = 0;
+    for (const { to, bytes } of node.sent) {
+      const packet = new ByteSpan(bytes);
+      if (to !== 3 || !isStabilityProbe(packet) || bytes.length > passesBytes) continue;
+      node.probe(3, { isAnswer: true, sentMs: decodeStabilityProbe(packet).sentMs });
+      answers++;
+    }
+    return answers;
+  }
+
+  it("is refused until it has answered twenty probes, which take no more than their round trips", () => {
+    const node = afterExclusion();
+    expect(isProposed(node)).toBe(false);
+    expect(hellosIn(node, 0)).toEqual(["refused"]);
+    expect(answerProbes(node)).toBe(20);
+    expect(hellosIn(node, NEWS_MS)).toEqual(["reachable"]);
+    expect(isProposed(node)).toBe(true);
+  });
+
+  it("stays out while its path drops long packets, is named in the log, and is admitted after the repair", () => {
+    const node = afterExclusion();
+    const logs: string[] = [];
+    for (let i = 0; i < 50; i++) {
+      expect(isProposed(node)).toBe(false);
+      answerProbes(node.forget().deliver(HELLO_MS, [2]), 500);
+      logs.push(...node.logs);
+    }
+    expect(logs).toEqual([expect.stringContaining("Node 3 is back, but loses packets")]);
+    answerProbes(node.forget().deliver(HELLO_MS, [2]));
+    expect(isProposed(node)).toBe(true);
+  });
+
+  it("is not waited for if it has missed no probes", () => {
+    expect(isProposed(afterExclusion({}, [2, 3]))).toBe(true);
   });
 });

@@ -15,8 +15,8 @@ import { type JoinFields, join } from "./protocol/scripted-packets.ts";
 import { CONSENSUS_MS, ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./protocol/scripted-ring.ts";
 import { opinion } from "./situation.ts";
 
-export const STALL_MS = 1000;
-export const INTERVAL_MS = 200;
+export const STALL_MS = TOKEN_MS / 2;
+export const INTERVAL_MS = STALL_MS / 5;
 export const FAILOVER_MS = TOKEN_MS + CONSENSUS_MS;
 /** The opinion with which one more of three nodes makes a quarantine. */
 export const OPPOSED = { misses: 20, isSuspect: true, accusation: "stalls", isOpposed: true } as const;

@@ -16,7 +16,7 @@ describe("a stall (spec totem 6.8)", () => {
     return node.probes.length > 0;
   }
 
-  it("is a second in which a member lacks messages and gets none, although the token goes round", () => {
+  it("is half a token timeout in which a member lacks messages and gets none, although the token goes round", () => {
     expect(isStall(() => ({ seq: 20 }))).toBe(false);
     expect(isStall((visit) => ({ seq: 20, aru: visit }))).toBe(false);
     expect(isStall(() => ({ seq: 20, aru: 1 }))).toBe(true);
@@ -53,15 +53,24 @@ describe("a stall (spec totem 6.8)", () => {
 
 describe("stability probes", () => {
   it.each([
-    { what: "by default", options: {}, times: [1000, 1200, 1400] },
+    { what: "by default", options: {}, times: [1825, 2190, 2555] },
+    {
+      what: "with a long timeout",
+      options: { settings: { tokenTimeoutMs: 6000 } },
+      times: [3000, 3500, 4000],
+    },
     { what: "with a short timeout", options: { settings: { tokenTimeoutMs: 1000 } }, times: [500, 600, 700] },
-    { what: "to many peers", options: { peers: [2, 3, 4, 5, 6, 7, 8] }, times: [1000, 1280, 1560] },
+    {
+      what: "to many peers",
+      options: { peers: [2, 3, 4, 5, 6, 7, 8, 9, 10, 11] },
+      times: [1825, 2225, 2625],
+    },
     { what: "with the quarantine off", options: { settings: { quarantineMs: NO_QUARANTINE } }, times: [] },
     { what: "as C", options: { behaviour: C_TOTEM_BEHAVIOUR }, times: [] },
   ])("are sent $what after $times ms of a stall", ({ options, times }) => {
     const node = new ProbedRing(options);
     const startMs = node.nowMs;
-    const { probes } = node.pass(1600);
+    const { probes } = node.pass(4000);
     expect(probes.slice(0, 3).map(({ sentMs }) => sentMs - startMs)).toEqual(times);
   });
 
@@ -70,6 +79,16 @@ describe("stability probes", () => {
     const full = bytes ?? node.ring.netMtuBytes + Mcast.payloadAt;
     const lengths = node.pass(STALL_MS + 7 * INTERVAL_MS).probes.map(({ length }) => length);
     expect(lengths.map((length) => (length < 100 ? 0 : length))).toEqual([0, 0, 0, full, 0, 0, 0, full]);
+  });
+
+  it.each([
+    { isAnswer: true, ageMs: 501, isPadded: false },
+    { isAnswer: true, ageMs: 500, isPadded: true },
+    { isAnswer: false, ageMs: 501, isPadded: true },
+  ])("are padded only while no answers wait in a queue: %j", ({ isAnswer, ageMs, isPadded }) => {
+    const node = new ProbedRing().pass(STALL_MS);
+    node.play(8 * INTERVAL_MS, [2], () => node.probe(3, { isAnswer, sentMs: node.nowMs - ageMs }));
+    expect(node.probes.some(({ length }) => length > 100)).toBe(isPadded);
   });
 
   it("go on for a failover after the stall, and begin without their old results at the next one", () => {
@@ -185,14 +204,17 @@ describe("the harm of a stall", () => {
   it("adds up beyond the token timeout, and is forgiven by delivery", () => {
     const afterDelivery = (ms: number) =>
       secondsToAccusation(new ProbedRing().stall(14_000, [2]).deliver(ms, [2]));
-    expect([1000, 5000, 9000].map(afterDelivery)).toEqual([7, 11, 15]);
+    expect([1000, 5000, 9000].map(afterDelivery)).toEqual([8, 11, 15]);
   });
 
-  it.each([0, 1200])("does not include a pause of this process, %i ms into the stall", (beforeMs) => {
-    const node = new ProbedRing().stall(beforeMs, [2]);
-    node.nowMs += 3000;
-    expect(secondsToAccusation(node)).toBe(beforeMs === 0 ? 15 : 16);
-  });
+  it.each([0, STALL_MS + INTERVAL_MS])(
+    "does not include a pause of this process, %i ms into the stall",
+    (beforeMs) => {
+      const node = new ProbedRing().stall(beforeMs, [2]);
+      node.nowMs += 3000;
+      expect(secondsToAccusation(node)).toBe(beforeMs === 0 ? 14 : 16);
+    },
+  );
 
   it("makes a node leave the ring 2 s later if no majority answers it", () => {
     const node = new ProbedRing().stall(18_000, []);
@@ -208,7 +230,11 @@ describe("a quarantine", () => {
     expect(node.answers.map(({ opinions }) => opinions.get(3)?.quarantine)).toEqual(["stalls"]);
     expect(node.logs).toEqual([expect.stringContaining("Node 3 is quarantined")]);
     expect(node.probes).toHaveLength(1);
-    for (let i = 0; i < 10; i++) node.forget().says(2, 3, OPPOSED).deliver(1000);
+    for (let i = 0; i < 10; i++)
+      node
+        .forget()
+        .says(2, 3, OPPOSED)
+        .deliver(5 * INTERVAL_MS);
     expect([node.probes.length, node.answers.length]).toEqual([5, 0]);
   });
 

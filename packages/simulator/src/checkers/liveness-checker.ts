@@ -60,7 +60,8 @@ async function reaches(cluster: WatchedCluster, endMs: number, done: () => boole
   if (faultsMs <= HARMLESS_MS || (!wasKeptOut && !isKeptOut())) return false;
   const quarantineMs = Math.max(...cluster.ringConfigs.map((config) => config.quarantineMs));
   // The last fault and the end of the quarantine are each noticed at the end of a probe interval (spec totem 6.8).
-  const probeIntervalMs = Math.max(200, 40 * cluster.ids.length);
+  const tokenMs = Math.max(...cluster.ringConfigs.map((config) => config.tokenTimeoutMs));
+  const probeIntervalMs = Math.max(200, Math.min(500, tokenMs / 10), 40 * cluster.ids.length);
   return scheduler.runUntil(endMs + (quarantineMs + 2 * probeIntervalMs) * (1 + 2 * profile.clockSkew), done);
 }
 

@@ -14,7 +14,7 @@ import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
 interface Warning {
-  readonly kind: "oneWay" | "leftToC" | "refused";
+  readonly kind: "oneWay" | "leftToC" | "probation" | "refused";
   readonly text: string;
   readonly delayMs: number;
 }
@@ -126,8 +126,12 @@ export class AdmissionLog {
       const text = `Node ${id} reaches this node but not node ${others.join(" ")}. Check that it is in the nodelist there.`;
       return { kind: "leftToC", text, delayMs: now.lifetimeMs };
     }
+    if (this.#reachability.isOnProbation(id, now)) {
+      const text = `Node ${id} is back, but loses packets. It is admitted when it answers reliably. Check its network connection.`;
+      return { kind: "probation", text, delayMs: now.lifetimeMs };
+    }
     if (report.get(this.#nodeId) !== "refused") return null;
-    const text = `Node ${id} keeps this node out of its ring, because another member cannot reach this node. Check the paths to all members, and that all of them list this node.`;
+    const text = `Node ${id} keeps this node out of its ring, because a member cannot reach this node reliably. Check the paths to all members, and that all of them list this node.`;
     return { kind: "refused", text, delayMs: now.lifetimeMs };
   }
 

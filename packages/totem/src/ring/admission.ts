@@ -1,6 +1,8 @@
 import { encodeJoin, isFromC, type Join } from "../wire/join.ts";
+import { Mcast } from "../wire/mcast.ts";
 import { encodeMergeDetect, type MergeDetect, type Report } from "../wire/merge-detect.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
+import { encodeStabilityProbe } from "../wire/stability-probe.ts";
 import { Timer } from "./deadlines.ts";
 import { joinSpacingMs } from "./join-pacing.ts";
 import { addAll, without } from "./node-set.ts";
@@ -20,6 +22,8 @@ const NEWS_PART = 1 / 20;
 const HELLOS_PER_LIFETIME = 6;
 /** Stability probes need this time to tell a bad path from chance, however short Totem's timeouts are. */
 const FAILOVER_MIN_MS = 4000;
+/** One probe of so many is as long as a full datagram, because a path with a wrong MTU drops only long packets. */
+const PADDED_EVERY = 4;
 
 function helloIntervalMs({ config, members }: RingCore): number {
   return Math.max(config.mergeMs, HELLO_SPACING_PER_NODE_MS * members.length);
@@ -105,7 +109,8 @@ export function noteTimedOut(core: RingCore, nodeIds: readonly number[]): void {
 
 /** Records that the new members are about to replace the old ones. */
 export function noteInstalled(core: RingCore): void {
-  core.reachability.installed(core.newMembers, situation(core));
+  const suspects = core.environment.peers().filter((id) => core.quarantine.blame.isSuspect(id));
+  core.reachability.installed(core.newMembers, situation(core), suspects);
   core.quarantine.installed(core.newMembers, situation(core));
   core.hello.dueMs = core.nowMs;
 }
@@ -211,11 +216,28 @@ export function helloTimerExpired(core: RingCore): void {
     // A proposal is a unicast, and would bring back a node that receives no multicasts.
     const proposed = reachability.needProposal.filter((id) => !core.quarantine.blame.probesOf(id).isDown);
     if (!hasNews) for (const id of proposed) sendJoinOutsideRing(core, id, []);
+    for (const id of report.keys()) continueProbation(core, id, now);
     hello.report = report;
     hello.dueMs = nowMs + helloIntervalMs(core);
   }
   core.admissionLog.review(now);
   if (reachability.needsHellos(now)) core.deadlines.arm(Timer.hello, hello.dueMs);
+}
+
+/** Probes a node if it is on probation. Each answer brings the next probe, and each hello replaces a lost one. */
+export function continueProbation(core: RingCore, nodeId: number, now: Situation): void {
+  const { reachability, nowMs } = core;
+  if (!reachability.isOnProbation(nodeId, now) || core.ignores(nodeId)) return;
+  const probe = stabilityProbe(core, reachability.observe(nodeId).probation!.nextProbe(nowMs));
+  core.environment.sendToken(nodeId, probe, probe.length);
+}
+
+/** Encodes the stability probe that has this number in its series. */
+export function stabilityProbe(core: RingCore, number: number): Uint8Array {
+  const { nodeId, nowMs, quarantine, environment } = core;
+  const fullBytes = Math.min(core.netMtuBytes + Mcast.payloadAt, environment.fragmentBytes?.() ?? Infinity);
+  const probe = { sender: nodeId, isAnswer: false, sentMs: nowMs, opinions: quarantine.opinions };
+  return encodeStabilityProbe(probe, number % PADDED_EVERY === 0 ? fullBytes : 0);
 }
 
 /** Lets the representative of an idle ring announce it to other rings (spec totem section 5), unless hellos do that. */

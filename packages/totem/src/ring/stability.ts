@@ -3,7 +3,7 @@ import { isFromC, type Join } from "../wire/join.ts";
 import { Mcast } from "../wire/mcast.ts";
 import { OrfToken } from "../wire/orf-token.ts";
 import { decodeStabilityProbe, encodeStabilityProbe } from "../wire/stability-probe.ts";
-import { situation } from "./admission.ts";
+import { continueProbation, scheduleHello, situation, stabilityProbe } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
 import { addAll } from "./node-set.ts";
 import type { Situation } from "./reachability/situation.ts";
@@ -14,13 +14,15 @@ import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** Connects `Quarantine` to the ring: detects stalls, sends the stability probes, and acts on decisions (spec totem 6.8). */
 
-/** A longer time without delivery is a stall. */
-const STALL_MS = 1000;
+/** A longer gap is no time of delivery, and forgives nothing, even if it is not yet a stall. */
+const DELIVERY_GAP_MS = 1000;
 const PROBES_PER_STALL = 5;
+/** A long token timeout must not prolong a quarantine, which ends after a number of probes. */
+const INTERVAL_MAX_MS = 500;
 /** What each peer adds to the interval. A node then sends at most 50 probes and answers a second. */
 const INTERVAL_PER_PEER_MS = 40;
-/** One probe of so many is as long as a full datagram, because a path with a wrong MTU drops only long packets. */
-const PADDED_EVERY = 4;
+/** An answer that takes longer has waited in a queue. */
+const QUEUED_MS = 500;
 /** After so many rotations without a message, a synchronization waits for something other than the ring. */
 const IDLE_SYNC_ROTATIONS = 4;
 
@@ -28,8 +30,9 @@ function isEnabled({ behaviour, config }: RingCore): boolean {
   return behaviour.handlePartialPartitions && config.quarantineMs !== NO_QUARANTINE;
 }
 
+/** A longer time without delivery is a stall. */
 function stallLimitMs(core: RingCore): number {
-  return Math.min(STALL_MS, core.silenceLimitMs / 2);
+  return core.silenceLimitMs / 2;
 }
 
 /** Records whether the ring has made progress up to this token visit: all members deliver, or have nothing to deliver. */
@@ -74,7 +77,8 @@ export function stabilityTimerExpired(core: RingCore): void {
   if (!wasPaused) {
     const excessMs = Math.min(elapsedMs, Math.max(0, stallMs - now.allowedPauseMs));
     for (const id of now.peers) if (exchangePing(core, id)) quarantine.blame.answered(id);
-    quarantine.blame.endInterval({ excessMs, deliveredMs: isStalled ? 0 : elapsedMs }, now);
+    const deliveredMs = isStalled || stallMs >= DELIVERY_GAP_MS ? 0 : elapsedMs;
+    quarantine.blame.endInterval({ excessMs, deliveredMs }, now);
     quarantine.withdrawal.review(stallMs, now);
   }
   decide(core);
@@ -94,7 +98,8 @@ export function stabilityTimerExpired(core: RingCore): void {
 }
 
 function intervalMs(core: RingCore, { peers }: Situation): number {
-  return Math.max(stallLimitMs(core) / PROBES_PER_STALL, INTERVAL_PER_PEER_MS * peers.length);
+  const wantedMs = Math.min(stallLimitMs(core) / PROBES_PER_STALL, INTERVAL_MAX_MS);
+  return Math.max(wantedMs, INTERVAL_PER_PEER_MS * peers.length);
 }
 
 function startProbing(core: RingCore, now: Situation): void {
@@ -105,30 +110,14 @@ function startProbing(core: RingCore, now: Situation): void {
 }
 
 function sendProbes(core: RingCore, now: Situation): void {
-  const isPadded = ++core.stall.probeCount % PADDED_EVERY === 0;
-  const fullBytes = Math.min(
-    core.netMtuBytes + Mcast.payloadAt,
-    core.environment.fragmentBytes?.() ?? Infinity,
-  );
   // Probes travel as messages do, because a node may receive the token and yet no multicasts.
-  core.environment.multicastProbe(probeOf(core, false, core.nowMs, isPadded ? fullBytes : 0));
+  core.environment.multicastProbe(stabilityProbe(core, ++core.stall.probeCount));
   core.deadlines.arm(Timer.stability, core.nowMs + intervalMs(core, now));
 }
 
-function probeOf(
-  { nodeId, quarantine }: RingCore,
-  isAnswer: boolean,
-  sentMs: number,
-  paddedBytes: number,
-): Uint8Array {
-  return encodeStabilityProbe(
-    { sender: nodeId, isAnswer, sentMs, opinions: quarantine.opinions },
-    paddedBytes,
-  );
-}
-
 function answer(core: RingCore, nodeIds: readonly number[], sentMs: number, paddedBytes = 0): void {
-  const bytes = probeOf(core, true, sentMs, Math.min(paddedBytes, core.netMtuBytes + Mcast.payloadAt));
+  const probe = { sender: core.nodeId, isAnswer: true, sentMs, opinions: core.quarantine.opinions };
+  const bytes = encodeStabilityProbe(probe, Math.min(paddedBytes, core.netMtuBytes + Mcast.payloadAt));
   for (const id of nodeIds) core.environment.sendToken(id, bytes, bytes.length);
 }
 
@@ -155,8 +144,13 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
   if (!core.behaviour.handlePartialPartitions || !core.environment.peers().includes(sender)) return;
   if (isEnabled(core)) {
     core.stall.measuredBy.set(sender, "probes");
-    if (isAnswer && sentMs <= nowMs && nowMs - sentMs < core.silenceLimitMs / 2)
+    if (isAnswer && core.reachability.observe(sender).probation?.takeAnswer(sentMs)) {
+      continueProbation(core, sender, situation(core));
+      scheduleHello(core);
+    } else if (isAnswer && sentMs <= nowMs && nowMs - sentMs < stallLimitMs(core))
       quarantine.blame.answered(sender);
+    // Padded probes would keep a narrow line full, so none is sent while answers wait in a queue.
+    if (isAnswer && nowMs - sentMs > QUEUED_MS) core.stall.probeCount = 0;
     if (quarantine.opinionsReceived(sender, opinions, nowMs)) {
       decide(core);
       enforce(core);

@@ -1,5 +1,6 @@
 import type { Join } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
+import type { Probation } from "./probation.ts";
 import type { Situation } from "./situation.ts";
 
 /** The time of something that has not happened. It is infinite, so comparisons need no special case. */
@@ -71,6 +72,8 @@ export class Peer {
   report: Report = new Map();
   reportUntilMs = LONG_AGO;
   attempt = new Attempt();
+  /** Set from when a ring is installed without it while it is a suspect, until it is a member again. */
+  probation: Probation | null = null;
 
   /** @param kind which implementation it runs, as its joins show. A ring can form without any of them arriving here. */
   constructor(public kind: "unknown" | "c" | "ours" = "unknown") {}

@@ -602,3 +602,34 @@ it("an ignored node that was one of ours can be found to run C", () => {
   reachability.foundToRunC(3, now);
   expect(reachability.observe(3).kind).toBe("c");
 });
+
+describe("a node that was a suspect when it was excluded (spec totem 6.8)", () => {
+  const pair = { members: [1, 2] };
+  function returned(join = joinOf(3)): Reachability {
+    const reachability = new Reachability(1);
+    reachability.installed([1, 2], situation(), [3]);
+    reachability.joinReceived(join, situation(pair));
+    return reachability;
+  }
+
+  it.each([
+    ["is on probation", pair, "probation"],
+    ["is admitted by a ring without quorum", { members: [1] }, null],
+    ["is admitted while a ring forms", { ...pair, state: "gather" }, null],
+    ["is admitted with quarantines off", { ...pair, quarantineMs: 0 }, null],
+  ] as const)("%s", (_, facts, reason) => {
+    expect(returned().whyKeptOut(3, situation(facts))).toBe(reason);
+  });
+
+  it("is admitted if it runs C, which answers no probes", () => {
+    expect(returned(joinOf(3, { unlisted: null })).mayAdmit(3, situation(pair))).toBe(true);
+  });
+
+  it("stays on probation through later rings, until it has been a member", () => {
+    const reachability = returned();
+    reachability.installed([1, 2], situation(pair));
+    expect(reachability.mayAdmit(3, situation(pair))).toBe(false);
+    reachability.installed([1, 2, 3], situation(pair), [3]);
+    expect(reachability.mayAdmit(3, situation(pair))).toBe(true);
+  });
+});

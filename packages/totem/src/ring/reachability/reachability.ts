@@ -10,12 +10,13 @@
  * | `holdDown`    | a path to its ring is back, others are not   | another path that comes back  | all are back              |
  * |               | or a merge with it has just failed           | (is not renewed)              | 1/8 lifetime has passed   |
  * | `leftToC`     | a C member, which reports nothing, decides   | (lasts while one is a member) | that member hears it      |
+ * | `probation`   | it was a suspect, and this ring is quorate   | (does not expire)             | it answers reliably       |
  * | `refuses`     | it keeps this node out, for one of the above | its hellos and joins          | one accepts this node     |
  *
  * What is not renewed expires after one lifetime in OPERATIONAL. All nodes merge once the network is whole:
  *
  * 1. A node sends hellos on a timer while it keeps a node out, or hears that another one does.
- * 2. So every verdict gets its answer, and ends. Only a failed attempt to form a ring makes a new one.
+ * 2. So every verdict gets its answer, and every probation its probes. Only an attempt to form a ring makes a new one.
  * 3. Each further row depends only on the rows above it, so they end in turn. What remains is plain Totem.
  *
  * C nodes answer a hello with a join, as they do any merge detect.
@@ -25,6 +26,7 @@ import { invariantViolated } from "@corosync/support";
 import { isFromC, type Join, PROCESSOR_COUNT_MAX } from "../../wire/join.ts";
 import type { PeerStatus, Report } from "../../wire/merge-detect.ts";
 import { without } from "../node-set.ts";
+import { NO_QUARANTINE } from "../totem-config.ts";
 import { chooseExclusions, type Evidence, isResponsive } from "./exclusions.ts";
 import {
   Attempt,
@@ -37,10 +39,11 @@ import {
   REACHABLE,
   showsHearing,
 } from "./peer.ts";
+import { Probation } from "./probation.ts";
 import type { Situation } from "./situation.ts";
 
 /** Why a node of another ring is not proposed. The table above explains each reason. */
-export type KeptOutReason = PathFault | "reported" | "holdDown" | "leftToC" | "refuses";
+export type KeptOutReason = PathFault | "reported" | "holdDown" | "leftToC" | "probation" | "refuses";
 
 /** The part of the lifetime for which a path that has come back waits for the others. */
 const HOLD_DOWN_PART = 1 / 2;
@@ -81,8 +84,18 @@ export class Reachability {
       return "holdDown";
     if (now.state === "operational" && now.members.some((id) => this.observe(id).kind === "c"))
       return "leftToC";
+    if (this.isOnProbation(nodeId, now)) return "probation";
     // GATHER would only stall this ring.
     return this.observe(nodeId).refuses(this.#nodeId) ? "refuses" : null;
+  }
+
+  /** Whether a node has yet to prove its path. C answers no probes, and a ring that may need the node does not wait. */
+  isOnProbation(nodeId: number, now: Situation): boolean {
+    const { probation, kind } = this.observe(nodeId);
+    if (probation === null || probation.isPassed || kind !== "ours") return false;
+    return (
+      now.quarantineMs !== NO_QUARANTINE && now.state === "operational" && now.wouldBeQuorate(now.members)
+    );
   }
 
   #faultOf(nodeId: number, now: Situation): PathFault | "reported" | null {
@@ -170,11 +183,13 @@ export class Reachability {
   }
 
   /** Records that a ring with these members is being installed. `now` still describes the old ring. */
-  installed(members: readonly number[], now: Situation): void {
+  installed(members: readonly number[], now: Situation, suspects: readonly number[] = []): void {
     const absent = without(now.gather.processors, members).filter((id) => this.#isAbsent(id, members, now));
     for (const id of absent) this.#peers.set(id, new Peer(this.observe(id).kind));
+    for (const id of suspects) this.#record(id, now).probation = new Probation();
     for (const [id, peer] of this.#peers) {
       const settled = members.includes(id) ? [...absent, ...members] : absent;
+      if (members.includes(id)) peer.probation = null;
       if (members.includes(id)) peer.state = REACHABLE;
       else if (peer.attempt.join !== null && now.gather.failed.includes(id) && !now.members.includes(id))
         peer.failedToMergeMs = now.nowMs;
