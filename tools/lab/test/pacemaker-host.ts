@@ -2,15 +2,22 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { expect } from "vitest";
+import { daemonCommand } from "../src/daemon-node.ts";
 import { type Host, inRoot, type LabProcess, type ProcessExit } from "../src/index.ts";
 
-/** A configuration without fencing, with one dummy resource and a startup wait of 2 s instead of 20 s. */
-const CLUSTER_INFORMATION_BASE = `
+const NO_FENCING = 'name="stonith-enabled" value="false"';
+const WATCHDOG_SECONDS = 5;
+/** What docs/administrators/failures.md advises for three nodes and that watchdog. */
+const WATCHDOG_FENCING = 'name="stonith-watchdog-timeout" value="22"';
+
+/** A configuration with one dummy resource, and a startup wait of 2 s instead of 20 s. */
+const clusterInformationBase = (fencing: string) => `
 <cib crm_feature_set="3.16.1" validate-with="pacemaker-3.9" epoch="1" num_updates="0" admin_epoch="0">
   <configuration>
     <crm_config>
       <cluster_property_set id="options">
-        <nvpair id="fencing" name="stonith-enabled" value="false"/>
+        <nvpair id="fencing" ${fencing}/>
+        <nvpair id="startup" name="startup-fencing" value="false"/>
         <nvpair id="deadtime" name="dc-deadtime" value="2s"/>
       </cluster_property_set>
     </crm_config>
@@ -31,17 +38,35 @@ case $input in
 esac
 `;
 
+async function mountState(host: Host, fencing: string, root?: string): Promise<void> {
+  for (const [folder, mountPoint] of [
+    ["pacemaker-lib", "/var/lib/pacemaker"],
+    ["pacemaker-log", "/var/log/pacemaker"],
+  ] as const) {
+    const directory = join(host.directory, folder);
+    for (const part of ["cib", "pengine", "blackbox", "cores"])
+      mkdirSync(join(directory, part), { recursive: true });
+    if (folder === "pacemaker-lib")
+      writeFileSync(join(directory, "cib", "cib.xml"), clusterInformationBase(fencing).trim(), {
+        mode: 0o600,
+      });
+    await host.run(["mount", "--bind", directory, (root ?? "") + mountPoint]);
+    await host.run(inRoot(root, ["chown", "-R", "hacluster:haclient", mountPoint]));
+  }
+}
+
 /** Debian's Pacemaker on a host whose corosync runs. */
 export class PacemakerHost {
   readonly name: string;
   readonly #host: Host;
-  readonly #root: string | undefined;
+  /** The command that runs a tool where Pacemaker runs. */
+  readonly #wrapper: readonly string[];
   readonly #process: LabProcess;
 
-  private constructor(host: Host, name: string, root: string | undefined, process: LabProcess) {
+  private constructor(host: Host, name: string, wrapper: readonly string[], process: LabProcess) {
     this.#host = host;
     this.name = name;
-    this.#root = root;
+    this.#wrapper = wrapper;
     this.#process = process;
   }
 
@@ -50,22 +75,28 @@ export class PacemakerHost {
    * @param root the chroot of another release to run Pacemaker from; default none
    */
   static async start(host: Host, name: string, root?: string): Promise<PacemakerHost> {
-    for (const [folder, mountPoint] of [
-      ["pacemaker-lib", "/var/lib/pacemaker"],
-      ["pacemaker-log", "/var/log/pacemaker"],
-    ] as const) {
-      const directory = join(host.directory, folder);
-      for (const part of ["cib", "pengine", "blackbox", "cores"])
-        mkdirSync(join(directory, part), { recursive: true });
-      if (folder === "pacemaker-lib")
-        writeFileSync(join(directory, "cib", "cib.xml"), CLUSTER_INFORMATION_BASE.trim(), { mode: 0o600 });
-      await host.run(["mount", "--bind", directory, (root ?? "") + mountPoint]);
-      await host.run(inRoot(root, ["chown", "-R", "hacluster:haclient", mountPoint]));
-    }
+    await mountState(host, NO_FENCING, root);
     // Set a private host name, because all hosts of a lab share the machine's.
     const shell = ["sh", "-c", 'hostname "$1"; exec pacemakerd -f', "pacemaker", name];
     const process = host.spawn(["unshare", "--uts", ...inRoot(root, shell)], `pacemaker of ${name}`);
-    return new PacemakerHost(host, name, root, process);
+    return new PacemakerHost(host, name, inRoot(root, []), process);
+  }
+
+  /** Starts our daemon, diskless SBD and Pacemaker under the harmless watchdog of sbd-host.sh. */
+  static async bootWithSbd(host: Host, name: string): Promise<PacemakerHost> {
+    await mountState(host, WATCHDOG_FENCING);
+    const isolated = "unshare --uts --pid --fork --mount-proc --kill-child".split(" ");
+    const withoutReboot = "setpriv --bounding-set -sys_boot --inh-caps -sys_boot".split(" ");
+    const script = ["bash", join(import.meta.dirname, "sbd-host.sh"), name, `${WATCHDOG_SECONDS}`];
+    const process = host.spawn([...isolated, ...withoutReboot, ...script, ...daemonCommand("ts", {})], name);
+    await process.waitForLog(/^watchdog fed$/);
+    const first = (await host.run(["pgrep", "--parent", `${process.pid}`])).trim();
+    return new PacemakerHost(host, name, ["nsenter", "--target", first, "--pid", "--mount"], process);
+  }
+
+  /** With SBD, the output of the daemon and of the watchdog. */
+  get log(): LabProcess["log"] {
+    return this.#process.log;
   }
 
   /** Turns fencing on for the whole cluster. @returns a function that lists the nodes fenced so far */
@@ -101,7 +132,7 @@ export class PacemakerHost {
   }
 
   #status(): Promise<string> {
-    return this.#host.run(inRoot(this.#root, ["crm_mon", "-1"]));
+    return this.#host.run([...this.#wrapper, "crm_mon", "-1"]);
   }
 
   /** Which host the resource runs on. */
