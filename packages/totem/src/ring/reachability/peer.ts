@@ -31,6 +31,7 @@ export function showsHearing(status: PeerStatus | undefined): boolean {
  * |-------------|-------------|------------------------------------------------------------------|
  * | `reachable` | `unheard`   | a ring could not be formed with it, and it was not heard         |
  * | `reachable` | `oneWay`    | the same, but it was heard and did not answer                    |
+ * | `reachable` | `oneWay`    | it is heard during its probation, but answers nothing            |
  * | any         | `unlisted`  | it is a candidate, but not in the member list                    |
  * | `unlisted`  | `unheard`   | it is added to the member list                                   |
  * | `unheard`   | `oneWay`    | it is heard                                                      |

@@ -16,6 +16,13 @@ describe("a probation (spec totem 6.8)", () => {
     expect(probation.isPassed).toBe(isPassed);
   });
 
+  it("is unanswered from the fifth probe until the first answer", () => {
+    const probation = new Probation();
+    expect(range(1, 9).find((sentMs) => probation.nextProbe(sentMs) && probation.isUnanswered)).toBe(5);
+    probation.takeAnswer(1);
+    expect(probation.isUnanswered).toBe(false);
+  });
+
   it("takes one answer for each of its last 80 probes", () => {
     const probation = new Probation();
     for (const number of range(1, 81)) expect(probation.nextProbe(number)).toBe(number);

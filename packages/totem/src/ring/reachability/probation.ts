@@ -1,5 +1,7 @@
 /** A path that loses 20 % answers so many probes in a row in one attempt of 90; one that loses 40 %, in one of 27,000. */
 const PROOF_ANSWERS = 20;
+/** The hellos bring so many probes in about a second. */
+const UNANSWERED_PROBES = 5;
 /** A long path has many probes in flight. */
 const PROBES_MAX = 4 * PROOF_ANSWERS;
 
@@ -23,6 +25,11 @@ export class Probation {
     const probe = this.#probes.find((one) => one.sentMs === sentMs && !one.isAnswered);
     if (probe !== undefined) probe.isAnswered = true;
     return probe !== undefined;
+  }
+
+  /** Whether several probes have been sent, and none has an answer. */
+  get isUnanswered(): boolean {
+    return this.#probes.length >= UNANSWERED_PROBES && !this.#probes.some(({ isAnswered }) => isAnswered);
   }
 
   get isPassed(): boolean {

@@ -625,6 +625,17 @@ describe("a node that was a suspect when it was excluded (spec totem 6.8)", () =
     expect(returned(joinOf(3, { unlisted: null })).mayAdmit(3, situation(pair))).toBe(true);
   });
 
+  it.each([
+    [LIFETIME_MS, "probation"],
+    [LIFETIME_MS + 1, "oneWay"],
+  ])("and answers no probe, %i ms after it has shown that it hears this node, counts as %s", (ms, reason) => {
+    const reachability = returned(joinOf(3, { processors: [1, 3] }));
+    for (let i = 0; i < 5; i++) reachability.observe(3).probation!.nextProbe(i);
+    const now = situation({ ...pair, nowMs: START_MS + ms });
+    reachability.heard(3, 4, now);
+    expect(reachability.whyKeptOut(3, now)).toBe(reason);
+  });
+
   it("stays on probation through later rings, until it has been a member", () => {
     const reachability = returned();
     reachability.installed([1, 2], situation(pair));

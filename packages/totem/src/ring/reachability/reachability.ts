@@ -16,7 +16,7 @@
  * What is not renewed expires after one lifetime in OPERATIONAL. All nodes merge once the network is whole:
  *
  * 1. A node sends hellos on a timer while it keeps a node out, or hears that another one does.
- * 2. So every verdict gets its answer, and every probation its probes. Only an attempt to form a ring makes a new one.
+ * 2. So every verdict gets its answer, and every probation its probes. Only a new fault makes another.
  * 3. Each further row depends only on the rows above it, so they end in turn. What remains is plain Totem.
  *
  * C nodes answer a hello with a join, as they do any merge detect.
@@ -113,7 +113,10 @@ export class Reachability {
     const peer = this.#record(nodeId, now);
     peer.heardMs = now.nowMs;
     peer.ringSequence = ringSequence;
-    if (peer.state.name !== "reachable") peer.judge(now.isListed(nodeId) ? "oneWay" : "unlisted", now);
+    // A probation prevents the attempt to form a ring that would otherwise reveal a one-way path.
+    const isDeaf = peer.probation?.isUnanswered && peer.answeredMs < now.nowMs - now.lifetimeMs;
+    if (peer.state.name !== "reachable" || isDeaf)
+      peer.judge(now.isListed(nodeId) ? "oneWay" : "unlisted", now);
   }
 
   /** Records a hello, or a merge detect, whose report is empty. If it is from another ring, call `heard` first. */
