@@ -3,13 +3,13 @@
 //   COROSYNC_SOCKET_DIR=… node examples/shared-settings/settings.mjs
 //
 // Every side of a partition accepts changes, and the copies are merged afterwards. If two sides have changed the same
-// key, one of the changes is overwritten. The settings last for as long as at least one member runs.
+// key, the later change by their clocks wins. The settings last for as long as at least one member runs.
 import { createInterface } from "node:readline";
 import { joinGroup } from "@corosync/cpg";
 
 /** For each key, its latest entry: `{ key, value, version }`. */
 const entries = new Map();
-/** A Lamport clock: the highest version that this process has seen or used. */
+/** A hybrid logical clock: the highest version that this process has seen or used. */
 let clock = 0;
 
 /** The result depends neither on the order of the entries nor on how often each arrives, so all copies converge. */
@@ -18,6 +18,12 @@ function merge(entry) {
   const known = entries.get(entry.key) ?? { version: 0 };
   const wins = entry.version === known.version ? entry.value > known.value : entry.version > known.version;
   if (wins) entries.set(entry.key, entry);
+}
+
+/** Without the time of day, a change that a new member makes before it has the others' entries would lose to them. */
+function nextVersion() {
+  clock = Math.max(clock + 1, Date.now());
+  return clock;
 }
 
 async function send(list) {
@@ -45,7 +51,7 @@ let joining = joinGroup("settings");
 createInterface({ input: process.stdin }).on("line", (line) => {
   const [, key, value] = /^(.+?)=(.*)$/.exec(line) ?? [];
   if (key === undefined) console.error("Type KEY=VALUE.");
-  else void send([{ key, value, version: ++clock }]);
+  else void send([{ key, value, version: nextVersion() }]);
 });
 
 for (;;) {

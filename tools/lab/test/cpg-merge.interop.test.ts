@@ -70,5 +70,7 @@ it("the example of shared settings converges after a paused daemon, a failed swi
 
     await programs[0]!.kill();
     programs[0] = start(1);
-    await shown(numbers, merged);
+    // The program reads this line before it has the others' entries.
+    programs[0].write("a=early");
+    await shown(numbers, merged.replace("a=new", "a=early"));
   }));
