@@ -17,7 +17,10 @@ function merge(entry) {
   clock = Math.max(clock, entry.version);
   const known = entries.get(entry.key) ?? { version: 0 };
   const wins = entry.version === known.version ? entry.value > known.value : entry.version > known.version;
-  if (wins) entries.set(entry.key, entry);
+  if (!wins) return;
+  entries.set(entry.key, entry);
+  const settings = [...entries.values()].map(({ key, value }) => `${key}=${value}`);
+  console.log("settings:", ...settings.sort());
 }
 
 /** Without the time of day, a change that a new member makes before it has the others' entries would lose to them. */
@@ -26,22 +29,22 @@ function nextVersion() {
   return clock;
 }
 
+/** Sends one message for each entry, because a change of the group can interrupt a message of about 1 MiB or more. */
 async function send(list) {
   const group = await joining;
-  const bytes = Buffer.from(JSON.stringify(list));
+  const batch = list.map((entry) => Buffer.from(JSON.stringify(entry)));
   // If the group has ended, its iteration throws the reason.
-  await group.multicast(bytes).catch((error) => console.error(`A message was not sent: ${error.message}`));
+  await group.multicastBatch(batch).catch((error) => console.error(`Sending failed: ${error.message}`));
 }
 
 async function follow(group) {
   for await (const event of group) {
     if (event.type === "message") {
-      JSON.parse(`${Buffer.from(event.data)}`).forEach(merge);
-      const settings = [...entries.values()].map(({ key, value }) => `${key}=${value}`);
-      console.log("settings:", ...settings.sort());
+      merge(JSON.parse(`${Buffer.from(event.data)}`));
     } else {
       // After any change, some member may lack what this one has: it is new, was cut off, or its daemon was paused.
-      await send([...entries.values()]);
+      // Do not wait here: the others are sending too, and a member that does not read is disconnected in the end.
+      void send([...entries.values()]);
     }
   }
 }
