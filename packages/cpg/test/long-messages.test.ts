@@ -82,6 +82,8 @@ describe("a long message whose beginning a member has not received", () => {
     connection.message(2, 101, nameBytes("after"));
     expect(await next()).toHaveProperty("data", nameBytes("before"));
     await expect(next()).rejects.toMatchObject(MISSED);
+    // Otherwise a busy executive could still hold the member when it joins again.
+    expect(connection.requests.at(-1)?.id).toBe(REQUEST_ID.finalize);
   });
 
   it("ends the group of a joiner, even if it arrives together with the join", async () => {
@@ -92,7 +94,6 @@ describe("a long message whose beginning a member has not received", () => {
       connection.fragment(100, PARTIAL_TYPE.last, 30, part);
     };
     const group = await CpgGroup.join(soleConnection(connection), "g", { pid: 5 });
-    expect(connection.closing).toBe(true);
     expect(await group.closed).toMatchObject(MISSED);
   });
 

@@ -111,8 +111,6 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       },
       options.signal,
     );
-    // The events that arrived together with the join may have ended the group before it had a session to close.
-    if (group.#failure !== null) void group.#session.close();
     return group;
   }
 
@@ -354,7 +352,9 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   #fail(error: CsError): void {
     this.#failure = error;
     this.#refuse(error);
-    void this.#session?.close();
+    this.#connection?.resume();
+    // The group ends only when the executive has confirmed the leave, so that the program can join again at once.
+    void this.#disconnect();
   }
 }
 
