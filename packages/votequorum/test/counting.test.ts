@@ -57,6 +57,23 @@ describe("members of one ring", () => {
       }
     },
   );
+
+  it.each([1, 2, 3])("keep the votes that node %i sets while the ring forms", (sender) => {
+    const { RING_FN, RECONFIGURE, nodeInfo, reconfigure } = protocol;
+    const cluster = new VoteCluster(5);
+    cluster.boot(1);
+    const node = cluster.nodes.get(1)!;
+    const members = [1, 2, 3];
+    node.engine.sync!.init({ members, transitional: [1], ringId: { representative: 1, sequence: 9 } });
+    for (const nodeId of members) {
+      const info = { nodeId, votes: 1, expectedVotes: 5, flags: 0 };
+      node.receive(nodeId, RING_FN.nodeInfo, nodeInfo.encode(info));
+    }
+    const change = { parameter: RECONFIGURE.nodeVotes, nodeId: 3, value: 2 };
+    node.receive(sender, RING_FN.reconfigure, reconfigure.encode(change));
+    node.engine.sync!.activate();
+    expect(node.client().info().totalVotes).toBe(4);
+  });
 });
 
 describe("a node's own count (spec services-quorum-cmap-cfg 3.5)", () => {

@@ -22,6 +22,10 @@ import type { Synchronization } from "./synchronization.ts";
 import type { VoteState } from "./vote-state.ts";
 import type { VoterRecord } from "./voter-record.ts";
 
+interface Layout<T> {
+  decodeSpan(message: ByteSpan): T;
+}
+
 /** The parts of the engine that deliveries use. */
 export interface DeliveryParts {
   readonly state: VoteState;
@@ -46,9 +50,11 @@ export class Deliveries {
         if (info.nodeId === DEVICE_NODE_ID) this.#deviceInfo(sender, info.votes);
         else this.#nodeInfo(sender, info);
       }),
-      this.#handler(reconfigure, (sender, { parameter, nodeId, value }) =>
-        this.#reconfigure(sender, parameter, nodeId, value),
-      ),
+      this.#decoder(reconfigure, (sender, { parameter, nodeId, value }) => {
+        // A change keeps its place in the agreed order. An older nodeinfo would otherwise undo it, but not on C members.
+        this.#parts.state.forming.flush();
+        this.#reconfigure(sender, parameter, nodeId, value);
+      }),
       this.#handler(deviceRegistration, (sender, { operation, name }) =>
         this.#deviceRegistration(sender, operation, name),
       ),
@@ -59,11 +65,14 @@ export class Deliveries {
     ];
   }
 
-  #handler<T>(
-    layout: { decodeSpan(message: ByteSpan): T },
-    handle: (sender: number, message: T) => void,
-  ): MessageHandler {
-    const { host, forming } = this.#parts.state;
+  /** Like `#decoder`, but holds the message back while a ring forms. */
+  #handler<T>(layout: Layout<T>, handle: (sender: number, message: T) => void): MessageHandler {
+    const { forming } = this.#parts.state;
+    return this.#decoder(layout, (sender, fields) => forming.handle(sender, () => handle(sender, fields)));
+  }
+
+  #decoder<T>(layout: Layout<T>, handle: (sender: number, message: T) => void): MessageHandler {
+    const { host } = this.#parts.state;
     return (sender: number, message: ByteSpan) => {
       let fields: T;
       try {
@@ -73,7 +82,7 @@ export class Deliveries {
         host.logRarely("warning", `message ${sender}`, `from node ${sender}: ${error.message}`);
         return;
       }
-      forming.handle(sender, () => handle(sender, fields));
+      handle(sender, fields);
     };
   }
 

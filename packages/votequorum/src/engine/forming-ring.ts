@@ -46,10 +46,16 @@ export class FormingRing {
 
   /** Handles the held messages, and holds back no more. */
   complete(): void {
+    this.flush();
+    this.#held = null;
+  }
+
+  /** Handles the messages held so far, so that no later one can overtake them. */
+  flush(): void {
     if (this.#held === null) return;
     const turn = ({ sender }: HeldMessage) =>
       (this.#members.indexOf(sender) + BEFORE_FIRST) % this.#members.length;
     for (const { take } of this.#held.sort((a, b) => turn(a) - turn(b))) take();
-    this.#held = null;
+    this.#held = [];
   }
 }
