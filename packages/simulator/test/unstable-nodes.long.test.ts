@@ -244,6 +244,27 @@ describe.each([11_000, 30_000])("a node whose cable was out for %i ms (spec tote
   });
 });
 
+describe("a node on probation (spec totem 6.8)", () => {
+  const unplugged: Fault = { kind: "partition", sides: [[3]], atMs: FAULT_MS, forMs: 11_000 };
+
+  it.each([150, 300])("is admitted over a line with a delay of %i ms", async (delayMs) => {
+    const far: Fault = { kind: "link", link: 0, nodes: [3], delayMs, atMs: 0, forMs: 1e9 };
+    for (const noise of [0, 1])
+      expect((await run([unplugged, far], { seconds: 25, noise })).rings.at(-1)).toBe("1 2 3");
+  });
+
+  it.each(["leave", "kill"] as const)("is in the next ring if it is needed after a %s", async (kind) => {
+    const second: Fault = { kind, node: 2, atMs: FAULT_MS + 20_000, forMs: 1e9 };
+    const lossy: Fault = { kind: "cut", from: [1, 2], to: [3], loss: 0.3, ...PERMANENT };
+    const { rings, lostQuorum } = await run([unplugged, lossy, second], {
+      seconds: 25,
+      profile: { trustPortUnreachable: 1 },
+    });
+    expect(rings).toEqual(["1 2", "1 3"]);
+    expect(lostQuorum).toEqual([3]);
+  });
+});
+
 describe("two nodes", () => {
   const runPair = (incoming: number, links: number) =>
     run(unstableFaults(2, [1], { ...LOSSY, incoming }, SECONDS), {

@@ -5,7 +5,7 @@ import { OrfToken } from "../wire/orf-token.ts";
 import { decodeStabilityProbe, encodeStabilityProbe } from "../wire/stability-probe.ts";
 import { continueProbation, scheduleHello, situation, stabilityProbe } from "./admission.ts";
 import { Timer } from "./deadlines.ts";
-import { addAll } from "./node-set.ts";
+import { addAll, without } from "./node-set.ts";
 import type { Situation } from "./reachability/situation.ts";
 import { separationCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
@@ -187,9 +187,11 @@ export function decide(core: RingCore, now = situation(core)): void {
   if (stall.probing === null && quarantine.needsProbes(now)) startProbing(core, now);
 }
 
-/** Makes candidates of the quarantined nodes that are needed after a failure, so that no ring lacks quorum meanwhile. */
+/** Makes candidates of the nodes that are kept out but needed after a failure, so that no ring lacks quorum meanwhile. */
 export function proposeNeeded(core: RingCore): void {
   const { quarantine, gather } = core;
+  const onProbation = core.reachability.neededFromProbation(situation(core));
+  addAll(gather.processors, without(onProbation, [...quarantine.separations.keys()]));
   // C does not adopt the failed list of another ring, and would wait for its consensus timeout. A later merge is faster.
   const quarantined = [...quarantine.separations].flatMap(([id, { kind }]) =>
     kind === "quarantined" && core.reachability.observe(id).kind !== "c" ? id : [],

@@ -98,6 +98,18 @@ export class Reachability {
     );
   }
 
+  /** The nodes on probation to propose in GATHER, because the ring is about to lose its quorum without them. */
+  neededFromProbation(now: Situation): readonly number[] {
+    // A node that is cut off has heard nobody for a whole pause, and must not keep its quorum for another timeout.
+    const sinceMs = now.nowMs - now.allowedPauseMs / 2;
+    const waiting = now.peers.filter(
+      (id) =>
+        this.observe(id).heardMs > sinceMs &&
+        this.whyKeptOut(id, { ...now, state: "operational" }) === "probation",
+    );
+    return now.wouldBeQuorate(without(now.gather.processors, now.gather.failed)) ? [] : waiting;
+  }
+
   #faultOf(nodeId: number, now: Situation): PathFault | "reported" | null {
     const { state } = this.observe(nodeId);
     if (!now.isListed(nodeId)) return "unlisted";
@@ -113,6 +125,10 @@ export class Reachability {
     const peer = this.#record(nodeId, now);
     peer.heardMs = now.nowMs;
     peer.ringSequence = ringSequence;
+    // A node that was refused has given up with a failed list. That list must not count against it in the next merge.
+    const isOutside = now.state === "operational" && !now.members.includes(nodeId);
+    if (isOutside && (peer.attempt.join?.ringSequence ?? ringSequence) < ringSequence)
+      peer.attempt.join = null;
     // A probation prevents the attempt to form a ring that would otherwise reveal a one-way path.
     const isDeaf = peer.probation?.isUnanswered && peer.answeredMs < now.nowMs - now.lifetimeMs;
     if (peer.state.name !== "reachable" || isDeaf)
