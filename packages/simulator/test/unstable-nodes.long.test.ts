@@ -281,16 +281,19 @@ describe("two nodes", () => {
 });
 
 describe("in a mixed ring", () => {
-  // With a C member nobody is quarantined, so about one timing in eight costs a healthy host, as it does with C alone.
-  it.each([[[1]], [[2]], [[1, 2]]])(
-    "a lossy node usually costs no healthy host, with C on %j",
+  it.each([0, 1, 2])("a lossy node costs no healthy host with C on node 1, in timing %i", async (noise) => {
+    const { longestMs, lostQuorum } = await run(ofNode3(LOSSY), { cTimingIds: [1], noise });
+    expect(longestMs).toBeLessThan(45_000);
+    expect(lostQuorum).toEqual([3]);
+  });
+
+  // The lossy node may hear only node 2, and list node 1 as failed. C adopts that list, so healthy hosts can be lost
+  // (docs/administrators/failures.md, "Limits"). Only the recovery is promised.
+  it.each([[[2]], [[1, 2]]])(
+    "all nodes merge soon after the repair of a lossy one, with C on %j",
     async (cTimingIds) => {
-      let costly = 0;
-      for (const noise of [0, 1, 2]) {
-        const { longestMs, lostQuorum } = await run(ofNode3(LOSSY), { cTimingIds, noise });
-        if (longestMs >= 45_000 || lostQuorum.some((id) => id !== 3)) costly++;
-      }
-      expect(costly).toBeLessThanOrEqual(1);
+      for (const noise of [0, 1, 2])
+        expect((await run(ofNode3(LOSSY), { cTimingIds, noise })).mergeMs).toBeLessThan(10_000);
     },
   );
 
