@@ -78,6 +78,22 @@ describe("what processes of a group see (spec services-cpg-sam 8)", () => {
     }
   });
 
+  it.each([
+    { received: [1, 2], expected: null },
+    { received: [2], expected: "CPG" },
+  ])("8.1: a joiner gets all that follows its join: $received", ({ received, expected }) => {
+    const { trace, incarnations, checker, a } = group();
+    const joiner = new GroupLog("2/21", "g", checker, incarnations[1]!);
+    a.message("1/10", 0);
+    for (const log of [a, joiner]) membership(log, ["1/10", "2/20", "2/21"], [], ["2/21"]);
+    configuration(joiner, 4);
+    for (const number of [1, 2]) a.message("1/10", number);
+    for (const number of received) joiner.message("1/10", number);
+    trace.step(incarnations, ring(8), [1, 2]);
+    configuration(joiner, 8);
+    expect(violated(() => configuration(a, 8))).toBe(expected);
+  });
+
   it("8.2: nodes that passed through different rings may differ", () => {
     const { trace, incarnations, a, b } = group();
     a.message("1/10", 0);

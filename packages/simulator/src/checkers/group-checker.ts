@@ -104,10 +104,10 @@ export class GroupLog {
   configuration({ ringId, members }: CpgConfiguration): void {
     const ring = this.rings.incarnation.ringNamed(`${ringId.representative}.${ringId.sequence}`);
     const before = this.#view;
-    if (before?.complete === true && before.ring !== null && ring !== null) {
+    if (before !== null && before.ring !== null && ring !== null) {
       const path = this.rings.incarnation.between(before.ring, ring);
       if (path?.every(({ ambiguous }) => !ambiguous))
-        this.checker.viewEnded(this, path, before.events.names());
+        this.checker.viewEnded(this, path, before.events.names(), before.complete);
     }
     const outsiders = this.members.filter((name) => !members.includes(Number(name.split("/")[0])));
     if (outsiders.length > 0)
@@ -127,7 +127,7 @@ const VIEWS_MAX = 400;
  * group see the same messages and changes in the same order.
  */
 export class GroupChecker {
-  readonly #views = new Map<string, { log: GroupLog; events: readonly string[] }>();
+  readonly #views = new Map<string, { log: GroupLog; events: readonly string[]; complete: boolean }>();
   readonly #ends = new Map<string, End>();
 
   /** Records that a process has left or died. */
@@ -142,17 +142,28 @@ export class GroupChecker {
   }
 
   /** @param path the rings from the configuration event that began the view to the one that ended it */
-  viewEnded(log: GroupLog, path: readonly RingInstance[], events: readonly string[]): void {
+  viewEnded(
+    log: GroupLog,
+    path: readonly RingInstance[],
+    events: readonly string[],
+    complete: boolean,
+  ): void {
     const key = `${log.group} ${path.map(({ name }) => name).join(" ")}`;
     const known = this.#views.get(key);
-    if (known === undefined) {
-      this.#views.set(key, { log, events });
-      if (this.#views.size > VIEWS_MAX) this.#views.delete(this.#views.keys().next().value!);
-      return;
-    }
-    for (let i = 0; i < Math.max(events.length, known.events.length); i++) {
-      if (events[i] === known.events[i]) continue;
-      const text = `event ${i} is ${events[i] ?? "missing"} and ${known.events[i] ?? "missing"}`;
+    const view = { log, events, complete };
+    if (known === undefined || (!known.complete && events.length >= known.events.length))
+      this.#views.set(key, view);
+    if (this.#views.size > VIEWS_MAX) this.#views.delete(this.#views.keys().next().value!);
+    if (known === undefined) return;
+    // A process that joined within the view must have seen all that follows its join.
+    const joins = [view, known].flatMap((one) => (one.complete ? [] : `view:${one.log.name}/join`));
+    const afterJoins = (all: readonly string[]) =>
+      all.slice(all.findLastIndex((event) => joins.includes(event)) + 1);
+    const here = afterJoins(events);
+    const there = afterJoins(known.events);
+    for (let i = 0; i < Math.max(here.length, there.length); i++) {
+      if (here[i] === there[i]) continue;
+      const text = `event ${i} is ${here[i] ?? "missing"} and ${there[i] ?? "missing"}`;
       throw new Violation("CPG", `${log.name} and ${known.log.name}, ${key}: ${text}`);
     }
   }
