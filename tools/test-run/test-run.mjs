@@ -3,7 +3,7 @@
 // A job of the hosted CI gives it one stage, and further arguments for vitest.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
 import { durations, root, run, vitestOnNode } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
@@ -107,8 +107,10 @@ async function unit() {
 
 /** The daemons and clients that tests start inherit this Node, which is the one that administrators get. */
 async function vitestOnPackagedNode() {
-  const { NODE_VERSION } = await import("../distribution/dist/node-runtime.js");
-  return vitestOnNode(NODE_VERSION);
+  // Unlike npm's cache, its folder can be read by the other users as whom some tests run programs.
+  const { nodeRuntime } = await import("../distribution/dist/node-runtime.js");
+  const { program } = nodeRuntime(root, process.arch === "arm64" ? "arm64" : "x64");
+  return ["sh", "-c", 'PATH="$0:$PATH" exec vitest "$@"', dirname(program)];
 }
 
 /** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */

@@ -21,11 +21,16 @@ const ROOM_MIB = 60;
 /** Supervises a hostile program from a separate process, so that the supervisor's memory can be measured. */
 function supervisorOf(source: string, options: string): Program {
   const program = writeProgram(source);
-  return new Program(`const supervisor = await supervise(process.execPath, [${JSON.stringify(program)}],
+  // Only memory that is kept should count. Node 24 lets over 60 MiB of discarded chunks pile up before it collects them.
+  return new Program(
+    `setInterval(() => gc({ type: "minor" }), 5).unref();
+    const supervisor = await supervise(process.execPath, [${JSON.stringify(program)}],
       { ${options}, onEvent: (event) => { if (event.type !== "state") say(JSON.stringify(event)); } });
     const { failed, restarts, exitCode } = await supervisor.outcome;
     say("failed", failed, "restarts", restarts, "exitCode", exitCode);
-    process.exit(${SUPERVISOR_EXIT_CODE});`);
+    process.exit(${SUPERVISOR_EXIT_CODE});`,
+    "--expose-gc",
+  );
 }
 
 /** Runs a program under a supervisor of this process. */
