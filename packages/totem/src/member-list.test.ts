@@ -4,6 +4,7 @@ import { withSender } from "./member-list.ts";
 import type { Member } from "./transport/transport.ts";
 import { HEADER_BYTES, NOT_MCAST, PacketType, writeHeader } from "./wire/header.ts";
 import { LEAVE_NODE_ID, PROCESSOR_COUNT_MAX } from "./wire/join.ts";
+import { encodeStabilityProbe } from "./wire/stability-probe.ts";
 
 const SELF = { nodeId: 1, addresses: ["192.0.2.1"] };
 /** Bytes around the header, so that a reader that ignores the offset of a span fails. */
@@ -53,4 +54,13 @@ describe("member discovery from a packet's sender", () => {
     }
     expect(members).toHaveLength(PROCESSOR_COUNT_MAX);
   });
+});
+
+it("learns the sender of a stability probe, so that a restarted node can pass its probation", () => {
+  const self = { nodeId: 1, addresses: ["10.0.0.1"] };
+  const probe = encodeStabilityProbe({ sender: 20, isAnswer: false, sentMs: 0, opinions: new Map() });
+  expect(withSender([self], 1, new ByteSpan(probe), "10.0.0.2")).toEqual([
+    self,
+    { nodeId: 20, addresses: ["10.0.0.2"] },
+  ]);
 });

@@ -3,6 +3,7 @@ import type { ByteSpan } from "@corosync/codec";
 import type { Member } from "./transport/transport.ts";
 import { checkHeader, NODE_ID_AT, PacketType } from "./wire/header.ts";
 import { LEAVE_NODE_ID, PROCESSOR_COUNT_MAX } from "./wire/join.ts";
+import { isStabilityProbe } from "./wire/stability-probe.ts";
 
 const NODE_ID_MAX = 0xffff_ffff;
 
@@ -52,8 +53,8 @@ export function requireDistinctAddresses(members: readonly Member[]): void {
 }
 
 /**
- * Adds the sender of a join to the members, for clusters without a node list. Joins always come from their sender's own
- * address. As in Corosync 2, any node whose packets the envelope accepts can become a member.
+ * Adds the sender of a join or a stability probe to the members, for clusters without a node list. Both always come from
+ * their sender's own address. As in Corosync 2, any node whose packets the envelope accepts can become a member.
  * @param self the id of this node, which is among the members
  * @param packet the received packet, after decryption
  * @returns the new member list, or null when it is unchanged
@@ -61,10 +62,14 @@ export function requireDistinctAddresses(members: readonly Member[]): void {
 export function withSender(
   members: readonly Member[],
   self: number,
-  { view, offset, length }: ByteSpan,
+  packet: ByteSpan,
   from: string,
 ): readonly Member[] | null {
-  if (checkHeader(view, offset, length) !== PacketType.join) return null;
+  const { view, offset, length } = packet;
+  const type = checkHeader(view, offset, length);
+  // A node on probation gets no join before it has answered the probes, and it can answer only a member.
+  const isProbe = type === PacketType.holdCancel && isStabilityProbe(packet);
+  if (type !== PacketType.join && !isProbe) return null;
   const nodeId = view.getUint32(offset + NODE_ID_AT, true);
   if (nodeId === self || nodeId === LEAVE_NODE_ID) return null;
   if (members.some((member) => member.nodeId === nodeId && member.addresses[0] === from)) return null;
