@@ -188,8 +188,9 @@ export class LinkMonitor {
       this.#table.changeMtu(link, () => link.mtu.judgeProbe());
       const hasPinged = link.answers && this.#probe(link, nowMs);
       if (hasPinged || !link.isPingDue(nowMs, this.#measuresLinks)) return;
+      const isRepeat = link.pings.newestMs !== undefined;
+      if (link.connected && (isRepeat || !link.acceptsConnected)) this.#pingConnected(link);
       this.#ping(link, true);
-      if (link.connected && !link.acceptsConnected) this.#pingConnected(link);
     });
   }
 
@@ -215,11 +216,11 @@ export class LinkMonitor {
   }
 
   #check(link: Link): void {
-    // This one goes first, because a host sends only a few ICMP errors.
     if (link.acceptsConnected) this.#pingConnected(link);
     this.#ping(link, true, "checked");
   }
 
+  /** Call it before other packets that may find the port closed, because a host sends only a few ICMP errors. */
   #pingConnected({ hostId, number }: Link): void {
     const { sendConnected } = this.#environment;
     if (sendConnected === undefined) return;
@@ -298,6 +299,7 @@ export class LinkMonitor {
     if (bytes === 0) return false;
     const { hostId } = this.#table.topology;
     const frame = probeFrame(hostId, link.number, bytes, this.#envelope.plainLimit(bytes));
+    if (link.acceptsConnected) this.#pingConnected(link);
     for (let i = 0; i < link.mtu.copies; i++) this.#sender.sendControl(link, "pmtu", frame);
     this.#ping(link, true);
     return true;

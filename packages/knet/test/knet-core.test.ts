@@ -858,6 +858,25 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
     expect(suspicions(network)).toEqual(["2 is suspected: refused"]);
   });
 
+  it.each([
+    { packets: "repeated pings", messageBytes: 10, icmpErrors: 2 },
+    { packets: "MTU probes", messageBytes: 3000, icmpErrors: 1 },
+  ])(
+    "find a closed port without koffi, before $packets use up the ICMP errors",
+    ({ messageBytes, icmpErrors }) => {
+      const network = new VirtualLinks(2, 1);
+      network.hasConnectedSockets = true;
+      const { core } = network.start(1);
+      network.run(3100);
+      core.multicast(pattern(messageBytes));
+      network.run(1);
+      network.hosts.delete(2);
+      network.icmpErrorsLeft = icmpErrors;
+      network.run(1000);
+      expect(suspicions(network)).toEqual(["2 is suspected: refused"]);
+    },
+  );
+
   it("suspect a host whose pings show a new process", () => {
     const network = connected(2, 1);
     network.host(2).core.multicast(pattern(10));

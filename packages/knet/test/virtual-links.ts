@@ -52,6 +52,10 @@ export class VirtualLinks {
   /** Datagrams in flight, by when they arrive. */
   readonly #events: { readonly atMs: number; readonly happen: () => void }[] = [];
   #starts = 0;
+  /** Whether the hosts that start from now on have connected sockets, as they do without koffi. */
+  hasConnectedSockets = false;
+  /** How many more datagrams to a deleted host cause "port unreachable". Only a connected socket reports it. */
+  icmpErrorsLeft = 0;
   readonly topology: Omit<KnetTopology, "hostId">;
 
   constructor(
@@ -105,7 +109,16 @@ export class VirtualLinks {
     const received: VirtualHost["received"] = [];
     const log: string[] = [];
     const reachable = new Set<number>();
-    const core = new KnetCore({ ...this.topology, hostId }, sealedBy, compression, {
+    const sendConnected = (link: number, to: number, bytes: Uint8Array) => {
+      const datagrams = {
+        bytes,
+        offsets: Uint32Array.of(0),
+        lengths: Uint32Array.of(bytes.length),
+        count: 1,
+      };
+      this.#send(hostId, link, [to], datagrams, () => core.portUnreachable(link, `10.0.${link}.${to}`));
+    };
+    const core: KnetCore = new KnetCore({ ...this.topology, hostId }, sealedBy, compression, {
       now: () => this.nowMs,
       fillRandom: (bytes) => {
         for (let i = 0; i < bytes.length; i++) {
@@ -114,6 +127,7 @@ export class VirtualLinks {
         }
       },
       send: (link, hostIds, datagrams) => this.#send(hostId, link, hostIds, datagrams),
+      sendConnected: this.hasConnectedSockets ? sendConnected : undefined,
       routeMtuBytes: (link) => this.links[link]!.routeMtuBytes,
       deliver: (message, from) => received.push({ from, message: message.copy() }),
       reachable: (other, is) => (is ? reachable.add(other) : reachable.delete(other)),
@@ -132,7 +146,13 @@ export class VirtualLinks {
     return host;
   }
 
-  #send(from: number, link: number, to: readonly number[], datagrams: Datagrams): boolean {
+  #send(
+    from: number,
+    link: number,
+    to: readonly number[],
+    datagrams: Datagrams,
+    refused?: () => void,
+  ): boolean {
     const { cut, passesBytes, delayMs, heldUntilMs, loses, copies, dropsTo } = this.links[link]!;
     for (const hostId of to) {
       for (let i = 0; i < datagrams.count; i++) {
@@ -142,7 +162,8 @@ export class VirtualLinks {
         const arrive = () => {
           const host = this.hosts.get(hostId);
           if (host?.paused) this.#at(this.nowMs + 1, arrive);
-          else host?.core.receive(bytes, 0, bytes.length, `10.0.${link}.${from}`);
+          else if (host) host.core.receive(bytes, 0, bytes.length, `10.0.${link}.${from}`);
+          else if (this.icmpErrorsLeft-- > 0) refused?.();
         };
         for (let copy = 0; copy < copies; copy++)
           this.#at(Math.max(this.nowMs, heldUntilMs) + delayMs * (copy + 1), arrive);
