@@ -120,7 +120,7 @@ export class LinkMonitor {
     // The challenge goes before the pong, so that its answer arrives before the MTU probe that the pong causes.
     if (verdict === "unproven") this.challenge(link, nowMs);
     if (verdict === "fresh" || !guard.isEnforced)
-      return !isPong || guard.isAnswer(frame.label, host.id, frame.nonce, nowMs);
+      return !isPong || guard.isAnswer(host.id, frame.nonce, nowMs);
     // Otherwise two new processes would each wait for the other's answer.
     if (
       frame.type === FrameType.Ping &&

@@ -132,6 +132,26 @@ describe("messages", () => {
     expect(network.host(2).received).toHaveLength(20);
   });
 
+  it("are delivered again when a restarted host gets the answers to its predecessor's pings", () => {
+    const network = connected(2, 1);
+    const [receiver, link] = [network.host(2), network.links[0]!];
+    for (let i = 0; i < 30; i++) network.host(1).core.multicast(pattern(10));
+    network.run(1000);
+    receiver.paused = true;
+    network.run(1300);
+    // The receiver's queue is full, so it gets no ping of the new process.
+    link.dropsTo.add(2);
+    const { core, reachable } = network.start(1);
+    receiver.paused = false;
+    network.run(10);
+    link.dropsTo.clear();
+    network.until(() => reachable.has(2));
+    receiver.received.length = 0;
+    for (let i = 0; i < 20; i++) core.multicast(pattern(10));
+    network.run(10);
+    expect(receiver.received).toHaveLength(20);
+  });
+
   it("are delivered again after a host restarts twice between two pings", () => {
     const network = connected(2, 1);
     for (let start = 0; start < 2; start++) {
@@ -156,15 +176,20 @@ describe("messages", () => {
       for (const link of network.links) link.dropsTo.add(2);
       network.until(() => network.host(1).reachable.has(3));
       for (let i = 0; i < 50; i++) core.multicast(pattern(10));
+      // The pings below replace the lost ones, and need their nonce for the answers to count.
+      let nonce: ArrayLike<number> = [];
       for (const link of network.links) {
         link.dropsTo.clear();
-        link.loses = (frame) =>
-          frame[1] === FrameType.Ping && frame[3] === 1 && frame[23]! + frame[24]! === 0;
+        link.loses = (frame) => {
+          const isLost = frame[1] === FrameType.Ping && frame[3] === 1 && frame[23]! + frame[24]! === 0;
+          if (isLost) nonce = frame.subarray(15, 23);
+          return isLost;
+        };
       }
       const receiver = network.host(2);
       // C's link is up with the answer to its third ping.
       for (let pings = 0; pings < 3; pings++) {
-        const ping = pingFrame(1, 0, network.nowMs, 50, true);
+        const ping = pingFrame(1, 0, network.nowMs, 50, true, 0, nonce);
         receiver.core.receive(ping, 0, ping.length, "10.0.0.1");
         network.run(pings < 2 ? 750 : 0);
       }

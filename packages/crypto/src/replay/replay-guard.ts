@@ -178,9 +178,9 @@ export class ReplayGuard {
     return this.#peer(sender).prove(label, nonce, nowMs);
   }
 
-  /** Whether an answer belongs to a recent challenge of this process. Without a cipher, every answer does. */
-  isAnswer(label: ReceivedLabel, sender: number, nonce: Uint8Array, nowMs: number): boolean {
-    return label.kind === "unencrypted" || (this.#peers.get(sender)?.isAnswer(nonce, nowMs) ?? false);
+  /** Whether an answer belongs to a recent challenge of this process. */
+  isAnswer(sender: number, nonce: Uint8Array, nowMs: number): boolean {
+    return this.#peers.get(sender)?.isAnswer(nonce, nowMs) ?? false;
   }
 
   /** The `RECEIPT_BYTES` that tell a node the highest counter that came from it, or null unless it labels its packets. */

@@ -110,8 +110,9 @@ const ping = (type: number, sequence: number, timed: number): number[] => [
 const probe = (type: number, size: number): number[] => [1, type, 0, 2, 0, 0, 0, size >> 8, size & 0xff];
 
 const TIME: Step = [1, []];
-/** Three answers bring the link up. */
+/** The first tick sends a ping, and three answers bring the link up. */
 const UP: readonly Step[] = [
+  TIME,
   [0, ping(0x81, 0, 1)],
   [0, ping(0x82, 0, 1)],
   [0, ping(0x82, 0, 1)],
