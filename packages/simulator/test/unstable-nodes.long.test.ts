@@ -297,6 +297,25 @@ describe("in a mixed ring", () => {
     },
   );
 
+  it.each([
+    { links: 0, passesBytes: 1400 },
+    { links: 1, passesBytes: 500 },
+  ])(
+    "a node that drops long packets takes no C node with it, with $links links",
+    async ({ links, passesBytes }) => {
+      const { lostQuorum } = await run(
+        unstableFaults(5, [1, 2, 3, 4], { kind: "mtu", passesBytes }, SECONDS),
+        {
+          nodeCount: 5,
+          cTimingIds: [2],
+          profile: { links },
+          messageBytes: 3000,
+        },
+      );
+      expect(lostQuorum).toEqual([5]);
+    },
+  );
+
   it("a stalling node with C's timing is quarantined by ours", async () => {
     const { log, rings } = await run(ofNode3(STALLING), { cTimingIds: [3] });
     expect(log).toContainEqual(expect.stringContaining("Node 3 is quarantined"));

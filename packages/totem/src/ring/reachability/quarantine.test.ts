@@ -269,6 +269,19 @@ describe("a node that is kept out (spec totem 6.8)", () => {
     expect(node.hear(2, { 1: QUARANTINED }).hear(2, {}).separations).toEqual({});
   });
 
+  it.each(["c", "unknown"] as const)(
+    "splits from a node of kind %s too, unless that costs quorum",
+    (kind) => {
+      const node = new Node({ peers: [2, 3, 4, 5, 6] })
+        .observe(2, { kind })
+        .decide({ wouldBeQuorate: () => false });
+      expect(node.separations).toEqual({});
+      expect(Object.keys(node.split([4, 5, 6]).separations)).toEqual(["2", "4", "5", "6"]);
+      node.decide({ wouldBeQuorate: (ids) => ids.length >= 3 && ids.includes(1) });
+      expect(Object.keys(node.separations)).toEqual(["4", "5", "6"]);
+    },
+  );
+
   it("withdraws from a ring of C nodes, one of which it does not reach", () => {
     const node = new Node({ members: [1] }).probe(5, [3]);
     node.quarantine.withdrawal.cJoinReceived(joinOf(2, { processors: [2, 3] }), node.now);

@@ -258,11 +258,22 @@ export class Quarantine {
       if (harm) separations.set(id, { kind: "quarantinedBy", harm });
     }
     if (separations.size > 0) this.withdrawal.endSplit();
-    for (const id of this.withdrawal.splitFrom) separations.set(id, { kind: "split", harm: "stalls" });
+    for (const id of this.#splitFrom(now)) separations.set(id, { kind: "split", harm: "stalls" });
     if (this.withdrawal.isSilent(now))
       for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: "partition" });
     for (const [id, harm] of quarantined) separations.set(id, { kind: "quarantined", harm });
     return separations;
+  }
+
+  /**
+   * A split that gives up quorum includes the nodes that may run C. Their paths are measured by short pings at best, so
+   * they may be just as bad. And C would adopt this node's failed list, and leave the majority with it.
+   */
+  #splitFrom(now: Situation): readonly number[] {
+    const { splitFrom } = this.withdrawal;
+    const kept = without(now.peers, splitFrom);
+    if (splitFrom.length === 0 || now.wouldBeQuorate([this.#nodeId, ...kept])) return splitFrom;
+    return [...splitFrom, ...kept.filter((id) => this.#observe(id).kind !== "ours")];
   }
 }
 
