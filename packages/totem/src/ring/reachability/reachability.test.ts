@@ -621,6 +621,13 @@ describe("a node that was a suspect when it was excluded (spec totem 6.8)", () =
     expect(returned().whyKeptOut(3, situation(facts))).toBe(reason);
   });
 
+  it("is on probation even if none of its joins has ever arrived", () => {
+    const reachability = new Reachability(1);
+    reachability.installed([1, 2], situation(), [3]);
+    reachability.heard(3, 4, situation(pair));
+    expect(reachability.whyKeptOut(3, situation(pair))).toBe("probation");
+  });
+
   it("is admitted if it runs C, which answers no probes", () => {
     expect(returned(joinOf(3, { unlisted: null })).mayAdmit(3, situation(pair))).toBe(true);
   });

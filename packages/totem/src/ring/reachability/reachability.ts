@@ -92,7 +92,8 @@ export class Reachability {
   /** Whether a node has yet to prove its path. C answers no probes, and a ring that may need the node does not wait. */
   isOnProbation(nodeId: number, now: Situation): boolean {
     const { probation, kind } = this.observe(nodeId);
-    if (probation === null || probation.isPassed || kind !== "ours") return false;
+    // A node of unknown kind waits too. If it runs C, it shows that by answering the first hello with a join.
+    if (probation === null || probation.isPassed || kind === "c") return false;
     return (
       now.quarantineMs !== NO_QUARANTINE && now.state === "operational" && now.wouldBeQuorate(now.members)
     );
