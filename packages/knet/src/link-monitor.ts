@@ -306,7 +306,7 @@ export class LinkMonitor {
   }
 
   /**
-   * A confirmation takes four datagrams, so after a long multicast it would cost four times as much as the message.
+   * A confirmation takes at least four datagrams, so after a long multicast it would cost far more than the message.
    * Among many hosts only the one in turn gets it, and those that seem to lose messages.
    */
   #mayConfirmMtu({ hostId }: Link, nowMs: number): boolean {

@@ -269,16 +269,18 @@ describe("a node that is kept out (spec totem 6.8)", () => {
     expect(node.hear(2, { 1: QUARANTINED }).hear(2, {}).separations).toEqual({});
   });
 
-  it.each(["c", "unknown"] as const)(
-    "splits from a node of kind %s too, unless that costs quorum",
-    (kind) => {
-      const node = new Node({ peers: [2, 3, 4, 5, 6] })
-        .observe(2, { kind })
-        .decide({ wouldBeQuorate: () => false });
-      expect(node.separations).toEqual({});
-      expect(Object.keys(node.split([4, 5, 6]).separations)).toEqual(["2", "4", "5", "6"]);
-      node.decide({ wouldBeQuorate: (ids) => ids.length >= 3 && ids.includes(1) });
-      expect(Object.keys(node.separations)).toEqual(["4", "5", "6"]);
+  it.each([
+    { kind: "c", from: [3, 4, 5], isQuorate: false, isIgnored: true },
+    { kind: "unknown", from: [3, 4, 5], isQuorate: false, isIgnored: true },
+    { kind: "ours", from: [3, 4, 5], isQuorate: false, isIgnored: false },
+    { kind: "c", from: [3, 4, 5], isQuorate: true, isIgnored: false },
+    { kind: "c", from: [3, 4], isQuorate: false, isIgnored: false },
+  ] as const)(
+    "leaves a C node to the majority from which it splits: %j",
+    ({ kind, from, isQuorate, isIgnored }) => {
+      const node = new Node({ peers: [2, ...from], wouldBeQuorate: () => isQuorate });
+      node.observe(2, { kind }).split(from);
+      expect(Object.keys(node.separations).map(Number)).toEqual(isIgnored ? [2, ...from] : from);
     },
   );
 

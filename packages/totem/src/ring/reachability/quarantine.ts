@@ -266,13 +266,14 @@ export class Quarantine {
   }
 
   /**
-   * A split that gives up quorum includes the nodes that may run C. Their paths are measured by short pings at best, so
+   * A split from a majority includes the nodes that may run C. Their paths are measured by short pings at best, so
    * they may be just as bad. And C would adopt this node's failed list, and leave the majority with it.
    */
   #splitFrom(now: Situation): readonly number[] {
     const { splitFrom } = this.withdrawal;
     const kept = without(now.peers, splitFrom);
-    if (splitFrom.length === 0 || now.wouldBeQuorate([this.#nodeId, ...kept])) return splitFrom;
+    // A half may win by a tie breaker or a quorum device, which cannot be foreseen here.
+    if (!isMajority(splitFrom.length, now) || now.wouldBeQuorate([this.#nodeId, ...kept])) return splitFrom;
     return [...splitFrom, ...kept.filter((id) => this.#observe(id).kind !== "ours")];
   }
 }
