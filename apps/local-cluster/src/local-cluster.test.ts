@@ -1,14 +1,11 @@
-import { writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
 import { createClusterFolder } from "./cluster-folder.ts";
 import { LocalCluster } from "./local-cluster.ts";
 
-it("shows the beginning and the end of a quarantine, and nothing else of a daemon's log", async () => {
-  const wanted = ["This node is quarantined by the majority.", "Node 3 is no longer quarantined."];
-  const log = ["left: node 3 (quarantined until it is stable)", ...wanted].map(
-    (text) => `notice [TOTEM ] ${text}`,
-  );
+/** Starts one node, whose daemon only writes this log. `shown` collects what the user is told about the ring. */
+async function startCluster(log: readonly string[] = []) {
   const folder = await createClusterFolder(1, false);
   onTestFinished(() => folder.remove());
   const daemonEntryPath = `${folder.nodes[0]!.configPath}.mjs`;
@@ -28,5 +25,31 @@ it("shows the beginning and the end of a quarantine, and nothing else of a daemo
   });
   onTestFinished(() => cluster.close());
   await cluster.start();
+  return { cluster, shown };
+}
+
+it("shows the beginning and the end of a quarantine, and nothing else of a daemon's log", async () => {
+  const wanted = ["This node is quarantined by the majority.", "Node 3 is no longer quarantined."];
+  const log = ["left: node 3 (quarantined until it is stable)", ...wanted].map(
+    (text) => `notice [TOTEM ] ${text}`,
+  );
+  const { shown } = await startCluster(log);
   await waitFor(() => expect(shown).toEqual(wanted));
+});
+
+it("leaves no daemon running when it is closed during a restart", async () => {
+  const { cluster } = await startCluster();
+  await Promise.all([cluster.restart(1), cluster.close()]);
+  expect(cluster.describe()).toEqual([expect.stringContaining("not running")]);
+});
+
+it("survives changes of the network before it has noticed that a daemon is dead", async () => {
+  const { cluster } = await startCluster();
+  const status = `/proc/${/process (\d+)/.exec(cluster.describe()[0]!)![1]}/status`;
+  cluster.killNow();
+  // Waiting in the event loop would let the cluster notice.
+  while (!/State:\tZ.*Threads:\t1\n/s.test(readFileSync(status, "latin1")));
+  cluster.setLink(1, false);
+  cluster.heal();
+  expect(await cluster.broken).toBe("the daemon of node 1 was killed by SIGKILL");
 });

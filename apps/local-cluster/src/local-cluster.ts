@@ -103,7 +103,7 @@ export class LocalCluster {
   async restart(number: number): Promise<void> {
     const node = this.#node(number);
     await node.process.stop();
-    await this.#startNode(node);
+    if (!this.#closing) await this.#startNode(node);
   }
 
   /** @throws Error if the node is running */

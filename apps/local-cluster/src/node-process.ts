@@ -97,7 +97,8 @@ export class NodeProcess {
 
   /** Blocks the daemon's traffic with these nodes and on these links, and unblocks all other traffic. */
   block(nodes: readonly number[], links: readonly number[]): void {
-    if (this.#child?.connected) this.#child.send({ block: nodes, links });
+    // Sending fails if the daemon has just died. Its exit is reported anyway, and the next one is told when it starts.
+    this.#child?.send({ block: nodes, links }, () => undefined);
   }
 
   /** Kills the daemon without waiting. Used when this process is exiting. */

@@ -7,6 +7,8 @@ const PROMPT = "> ";
 export class Prompt {
   readonly #cluster: Controls;
   readonly #lines = createInterface({ input: process.stdin, output: process.stdout, prompt: PROMPT });
+  /** Commands and events can outlast the prompt, and readline throws on Node 24 if it is used after closing. */
+  #state: "open" | "closed" = "open";
 
   constructor(cluster: Controls) {
     this.#cluster = cluster;
@@ -15,7 +17,7 @@ export class Prompt {
   /** Prints a line above the prompt without disturbing the input. */
   print(line: string): void {
     process.stdout.write(`\r\u001b[K${line}\n`);
-    this.#lines.prompt(true);
+    if (this.#state === "open") this.#lines.prompt(true);
   }
 
   /** Runs the commands that the user types. Resolves on `quit`, `exit`, Ctrl-D, Ctrl-C or when the signal aborts. */
@@ -25,11 +27,14 @@ export class Prompt {
       signal.addEventListener("abort", end);
       this.#lines.on("SIGINT", end);
       this.#lines.once("close", () => {
+        this.#state = "closed";
         signal.removeEventListener("abort", end);
         process.stdout.write("\r\u001b[K");
         resolve();
       });
       this.#lines.on("line", (line) => {
+        // readline still reports the remaining lines of pasted or piped input.
+        if (this.#state === "closed") return;
         if (["quit", "exit"].includes(line.trim())) {
           end();
           return;

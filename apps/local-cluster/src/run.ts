@@ -69,7 +69,6 @@ async function runIn(
       print = (line) => prompt.print(line);
       prompt.print("Type a line to multicast it, or help.");
       await prompt.run(signal);
-      print = (line) => process.stdout.write(`${line}\n`);
       return 0;
     }
     const durationMs = args.seconds * 1000;

@@ -102,7 +102,17 @@ describe("the cluster on this machine", () => {
     run.write("start 2");
     await waitFor(() => expect(run.daemons).toHaveLength(3));
     run.write("exit");
-    expect(await run.code).toBe(0);
+    expect(await run.code, run.output).toBe(0);
+  });
+
+  it("shows the answer to a command that ends after exit, and runs no later command", async () => {
+    const run = start("--nodes", "1", "--run", "/dev/null");
+    await waitFor(() => expect(run.output).toContain("Type a line"));
+    // One write, so that the prompt is closed before the first command can answer.
+    run.write("start 1\nexit\nheal");
+    expect(await run.code, run.output).toBe(0);
+    expect(run.output).toContain("node 1 is already running");
+    expect(run.output).not.toContain("healed");
   });
 
   it("runs two copies of the tutorial's program in one group", async () => {
