@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 import { OutcomeUnknownError } from "@corosync/service";
 import { processExists } from "@corosync/support/system";
-import { expect, it, onTestFinished, vi } from "vitest";
+import { expect, it, onTestFailed, onTestFinished, vi } from "vitest";
 import { openCluster } from "../src/index.ts";
 import { openTestCluster } from "../src/testing.ts";
 import { service } from "./faulty-service.mjs";
@@ -178,7 +178,7 @@ it.each([
   const line = await program.log.waitFor(/hangs in/);
   const pid = Number(/hangs in (\d+)/.exec(line)?.[1]);
   const runs = () => processExists(pid) && !/\) Z/.test(readFileSync(`/proc/${pid}/stat`, "utf8"));
-  onTestFinished(() => void (runs() && process.kill(pid, "SIGKILL")));
+  onTestFailed(() => void (runs() && process.kill(pid, "SIGKILL")));
   expect(runs()).toBe(true);
   program.signal("SIGKILL");
   await waitFor(() => !runs());

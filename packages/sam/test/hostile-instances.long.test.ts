@@ -61,8 +61,9 @@ describe("the supervisor survives an instance that", () => {
     const atRest = memoryOf(run.pid);
     let most = 0;
     const watch = setInterval(() => {
-      const hasInstance = childrenOf(run.pid).length > 0;
-      if (hasInstance) most = Math.max(most, memoryOf(run.pid));
+      // A supervisor that has just exited has no size, which compares as false.
+      const size = childrenOf(run.pid).length > 0 ? memoryOf(run.pid) : 0;
+      if (size > most) most = size;
     }, 100);
     expect(await run.ended).toBe(SUPERVISOR_EXIT_CODE);
     clearInterval(watch);

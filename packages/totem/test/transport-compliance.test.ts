@@ -14,7 +14,8 @@ const TRANSPORTS: Readonly<Record<string, (port: number) => OpenTransport>> = {
   "udp with broadcast, encrypted": (port) => udp({ port, group: "broadcast", envelope: envelope(1) }),
   knet: (port) => knet({ links: [{ port }] }),
   "knet with sockets of @corosync/native": (port) => knet({ links: [{ port }], openDatagramSocket }),
-  "the example over TCP": tcp,
+  // The given port is known to be free only for UDP. The kernel never assigns this one.
+  "the example over TCP": () => tcp(5405),
   "a memory network": () => createMemoryNetwork().transport,
 };
 
