@@ -43,12 +43,14 @@ it("leaves no daemon running when it is closed during a restart", async () => {
   expect(cluster.describe()).toEqual([expect.stringContaining("not running")]);
 });
 
-it("survives changes of the network before it has noticed that a daemon is dead", async () => {
+it("survives changes of the network before it has noticed that a daemon is dead", async ({ task }) => {
   const { cluster } = await startCluster();
-  const status = `/proc/${/process (\d+)/.exec(cluster.describe()[0]!)![1]}/status`;
+  const pid = /process (\d+)/.exec(cluster.describe()[0]!)![1];
+  const isDead = () => /State:\tZ.*Threads:\t1\n/s.test(readFileSync(`/proc/${pid}/status`, "latin1"));
   cluster.killNow();
-  // Waiting in the event loop would let the cluster notice.
-  while (!/State:\tZ.*Threads:\t1\n/s.test(readFileSync(status, "latin1")));
+  // Waiting in the event loop would let the cluster notice. Outside it, vitest cannot apply the time limit.
+  const deadlineMs = performance.now() + task.timeout;
+  while (!isDead()) expect(performance.now(), "the daemon is still running").toBeLessThan(deadlineMs);
   cluster.setLink(1, false);
   cluster.heal();
   expect(await cluster.broken).toBe("the daemon of node 1 was killed by SIGKILL");
