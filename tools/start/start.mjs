@@ -8,6 +8,8 @@ import { installPackages, runSilently } from "./installation.mjs";
 
 const root = dirname(dirname(dirname(fileURLToPath(import.meta.url))));
 
+// Node would start its debugger.
+process.on("SIGUSR1", () => {});
 installPackages(root);
 const main = join(root, "apps", "local-cluster", "dist", "main.js");
 if (!existsSync(main)) console.error("building …");

@@ -5,7 +5,7 @@ import { FROM_BUILD } from "./from-build.ts";
 const ALL = "{packages,apps,tools}/*/{src,test}/**/*.interop.test.ts";
 /** These do not depend on how quickly a token comes round, so two of them run at a time. */
 const TOLERANT =
-  "{packages,tools}/*/test/{stress,busy-clients,debian-package,unit-start,config-fuzz,libqb,example-page,chat-example,replicas}.interop.test.ts";
+  "{packages,apps,tools}/*/test/{doctor-other-user,stress,busy-clients,debian-package,unit-start,config-fuzz,libqb,example-page,chat-example,replicas}.interop.test.ts";
 /**
  * Each of these runs one cluster at a time, sends little and mostly waits. Three of them run side by side, which is as
  * many clusters as a file with `describe.concurrent` runs.

@@ -1,4 +1,5 @@
 import { fileURLToPath } from "node:url";
+import { disableDebugSignal } from "@corosync/support/system";
 import { parseCommandLine } from "./command-line.ts";
 import { EXIT } from "./exit.ts";
 import { starterOfThisProcess, startInBackground } from "./process/background.ts";
@@ -6,6 +7,8 @@ import { nameProcess } from "./process/process-title.ts";
 import { processIds, setIdRefusal } from "./process/set-id.ts";
 import { raiseStartupPriority } from "./process/startup-priority.ts";
 import { defaultPaths } from "./startup/paths.ts";
+
+disableDebugSignal();
 
 const args = process.argv.slice(2);
 const entryPath = fileURLToPath(import.meta.url);

@@ -13,8 +13,8 @@ import { DaemonExit, EXIT } from "./exit.ts";
 import { FlightData } from "./logging/flight-data.ts";
 import { LogKeys } from "./logging/log-keys.ts";
 import { DEFAULT_LOG_SETTINGS, LogSystem, type SubsystemLog } from "./logging/log-system.ts";
-import { TargetOpener } from "./logging/open-targets.ts";
-import { SyslogTarget, writeEarlyError } from "./logging/syslog-target.ts";
+import { onlyToStderr, TargetOpener } from "./logging/open-targets.ts";
+import { writeEarlyError } from "./logging/syslog-target.ts";
 import type { Starter } from "./process/background.ts";
 import { Crash, LOG_DEADLINE_MS, logExit } from "./process/crash.ts";
 import { ExitRecord } from "./process/exit-record.ts";
@@ -156,9 +156,7 @@ class Daemon {
       const { logging, error } = loaded;
       // Without log settings there is no log: the error goes to stderr as it is.
       if (logging === null) throw configurationExit(error);
-      // A configuration test should not warn that the machine has no syslog.
-      const toSyslog = logging.toSyslog && (!testOnly || SyslogTarget.available());
-      this.#targets.reconfigure({ ...logging, toSyslog });
+      this.#targets.reconfigure(testOnly ? onlyToStderr(logging) : logging);
       return loaded;
     };
     const warn = (text: string) => this.#log("warning", text);
@@ -166,6 +164,10 @@ class Daemon {
     if (!testOnly) {
       this.#log("notice", `Corosync Cluster Engine ${VERSION_TEXT} starting up`);
       this.#log("info", `Features: ${FEATURES}`);
+      this.#log(
+        "notice",
+        `Running on Node.js ${process.versions.node} with OpenSSL ${process.versions.openssl}`,
+      );
     }
     const loaded = testOnly ? first : await waitForNetwork(first, load, warn, this.#stop.requested);
     if (loaded === null) return null;

@@ -117,6 +117,7 @@ describe("the running daemon", () => {
     expect(code).toBe(0);
     const lines = stderr.trimEnd().split("\n");
     expect(lines[0]).toMatch(/^notice {2}\[MAIN {2}\] Corosync Cluster Engine 3\.1\.7 \(.*\) starting up$/);
+    expect(stderr).toMatch(/Running on Node\.js \d+\.\S+ with OpenSSL \d+\./);
     expect(lines.at(-1)).toBe("notice  [MAIN  ] Corosync Cluster Engine exiting normally");
     expect(stderr).toContain("notice  [MAIN  ] Stopping because of a signal\n");
     expect(stderr).not.toMatch(/^(error|crit|alert|emerg)/m);

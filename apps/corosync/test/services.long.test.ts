@@ -63,6 +63,16 @@ describe("a service section", () => {
     expect(stderr).toContain("notice  [SERV  ] Service stopped: echo service\n");
   });
 
+  it("is imported by no process in which SIGUSR1 would start the debugger", async () => {
+    const file = join(sandbox.path, "echo.mjs");
+    writeFileSync(
+      file,
+      `${ECHO}\nif (process.listenerCount("SIGUSR1") === 0) throw new Error("no listener");`,
+    );
+    sandbox.configure({ logging: "to_stderr: yes", more: `service {\nname: ${file}\n}` });
+    await start().logged(READY);
+  });
+
   it("whose state is not saved makes the daemon exit with 23", async () => {
     const file = join(sandbox.path, "echo.mjs");
     writeFileSync(

@@ -1,6 +1,9 @@
 #!/usr/bin/env node
+import { disableDebugSignal } from "@corosync/support/system";
 import { parseArguments } from "./command-line.ts";
 import { runLocalCluster } from "./run.ts";
+
+disableDebugSignal();
 
 const terminal = process.stdin.isTTY && process.stdout.isTTY;
 const args = parseArguments(process.argv.slice(2), terminal);

@@ -6,6 +6,7 @@ import type { Socket } from "node:net";
  * while they stop, and the retries of `rmSync` do not list a directory again.
  */
 const GUARD = `
+process.on("SIGUSR1", () => {});
 const { rmSync } = require("node:fs");
 process.stdin.resume().on("end", function remove() {
   try {

@@ -97,6 +97,31 @@ describe("corosync-cluster with a daemon", () => {
     expect([lstatSync(path).isSymbolicLink(), statSync(path).mode & 0o777]).toEqual([true, 0o640]);
   });
 
+  it.each(["key", "# key"])(
+    "leaves no readable copy of a file with %j, and does not print the key",
+    async (name) => {
+      const key = randomBytes(70).toString("hex");
+      const { folder, context, output, read } = await start(`secauth: on\n${name}: ${key}`);
+      writeFileSync(join(folder, "new.conf"), read().replace("secauth", "token: 4000\n$&"));
+      await apply(join(folder, "new.conf"), FLAGS, context);
+      const modes = readdirSync(join(folder, "real")).map(
+        (file) => statSync(join(folder, "real", file)).mode & 0o777,
+      );
+      expect(modes).toEqual([0o600, 0o600]);
+      expect(output.join()).toContain(`${name}: (hidden)`);
+      expect(output.join()).not.toContain(key);
+    },
+  );
+
+  it("creates no log file in a dry run", async () => {
+    const { folder, cluster } = await start();
+    const edit = (text: string) => text.replace("to_syslog", `to_logfile: yes\nlogfile: ${folder}/log\n$&`);
+    await changeConfiguration(cluster, { edit, dryRun: true });
+    expect(readdirSync(folder)).not.toContain("log");
+    await changeConfiguration(cluster, { edit });
+    expect(readdirSync(folder)).toContain("log");
+  });
+
   it("makes two changes at once one after the other, and stays quorate from 1 to 2 nodes and back", async () => {
     const { network, cluster, open, context, output, read } = await start();
     const quorate: boolean[] = [];

@@ -1,10 +1,10 @@
 import { once } from "node:events";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, createConnection, type Socket } from "node:net";
 import { connect } from "@corosync/client";
 import { createCmapEngine } from "@corosync/cmap";
 import { StatisticsMap } from "@corosync/cmap/internal";
 import { createQuorumEngine } from "@corosync/quorum";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished } from "vitest";
 import { createExporter } from "../src/exporter/corosync-exporter.ts";
 import { cfgEngine, SingleNode } from "./single-node.ts";
 
@@ -14,6 +14,20 @@ const startNode = () =>
   });
 
 describe("corosync-exporter", () => {
+  it("keeps 256 connections, and closes the oldest for a new one", async () => {
+    const server = createExporter({ connect: () => Promise.reject(), log: () => undefined });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    onTestFinished(() => server.close().closeAllConnections());
+    const { port } = server.address() as AddressInfo;
+    const idle: Socket[] = [];
+    while (idle.length < 256) {
+      createConnection(port, "127.0.0.1").resume();
+      idle.push((await once(server, "connection"))[0]);
+    }
+    expect((await fetch(`http://127.0.0.1:${port}/`)).status).toBe(200);
+    expect(idle.flatMap(({ destroyed }, i) => (destroyed ? i : []))).toEqual([0]);
+  });
+
   it("serves metrics while the daemon runs, stops and restarts", async () => {
     let node: SingleNode | null = await startNode();
     const log: string[] = [];

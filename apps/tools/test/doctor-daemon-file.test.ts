@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { LabProcess } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
-import { configurationFile } from "../src/doctor/gather-evidence.ts";
+import { configurationFile } from "../src/doctor/daemon-process.ts";
 import { daemonPair } from "./daemon-pair.ts";
 
 it("finds the file of our daemon, whose process is still named corosync", async () => {
@@ -20,4 +20,11 @@ it("resolves a relative path against the directory in which the daemon was start
   await using child = new LabProcess([process.execPath, ...args], { cwd: "/", env: { PWD: "/srv/cluster" } });
   await child.waitForLog(/^$/);
   expect(configurationFile({ pid: child.pid })).toBe("/srv/cluster/my.conf");
+});
+
+it("does not resolve a relative path against its own directory", async () => {
+  const args = ["-e", "console.log(); process.stdin.resume()", "--", "-c", "my.conf"];
+  await using child = new LabProcess([process.execPath, ...args], { env: {} });
+  await child.waitForLog(/^$/);
+  expect(configurationFile({ pid: child.pid })).toBeNull();
 });

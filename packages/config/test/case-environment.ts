@@ -36,7 +36,7 @@ export function caseEnvironment({ hostname, other_files }: ConfigCase): ConfigEn
         ? { failed: "open", reason: "No such file or directory" }
         : { lengthBytes: Math.min(content.length, MAX_AUTHKEY_BYTES) };
     },
-    openLogFile: (path) =>
+    checkLogFile: (path) =>
       path.startsWith("/nonexistent/")
         ? { reason: "No such file or directory", errno: constants.errno.ENOENT }
         : null,

@@ -393,7 +393,7 @@ sytem {
   });
 
   it("points at the first character beyond the limit of a line", () => {
-    const [finding] = findingsIn(`# ${"x".repeat(MIB)}\n`);
+    const [finding] = findingsIn(`# ${"x ".repeat(MIB / 2)}\n`);
     expect(finding).toMatchObject({
       line: 1,
       column: 511,

@@ -2,10 +2,13 @@
 
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
+import { disableDebugSignal } from "@corosync/support/system";
 import { Argument, Command } from "commander";
 import { parsePeers } from "./peer-list.ts";
 import { awaitedPeers } from "./peer-messages.ts";
 import { listLines, PeersClient } from "./peers-client.ts";
+
+disableDebugSignal();
 
 const HELP = `
 Commands:

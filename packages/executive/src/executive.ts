@@ -10,7 +10,7 @@ import {
   type SyncCallbacks,
 } from "@corosync/service";
 import { ACCEPTED, FLOW_CONTROL, memoryStorage } from "@corosync/service/internal";
-import { abortable, deferred, invariantViolated, whenAborted } from "@corosync/support";
+import { abortable, deferred, invariantViolated, LogLimiter, whenAborted } from "@corosync/support";
 import type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
 import type { AccessPolicy } from "./access-policy.ts";
 import { MemberKeys } from "./map-keys.ts";
@@ -113,6 +113,7 @@ class RunningExecutive implements Executive {
   readonly #timers = new Map<ServiceEngine, ServiceTimers>();
   readonly #options: ExecutiveOptions;
   readonly #rareLog: RareLog;
+  readonly #refusalLimiter = new LogLimiter({ backsOff: true });
   readonly #members: MemberKeys;
   readonly #router: MessageRouter;
   readonly #sync: SyncEngine;
@@ -285,7 +286,12 @@ class RunningExecutive implements Executive {
     const isAllowed = this.#options.access?.(credentials) ?? true;
     if (isAllowed) return ACCEPTED;
     const who = credentials === null ? "an unidentified peer" : `${credentials.uid}:${credentials.gid}`;
-    this.#rareLog.write("MAIN", "error", "denied", `No uidgid section admits the client ${who}`);
+    const line = this.#refusalLimiter.admit(
+      who,
+      `No uidgid section admits the client ${who}`,
+      this.#options.nowMs(),
+    );
+    if (line !== null) this.#options.log("MAIN", "error", line);
     return -Errno.EACCES;
   }
 

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { findLocalAddress, isTentative, localAddresses } from "./addresses.ts";
 import { hasStrictReversePath, listInterfaces, readFaultCounts } from "./interfaces.ts";
-import { lookUpRoute } from "./iproute.ts";
+import { lookUpRoute, systemSearchPath } from "./iproute.ts";
 import { type Kernel, SYSTEM_KERNEL } from "./kernel.ts";
 import { isArpUnanswered, routeMtuBytes } from "./routes.ts";
 import { boundUdpSockets } from "./sockets.ts";
@@ -259,4 +259,13 @@ it("counts a device's errors and lost carriers, but not unknown protocols or its
     carrierLosses: 2,
     sentPackets: 9,
   });
+});
+
+it.each([
+  ["", "/usr/bin:/bin:/usr/sbin:/sbin"],
+  [".:/opt/bin::bin:", "/opt/bin:/usr/sbin:/sbin"],
+])("looks for no program in the working directory if PATH is %j", (given, used) => {
+  onTestFinished(() => void vi.unstubAllEnvs());
+  vi.stubEnv("PATH", given);
+  expect(systemSearchPath()).toBe(used);
 });

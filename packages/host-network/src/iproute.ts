@@ -76,9 +76,15 @@ export async function localAddressesWithInterfaces(): Promise<readonly LocalAddr
   return Promise.all(localAddresses().map(complete));
 }
 
+/** Returns a PATH that finds the system's programs. It has no entry that depends on the working directory. */
+export function systemSearchPath(): string {
+  const entries = (process.env["PATH"] || "/usr/bin:/bin").split(":");
+  return [...entries.filter((entry) => entry.startsWith("/")), "/usr/sbin", "/sbin"].join(":");
+}
+
 /** @throws Error with the first line of the program's complaint */
 async function ip<Entry>(args: readonly string[]): Promise<readonly Entry[]> {
-  const env = { ...process.env, LC_ALL: "C", PATH: `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin` };
+  const env = { ...process.env, LC_ALL: "C", PATH: systemSearchPath() };
   const json = await new Promise<string>((resolve, reject) => {
     execFile("ip", ["-j", "-d", ...args], { timeout: LIMIT_MS, env }, (error, stdout, stderr) => {
       if (error === null) resolve(stdout);

@@ -58,11 +58,11 @@ class RawPeer implements ByteSink {
   got = Buffer.alloc(0);
   over = false;
 
-  constructor(loop: ManualLoop, server: IpcServer) {
+  constructor(loop: ManualLoop, server: IpcServer, uid?: number) {
     const { near, far } = MemoryChannel.pair(loop);
     this.channel = near;
     near.sink = this;
-    server.accept(far);
+    server.accept(far, uid === undefined ? null : { pid: 1, uid, gid: uid });
     loop.run();
   }
   received(bytes: Uint8Array): void {
@@ -213,6 +213,21 @@ describe("a hostile peer", () => {
     loop.advance(1000);
     send(new RawPeer(loop, server), new Uint8Array(HELLO_BYTES));
     expect(lines.slice(10)).toEqual([expect.stringMatching(/\(90 more suppressed\)$/)]);
+  });
+
+  it("that keeps flooding is logged ever more rarely", () => {
+    for (let n = 0; n < 3600; n++) {
+      send(new RawPeer(loop, server), new Uint8Array(HELLO_BYTES));
+      loop.advance(1000);
+    }
+    expect(lines.length).toBeLessThan(150);
+  });
+
+  it("that is not authorized never evicts the handshake of a client", () => {
+    server = newServer({ connections: 2 });
+    server.handler.accept = (credentials) => (credentials?.uid === 1 ? ACCEPTED : -Errno.EACCES);
+    const peers = [1, 2, 2, 1, 2].map((uid) => new RawPeer(loop, server, uid));
+    expect(peers.map((peer) => peer.over)).toEqual([false, true, true, false, true]);
   });
 
   it("that stays silent times out, or is evicted by a new connection", () => {

@@ -290,6 +290,36 @@ describe("stream transport", () => {
     );
   });
 
+  it("tells a peer why it is refused, and reads nothing more from it", async () => {
+    await listen(path, Object.assign(new Echo(), { verdict: -Errno.EACCES }));
+    const socket = (await connectSocket(path)).on("error", () => undefined);
+    socket.write(encodeHello(65_536, NO_FEATURES));
+    const [answer] = await once(socket, "data");
+    expect(answer.readInt32LE(AnswerAt.error)).toBe(-Errno.EACCES);
+    expect(await new Promise((resolve) => socket.write("more", resolve))).toMatchObject({ code: "EPIPE" });
+  });
+
+  it.each(["abstract name", "file"])("does not take a proof that was made for another %s", async (kind) => {
+    const other = kind === "file" ? serviceAddress("other", directory) : abstract.replace("_", "-");
+    const address = kind === "file" ? path : abstract;
+    const handler = new Echo();
+    await listen(address, handler);
+    const onward = await connectSocket(address);
+    const proxy = createServer((socket) => socket.pipe(onward).pipe(socket));
+    servers.push(proxy);
+    await listenSocket(proxy, other);
+    await (await connectStream({ address: other })).close();
+    expect(handler.opened.map(({ credentials }) => credentials)).toEqual([null]);
+  });
+
+  it("takes the proof of a client that reaches the socket's directory by another path", async () => {
+    const handler = new Echo();
+    await listen(path, handler);
+    symlinkSync(".", join(directory, "link"));
+    await connectStream({ address: serviceAddress("test", join(directory, "link")) });
+    expect(handler.opened[0]!.credentials).toMatchObject({ uid: process.getuid!() });
+  });
+
   it("knows the user and group of its clients", async () => {
     const echo = new Echo();
     await listen(abstract, echo);

@@ -31,7 +31,7 @@ export class FrameReceiver {
   readonly #table: HostTable;
   readonly #counters: KnetCounters;
   readonly #monitor: LinkMonitor;
-  readonly #errorLimiter = new LogLimiter();
+  readonly #errorLimiter = new LogLimiter({ backsOff: true });
   readonly #received = new ReceivedFrame(MESSAGE_BYTES_MAX);
   readonly #message = new ByteSpan(this.#received.bytes);
 

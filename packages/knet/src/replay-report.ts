@@ -16,7 +16,7 @@ export class ReplayReport {
   /** The number of refused packets. */
   packets = 0;
   readonly #log: (level: LogLevel, text: string) => void;
-  readonly #limiter = new LogLimiter({ intervalMs: LOG_INTERVAL_MS });
+  readonly #limiter = new LogLimiter({ intervalMs: LOG_INTERVAL_MS, backsOff: true });
   /** When each node's first unproven packet since its last proof arrived. */
   readonly #unprovenMs = new Map<number, number>();
 

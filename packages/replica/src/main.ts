@@ -4,9 +4,12 @@ import { once } from "node:events";
 import { createInterface } from "node:readline";
 import { inspect } from "node:util";
 import { connect } from "@corosync/client";
+import { disableDebugSignal } from "@corosync/support/system";
 import { Argument, Command } from "commander";
 import { type ReplicatedMap, replicatedMap } from "./api/replicated-map.ts";
 import { inMib } from "./store/store-limits.ts";
+
+disableDebugSignal();
 
 const HELP = `
 Commands:

@@ -4,6 +4,7 @@
  */
 import { fileURLToPath } from "node:url";
 import { isMainThread, MessageChannel, workerData } from "node:worker_threads";
+import { disableDebugSignal } from "@corosync/support/system";
 import { ExitLock } from "./storage/exit-lock.ts";
 import { useExitLock } from "./storage/sqlite.ts";
 import { answerCheck, checkInProcess } from "./store/check-database.ts";
@@ -23,5 +24,7 @@ function runThread({ endpoint, exitLock }: WorkerData): void {
   void linkStore(port2, endpoint, connecting).then(() => process.exit());
 }
 
-if (isMainThread) answerCheck(process.argv[2]!);
-else runThread(workerData);
+if (isMainThread) {
+  disableDebugSignal();
+  answerCheck(process.argv[2]!);
+} else runThread(workerData);

@@ -2,6 +2,7 @@
 import { writeFile } from "node:fs/promises";
 import { getPriority, setPriority } from "node:os";
 import { Worker } from "node:worker_threads";
+import { disableDebugSignal } from "@corosync/support/system";
 import { outlineOf, type ServiceDefinition } from "./defined/definition.ts";
 import { describeThrown, describeWithStack } from "./defined/protocol.ts";
 import type { Task, TaskResult } from "./defined/tasks.ts";
@@ -14,6 +15,8 @@ import {
   type ToProcess,
 } from "./process/process-messages.ts";
 import { reportsOf } from "./process/reports.ts";
+
+disableDebugSignal();
 
 /** Kills this process when its node has gone. It runs in a thread of its own, because the author's code may hang. */
 const WATCH_LIFELINE = `

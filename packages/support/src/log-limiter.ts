@@ -3,6 +3,10 @@ const SUBJECTS_MAX = 1024;
 /** How many reasons are counted separately for each subject. Further reasons share one counter. */
 const REASONS_MAX = 8;
 const LATEST_MAX = 16;
+/** The longest interval of a limiter that backs off. */
+const BACKOFF_MAX_MS = 600_000;
+/** A subject's fault is over when it has not been reported for this long. */
+const QUIET_MS = 60_000;
 
 /** The latest error of a peer. */
 export interface PeerError {
@@ -15,12 +19,16 @@ export interface PeerError {
 /** The lines that were logged since a time. */
 interface Window {
   startMs: number;
+  lengthMs: number;
   lines: number;
+  /** The time of the latest report, whether it was logged or not. */
+  atMs: number;
 }
+
+const UNUSED: Window = { startMs: 0, lengthMs: 0, lines: 0, atMs: Number.NEGATIVE_INFINITY };
 
 interface Subject extends Window {
   reason: string;
-  atMs: number;
   /** The number of lines that were not logged, by reason. */
   readonly suppressed: Map<string, number>;
 }
@@ -31,15 +39,22 @@ interface Subject extends Window {
  */
 export class LogLimiter {
   readonly #intervalMs: number;
+  readonly #longestMs: number;
   readonly #linesPerSubject: number;
   readonly #linesInAll: number;
   /** Oldest first by their last line, or by their first report if none has been logged. */
   readonly #subjects = new Map<string, Subject>();
-  readonly #all: Window = { startMs: Number.NEGATIVE_INFINITY, lines: 0 };
+  readonly #all: Window = { ...UNUSED };
+  /** The suppressed lines of the subjects that were forgotten since the last line. */
+  #forgottenLines = 0;
 
-  /** Both limits count lines per interval. `linesInAll` keeps forged addresses from flooding the log. */
-  constructor({ intervalMs = 1000, linesPerSubject = 1, linesInAll = 64 } = {}) {
+  /**
+   * Both limits count lines per interval. `linesInAll` keeps forged addresses from flooding the log. With `backsOff`,
+   * the interval doubles while a fault lasts, up to ten minutes: use it for faults that a stranger can cause.
+   */
+  constructor({ intervalMs = 1000, linesPerSubject = 1, linesInAll = 64, backsOff = false } = {}) {
     this.#intervalMs = intervalMs;
+    this.#longestMs = backsOff ? BACKOFF_MAX_MS : intervalMs;
     this.#linesPerSubject = linesPerSubject;
     this.#linesInAll = linesInAll;
   }
@@ -52,10 +67,9 @@ export class LogLimiter {
   admit(subject: string, text: string, nowMs: number, reason = ""): string | null {
     const record = this.#subjects.get(subject) ?? this.#add(subject);
     record.reason = reason;
-    record.atMs = nowMs;
     const { suppressed } = record;
-    this.#expire(record, nowMs);
-    this.#expire(this.#all, nowMs);
+    this.#advance(record, nowMs, QUIET_MS);
+    this.#advance(this.#all, nowMs, BACKOFF_MAX_MS);
     if (record.lines >= this.#linesPerSubject || this.#all.lines >= this.#linesInAll) {
       const name = suppressed.has(reason) || suppressed.size < REASONS_MAX ? reason : "other reasons";
       suppressed.set(name, (suppressed.get(name) ?? 0) + 1);
@@ -66,24 +80,38 @@ export class LogLimiter {
     this.#subjects.set(subject, record);
     const counts = suppressed.has(reason) ? [`${suppressed.get(reason)} more suppressed`] : [];
     for (const [other, times] of suppressed) if (other !== reason) counts.push(`${times} × "${other}"`);
+    if (this.#forgottenLines > 0) counts.push(`${this.#forgottenLines} suppressed from other sources`);
+    this.#forgottenLines = 0;
     suppressed.clear();
     return counts.length === 0 ? text : `${text} (${counts.join(", ")})`;
   }
 
   /** Where the subjects are peers: the latest error of each of the last 16. */
   get latest(): readonly PeerError[] {
-    const last = [...this.#subjects].slice(-LATEST_MAX);
+    const all = [...this.#subjects];
+    const newest = all.toSorted(([, a], [, b]) => a.atMs - b.atMs).slice(-LATEST_MAX);
+    const last = all.filter((one) => newest.includes(one));
     return last.map(([peer, { reason, atMs }]) => ({ peer, reason, atMs }));
   }
 
   /** Empties a window that is over. A clock that was set back ends it too, or nothing would be logged for long. */
-  #expire(window: Window, nowMs: number): void {
-    if (nowMs < window.startMs || nowMs - window.startMs >= this.#intervalMs) window.lines = 0;
+  #advance(window: Window, nowMs: number, quietMs: number): void {
+    const isNewFault = nowMs - window.atMs >= quietMs;
+    window.atMs = nowMs;
+    if (isNewFault) window.lengthMs = this.#intervalMs;
+    const isOver = nowMs < window.startMs || nowMs - window.startMs >= window.lengthMs;
+    if (!isOver || window.lines === 0) return;
+    window.lines = 0;
+    if (!isNewFault) window.lengthMs = Math.min(2 * window.lengthMs, this.#longestMs);
   }
 
   #add(subject: string): Subject {
-    if (this.#subjects.size >= SUBJECTS_MAX) this.#subjects.delete(this.#subjects.keys().next().value!);
-    const record = { startMs: 0, lines: 0, reason: "", atMs: 0, suppressed: new Map() };
+    if (this.#subjects.size >= SUBJECTS_MAX) {
+      const [oldest, { suppressed }] = this.#subjects.entries().next().value!;
+      for (const times of suppressed.values()) this.#forgottenLines += times;
+      this.#subjects.delete(oldest);
+    }
+    const record = { ...UNUSED, reason: "", suppressed: new Map() };
     this.#subjects.set(subject, record);
     return record;
   }

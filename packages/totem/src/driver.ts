@@ -87,7 +87,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   /** Carries messages to other configured nodes, in whichever ring they are. */
   readonly channel: OutOfBandChannel;
   readonly #loop: EventLoop;
-  readonly #errorLimiter = new LogLimiter();
+  readonly #errorLimiter = new LogLimiter({ backsOff: true });
   #listed: readonly Member[];
   #wakeAtMs = Number.POSITIVE_INFINITY;
   #cancelWake: () => void = () => undefined;

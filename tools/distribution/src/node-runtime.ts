@@ -7,6 +7,8 @@ import { type ClosurePackage, packageClosure, readManifest } from "./package-clo
 
 /** The release of Node that the .deb and the .rpm carry. docs/contributors/releasing.md says how to change it. */
 export const NODE_VERSION = "24.24.0";
+/** The release of OpenSSL that is linked into it. */
+export const OPENSSL_VERSION = "3.5.10";
 /** The SHA-256 of its executable for Linux, by processor. */
 export const NODE_DIGESTS: Readonly<Record<Architecture, string>> = {
   x64: "33a44002e9325102d5c6b62ded489d780fa5de598991538bc3c83187718ce48f",

@@ -1,11 +1,11 @@
 import { ARCHITECTURES } from "./architectures.ts";
-import { lockedKoffiBinary, NODE_DIGESTS, NODE_VERSION } from "./node-runtime.ts";
+import { lockedKoffiBinary, NODE_DIGESTS, NODE_VERSION, OPENSSL_VERSION } from "./node-runtime.ts";
 import { packageClosure, publishedFolders, readManifest } from "./package-closure.ts";
 
 /**
  * A software bill of materials in CycloneDX 1.6: the published packages, all that they need at run time, and the Node
- * that the system packages carry. `npm sbom --omit dev` would leave out a package, such as pino, that one workspace
- * needs at run time and another for its tests.
+ * that the system packages carry, with its OpenSSL. `npm sbom --omit dev` would leave out a package,
+ * such as pino, that one workspace needs at run time and another for its tests.
  *
  * @param root the root folder of the workspace
  */
@@ -30,6 +30,14 @@ export function billOfMaterials(root: string) {
     hashes: [{ alg: "SHA-256", content: digest }],
     licenses: [{ expression: "MIT" }],
   }));
+  const openssl = {
+    type: "library",
+    name: "openssl",
+    version: OPENSSL_VERSION,
+    description: "linked into node",
+    cpe: `cpe:2.3:a:openssl:openssl:${OPENSSL_VERSION}:*:*:*:*:*:*:*`,
+    licenses: [{ expression: "Apache-2.0" }],
+  };
   return {
     bomFormat: "CycloneDX",
     specVersion: "1.6",
@@ -37,6 +45,6 @@ export function billOfMaterials(root: string) {
     metadata: {
       component: { type: "application", name: "corosync", version: installed[0]!.version },
     },
-    components: [...components, ...nodes],
+    components: [...components, ...nodes, openssl],
   };
 }

@@ -12,10 +12,12 @@ import {
 import { dirname, join } from "node:path";
 import { gzipSync } from "node:zlib";
 import type { Architecture } from "./architectures.ts";
+import { withoutLocalLinks } from "./copy-readme.ts";
 import { withInterpreter } from "./launcher.ts";
 import type { NodeRuntime } from "./node-runtime.ts";
 import type { NpmPackage } from "./npm-package.ts";
 import type { ClosurePackage } from "./package-closure.ts";
+import { billOfMaterials } from "./sbom.ts";
 
 /** The name of the .deb and the .rpm. They replace the distribution's `corosync`, but cannot use that name. */
 export const PACKAGE_NAME = "corosync-js";
@@ -55,7 +57,7 @@ export interface SystemPackageOptions {
  * @param unitFolder where the distribution keeps the units of systemd
  */
 export function layOutSystemFiles(options: SystemPackageOptions, stage: string, unitFolder: string): void {
-  const { npmPackage, runtime } = options;
+  const { root, npmPackage, runtime } = options;
   const deployed = (name: string) => readFileSync(join(npmPackage.folder, "deployment", name));
   layOutPrograms(npmPackage, stage);
   stageFile(stage, `${dirname(RUNTIME)}/LICENSE`, runtime.licence);
@@ -67,6 +69,9 @@ export function layOutSystemFiles(options: SystemPackageOptions, stage: string, 
     mkdirSync(join(stage, folder), { recursive: true });
   const changelog = readFileSync(join(npmPackage.folder, "CHANGELOG.md"));
   stageFile(stage, `${DOCUMENT_FOLDER}/changelog.gz`, gzip(changelog));
+  const security = readFileSync(join(root, "SECURITY.md"), "utf8");
+  stageFile(stage, `${DOCUMENT_FOLDER}/SECURITY.md`, withoutLocalLinks(security));
+  stageFile(stage, `${DOCUMENT_FOLDER}/sbom.cdx.json`, `${JSON.stringify(billOfMaterials(root), null, 2)}\n`);
   stageFile(stage, `${DOCUMENT_FOLDER}/examples/grafana.json`, deployed("grafana.json"));
   stageFile(stage, `${DOCUMENT_FOLDER}/tool-output.schema.json`, deployed("tool-output.schema.json"));
 }

@@ -14,7 +14,8 @@ mount -t sysfs -o ro system sys
 mount -t cgroup2 cgroups sys/fs/cgroup
 
 # Of this machine's units, only the journal starts.
-rm -rf etc/systemd/system/*.wants lib/systemd/system/*.wants lib/systemd/system-generators usr/sbin/policy-rc.d
+rm -rf etc/systemd/system/*.wants etc/systemd/system/*.requires lib/systemd/system/*.wants \
+  var/lib/systemd/deb-systemd-helper-enabled/*.requires lib/systemd/system-generators usr/sbin/policy-rc.d
 mkdir etc/systemd/system/sockets.target.wants
 ln -s /lib/systemd/system/systemd-journald.socket /lib/systemd/system/systemd-journald-dev-log.socket \
   etc/systemd/system/sockets.target.wants

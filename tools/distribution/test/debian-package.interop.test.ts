@@ -122,6 +122,16 @@ describe("the Debian package", () => {
     });
   });
 
+  it("carries SECURITY.md, and a bill of materials with the OpenSSL of its Node", () => {
+    const read = (name: string) => readFileSync(join(system, "usr/share/doc", PACKAGE_NAME, name), "utf8");
+    const version =
+      `${execFileSync(join(system, RUNTIME, "node"), ["-p", "process.versions.openssl"])}`.trim();
+    expect(JSON.parse(read("sbom.cdx.json")).components).toContainEqual(
+      expect.objectContaining({ name: "openssl", version }),
+    );
+    expect(read("SECURITY.md")).toContain("Reporting a vulnerability");
+  });
+
   it("is not made with a runtime that needs the libraries of this distribution", () => {
     expect(() => debianDependenciesOf("/usr/bin/dpkg-deb")).toThrow(
       /needs lib\S+, which other hosts may lack/,

@@ -133,6 +133,32 @@ logging {\n to_logfile: yes\n logfile: ${LOG}\n}\n`,
     return () => sh(`journalctl --unit corosync --since ${since}`);
   };
 
+  it("serves the C programs of other users without CAP_SYS_PTRACE, and lets them reach their logs", () => {
+    expect(sh("systemctl show -P CapabilityBoundingSet corosync")).not.toContain("ptrace");
+    machine.run(
+      ["sh", "-ec", "cat >/tmp/c.deb; dpkg-deb --extract /tmp/c.deb /tmp/c"],
+      readFileSync(original),
+    );
+    const asPacemaker = "setpriv --reuid hacluster --regid haclient --clear-groups";
+    const ask = () => sh(`${asPacemaker} /tmp/c/usr/sbin/corosync-cmapctl -m stats stats.ipcs.`);
+    expect(ask).toThrow("CS_ERR_ACCESS");
+    sh("corosync-cmapctl -s uidgid.gid.$(id -g hacluster) u8 1");
+    expect(ask()).toContain("procname (str) = corosync-cmapct");
+    override("");
+    sh("rm -r /var/log/corosync /var/lib/corosync; systemctl start corosync");
+    sh(`install -o hacluster /dev/null ${LOG}.pacemaker; ${asPacemaker} tee ${LOG}.pacemaker`);
+  });
+
+  it("keeps the modes and owners of its folders through a restart and an upgrade", () => {
+    const folders = "/var/lib/corosync /var/log/corosync";
+    override("");
+    sh(`chmod 750 ${folders}; chgrp haclient ${folders}; systemctl start corosync`);
+    sh("dpkg --install /tmp/package.deb; /var/lib/dpkg/info/corosync-js.postinst triggered");
+    expect(sh(`stat -c '%a %G' ${folders}; systemctl is-active corosync`)).toBe(
+      "750 haclient\n750 haclient\nactive",
+    );
+  });
+
   it("runs, reloads and stops where executable memory is forbidden, and logs the cost once", async () => {
     const journal = override("MemoryDenyWriteExecute=yes");
     sh("systemctl start corosync; systemctl reload corosync; systemctl stop corosync");

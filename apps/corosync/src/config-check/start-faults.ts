@@ -2,6 +2,7 @@ import { type ConfigMap, type Configuration, KEY_CATALOGUE, type ReadonlyConfigM
 import {
   type ConfigEnvironment,
   evaluate,
+  inlineKeyWarning,
   type StartFault,
   unencryptedRing,
 } from "@corosync/config/internal";
@@ -35,6 +36,7 @@ export function startFaults(
     ...ofLoopback(map, configuration),
     ...ofEncryption(map, configuration),
     ...ofMissingEncryption(map, configuration),
+    ...ofInlineKey(map),
     ...ofFipsMode(),
   ];
 }
@@ -54,7 +56,9 @@ export function startError(
 export function settingWarnings(configuration: Configuration): readonly string[] {
   const loopback = loopbackFault(configuration);
   const unencrypted = unencryptedRing(configuration);
+  const readableKey = inlineKeyWarning(configuration.cmap);
   return [
+    ...(readableKey === null ? [] : [readableKey]),
     ...configuration.unusedKeyWarnings,
     ...configuration.riskWarnings,
     ...(loopback === null ? [] : [`${loopback.text} ${loopback.reason}`]),
@@ -89,6 +93,14 @@ function ofMissingEncryption(map: ReadonlyConfigMap, configuration: Configuratio
   return risk === null
     ? []
     : [{ severity: "note", ...risk, position: map.position(risk.key), suggestion: null }];
+}
+
+function ofInlineKey(map: ReadonlyConfigMap): readonly StartFault[] {
+  const text = inlineKeyWarning(map);
+  if (text === null) return [];
+  const key = "totem.key";
+  const reason = "Anyone who can read the key can join the cluster and decrypt its traffic.";
+  return [{ severity: "warning", key, position: map.position(key), text, reason, suggestion: null }];
 }
 
 function ofFipsMode(): readonly StartFault[] {

@@ -117,6 +117,14 @@ export class TargetOpener {
   }
 }
 
+/** Returns the settings for a test of the configuration, which must neither create logs nor add to a daemon's. */
+export function onlyToStderr(settings: LogSettings): LogSettings {
+  // A test logs only as MAIN. If the file turns stderr off, it stays silent unless something is wrong.
+  const main = settings.subsystems.get("MAIN") ?? settings.topLevel;
+  const topLevel = { ...main, logFile: null, fileLevel: settings.toStderr ? main.fileLevel : "warning" };
+  return { ...settings, toStderr: true, toSyslog: false, topLevel, subsystems: new Map() };
+}
+
 function logFiles({ topLevel, subsystems }: LogSettings): string[] {
   return [topLevel, ...subsystems.values()].flatMap(({ logFile }) => (logFile === null ? [] : [logFile]));
 }

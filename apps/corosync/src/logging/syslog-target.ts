@@ -52,11 +52,6 @@ export class SyslogTarget implements LineTarget {
     this.#start();
   }
 
-  /** Whether a syslog daemon listens where `logger` would send. */
-  static available(): boolean {
-    return existsSync(DEFAULT_SOCKET);
-  }
-
   write(line: string): void {
     if (this.#closed) return;
     const input = this.#child?.stdin;
@@ -139,7 +134,7 @@ const DAEMON_ERROR = "<27>";
  * @param deadlineMs the longest wait for the write, in milliseconds
  */
 export async function writeEarlyError(pid: number, text: string, deadlineMs: number): Promise<void> {
-  if (!SyslogTarget.available()) return;
+  if (!existsSync(DEFAULT_SOCKET)) return;
   const syslog = new SyslogTarget(pid, { failed: () => undefined, recovered: () => undefined });
   syslog.write(`${DAEMON_ERROR}${text}`);
   await syslog.close(deadlineMs);

@@ -58,8 +58,8 @@ export interface SignalActions {
 
 /** Makes TERM, INT and QUIT stop the daemon cleanly (spec config 10.6), even during startup. */
 export function handleStopSignals(stop: StopRequest): void {
-  // Startup may wait for the network. Until `handleSignals`, these would end the process, or start Node's debugger.
-  for (const signal of ["SIGHUP", "SIGUSR1", "SIGUSR2"] as const) process.on(signal, () => undefined);
+  // Startup may wait for the network. Until `handleSignals`, these would end the process.
+  for (const signal of ["SIGHUP", "SIGUSR2"] as const) process.on(signal, () => undefined);
   for (const signal of ["SIGTERM", "SIGINT", "SIGQUIT"] as const) {
     process.on(signal, () => stop.request({ kind: "requested", text: "Stopping because of a signal" }));
   }

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { realpathSync } from "node:fs";
-import { link, readFile, rename, rm, stat } from "node:fs/promises";
+import { chmod, link, readFile, rename, rm } from "node:fs/promises";
 import { dirname } from "node:path";
 import {
   type ConfigurationStore,
@@ -209,7 +209,10 @@ export class ConfigurationFile implements ConfigurationStore {
 
   /** Keeps the present file until the next change, and for good under its digest if that is given. */
   async #keep(path: string, digest: string | null): Promise<void> {
-    if ((await stat(path).catch(unless("ENOENT"))) === undefined) return;
+    const text = await readFile(path, "utf8").catch(unless("ENOENT"));
+    if (text === undefined) return;
+    // The links share the file's permissions. A daemon that is not root can change only those of its own file.
+    if (hasInlineKey(text)) await chmod(path, 0o600).catch(unless("EPERM"));
     if (digest !== null) await link(path, path + SAVED + digest.slice(0, 8)).catch(unless("EEXIST"));
     await rm(path + PREVIOUS, { force: true });
     await link(path, path + PREVIOUS);

@@ -63,7 +63,7 @@ system {\nipc_socket_dir: ${socketDirectory ?? stateDirectory}\n}\n`;
     defaultStateDirectory: stateDirectory,
     resolve: () => [],
     readKeyFile: () => ({ failed: "open", reason: "none" }),
-    openLogFile: () => null,
+    checkLogFile: () => null,
     enterDirectory: () => null,
   });
   if (error !== null) throw error;

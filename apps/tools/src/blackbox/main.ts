@@ -1,5 +1,8 @@
+import { disableDebugSignal } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { runBlackbox } from "./corosync-blackbox.ts";
+
+disableDebugSignal();
 
 const streams = toolStreams();
 runBlackbox(process.argv.slice(2), {

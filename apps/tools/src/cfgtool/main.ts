@@ -1,7 +1,10 @@
 import { setTimeout } from "node:timers/promises";
 import { connect } from "@corosync/client";
+import { disableDebugSignal } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { runCfgtool } from "./corosync-cfgtool.ts";
+
+disableDebugSignal();
 
 const streams = toolStreams();
 runCfgtool(process.argv.slice(2), {

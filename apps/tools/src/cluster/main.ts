@@ -1,5 +1,8 @@
+import { disableDebugSignal } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { runCluster } from "./corosync-cluster.ts";
+
+disableDebugSignal();
 
 const args = process.argv.slice(2);
 // The title replaces the command line, which every user can read and which may hold a token.

@@ -1,5 +1,15 @@
-import { existsSync, linkSync, mkdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  linkSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
+import { hasInlineKey } from "@corosync/cfg/internal";
 import type { NewNode, ReadonlyConfigMap } from "@corosync/config";
 import { nodesOf, parseConfiguration, parseIpAddress } from "@corosync/config/internal";
 import { nodeKey } from "@corosync/icmap";
@@ -80,7 +90,7 @@ export class NodeFiles {
   install(configuration: string, key: Uint8Array): void {
     mkdirSync(dirname(this.configFile), { recursive: true });
     this.#replace(this.keyFile, key, 0o400);
-    this.#replace(this.configFile, Buffer.from(configuration), 0o644);
+    this.#replace(this.configFile, Buffer.from(configuration), hasInlineKey(configuration) ? 0o600 : 0o644);
   }
 
   /** Undoes `install`. */
@@ -97,6 +107,9 @@ export class NodeFiles {
     if (exists && readFileSync(file).equals(content)) return;
     const beforeRename = () => {
       const backup = exists ? unusedBackupName(file) : null;
+      // The link shares the file's permissions.
+      if (exists && (file === this.keyFile || hasInlineKey(readFileSync(file, "utf8"))))
+        chmodSync(file, statSync(file).mode & 0o700);
       if (backup !== null) linkSync(file, backup);
       this.#written.set(file, backup);
     };

@@ -1,5 +1,12 @@
 import { ConfigError, type ConfigMap } from "@corosync/config";
-import { catalogueKey, filePath, parseConfiguration, withoutSecret } from "@corosync/config/internal";
+import {
+  catalogueKey,
+  filePath,
+  KEY_CHARACTERS_MIN,
+  parseConfiguration,
+  shownValue,
+  withoutSecret,
+} from "@corosync/config/internal";
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX, parseNodeKey, plainValue } from "@corosync/icmap/internal";
 import { structuredPatch } from "diff";
@@ -37,9 +44,6 @@ export function parseText(text: string): ConfigMap {
   }
 }
 
-/** The fewest characters that `totem.key` can have. */
-const KEY_CHARACTERS_MIN = 127;
-
 /** The values of other programs' settings must be reviewed too, so they are hidden only if a key would fit in them. */
 function withoutClusterKey(line: string): string {
   const canHoldKey = /^\s*key\s*:/.test(line) || line.length >= KEY_CHARACTERS_MIN;
@@ -68,8 +72,7 @@ export function settingChanges(before: ConfigMap, after: ConfigMap): readonly Se
   return keys
     .filter((key) => key !== "totem.config_version" && isChanged(key))
     .map((key) => {
-      const shown = (value: string | undefined) =>
-        value !== undefined && key === "totem.key" ? "(hidden)" : (value ?? null);
+      const shown = (value: string | undefined) => (value === undefined ? null : shownValue(key, value));
       const meaning = catalogueKey(filePath(key))?.meaning ?? null;
       return { key, before: shown(old.get(key)), after: shown(next.get(key)), meaning };
     });

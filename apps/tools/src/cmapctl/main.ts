@@ -2,9 +2,12 @@ import { readFileSync } from "node:fs";
 import { createInterface, type Interface } from "node:readline";
 import { buffer } from "node:stream/consumers";
 import { connect } from "@corosync/client";
+import { disableDebugSignal } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { connectWithRetries } from "./connect-with-retries.ts";
 import { runCmapctl } from "./corosync-cmapctl.ts";
+
+disableDebugSignal();
 
 const streams = toolStreams();
 /** Reads the user's input while changes are being tracked. */

@@ -1,6 +1,9 @@
 import { connect } from "@corosync/client";
+import { disableDebugSignal } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { runCpgtool } from "./corosync-cpgtool.ts";
+
+disableDebugSignal();
 
 const streams = toolStreams();
 runCpgtool(process.argv.slice(2), {

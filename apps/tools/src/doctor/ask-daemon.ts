@@ -3,8 +3,8 @@ import { type Cluster, CsError, connect } from "@corosync/client";
 import { readMaps, withServices } from "@corosync/client/internal";
 import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
 import { nodeKey } from "@corosync/icmap";
+import type { DaemonProcess } from "./daemon-process.ts";
 import type { DaemonEvidence, Echoes, NodeReport } from "./evidence.ts";
-import type { DaemonProcess } from "./host-evidence.ts";
 import { measureMessages, median } from "./message-wait.ts";
 
 /** The timeout for the daemon's first answer, which is long enough for an overloaded machine. */

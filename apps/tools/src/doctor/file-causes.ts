@@ -84,9 +84,10 @@ function causesInOwnFile(file: FileEvidence, evidence: Evidence): readonly Cause
       advice("needs-fencing", sentence(unfenced[0]!), unfenced.map(findingText), here("man 5 votequorum")),
     );
   if (file.keyWarning !== null) {
-    const path = /^Authkey (\S+)/.exec(file.keyWarning)?.[1] ?? "/etc/corosync/authkey";
+    const keyFile = /^Authkey (\S+)/.exec(file.keyWarning)?.[1];
+    const command = keyFile === undefined ? `chmod 600 ${file.path}` : `chmod 400 ${keyFile}`;
     const risk = "Anyone who can read the key can join the cluster and decrypt its traffic.";
-    causes.push(advice("key-file", file.keyWarning, [risk], here(`chmod 400 ${path}`)));
+    causes.push(advice("key-file", file.keyWarning, [risk], here(command)));
   }
   return causes;
 }

@@ -1,10 +1,9 @@
-import { readFileSync } from "node:fs";
 import { readFile } from "node:fs/promises";
-import { dirname, isAbsolute, join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
 import { parseExits } from "@corosync/cmap/internal";
 import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
-import { inlineKey, isLoopback } from "@corosync/config/internal";
+import { inlineKey, inlineKeyWarning, isLoopback } from "@corosync/config/internal";
 import type { Authkey } from "@corosync/crypto";
 import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
@@ -12,16 +11,17 @@ import { boundUdpSockets, isArpUnanswered, lookUpRoute, type Route } from "@coro
 import { isProxmoxHost } from "../proxmox.ts";
 import { askDaemon } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
+import {
+  configurationFile,
+  type DaemonProcess,
+  findDaemons,
+  isServedByRoot,
+  resolveForDaemon,
+} from "./daemon-process.ts";
 import type { DaemonEvidence, Evidence, FileEvidence, LogEvidence, Probe } from "./evidence.ts";
 import { isAboutLocalNode } from "./file-causes.ts";
 import { compareFile, compareQnetd } from "./file-comparison.ts";
-import {
-  type DaemonProcess,
-  findDaemon,
-  readHost,
-  readNetworkCounts,
-  unlessStalled,
-} from "./host-evidence.ts";
+import { readHost, readNetworkCounts, unlessStalled } from "./host-evidence.ts";
 import { listen } from "./listen.ts";
 import { isSuspect, type PeerLink, peerLinks } from "./peer-link.ts";
 import { arrivesWhole, isRefused } from "./probe.ts";
@@ -54,7 +54,7 @@ export async function gatherEvidence(
 ): Promise<Evidence> {
   const unknown: string[] = [];
   // A socket directory may belong to any of several nodes on this machine, so that no process can be matched to it.
-  const process = env["COROSYNC_SOCKET_DIR"] ? null : findDaemon();
+  const process = env["COROSYNC_SOCKET_DIR"] ? null : (findDaemons()[0] ?? null);
   const countsBefore = readNetworkCounts();
   waitFor("the daemon and the reports of the other nodes");
   const { daemon: asked, keys } = await askDaemon(process, sinceMs);
@@ -63,7 +63,19 @@ export async function gatherEvidence(
   // Every corosync.conf has this key.
   const isEmbedded = keys !== null && !keys.has("totem.version");
   const filePath = path ?? answers?.file?.path ?? configurationFile(process) ?? DEFAULT_FILE;
-  const hasFile = path !== null || !(isEmbedded || (keys === null && env["COROSYNC_SOCKET_DIR"]));
+  const isRoot = geteuid?.() === 0;
+  const isForeign =
+    isRoot &&
+    path === null &&
+    Boolean(answers?.file) &&
+    filePath !== DEFAULT_FILE &&
+    !isServedByRoot(env["COROSYNC_SOCKET_DIR"]);
+  if (isForeign)
+    unknown.push(
+      "the configuration file and the log: the daemon is not known to be root's, so name its file with -c",
+    );
+  const hasFile =
+    path !== null || !(isForeign || isEmbedded || (keys === null && env["COROSYNC_SOCKET_DIR"]));
 
   waitFor("the addresses of the names in the configuration");
   // Our daemon does not need the other nodes' names to resolve, and reports those that do not.
@@ -84,7 +96,6 @@ export async function gatherEvidence(
   const settings = answers === null ? written : runningSettings(answers, written);
   const { key, warning } =
     configuration === null ? { key: null, warning: null } : keyOf(configuration, unknown);
-  const isRoot = geteuid?.() === 0;
   if (!isRoot && findings.some(({ text }) => text.includes(DENIED)))
     unknown.push("whether the configuration is valid: this user cannot read all the files that it refers to");
   const file: FileEvidence = {
@@ -92,7 +103,7 @@ export async function gatherEvidence(
     findings: findings.map(fileFinding).filter(({ text }) => isRoot || !text.includes(DENIED)),
     configVersion: Number(configuration?.configVersion ?? 0),
     isRemoved: asked.state === "absent" && findings.some(isAboutLocalNode) && (await wasRemoved(filePath)),
-    keyWarning: warning,
+    keyWarning: warning ?? (configuration && inlineKeyWarning(configuration.cmap)),
     isProxmox: filePath === DEFAULT_FILE && (await unlessStalled(isProxmoxHost(), true)),
     ...(configuration && answers && (await compareQnetd(configuration, unknown))),
     ...(written && { links: written.links }),
@@ -102,7 +113,7 @@ export async function gatherEvidence(
   };
 
   waitFor("this machine's log, disks and interfaces");
-  const logPath = configuration === null ? null : logFile(configuration);
+  const logPath = configuration === null ? null : logFile(configuration, process);
   const stateDirectory = configuration?.system.stateDirectory ?? DEFAULT_STATE_DIRECTORY;
   // A disk that keeps the daemon waiting would keep the doctor waiting, too.
   const usesStateDirectory = hasFile && !answers?.stall;
@@ -149,7 +160,7 @@ export async function gatherEvidence(
   const listenMs = Math.min(LISTEN_MAX_MS, Math.max(LISTEN_MIN_MS, wantedMs));
   if (configuration === null)
     unknown.push(
-      `the traffic from the other nodes: ${hasFile ? "the key cannot be taken from an invalid file" : "only the program has the key"}`,
+      `the traffic from the other nodes: ${hasFile ? "the key cannot be taken from an invalid file" : isForeign ? "the key is not known" : "only the program has the key"}`,
     );
   const [traffic, sizes] = await Promise.all([
     configuration === null ? null : listen(settings, key, listenMs, unknown),
@@ -193,36 +204,9 @@ async function lookUpRoutes(peers: readonly PeerLink[], unknown: string[]): Prom
   return routes;
 }
 
-/** The configuration file that the daemon was started with: `-c FILE`. */
-export function configurationFile(process: Pick<DaemonProcess, "pid"> | null): string | null {
-  if (process === null) return null;
-  try {
-    const args = readFileSync(`/proc/${process.pid}/cmdline`, "utf8").split("\0");
-    const at = args.indexOf("-c");
-    // Our daemon replaces its command line with a title, which is a single word.
-    const path = at === -1 ? /^corosync -c (.+)/.exec(args[0]!)?.[1] : args[at + 1];
-    if (path === undefined) return null;
-    return isAbsolute(path) ? path : resolve(startDirectory(process.pid) ?? ".", path);
-  } catch {
-    return null;
-  }
-}
-
-/**
- * Returns the directory in which a shell started the daemon, or null if that is unknown. The daemon's working
- * directory is no help, because the daemon changes to its state directory.
- */
-function startDirectory(pid: number): string | null {
-  try {
-    const variables = readFileSync(`/proc/${pid}/environ`, "utf8").split("\0");
-    return variables.find((one) => one.startsWith("PWD="))?.slice("PWD=".length) ?? null;
-  } catch {
-    return null;
-  }
-}
-
-function logFile({ cmap }: Configuration): string | null {
-  return cmap.string("logging.to_logfile") === "yes" ? (cmap.string("logging.logfile") ?? null) : null;
+function logFile({ cmap }: Configuration, process: DaemonProcess | null): string | null {
+  const path = cmap.string("logging.to_logfile") === "yes" ? cmap.string("logging.logfile") : undefined;
+  return path === undefined ? null : resolveForDaemon(path, process);
 }
 
 function fileFinding({ severity, file, line, key, text, reason, suggestion }: Finding) {

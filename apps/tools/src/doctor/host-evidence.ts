@@ -1,7 +1,5 @@
 import { execFile } from "node:child_process";
-import { readdirSync, readFileSync, readlinkSync } from "node:fs";
 import { access, constants, statfs } from "node:fs/promises";
-import { uptime } from "node:os";
 import { promisify } from "node:util";
 import {
   type BoundSocket,
@@ -10,6 +8,7 @@ import {
   listInterfaces,
   localAddressesWithInterfaces,
   readFaultCounts,
+  systemSearchPath,
 } from "@corosync/host-network";
 import { strerror } from "@corosync/support";
 import { setRunningTimeout } from "@corosync/support/system";
@@ -18,7 +17,6 @@ import type { DirectoryFault, HostEvidence } from "./evidence.ts";
 const LIMIT_MS = 3000;
 /** A connection of a C program takes three buffers of 1 MiB. */
 const SHARED_MEMORY_MIN_BYTES = 4 << 20;
-const CLOCK_TICKS_PER_SECOND = 100;
 
 /** The counters of the interfaces, by their names, and the UDP sockets at one moment. */
 interface NetworkCounts {
@@ -63,8 +61,11 @@ export function unlessStalled<T>(call: Promise<T>, late: T): Promise<T> {
 /** Returns a program's output, or null if the program is missing, fails or times out. */
 export async function output(program: string, args: readonly string[]): Promise<string | null> {
   try {
-    const path = `${process.env["PATH"] ?? ""}:/usr/sbin:/sbin`;
-    const options = { timeout: LIMIT_MS, maxBuffer: 1 << 24, env: { ...process.env, PATH: path } };
+    const options = {
+      timeout: LIMIT_MS,
+      maxBuffer: 1 << 24,
+      env: { ...process.env, PATH: systemSearchPath() },
+    };
     return (await promisify(execFile)(program, [...args], options)).stdout;
   } catch {
     return null;
@@ -118,30 +119,4 @@ function directoryFault({ use, path }: Omit<DirectoryFault, "fault">): Promise<s
     }
   };
   return unlessStalled(check(), "its file system does not answer");
-}
-
-/** A process that may be the daemon of this machine. */
-export interface DaemonProcess {
-  readonly pid: number;
-  readonly stopped: boolean;
-  readonly uptimeMs: number;
-}
-
-/** Finds the daemon in this process's network namespace. Returns null if there is none. */
-export function findDaemon(): DaemonProcess | null {
-  const network = (pid: string) => readlinkSync(`/proc/${pid}/ns/net`);
-  for (const pid of readdirSync("/proc").filter((name) => /^\d+$/.test(name))) {
-    try {
-      if (readFileSync(`/proc/${pid}/comm`, "utf8").trim() !== "corosync") continue;
-      if (process.geteuid?.() === 0 && network(pid) !== network("self")) continue;
-      const state = /^State:\s+(\S)/m.exec(readFileSync(`/proc/${pid}/status`, "utf8"))?.[1];
-      if (state === "Z") continue;
-      const startTicks = Number(readFileSync(`/proc/${pid}/stat`, "utf8").split(" ")[21]);
-      const uptimeMs = Math.round(1000 * (uptime() - startTicks / CLOCK_TICKS_PER_SECOND));
-      return { pid: Number(pid), stopped: state === "T" || state === "t", uptimeMs };
-    } catch {
-      // The process has exited in the meantime.
-    }
-  }
-  return null;
 }

@@ -1,9 +1,12 @@
 import { InvalidArgumentError } from "@commander-js/extra-typings";
+import { disableDebugSignal } from "@corosync/support/system";
 import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { showsColour, toolStreams } from "../tool-streams.ts";
 import { diagnose, needsSecondPass } from "./diagnose.ts";
 import { gatherEvidence } from "./gather-evidence.ts";
 import { reportJson, reportText } from "./report.ts";
+
+disableDebugSignal();
 
 const EXIT = { healthy: 0, problem: 1, unknown: 2 } as const;
 

@@ -5,6 +5,7 @@ import {
   type ServerResponse,
 } from "node:http";
 import { createServer as createHttpsServer } from "node:https";
+import type { Socket } from "node:net";
 import type { Cluster } from "@corosync/client";
 import { type NodeStatus, readNodeStatus, readQuarantines } from "@corosync/client/internal";
 import { pageFiles } from "../page-files.ts";
@@ -18,6 +19,8 @@ import { forecast, readRings, WhatIfError } from "./what-if.ts";
 
 /** The default timeout for the daemon's answers. */
 const DEFAULT_TIMEOUT_MS = 5000;
+/** Enough for the most pages that may be open, their requests, and the scrapers. */
+const CONNECTIONS_MAX = 256;
 
 /** The TLS and authentication settings for access from other machines. */
 export interface RemoteAccess {
@@ -96,6 +99,7 @@ export function createExporter(options: ExporterOptions): Server {
       }
   };
   const server = remote === null ? createHttpServer(serve) : createHttpsServer(remote, serve);
+  limitConnections(server);
   server.on("listening", () => {
     feed?.run().catch((error: Error) => log(`The page is no longer updated: ${error.stack}`));
   });
@@ -104,6 +108,17 @@ export function createExporter(options: ExporterOptions): Server {
     void connection.close();
   });
   return server;
+}
+
+/** Closes the oldest connection at the limit. With `maxConnections`, idle peers could keep Prometheus out. */
+function limitConnections(server: Server): void {
+  const sockets = new Set<Socket>();
+  server.on("connection", (socket) => {
+    sockets.add(socket.on("close", () => sockets.delete(socket)));
+    if (sockets.size <= CONNECTIONS_MAX) return;
+    const [oldest] = sockets;
+    sockets.delete(oldest!.destroy());
+  });
 }
 
 const TEXT = { "content-type": "text/plain; charset=utf-8" };

@@ -1,3 +1,6 @@
+import { disableDebugSignal } from "@corosync/support/system";
 import { keygenProcess, runKeygen } from "./corosync-keygen.ts";
+
+disableDebugSignal();
 
 process.exitCode = runKeygen(process.argv.slice(2), keygenProcess);

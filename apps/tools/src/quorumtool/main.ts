@@ -1,6 +1,9 @@
+import { disableDebugSignal } from "@corosync/support/system";
 import { toolStreams } from "../tool-streams.ts";
 import { quorumtoolCluster } from "./cluster-names.ts";
 import { runQuorumtool } from "./corosync-quorumtool.ts";
+
+disableDebugSignal();
 
 /** The Corosync release that this tool reports, for scripts that check it. */
 const VERSION = "3.1.7";

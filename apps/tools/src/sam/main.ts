@@ -1,4 +1,7 @@
+import { disableDebugSignal } from "@corosync/support/system";
 import { runSam, samProcess } from "./corosync-sam.ts";
+
+disableDebugSignal();
 
 // The supervisor keeps running when its output is closed.
 for (const stream of [process.stdout, process.stderr]) stream.on("error", () => undefined);

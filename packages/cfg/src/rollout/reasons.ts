@@ -3,7 +3,7 @@ const TEXTS = {
   notAuthenticated: () =>
     "the ring is not authenticated, so anyone on its network could send a file. Set totem.crypto_hash",
   keyNotEncrypted: () =>
-    "the file holds totem.key, and the ring is not encrypted. Use totem.keyfile, or set totem.crypto_cipher",
+    "the file holds totem.key, perhaps in a comment, and the ring is not encrypted. Use totem.keyfile, or set totem.crypto_cipher",
   overtaken: () => "another change came first",
   inProgress: () => "another change is in progress",
   membersChanged: () => "the members have changed",

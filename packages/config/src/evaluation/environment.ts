@@ -40,11 +40,11 @@ export interface ConfigEnvironment {
    * @param path the configured path; a relative one is resolved against the state directory
    */
   readKeyFile(path: string, stateDirectory: string): KeyFileResult;
-  /** Checks that a log file can be opened for appending. Returns null on success. */
-  openLogFile(path: string): LogFileFailure | null;
+  /** Checks that a log file can be opened for appending, without creating it. Returns null on success. */
+  checkLogFile(path: string): LogFileFailure | null;
   /** Checks that a directory can be the working directory. Returns null on success, or else C's error message. */
   enterDirectory(path: string): string | null;
 }
 
 /** The part of the environment that log settings depend on. */
-export type LogFiles = Pick<ConfigEnvironment, "openLogFile">;
+export type LogFiles = Pick<ConfigEnvironment, "checkLogFile">;

@@ -22,7 +22,7 @@ const environment: ConfigEnvironment = {
   defaultStateDirectory: "/state",
   resolve: () => [],
   readKeyFile: () => ({ lengthBytes: 256 }),
-  openLogFile: () => null,
+  checkLogFile: () => null,
   enterDirectory: () => null,
 };
 

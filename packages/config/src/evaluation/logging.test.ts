@@ -12,7 +12,7 @@ const environment: ConfigEnvironment = {
   defaultStateDirectory: "",
   resolve: () => [],
   readKeyFile: () => ({ lengthBytes: 0 }),
-  openLogFile: (path) => {
+  checkLogFile: (path) => {
     opened.push(path);
     return path === "/no" ? { reason: "Permission denied", errno: constants.errno.EACCES } : null;
   },

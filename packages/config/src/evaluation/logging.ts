@@ -64,7 +64,7 @@ const MAX_SUBSYSTEM_BYTES = 63;
 const SUBSYSTEM_KEY = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
 
 /**
- * Reads the logging section in the order of the C daemon, opening each log file (spec config 9.6).
+ * Reads the logging section in the order of the C daemon, checking each log file (spec config 9.6).
  * @throws ConfigError of step "logging"
  */
 export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogSettings {
@@ -204,7 +204,7 @@ function readPriority(map: ReadonlyConfigMap, key: string): LogLevel | undefined
 function readLogFile(map: ReadonlyConfigMap, key: string, environment: LogFiles): string | undefined {
   const path = map.string(key);
   if (path === undefined) return undefined;
-  const failure = environment.openLogFile(path);
+  const failure = environment.checkLogFile(path);
   if (failure === null) return path;
   const message = `Cannot open the log file ${path}: ${failure.reason} (${failure.errno})`;
   throw loggingError("inaccessible-log-file", message, { key, value: path });

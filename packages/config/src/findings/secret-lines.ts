@@ -10,6 +10,12 @@ export const HIDDEN = "(hidden)";
 /** The minimum length of a piece of a secret that is hidden in messages. A shorter one could match ordinary words. */
 const PIECE_CHARACTERS = 4;
 
+/** The fewest characters that `totem.key` can have. */
+export const KEY_CHARACTERS_MIN = 127;
+/** What precedes a key that is commented out, or is given in place of its file. */
+const KEY_LABEL = /\bkey(file)?\s*[:=]\s*/;
+const LONG_WORD = new RegExp(`\\S{${KEY_CHARACTERS_MIN}}`);
+
 const KEY_NAMES = [...CATALOGUE_SECTIONS].flatMap(sectionKeys);
 const SECTION_NAMES = [...CATALOGUE_SECTIONS].map(keyName);
 const PUBLIC_NAMES: ReadonlySet<string> = new Set(
@@ -23,6 +29,21 @@ const NAME_CHARACTERS_MAX = Math.max(...KEY_NAMES.map((name) => name.length));
 
 /** Returns the end of a line that must be hidden, which may be empty. */
 function hiddenEnd(line: string): string {
+  const [value, misplaced] = [hiddenValue(line), misplacedKey(line)];
+  return value.length >= misplaced.length ? value : misplaced;
+}
+
+/** Returns the end of a line from where a comment or the name of a key file may be a key, or "". */
+function misplacedKey(line: string): string {
+  const label = KEY_LABEL.exec(line);
+  const value = label === null ? "" : line.slice(label.index + label[0].length);
+  if (value.length >= KEY_CHARACTERS_MIN) return value;
+  const comment = /(?:#|\bkeyfile\b)(.*)/s.exec(line)?.[1] ?? "";
+  const wordAt = comment.search(LONG_WORD);
+  return wordAt === -1 ? "" : comment.slice(wordAt);
+}
+
+function hiddenValue(line: string): string {
   const { name = "", separator = "", value = "" } = SETTING.exec(line)?.groups ?? {};
   if (name.startsWith("#")) return "";
   if (name === "key") return value;
@@ -35,13 +56,19 @@ function hiddenEnd(line: string): string {
 /** What follows a brace is read like a line of its own. */
 function hiddenAfterBrace(text: string): string {
   const brace = text.search(/[{}]/);
-  return brace === -1 ? "" : hiddenEnd(text.slice(brace + 1));
+  return brace === -1 ? "" : hiddenValue(text.slice(brace + 1));
 }
 
 /** Returns the line as it may be shown. */
 export function withoutSecret(line: string): string {
   const hidden = hiddenEnd(line);
   return hidden === "" ? line : line.slice(0, -hidden.length) + HIDDEN;
+}
+
+/** Returns the value of a key of the map as it may be shown. */
+export function shownValue(key: string, value: string): string {
+  const misplaced = misplacedKey(`${keyName(key)}: ${value}`);
+  return key === "totem.key" || misplaced !== "" ? HIDDEN : value;
 }
 
 /** Pieces of a line that a text about it must not quote. */

@@ -1,7 +1,9 @@
-import { closeSync, fstatSync, openSync, readSync, type Stats } from "node:fs";
+import { closeSync, fstatSync, openSync, readFileSync, readSync, type Stats, statSync } from "node:fs";
 import { type Authkey, AuthkeyError, authkeyFromBytes } from "@corosync/crypto";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { strerror } from "@corosync/support";
+import type { ReadonlyConfigMap } from "../config-map.ts";
+import { inlineKey } from "../evaluation/totem/crypto-settings.ts";
 
 const ROOT_UID = 0;
 const PERMISSION_BITS = 0o7777;
@@ -31,13 +33,27 @@ export function readAuthkey(path: string): AuthkeyFile {
     try {
       return {
         key: authkeyFromBytes(content.subarray(0, lengthBytes), path),
-        warning: permissionWarning(path, status),
+        warning: permissionWarning(`Authkey ${path}`, status, "0400"),
       };
     } finally {
       content.fill(0);
     }
   } finally {
     closeSync(descriptor);
+  }
+}
+
+/** Returns the warning of `readAuthkey` for the configuration file that has set `totem.key`, or null. */
+export function inlineKeyWarning(map: ReadonlyConfigMap): string | null {
+  const path = map.position("totem.key")?.file;
+  if (path === undefined) return null;
+  try {
+    const status = statSync(path);
+    // A text that is being tried is not on the disk yet.
+    if (!status.isFile() || !readFileSync(path).includes(Buffer.from(inlineKey(map)!))) return null;
+    return permissionWarning(`${path}, which holds totem.key,`, status, "0600");
+  } catch {
+    return null;
   }
 }
 
@@ -59,12 +75,12 @@ function readUpTo(descriptor: number, content: Uint8Array): number {
   return filled;
 }
 
-function permissionWarning(path: string, { mode, uid }: Stats): string | null {
+function permissionWarning(subject: string, { mode, uid }: Stats, safeMode: string): string | null {
   if (uid !== ROOT_UID && uid !== process.geteuid?.()) {
-    return `Authkey ${path} belongs to user ${uid}, who can read and replace it; it should belong to root.`;
+    return `${subject} belongs to user ${uid}, who can read and replace it; it should belong to root.`;
   }
   if ((mode & GROUP_OR_WORLD_READABLE) === 0) return null;
   const octal = (mode & PERMISSION_BITS).toString(8).padStart(4, "0");
   const readers = (mode & WORLD_READABLE) !== 0 ? "everyone" : "its group";
-  return `Authkey ${path} has mode ${octal} and can be read by ${readers}; it should be 0400.`;
+  return `${subject} has mode ${octal} and can be read by ${readers}; it should be ${safeMode}.`;
 }

@@ -1,5 +1,14 @@
-import { accessSync, closeSync, constants, openSync, readSync, statSync } from "node:fs";
-import { resolve } from "node:path";
+import {
+  accessSync,
+  closeSync,
+  constants,
+  lstatSync,
+  openSync,
+  readlinkSync,
+  readSync,
+  statSync,
+} from "node:fs";
+import { dirname, isAbsolute, resolve } from "node:path";
 import { errorNumber, strerror } from "@corosync/support";
 import type { ConfigEnvironment, KeyFileResult, LogFileFailure } from "../evaluation/environment.ts";
 
@@ -7,7 +16,7 @@ import type { ConfigEnvironment, KeyFileResult, LogFileFailure } from "../evalua
 const MAX_KEY_BYTES = 4096;
 
 /** The part of the environment that accesses files. */
-export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "openLogFile" | "enterDirectory"> = {
+export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "checkLogFile" | "enterDirectory"> = {
   readKeyFile(path, stateDirectory): KeyFileResult {
     let descriptor: number;
     try {
@@ -24,9 +33,9 @@ export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "openLogFile" | 
     }
   },
 
-  openLogFile(path): LogFileFailure | null {
+  checkLogFile(path): LogFileFailure | null {
     try {
-      closeSync(openSync(path, "a", 0o666));
+      checkAppendable(path);
       return null;
     } catch (error) {
       return { reason: strerror(error), errno: errorNumber(error) };
@@ -43,6 +52,19 @@ export const hostFiles: Pick<ConfigEnvironment, "readKeyFile" | "openLogFile" | 
     }
   },
 };
+
+/** Throws the error that opening a file for appending would, but creates nothing. */
+function checkAppendable(path: string): void {
+  const found = statSync(path, { throwIfNoEntry: false, bigint: true });
+  // Merely opening a device or a pipe can have an effect.
+  if (found !== undefined && !found.isFile() && !found.isDirectory()) accessSync(path, constants.W_OK);
+  else if (found !== undefined || path === "" || path.endsWith("/"))
+    closeSync(openSync(path, constants.O_WRONLY | constants.O_APPEND));
+  else if (lstatSync(path, { throwIfNoEntry: false })?.isSymbolicLink()) {
+    const target = readlinkSync(path);
+    checkAppendable(isAbsolute(target) ? target : `${dirname(path)}/${target}`);
+  } else accessSync(`${dirname(path)}/.`, constants.W_OK);
+}
 
 /** Only the length of the key is needed here. Code that uses the key reads the file again. */
 function countBytes(descriptor: number): number {

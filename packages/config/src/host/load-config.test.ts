@@ -151,5 +151,5 @@ it("checks a file for another host with anyHost, and creates no log file", async
   expect(await errors("soon", true)).toMatchObject([{ line: 3 }]);
   expect(existsSync(logFile)).toBe(false);
   expect(await errors("3000", false)).not.toEqual([]);
-  expect(existsSync(logFile)).toBe(true);
+  expect(existsSync(logFile)).toBe(false);
 });

@@ -32,7 +32,7 @@ export interface LoadConfigOptions extends HostOptions, EvaluationOptions {
   /** The text or bytes to use instead of those of the file. `uidgid.d` is still read from beside it. */
   readonly content?: string | Uint8Array;
   /**
-   * Accepts a file that may be meant for another host, and creates nothing. The file is evaluated for its first node.
+   * Accepts a file that may be meant for another host. The file is evaluated for its first node.
    * Log files, the key file, the state directory and sbd are not checked. Host names are still resolved here.
    */
   readonly anyHost?: boolean;
@@ -53,8 +53,7 @@ const LOAD_OPTIONS: OptionSchemas<LoadConfigOptions> = {
 };
 
 /**
- * Reads and evaluates a configuration file on this machine. Log files are opened (and so created) unless `anyHost` is
- * set, and names are resolved; nothing else is changed.
+ * Reads and evaluates a configuration file on this machine. Names are resolved, and nothing is changed.
  * @returns the configuration, or the first error of the file with what is needed to report it
  */
 export async function loadConfig(path: string, options: LoadConfigOptions = {}): Promise<Evaluation> {
@@ -119,7 +118,7 @@ const CHECK_OPTIONS: OptionSchemas<CheckFileOptions> = {
 
 /** A host that has every file that the configuration names. Its key is as long as one from `corosync-keygen`. */
 export const ASSUMED_FILES: Partial<ConfigEnvironment> = {
-  openLogFile: () => null,
+  checkLogFile: () => null,
   enterDirectory: () => null,
   readKeyFile: () => ({ lengthBytes: 256 }),
 };
@@ -133,8 +132,7 @@ async function environmentFor(
 }
 
 /**
- * Returns all findings about a configuration file on this machine. As with `loadConfig`, names are resolved and log
- * files are opened (and so created), unless `anyHost` is set.
+ * Returns all findings about a configuration file on this machine. Names are resolved, and nothing is changed.
  */
 export async function checkFile(path: string, options: CheckFileOptions = {}): Promise<readonly Finding[]> {
   checkArgument("path", path, STRING);
@@ -160,8 +158,7 @@ export async function checkFile(path: string, options: CheckFileOptions = {}): P
 }
 
 /**
- * Evaluates the keys under `logging.` for this machine; others do not matter. Log files are opened, and so created,
- * and closed again.
+ * Evaluates the keys under `logging.` for this machine; others do not matter.
  * @throws ConfigError of step "logging"
  */
 export function readLogSettings(map: ReadonlyConfigMap): LogSettings {

@@ -36,7 +36,7 @@ export function environmentOf(
     defaultStateDirectory: "/var/lib/corosync",
     resolve: () => [],
     readKeyFile: () => ({ lengthBytes: 256 }),
-    openLogFile: () => null,
+    checkLogFile: () => null,
     enterDirectory: () => null,
     ...changed,
   };

@@ -63,7 +63,7 @@ const ENVIRONMENT: ConfigEnvironment = {
   defaultStateDirectory: "",
   resolve: () => [],
   readKeyFile: () => ({ failed: "open", reason: "none" }),
-  openLogFile: () => null,
+  checkLogFile: () => null,
   enterDirectory: () => null,
 };
 

@@ -172,7 +172,7 @@ export class ClientHandshake implements ByteSink {
   #end(outcome: HandshakeResult | Error): void {
     if (this.#over) return;
     this.#over = true;
-    if (this.#challenge !== null) this.#options.proof?.remove(this.#challenge).catch(() => undefined);
+    if (this.#challenge !== null) this.#options.proof?.remove().catch(() => undefined);
     this.#options.done(outcome);
   }
 }

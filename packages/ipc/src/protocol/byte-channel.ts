@@ -93,5 +93,5 @@ export interface IdentityCheck {
 /** Proves a client's identity. Neither call fails: a client that cannot create a proof continues without one. */
 export interface IdentityProof {
   create(challenge: Uint8Array): Promise<void>;
-  remove(challenge: Uint8Array): Promise<void>;
+  remove(): Promise<void>;
 }

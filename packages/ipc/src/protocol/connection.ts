@@ -45,7 +45,10 @@ export type RequestOutcome = "done" | "later";
 
 /** Handles the clients of a service. A transport calls it. */
 export interface ConnectionHandler {
-  /** Returns 0 to accept a client, or a negative errno that is sent to it as a refusal (spec ipc 3.4). */
+  /**
+   * Returns 0 to accept a client, or a negative errno that is sent to it as a refusal (spec ipc 3.4). At the connection
+   * limit it is also asked about unfinished handshakes, to choose which to close.
+   */
   accept(credentials: PeerCredentials | null): number;
   /** A client was accepted. */
   connectionOpened(connection: ServerConnection): void;

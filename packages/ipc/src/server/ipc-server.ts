@@ -54,6 +54,8 @@ export class IpcServer implements TransportServer {
   readonly knownCredentials: PeerCredentials | null;
   readonly #service: string;
   readonly #limiter = new LogLimiter({ linesPerSubject: 10 });
+  /** Any local user can cause these lines, which must not crowd out those about admitted clients. */
+  readonly #handshakeLimiter = new LogLimiter({ linesPerSubject: 10, backsOff: true });
   readonly pool = new ChunkPool();
   readonly backlogLimit: BacklogLimit;
   /** The flow-control word (spec ipc 5.6). */
@@ -90,7 +92,16 @@ export class IpcServer implements TransportServer {
 
   /** Logs a line about a misbehaving client, unless there were too many. */
   logClientError(text: string): void {
-    const line = this.#limiter.admit("clients", `ipc ${this.#service}: ${text}`, this.loop.now());
+    this.#warn(this.#limiter, text);
+  }
+
+  /** The same for a peer that has not finished its handshake. */
+  logHandshakeError(text: string): void {
+    this.#warn(this.#handshakeLimiter, text);
+  }
+
+  #warn(limiter: LogLimiter, text: string): void {
+    const line = limiter.admit("clients", `ipc ${this.#service}: ${text}`, this.loop.now());
     if (line !== null) this.#log("warning", line);
   }
 
@@ -108,7 +119,7 @@ export class IpcServer implements TransportServer {
     channel.sink = handshake;
     const isWithinLimit = this.#connectionLimit.take(handshake, credentials);
     if (isWithinLimit) return;
-    this.logClientError(
+    this.logHandshakeError(
       `connection refused: too many connections (${this.#connectionLimit.taken} files are open)`,
     );
     handshake.break();

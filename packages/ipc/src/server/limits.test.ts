@@ -2,6 +2,7 @@ import { expect, it } from "vitest";
 import { ConnectionLimit, ROOT_RESERVE } from "./limits.ts";
 
 const USER = { pid: 1, uid: 1000, gid: 1000 };
+const STRANGER = { pid: 3, uid: 65_534, gid: 65_534 };
 const ROOT = { pid: 2, uid: 0, gid: 0 };
 
 /** Connects peers under a limit, and records the names of those that were evicted. */
@@ -9,7 +10,10 @@ function limitedTo(limit: number) {
   const connections = new ConnectionLimit(limit);
   const evicted: string[] = [];
   const connect = (name: string, credentials: typeof USER | null = USER) => {
-    const pending = { evict: () => evicted.push(name) };
+    const pending = {
+      isAuthorized: credentials === USER || credentials === ROOT,
+      evict: () => evicted.push(name),
+    };
     return { pending, accepted: connections.take(pending, credentials) };
   };
   return { connections, evicted, connect };
@@ -59,4 +63,13 @@ it("at the limit only root can connect, with up to 64 further connections", () =
   expect(connect("tool", ROOT).accepted).toBe(false);
   connections.release(clients[0]!);
   expect(connect("tool", ROOT).accepted).toBe(true);
+});
+
+it("peers that are not authorized make room for a client's extra files, also beyond root's reserve", () => {
+  const { connections, evicted, connect } = limitedTo(10);
+  const { pending } = connect("client");
+  for (const name of "abcdefghi") connect(name, STRANGER);
+  connect("tool", ROOT);
+  expect(connections.takeMore(pending, 6, USER)).toBe(true);
+  expect([evicted.join(""), connections.taken]).toEqual(["abcdefg", 10]);
 });

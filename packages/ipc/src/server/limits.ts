@@ -40,13 +40,15 @@ export const ROOT_UID = 0;
 
 /** A peer that has not finished its handshake. */
 export interface PendingConnection {
+  /** Whether its user is known, and may connect. */
+  readonly isAuthorized: boolean;
   /** Closes this connection at once, to make room for a new client. */
   evict(): void;
 }
 
 /**
- * Counts the open files used by the connections of all services. At the limit, a new connection evicts the
- * one that has waited longest without finishing its handshake.
+ * Counts the open files used by the connections of all services. At the limit, unfinished handshakes are evicted,
+ * the oldest first. That of an authorized peer goes last, and only for another such peer.
  */
 export class ConnectionLimit {
   readonly #limit: number;
@@ -69,11 +71,10 @@ export class ConnectionLimit {
    * @returns false when the limit is reached and no pending connection can be evicted
    */
   take(pending: PendingConnection, credentials: PeerCredentials | null): boolean {
-    if (this.#takenCount >= this.#limitFor(credentials)) {
+    if (!this.#makeRoom(pending, 1, credentials)) {
       const [longest] = this.#pending;
-      if (longest === undefined) return false;
-      this.release(longest);
-      longest.evict();
+      if (longest === undefined || !pending.isAuthorized) return false;
+      this.#evict(longest);
     }
     this.#setCount(pending, 1);
     this.#pending.add(pending);
@@ -85,7 +86,7 @@ export class ConnectionLimit {
    * @returns false when they would exceed the limit
    */
   takeMore(pending: PendingConnection, count: number, credentials: PeerCredentials | null): boolean {
-    if (this.#takenCount + count > this.#limitFor(credentials)) return false;
+    if (!this.#makeRoom(pending, count, credentials)) return false;
     const previous = this.#takenBy.get(pending) ?? 0;
     this.#setCount(pending, previous + count);
     return true;
@@ -102,6 +103,21 @@ export class ConnectionLimit {
   release(peer: PendingConnection | object): void {
     this.#setCount(peer, 0);
     this.#pending.delete(peer as PendingConnection);
+  }
+
+  /** Evicts peers that are not authorized until `count` more files fit. Returns whether they do. */
+  #makeRoom(pending: PendingConnection, count: number, credentials: PeerCredentials | null): boolean {
+    const fits = () => this.#takenCount + count <= this.#limitFor(credentials);
+    for (const other of this.#pending) {
+      if (fits()) break;
+      if (other !== pending && !other.isAuthorized) this.#evict(other);
+    }
+    return fits();
+  }
+
+  #evict(pending: PendingConnection): void {
+    this.release(pending);
+    pending.evict();
   }
 
   #limitFor(credentials: PeerCredentials | null): number {

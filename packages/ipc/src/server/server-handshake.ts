@@ -49,7 +49,7 @@ interface Server {
   readonly limits: { readonly maxMessageBytes: number; readonly helloTimeoutMs: number };
   readonly identity: IdentityCheck | null;
   readonly libqb: LibqbAcceptor | null;
-  logClientError(text: string): void;
+  logHandshakeError(text: string): void;
   authorize(credentials: PeerCredentials | null): number;
   reserveFiles(handshake: ServerHandshake, count: number, credentials: PeerCredentials): boolean;
   admit(handshake: ServerHandshake, channel: ByteChannel, client: AcceptedClient): void;
@@ -78,7 +78,9 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     this.#channel = channel;
     this.#id = id;
     this.#credentials = credentials;
-    this.#cancelTimeout = server.loop.setTimer(server.limits.helloTimeoutMs, () => this.#timedOut());
+    this.#cancelTimeout = server.loop.setTimer(server.limits.helloTimeoutMs, () =>
+      this.#drop("handshake timed out"),
+    );
   }
 
   received(bytes: Uint8Array): void {
@@ -97,6 +99,10 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     this.#state = { name: "over" };
     this.#cancelTimeout();
     this.#server.forget(this);
+  }
+
+  get isAuthorized(): boolean {
+    return this.#credentials !== null && this.#server.authorize(this.#credentials) === ACCEPTED;
   }
 
   evict(): void {
@@ -158,7 +164,7 @@ export class ServerHandshake implements ByteSink, PendingConnection {
 
   #refuseLibqb(reason: string, error: number): void {
     if (this.#state.name === "over") return;
-    this.#server.logClientError(`client ${this.#id} refused: ${reason}: ${describeErrno(error)}`);
+    this.#server.logHandshakeError(`client ${this.#id} refused: ${reason}: ${describeErrno(error)}`);
     this.#refuse(encodeLibqbRefusal(error));
   }
 
@@ -237,22 +243,18 @@ export class ServerHandshake implements ByteSink, PendingConnection {
     });
   }
 
-  /** Sends a refusal. The peer has until the handshake timeout to read it and disconnect. */
+  /**
+   * Sends a refusal and closes the connection, as libqb does, so that the peer can cause no more work. The answer fits
+   * into the socket's buffer, where the peer can still read it.
+   */
   #refuse(answer: Uint8Array): void {
-    this.#state = { name: "over" };
     this.#channel.write(answer);
-    this.#channel.end();
-  }
-
-  #timedOut(): void {
-    if (this.#state.name !== "over")
-      this.#server.logClientError(`client ${this.#id} disconnected: handshake timed out`);
     this.break();
   }
 
   #drop(reason: string): void {
     if (this.#state.name === "over") return;
-    this.#server.logClientError(`client ${this.#id} disconnected: ${reason}`);
+    this.#server.logHandshakeError(`client ${this.#id} disconnected: ${reason}`);
     this.break();
   }
 }

@@ -32,7 +32,7 @@ export function machineOf(nodeId: number): ConfigEnvironment {
     defaultStateDirectory: "/var/lib/corosync",
     resolve: () => [],
     readKeyFile: () => ({ failed: "open", reason: "No such file or directory" }),
-    openLogFile: () => null,
+    checkLogFile: () => null,
     enterDirectory: () => null,
   };
 }

@@ -21,7 +21,7 @@ const environment: ConfigEnvironment = {
   defaultStateDirectory: "/state",
   resolve: (name) => (NAMES[name] ?? []).map(address),
   readKeyFile: () => ({ lengthBytes: 128 }),
-  openLogFile: () => null,
+  checkLogFile: () => null,
   enterDirectory: () => null,
 };
 

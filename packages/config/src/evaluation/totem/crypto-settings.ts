@@ -2,6 +2,7 @@ import type { CipherName, HashName } from "@corosync/crypto";
 import { CIPHER_NAMES, HASH_NAMES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { stringBytes } from "@corosync/icmap/internal";
 import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
+import { shownValue } from "../../findings/secret-lines.ts";
 import type { ConfigEnvironment } from "../environment.ts";
 import { type TotemDraft, totemError } from "./totem-draft.ts";
 import { isWithoutNodelist } from "./without-nodelist.ts";
@@ -31,8 +32,12 @@ export function readCrypto(
   { map, environment, withoutNodelist, warnings }: TotemDraft,
   stateDirectory: string,
 ): CryptoSettings {
-  if (withoutNodelist && map.get("totem.secauth") === undefined) warnings.add("secauthUnset");
   const { cipher, hash } = cipherSuite(map);
+  const isUnset = (name: string) => map.get(`totem.${name}`) === undefined;
+  if (withoutNodelist && isUnset("secauth")) {
+    if (isUnset("crypto_cipher")) warnings.add("cipherUnset");
+    if (isUnset("crypto_hash")) warnings.add("hashUnset");
+  }
   if (cipher !== "none" && hash === "none") {
     throw totemError(
       "cipher-without-hash",
@@ -83,14 +88,15 @@ function findKey(map: ConfigMap, environment: ConfigEnvironment, stateDirectory:
   const path = configured ?? environment.defaultKeyFile;
   const found = environment.readKeyFile(path, stateDirectory);
   const relatedKeys = ["totem.secauth", "totem.crypto_cipher", "totem.crypto_hash"];
+  const shown = configured === undefined ? path : shownValue("totem.keyfile", path);
   const unusable = (message: string) =>
     totemError("unusable-key-file", message, {
       key: "totem.keyfile",
-      value: path,
+      value: shown,
       relatedKeys,
       min: MIN_AUTHKEY_BYTES,
     });
-  if ("failed" in found) throw unusable(`Cannot ${found.failed} the key file ${path}: ${found.reason}`);
+  if ("failed" in found) throw unusable(`Cannot ${found.failed} the key file ${shown}: ${found.reason}`);
   if (found.lengthBytes < MIN_AUTHKEY_BYTES) {
     const bits = found.lengthBytes * 8;
     throw unusable(`The key in ${path} has ${bits} bits, but needs at least ${MIN_AUTHKEY_BYTES * 8}.`);

@@ -77,7 +77,7 @@ export interface TotemWarning {
   readonly key: string | null;
 }
 
-/** The warnings, in the order in which the C daemon logs them (spec config 3.1). It does not have the last three. */
+/** The warnings, in the order in which the C daemon logs them (spec config 3.1). It does not have the last four. */
 const WARNINGS = {
   membersIgnored: {
     text: "The member sections have no effect, because the file has a nodelist.",
@@ -93,8 +93,12 @@ const WARNINGS = {
     key: "totem.interface.0.bindnetaddr",
   },
   withoutNodelist: { text: "The file has no nodelist and is read as Corosync 2 reads it.", key: null },
-  secauthUnset: {
-    text: 'secauth is not set, so packets are encrypted with aes256 and sha1, as in Corosync 2. Set "secauth: off" to disable encryption.',
+  cipherUnset: {
+    text: "Neither secauth nor crypto_cipher is set, so packets are encrypted with aes256, as in Corosync 2.",
+    key: null,
+  },
+  hashUnset: {
+    text: "Neither secauth nor crypto_hash is set, so packets are authenticated with sha1, as in Corosync 2.",
     key: null,
   },
   otherRings: {

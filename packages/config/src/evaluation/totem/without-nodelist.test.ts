@@ -26,7 +26,7 @@ function read(totem: string, more = "") {
     defaultStateDirectory: "/state",
     resolve: () => [],
     readKeyFile: () => ({ lengthBytes: 128 }),
-    openLogFile: () => null,
+    checkLogFile: () => null,
     enterDirectory: () => null,
   });
 }
@@ -55,7 +55,8 @@ describe("a file of 2.x without nodelist", () => {
       crypto: { cipher: "aes256", hash: "sha1" },
       warnings: [
         "The file has no nodelist and is read as Corosync 2 reads it.",
-        'secauth is not set, so packets are encrypted with aes256 and sha1, as in Corosync 2. Set "secauth: off" to disable encryption.',
+        "Neither secauth nor crypto_cipher is set, so packets are encrypted with aes256, as in Corosync 2.",
+        "Neither secauth nor crypto_hash is set, so packets are authenticated with sha1, as in Corosync 2.",
         "Describe the nodes in a nodelist only; see corosync.conf(5).",
       ],
     });
@@ -69,6 +70,16 @@ describe("a file of 2.x without nodelist", () => {
   ])("with $keys uses $cipher and $hash", ({ keys, cipher, hash }) => {
     const { configuration } = read(`${keys}\n${ring("10.66.0.0", MULTICAST)}`);
     expect(configuration?.crypto).toMatchObject({ cipher, hash });
+  });
+
+  it.each([
+    ["crypto_cipher: none\ncrypto_hash: none", []],
+    ["crypto_cipher: none", ["authenticated with sha1"]],
+    ["crypto_cipher: 3des", ["authenticated with sha1"]],
+    ["crypto_hash: sha512", ["encrypted with aes256"]],
+  ])("with %j claims only the defaults that are in effect", (keys, claims) => {
+    const { warnings } = read(`${keys}\n${ring("10.66.0.0", MULTICAST)}`).configuration!;
+    expect(warnings.flatMap((text) => /packets are ([^,]*)/.exec(text)?.[1] ?? [])).toEqual(claims);
   });
 
   it.each([

@@ -114,7 +114,7 @@ export function performHandshake(
   const handshake = new ClientHandshake(channel, {
     operation,
     maxMessageBytes: options.maxMessageBytes ?? 1024 * 1024,
-    proof: canProveIdentity() ? shmIdentityProof : null,
+    proof: canProveIdentity() ? shmIdentityProof(options.address) : null,
     done: (outcome) => {
       if (outcome instanceof Error) {
         done(outcome);

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, rmSync, statSync, symlinkSync, writeFileSync } f
 import { tmpdir } from "node:os";
 import { afterEach, beforeEach, describe, expect, it } from "vitest";
 import { CHALLENGE_BYTES } from "../../protocol/frame.ts";
+import { serviceAddress } from "./address.ts";
 import { shmIdentityCheck, shmIdentityProof, UNKNOWN_PID } from "./identity.ts";
 
 const PERMISSION_BITS = 0o777;
@@ -10,24 +11,26 @@ const PERMISSION_BITS = 0o777;
 describe("identity proof by a directory", () => {
   let challenge = new Uint8Array(CHALLENGE_BYTES);
   let path: string;
+  const proof = shmIdentityProof(serviceAddress("cpg"));
+  const check = shmIdentityCheck(serviceAddress("cpg"));
   beforeEach(() => {
     challenge = new Uint8Array(randomBytes(CHALLENGE_BYTES));
-    path = `/dev/shm/.cs-id-${Buffer.from(challenge).toString("hex")}`;
+    path = `/dev/shm/.cs-id-${Buffer.from(challenge).toString("hex")}-637067`;
   });
   afterEach(() => rmSync(path, { recursive: true, force: true }));
 
   it("yields the owner and removes the directory", async () => {
-    await shmIdentityProof.create(challenge);
+    await proof.create(challenge);
     expect(statSync(path).mode & PERMISSION_BITS).toBe(0o700);
     const { uid, gid } = statSync(path);
-    expect(await shmIdentityCheck.owner(challenge)).toEqual({ pid: UNKNOWN_PID, uid, gid });
+    expect(await check.owner(challenge)).toEqual({ pid: UNKNOWN_PID, uid, gid });
     expect(existsSync(path)).toBe(false);
-    await shmIdentityProof.remove(challenge);
+    await proof.remove();
   });
 
   it("is removed by the client when the server could not remove it", async () => {
-    await shmIdentityProof.create(challenge);
-    await shmIdentityProof.remove(challenge);
+    await proof.create(challenge);
+    await proof.remove();
     expect(existsSync(path)).toBe(false);
   });
 
@@ -37,11 +40,11 @@ describe("identity proof by a directory", () => {
     ["a link to a directory", () => symlinkSync(tmpdir(), path)],
   ])("does not accept %s", async (_, make) => {
     make();
-    expect(await shmIdentityCheck.owner(challenge)).toBeNull();
+    expect(await check.owner(challenge)).toBeNull();
   });
 
   it("uses a new name for each challenge", () => {
-    const challenges = Array.from({ length: 50 }, () => shmIdentityCheck.challenge());
+    const challenges = Array.from({ length: 50 }, () => check.challenge());
     const names = new Set(challenges.map((bytes) => Buffer.from(bytes).toString("hex")));
     expect(names.size).toBe(50);
     expect([...names].every((name) => name.length === 2 * CHALLENGE_BYTES)).toBe(true);
@@ -49,7 +52,7 @@ describe("identity proof by a directory", () => {
 
   it("tolerates an existing directory", async () => {
     mkdirSync(path);
-    await shmIdentityProof.create(challenge);
-    expect(await shmIdentityCheck.owner(challenge)).not.toBeNull();
+    await proof.create(challenge);
+    expect(await check.owner(challenge)).not.toBeNull();
   });
 });

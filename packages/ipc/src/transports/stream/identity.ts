@@ -1,5 +1,6 @@
 // Node loads `promises` when it is first used, and most clients are never asked for a proof.
 import { accessSync, constants, promises as files } from "node:fs";
+import { resolve } from "node:path";
 import type { IdentityCheck, IdentityProof } from "../../protocol/byte-channel.ts";
 import type { PeerCredentials } from "../../protocol/connection.ts";
 import { CHALLENGE_BYTES } from "../../protocol/frame.ts";
@@ -12,8 +13,17 @@ const SHM_DIRECTORY = "/dev/shm";
 /** The pid of a client that has proved its identity, because a directory does not show which process created it. */
 export const UNKNOWN_PID = 0;
 
-function proofPath(challenge: Uint8Array): string {
-  return `${SHM_DIRECTORY}/.cs-id-${Buffer.from(challenge).toString("hex")}`;
+/**
+ * The name includes the socket, or a server could pass on another server's challenge and connect there as its client.
+ * A socket file is named by its inode, because the two ends may reach it by different paths.
+ */
+async function proofPath(challenge: Uint8Array, address: string): Promise<string> {
+  const prefix = `${SHM_DIRECTORY}/.cs-id-${Buffer.from(challenge).toString("hex")}`;
+  if (address.startsWith("\0"))
+    return `${prefix}-${Buffer.from(address.replaceAll("\0", "")).toString("hex")}`;
+  // A link is not followed: its owner could have pointed it to another socket since the connection was made.
+  const { dev, ino } = await files.lstat(address, { bigint: true });
+  return `${prefix}-${dev}.${ino}`;
 }
 
 /** Whether this process may create proofs in /dev/shm. */
@@ -26,23 +36,39 @@ export function canProveIdentity(): boolean {
   }
 }
 
-export const shmIdentityProof: IdentityProof = {
-  async create(challenge) {
-    await files.mkdir(proofPath(challenge), { mode: 0o700 }).catch(() => undefined);
-  },
-  async remove(challenge) {
-    await files.rmdir(proofPath(challenge)).catch(() => undefined);
-  },
-};
+/** Returns the proof for one connection to an address. */
+export function shmIdentityProof(address: string): IdentityProof {
+  let created: Promise<string> | undefined;
+  return {
+    async create(challenge) {
+      created = proofPath(challenge, address).then((path) =>
+        files.mkdir(path, { mode: 0o700 }).then(() => path),
+      );
+      await created.catch(() => undefined);
+    },
+    async remove() {
+      await created?.then((path) => files.rmdir(path)).catch(() => undefined);
+    },
+  };
+}
 
-export const shmIdentityCheck: IdentityCheck = {
-  // Using the global `crypto` spares every client from loading node:crypto.
-  challenge: () => crypto.getRandomValues(new Uint8Array(CHALLENGE_BYTES)),
-  async owner(challenge): Promise<PeerCredentials | null> {
-    const path = proofPath(challenge);
-    const found = await files.lstat(path).catch(() => null);
-    if (found === null || !found.isDirectory()) return null;
-    await files.rmdir(path).catch(() => undefined);
-    return { pid: UNKNOWN_PID, uid: found.uid, gid: found.gid };
-  },
-};
+/** Returns the check of the server that listens on an address. */
+export function shmIdentityCheck(address: string): IdentityCheck {
+  // The program may change its working directory later.
+  const absolute = address.startsWith("\0") ? address : resolve(address);
+  return {
+    // Using the global `crypto` spares every client from loading node:crypto.
+    challenge: () => crypto.getRandomValues(new Uint8Array(CHALLENGE_BYTES)),
+    async owner(challenge): Promise<PeerCredentials | null> {
+      try {
+        const path = await proofPath(challenge, absolute);
+        const found = await files.lstat(path);
+        if (!found.isDirectory()) return null;
+        await files.rmdir(path).catch(() => undefined);
+        return { pid: UNKNOWN_PID, uid: found.uid, gid: found.gid };
+      } catch {
+        return null;
+      }
+    },
+  };
+}

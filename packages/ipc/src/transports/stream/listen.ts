@@ -54,7 +54,7 @@ export class AddressInUseError extends Error {
 export async function listenStream(options: ListenStreamOptions): Promise<TransportServer> {
   const log = options.log ?? (() => undefined);
   const getPeerCredentials = options.getPeerCredentials ?? null;
-  const identity = canProveIdentity() ? shmIdentityCheck : null;
+  const identity = canProveIdentity() ? shmIdentityCheck(options.address) : null;
   if (identity === null && getPeerCredentials === null)
     log("warning", `ipc ${options.service}: cannot identify clients: /dev/shm is not writable`);
   const limits =

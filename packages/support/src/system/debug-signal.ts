@@ -1,0 +1,13 @@
+/** Editors attach their debuggers with a module that they preload. */
+const DEBUG_OPTION = /--(inspect|require)\b/;
+
+/**
+ * Keeps SIGUSR1 from starting Node's debugger, through which any local user could run code in this process. Every
+ * program calls this first, and no library does. `--disable-sigusr1` would also silence the signal's listeners.
+ */
+export function disableDebugSignal(): void {
+  process.on("SIGUSR1", () => undefined);
+  const isWanted = DEBUG_OPTION.test(`${process.execArgv.join(" ")} ${process.env["NODE_OPTIONS"]}`);
+  // The signal may have arrived while the program was loading. Node 22.0 to 22.2 lack `getBuiltinModule`.
+  if (!isWanted && process.features.inspector) process.getBuiltinModule?.("node:inspector").close();
+}
