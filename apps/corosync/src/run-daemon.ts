@@ -4,6 +4,7 @@ import { chdir } from "node:process";
 import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
 import { libqbWarnings } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
+import { systemSearchPath } from "@corosync/host-network";
 import { loadNative, type Native } from "@corosync/native";
 import { strerror } from "@corosync/support";
 import { KnetTransport } from "@corosync/totem/internal";
@@ -55,6 +56,7 @@ export async function runDaemon(
   starter: Starter,
   restorePriority?: () => void,
 ): Promise<number> {
+  process.env["PATH"] = systemSearchPath();
   const identity = { pid: process.pid, hostName: hostname() };
   const nowhere = { stderr: null, syslog: null, files: new Map() };
   const logs = new LogSystem(DEFAULT_LOG_SETTINGS, nowhere, identity, Date.now);

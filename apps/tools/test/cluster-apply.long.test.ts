@@ -97,7 +97,7 @@ describe("corosync-cluster with a daemon", () => {
     expect([lstatSync(path).isSymbolicLink(), statSync(path).mode & 0o777]).toEqual([true, 0o640]);
   });
 
-  it.each(["key", "# key"])(
+  it.each(["key", "# old key"])(
     "leaves no readable copy of a file with %j, and does not print the key",
     async (name) => {
       const key = randomBytes(70).toString("hex");
@@ -120,6 +120,17 @@ describe("corosync-cluster with a daemon", () => {
     expect(readdirSync(folder)).not.toContain("log");
     await changeConfiguration(cluster, { edit });
     expect(readdirSync(folder)).toContain("log");
+  });
+
+  it("does not install a file whose log cannot be created, although its folder seems writable", async () => {
+    const { cluster, read } = await start();
+    const old = read();
+    const edit = (text: string) => text.replace("to_syslog", "to_logfile: yes\nlogfile: /proc/log\n$&");
+    await expect(changeConfiguration(cluster, { edit })).rejects.toThrow(
+      "Cannot open the log file /proc/log",
+    );
+    expect(read()).toBe(old);
+    await waitFor(async () => !(await cluster.cmap.find("logging.logfile")));
   });
 
   it("makes two changes at once one after the other, and stays quorate from 1 to 2 nodes and back", async () => {

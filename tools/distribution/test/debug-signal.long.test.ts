@@ -29,6 +29,13 @@ it.each(COMMANDS)(
   },
 );
 
+it("a debugger that Node starts only in the program's first turn is closed too", async () => {
+  const source = `const { disableDebugSignal } = require(${JSON.stringify(join(root, "packages/support/dist/system/index.js"))});
+    disableDebugSignal();
+    setImmediate(() => require("node:inspector").open(0));`;
+  expect(await stateAtExit(["-e", source])).toContain("debugger: false");
+});
+
 it("--inspect still starts the debugger, from the command line and from NODE_OPTIONS", async () => {
   const daemon = [new Map(COMMANDS).get("corosync")!, "--help"];
   expect(await stateAtExit(["--inspect=0", ...daemon])).toContain("debugger: true");

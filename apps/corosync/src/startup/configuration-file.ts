@@ -58,6 +58,8 @@ export class ConfigurationFile implements ConfigurationStore {
   #loaded: string | null = null;
   /** The text that the reload under way has read from the disk. */
   #read: string | null = null;
+  /** Why the reload under way could not open a log file. */
+  #logError: string | null = null;
   #writes: Promise<unknown> = Promise.resolve();
   readonly #options: LoadConfigOptions;
 
@@ -106,6 +108,11 @@ export class ConfigurationFile implements ConfigurationStore {
     this.#running = this.#stamped(this.#read, configuration);
   }
 
+  /** Fails the trial of a text. Its check creates no log file, and the daemon would not start without that. */
+  loggingFailed(reason: string): void {
+    this.#logError = reason;
+  }
+
   get running(): StampedFile {
     return this.#running;
   }
@@ -142,9 +149,11 @@ export class ConfigurationFile implements ConfigurationStore {
 
   load(text: string, done: (error: string | null) => void): void {
     this.#loaded = text;
+    this.#logError = null;
     this.#host!.reload((error) => {
-      if (text === this.#running.text) this.#useDisk(text);
-      done(error);
+      const isTrial = text !== this.#running.text;
+      if (!isTrial) this.#useDisk(text);
+      done(error ?? (isTrial ? this.#logError : null));
     });
   }
 

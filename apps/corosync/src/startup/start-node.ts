@@ -118,6 +118,7 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
           return null;
         } catch (error) {
           if (!(error instanceof DaemonExit)) throw error;
+          configurationFile?.loggingFailed(error.message);
           return error.message;
         }
       },

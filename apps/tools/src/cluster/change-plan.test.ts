@@ -254,11 +254,14 @@ describe("the plan of a change", () => {
     });
   });
 
-  it.each(["keyfile: ", "#key: ", "# old ", "cluster_name: a # key: "])("hides a key after %j", (start) => {
-    const text = planText(plan(cluster(3), setting("totem", start + "secret".repeat(22))), false);
-    expect(text).toContain(`${start}(hidden)`);
-    expect(text).not.toContain("secret");
-  });
+  it.each(["keyfile: ", "authkey: ", "#key: ", "# old ", "cluster_name: a # key: "])(
+    "hides a key after %j",
+    (start) => {
+      const text = planText(plan(cluster(3), setting("totem", start + "secret".repeat(22))), false);
+      expect(text).toContain(`${start}(hidden)`);
+      expect(text).not.toContain("secret");
+    },
+  );
 
   it("is shown without the cluster's key, and with nodes matched by id", () => {
     const old = setting("totem", "key: old-secret")(cluster(4));

@@ -8,7 +8,6 @@ import {
   listInterfaces,
   localAddressesWithInterfaces,
   readFaultCounts,
-  systemSearchPath,
 } from "@corosync/host-network";
 import { strerror } from "@corosync/support";
 import { setRunningTimeout } from "@corosync/support/system";
@@ -61,11 +60,7 @@ export function unlessStalled<T>(call: Promise<T>, late: T): Promise<T> {
 /** Returns a program's output, or null if the program is missing, fails or times out. */
 export async function output(program: string, args: readonly string[]): Promise<string | null> {
   try {
-    const options = {
-      timeout: LIMIT_MS,
-      maxBuffer: 1 << 24,
-      env: { ...process.env, PATH: systemSearchPath() },
-    };
+    const options = { timeout: LIMIT_MS, maxBuffer: 1 << 24 };
     return (await promisify(execFile)(program, [...args], options)).stdout;
   } catch {
     return null;

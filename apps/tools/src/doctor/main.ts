@@ -1,4 +1,5 @@
 import { InvalidArgumentError } from "@commander-js/extra-typings";
+import { systemSearchPath } from "@corosync/host-network";
 import { disableDebugSignal } from "@corosync/support/system";
 import { toolCommand, usageExitCode } from "../tool-command.ts";
 import { showsColour, toolStreams } from "../tool-streams.ts";
@@ -7,6 +8,7 @@ import { gatherEvidence } from "./gather-evidence.ts";
 import { reportJson, reportText } from "./report.ts";
 
 disableDebugSignal();
+process.env["PATH"] = systemSearchPath();
 
 const EXIT = { healthy: 0, problem: 1, unknown: 2 } as const;
 

@@ -67,8 +67,8 @@ export function withoutSecret(line: string): string {
 
 /** Returns the value of a key of the map as it may be shown. */
 export function shownValue(key: string, value: string): string {
-  const misplaced = misplacedKey(`${keyName(key)}: ${value}`);
-  return key === "totem.key" || misplaced !== "" ? HIDDEN : value;
+  const mayBeKey = value.length >= KEY_CHARACTERS_MIN && hiddenEnd(`${keyName(key)}: ${value}`) !== "";
+  return key === "totem.key" || mayBeKey ? HIDDEN : value;
 }
 
 /** Pieces of a line that a text about it must not quote. */

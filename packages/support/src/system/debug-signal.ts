@@ -8,6 +8,10 @@ const DEBUG_OPTION = /--(inspect|require)\b/;
 export function disableDebugSignal(): void {
   process.on("SIGUSR1", () => undefined);
   const isWanted = DEBUG_OPTION.test(`${process.execArgv.join(" ")} ${process.env["NODE_OPTIONS"]}`);
-  // The signal may have arrived while the program was loading. Node 22.0 to 22.2 lack `getBuiltinModule`.
-  if (!isWanted && process.features.inspector) process.getBuiltinModule?.("node:inspector").close();
+  if (isWanted || !process.features.inspector) return;
+  // Node 22.0 to 22.2 lack `getBuiltinModule`.
+  const close = () => process.getBuiltinModule?.("node:inspector").close();
+  // The signal may have arrived while the program was loading. Node has acted on it after a whole turn of the event loop.
+  close();
+  setImmediate(() => setImmediate(close));
 }
