@@ -16,7 +16,7 @@ type Comparison = { readonly ours: Verdict; readonly c: Verdict } & (
 
 /**
  * The target `config`: compares what `corosync -t` of both daemons says to files generated from consecutive seeds. It
- * is not guided by coverage, because the daemons create, as root, the files that a configuration names, and the
+ * is not guided by coverage, because the C daemon creates, as root, the files that a configuration names, and the
  * engine's mutations would change those paths all the time.
  *
  * @returns the exit code

@@ -58,14 +58,18 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       !c.stderr.startsWith("parser error"),
   },
   {
+    name: "`-t` creates the log files",
+    applies: (ours, c, text) => ours.exit === c.exit && c.stderr === "" && text.includes("to_stderr"),
+  },
+  {
     name: "A section within a `node` loses its name",
     applies: (_ours, _c, text) => hasNestedSection(text),
   },
 ];
 
-/** Both print nothing (`to_stderr: no`), so that only the exit codes tell them apart. */
+/** C prints nothing (`to_stderr: no`), so that only the exit codes tell them apart. */
 function isSilent(ours: Verdict, c: Verdict): boolean {
-  return ours.exit === 0 && c.exit === 8 && ours.stderr === "" && c.stderr === "";
+  return ours.exit === 0 && c.exit === 8 && c.stderr === "";
 }
 
 const LONE_ADDRESS = /\{\s*ring0_addr[^\n]*\n\s*\}/;
