@@ -1,6 +1,7 @@
 import { readdirSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { defineConfig, mergeConfig, type TestProjectInlineConfiguration } from "vitest/config";
+import { GC_OPTIONS } from "./tools/test-run/commands.mjs";
 import { FROM_BUILD } from "./tools/test-run/from-build.ts";
 
 const PARENTS = ["packages", "apps", "tools"];
@@ -15,6 +16,7 @@ const FROM_SOURCES = { ssr: { resolve: { conditions: ["@corosync/source"] } } };
 
 /** The patterns that `npm test` leaves out, separated by spaces; set by tools/test-run. */
 const leftOut = process.env["TESTS_LEFT_OUT"]?.split(" ") ?? [];
+const areAllShort = leftOut.includes("**/*.long.test.ts");
 
 function project(name: string, include: string, exclude: string[] = []): TestProjectInlineConfiguration {
   const simulates = name === "simulations" || name === "simulator";
@@ -25,6 +27,9 @@ function project(name: string, include: string, exclude: string[] = []): TestPro
       exclude: ["**/*.interop.test.ts", "**/{dist,node_modules,template}/**", ...leftOut, ...exclude],
       // Loading all modules anew for each file took more than half of the time. A test leaves no state in one.
       isolate: include === MOCKING,
+      // Short tests end before the time that V8 spends on inlining pays off.
+      execArgv: areAllShort ? [...GC_OPTIONS, "--no-turbo-inlining"] : GC_OPTIONS,
+      tags: [{ name: "slow", description: "left out of the quick run of `npm test`" }],
       setupFiles: ["tools/test-run/setup.ts", "tools/test-run/failure-report.ts"],
       // Generous, because the only thing that a slow machine should change is how long it takes. Simulations may
       // have to wait for a processor, too.

@@ -1,13 +1,16 @@
 // @ts-check
 import { spawn } from "node:child_process";
 import { randomInt } from "node:crypto";
-import { delimiter, join } from "node:path";
+import { delimiter, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 
 export const root = fileURLToPath(new URL("../..", import.meta.url));
 
 /** @type {{ title: string, seconds: number }[]} the commands that have ended */
 export const durations = [];
+
+/** Tests make much short-lived garbage, and leave no processor free for V8's helper threads. */
+export const GC_OPTIONS = ["--max-semi-space-size=64", "--single-threaded-gc"];
 
 /** Draws the first seed of a nightly run. */
 export function newSeed() {
@@ -34,6 +37,25 @@ export function vitestOnNode(version) {
   const node = `node-${process.platform}-${process.arch}@${version}`;
   const program = join(root, "node_modules", "vitest", "vitest.mjs");
   return ["npm", "exec", "--yes", `--package=${node}`, "--", "node", program];
+}
+
+/**
+ * Makes a command, and the programs that it starts, run on the Node that administrators get. That also simulates faster
+ * than Node 20. It exists only for Linux, and the workspace must have been built.
+ *
+ * @param {string[]} command
+ */
+export async function onPackagedNode(command) {
+  if (process.platform !== "linux" || (process.arch !== "x64" && process.arch !== "arm64")) return command;
+  // Unlike npm's cache, its folder can be read by the other users as whom some tests run programs.
+  const { nodeRuntime } = await import("../distribution/dist/node-runtime.js");
+  return [
+    "sh",
+    "-c",
+    'PATH="$0:$PATH" exec "$@"',
+    dirname(nodeRuntime(root, process.arch).program),
+    ...command,
+  ];
 }
 
 /**

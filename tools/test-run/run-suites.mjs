@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { newSeed, repeatCommand, root, run } from "./commands.mjs";
+import { newSeed, onPackagedNode, repeatCommand, root, run } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { listSuites, selectSuites } from "./suites.mjs";
 
@@ -19,11 +19,13 @@ for (const { name, skipReason } of plan) if (skipReason) console.error(`${name} 
 
 console.log(`TEST_SEED=${seed}`);
 const rows = [];
-for (const { name, command, skipReason } of plan) {
+for (const { name, command, simulates, skipReason } of plan) {
   const startMs = performance.now();
   // A failed test prints its suite with -t, which vitest accepts only once.
   const env = { TEST_SEED: seed, TEST_SUITE: command.includes("-t") ? "" : name };
-  const passed = skipReason === undefined && (await run(name, command, { env })) === 0;
+  const passed =
+    skipReason === undefined &&
+    (await run(name, simulates ? await onPackagedNode(command) : command, { env })) === 0;
   if (!passed) process.exitCode = 1;
   const args = suites.length === 1 ? process.argv.slice(2) : [name];
   const failure = `FAILED; to repeat: ${repeatCommand(seed, args)}`;

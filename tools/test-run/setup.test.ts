@@ -11,3 +11,8 @@ it("the quick comparison of bytes accepts only what vitest's own accepts", () =>
 it("fast-check uses the seed of the run", () => {
   expect(`${fc.check(fc.property(fc.nat(), () => true)).seed}`).toBe(process.env["TEST_SEED"]);
 });
+
+it("fast-check draws as many items as a generator allows", () => {
+  const lengths = fc.sample(fc.array(fc.nat(), { maxLength: 300 }), 100).map(({ length }) => length);
+  expect(Math.max(...lengths)).toBeGreaterThan(150);
+});

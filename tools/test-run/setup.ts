@@ -4,7 +4,9 @@ import fc from "fast-check";
 import { afterAll, beforeEach, expect, vi } from "vitest";
 
 // Mutation testing sets no seed, and needs the same tests for every mutant.
-fc.configureGlobal({ seed: Number(process.env["TEST_SEED"] ?? 1) });
+const seed = Number(process.env["TEST_SEED"] ?? 1);
+// By default `maxLength` is only a cap, and a generator draws at most 10 items.
+fc.configureGlobal({ seed, defaultSizeToMaxWhenMaxSpecified: true });
 
 /** Recognizes equal bytes at once; vitest takes microseconds for each. It still compares, and shows, those that differ. */
 function equalBytes(a: unknown, b: unknown): true | undefined {

@@ -1,7 +1,7 @@
 // @ts-check
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
-import { vitestOnNode } from "./commands.mjs";
+import { GC_OPTIONS, vitestOnNode } from "./commands.mjs";
 import { AREAS } from "./mutation-areas.mjs";
 
 /**
@@ -11,6 +11,7 @@ import { AREAS } from "./mutation-areas.mjs";
  * @property {string[]} command
  * @property {boolean} [needsLab] whether it needs root and the packages of the interop tests
  * @property {string[]} [programs] what it needs besides, each from the Debian package of that name, or from docker.io
+ * @property {boolean} [simulates] whether it only simulates, and therefore runs on the faster Node of the packages
  * @property {boolean} [nightly] whether `npm test -- nightly` runs it
  * @property {boolean} [ci] whether it is a job of the hosted CI
  */
@@ -59,11 +60,7 @@ export function listSuites(root, firstSeed = "1") {
     needsLab: true,
   });
   /** @param {string} program */
-  const simulate = (program) => [
-    "node",
-    "--max-semi-space-size=32",
-    `packages/simulator/dist/cli/${program}.js`,
-  ];
+  const simulate = (program) => ["node", ...GC_OPTIONS, `packages/simulator/dist/cli/${program}.js`];
   const differential = simulate("differential");
   /** @type {Suite[]} */
   const nightly = [
@@ -85,31 +82,37 @@ export function listSuites(root, firstSeed = "1") {
     })),
     {
       name: "differential",
+      simulates: true,
       about: "simulates long, narrow and lossy lines under load, and compares delays and throughput with C",
       command: [...differential, ...seed, "--seeds", "200"],
     },
     {
       name: "differential-slow",
+      simulates: true,
       about: "the same, with slow processors and rings of 16",
       command: [...differential, "--slow", ...seed, "--seeds", "100"],
     },
     {
       name: "merge",
+      simulates: true,
       about: "simulates 1,000 cases of random cuts, after which the nodes must merge",
       command: ["env", "MERGE_SEEDS=1000", "vitest", ...unit, "merge.long"],
     },
     {
       name: "unstable",
+      simulates: true,
       about: "simulates 1,000 clusters in which an unstable minority must not stop the others",
       command: ["env", "HOST_SEEDS=1000", "vitest", ...unit, "lost-hosts.long", "-t", "unstable"],
     },
     {
       name: "faults",
+      simulates: true,
       about: "simulates 900 drawn faults, and compares the lost hosts and the downtime with C",
       command: [...simulate("faults"), ...seed, "--seeds", "900"],
     },
     {
       name: "service-history",
+      simulates: true,
       about: "simulates a service on 1,020 seeds, with cuts, restarts, lost disks and upgrades",
       command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"],
     },
@@ -120,13 +123,20 @@ export function listSuites(root, firstSeed = "1") {
     },
     {
       name: "replay",
+      simulates: true,
       about: "simulates 1,000 clusters whose network sends earlier packets again",
       command: ["env", "REPLAY_SEEDS=1000", "vitest", ...unit, "replay.long"],
     },
     {
       name: "model",
-      about: "checks a model of the replica protocol with Spin",
-      command: ["node", "packages/replica/model/check.mjs"],
+      about: "checks models of the rule for safe packets and, with Spin, of the replica protocol",
+      command: [
+        "sh",
+        "-c",
+        'node "$0" && node "$@"',
+        "packages/totem/model/safe-packets.mjs",
+        "packages/replica/model/check.mjs",
+      ],
       programs: ["spin", "gcc"],
     },
     ...NODES.map((version) => ({
@@ -183,6 +193,11 @@ export function listSuites(root, firstSeed = "1") {
     inLab("linearizability-on-c", "the same on C daemons", "linearizability", "--c-daemons", ...seed),
   ];
   return [
+    {
+      name: "changed",
+      about: "the unit tests of the packages that differ from main, and of those that depend on them",
+      command: [...withoutLong, "node", "tools/test-run/changed.mjs", "vitest", ...unit],
+    },
     {
       name: "interop",
       about: "mixed rings with C Corosync; the seed chooses which hosts run C",
@@ -257,7 +272,7 @@ export function selectSuites(suites, args) {
     return [{ ...first, command: [...first.command, ...args.slice(1)] }];
   const nightly = {
     name: "nightly",
-    about: "all of these but interop and ci-*, with new seeds; takes hours",
+    about: "all of these but changed, interop and ci-*, with new seeds; takes hours",
     needsLab: true,
   };
   throw new Error(

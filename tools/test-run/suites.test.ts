@@ -20,13 +20,13 @@ describe("the suites", () => {
     expect(programs.filter((program) => !existsSync(`${root}${program}`))).toEqual([]);
   });
 
-  it("are jobs of the hosted workflows, except for interop, which others contain", () => {
+  it("are jobs of the hosted workflows, except for changed and interop, which others contain", () => {
     const outputs = execFileSync(process.execPath, ["tools/test-run/matrix.mjs"], {
       cwd: root,
       encoding: "utf8",
     });
     const jobs = [...outputs.matchAll(/^(?:ci|nightly)=(.*)/gm)].flatMap(([, names]) => JSON.parse(names!));
-    expect(["interop", ...jobs].sort()).toEqual(suites.map(({ name }) => name).sort());
+    expect(["changed", "interop", ...jobs].sort()).toEqual(suites.map(({ name }) => name).sort());
     expect(outputs).toMatch(/^seed=\d+$/m);
   });
 
@@ -38,7 +38,7 @@ describe("the suites", () => {
   it("are selected by name", () => {
     expect(select("doctor", "model").map(({ name }) => name)).toEqual(["doctor", "model"]);
     expect(() => select("doc")).toThrow(
-      /^there is no suite doc\nusage: .*\n +interop +mixed rings .*; needs root\n/,
+      /^there is no suite doc\nusage: .*\n.*\n +interop +mixed rings .*; needs root\n/,
     );
   });
 

@@ -3,9 +3,9 @@
 // A job of the hosted CI gives it one stage, and further arguments for vitest.
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
-import { durations, root, run, vitestOnNode } from "./commands.mjs";
+import { durations, onPackagedNode, root, run, vitestOnNode } from "./commands.mjs";
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { countRun, summary } from "./totals.mjs";
 
@@ -47,7 +47,7 @@ if (await step("build", ["turbo", "run", "build"], { quiet: true })) {
   else {
     await Promise.all([unit(), checks([], { background: true, quiet: true })]);
     console.log(
-      "skipping the long tests, the interop tests, fuzzing, typedoc and knip; CI=true includes them",
+      "skipping the slow and long tests, the interop tests, fuzzing, typedoc and knip; CI=true includes them",
     );
   }
 }
@@ -71,8 +71,9 @@ function sockets() {
 }
 
 /** @param {RunOptions} options */
-function simulations(options) {
-  return vitest("simulations", [UNIT, "--project=simulator", ".long.test.ts"], options);
+async function simulations(options) {
+  const args = [UNIT, "--project=simulator", ".long.test.ts"];
+  await vitest("simulations", args, options, await onPackagedNode(["vitest"]));
 }
 
 /** @param {RunOptions} options */
@@ -100,23 +101,15 @@ async function unit() {
   const without = (patterns) => ({
     env: { TESTS_LEFT_OUT: `${patterns} ${process.env["TESTS_LEFT_OUT"] ?? ""}`.trim() },
   });
-  await vitest("unit tests", [UNIT], without(LONG));
+  await vitest("unit tests", mustRunAll ? [UNIT] : [UNIT, "--tagsFilter=!slow"], without(LONG));
   if (mustRunAll)
-    await vitest("long tests", [UNIT], without(`${SHORT} ${SIMULATIONS}`), await vitestOnPackagedNode());
-}
-
-/** The daemons and clients that tests start inherit this Node, which is the one that administrators get. */
-async function vitestOnPackagedNode() {
-  // Unlike npm's cache, its folder can be read by the other users as whom some tests run programs.
-  const { nodeRuntime } = await import("../distribution/dist/node-runtime.js");
-  const { program } = nodeRuntime(root, process.arch === "arm64" ? "arm64" : "x64");
-  return ["sh", "-c", 'PATH="$0:$PATH" exec vitest "$@"', dirname(program)];
+    await vitest("long tests", [UNIT], without(`${SHORT} ${SIMULATIONS}`), await onPackagedNode(["vitest"]));
 }
 
 /** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */
 async function interop() {
   const reason = whyNoInterop(await interopLacks(root), namespaceFault);
-  if (reason === undefined) await vitest("interop tests", [INTEROP], {}, await vitestOnPackagedNode());
+  if (reason === undefined) await vitest("interop tests", [INTEROP], {}, await onPackagedNode(["vitest"]));
   else fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
 }
 

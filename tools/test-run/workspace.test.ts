@@ -75,7 +75,7 @@ describe("turbo boundaries, with the rules of this repository", () => {
     return { status, output: stdout + stderr };
   }
 
-  it("accepts a dependency on a lower layer", () => {
+  it("accepts a dependency on a lower layer", { tags: "slow" }, () => {
     const { status, output } = check(5, 4);
     expect(status, output).toBe(0);
   });
@@ -84,7 +84,7 @@ describe("turbo boundaries, with the rules of this repository", () => {
     ["a higher layer", 1, 2],
     ["the same layer", 5, 5],
     ["a developer tool", 9, 10],
-  ])("refuses a dependency on %s", (_what, userLayer, usedLayer) => {
+  ])("refuses a dependency on %s", { tags: "slow" }, (_what, userLayer, usedLayer) => {
     expect(check(userLayer, usedLayer)).toEqual({ status: 1, output: expect.stringContaining("allowlist") });
   });
 });

@@ -28,7 +28,9 @@ async function startCluster(log: readonly string[] = []) {
   return { cluster, shown };
 }
 
-it("shows the beginning and the end of a quarantine, and nothing else of a daemon's log", async () => {
+it("shows the beginning and the end of a quarantine, and nothing else of a daemon's log", {
+  tags: "slow",
+}, async () => {
   const wanted = ["This node is quarantined by the majority.", "Node 3 is no longer quarantined."];
   const log = ["left: node 3 (quarantined until it is stable)", ...wanted].map(
     (text) => `notice [TOTEM ] ${text}`,
@@ -37,13 +39,15 @@ it("shows the beginning and the end of a quarantine, and nothing else of a daemo
   await waitFor(() => expect(shown).toEqual(wanted));
 });
 
-it("leaves no daemon running when it is closed during a restart", async () => {
+it("leaves no daemon running when it is closed during a restart", { tags: "slow" }, async () => {
   const { cluster } = await startCluster();
   await Promise.all([cluster.restart(1), cluster.close()]);
   expect(cluster.describe()).toEqual([expect.stringContaining("not running")]);
 });
 
-it("survives changes of the network before it has noticed that a daemon is dead", async ({ task }) => {
+it("survives changes of the network before it has noticed that a daemon is dead", { tags: "slow" }, async ({
+  task,
+}) => {
   const { cluster } = await startCluster();
   const pid = /process (\d+)/.exec(cluster.describe()[0]!)![1];
   const isDead = () => /State:\tZ.*Threads:\t1\n/s.test(readFileSync(`/proc/${pid}/status`, "latin1"));

@@ -40,14 +40,14 @@ async function owner(more: string) {
   return child;
 }
 
-it("removes the folder when the process is killed", async () => {
+it("removes the folder when the process is killed", { tags: "slow" }, async () => {
   const child = await owner(`console.log("guarded"); setInterval(() => undefined, 1000);`);
   expect(existsSync(folder)).toBe(true);
   child.signal("SIGKILL");
   await waitFor(() => expect(existsSync(folder)).toBe(false));
 });
 
-it("removes the folder although another process still adds files to it", async () => {
+it("removes the folder although another process still adds files to it", { tags: "slow" }, async () => {
   const child = await owner(`console.log("guarded"); setInterval(() => undefined, 1000);`);
   child.signal("SIGKILL");
   for (let i = 0, endMs = performance.now() + 1000; performance.now() < endMs && existsSync(folder); i++)

@@ -1,7 +1,7 @@
 import { LabProcess } from "@corosync/lab-process";
 import { expect, it } from "vitest";
 
-it("exits silently when its output pipe is closed", async () => {
+it("exits silently when its output pipe is closed", { tags: "slow" }, async () => {
   const source = new URL("./closed-pipe.ts", import.meta.url);
   // Use the function's compiled source, because the child process cannot read TypeScript.
   const { endWithClosedPipe } = (await import(source.href)) as typeof import("./closed-pipe.ts");

@@ -33,7 +33,7 @@ async function serve(store: SessionStore, { onTestFinished }: TestContext) {
 }
 
 describe("sessionStore", () => {
-  it("shows a login and a logout to the next request on any instance", async (context) => {
+  it("shows a login and a logout to the next request on any instance", { tags: "slow" }, async (context) => {
     await using cluster = await openTestCluster(3);
     const instances = await Promise.all(
       cluster.nodes.map(async (node) => serve(await sessionStore(node), context)),
@@ -48,7 +48,9 @@ describe("sessionStore", () => {
     }
   });
 
-  it("leaves it to express-session to report a cookie whose date is not valid", async ({ expect }) => {
+  it("leaves it to express-session to report a cookie whose date is not valid", { tags: "slow" }, async ({
+    expect,
+  }) => {
     await using cluster = await openTestCluster(1);
     const store = promised(await sessionStore(cluster.nodes[0]!));
     await store.set("a", {
@@ -58,9 +60,9 @@ describe("sessionStore", () => {
     expect(await store.get("a")).toMatchObject({ user: "ada" });
   });
 
-  it("fails on an instance that is cut off, instead of returning a session that was destroyed", async ({
-    expect,
-  }) => {
+  it("fails on an instance that is cut off, instead of returning a session that was destroyed", {
+    tags: "slow",
+  }, async ({ expect }) => {
     await using cluster = await openTestCluster(3);
     const stores = await Promise.all(cluster.nodes.map((node) => sessionStore(node)));
     await Promise.all(stores.map((store) => store.ready()));
@@ -91,7 +93,9 @@ describe("sessionStore", () => {
     expect([await store.length(), await other.length()]).toEqual([0, 1]);
   });
 
-  it("keeps a session as long as its cookie or ttlMs, and from the last touch", async ({ expect }) => {
+  it("keeps a session as long as its cookie or ttlMs, and from the last touch", { tags: "slow" }, async ({
+    expect,
+  }) => {
     await using cluster = await openTestCluster(1);
     const store = promised(await sessionStore(cluster.nodes[0]!, { ttlMs: 100 }));
     await store.set("lasting", sessionOf("ada", 60_000));
@@ -111,7 +115,7 @@ describe("sessionStore", () => {
     ]);
   });
 
-  it("keeps the expiry of the last save with disableTouch", async ({ expect }) => {
+  it("keeps the expiry of the last save with disableTouch", { tags: "slow" }, async ({ expect }) => {
     await using cluster = await openTestCluster(1);
     const store = promised(await sessionStore(cluster.nodes[0]!, { disableTouch: true }));
     await store.set("a", sessionOf("ada", 60_000));
@@ -120,9 +124,9 @@ describe("sessionStore", () => {
     expect(new Date(cookie.expires!).getTime() - Date.now()).toBeLessThan(70_000);
   });
 
-  it("returns the expiry of the last touch, so that saving the session again does not end it", async ({
-    expect,
-  }) => {
+  it("returns the expiry of the last touch, so that saving the session again does not end it", {
+    tags: "slow",
+  }, async ({ expect }) => {
     await using cluster = await openTestCluster(1);
     const store = promised(await sessionStore(cluster.nodes[0]!));
     await store.set("a", sessionOf("ada", 60_000));
@@ -131,7 +135,9 @@ describe("sessionStore", () => {
     expect(new Date(cookie.expires!).getTime() - Date.now()).toBeGreaterThan(3_000_000);
   });
 
-  it("passes an error to the callback for data that JSON cannot hold", async ({ expect }) => {
+  it("passes an error to the callback for data that JSON cannot hold", { tags: "slow" }, async ({
+    expect,
+  }) => {
     await using cluster = await openTestCluster(1);
     const store = await sessionStore(cluster.nodes[0]!);
     const data = { ...sessionOf("ada"), count: 1n } as SessionData;

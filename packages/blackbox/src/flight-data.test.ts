@@ -56,7 +56,7 @@ describe("a recorder's file", () => {
     expect(long!.function).toBe("f".repeat(63));
   });
 
-  it("keeps the newest entries when it overflows, whatever their sizes", () => {
+  it("keeps the newest entries when it overflows, whatever their sizes", { tags: "slow" }, () => {
     fc.assert(
       fc.property(fc.array(fc.integer({ min: 0, max: 520 }), { minLength: 1, maxLength: 300 }), (lengths) => {
         const entries = lengths.map((length, index) => entry(`${index} ${"x".repeat(length)}`.slice(0, 508)));
@@ -103,7 +103,7 @@ describe("reading", () => {
     expect([...readFlightData(file).entries]).toEqual([entry("one", { timeMs: 5_000 })]);
   });
 
-  it("survives any damage with entries or a FlightDataError", () => {
+  it("survives any damage with entries or a FlightDataError", { tags: "slow" }, () => {
     const file = whole();
     fc.assert(
       fc.property(

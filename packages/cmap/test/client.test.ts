@@ -139,7 +139,9 @@ describe("counting through the client", () => {
 });
 
 describe("listing through the client", () => {
-  it("yields any number of keys and values in order, and releases its iterator", async () => {
+  it("yields any number of keys and values in order, and releases its iterator", {
+    tags: "slow",
+  }, async () => {
     const { cmap, node } = client();
     for (let i = 0; i < 1000; i++) node.map.setNumber(`k.${i}`, "u32", i);
     node.map.setString("z.z", "end");
@@ -203,7 +205,7 @@ describe("tracking through the client", () => {
     ]);
   });
 
-  it("of every key, and of ten thousand", async () => {
+  it("of every key, and of ten thousand", { tags: "slow" }, async () => {
     const { cmap, node } = client();
     const names = Array.from({ length: 10_000 }, (_, i) => `k.${i}`);
     const some = await cmap.track(names);

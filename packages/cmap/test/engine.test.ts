@@ -48,7 +48,7 @@ describe("iterations (spec quorum 4.2)", () => {
     expect(keysUnder(client, "t.o.")).toEqual(keys.map((key) => `t.o.${key}`));
   });
 
-  it("continue correctly when keys are added and deleted", () => {
+  it("continue correctly when keys are added and deleted", { tags: "slow" }, () => {
     const step = fc.record({ what: fc.constantFrom("set", "delete", "next"), key: fc.nat(5) });
     fc.assert(
       fc.property(fc.array(step, { maxLength: 40 }), (steps) => {
@@ -78,7 +78,7 @@ describe("iterations (spec quorum 4.2)", () => {
     );
   });
 
-  it("and trackers are bounded for each client, and end with it", () => {
+  it("and trackers are bounded for each client, and end with it", { tags: "slow" }, () => {
     const node = new CmapNode();
     const client = node.client();
     // A program that never finalizes its iterations loses the oldest, and can go on.

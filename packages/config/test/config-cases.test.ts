@@ -35,7 +35,7 @@ function isAsInC(configCase: ConfigCase): boolean {
 }
 
 describe("the recorded configurations", () => {
-  it("give the C daemon's results, except for the known differences", () => {
+  it("give the C daemon's results, except for the known differences", { tags: "slow" }, () => {
     const differing = configCases.filter((configCase) => !isAsInC(configCase)).map(({ id }) => id);
     expect(differing.sort()).toEqual(Object.keys(knownDifferences).sort());
   });

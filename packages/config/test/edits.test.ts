@@ -6,7 +6,9 @@ import { CATALOGUE, fileOf, settingOf, valuesOf } from "./catalogue-files.ts";
 /** A logging section keeps its name when its last setting is removed. */
 const read = (text: string) => [...parseConfig(text)].filter(([key]) => !/CPG\.(subsys|name)$/.test(key));
 
-it("setValue adds, changes and removes every key of the catalogue, and nothing else", () => {
+it("setValue adds, changes and removes every key of the catalogue, and nothing else", {
+  tags: "slow",
+}, () => {
   const property = fc.property(
     fc.array(settingOf(CATALOGUE)),
     fc.constantFrom("\n", "\r\n"),

@@ -37,7 +37,7 @@ function short(findings: readonly Finding[]): string[] {
 const NODELIST = "nodelist {\nnode {\nring0_addr: 10.66.0.1\nnodeid: 1\n}\n}\n";
 
 describe("the findings of the recorded configurations", () => {
-  it.each(configCases)("$id", (configCase) => {
+  it.each(configCases)("$id", { tags: "slow" }, (configCase) => {
     const { exit, stderr } = outcomeOf(configCase);
     const errors = findingsOf(configCase).filter(({ severity }) => severity === "error");
     if (exit === 0) {
@@ -406,7 +406,7 @@ sytem {
     expect(findingsIn("\xff\xfe: 1\n")[0]?.text).toContain("not a valid key name");
   });
 
-  it("finds an error exactly where the daemon does, in any file", () => {
+  it("finds an error exactly where the daemon does, in any file", { tags: "slow" }, () => {
     const lines = fc.constantFrom(
       "totem {",
       "}",

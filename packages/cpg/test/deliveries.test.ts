@@ -8,7 +8,7 @@ import { INTERRUPT, INVALID_PARAM, OK } from "./result-codes.ts";
 const { PARTIAL_TYPE, REASON, RING_FN } = protocol;
 
 describe("messages", () => {
-  it("match the declared layouts on the ring and to clients, at every size", () => {
+  it("match the declared layouts on the ring and to clients, at every size", { tags: "slow" }, () => {
     const node = new CpgNode();
     const client = node.member(5, "group");
     for (const size of [0, 1, 47, 48, 49, 500, protocol.MAX_ATOMIC_MESSAGE_BYTES]) {

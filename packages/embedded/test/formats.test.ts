@@ -32,7 +32,9 @@ it("a release that also has the next format works with this one", async () => {
   expect(errors).toEqual([]);
 });
 
-it("a release without a common format is named in the log, and no service goes on with it", async () => {
+it("a release without a common format is named in the log, and no service goes on with it", {
+  tags: "slow",
+}, async () => {
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => warn.mockRestore());
   const { present, future, errors } = await mixedRing(() => ({ oldest: 4, newest: 5 }));

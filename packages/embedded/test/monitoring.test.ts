@@ -57,7 +57,9 @@ describe("health", () => {
     await waitFor(async () => expect(await one.health(patiently)).toEqual(READY));
   });
 
-  it("is not ready while the ring is stalled, although the node still counts as quorate", async () => {
+  it("is not ready while the ring is stalled, although the node still counts as quorate", {
+    tags: "slow",
+  }, async () => {
     const [one] = await openBoth();
     block([1]);
     expect(await one.health({ timeoutMs: 200 })).toMatchObject({ live: true, ready: false });
@@ -109,7 +111,9 @@ describe("health", () => {
     });
   });
 
-  it("reports the program's own checks, also those that throw or never answer", async () => {
+  it("reports the program's own checks, also those that throw or never answer", {
+    tags: "slow",
+  }, async () => {
     const one = await open(1);
     const remove = one.addReadinessCheck(() => "the cache is cold");
     one.addReadinessCheck(() => Promise.reject(new Error("no database")));
@@ -122,7 +126,7 @@ describe("health", () => {
 });
 
 describe("registerMetrics", () => {
-  it("reads the node at each scrape of the program's registry", async () => {
+  it("reads the node at each scrape of the program's registry", { tags: "slow" }, async () => {
     const one = await open(1);
     const registry = new Registry();
     registry.setDefaultLabels({ app: "web" });
@@ -153,7 +157,7 @@ describe("registerMetrics", () => {
     expect(registry.getMetricsAsArray()).toEqual([]);
   });
 
-  it("shows how full the store is", async () => {
+  it("shows how full the store is", { tags: "slow" }, async () => {
     const cluster = await openCluster();
     onTestFinished(() => cluster.close());
     const registry = new Registry();

@@ -40,7 +40,7 @@ it("loses quorum when one of two programs closes", async () => {
   await lost;
 });
 
-it("excludes an unresponsive node after the default failure timeout", async () => {
+it("excludes an unresponsive node after the default failure timeout", { tags: "slow" }, async () => {
   const log: string[] = [];
   let silence = (): void => undefined;
   const transport: OpenTransport = async (input) => {
@@ -58,7 +58,7 @@ it("excludes an unresponsive node after the default failure timeout", async () =
   expect(log).toContainEqual(expect.stringContaining("node 2 did not answer (failure_timeout expired)"));
 });
 
-it("warns when the program blocks the event loop for longer than the timeout", async () => {
+it("warns when the program blocks the event loop for longer than the timeout", { tags: "slow" }, async () => {
   await ring.open(1, { settings: { tokenTimeoutMs: 500 } });
   const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
   onTestFinished(() => warn.mockRestore());
@@ -87,7 +87,7 @@ it("logs to a child of the pino logger for each subsystem", async () => {
   expect(lines).not.toContainEqual(expect.objectContaining({ level: PINO_LEVELS.debug }));
 });
 
-it("stops the node, but not the program, when another node kills it", async () => {
+it("stops the node, but not the program, when another node kills it", { tags: "slow" }, async () => {
   const [one, two] = await Promise.all([ring.open(1), ring.open(2)]);
   await waitFor(async () => expect(await one.quorum.isQuorate()).toBe(true));
   const group = await two.cpg.join("greetings");

@@ -39,7 +39,7 @@ describe.concurrent("a pod whose name may still have its old address", () => {
     expect(await find([stale], "web-0", ["fd00::9", "127.0.0.9"])).toBe("127.0.0.9");
   });
 
-  it("takes the only address of its host if the lookup hangs", async () => {
+  it("takes the only address of its host if the lookup hangs", { tags: "slow" }, async () => {
     expect(await find([never])).toBe("127.0.0.9");
   });
 

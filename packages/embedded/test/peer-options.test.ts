@@ -124,19 +124,19 @@ describe("the state directory", () => {
     await expect(open("a:1", other)).rejects.toThrow("is not a directory");
   });
 
-  it("is refused when it cannot be written", async () => {
+  it("is refused when it cannot be written", { tags: "slow" }, async () => {
     // A file takes the place of the store's directory, because permissions would not stop a test that runs as root.
     writeFileSync(join(path, "store-default"), "");
     await expect(open()).rejects.toThrow(/^stateDirectory: .* cannot be written .* write access/);
   });
 
-  it("is refused when it is in use", async () => {
+  it("is refused when it is in use", { tags: "slow" }, async () => {
     const close = await open();
     await expect(open()).rejects.toThrow("is in use by another instance");
     await close();
   });
 
-  it("is refused, and left as it is, when it is another node's", async () => {
+  it("is refused, and left as it is, when it is another node's", { tags: "slow" }, async () => {
     const close = await open();
     await close();
     const log = join(path, "store-default", "store.db");
@@ -147,7 +147,7 @@ describe("the state directory", () => {
     expect(readFileSync(log)).toEqual(before);
   });
 
-  it("is refused, and left as it is, when it is damaged", async () => {
+  it("is refused, and left as it is, when it is damaged", { tags: "slow" }, async () => {
     const log = join(path, "store-default", "store.db");
     const close = await open();
     await close();

@@ -59,7 +59,7 @@ async function destabilizeThird(): Promise<void> {
   fault.mockRestore();
 }
 
-it("createRing warns of a quarantine on both sides, and reconfigure ends it", async () => {
+it("createRing warns of a quarantine on both sides, and reconfigure ends it", { tags: "slow" }, async () => {
   const { members, transport } = memoryRing(3).options;
   const rings = await settled(
     Promise.all(
@@ -78,7 +78,7 @@ it("createRing warns of a quarantine on both sides, and reconfigure ends it", as
   await advanceUntil(isWhole);
 });
 
-it("health names a quarantine on both sides, and cmap.set ends it", async () => {
+it("health names a quarantine on both sides, and cmap.set ends it", { tags: "slow" }, async () => {
   const { options } = memoryRing(3);
   // `openCluster` would load modules, which takes real time.
   const openNode = async (nodeId: number) => {

@@ -28,7 +28,7 @@ async function openOrders(storage: string) {
   return await replicatedMap(cluster, "orders", { storage, recover: true });
 }
 
-it("opens the recorded store of format 2", async () => {
+it("opens the recorded store of format 2", { tags: "slow" }, async () => {
   const orders = await openOrders(copyOf("format-2").path);
   expect([...orders.entries()]).toEqual([
     ["1", { paid: true, at: new Date(5), bytes: Buffer.of(1, 2), tags: new Set([3n]) }],
@@ -41,7 +41,7 @@ it("opens the recorded store of format 2", async () => {
 it.each([
   ["format-1", /the database has format 1, .*"corosync-map NAME dump > FILE".*"corosync-map NAME restore/],
   ["format-255", /the database has format 255, which is from a newer release/],
-])("refuses the recorded store %s, and leaves it unchanged", async (name, message) => {
+])("refuses the recorded store %s, and leaves it unchanged", { tags: "slow" }, async (name, message) => {
   const { path, expectUnchanged } = copyOf(name);
   await expect(openOrders(path)).rejects.toThrow(message);
   expectUnchanged();

@@ -57,7 +57,7 @@ const RUNS = {
 };
 
 describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
-  it("keeps its state over clean stops", async () => {
+  it("keeps its state over clean stops", { tags: "slow" }, async () => {
     for (const number of [1, 2, 3]) expect(await run()).toEqual({ number, problem: null });
   });
 
@@ -77,6 +77,7 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
 
   it.each(["replaces the files", "is written over them"])(
     "reports a loss once after a backup %s",
+    { tags: "slow" },
     async (how) => {
       await run();
       cpSync(stateDirectory, join(folder, "backup"), { recursive: true });
@@ -96,7 +97,7 @@ describe.each(Object.entries(RUNS))("a service of %s", (_, run) => {
 });
 
 describe("a cluster of one", () => {
-  it("keeps its maps in its directory", async () => {
+  it("keeps its maps in its directory", { tags: "slow" }, async () => {
     for (const expected of [undefined, 1]) {
       await using cluster = await openCluster({ stateDirectory });
       await using map = await replicatedMap<number>(cluster, "seats");

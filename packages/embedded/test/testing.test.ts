@@ -17,7 +17,7 @@ describe.concurrent("openTestCluster", () => {
     expect(await quorate(nodes)).toEqual([true, true, true, true, true]);
   });
 
-  it("kills a node without notifying the others, and restarts it", async ({ expect }) => {
+  it("kills a node without notifying the others, and restarts it", { tags: "slow" }, async ({ expect }) => {
     await using cluster = await openTestCluster(3);
     const [one, two] = cluster.nodes as [TestNode, TestNode];
     const [lost, watching] = await Promise.all([one.cpg.join("group"), two.cpg.join("group")]);
@@ -33,14 +33,14 @@ describe.concurrent("openTestCluster", () => {
     await expect(cluster.kill(one)).rejects.toThrow("After a restart, use the new node");
   });
 
-  it("restarts a running node on its side of a cut", async ({ expect }) => {
+  it("restarts a running node on its side of a cut", { tags: "slow" }, async ({ expect }) => {
     await using cluster = await openTestCluster(3);
     await cluster.cut(cluster.nodes[2]!);
     await cluster.restart(cluster.nodes[2]!);
     expect(await quorate(cluster.nodes)).toEqual([true, true, false]);
   });
 
-  it("runs the lock service", async ({ expect }) => {
+  it("runs the lock service", { tags: "slow" }, async ({ expect }) => {
     await using cluster = await openTestCluster(3);
     const first = await leader(cluster.nodes[0]!, "job");
     const next = leader(cluster.nodes[1]!, "job");

@@ -90,7 +90,9 @@ function listsClient(change: string, name: string): boolean {
 }
 
 describe("whatever happens to the ring and its clients", () => {
-  it("members in one ring see one order, and all nodes agree on who is in the group", async () => {
+  it("members in one ring see one order, and all nodes agree on who is in the group", {
+    tags: "slow",
+  }, async () => {
     await fc.assert(
       fc.asyncProperty(fc.array(action, { minLength: 10, maxLength: 80 }), async (actions) => {
         const run = new Run();

@@ -136,7 +136,7 @@ function onRing(cluster: CpgCluster): RingMessage[] {
 const deliveries = ({ events }: Member) => events.filter(({ type }) => type === "message");
 
 describe("big messages (8.6)", () => {
-  it("go in the recorded fragments, and each is one delivery everywhere", async () => {
+  it("go in the recorded fragments, and each is one delivery everywhere", { tags: "slow" }, async () => {
     const cluster = await CpgCluster.running([1, 2, 3]);
     const sender = await Member.join(cluster, 1, PID);
     const members = [sender, await Member.join(cluster, 2), await Member.join(cluster, 3)];
@@ -193,7 +193,9 @@ describe("big messages (8.6)", () => {
       expect(members.map(({ group }) => group.malformedEvents)).toEqual([0, 0, 0]);
     });
 
-  it("our client begins again, so that all get the message once, the new member too", async () => {
+  it("our client begins again, so that all get the message once, the new member too", {
+    tags: "slow",
+  }, async () => {
     const cluster = await CpgCluster.running([1, 2, 3]);
     const sender = await Member.join(cluster, 1, PID);
     const members = [sender, await Member.join(cluster, 2)];

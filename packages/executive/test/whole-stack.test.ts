@@ -89,7 +89,7 @@ class Recorder {
 }
 
 describe("three executives with CPG", () => {
-  it("show all members the same order through splits, merges and deaths", async () => {
+  it("show all members the same order through splits, merges and deaths", { tags: "slow" }, async () => {
     const cluster = await CpgCluster.running([1, 2, 3]);
     const options = { initialConfiguration: false, maxQueuedBytes: 100_000 };
     const join = async (label: string, nodeId: number) =>

@@ -77,7 +77,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(await client.closed).toBeNull();
     });
 
-    it("sent before the client closes are handled before the connection ends", async () => {
+    it("sent before the client closes are handled before the connection ends", { tags: "slow" }, async () => {
       const { connect } = await start();
       const client = await connect();
       post(client, 0, 30_000);
@@ -313,7 +313,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
       expect(await client.closed).toBeNull();
     });
 
-    it("close without that response when the server stalls", async () => {
+    it("close without that response when the server stalls", { tags: "slow" }, async () => {
       const { connect } = await start({ clientLimits: { stallTimeoutMs: 100 } });
       const client = await connect();
       echo.before = () => "later";
@@ -378,7 +378,7 @@ describe.each(TRANSPORTS)("transport: $name", (kind) => {
     });
   });
 
-  it("reports the pending bytes to the client, and when they have drained", async () => {
+  it("reports the pending bytes to the client, and when they have drained", { tags: "slow" }, async () => {
     const { connect, server } = await start({ clientLimits: { pendingBytes: 30_000_000 } });
     const client = await connect();
     await client.request(shortRequest(0));

@@ -83,7 +83,9 @@ async function connectSender(id = POST) {
   return { echo, server, socket, sent, sendFiles };
 }
 
-it("paces a client that is faster than the server, so that its ring buffer does not fill up", async () => {
+it("paces a client that is faster than the server, so that its ring buffer does not fill up", {
+  tags: "slow",
+}, async () => {
   const { echo, sent, sendFiles } = await connectSender();
   expect(await sendFiles()).toBe("sent");
   await waitFor(() => expect(echo.taken).toEqual(sent));

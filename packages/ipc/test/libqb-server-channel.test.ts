@@ -102,6 +102,7 @@ class Program {
 describe("the ring buffers of a libqb client", () => {
   it.each([64, 1_200, 3_000, 6_000, 10_000])(
     "pace a program that alternates between sending and reading %i bytes",
+    { tags: "slow" },
     (lengthBytes) => {
       const program = new Program(lengthBytes);
       let maxUnread = 0;

@@ -88,7 +88,9 @@ describe("where Node refuses the padded names of libqb", () => {
     await listen(address);
   });
 
-  it("and koffi is missing, server and client say which versions work and what to set", () => {
+  it("and koffi is missing, server and client say which versions work and what to set", {
+    tags: "slow",
+  }, () => {
     const program = `import net from "node:net";
       import Module from "node:module";
       import * as ipc from "${new URL("../dist/index.js", import.meta.url)}";

@@ -75,7 +75,7 @@ describe("a libqb ring buffer", () => {
     }
   });
 
-  it("carries all messages in order, however they are written and read", () => {
+  it("carries all messages in order, however they are written and read", { tags: "slow" }, () => {
     const lengths = fc.array(fc.integer({ min: 0, max: 900 }), { minLength: 1, maxLength: 200 });
     fc.assert(
       fc.property(

@@ -133,22 +133,29 @@ describe("stream transport", () => {
   it.for([
     { reader: "has paused", isPaused: true },
     { reader: "is too slow", isPaused: false },
-  ])("mentions the backlog to a client that $reader and is disconnected for it", async ({ isPaused }) => {
-    const echo = new Echo();
-    const backlogLimit = new BacklogLimit(2_000_000);
-    servers.push(await listenStream({ service: "test", address: path, handler: echo, backlogLimit }));
-    const [client, other] = [await connectStream({ address: path }), await connectStream({ address: path })];
-    for (const one of [client, other]) await one.request(shortRequest(0));
-    if (isPaused) client.pause();
-    const sendEvent = () => fillReply(echo.opened[0]!.event(900_000), EVENT_ID, 0);
-    sendEvent();
-    // The server fills the socket in its next turn.
-    await new Promise(setImmediate);
-    while (echo.opened[0]!.open) sendEvent();
-    expect((await client.closed)?.message).toMatch(/^connection lost.*backlog.*ipc_backlog_limit/);
-    await servers.pop()!.close();
-    expect((await other.closed)?.message).toMatch(/^connection lost.*the node has stopped/);
-  });
+  ])(
+    "mentions the backlog to a client that $reader and is disconnected for it",
+    { tags: "slow" },
+    async ({ isPaused }) => {
+      const echo = new Echo();
+      const backlogLimit = new BacklogLimit(2_000_000);
+      servers.push(await listenStream({ service: "test", address: path, handler: echo, backlogLimit }));
+      const [client, other] = [
+        await connectStream({ address: path }),
+        await connectStream({ address: path }),
+      ];
+      for (const one of [client, other]) await one.request(shortRequest(0));
+      if (isPaused) client.pause();
+      const sendEvent = () => fillReply(echo.opened[0]!.event(900_000), EVENT_ID, 0);
+      sendEvent();
+      // The server fills the socket in its next turn.
+      await new Promise(setImmediate);
+      while (echo.opened[0]!.open) sendEvent();
+      expect((await client.closed)?.message).toMatch(/^connection lost.*backlog.*ipc_backlog_limit/);
+      await servers.pop()!.close();
+      expect((await other.closed)?.message).toMatch(/^connection lost.*the node has stopped/);
+    },
+  );
 
   describe("a stream that ends between two frames", () => {
     const LIMIT_BYTES = 100_000;
@@ -199,7 +206,9 @@ describe("stream transport", () => {
     expect(await isAddressServed(join(directory, "file", "test"))).toBe(false);
   });
 
-  it("notifies a paused client within seconds that the server closed, after all data", async () => {
+  it("notifies a paused client within seconds that the server closed, after all data", {
+    tags: "slow",
+  }, async () => {
     const echo = new Echo();
     const server = await listen(path, echo);
     const client = await connectStream({ address: path });

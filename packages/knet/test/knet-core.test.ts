@@ -249,7 +249,7 @@ describe("links", () => {
     ]);
   });
 
-  it("stay up where one packet in twenty is lost", () => {
+  it("stay up where one packet in twenty is lost", { tags: "slow" }, () => {
     const network = connected(2, 1);
     let sent = 0;
     network.links[0]!.loses = () => (++sent * 48_271) % 10_007 < 500;
@@ -329,7 +329,7 @@ describe("links", () => {
     expect(network.host(2).received).toHaveLength(5);
   });
 
-  it("report a host behind a one-way link, until it answers or is silent", () => {
+  it("report a host behind a one-way link, until it answers or is silent", { tags: "slow" }, () => {
     const network = new VirtualLinks(3, 1);
     const { core, log } = network.host(1);
     const reported = () => log.filter((line) => /(one|two)-way/.test(line));
@@ -368,7 +368,7 @@ describe("links", () => {
     expect([log.filter((line) => line.includes("one-way")), core.isOneWay(2)]).toEqual([[], false]);
   });
 
-  it("are not reported as one-way when every fifth packet is lost", () => {
+  it("are not reported as one-way when every fifth packet is lost", { tags: "slow" }, () => {
     const network = new VirtualLinks(2, 1);
     let random = 7;
     network.links[0]!.loses = () => {
@@ -498,7 +498,9 @@ describe("the path MTU", () => {
     },
   );
 
-  it("is confirmed for many hosts in turn, and at once for one that seems to lose messages", () => {
+  it("is confirmed for many hosts in turn, and at once for one that seems to lose messages", {
+    tags: "slow",
+  }, () => {
     const network = new VirtualLinks(9, 1);
     network.run(3000);
     const { core } = network.host(1);
@@ -799,7 +801,9 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
   const suspicions = (network: VirtualLinks) =>
     network.host(1).log.filter((line) => line.includes("suspected"));
 
-  it("switch away from a lossy link once, report its loss, and switch back a minute after it recovers", () => {
+  it("switch away from a lossy link once, report its loss, and switch back a minute after it recovers", {
+    tags: "slow",
+  }, () => {
     const network = connected(2, 2);
     const { core, log } = network.host(1);
     log.length = 0;
@@ -861,7 +865,7 @@ describe("faults of links and hosts (spec knet 5.7)", () => {
     },
   );
 
-  it("do not mistake 20 % loss for a smaller path MTU", () => {
+  it("do not mistake 20 % loss for a smaller path MTU", { tags: "slow" }, () => {
     const network = connected(2, 1);
     network.run(1000);
     network.host(1).log.length = 0;

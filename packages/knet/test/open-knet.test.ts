@@ -1,3 +1,4 @@
+// @module-tag slow
 import { createSocket } from "node:dgram";
 import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";

@@ -55,7 +55,7 @@ const suspicions = (network: VirtualLinks) =>
   new Set(network.host(2).log.filter((line) => line.includes("suspected")));
 
 describe("recorded packets (spec replay 2)", () => {
-  it.each([0, 1])("are refused and counted on link %d, with one warning", (link) => {
+  it.each([0, 1])("are refused and counted on link %d, with one warning", { tags: "slow" }, (link) => {
     const network = connected(2);
     const recording = record(network);
     // So many that knet's own window has forgotten the recorded ones.
@@ -171,6 +171,7 @@ describe("an honest host (spec replay 3, 4)", () => {
 
   it.each(["passive", "active", "rr"] as const)(
     "keeps a link up that is 300 ms slower than another, under full load with the policy %s",
+    { tags: "slow" },
     (policy) => {
       const network = connected(2, policy);
       network.links[1]!.delayMs = 300;

@@ -32,17 +32,21 @@ function twoLinks({ policy = "passive" as LinkPolicy, rttsMs = [LOCAL_MS, LOCAL_
 
 describe("a link with a queue (spec knet 5.7)", () => {
   describe.each(["passive", "rr"] as const)("under the policy %s", (policy) => {
-    it.each([200, 600, 2200])("is left once for a delay of %i ms, which is not called loss", (delayMs) => {
-      const { network, setRtt, inUse, logged, runChecking } = twoLinks({ policy });
-      setRtt(0, LOCAL_MS + delayMs);
-      runChecking(200);
-      network.run(10 * MINUTE_MS);
-      expect(inUse()).toEqual([1]);
-      expect(logged(/^host:/)).toHaveLength(1);
-      expect(logged(/slow|lost/)).toEqual([
-        `link: host: 2 link: 0 is slow: its pings are delayed by ${delayMs} ms`,
-      ]);
-    });
+    it.each([200, 600, 2200])(
+      "is left once for a delay of %i ms, which is not called loss",
+      { tags: "slow" },
+      (delayMs) => {
+        const { network, setRtt, inUse, logged, runChecking } = twoLinks({ policy });
+        setRtt(0, LOCAL_MS + delayMs);
+        runChecking(200);
+        network.run(10 * MINUTE_MS);
+        expect(inUse()).toEqual([1]);
+        expect(logged(/^host:/)).toHaveLength(1);
+        expect(logged(/slow|lost/)).toEqual([
+          `link: host: 2 link: 0 is slow: its pings are delayed by ${delayMs} ms`,
+        ]);
+      },
+    );
   });
 
   it("is left within seconds by an idle host whose links are pinged at different times", () => {
@@ -55,7 +59,9 @@ describe("a link with a queue (spec knet 5.7)", () => {
     expect(network.until(() => inUse()[0] === 1)).toBeLessThan(5000);
   });
 
-  it("is used again a minute after the queue has gone, however often other traffic fills it", () => {
+  it("is used again a minute after the queue has gone, however often other traffic fills it", {
+    tags: "slow",
+  }, () => {
     const { network, setRtt, inUse, logged, runChecking } = twoLinks();
     // The mean latency of an old link hardly follows the queue, so the last pings in it are overdue.
     network.run(20 * MINUTE_MS);
@@ -70,7 +76,7 @@ describe("a link with a queue (spec knet 5.7)", () => {
     expect(logged(/lost/)).toEqual([]);
   });
 
-  it("is tried only twice in an hour if our own traffic fills the queue", () => {
+  it("is tried only twice in an hour if our own traffic fills the queue", { tags: "slow" }, () => {
     const { network, setRtt, inUse, logged, runChecking } = twoLinks();
     while (network.nowMs < 60 * MINUTE_MS) {
       const isLoaded = inUse()[0] === 0;
@@ -173,16 +179,20 @@ describe("no link is slow (spec knet 5.7)", () => {
     expect(logged(/slow|best link/)).toEqual([]);
   });
 
-  it.each([1, 2])("if host %i rarely runs, and has a backlog on the link in use", (hostId) => {
-    const { network, setRtt, logged, runChecking } = twoLinks();
-    for (let i = 0; i < 100; i++) {
-      network.host(1).core.checkLinks(2);
-      network.host(hostId).paused = true;
-      network.run(300);
-      network.host(hostId).paused = false;
-      setRtt(0, 150);
-      runChecking(200);
-    }
-    expect(logged(/slow/)).toEqual([]);
-  });
+  it.each([1, 2])(
+    "if host %i rarely runs, and has a backlog on the link in use",
+    { tags: "slow" },
+    (hostId) => {
+      const { network, setRtt, logged, runChecking } = twoLinks();
+      for (let i = 0; i < 100; i++) {
+        network.host(1).core.checkLinks(2);
+        network.host(hostId).paused = true;
+        network.run(300);
+        network.host(hostId).paused = false;
+        setRtt(0, 150);
+        runChecking(200);
+      }
+      expect(logged(/slow/)).toEqual([]);
+    },
+  );
 });

@@ -25,7 +25,9 @@ beforeEach(() => {
 afterEach(() => rmSync(folder, { recursive: true }));
 
 describe("the check of a database", () => {
-  it("runs in another process, which refuses an index that differs from its table", async () => {
+  it("runs in another process, which refuses an index that differs from its table", {
+    tags: "slow",
+  }, async () => {
     await checkInProcess(PROGRAM, file);
     const bytes = readFileSync(file);
     encodeKey("F").copy(bytes, bytes.lastIndexOf(encodeKey("first key")));
@@ -33,7 +35,7 @@ describe("the check of a database", () => {
     await expect(checkInProcess(PROGRAM, file)).rejects.toThrow(/damaged: .*index.* Keep the directory/);
   });
 
-  it("does not call it damage when it could not be made", async () => {
+  it("does not call it damage when it could not be made", { tags: "slow" }, async () => {
     const program = join(folder, "without-libsql.mjs");
     writeFileSync(
       program,

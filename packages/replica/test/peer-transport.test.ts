@@ -70,7 +70,7 @@ it("connects to the address that the ring uses for a node that is listed by name
   await waitFor(() => expect(byConnection).toHaveLength(5));
 });
 
-it("uses the group, and says why, when the receiver does not connect", async () => {
+it("uses the group, and says why, when the receiver does not connect", { tags: "slow" }, async () => {
   const { sender, receiver, byGroup, warnings } = transports(0);
   receiver.addresses = new Map();
   await sender.send(1, MESSAGES);
@@ -78,7 +78,7 @@ it("uses the group, and says why, when the receiver does not connect", async () 
   expect(warnings).toEqual([expect.stringContaining("did not connect to 127.0.0.1 by TCP")]);
 });
 
-it("offers a connection again while it uses the group", async () => {
+it("offers a connection again while it uses the group", { tags: "slow" }, async () => {
   let offers = 0;
   const { sender, receiver, byGroup, byConnection, warnings } = transports(0, async () => {
     receiver.addresses = ++offers === 1 ? new Map() : sender.addresses;
@@ -110,6 +110,7 @@ it("has one part in the group at a time, and ends the transfer when the engine i
 
 it.for([true, false])(
   "waits for a port that is taken, or takes another; it is released: %s",
+  { tags: "slow" },
   async (isReleased) => {
     const other = createServer().listen(0, HOST);
     await once(other, "listening");

@@ -1,3 +1,4 @@
+// @module-tag slow
 import { waitFor } from "@corosync/lab-process";
 import { afterEach, expect, it, vi } from "vitest";
 import { replicatedMap } from "../src/index.ts";

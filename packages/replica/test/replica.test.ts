@@ -40,7 +40,9 @@ describe("a member whose status comes late", () => {
     await group.run(6000);
   }
 
-  it("is waited for by a member that closes, so that the restart keeps the majority", async () => {
+  it("is waited for by a member that closes, so that the restart keeps the majority", {
+    tags: "slow",
+  }, async () => {
     await begin(3, [1, 2]);
     form([1, 2], [3]);
     expect(await writes(on(1))).toBe(true);

@@ -67,7 +67,9 @@ describe("commands and queries", () => {
     await client.add(Buffer.alloc(786_000));
   });
 
-  it("take an argument that is nested more deeply than a recursive parser could follow", async () => {
+  it("take an argument that is nested more deeply than a recursive parser could follow", {
+    tags: "slow",
+  }, async () => {
     const ring = JournalRing.formed();
     let list: unknown[] = [];
     for (let depth = 0; depth < 6000; depth++) list = [list];
@@ -132,7 +134,9 @@ describe("commands and queries", () => {
     expect(await ring.on(3).all()).toEqual(["once"]);
   });
 
-  it("are not multicast while the state machine of another node is far behind", async () => {
+  it("are not multicast while the state machine of another node is far behind", {
+    tags: "slow",
+  }, async () => {
     const ring = JournalRing.formed();
     ring.node(3).pass = () => undefined;
     for (let megabytes = 0; megabytes < 17; megabytes++) await ring.on(1).cancel("x".repeat(1_000_000));

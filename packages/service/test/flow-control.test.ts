@@ -52,7 +52,9 @@ describe("a member that falls behind", () => {
     return ring;
   }
 
-  it("holds up the others for command_timeout, and rejoins when it has caught up", async () => {
+  it("holds up the others for command_timeout, and rejoins when it has caught up", {
+    tags: "slow",
+  }, async () => {
     const ring = withFullBacklog([3]);
     ring.pass(COMMAND_TIMEOUT_MS - 1);
     expect(connect(ring, 1).ask(add())).toBe("later");
@@ -64,7 +66,7 @@ describe("a member that falls behind", () => {
     expect(await ring.on(3).all()).toEqual(["meanwhile"]);
   });
 
-  it("stays as long as most members are behind", () => {
+  it("stays as long as most members are behind", { tags: "slow" }, () => {
     const ring = withFullBacklog([2, 3]);
     ring.pass(COMMAND_TIMEOUT_MS);
     expect(ring.states).toEqual(["serving", "serving", "serving"]);

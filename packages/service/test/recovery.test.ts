@@ -573,7 +573,7 @@ describe("without requireQuorum, an outdated saved copy", () => {
   });
 });
 
-it("the events of one command are written over several turns, in their order", async () => {
+it("the events of one command are written over several turns, in their order", { tags: "slow" }, async () => {
   const count = 5000;
   const ring = JournalRing.formed(journal(), [1]);
   const lines = Array.from({ length: count }, (_, line) => line);

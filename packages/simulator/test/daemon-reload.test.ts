@@ -1,3 +1,4 @@
+// @module-tag slow
 import { CfgClient } from "@corosync/cfg";
 import { soleConnection } from "@corosync/service";
 import { expect, it } from "vitest";

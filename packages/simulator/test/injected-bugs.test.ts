@@ -40,7 +40,7 @@ it("the reload checker fails if a reload leaves a value that the file does not h
   expect(violation).toMatch(/^reload: node 1: a start gives something else: .*cluster_name/);
 });
 
-it("the final checks fail if CPG keeps entries of a finished synchronization", async () => {
+it("the final checks fail if CPG keeps entries of a finished synchronization", { tags: "slow" }, async () => {
   const violation = await violationAfter((cluster) => {
     const { cpg } = cluster.node(1).daemon;
     const leaking = { ...cpg.sizes, joinlist: 1 };

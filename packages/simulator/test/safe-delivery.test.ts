@@ -23,7 +23,7 @@ describe.each([0, 2])("under loss, with %i of 4 nodes that have C's timing", (cT
     return violation?.message;
   }
 
-  it("every member has the packets that a node calls safe", async () => {
+  it("every member has the packets that a node calls safe", { tags: "slow" }, async () => {
     expect(await violationWith(() => undefined)).toBeUndefined();
   });
 

@@ -7,7 +7,7 @@ const folder = fileURLToPath(new URL("transcripts/", import.meta.url));
 
 /** `npx vitest run --project simulator transcripts -u` updates the transcripts. Read the diff before you keep it. */
 describe("transcripts", () => {
-  it.each(readdirSync(folder))("%s matches the simulation", async (name) => {
+  it.each(readdirSync(folder))("%s matches the simulation", { tags: "slow" }, async (name) => {
     const played = await runTranscript(readFileSync(folder + name, "utf8"));
     await expect(played).toMatchFileSnapshot(folder + name);
   });

@@ -311,6 +311,17 @@ describe("in a mixed ring", () => {
     expect(lostQuorum.filter((id) => id !== 4)).toEqual([]);
   });
 
+  it("a node that drops long packets takes no C node with it on knet", async () => {
+    const faults = unstableFaults(5, [1, 2, 3, 4], { kind: "mtu", passesBytes: 500 }, SECONDS);
+    const { lostQuorum } = await run(faults, {
+      nodeCount: 5,
+      cTimingIds: [2],
+      profile: { links: 1 },
+      messageBytes: 3000,
+    });
+    expect(lostQuorum).toEqual([5]);
+  });
+
   it("a stalling node with C's timing is quarantined by ours", async () => {
     const { log, rings } = await run(ofNode3(STALLING), { cTimingIds: [3] });
     expect(log).toContainEqual(expect.stringContaining("Node 3 is quarantined"));

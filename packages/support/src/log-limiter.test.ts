@@ -52,7 +52,7 @@ it("backs off to ten minutes while a fault lasts, but logs another subject, or a
   expect(logged(2283, 5)).toEqual([2283, 2284, 2286]);
 });
 
-it("backs off if every report has a new subject", () => {
+it("backs off if every report has a new subject", { tags: "slow" }, () => {
   const limiter = new LogLimiter({ backsOff: true });
   const hour = Array.from({ length: 36_000 }, (_, i) => limiter.admit(`${i}`, "text", i * 100));
   expect(hour.filter((line) => line !== null).length).toBeLessThan(1000);

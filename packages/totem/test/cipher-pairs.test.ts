@@ -43,6 +43,7 @@ it("supports twenty pairs of cipher and hash", () => {
 
 it.each(pairs)(
   "$cipher with $hash: forms a ring, and refuses a packet with one bit flipped",
+  { tags: "slow" },
   async (pair) => {
     const { nodes, port, network } = await openNodes(2, () => sealedBy(pair), {
       configured: 3,

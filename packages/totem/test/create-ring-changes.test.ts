@@ -37,7 +37,7 @@ function texts(ring: JoinedRing): string[] {
 const text = (value: string): Uint8Array => Buffer.from(value);
 
 describe("live changes to a ring from createRing", () => {
-  it("adds and removes nodes", async () => {
+  it("adds and removes nodes", { tags: "slow" }, async () => {
     const { transport } = createMemoryNetwork();
     const two = await Promise.all(
       [1, 2].map((id) => open(id, [1, 2], transport, { settings: SHORT_TIMEOUTS })),
@@ -129,7 +129,7 @@ describe("the transports of createRing", () => {
     { name: "udp", transport: (port: number) => udp({ port, group }) },
     { name: "udp with broadcast", transport: (port: number) => udp({ port, group: "broadcast" }) },
     { name: "udp, encrypted", transport: (port: number) => udp({ port, group, ttl: 0, envelope }) },
-  ])("carry messages of all lengths, $name", async ({ transport }) => {
+  ])("carry messages of all lengths, $name", { tags: "slow" }, async ({ transport }) => {
     const network = loopbackNetwork();
     const port = await freePort(`${network}.1`);
     const rings = await Promise.all([1, 2].map((id) => open(id, [1, 2], transport(port), { network })));

@@ -97,7 +97,7 @@ describe("a node that leaves a ring", () => {
     expect(afterRingOfTwo(seen)).toEqual([...messages, { members: [2] }]);
   });
 
-  it("waits for the next ring when the token is lost", async () => {
+  it("waits for the next ring when the token is lost", { tags: "slow" }, async () => {
     const { one, two } = await openTwo({ settings: SHORT_TIMEOUTS });
     const seen = record(one);
     two.block([1]);
@@ -109,7 +109,7 @@ describe("a node that leaves a ring", () => {
     expect(lastTwo).toContainEqual({ text: "to whoever is left" });
   });
 
-  it("rejects new and waiting multicasts once leave is called", async () => {
+  it("rejects new and waiting multicasts once leave is called", { tags: "slow" }, async () => {
     const { one, two } = await openTwo();
     const seen = record(two);
     await one.multicast(text("queued"));

@@ -57,6 +57,7 @@ describe("createRing with a secret", () => {
 
   it.each(Object.entries(TRANSPORTS))(
     "warns of a member with another, over %s",
+    { tags: "slow" },
     async (_name, transportOn) => {
       const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
       onTestFinished(() => warn.mockRestore());

@@ -90,7 +90,9 @@ describe("createRing", () => {
     expect(messages(2)).toEqual(messages(0));
   });
 
-  it("resends a partly sent message, so that a joining node gets it too (spec totem 19, M8)", async () => {
+  it("resends a partly sent message, so that a joining node gets it too (spec totem 19, M8)", {
+    tags: "slow",
+  }, async () => {
     const opened = await openRings(3, { settings: SHORT_TIMEOUTS });
     for (const id of [0, 1]) opened[id]!.block([3]);
     opened[2]!.block([1, 2]);

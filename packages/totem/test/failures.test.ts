@@ -249,13 +249,17 @@ describe("evidence that a daemon has died (spec totem 13.6)", () => {
     },
   );
 
-  it.each(SOCKET_KINDS)("comes from udpu when a port is closed, with %s sockets", async (sockets) => {
-    const { nodes } = await openNodes(3, () => null, { sockets, settings: () => TRUST });
-    await waitFor(() => nodes.every(({ totem }) => totem.members.length === 3));
-    await nodes[2]!.driver.close();
-    await waitFor(() => nodes[0]!.totem.members.length === 2);
-    expect(nodes[0]!.logs.join("\n")).toContain("left: node 3 (its host reports that the port is closed)");
-  });
+  it.each(SOCKET_KINDS)(
+    "comes from udpu when a port is closed, with %s sockets",
+    { tags: "slow" },
+    async (sockets) => {
+      const { nodes } = await openNodes(3, () => null, { sockets, settings: () => TRUST });
+      await waitFor(() => nodes.every(({ totem }) => totem.members.length === 3));
+      await nodes[2]!.driver.close();
+      await waitFor(() => nodes[0]!.totem.members.length === 2);
+      expect(nodes[0]!.logs.join("\n")).toContain("left: node 3 (its host reports that the port is closed)");
+    },
+  );
 });
 
 describe("timeouts that differ among the members (spec totem 13.6)", () => {
@@ -273,7 +277,7 @@ describe("timeouts that differ among the members (spec totem 13.6)", () => {
     );
   });
 
-  it("keep an idle ring whose representative is C and holds the token for too long", () => {
+  it("keep an idle ring whose representative is C and holds the token for too long", { tags: "slow" }, () => {
     const { network, nodes } = ringOf([LONG, LONG, SHORT], [1, 2]);
     const { ringId } = nodes[2]!.totem;
     network.run(60_000);

@@ -197,7 +197,7 @@ describe("the receive path", () => {
     }
   });
 
-  it("delivers what a ring sends whatever else was numbered in RECOVERY", () => {
+  it("delivers what a ring sends whatever else was numbered in RECOVERY", { tags: "slow" }, () => {
     for (let run = 0; run < 50; run++) {
       const { network, node } = stopAt("recovery");
       const kind = below(2) === 0 ? Encapsulated.recovery : Encapsulated.normal;

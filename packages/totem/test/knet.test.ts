@@ -1,3 +1,4 @@
+// @module-tag slow
 import { ByteSpan } from "@corosync/codec";
 import { Authkey, createEnvelope, fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { ChangingEnvelope } from "@corosync/crypto/internal";

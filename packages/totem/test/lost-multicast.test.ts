@@ -35,11 +35,15 @@ function ringsWithin(ms: number, cNodes: readonly number[]): string[] {
 }
 
 describe("a node that passes the token but receives no multicasts (spec totem 6.8)", () => {
-  it("is excluded within 20 s", () => {
+  it("is excluded within 20 s", { tags: "slow" }, () => {
     expect(ringsWithin(20_000, [])).toEqual(["1 2"]);
   });
 
-  it.each([{ cNodes: [] }, { cNodes: [2] }])("stays out, with C on $cNodes", ({ cNodes }) => {
-    expect(new Set(ringsWithin(60_000, cNodes))).toEqual(new Set(["1 2"]));
-  });
+  it.each([{ cNodes: [] }, { cNodes: [2] }])(
+    "stays out, with C on $cNodes",
+    { tags: "slow" },
+    ({ cNodes }) => {
+      expect(new Set(ringsWithin(60_000, cNodes))).toEqual(new Set(["1 2"]));
+    },
+  );
 });

@@ -68,7 +68,7 @@ describe("a member list that changes under a live ring (spec totem 15.5)", () =>
     network.runUntil(() => [1, 2, 3].every((id) => network.nodes.get(id)!.messages.includes("back")));
   });
 
-  it("stays consistent with messages constantly in flight", () => {
+  it("stays consistent with messages constantly in flight", { tags: "slow" }, () => {
     const network = cluster([1, 2, 3], [1, 2, 3]);
     network.runUntil(() => network.isRing([1, 2, 3]));
     let sent = 0;

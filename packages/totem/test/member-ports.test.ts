@@ -104,25 +104,29 @@ describe.each(SOCKET_KINDS)("udpu with %s sockets and three members on one addre
 it.each([
   { name: "udpu", transportOn: (port: number) => udpu({ port }) },
   { name: "knet", transportOn: (port: number) => knet({ links: [{ port, pingIntervalMs: 50 }] }) },
-])("$name opens with a member that has no address yet, and reports its packets", async ({ transportOn }) => {
-  const port = await freePort(ADDRESS);
-  const open = transportOn(port);
-  const members = [ADDRESS, OTHER_ADDRESS].map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
-  const one = await openEnd(open, 1, [members[0]!, { nodeId: 2, addresses: [null] }]);
-  const two = await openEnd(open, 2, members);
-  expect(one.send(2)).toBe(true);
-  await waitFor(() => {
-    const isSent = two.send(1);
-    return isSent && one.unlisted.mock.calls.length > 0;
-  });
-  expect(one.unlisted.mock.calls[0]).toEqual([OTHER_ADDRESS]);
-  expect(one.senders).toEqual([]);
-  await one.transport.setMemberList(members);
-  await waitFor(() => {
-    const isSent = one.send(2);
-    return isSent && two.senders.length > 0;
-  });
-});
+])(
+  "$name opens with a member that has no address yet, and reports its packets",
+  { tags: "slow" },
+  async ({ transportOn }) => {
+    const port = await freePort(ADDRESS);
+    const open = transportOn(port);
+    const members = [ADDRESS, OTHER_ADDRESS].map((address, i) => ({ nodeId: i + 1, addresses: [address] }));
+    const one = await openEnd(open, 1, [members[0]!, { nodeId: 2, addresses: [null] }]);
+    const two = await openEnd(open, 2, members);
+    expect(one.send(2)).toBe(true);
+    await waitFor(() => {
+      const isSent = two.send(1);
+      return isSent && one.unlisted.mock.calls.length > 0;
+    });
+    expect(one.unlisted.mock.calls[0]).toEqual([OTHER_ADDRESS]);
+    expect(one.senders).toEqual([]);
+    await one.transport.setMemberList(members);
+    await waitFor(() => {
+      const isSent = one.send(2);
+      return isSent && two.senders.length > 0;
+    });
+  },
+);
 
 it.each([
   { name: "knet", open: knet({ links: [{ port: 5405 }] }) },

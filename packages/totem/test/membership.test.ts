@@ -68,7 +68,7 @@ describe("membership", () => {
     expect(network.nodes.get(1)!.logs.some((line) => line.includes("Failed to receive"))).toBe(false);
   });
 
-  it("splits and merges", () => {
+  it("splits and merges", { tags: "slow" }, () => {
     const ids = [1, 2, 3, 4];
     const network = cluster(ids);
     network.runUntil(() => network.isRing(ids), 1000);
@@ -98,7 +98,7 @@ describe("the total order", () => {
   }
 
   for (const loss of [0, 0.1]) {
-    it(`is the same at all nodes, nothing missing, with ${loss * 100} % loss`, () => {
+    it(`is the same at all nodes, nothing missing, with ${loss * 100} % loss`, { tags: "slow" }, () => {
       const ids = [1, 2, 3];
       const network = cluster(ids, 42);
       network.jitterMs = loss > 0 ? 0.3 : 0;
@@ -133,7 +133,9 @@ describe("the total order", () => {
     expect(network.nodes.get(2)!.messages).toEqual(["before", large, "after"]);
   });
 
-  it("delivers to nodes that stay together the same messages before and after a change", () => {
+  it("delivers to nodes that stay together the same messages before and after a change", {
+    tags: "slow",
+  }, () => {
     const ids = [1, 2, 3, 4];
     const network = cluster(ids, 5);
     network.runUntil(() => network.isRing(ids), 1000);

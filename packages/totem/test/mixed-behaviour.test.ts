@@ -40,7 +40,7 @@ function expectOneOrder(a: readonly string[], b: readonly string[]): void {
 
 describe("C's behaviour, alone and mixed with ours", () => {
   for (const { name, likeC } of MIXES) {
-    it(`survives loss, a partition, a merge and a crash with one order: ${name}`, () => {
+    it(`survives loss, a partition, a merge and a crash with one order: ${name}`, { tags: "slow" }, () => {
       for (let seed = 1; seed <= 5; seed++) {
         const network = cluster(seed, likeC);
         network.loss = 0.05;

@@ -78,7 +78,7 @@ describe("packing", () => {
   const longLength = fc.integer({ min: 1, max: 6000 });
   const messageLengths = fc.array(fc.oneof(shortLength, longLength), { minLength: 1, maxLength: 60 });
 
-  it("leaves no room for another message in any packet but the last", () => {
+  it("leaves no room for another message in any packet but the last", { tags: "slow" }, () => {
     fc.assert(
       fc.property(messageLengths, fc.integer({ min: 200, max: 2000 }), (sizes, limit) => {
         const packer = new Packer();
@@ -93,7 +93,7 @@ describe("packing", () => {
     );
   });
 
-  it("round-trips packed messages of any length", () => {
+  it("round-trips packed messages of any length", { tags: "slow" }, () => {
     fc.assert(
       fc.property(messageLengths, fc.integer({ min: 200, max: 2000 }), fc.nat(5), (sizes, limit, burst) => {
         const packer = new Packer();

@@ -15,7 +15,9 @@ function rings(node: VirtualNode): number {
 const warnings = (node: VirtualNode) => node.logs.filter((line) => line.startsWith("warning"));
 
 describe("a node that one member does not list (spec totem 6.7)", () => {
-  it("is excluded, the ring continues, and the logs name the node whose list differs", () => {
+  it("is excluded, the ring continues, and the logs name the node whose list differs", {
+    tags: "slow",
+  }, () => {
     for (const { id, knows, lacks } of [
       { id: 3, knows: 1, lacks: 2 },
       { id: 1, knows: 2, lacks: 3 },
@@ -42,7 +44,9 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     }
   });
 
-  it("is excluded even if the others have a ring with it, and joins when its own list is fixed", () => {
+  it("is excluded even if the others have a ring with it, and joins when its own list is fixed", {
+    tags: "slow",
+  }, () => {
     const network = cluster({ 1: [1, 2, 3], 3: [1, 2, 3] });
     network.runUntil(() => network.isRing([1, 3]));
     const first = network.nodes.get(1)!;
@@ -56,7 +60,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     network.runUntil(() => network.isRing([1, 2, 3]), 5_000, "a ring of three");
   });
 
-  it("joins whichever list is changed first, and whenever it starts", () => {
+  it("joins whichever list is changed first, and whenever it starts", { tags: "slow" }, () => {
     for (let seed = 1; seed <= 40; seed++) {
       const network = cluster({ 1: [1, 2, 4], 2: [1, 2, 4], 4: [1, 2, 4] }, seed);
       network.runUntil(() => network.isRing([1, 2, 4]));
@@ -95,7 +99,7 @@ describe("a node that one member does not list (spec totem 6.7)", () => {
     network.runUntil(() => network.isRing([1, 2, 3]), 5000, "a ring of three");
   });
 
-  it("disrupts a ring less when a member behaves like C and keeps retrying", () => {
+  it("disrupts a ring less when a member behaves like C and keeps retrying", { tags: "slow" }, () => {
     const network = new VirtualNetwork(1);
     network.cNodes = [1];
     network.add(1, [1, 2, 3]).start();
@@ -163,7 +167,9 @@ function filteredNetwork(count: number, hears: Hears, likeC: readonly number[] =
 }
 
 describe("a node behind one-way links (spec totem 6.7)", () => {
-  it("causes one or two ring formations, is logged once, and rejoins when it receives again", () => {
+  it("causes one or two ring formations, is logged once, and rejoins when it receives again", {
+    tags: "slow",
+  }, () => {
     for (const oneWay of [1, 4]) {
       const network = filteredNetwork(4, (id) => id !== oneWay);
       const others = [1, 2, 3, 4].filter((id) => id !== oneWay);
@@ -198,7 +204,7 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
     network.runUntil(() => network.isRing([1, 2, 3, 4]), 1000, "a ring of four");
   });
 
-  it("is marked failed immediately when a C member keeps proposing it", () => {
+  it("is marked failed immediately when a C member keeps proposing it", { tags: "slow" }, () => {
     const network = filteredNetwork(4, (id) => id !== 4, [1]);
     network.run(60_000);
     expect(shareOfRing(network, [1, 2, 3], 60_000)).toBeGreaterThan(0.8);
@@ -270,15 +276,19 @@ describe("nodes that do not all hear each other (spec totem 6.7)", () => {
     { name: "one that another does not hear", hears: (id, sender) => id !== 2 || sender !== 1, size: 4 },
     { name: "one that hears a single other", hears: (id, sender) => id !== 1 || sender === 3, size: 4 },
     { name: "two pairs", hears: pairs([1, 2], [3, 4]), size: 3 },
-  ])("agree on a stable ring of most of them, and merge again afterwards: $name", ({ hears, size }) => {
-    const network = filteredNetwork(5, hears);
-    network.run(60_000);
-    const ring = [...network.nodes.values()]
-      .map(({ totem }) => totem.members)
-      .find((members) => members.length === size);
-    assert(ring !== undefined);
-    expect(shareOfRing(network, ring, 60_000)).toBe(1);
-    network.filter = () => true;
-    network.runUntil(() => network.isRing([1, 2, 3, 4, 5]), 10_000, "a ring of all");
-  });
+  ])(
+    "agree on a stable ring of most of them, and merge again afterwards: $name",
+    { tags: "slow" },
+    ({ hears, size }) => {
+      const network = filteredNetwork(5, hears);
+      network.run(60_000);
+      const ring = [...network.nodes.values()]
+        .map(({ totem }) => totem.members)
+        .find((members) => members.length === size);
+      assert(ring !== undefined);
+      expect(shareOfRing(network, ring, 60_000)).toBe(1);
+      network.filter = () => true;
+      network.runUntil(() => network.isRing([1, 2, 3, 4, 5]), 10_000, "a ring of all");
+    },
+  );
 });

@@ -36,13 +36,13 @@ function reconfigure(network: VirtualNetwork, quarantineMs: number): void {
 const membersOf = (network: VirtualNetwork) => network.nodes.get(1)!.totem.members;
 
 describe("a quarantine time of 0 (spec totem 6.8)", () => {
-  it("keeps a node that stalls the ring", () => {
+  it("keeps a node that stalls the ring", { tags: "slow" }, () => {
     const network = ring(NO_QUARANTINE);
     stallByNode3(network);
     expect(membersOf(network)).toEqual(ALL);
   });
 
-  it("ends a quarantine when it is set in a running ring", () => {
+  it("ends a quarantine when it is set in a running ring", { tags: "slow" }, () => {
     const network = ring(QUARANTINE_MS);
     stallByNode3(network);
     expect(membersOf(network)).toEqual([1, 2]);
@@ -50,7 +50,7 @@ describe("a quarantine time of 0 (spec totem 6.8)", () => {
     expect(membersOf(network)).toEqual(ALL);
   });
 
-  it("can be replaced again, after which a quarantine begins and ends as usual", () => {
+  it("can be replaced again, after which a quarantine begins and ends as usual", { tags: "slow" }, () => {
     const network = ring(QUARANTINE_MS);
     stallByNode3(network);
     reconfigure(network, NO_QUARANTINE);
@@ -62,7 +62,9 @@ describe("a quarantine time of 0 (spec totem 6.8)", () => {
   });
 });
 
-it("a quarantine ends although the node returns with C, which answers no probes (spec totem 6.8)", () => {
+it("a quarantine ends although the node returns with C, which answers no probes (spec totem 6.8)", {
+  tags: "slow",
+}, () => {
   const network = ring(QUARANTINE_MS);
   stallByNode3(network);
   const old = network.nodes.get(3)!;

@@ -53,7 +53,7 @@ describe("an idle ring", () => {
 });
 
 describe("a token visit", () => {
-  it("sends at most max_messages, and the ring at most window_size a rotation", () => {
+  it("sends at most max_messages, and the ring at most window_size a rotation", { tags: "slow" }, () => {
     const network = ring([1, 2, 3]);
     const sinceToken = new Map<number, number>();
     let most = 0;
@@ -115,7 +115,7 @@ describe("a token visit", () => {
     expect(network.nodes.get(1)!.totem.counters.gather_entered).toBe(gathers);
   });
 
-  it("keeps one order with loss and jitter", () => {
+  it("keeps one order with loss and jitter", { tags: "slow" }, () => {
     const ids = [1, 2, 3];
     const network = ring(ids);
     network.loss = 0.05;

@@ -20,7 +20,7 @@ const TRANSPORTS: Readonly<Record<string, (port: number) => OpenTransport>> = {
 };
 
 describe.each(Object.entries(TRANSPORTS))("%s", (_, transport) => {
-  it.each(transportCases)("$name", async ({ run }) => {
+  it.each(transportCases)("$name", { tags: "slow" }, async ({ run }) => {
     const prefix = loopbackNetwork();
     await run({
       members: (count) =>

@@ -254,7 +254,7 @@ describe("malformed packets", () => {
     );
   });
 
-  it("never make a decoder throw anything but a CodecError, or read past the end", () => {
+  it("never make a decoder throw anything but a CodecError, or read past the end", { tags: "slow" }, () => {
     const decoders = [decodeJoin, decodeCommitToken, decodeHoldCancel, decodeMergeDetect];
     fc.assert(
       fc.property(

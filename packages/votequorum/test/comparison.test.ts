@@ -56,7 +56,7 @@ describe("quorum and its figures are those of C (spec services-quorum-cmap-cfg 3
     DOWNSCALE,
     DEVICE,
     { ...DEVICE, "device.votes": 2 },
-  ])("in drawn histories with %j", (keys) => {
+  ])("in drawn histories with %j", { tags: "slow" }, (keys) => {
     const own = "last_man_standing" in keys ? fc.constant(1) : fc.constantFrom(1, 1, 1, 1, 1, 2);
     const votes = fc.array(own, { minLength: 2, maxLength: 6 });
     const steps = fc.array("device.model" in keys ? fc.oneof(step, deviceStep) : step, {
@@ -94,7 +94,7 @@ describe("quorum and its figures are those of C (spec services-quorum-cmap-cfg 3
     ["a renewed vote of a device", 3, DEVICE, "wins:12 vote:1 split:3 waver:1 =12"],
     ["an interrupted ring", 4, { ...TIE, ...WAIT }, "split:2 stop:3 restart:2 tear:4"],
     ["a ring that loses and gains members at once", 6, { ...TIE, ...WAIT }, "tear:1235 split:14 =2356"],
-  ])("for %s", (_, size, keys, script) => {
+  ])("for %s", { tags: "slow" }, (_, size, keys, script) => {
     for (const cNodes of [[], [2, 3]])
       for (const order of [0, 1]) compare(new Array(size).fill(1), keys, script.split(" "), cNodes, order);
   });

@@ -1,3 +1,4 @@
+// @module-tag slow
 import type { IcmapValue } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { encodeRequest } from "@corosync/service";

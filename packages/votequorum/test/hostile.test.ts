@@ -136,7 +136,7 @@ describe("hostile messages on the ring", () => {
     expect([...seen].sort()).toEqual(["not quorate", "not quorate, waits", "quorate"]);
   });
 
-  it("arbitrary bytes never throw, and nothing grows without bound", () => {
+  it("arbitrary bytes never throw, and nothing grows without bound", { tags: "slow" }, () => {
     const node = startNode();
     fc.assert(
       fc.property(
@@ -199,7 +199,7 @@ describe("hostile requests of clients", () => {
     expect(bytes.subarray(24).every((byte) => byte === 0)).toBe(true);
   });
 
-  it("arbitrary bytes are answered or deferred, and never throw", () => {
+  it("arbitrary bytes are answered or deferred, and never throw", { tags: "slow" }, () => {
     const node = startNode();
     const client = node.client();
     fc.assert(

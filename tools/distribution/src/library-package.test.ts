@@ -24,7 +24,9 @@ const WORKSPACE = {
   "packages/outer/dist/store/worker.js": 'import { word } from "@corosync/inner"; console.log(word);',
 };
 
-it("gives a worker a file of its own, and declares the third-party packages that this imports", async () => {
+it("gives a worker a file of its own, and declares the third-party packages that this imports", {
+  tags: "slow",
+}, async () => {
   const root = mkdtempSync(join(tmpdir(), "library-"));
   onTestFinished(() => rmSync(root, { recursive: true }));
   for (const [file, text] of Object.entries(WORKSPACE)) {

@@ -20,7 +20,7 @@ describe("fuzz --replay", () => {
     );
   });
 
-  it("needs the full name of a target, not a prefix", async () => {
+  it("needs the full name of a target, not a prefix", { tags: "slow" }, async () => {
     expect(await run("--target", "wire-join", "--replay", "AAECAw==")).toEqual({
       code: 0,
       printed: "the input passes",

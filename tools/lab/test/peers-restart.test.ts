@@ -6,7 +6,9 @@ import { openCluster } from "@corosync/embedded";
 import { replicatedMap } from "@corosync/replica";
 import { expect, it, onTestFinished } from "vitest";
 
-it("instances that are given by peers find their map on disk after all have stopped", async () => {
+it("instances that are given by peers find their map on disk after all have stopped", {
+  tags: "slow",
+}, async () => {
   const directory = mkdtempSync(join(tmpdir(), "peers-"));
   onTestFinished(() => rmSync(directory, { recursive: true }));
   const [network, port] = [`127.${randomInt(1, 255)}.${randomInt(255)}`, randomInt(10_000, 30_000)];

@@ -16,6 +16,7 @@ export default {
   resolve: { alias },
   test: {
     include: tests,
+    tags: [{ name: "slow" }],
     setupFiles: ["tools/test-run/setup.ts", ...(maxTurns ? ["tools/test-run/mutation/turn-limit.mjs"] : [])],
     // A test that a busy machine delays would count as having noticed its mutant. StrykerJS has its own limit.
     testTimeout: 0,

@@ -185,7 +185,7 @@ describe("the order of a membership change", () => {
     expect(await settled()).toEqual(["4.1", "4.2", "8.1", "8.2", "8.3", "8.4", "8.5"]);
   });
 
-  it("holds for any history and any read interleaving", async () => {
+  it("holds for any history and any read interleaving", { tags: "slow" }, async () => {
     const anyService = fc.integer({ min: CPG, max: VOTEQUORUM });
     const anyRing = fc.record({
       taken: fc.integer({ min: 1, max: SERVICE_OF_STEP.length }),

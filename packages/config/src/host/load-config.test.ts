@@ -122,7 +122,7 @@ describe("loadConfig", () => {
     });
   });
 
-  it("takes a hundred thousand keys", async () => {
+  it("takes a hundred thousand keys", { tags: "slow" }, async () => {
     const keys = Array.from({ length: 100_000 }, (_, n) => `key${n}: v\n`).join("");
     const { configuration } = await load(`${totem}${nodes("127.0.0.1")}own {\n${keys}}\n`);
     expect(configuration?.cmap.keysUnder("own.")).toHaveLength(100_000);

@@ -27,6 +27,7 @@ function derivedDefaults({ cmap, links, multicast, ipVersion, totem }: Configura
 
 it.each(["knet", "udpu", "udp"])(
   "with %s, writing or deleting a default or an unused key changes nothing",
+  { tags: "slow" },
   (transport) => {
     const [base, links] =
       transport === "knet" ? [BASE, [0, 1]] : [{ ...BASE, "totem.transport": transport }, [0]];
@@ -76,7 +77,9 @@ function startOrNull(settings: Settings, links: readonly number[]): Configuratio
   }
 }
 
-it("a reload gives the settings of a fresh start, except for the keys that it says wait for one", () => {
+it("a reload gives the settings of a fresh start, except for the keys that it says wait for one", {
+  tags: "slow",
+}, () => {
   const ofSockets = CATALOGUE.filter(({ key }) =>
     /mcast|broadcast|ttl|m\.transport|netmtu|ip_v|secauth|_hash/.test(key),
   );

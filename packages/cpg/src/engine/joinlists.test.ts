@@ -43,7 +43,7 @@ it("stores only the entries of a message", () => {
   expect(kept).toEqual([joinlistEntryAt(1)]);
 });
 
-it("skips thousands of departed processes when departures exceed the limit", () => {
+it("skips thousands of departed processes when departures exceed the limit", { tags: "slow" }, () => {
   const lists = new Joinlists();
   const entries = Array.from({ length: 5000 }, (_, pid) => ({ pid, name: name("a") }));
   lists.add(2, new ByteSpan(encodeJoinlist(entries)));

@@ -54,7 +54,7 @@ function untouched(buffer: Uint8Array, offset: number, length: number): boolean 
 }
 
 describe.each(combinations)("$name", ({ seals, opens }) => {
-  it("round-trips at any offset of any buffer", () => {
+  it("round-trips at any offset of any buffer", { tags: "slow" }, () => {
     fc.assert(
       fc.property(plaintext, fc.nat(40), fc.nat(40), (plain, before, after) => {
         const from = new Uint8Array(before + plain.length + after);
@@ -115,7 +115,7 @@ describe.each(combinations)("$name", ({ seals, opens }) => {
     expect(opens.open(packet, 1, packet.length, out, 0)).toBe(OpenFailure.TooShort);
   });
 
-  it("survives random bytes and still opens valid packets", () => {
+  it("survives random bytes and still opens valid packets", { tags: "slow" }, () => {
     const out = new Uint8Array(2000);
     const marked = fc
       .uint8Array({ maxLength: 300 })

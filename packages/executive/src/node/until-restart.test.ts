@@ -220,7 +220,9 @@ const atStart = fc.constantFrom(...noneOrOne, ["wait_for_all", "last_man_standin
 const AT_ANY_TIME = ["two_node: 1", "expected_votes: 3", "expected_votes: 7", "device {\nmodel: net\n}"];
 const atAnyTime = fc.constantFrom("", "", ...AT_ANY_TIME);
 
-it("votequorum has the same state after a reload as after a start, unless a key is reported", async () => {
+it("votequorum has the same state after a reload as after a start, unless a key is reported", {
+  tags: "slow",
+}, async () => {
   let compared = 0;
   const file = fc.record({ votes: fc.constantFrom(1, 1, 3), atStart, atAnyTime });
   const pairs = fc.record({
@@ -289,7 +291,7 @@ function watched(first: File, ...next: readonly File[]) {
   return { values, ends, timeoutS, tickledEveryMs };
 }
 
-it("resources are watched after a reload as after a start", () => {
+it("resources are watched after a reload as after a start", { tags: "slow" }, () => {
   const line = (key: string, values: readonly (string | number)[]) =>
     fc.constantFrom("", ...values.map((value) => `${key}: ${value}\n`));
   // No resource ever exceeds its limit, so any reboot is a false alarm.

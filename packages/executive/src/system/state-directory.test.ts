@@ -24,7 +24,7 @@ it("publishes the oldest of the writes that have taken more than a second", asyn
   expect(lines).toHaveLength(4);
 });
 
-it("does not blame the disk for time in which the thread did not run", async () => {
+it("does not blame the disk for time in which the thread did not run", { tags: "slow" }, async () => {
   const lines: string[] = [];
   const directory = new StateDirectory("/nonexistent", (_subsystem, _level, text) => lines.push(text));
   // Like a write to a fast disk, this needs a few turns of the event loop.

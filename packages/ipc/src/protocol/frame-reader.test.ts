@@ -49,7 +49,7 @@ const anyFrame = fc.record({ type: anyType, body: anyLength.map(bodyOfLength) })
 const frames = fc.array(anyFrame, { maxLength: 12 });
 
 describe("frame reader", () => {
-  it("yields the same frames however the stream is split", () => {
+  it("yields the same frames however the stream is split", { tags: "slow" }, () => {
     fc.assert(
       fc.property(frames, fc.array(fc.integer({ min: 1, max: 5000 })), fc.nat(3), (sent, cuts, lag) => {
         const stream = join(sent.map(({ type, body }) => encodeFrame(type, body)));

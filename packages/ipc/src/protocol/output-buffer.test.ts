@@ -7,7 +7,7 @@ import { ChunkPool, OutputBuffer } from "./output-buffer.ts";
 const MIB = 1024 * 1024;
 
 describe("output buffer", () => {
-  it("writes reserved frames in order, for any interleaving of flushes and writes", () => {
+  it("writes reserved frames in order, for any interleaving of flushes and writes", { tags: "slow" }, () => {
     const anyStep = fc.oneof(
       fc.record({ do: fc.constant("reserve" as const), length: fc.integer({ min: 1, max: 3000 }) }),
       fc.record({ do: fc.constant("reserve" as const), length: fc.integer({ min: 30_000, max: 70_000 }) }),

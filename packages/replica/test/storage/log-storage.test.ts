@@ -19,7 +19,9 @@ async function usedDisk() {
   return { disk, member };
 }
 
-it("keeps every entry that was durable, and none that was never written, wherever the power is cut", async () => {
+it("keeps every entry that was durable, and none that was never written, wherever the power is cut", {
+  tags: "slow",
+}, async () => {
   let seed = 1;
   const below = (limit: number) => {
     seed = (Math.imul(seed, 1664525) + 1013904223) >>> 0;

@@ -359,7 +359,7 @@ describe("at the limit", () => {
     expect(state.tables.bytes).toEqual(3 * MAP + 6 * SIZE);
   });
 
-  it("evicts more than a slice of small entries for one large write", () => {
+  it("evicts more than a slice of small entries for one large write", { tags: "slow" }, () => {
     const { state, run, set } = stateWith(300_000);
     run("m", ["open", [true]]);
     for (let i = 0; i < 3000; i++) set("m", `${i}`);
@@ -396,7 +396,7 @@ describe("in slices", () => {
     expect(steps).toBe(expected);
   });
 
-  it("clears a prefix, but not the keys that are set meanwhile", () => {
+  it("clears a prefix, but not the keys that are set meanwhile", { tags: "slow" }, () => {
     const { run, set, keysOf } = filled(2500);
     for (const key of ["j", "l"]) set("m", key);
     const counts: number[] = [];
@@ -421,7 +421,7 @@ describe("in slices", () => {
     expect(state.cacheBytes).toBe(sizeOf("k", "v"));
   });
 
-  it("evicts down to a lower limit, and as much as a command asks for", () => {
+  it("evicts down to a lower limit, and as much as a command asks for", { tags: "slow" }, () => {
     const { state, run, keysOf } = filled(3500, "x".repeat(900));
     run("m", ["open", [true]]);
     run("", ["limit", [2 ** 20]]);

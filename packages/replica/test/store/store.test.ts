@@ -63,7 +63,7 @@ describe("waitMs", () => {
     expect(group.clock.monotonicMs() - startMs).toBeGreaterThan(400);
   });
 
-  it("counts for each step of clear", async () => {
+  it("counts for each step of clear", { tags: "slow" }, async () => {
     const { group, map } = await alone();
     await group.run(map.update({ set: Object.fromEntries(Array.from({ length: 1000 }, (_, i) => [i, i])) }));
     group.onMessage = (bytes) => group.clock.advance(Buffer.from(bytes).includes("clear") ? 600 : 0);
@@ -81,7 +81,9 @@ describe("waitMs", () => {
 });
 
 describe("a new member", () => {
-  it("takes one snapshot while the store is overwritten, and reports its progress", async () => {
+  it("takes one snapshot while the store is overwritten, and reports its progress", {
+    tags: "slow",
+  }, async () => {
     const { group, map, set } = await alone();
     for (let i = 0; i < 8; i++) await set(`${i}`, LARGE);
     const messages = new Set<string | undefined>();
@@ -112,7 +114,7 @@ describe("a new member", () => {
   });
 });
 
-it("goes on without a lost majority once for each call of recover", async () => {
+it("goes on without a lost majority once for each call of recover", { tags: "slow" }, async () => {
   const group = new StoreGroup();
   const nodes = [1, 2];
   const [one, two] = await Promise.all([group.open(1, { nodes }), group.open(2, { nodes })]);
@@ -136,7 +138,9 @@ it("goes on without a lost majority once for each call of recover", async () => 
 });
 
 describe("another program", () => {
-  it("that holds the write-ahead log is warned of once, and the room comes back when it has gone", async () => {
+  it("that holds the write-ahead log is warned of once, and the room comes back when it has gone", {
+    tags: "slow",
+  }, async () => {
     const { group, set, health } = await alone();
     const reader = openSqlite(group.file(), "ro");
     reader.exec("BEGIN");

@@ -263,7 +263,9 @@ describe("the chunks of a snapshot", () => {
   });
 });
 
-it("behaves like a Map for any keys and lengths of values, counts its bytes, and is the same when it is read again", () => {
+it("behaves like a Map for any keys and lengths of values, counts its bytes, and is the same when it is read again", {
+  tags: "slow",
+}, () => {
   const key = fc.oneof(fc.nat(40).map(String), fc.constantFrom("", "\ud800", "é\n\0", "k".repeat(200)));
   const length = fc.oneof({ arbitrary: fc.nat(200), weight: 30 }, { arbitrary: fc.nat(200_000), weight: 1 });
   const step = fc.tuple(fc.constantFrom("a", "b"), key, fc.option(length));
@@ -288,7 +290,9 @@ it("behaves like a Map for any keys and lengths of values, counts its bytes, and
 });
 
 describe("a snapshot that follows the writes", () => {
-  it("has the state at its last chunk, whatever happens between its chunks, and beside another", () => {
+  it("has the state at its last chunk, whatever happens between its chunks, and beside another", {
+    tags: "slow",
+  }, () => {
     const key = fc.nat(14).map(String);
     const step = fc.tuple(
       fc.constantFrom("set", "set", "delete", "touch", 0, 1),
@@ -352,7 +356,7 @@ describe("a snapshot that follows the writes", () => {
 });
 
 describe("a snapshot", () => {
-  it("has all rows and totals, and shows only when it is installed", () => {
+  it("has all rows and totals, and shows only when it is installed", { tags: "slow" }, () => {
     const { state, run, set, rows } = stateWith();
     run("cache", ["open", [true]]);
     run("", ["limit", [2 ** 29]]);

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished, vi } from "vitest";
 import { ProcessRunner } from "./process-runner.ts";
 import { ServiceProcess } from "./service-process.ts";
 
-it("collects tasks that can wait, for 20 ms or until one that cannot", async () => {
+it("collects tasks that can wait, for 20 ms or until one that cannot", { tags: "slow" }, async () => {
   const runner = new ProcessRunner("data:text/javascript,", new Map());
   onTestFinished(() => {
     vi.useRealTimers();

@@ -24,15 +24,7 @@ describe("the event queue", () => {
         while (queue.length > 0) queue.step();
         expect(queue.nextMs).toBe(Number.POSITIVE_INFINITY);
         expect(queue.events).toBe(events.length);
-        for (const [i, event] of ran.entries()) {
-          expect(event).toEqual(expected.find((other) => other.order === event.order));
-          if (i > 0) expect(event.at).toBeGreaterThanOrEqual(ran[i - 1]!.at);
-        }
-        // Events with the same time ran in the order in which they were scheduled.
-        const position = new Map(ran.map((event, i) => [event.order, i]));
-        for (const [i, a] of expected.entries())
-          for (const b of expected.slice(i + 1))
-            if (a.at === b.at) expect(position.get(a.order)!).toBeLessThan(position.get(b.order)!);
+        expect(ran).toEqual(expected.toSorted((a, b) => a.at - b.at || a.order - b.order));
       }),
     );
   });

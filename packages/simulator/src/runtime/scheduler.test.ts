@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { Scheduler } from "./scheduler.ts";
 
-it("aborts a run in which events multiply while no time passes", async () => {
+it("aborts a run in which events multiply while no time passes", { tags: "slow" }, async () => {
   const scheduler = new Scheduler(1);
   const multiply = (): void => {
     scheduler.queue.after(0, multiply);

@@ -20,7 +20,7 @@ function stream(from: number, length: number): Uint8Array {
 }
 
 describe("MessageFifo", () => {
-  it("returns all bytes in order for any sequence of pushes and takes", () => {
+  it("returns all bytes in order for any sequence of pushes and takes", { tags: "slow" }, () => {
     const step = fc.oneof(
       fc.record({ push: fc.integer({ min: 1, max: 50_000 }) }),
       fc.record({ take: fc.double({ min: 0, max: 1, noNaN: true }) }),

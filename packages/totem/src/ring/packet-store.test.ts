@@ -10,7 +10,7 @@ function packet(seq: number, length: number): Uint8Array {
 }
 
 describe("PacketStore", () => {
-  it("behaves as a map with a window, whatever is added and released", () => {
+  it("behaves as a map with a window, whatever is added and released", { tags: "slow" }, () => {
     const step = fc.oneof(
       fc.record({ add: fc.integer({ min: 0, max: 900 }), length: fc.integer({ min: 1, max: 90 }) }),
       fc.record({ release: fc.integer({ min: 0, max: 60 }) }),

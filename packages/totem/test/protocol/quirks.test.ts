@@ -255,7 +255,9 @@ describe("quirks without a switch", () => {
     expect(ring.mcasts.length).toBe(1);
   });
 
-  it("messages of more than 70 transitional members are all delivered (spec totem Q15)", () => {
+  it("messages of more than 70 transitional members are all delivered (spec totem Q15)", {
+    tags: "slow",
+  }, () => {
     const ids = Array.from({ length: 100 }, (_, i) => i + 1);
     const ring = new ScriptedRing({ nodeId: 2, nodeCount: 100 }).start();
     ring.agree(ids).commit().recover().install();

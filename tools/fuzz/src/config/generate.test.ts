@@ -21,7 +21,7 @@ describe("generateFile", () => {
     expect(generateFile(new SeededRandom(7))).not.toEqual(generateFile(new SeededRandom(8)));
   });
 
-  it("makes files that the parser takes, and files with many different faults", () => {
+  it("makes files that the parser takes, and files with many different faults", { tags: "slow" }, () => {
     const outcomes = Array.from({ length: 300 }, (_, seed) => outcome(seed));
     expect(outcomes.filter((text) => text === "accepted").length).toBeGreaterThan(100);
     expect(new Set(outcomes).size).toBeGreaterThan(10);

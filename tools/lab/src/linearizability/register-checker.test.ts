@@ -18,7 +18,7 @@ function hasLinearization(left: readonly Operation[], value: string | null): boo
   );
 }
 
-it("agrees with a search through all orders", () => {
+it("agrees with a search through all orders", { tags: "slow" }, () => {
   const call = fc.record({ reads: fc.boolean(), start: fc.nat(20), length: fc.nat(8), source: fc.nat(6) });
   const verdicts = new Set<boolean>();
   const agrees = fc.property(fc.array(call, { maxLength: 7 }), (calls) => {

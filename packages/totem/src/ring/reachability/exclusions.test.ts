@@ -193,7 +193,7 @@ describe("nodes that are a majority and all reach each other (spec totem 6.7)", 
   it.each<[string, Facts]>([
     ["equally stable", {}],
     ["of slightly different stability", { instabilityOf: (id) => 10 - id }],
-  ])("stay together in every pattern of cuts among five nodes that are %s", (_, facts) => {
+  ])("stay together in every pattern of cuts among five nodes that are %s", { tags: "slow" }, (_, facts) => {
     const failures = PATTERNS.filter((cuts) => {
       const choices = ALL.map((id) => keptBy(id, cuts, facts).join());
       const possible = MAJORITIES.filter((ids) => areConnected(ids, cuts));
@@ -204,7 +204,7 @@ describe("nodes that are a majority and all reach each other (spec totem 6.7)", 
     expect(failures).toEqual([]);
   });
 
-  it("exclude one end of every cut, and no node that reaches all who remain", () => {
+  it("exclude one end of every cut, and no node that reaches all who remain", { tags: "slow" }, () => {
     const failures = PATTERNS.filter((cuts) => {
       const kept = keptBy(1, cuts, {});
       return !areConnected(kept, cuts) || without(ALL, kept).some((id) => areConnected([...kept, id], cuts));
