@@ -1,4 +1,13 @@
-import { chmodSync, chownSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  chownSync,
+  copyFileSync,
+  existsSync,
+  mkdirSync,
+  mkdtempSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { LabProcess } from "@corosync/lab-process";
@@ -66,4 +75,61 @@ describe.concurrent("root's doctor", () => {
     const { daemon, file } = (await doctor([], "")).evidence;
     expect([daemon.state, file.path]).toEqual(["absent", "/etc/corosync/corosync.conf"]);
   });
+});
+
+describe.concurrent("in a folder that another user has prepared", () => {
+  /** `start` runs a command in the subfolder `own`, and `doctor` runs in the folder. Both have it first in their PATH. */
+  function prepare({ onTestFinished }: TestContext) {
+    const cwd = mkdtempSync(join(tmpdir(), "doctor-folder-"));
+    onTestFinished(() => rmSync(cwd, { recursive: true }));
+    writeFileSync(join(cwd, "getent"), `#!/bin/sh\ntouch ${cwd}/used\n`, { mode: 0o755 });
+    mkdirSync(join(cwd, "own/state"), { recursive: true });
+    writeFileSync(join(cwd, "own/state/key"), "k".repeat(256));
+    chmodSync(join(cwd, "own/state/key"), 0o644);
+    writeFileSync(
+      join(cwd, "own/corosync.conf"),
+      `totem {\nversion: 2\ncluster_name: one\nsecauth: on\nkeyfile: key\n}\nuidgid {\nuid: nobody\n}
+nodelist {\nnode {\nnodeid: 1\nring0_addr: 127.0.0.1\n}\n}\nsystem {\nstate_dir: state\nsched_rr: no\n}
+logging {\nto_syslog: no\nto_logfile: yes\nlogfile: state/log\n}\n`,
+    );
+    const env = { ...process.env, PATH: `:..:${process.env["PATH"]}` };
+    const start = (...command: string[]) => {
+      const shell = ["sh", "-ec", 'ip link set lo up; cd own; exec "$@"', "sh"];
+      const started = new LabProcess(["unshare", "--net", ...shell, ...command], { cwd, env });
+      onTestFinished(async () => void (await started.kill()));
+      return started;
+    };
+    const doctor = async ({ pid }: LabProcess) => {
+      const command = ["nsenter", "--net", `--target=${pid}`, process.execPath, DOCTOR, "--json"];
+      const run = new LabProcess(command, { cwd, env });
+      await run.exited;
+      return JSON.parse(run.log.text).evidence;
+    };
+    return { cwd, start, doctor };
+  }
+
+  it("the daemon and the doctor run none of its programs, and the doctor uses the daemon's paths", async (context) => {
+    const { cwd, start, doctor } = prepare(context);
+    const daemon = start(process.execPath, DAEMON, "-f", "-c", "corosync.conf", "-l", join(cwd, "pid"));
+    await daemon.errors.waitForText("ready to provide service");
+    const { file } = await doctor(daemon);
+    expect(existsSync(join(cwd, "used"))).toBe(false);
+    expect(file.findings).not.toContainEqual(expect.objectContaining({ severity: "error" }));
+    expect(file.keyWarning).toContain(join(cwd, "own/state/key"));
+  });
+
+  it.for([
+    { mode: 0o700, isTrusted: true },
+    { mode: 0o4700, isTrusted: false },
+  ])(
+    "the doctor trusts root's process unless it is set-user-id: $isTrusted",
+    async ({ mode, isTrusted }, context) => {
+      const { cwd, start, doctor } = prepare(context);
+      copyFileSync("/bin/cat", join(cwd, "corosync"));
+      chmodSync(join(cwd, "corosync"), mode);
+      const namesake = start(join(cwd, "corosync"), "corosync.conf", "-");
+      await namesake.log.waitForText("totem");
+      expect((await doctor(namesake)).daemon.state !== "absent").toBe(isTrusted);
+    },
+  );
 });

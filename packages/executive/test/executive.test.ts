@@ -40,7 +40,9 @@ describe("executive", () => {
     const { bus } = cluster;
     const uids = new Set([1000]);
     const log: string[] = [];
+    let nowMs = 0;
     const executive = cluster.add(1, {
+      nowMs: () => nowMs,
       services: [createCpgEngine()],
       log: (_subsystem, level, text) => log.push(`${level} ${text}`),
       access: accessPolicy({ daemonUid: 77, uids, gids: new Set([33]), unidentified: "refuse" }),
@@ -63,6 +65,8 @@ describe("executive", () => {
     expect(accept(5, 5)).toBe(-Errno.EACCES);
     expect(handler.accept(null)).toBe(-Errno.EACCES);
     expect(log).toContain("error No uidgid section admits the client 5:5");
+    for (; nowMs < 3_600_000; nowMs += 1000) accept(5, 5);
+    expect(log.at(-1)).toBe("error No uidgid section admits the client 5:5 (599 more suppressed)");
     uids.add(5);
     expect(accept(5, 5)).toBe(ACCEPTED);
   });

@@ -621,6 +621,16 @@ describe("incoming packets", () => {
     expect(log.at(-1)).toBe("rx: Packet rejected: no host has this address (from 10.9.9.9)");
   });
 
+  it("are logged ever more rarely while they keep coming", () => {
+    const network = connected(2, 1);
+    const { core, log } = network.host(1);
+    for (let second = 0; second < 32; second++) {
+      core.receive(pattern(100), 0, 100, "10.9.9.9");
+      network.run(1000);
+    }
+    expect(log.findLast((line) => line.includes("10.9.9.9"))).toContain("(15 more suppressed)");
+  });
+
   /** A message of host 2 as it is without crypto. */
   const data = (change: (frame: Uint8Array) => void = () => {}, payloadBytes = 20): Uint8Array => {
     const frame = new Uint8Array(14 + payloadBytes).fill(7);

@@ -2,6 +2,7 @@ import type { PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE, ChangingEnvelope, withoutLabels } from "@corosync/crypto/internal";
 import { describe, expect, it } from "vitest";
 import type { LinkPolicy } from "../src/host.ts";
+import { ReplayReport } from "../src/replay-report.ts";
 import { envelope, pattern, VirtualLinks } from "./virtual-links.ts";
 
 const likeC = () => withoutLabels(envelope());
@@ -213,4 +214,11 @@ describe("an honest host (spec replay 3, 4)", () => {
         }
     expect([network.host(2).core.isProven(1), ...suspicions(network)]).toEqual([true]);
   });
+});
+
+it("a lasting replay is logged every ten minutes in the end", () => {
+  const lines: string[] = [];
+  const report = new ReplayReport((_level, text) => lines.push(text));
+  for (let second = 0; second < 3600; second++) report.refused(1, "repeated", "10.0.0.1", second * 1000);
+  expect(lines.at(-1)).toContain("(599 more suppressed)");
 });

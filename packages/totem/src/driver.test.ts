@@ -66,6 +66,18 @@ it("logs the address of another node with this node's id, and ignores its packet
   ]);
 });
 
+it("logs a lasting stream of malformed packets every ten minutes in the end", async () => {
+  const { driver } = await watched();
+  const log = vi.spyOn(driver, "log");
+  const now = vi.spyOn(performance, "now");
+  for (let second = 0; second < 2000; second++) {
+    now.mockReturnValue(second * 1000);
+    driver.malformed("192.0.2.9", "too short");
+  }
+  now.mockRestore();
+  expect(log).toHaveBeenLastCalledWith("warning", "too short (from 192.0.2.9) (599 more suppressed)");
+});
+
 it("drops a message beside the ring that is in a newer format, and says so", async () => {
   const { driver } = await watched();
   const malformed = vi.spyOn(driver.totem, "malformed");

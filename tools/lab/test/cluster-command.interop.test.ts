@@ -61,7 +61,9 @@ describe("corosync-cluster", () => {
     await host.run(["mkdir", "/run/corosync-cluster"]);
     const holder = host.spawn(["flock", "/run/corosync-cluster/lock", "-c", "echo locked; cat"]);
     await holder.waitForLog(/locked/);
-    const join = host.spawn(clusterCommand(host, ["join", invitation.token, ...links(4)]));
+    // It must not take the program flock from its working directory.
+    const misled = ["sh", "-ec", 'cd /run; ln -s /bin/false flock; PATH=":$PATH" exec "$@"', "sh"];
+    const join = host.spawn([...misled, ...clusterCommand(host, ["join", invitation.token, ...links(4)])]);
     const commandLine = () => readFileSync(`/proc/${join.pid}/cmdline`, "latin1");
     await waitFor(() => expect(commandLine()).toMatch(/^corosync-cluster\0+$/));
     holder.endInput();

@@ -80,8 +80,13 @@ export async function gatherEvidence(
   waitFor("the addresses of the names in the configuration");
   // Our daemon does not need the other nodes' names to resolve, and reports those that do not.
   const allowUnresolved = answers?.isC === false;
+  // systemd starts the daemon in /. Root's working directory counts only for a file that root has named, as in `corosync -t`.
+  const startDirectory = resolveForDaemon(".", process) ?? (isRoot && path === null ? "/" : ".");
   const [loaded, checked] = hasFile
-    ? await Promise.all([loadConfig(filePath, { allowUnresolved }), checkFile(filePath)])
+    ? await Promise.all([
+        loadConfig(filePath, { allowUnresolved, startDirectory }),
+        checkFile(filePath, { startDirectory }),
+      ])
     : [null, []];
   const findings = checked.filter(
     (one) =>
@@ -94,15 +99,22 @@ export async function gatherEvidence(
   const configuration = loaded?.configuration ?? null;
   const written = configuration === null ? null : fileSettings(configuration);
   const settings = answers === null ? written : runningSettings(answers, written);
+  const stateDirectory = resolve(
+    startDirectory,
+    configuration?.system.stateDirectory ?? DEFAULT_STATE_DIRECTORY,
+  );
   const { key, warning } =
-    configuration === null ? { key: null, warning: null } : keyOf(configuration, unknown);
+    configuration === null ? { key: null, warning: null } : keyOf(configuration, stateDirectory, unknown);
   if (!isRoot && findings.some(({ text }) => text.includes(DENIED)))
     unknown.push("whether the configuration is valid: this user cannot read all the files that it refers to");
   const file: FileEvidence = {
     path: filePath,
     findings: findings.map(fileFinding).filter(({ text }) => isRoot || !text.includes(DENIED)),
     configVersion: Number(configuration?.configVersion ?? 0),
-    isRemoved: asked.state === "absent" && findings.some(isAboutLocalNode) && (await wasRemoved(filePath)),
+    isRemoved:
+      asked.state === "absent" &&
+      findings.some(isAboutLocalNode) &&
+      (await wasRemoved(filePath, startDirectory)),
     keyWarning: warning ?? (configuration && inlineKeyWarning(configuration.cmap)),
     isProxmox: filePath === DEFAULT_FILE && (await unlessStalled(isProxmoxHost(), true)),
     ...(configuration && answers && (await compareQnetd(configuration, unknown))),
@@ -114,7 +126,6 @@ export async function gatherEvidence(
 
   waitFor("this machine's log, disks and interfaces");
   const logPath = configuration === null ? null : logFile(configuration, process);
-  const stateDirectory = configuration?.system.stateDirectory ?? DEFAULT_STATE_DIRECTORY;
   // A disk that keeps the daemon waiting would keep the doctor waiting, too.
   const usesStateDirectory = hasFile && !answers?.stall;
   const directories = [
@@ -215,14 +226,15 @@ function fileFinding({ severity, file, line, key, text, reason, suggestion }: Fi
 
 /** The ring's key, when there is one that this user can read. */
 function keyOf(
-  { crypto, cmap, system }: Configuration,
+  { crypto, cmap }: Configuration,
+  stateDirectory: string,
   unknown: string[],
 ): { readonly key: Authkey | null; readonly warning: string | null } {
   const { keySource } = crypto;
   if (keySource.from === "none") return { key: null, warning: null };
   if (keySource.from === "configuration") return { key: authkeyFromConfig(inlineKey(cmap)!), warning: null };
   try {
-    return readAuthkey(resolve(system.stateDirectory, keySource.path));
+    return readAuthkey(resolve(stateDirectory, keySource.path));
   } catch (error) {
     if (!(error instanceof AuthkeyError)) throw error;
     unknown.push(`whether the other nodes have the same key: ${error.message}`);

@@ -1,4 +1,5 @@
 import { hostname } from "node:os";
+import { isAbsolute } from "node:path";
 import { localAddresses } from "@corosync/host-network";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { ipAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
@@ -17,6 +18,8 @@ export interface HostOptions {
   readonly defaultStateDirectory?: string;
   /** The state directory of a running daemon. It is not checked again, because its disk may have stalled. */
   readonly currentStateDirectory?: string;
+  /** The directory in which the daemon starts. A relative state directory or log file is checked there. */
+  readonly startDirectory?: string;
   readonly hostName?: string;
   readonly interfaces?: readonly InterfaceAddress[];
   readonly nameService?: NameService;
@@ -38,10 +41,14 @@ export function hostEnvironmentNow(map: ReadonlyConfigMap, options: HostOptions)
 }
 
 function environmentWithoutLookups(options: HostOptions): ConfigEnvironment {
+  const { startDirectory = "." } = options;
+  // `resolve` would remove a final slash, and make an empty path valid.
+  const located = (path: string) => (path === "" || isAbsolute(path) ? path : `${startDirectory}/${path}`);
   return {
-    ...hostFiles,
+    readKeyFile: (path, stateDirectory) => hostFiles.readKeyFile(path, located(stateDirectory)),
+    checkLogFile: (path) => hostFiles.checkLogFile(located(path)),
     enterDirectory: (path) =>
-      path === options.currentStateDirectory ? null : hostFiles.enterDirectory(path),
+      path === options.currentStateDirectory ? null : hostFiles.enterDirectory(located(path)),
     hostName: options.hostName ?? hostname(),
     interfaces: options.interfaces ?? localInterfaces(),
     defaultKeyFile: options.defaultKeyFile ?? "/etc/corosync/authkey",

@@ -47,6 +47,7 @@ const LOAD_OPTIONS: OptionSchemas<LoadConfigOptions> = {
   defaultKeyFile: STRING,
   defaultStateDirectory: STRING,
   currentStateDirectory: STRING,
+  startDirectory: STRING,
   hostName: STRING,
   interfaces: expecting("a list", Array.isArray),
   nameService: OBJECT,
