@@ -37,6 +37,8 @@ it("the log and --explain warn of a totem.key that others can read", async () =>
 it.each([
   ["given as keyfile", `keyfile: ${KEY}`],
   ["in a comment after a value", `token: 3000 # key: ${KEY}`],
+  ["in a comment after a choice", `transport: knet # key: ${KEY}`],
+  ["in a comment without its name", `token: 3000 # old ${KEY}`],
   ["in a comment that is too long", `# key: ${KEY.repeat(4)}`],
 ])("a key that is %s is not printed", async (_, line) => {
   sandbox.configure({ totem: `secauth: on\n${line}` });

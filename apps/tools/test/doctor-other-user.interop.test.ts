@@ -103,7 +103,7 @@ logging {\nto_syslog: no\nto_logfile: yes\nlogfile: state/log\n}\n`,
       const command = ["nsenter", "--net", `--target=${pid}`, process.execPath, DOCTOR, "--json"];
       const run = new LabProcess(command, { cwd, env });
       await run.exited;
-      return JSON.parse(run.log.text).evidence;
+      return JSON.parse(run.log.text);
     };
     return { cwd, start, doctor };
   }
@@ -112,10 +112,29 @@ logging {\nto_syslog: no\nto_logfile: yes\nlogfile: state/log\n}\n`,
     const { cwd, start, doctor } = prepare(context);
     const daemon = start(process.execPath, DAEMON, "-f", "-c", "corosync.conf", "-l", join(cwd, "pid"));
     await daemon.errors.waitForText("ready to provide service");
-    const { file } = await doctor(daemon);
+    const { file } = (await doctor(daemon)).evidence;
     expect(existsSync(join(cwd, "used"))).toBe(false);
     expect(file.findings).not.toContainEqual(expect.objectContaining({ severity: "error" }));
     expect(file.keyWarning).toContain(join(cwd, "own/state/key"));
+  });
+
+  it("the doctor asks for the file if it cannot tell where the daemon was started", async (context) => {
+    const { cwd, start, doctor } = prepare(context);
+    const daemon = start(
+      "env",
+      "-uPWD",
+      process.execPath,
+      DAEMON,
+      "-f",
+      "-c",
+      "corosync.conf",
+      "-l",
+      join(cwd, "pid"),
+    );
+    await daemon.errors.waitForText("ready to provide service");
+    const { evidence, unknown } = await doctor(daemon);
+    expect(evidence.file).toBeNull();
+    expect(unknown).toContainEqual(expect.stringContaining("the file has a relative path"));
   });
 
   it.for([
@@ -129,7 +148,7 @@ logging {\nto_syslog: no\nto_logfile: yes\nlogfile: state/log\n}\n`,
       chmodSync(join(cwd, "corosync"), mode);
       const namesake = start(join(cwd, "corosync"), "corosync.conf", "-");
       await namesake.log.waitForText("totem");
-      expect((await doctor(namesake)).daemon.state !== "absent").toBe(isTrusted);
+      expect((await doctor(namesake)).evidence.daemon.state !== "absent").toBe(isTrusted);
     },
   );
 });

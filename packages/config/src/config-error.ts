@@ -1,3 +1,5 @@
+import { HIDDEN, misplacedKey } from "./misplaced-key.ts";
+
 /** The startup step in which a configuration failed (spec config 3.1). */
 export type ConfigStep = "file" | "logging" | "state-directory" | "totem" | "validation" | "system";
 
@@ -105,19 +107,22 @@ export interface ConfigErrorDetails {
 export class ConfigError extends Error {
   override readonly name = "ConfigError";
   readonly exitCode: ConfigExitCode;
+  /** The message without its prefix. */
+  readonly summary: string;
 
-  /**
-   * @param summary the message without its prefix
-   * @param prefix what is printed before it, such as "parse error in config: "
-   */
+  /** @param prefix what is printed before the summary, such as "parse error in config: " */
   constructor(
     readonly step: ConfigStep,
     readonly code: ConfigErrorCode,
-    readonly summary: string,
+    summary: string,
     readonly details: ConfigErrorDetails = {},
     prefix = "",
   ) {
-    super(prefix + summary);
+    // A comment after a value is quoted as part of it, and may hold a key.
+    const key = misplacedKey(summary);
+    const shown = key === "" ? summary : summary.slice(0, -key.length) + HIDDEN;
+    super(prefix + shown);
+    this.summary = shown;
     this.exitCode = EXIT_CODES[step];
   }
 }

@@ -17,7 +17,7 @@ export type { SubsystemLogSettings } from "./evaluation/logging.ts";
 export { inlineKey } from "./evaluation/totem/crypto-settings.ts";
 export { volatileTotem } from "./evaluation/totem/totem-validation.ts";
 export type { StartFault } from "./findings/finding.ts";
-export { KEY_CHARACTERS_MIN, shownValue, withoutSecret } from "./findings/secret-lines.ts";
+export { shownValue, withoutSecret } from "./findings/secret-lines.ts";
 export { inlineKeyWarning } from "./host/authkey-file.ts";
 export { readConfigurationFiles } from "./host/configuration-files.ts";
 export { checkDefaultsFiles } from "./host/defaults-file.ts";
@@ -29,6 +29,7 @@ export {
   readConfiguration,
   readLogSettings,
 } from "./host/load-config.ts";
+export { KEY_CHARACTERS_MIN } from "./misplaced-key.ts";
 export { type ConfigurationFiles, parseConfiguration } from "./parser/parse-configuration.ts";
 export {
   DEVICE_RESTART,

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises";
-import { dirname, join, resolve } from "node:path";
+import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
 import { parseExits } from "@corosync/cmap/internal";
 import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
@@ -31,6 +31,7 @@ import { unboundPortKeys } from "./unbound-ports.ts";
 
 const DEFAULT_FILE = "/etc/corosync/corosync.conf";
 const USUAL_MTU_BYTES = 1500;
+const SYSTEMD_START_DIRECTORY = "/";
 const DENIED = "Permission denied";
 const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
 /** The bounds of the capture time. Knet sends a ping every quarter of the token timeout. */
@@ -70,18 +71,22 @@ export async function gatherEvidence(
     Boolean(answers?.file) &&
     filePath !== DEFAULT_FILE &&
     !isServedByRoot(env["COROSYNC_SOCKET_DIR"]);
-  if (isForeign)
+  // Root's working directory counts only for a file that root has named, as in `corosync -t`.
+  const knownStart = isRoot && path === null ? resolveForDaemon(".", process) : ".";
+  const startDirectory = knownStart ?? SYSTEMD_START_DIRECTORY;
+  const needsName = isForeign || (knownStart === null && keys !== null && hasRelativePath(keys));
+  if (needsName)
     unknown.push(
-      "the configuration file and the log: the daemon is not known to be root's, so name its file with -c",
+      isForeign
+        ? "the configuration file and the log: the daemon is not known to be root's, so name its file with -c"
+        : "the configuration file and the log: the file has a relative path, so name it with -c, in the directory in which the daemon was started",
     );
   const hasFile =
-    path !== null || !(isForeign || isEmbedded || (keys === null && env["COROSYNC_SOCKET_DIR"]));
+    path !== null || !(needsName || isEmbedded || (keys === null && env["COROSYNC_SOCKET_DIR"]));
 
   waitFor("the addresses of the names in the configuration");
   // Our daemon does not need the other nodes' names to resolve, and reports those that do not.
   const allowUnresolved = answers?.isC === false;
-  // systemd starts the daemon in /. Root's working directory counts only for a file that root has named, as in `corosync -t`.
-  const startDirectory = resolveForDaemon(".", process) ?? (isRoot && path === null ? "/" : ".");
   const [loaded, checked] = hasFile
     ? await Promise.all([
         loadConfig(filePath, { allowUnresolved, startDirectory }),
@@ -171,7 +176,7 @@ export async function gatherEvidence(
   const listenMs = Math.min(LISTEN_MAX_MS, Math.max(LISTEN_MIN_MS, wantedMs));
   if (configuration === null)
     unknown.push(
-      `the traffic from the other nodes: ${hasFile ? "the key cannot be taken from an invalid file" : isForeign ? "the key is not known" : "only the program has the key"}`,
+      `the traffic from the other nodes: ${hasFile ? "the key cannot be taken from an invalid file" : needsName ? "the key is not known" : "only the program has the key"}`,
     );
   const [traffic, sizes] = await Promise.all([
     configuration === null ? null : listen(settings, key, listenMs, unknown),
@@ -213,6 +218,11 @@ async function lookUpRoutes(peers: readonly PeerLink[], unknown: string[]): Prom
     if (!unknown.includes(text)) unknown.push(text);
   }
   return routes;
+}
+
+function hasRelativePath(keys: ReadonlyMap<string, string | number>): boolean {
+  const paths = ["system.state_dir", "logging.logfile"].map((key) => keys.get(key));
+  return paths.some((path) => typeof path === "string" && !isAbsolute(path));
 }
 
 function logFile({ cmap }: Configuration, process: DaemonProcess | null): string | null {

@@ -67,7 +67,7 @@ export interface RolloutEnvironment {
 
 /** Whether a corosync.conf holds the cluster's key itself, or has a setting of that length commented out. */
 export function hasInlineKey(text: string): boolean {
-  return /^[ \t]*(totem\.)?key[ \t]*:|\bkey[ \t]*:.{127}/m.test(text);
+  return /^[ \t]*(totem\.)?key[ \t]*:|#[ \t]*(totem\.)?key[ \t]*:.{127}|key[ \t]*:[ \t]*\S{127}/m.test(text);
 }
 
 /** Returns why a file may not travel between the nodes, or null if it may. */

@@ -3,18 +3,10 @@
  * value is shown only after a name that is known to hold something else.
  */
 import { CATALOGUE_SECTIONS, keyName, sectionKeys } from "../catalogue/key-catalogue.ts";
-
-/** The text that is shown instead of a value. */
-export const HIDDEN = "(hidden)";
+import { HIDDEN, KEY_CHARACTERS_MIN, misplacedKey } from "../misplaced-key.ts";
 
 /** The minimum length of a piece of a secret that is hidden in messages. A shorter one could match ordinary words. */
 const PIECE_CHARACTERS = 4;
-
-/** The fewest characters that `totem.key` can have. */
-export const KEY_CHARACTERS_MIN = 127;
-/** What precedes a key that is commented out, or is given in place of its file. */
-const KEY_LABEL = /\bkey(file)?\s*[:=]\s*/;
-const LONG_WORD = new RegExp(`\\S{${KEY_CHARACTERS_MIN}}`);
 
 const KEY_NAMES = [...CATALOGUE_SECTIONS].flatMap(sectionKeys);
 const SECTION_NAMES = [...CATALOGUE_SECTIONS].map(keyName);
@@ -31,16 +23,6 @@ const NAME_CHARACTERS_MAX = Math.max(...KEY_NAMES.map((name) => name.length));
 function hiddenEnd(line: string): string {
   const [value, misplaced] = [hiddenValue(line), misplacedKey(line)];
   return value.length >= misplaced.length ? value : misplaced;
-}
-
-/** Returns the end of a line from where a comment or the name of a key file may be a key, or "". */
-function misplacedKey(line: string): string {
-  const label = KEY_LABEL.exec(line);
-  const value = label === null ? "" : line.slice(label.index + label[0].length);
-  if (value.length >= KEY_CHARACTERS_MIN) return value;
-  const comment = /(?:#|\bkeyfile\b)(.*)/s.exec(line)?.[1] ?? "";
-  const wordAt = comment.search(LONG_WORD);
-  return wordAt === -1 ? "" : comment.slice(wordAt);
 }
 
 function hiddenValue(line: string): string {

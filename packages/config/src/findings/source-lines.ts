@@ -1,8 +1,9 @@
 import type { FilePosition } from "../config-error.ts";
+import { HIDDEN } from "../misplaced-key.ts";
 import type { FileContent } from "../parser/file-outline.ts";
 import { cutLines } from "../parser/grammar.ts";
 import type { ConfigurationFiles } from "../parser/parse-configuration.ts";
-import { HIDDEN, secretPieces, withoutSecret } from "./secret-lines.ts";
+import { secretPieces, withoutSecret } from "./secret-lines.ts";
 
 const utf8 = new TextDecoder("utf-8", { ignoreBOM: true });
 

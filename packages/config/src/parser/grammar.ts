@@ -183,12 +183,10 @@ function isBlank(character: string | undefined): boolean {
 function parserError(file: string, line: number, section: string, error: LineError): ConfigError {
   const { code, message, details } = error;
   const prefix = `parser error: ${file}:${line}: `;
-  // A comment after a value is quoted as part of it, and may hold a key. This module must load without the catalogue.
-  const summary = displayText(message.replace(/(\bkey\s*:\s*).{127,}/s, "$1(hidden)"));
   const decoded = { ...details, section: displayText(section), position: { file, line } };
   if (details.key !== undefined) decoded.key = displayText(details.key);
   if (details.value !== undefined) decoded.value = displayText(details.value);
-  return new ConfigError("file", code, summary, decoded, prefix);
+  return new ConfigError("file", code, displayText(message), decoded, prefix);
 }
 
 /** The longest valid line. C's buffer holds 511 characters, including the newline (spec config 1.1). */
