@@ -70,7 +70,7 @@ afterAll(async () => {
 
 /** The arguments are recovery, quorum, cmap, interval, and the way in which instance 1 fails on SIGUSR2. */
 const PROGRAM = `
-import { sam } from "${new URL("../../../packages/sam/dist/index.js", import.meta.url).href}";
+import { sam } from "${new URL("../../../packages/sam/dist/corosync-sam.js", import.meta.url).href}";
 import { writeSync } from "node:fs";
 const [recovery, quorum, cmap, interval, failure] = process.argv.slice(2);
 await sam.initialize({ intervalMs: Number(interval), recovery, quorum: quorum === "1", cmap: cmap === "1" });

@@ -4,7 +4,8 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { LabProcess, waitFor } from "@corosync/lab-process";
 
-const PACKAGE = new URL("../dist/index.js", import.meta.url).href;
+/** The package as one file, which the build makes because it loads in a third of the time. */
+const PACKAGE = new URL("../dist/corosync-sam.js", import.meta.url).href;
 const ZOMBIE_STATE = "Z";
 
 /** Folders of programs, removed by `removePrograms`. */

@@ -11,13 +11,11 @@ import { freeTcpPort } from "./deployment/free-ports.ts";
 const run = promisify(execFile);
 
 /** These 400 packages stay after the test, because a slow disk needs a long time to remove them. */
-const TOOLS_FOLDER = join(root, "node_modules/.cache/registry-tools");
+export const TOOLS_FOLDER = join(root, "node_modules/.cache/registry-tools");
 
 /** A verdaccio on loopback that knows no other registry. */
 export interface LocalRegistry {
   readonly url: string;
-  /** The folder with the programs verdaccio, publint and attw. */
-  readonly bin: string;
   /** An environment in which npm knows only this registry, with a cache of its own. */
   readonly env: NodeJS.ProcessEnv;
   close(): void;
@@ -49,8 +47,7 @@ export async function startRegistry(folder: string): Promise<LocalRegistry> {
     npm_config_userconfig: join(folder, "npmrc"),
     npm_config_registry: url,
   };
-  const bin = join(TOOLS_FOLDER, "node_modules/.bin");
-  const command = [join(bin, "verdaccio"), "-c", "config.yaml", "-l", host];
+  const command = [join(TOOLS_FOLDER, "node_modules/.bin/verdaccio"), "-c", "config.yaml", "-l", host];
   const server = new LabProcess(command, { cwd: folder, env, stdio: "ignore" });
   try {
     await waitFor(async () => (await fetch(`${url}-/ping`)).ok);
@@ -58,7 +55,7 @@ export async function startRegistry(folder: string): Promise<LocalRegistry> {
     await server.kill();
     throw error;
   }
-  return { url, bin, env, close: () => server.signal("SIGTERM") };
+  return { url, env, close: () => server.signal("SIGTERM") };
 }
 
 /** Copies an installed third-party package to the registry, without running its scripts as `npm publish` would. */

@@ -11,11 +11,11 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
-import type { LabProcess } from "@corosync/lab-process";
+import { LabProcess } from "@corosync/lab-process";
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from "vitest";
 import { packageClosure, publishedFolders, readManifest } from "../src/package-closure.ts";
 import { root } from "./build-distribution.ts";
-import { type LocalRegistry, mirror, startRegistry } from "./local-registry.ts";
+import { type LocalRegistry, mirror, startRegistry, TOOLS_FOLDER } from "./local-registry.ts";
 import { startDaemon } from "./start-daemon.ts";
 
 const PUBLISHED = publishedFolders(root).map((folder) => readManifest(folder).name.replace("@corosync/", ""));
@@ -23,6 +23,7 @@ const PUBLISHED = publishedFolders(root).map((folder) => readManifest(folder).na
 let folder: string;
 let registry: LocalRegistry;
 let daemon: LabProcess;
+let checker: LabProcess;
 
 /** Runs a program with only the local registry in reach. @returns its output @throws with its output */
 async function run(cwd: string, program: string, ...args: string[]): Promise<string> {
@@ -80,10 +81,12 @@ beforeAll(async () => {
   const host = emptyProject("host");
   await run(host, "npm", "install", "@corosync/daemon", "@corosync/lock");
   daemon = await startDaemon(join(host, "node_modules/.bin/corosync"), folder, registry.env);
+  checker = new LabProcess([process.execPath, join(TOOLS_FOLDER, "check-tarballs.mjs")]);
 }, 240_000);
 
 afterAll(() => {
   daemon?.signal("SIGKILL");
+  checker?.signal("SIGKILL");
   registry?.close();
   rmSync(folder, { recursive: true, force: true });
 });
@@ -107,15 +110,7 @@ describe("a published package, installed alone into an empty project", { timeout
 
     const tarball = `${name}-${readManifest(own).version}.tgz`;
     const published = join(folder, "registry/storage/@corosync", name, tarball);
-    await run(project, join(registry.bin, "publint"), "--strict", published);
-    await run(
-      project,
-      join(registry.bin, "attw"),
-      "--profile",
-      "esm-only",
-      "--no-definitely-typed",
-      published,
-    );
+    expect(await checker.ask(published, /^\[/)).toBe("[]");
   });
 
   it("@corosync/embedded is bundled, with the licences of what it has copied", async () => {

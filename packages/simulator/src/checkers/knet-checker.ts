@@ -18,14 +18,13 @@ const PONG = 0x82;
 class Inbox {
   newest = 0;
   readonly delivered = new Set<number>();
+  /** A new iterator would have to pass over all deleted numbers, for every message. */
+  readonly #oldest = this.delivered.values();
   /** The fragments received so far for each incomplete message. */
   readonly parts = new Map<KnetMessage, Set<number>>();
 
   forget(): void {
-    for (const number of this.delivered) {
-      if (this.delivered.size <= REMEMBERED_MAX) break;
-      this.delivered.delete(number);
-    }
+    while (this.delivered.size > REMEMBERED_MAX) this.delivered.delete(this.#oldest.next().value!);
     for (const message of this.parts.keys())
       if (message.number < this.newest - OVERTAKEN_MAX) this.parts.delete(message);
   }
