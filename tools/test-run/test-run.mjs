@@ -35,7 +35,14 @@ const REPORTER = mustRunAll ? "default" : "./tools/test-run/progress-reporter.ts
 const WHEN_IDLE = { background: true, idle: true };
 
 /** @type {Record<keyof typeof import("./suites.mjs").CI_STAGES, (options: RunOptions) => Promise<unknown>>} */
-const STAGES = { checks: allChecks, unit, sockets, simulations, interop, fuzz };
+const STAGES = {
+  checks: allChecks,
+  unit,
+  sockets,
+  simulations,
+  interop: () => interop("interop tests", "*"),
+  fuzz,
+};
 const [stage, ...vitestArgs] = process.argv.slice(2);
 
 /** @type {Totals[]} */
@@ -59,11 +66,17 @@ if (mustRunAll) {
 console.log(summary(runs));
 process.exitCode = runs.some((totals) => totals.failures.length > 0) ? 1 : 0;
 
-/** The interop tests mostly wait for timeouts, so the simulations and the checks run meanwhile. */
+/**
+ * The checks, the simulations and the fuzzer get the processor time that other tests leave. Simulations have a time
+ * limit, so they must not start beside the early interop groups, which leave almost none.
+ */
 async function everything() {
   await unit();
   await sockets();
-  await Promise.all([interop().then(() => fuzz(WHEN_IDLE)), simulations(WHEN_IDLE), allChecks(WHEN_IDLE)]);
+  const checking = allChecks(WHEN_IDLE);
+  await interop("early interop tests", "early-*");
+  const rest = interop("late interop tests", "!early-*").then(() => fuzz(WHEN_IDLE));
+  await Promise.all([checking, rest, simulations(WHEN_IDLE)]);
 }
 
 function sockets() {
@@ -106,10 +119,16 @@ async function unit() {
     await vitest("long tests", [UNIT], without(`${SHORT} ${SIMULATIONS}`), await onPackagedNode(["vitest"]));
 }
 
-/** Runs the tests with C Corosync and Debian's tools. Most create their own hosts. */
-async function interop() {
+/**
+ * Runs the tests with C Corosync and Debian's tools. Most create their own hosts.
+ *
+ * @param {string} title
+ * @param {string} groups a pattern for the names in vitest.interop.ts
+ */
+async function interop(title, groups) {
   const reason = whyNoInterop(await interopLacks(root), namespaceFault);
-  if (reason === undefined) await vitest("interop tests", [INTEROP], {}, await onPackagedNode(["vitest"]));
+  if (reason === undefined)
+    await vitest(title, [INTEROP, `--project=${groups}`], {}, await onPackagedNode(["vitest"]));
   else fail(`the interop tests are required when CI is set, but cannot run: ${reason}`);
 }
 

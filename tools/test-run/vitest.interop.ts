@@ -46,11 +46,11 @@ const CONCURRENT = named(
   "quorum-scenarios",
 );
 
-/** The groups run in turn, each with `maxWorkers` files at a time. */
+/** The groups run in turn, each with `maxWorkers` files at a time. CI starts the simulations after the early ones. */
 const GROUPS = [
-  { name: "busy", include: BUSY, maxWorkers: 2 },
+  { name: "early-busy", include: BUSY, maxWorkers: 2 },
   // All others run one cluster at a time, send little and mostly wait.
-  { name: "waiting", include: [ALL], exclude: [...TIMED, ...BUSY, ...CONCURRENT], maxWorkers: 4 },
+  { name: "early-waiting", include: [ALL], exclude: [...TIMED, ...BUSY, ...CONCURRENT], maxWorkers: 4 },
   { name: "concurrent", include: CONCURRENT, maxWorkers: 2 },
   { name: "timed", include: TIMED, maxWorkers: 1 },
 ];
