@@ -14,6 +14,12 @@ const BUNDLES = [
   { name: "corosync-sam", entry: "sam/dist/index.js", folder: "sam/dist" },
 ];
 
+/** Git leaves these files in place, and a commit without this script would silently run them, as in `git bisect`. */
+const STALE_CHECK = `import { existsSync as $exists } from "node:fs";
+const $has = (path) => $exists(new URL("../../../../tools/distribution/" + path, import.meta.url));
+if ($has("package.json") && !$has("bundle-checkout.mjs"))
+  throw new Error("Another commit has built this file. Remove .turbo and packages/support/dist, and build again.");`;
+
 for (const { name, entry, folder } of BUNDLES)
   await build({
     input: { [name]: inPackages(entry) },
@@ -24,5 +30,10 @@ for (const { name, entry, folder } of BUNDLES)
     onLog: (_level, { message }) => {
       throw new Error(message);
     },
-    output: { dir: inPackages(folder), chunkFileNames: `${name}-[name].js`, comments: false },
+    output: {
+      dir: inPackages(folder),
+      chunkFileNames: `${name}-[name].js`,
+      comments: false,
+      banner: folder === THREADS ? STALE_CHECK : "",
+    },
   });

@@ -25,7 +25,7 @@ for (const { name, command, simulates, skipReason } of plan) {
   const env = { TEST_SEED: seed, TEST_SUITE: command.includes("-t") ? "" : name };
   const passed =
     skipReason === undefined &&
-    (await run(name, simulates ? await onPackagedNode(command) : command, { env })) === 0;
+    (await run(name, simulates ? await onFasterNode(command) : command, { env })) === 0;
   if (!passed) process.exitCode = 1;
   const args = suites.length === 1 ? process.argv.slice(2) : [name];
   const failure = `FAILED; to repeat: ${repeatCommand(seed, args)}`;
@@ -56,4 +56,14 @@ function whyNot({ needsLab, programs = [] }) {
 /** @param {string} name @param {string} minutes @param {string} result */
 function row(name, minutes, result) {
   return `${name.padEnd(32)}${minutes.padStart(7)}  ${result}`;
+}
+
+/** A simulation gives the same result on every Node, so it need not fail offline. @param {string[]} command */
+function onFasterNode(command) {
+  return onPackagedNode(command).catch((error) => {
+    console.log(
+      `using Node ${process.version}, because that of the packages is not available: ${error.message}`,
+    );
+    return command;
+  });
 }
