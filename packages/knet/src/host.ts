@@ -123,15 +123,9 @@ export class Host {
       overdue: link.loss.overdue(nowMs),
       rttMs: link.loss.minRttMs,
     }));
-    for (const { link, rttMs } of measured) {
+    for (const { link, overdue, rttMs } of measured) {
       const alternatives = measured.filter((other) => isAsFast(other.rttMs, rttMs));
-      const least = Math.min(...alternatives.map((other) => other.overdue));
-      // Our own burst would delay a held-down link just as much, so only loss or a far longer wait justifies a return.
-      const delayMs = Math.min(
-        ...alternatives.flatMap((one) => (one.link === link ? [] : one.link.queue.delayMs)),
-      );
-      const lost = link.loss.lost(nowMs, link.queue.delayMs).count;
-      link.compareOverdue(Math.max(lost, link.loss.overdue(nowMs - 2 * delayMs)), least);
+      link.compareOverdue(overdue, Math.min(...alternatives.map((other) => other.overdue)));
     }
     // A busy second lengthens all recent round trips of the other link, and must not end a hold-down.
     for (const { link, rttMs } of measured)

@@ -42,27 +42,11 @@ describe("the choice of links (spec knet 5.6, 5.7)", () => {
     ["passive", "leaves a lossy link for one about as long", [{ ...LOSSY, rttMs: 80 }, { rttMs: 92 }], [2]],
     ["passive", "does not leave it for a longer one", [{ ...LOSSY, rttMs: 80 }, { rttMs: 93 }], [1]],
     ["passive", "does not leave a slow link for a longer one", [SLOW, { rttMs: 30 }], [1]],
+    ["rr", "prefers slow links to a lossy one", [LOSSY, SLOW, SLOW], [2, 3]],
     ["rr", "uses all sound links", [DOWN, REFUSED, SLOW, LOSSY, {}, {}], [5, 6]],
     ["active", "uses all that are up", [DOWN, REFUSED, SLOW, LOSSY, {}], [2, 3, 4, 5]],
   ])("%s %s", (policy, _, conditions, numbers) => {
     expect(hostWith(conditions, policy).active.map(({ number }) => number)).toEqual(numbers);
-  });
-
-  it.each([
-    { reason: "no reason", nowMs: 1000, isAnswered: false, numbers: [1] },
-    {
-      reason: "pings that are overdue by twice their delay",
-      nowMs: 1004,
-      isAnswered: false,
-      numbers: [2, 3],
-    },
-    { reason: "lost pings", nowMs: 500, isAnswered: true, numbers: [2, 3] },
-  ])("has $reason to return to slow links", ({ nowMs, isAnswered, numbers }) => {
-    const host = hostWith([LOSSY, SLOW, SLOW], "rr");
-    if (isAnswered) host.links[1]!.answered(nowMs, nowMs);
-    host.compareLinks(nowMs);
-    host.choose("rr");
-    expect(host.active.map(({ number }) => number)).toEqual(numbers);
   });
 
   it("marks only the chosen link as used", () => {

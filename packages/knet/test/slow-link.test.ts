@@ -119,25 +119,15 @@ describe("a link with a queue (spec knet 5.7)", () => {
     expect(logged(/best link/)).toEqual([expect.stringContaining("best link: 1")]);
   });
 
-  it("takes over after twice its delay if the other link is cut during its hold-down", () => {
+  it("takes over at once if the other link is cut during its hold-down", () => {
     const { network, setRtt, inUse, runChecking } = twoLinks();
     setRtt(0, 300);
     network.until(() => inUse()[0] === 1);
     setRtt(0, LOCAL_MS);
     network.run(5000);
     network.links[1]!.cut = true;
-    runChecking(2 * 300 + 200);
+    runChecking(200);
     expect(inUse()).toEqual([0]);
-  });
-
-  it("does not take turns with another link that our bursts delay just as much", () => {
-    const { network, inUse, logged, runChecking } = twoLinks();
-    for (let second = 0; second < 90; second++) {
-      network.links[inUse()[0]!]!.heldUntilMs = network.nowMs + 400;
-      runChecking(400);
-      network.run(600);
-    }
-    expect(logged(/best link/).length).toBeLessThanOrEqual(3);
   });
 });
 
