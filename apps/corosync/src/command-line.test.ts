@@ -8,6 +8,7 @@ const DEFAULTS = {
   configPath: null,
   lockPath: null,
   report: null,
+  ignored: [],
 };
 
 const USAGE = "Usage: corosync [OPTION]...";
@@ -41,8 +42,12 @@ describe("the command line", () => {
   });
 
   it("ignores other arguments and stops at --", () => {
-    expect(parseCommandLine(["word", "-f", "-"])).toEqual({ ...DEFAULTS, foreground: true });
-    expect(parseCommandLine(["--", "-v"])).toEqual(DEFAULTS);
+    expect(parseCommandLine(["word", "-f", "-"])).toEqual({
+      ...DEFAULTS,
+      foreground: true,
+      ignored: ["word", "-"],
+    });
+    expect(parseCommandLine(["--", "-v"])).toEqual({ ...DEFAULTS, ignored: ["-v"] });
   });
 
   it("stops parsing at -v or at the first invalid option", () => {

@@ -12,6 +12,8 @@ export type CommandLine =
       readonly lockPath: string | null;
       /** The format of the detailed configuration report, which is printed in addition to the first error. */
       readonly report: "explain" | "json" | null;
+      /** The arguments that belong to no option. C accepts them too. */
+      readonly ignored: readonly string[];
     }
   | { readonly kind: "version" }
   | { readonly kind: "help"; readonly text: string }
@@ -34,7 +36,7 @@ Runs this host's cluster node. See corosync(8).
 const SYNTAX = { short: "c:fl:tv", words: ["--help", "--explain", "--json"] };
 
 /**
- * Reads the options, and ignores other arguments. Our own `--explain` and `--json` imply `-t`.
+ * Reads the options. Our own `--explain` and `--json` imply `-t`.
  * @param args the arguments after the program's own path
  */
 export function parseCommandLine(args: readonly string[]): CommandLine {
@@ -44,7 +46,8 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
   let lockPath: string | null = null;
   let report: "explain" | "json" | null = null;
 
-  for (const { option, argument, error } of getopt("corosync", args, SYNTAX).options) {
+  const { options, operands: ignored } = getopt("corosync", args, SYNTAX);
+  for (const { option, argument, error } of options) {
     if (error !== null)
       return { kind: "wrong", reason: error.replace("corosync: ", ""), text: `${error}\n${USAGE}` };
     if (option === "v") return { kind: "version" };
@@ -55,5 +58,13 @@ export function parseCommandLine(args: readonly string[]): CommandLine {
     else if (option === "l") lockPath = argument;
     else report = option === "--json" ? "json" : "explain";
   }
-  return { kind: "run", foreground, testOnly: testOnly || report !== null, configPath, lockPath, report };
+  return {
+    kind: "run",
+    foreground,
+    testOnly: testOnly || report !== null,
+    configPath,
+    lockPath,
+    report,
+    ignored,
+  };
 }

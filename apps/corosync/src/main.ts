@@ -15,6 +15,12 @@ const entryPath = fileURLToPath(import.meta.url);
 const command = parseCommandLine(args);
 const refusal = setIdRefusal(processIds());
 
+if (command.kind === "run")
+  for (const argument of command.ignored)
+    process.stderr.write(
+      `corosync: warning: the argument "${argument}" is ignored. To read a configuration file, name it with -c.\n`,
+    );
+
 if (refusal !== null) {
   process.stderr.write(`${refusal}\n`);
   process.exitCode = EXIT.failure;

@@ -48,6 +48,11 @@ describe("the configuration test, -t", () => {
     expect(existsSync(sandbox.pidPath)).toBe(false);
   });
 
+  it("warns of a file that is not named with -c", async () => {
+    const { code, stderr } = await runDaemon(["-t", "new.conf", ...sandbox.args]);
+    expect([code, stderr]).toEqual([0, expect.stringMatching(/"new.conf" is ignored.* with -c\./)]);
+  });
+
   it("names the file that cannot be read: 8", async () => {
     const { code, stderr } = await runDaemon(["-t", "-c", "/nonexistent.conf"]);
     expect([code, stderr]).toEqual([8, "Cannot read /nonexistent.conf: No such file or directory\n"]);

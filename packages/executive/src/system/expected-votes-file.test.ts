@@ -80,7 +80,9 @@ describe("the file of tracked expected votes (spec services-quorum-cmap-cfg 3.12
     rmSync(folder, { recursive: true });
     store.save(5);
     await store.written();
-    expect(warnings).toEqual(["Cannot save the expected votes in the state directory"]);
+    expect(warnings).toEqual([
+      expect.stringContaining(`Cannot save the expected votes in ${join(folder, "ev_tracking")}: ENOENT`),
+    ]);
     mkdirSync(folder);
     store.save(6);
     await store.written();

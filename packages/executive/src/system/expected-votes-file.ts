@@ -70,8 +70,8 @@ export class ExpectedVotesFile implements ExpectedVotesStore {
       try {
         const bytes = new Uint8Array(new Uint32Array([value]).buffer);
         await this.#directory.write(this.#path, () => replaceFile(this.#path, bytes, FILE_MODE));
-      } catch {
-        this.#warn("Cannot save the expected votes in the state directory");
+      } catch (error) {
+        this.#warn(`Cannot save the expected votes in ${this.#path}: ${(error as Error).message}`);
       }
     }
     this.#writing = null;

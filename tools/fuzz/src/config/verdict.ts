@@ -69,6 +69,7 @@ export async function verdictOfOurs(path: string, file: string): Promise<Verdict
   };
   const command = {
     kind: "run",
+    ignored: [],
     foreground: true,
     testOnly: true,
     configPath: path,
