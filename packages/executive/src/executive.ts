@@ -19,11 +19,14 @@ import { type ExecutiveLog, RareLog } from "./rare-log.ts";
 import { type ClientObserver, ServiceEndpoint } from "./service-endpoint.ts";
 import { ServiceLoadError } from "./service-load-error.ts";
 import { ServiceTimers, type SetTimer } from "./service-timers.ts";
-import { SyncEngine } from "./sync-engine.ts";
+import { EMPTY_ROUND, LAST_ROUND_ID, SyncEngine } from "./sync-engine.ts";
 
 /** The names of C's process groups for the services' messages and for their synchronization. */
 const SERVICES_GROUP = "a";
 const SYNC_GROUP = "sync";
+/** A synchronization is logged when it has lasted this long, and then at doubling intervals up to the maximum. */
+const SYNC_WARNING_MS = 10_000;
+const SYNC_WARNING_INTERVAL_MAX_MS = 600_000;
 
 /**
  * The share of its turn that a client gets, by how full the queue towards the ring is. C gives its clients high,
@@ -122,6 +125,7 @@ class RunningExecutive implements Executive {
   readonly #endpoints: ServiceEndpoint[] = [];
   readonly #listeners = new Set<(ring: ConfigurationChange) => void>();
   #synchronizing = true;
+  #cancelSyncWarning: (() => void) | null = null;
   #queueFull = false;
   #admitting = false;
   #ring: ConfigurationChange | null = null;
@@ -143,7 +147,7 @@ class RunningExecutive implements Executive {
       deliver: (nodeId, message) => this.#router.deliver(nodeId, message),
       configurationChanged: (change) => this.#configurationChanged(change),
     });
-    const callbacks = new Map<number, SyncCallbacks>();
+    const callbacks = new Map<number, SyncCallbacks>([[LAST_ROUND_ID, EMPTY_ROUND]]);
     const group = totem.join(SYNC_GROUP, {
       deliver: (nodeId, message) => this.#sync.deliver(nodeId, message),
     });
@@ -220,6 +224,7 @@ class RunningExecutive implements Executive {
   }
 
   close(signal?: AbortSignal): Promise<void> {
+    this.#cancelSyncWarning?.();
     this.#closed ??= this.#unload(signal);
     return this.#closed;
   }
@@ -303,17 +308,42 @@ class RunningExecutive implements Executive {
     this.#members.configurationChanged(change);
     for (const engine of this.#engines) engine.configurationChanged?.(change);
     if (interrupted) this.#sync.abort();
+    this.#cancelSyncWarning?.();
     if (change.kind === "transitional") {
       this.#sync.transitionalConfiguration(change.members);
       return;
     }
     this.#ring = change;
+    if (this.#closed === null) this.#watchSynchronization(this.#options.nowMs(), SYNC_WARNING_MS);
     this.#sync.regularConfiguration(change.members, change.ringId);
+  }
+
+  #watchSynchronization(startMs: number, delayMs: number): void {
+    const { setTimer, nowMs, log } = this.#options;
+    this.#cancelSyncWarning = setTimer(delayMs, () => {
+      const { service, nodeIds } = this.#sync.awaited;
+      const seconds = Math.round((nowMs() - startMs) / 1000);
+      const nodes = `${nodeIds.length === 1 ? "node" : "nodes"} ${nodeIds.join(", ")}`;
+      log(
+        "SYNC",
+        "warning",
+        `The synchronization has held up all messages for ${seconds} s. It waits for ${this.#describeRound(service)} on ${nodes}. Check the log there.`,
+      );
+      this.#watchSynchronization(startMs, Math.min(2 * delayMs, SYNC_WARNING_INTERVAL_MAX_MS));
+    });
+  }
+
+  #describeRound(service: number | null): string {
+    if (service === null) return "the list of services";
+    const engine = this.#engines.find(({ id, sync }) => id === service && sync !== null);
+    if (engine !== undefined) return `the service ${engine.name}`;
+    return service === LAST_ROUND_ID ? "the last round" : `the service with id ${service}`;
   }
 
   #synchronized(): void {
     const { log, totem } = this.#options;
     log("MAIN", "notice", "Completed service synchronization, ready to provide service.");
+    this.#cancelSyncWarning?.();
     this.#synchronizing = false;
     this.#admitting = true;
     totem.acknowledgeTransition();

@@ -7,6 +7,13 @@ import { decodeSyncMessage, encodeBarrier, encodeServiceBuild } from "./sync-mes
 /** The maximum number of distinct services across all nodes. */
 const MAX_SERVICES = 64;
 
+/**
+ * The id of the empty round that ends a synchronization. A node holds its services' messages back in the last round
+ * (see `serviceQueue`), so a service that had that round could neither get an answer nor correct its state.
+ */
+export const LAST_ROUND_ID = MAX_SERVICES - 1;
+export const EMPTY_ROUND: SyncCallbacks = { init() {}, process: () => true, activate() {}, abort() {} };
+
 export interface SyncEnvironment {
   /** Multicasts to the group `sync`. Returns false if the queue is full. */
   multicast(message: ByteSpan): boolean;
@@ -40,19 +47,27 @@ export class SyncEngine {
   #workGeneration = 0;
   #serviceQueue: "current" | "normal" = "current";
 
-  /** @param local the synchronizing services of this node by id */
+  /** @param local the synchronizing services of this node by id, and its last round */
   constructor(
     readonly environment: SyncEnvironment,
     readonly local: ReadonlyMap<number, SyncCallbacks>,
   ) {}
 
   /**
-   * The send queue for the services' messages. Once this node has queued what may be its last message of a
+   * The send queue for the services' messages. Once this node has queued its last barrier of a
    * synchronization, anything further could be ordered after the synchronization's end. Receivers would take it for a
    * packet of the normal queue, and lose it together with that queue's backlog (spec totem 10.5).
    */
   get serviceQueue(): "current" | "normal" {
     return this.#serviceQueue;
+  }
+
+  /** What a running synchronization waits for. `service` is null while the members list their services. */
+  get awaited(): { readonly service: number | null; readonly nodeIds: readonly number[] } {
+    return {
+      service: this.#phase === "build" ? null : this.#services[this.#round]!,
+      nodeIds: this.#members.filter((id) => !this.#heard.has(id)),
+    };
   }
 
   /** Records the members that move to the new ring together with this node. Call `abort` first. */
@@ -75,8 +90,6 @@ export class SyncEngine {
     this.#round = 0;
     this.#phase = "build";
     const build = new ByteSpan(encodeServiceBuild(ringId, this.#services));
-    // If no member has a service to synchronize, there is no barrier.
-    if (this.#services.length === 0) this.#serviceQueue = "normal";
     this.#work(() => this.environment.multicast(build));
     for (const service of this.#services) {
       const before = this.#transitional.get(service) ?? [];

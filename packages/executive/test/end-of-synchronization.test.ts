@@ -78,11 +78,11 @@ class Member {
 }
 
 it.each([
-  { last: "its barrier", synchronizing: [1, 2], rotations: 2 },
-  { last: "its barrier for another node's service", synchronizing: [2], rotations: 2 },
-  { last: "its list of services", synchronizing: [], rotations: 1 },
+  { synchronizing: [1, 2], rotations: 3 },
+  { synchronizing: [2], rotations: 3 },
+  { synchronizing: [], rotations: 2 },
 ])(
-  "nothing is lost when a node sends after $last ended the synchronization elsewhere (spec totem 10.5)",
+  "nothing is lost when a node sends after the synchronization has ended elsewhere, with a service on $synchronizing (spec totem 10.5)",
   ({ synchronizing, rotations }) => {
     const packets: Member["packets"] = [];
     const members = [1, 2].map(
@@ -98,7 +98,7 @@ it.each([
       for (let i = 0; i < count; i++) for (const member of members) member.receive().visit();
     };
     for (const member of members) member.install(4);
-    rotate(3);
+    rotate(4);
     sender.send(4000);
     sender.send(4001);
     rotate(1);

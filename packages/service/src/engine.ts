@@ -33,7 +33,11 @@ export interface SyncStart {
 export interface SyncCallbacks {
   /** Starts a synchronization. Any synchronization that was in progress has been aborted. */
   init(start: SyncStart): void;
-  /** Multicasts this node's state. Returns false if the queue is full, to be called again after the next token. */
+  /**
+   * Multicasts this node's state. Returns false to be called again after the next token, because the queue is full or
+   * a peer's answer is missing. The whole ring waits meanwhile. A service with id 63 must not wait for an answer: it
+   * has the last round, in which a peer that has finished holds its messages back.
+   */
   process(): boolean;
   /** A member has multicast all its state. Members that lack the service are reported too. */
   memberDone?(nodeId: number): void;
