@@ -73,8 +73,8 @@ export interface CreateRingOptions {
    */
   readonly ringIdDirectory?: string;
   /**
-   * The most bytes of unread events to queue. The ring does not wait for slow readers: a node that falls further behind
-   * leaves, and its iteration throws after the last event. Default 64 MiB.
+   * The most bytes of unread events to queue. Only a reader's synchronous work slows the ring. A node that falls further
+   * behind leaves, and its iteration throws after the last event. Default 64 MiB.
    */
   readonly maxQueuedBytes?: number;
   /** Aborts the wait for the first ring. */

@@ -1,5 +1,5 @@
 import { TimeSlice } from "@corosync/support/system";
-import { EventQueue, type RingEvent, type RingEvents } from "./event-queue.ts";
+import { EventQueue, type RingEvent, type RingEvents, sizeOf } from "./event-queue.ts";
 import { RingError } from "./ring-error.ts";
 
 type Listeners = { readonly [T in keyof RingEvents]: Set<(event: RingEvents[T]) => void> };
@@ -12,6 +12,11 @@ export class EventDispatcher {
   /** The error that ended the ring, until listeners have been told. */
   #unreported: RingError | null = null;
   #mode: "waiting" | "iterated" | "flushing" | "listened" = "waiting";
+  /**
+   * What the last turn of the event loop added beyond half of the queue. It is read before the next turn, which slows
+   * the ring to the reader's pace. An older backlog is not, because reading all of it would lose the token.
+   */
+  #overdueBytes = 0;
 
   constructor(maxQueuedBytes: number) {
     this.#queue = new EventQueue(maxQueuedBytes);
@@ -54,10 +59,15 @@ export class EventDispatcher {
     }
     this.#mode = "iterated";
     for (;;) {
-      const turn = this.#slice.turnIfDue();
-      if (turn !== null) await turn;
+      const turn = this.#overdueBytes > 0 ? null : this.#slice.turnIfDue();
+      if (turn !== null) {
+        const { excessBytes } = this.#queue;
+        await turn;
+        this.#overdueBytes = this.#queue.excessBytes - excessBytes;
+      }
       const event = await this.#queue.next(signal);
       if (event === null) return;
+      this.#overdueBytes -= sizeOf(event);
       yield event;
     }
   }

@@ -61,6 +61,11 @@ export class EventQueue {
 
   constructor(readonly maxBytes: number) {}
 
+  /** By how many bytes the queue is more than half full. */
+  get excessBytes(): number {
+    return Math.max(0, this.#bytes - this.maxBytes / 2);
+  }
+
   /** Appends an event; false when the queue is over its bound. */
   push(event: RingEvent): boolean {
     this.#events.push(event);
@@ -132,6 +137,7 @@ export class EventQueue {
   }
 }
 
-function sizeOf(event: RingEvent): number {
+/** The bytes that an event counts towards the limit. */
+export function sizeOf(event: RingEvent): number {
   return EVENT_BYTES + (event.type === "message" ? event.data.length : 0);
 }
