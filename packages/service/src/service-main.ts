@@ -49,8 +49,13 @@ async function load({ url, settings, commandTimeoutMs }: Load): Promise<void> {
   process.setSourceMapsEnabled(true);
   const { service } = await import(/* webpackIgnore: true */ url);
   const definition: ServiceDefinition | undefined = service?.definition;
-  if (definition !== undefined)
-    serve(new GuardedMachine(definition, new Map(settings), commandTimeoutMs, reportProgress));
+  try {
+    if (definition !== undefined)
+      serve(new GuardedMachine(definition, new Map(settings), commandTimeoutMs, reportProgress));
+  } catch (error) {
+    // `initial` or an upgrade has thrown, and the node gets only a message.
+    throw new Error(describeWithStack(error));
+  }
   await send({ type: "loaded", outline: definition === undefined ? null : outlineOf(definition) });
 }
 

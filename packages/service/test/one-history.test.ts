@@ -46,10 +46,16 @@ describe("a command that is not safe when its ring ends", () => {
     expect(events).toEqual([{ type: "added", line: "later" }]);
   });
 
-  it("is not seen by queries", async () => {
+  it("is not seen by queries if the others go on without it", async () => {
     const ring = JournalRing.formed();
-    await addUnconfirmed(ring, [1, 2]);
-    expect(await ring.on(2).all()).toEqual([]);
+    await addUnconfirmed(ring, [1]);
+    await ring.disconnect(1);
+    const lines = ring.on(1).all();
+    await ring.requests(1);
+    ring.form(1);
+    ring.form(2, 3);
+    ring.form(1, 2, 3);
+    expect(await lines).toEqual([]);
   });
 
   it("is answered when its node goes on in a quorate ring", async () => {

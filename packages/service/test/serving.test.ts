@@ -1,6 +1,7 @@
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it } from "vitest";
 import { encodeCall } from "../src/client/call-queue.ts";
+import { NO_QUORUM } from "../src/defined/plan.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
 import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
@@ -140,6 +141,75 @@ it("a query waits for the last of its caller's commands", async () => {
   ring.node(1).sent.push(second!);
   ring.settle();
   expect([await added, await count]).toEqual([[1, 2], 2]);
+});
+
+describe("a query on a node that has not yet found an answered command safe", () => {
+  /** @param before sends what node 1 receives ahead of that command */
+  async function waitingQuery(before?: (ring: JournalRing) => unknown) {
+    const ring = JournalRing.formed();
+    ring.node(1).confirmsSafe = false;
+    await before?.(ring);
+    await ring.on(2).add("answered");
+    const ordered = ring.ringOf(1).log.length;
+    const lines = ring.on(1).all();
+    await ring.requests(1);
+    expect(ring.ringOf(1).log).toHaveLength(ordered);
+    return { ring, lines };
+  }
+
+  function confirm(ring: JournalRing): void {
+    ring.node(1).confirmsSafe = true;
+    ring.settle();
+  }
+
+  it("sees it, and no later command", async () => {
+    const { ring, lines } = await waitingQuery();
+    const later = ring.on(1).add("later");
+    await ring.requests(1);
+    confirm(ring);
+    expect([await lines, await later]).toEqual([["answered"], 2]);
+  });
+
+  it("sees it after its caller's own command", async () => {
+    const { ring, lines } = await waitingQuery((ring) => {
+      void ring.on(1).add("own");
+      return ring.requests(1);
+    });
+    confirm(ring);
+    expect(await lines).toEqual(["own", "answered"]);
+  });
+
+  it("sees it in the next round, if the node had withdrawn before it", async () => {
+    const { ring, lines } = await waitingQuery((ring) => {
+      ring.stall(1, "ping");
+      ring.reportStall(1);
+    });
+    confirm(ring);
+    ring.resume(1);
+    expect(await lines).toEqual(["answered"]);
+  });
+
+  it("sees it in the next ring", async () => {
+    const { ring, lines } = await waitingQuery();
+    ring.form(1, 2);
+    expect(await lines).toEqual(["answered"]);
+  });
+
+  it("is not answered by a ring without quorum", async () => {
+    const { ring, lines } = await waitingQuery();
+    ring.form(1);
+    await ring.requests(1);
+    ring.pass(31_000);
+    await expect(lines).rejects.toThrow(NO_QUORUM);
+  });
+});
+
+it("a query does not wait for messages other than commands", async () => {
+  const ring = JournalRing.formed();
+  await ring.on(2).add("line");
+  ring.node(1).confirmsSafe = false;
+  ring.forge(2, { type: "backlog", isFull: false });
+  expect(await ring.on(1).count()).toBe(1);
 });
 
 it("withheld events wait for a round whose start is safe", async () => {

@@ -62,6 +62,7 @@ describe("when the members change", () => {
     await ring.on(2).add("pair");
     ring.form(1, 2, 3);
     await expect(ring.on(1).all()).rejects.toThrow("The states cannot be merged: no rule.");
+    expect(ring.errors(1)[0]).toMatch(/The merge failed: no rule at .*states\.test\.ts:\d+/);
     expect(await ring.on(2).all()).toEqual(["pair"]);
     ring.form(1);
     expect(await ring.on(1).all()).toEqual(["alone"]);

@@ -108,6 +108,7 @@ it("an upgrade that throws leaves the state and its version as they were", async
   await ring.on(1).add("line");
   for (const nodeId of ring.nodeIds) install(nodeId);
   expect(ring.status(1, "problem")).toContain("The upgrade to version 2 failed: unexpected line.");
+  expect(ring.errors(1)[0]).toMatch(/An upgrade failed: unexpected line at .*upgrades\.test\.ts:\d+/);
   expect(await ring.on(1).context()).toMatchObject({ version: 1 });
   expect(await ring.on(1).all()).toEqual(["line"]);
 });

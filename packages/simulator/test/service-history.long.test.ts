@@ -42,6 +42,7 @@ function sequence(version: number) {
         return ++state.last;
       },
     },
+    queries: { last: ({ last }) => last },
     callerLeft: (state, caller) => void state.calls.delete(caller),
   });
 }
@@ -51,17 +52,35 @@ type Client = ReturnType<ReturnType<typeof sequence>["createClient"]>;
 interface Told {
   readonly numbers: Set<number>;
   highest: number;
+  /** The highest number handed out in each ring, by the ring's sequence. */
+  readonly highestByRing: Map<number, number>;
 }
 
 let lastCallId = 0;
 
-async function takeNumber(client: Client, told: Told): Promise<void> {
+type Program = SequenceWorkload["programs"][number];
+
+const ringOf = (node: SimulatedNode) => node.executive.quorum.ringId.sequence;
+
+async function takeNumber({ client, node }: Program, told: Told): Promise<void> {
   const highestBefore = told.highest;
   const number = await client.next(++lastCallId);
   assert.ok(!told.numbers.has(number), `${number} was handed out twice`);
   assert.ok(number > highestBefore, `${number} was handed out after ${highestBefore}`);
   told.numbers.add(number);
   told.highest = Math.max(told.highest, number);
+  told.highestByRing.set(ringOf(node), Math.max(number, told.highestByRing.get(ringOf(node)) ?? 0));
+}
+
+/** A query may miss only the commands of later rings than its node's, which have formed without that node. */
+async function readLast({ client, node }: Program, told: Told): Promise<void> {
+  const answered = [...told.highestByRing].flatMap(([ring, highest]) =>
+    ring <= ringOf(node) ? highest : [],
+  );
+  const highest = Math.max(...answered);
+  const last = await client.last();
+  assert.ok(last >= highest, `node ${node.nodeId} read ${last} after ${highest} was handed out`);
+  totals.queries++;
 }
 
 const LOADS = [
@@ -172,33 +191,41 @@ const runs = Array.from({ length: SEED_COUNT }, (_, offset) => FIRST_SEED - 1 + 
 }));
 
 // A single run may have no quorate ring, but a service that never answered would pass all of them.
-const totals = { seeds: 0, answers: 0, kills: 0, interruptions: 0, cleanStops: 0 };
+const totals = { seeds: 0, answers: 0, queries: 0, kills: 0, interruptions: 0, cleanStops: 0 };
 afterAll(() => {
-  const { seeds, answers, ...faults } = totals;
+  const { seeds, answers, queries, ...faults } = totals;
   // The repetition of one seed is too small a sample.
   if (seeds === 1) return;
   expect(answers).toBeGreaterThan(50 * seeds);
+  expect(queries).toBeGreaterThan(20 * seeds);
   for (const [kind, count] of Object.entries(faults)) expect(count, kind).toBeGreaterThan(seeds);
 });
 
 it.each(runs)(
-  "no number is handed out twice in $load.name ring of $cluster.name, seed $seed",
+  "no number is handed out twice or missed by a query in $load.name ring of $cluster.name, seed $seed",
   async ({ seed, load, cluster, isUpgraded }) => {
     totals.seeds++;
     const operate = async (client: Client, random: SeededRandom, told: Told) => {
+      const program = workload.programs.find((each) => each.client === client);
+      if (program === undefined) return;
       const outcomes = await Promise.allSettled(
-        Array.from({ length: load.callsOf(random) }, () => takeNumber(client, told)),
+        Array.from({ length: load.callsOf(random) }, () => takeNumber(program, told)),
       );
       for (const outcome of outcomes) {
         if (outcome.status === "fulfilled") totals.answers++;
         else if (outcome.reason instanceof assert.AssertionError) throw outcome.reason;
       }
+      const readers = workload.programs.filter(({ node }) => node.alive && !node.paused);
+      if (readers.length === 0) return;
+      await readLast(random.pick(readers), told).catch((error) => {
+        if (error instanceof assert.AssertionError) throw error;
+      });
     };
     const profile = { ...SERVICE_PROFILE, crashes: 0.3, ...cluster.profile };
     const faults = new ServiceFaults({ seed, durationMs: DURATION_MS }, profile.crashes > 0);
-    const workload = new SequenceWorkload(faults, {
+    const workload: SequenceWorkload = new SequenceWorkload(faults, {
       operate,
-      told: () => ({ numbers: new Set(), highest: 0 }),
+      told: () => ({ numbers: new Set(), highest: 0, highestByRing: new Map() }),
       checkAtEnd: ({ calls }) => assert.equal(calls.size, 0),
       ...(isUpgraded && { upgradeFrom: sequence(1) }),
     });

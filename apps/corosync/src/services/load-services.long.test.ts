@@ -86,6 +86,12 @@ describe("loadServices", () => {
     expect(jobs?.name).toBe("jobs");
   });
 
+  it("names the line of an upgrade that throws for the initial state", async () => {
+    const definition = "{ version: 2, initial: () => ({}), upgrades: { 2: (state) => state.jobs.size } }";
+    const file = moduleFile("jobs.mjs", `export const service = { definition: ${definition} };`);
+    await expect(load(file)).rejects.toThrow(/'size'\) at .*jobs\.mjs:1:/);
+  });
+
   it("ends with 20 and names file and line when there is no such package", async () => {
     const text =
       "corosync.conf:3: /usr/local/lib/node_modules/@nobody/nothing does not exist. Copy the package there with its node_modules, or give its absolute path as the name";

@@ -144,7 +144,10 @@ export interface ServiceDefinition<
   /** Commands that only timers can run. The client has no methods for them, and the nodes refuse calls of them. */
   readonly timerCommands?: Record<TimerName, unknown> &
     Commands<NoInfer<State>, NoInfer<Event>, NoInfer<Name | TimerName>>;
-  /** They run on the caller's node, after the commands that the caller has called before. */
+  /**
+   * They run on the caller's node, after the commands that the caller has called before. With `requireQuorum` they also
+   * see every command that any node has answered before, as long as the caller's node stays in the ring.
+   */
   readonly queries?: Q & Queries<State>;
   /** Standard Schema validators, such as those of zod, valibot or arktype. The client applies them before it sends. */
   readonly schemas?: S;

@@ -52,6 +52,11 @@ type Phase =
   /** The node is shutting down. Its copy no longer changes. */
   | { readonly name: "left" };
 
+/** A message that is not yet known to be safe, with the queries that follow it. */
+interface UnsafeMessage {
+  readonly queries: ((isSafe: boolean) => void)[];
+}
+
 /** The phases in which a node takes no part in a new ring. */
 const ABSENT_PHASES: readonly Phase["name"][] = ["restarting", "left"];
 
@@ -73,6 +78,8 @@ export class ServiceMember {
   /** The last round for which this node has described its copy. */
   #announcedRound: Round | null = null;
   #cancelAnnouncementTimer: (() => void) | null = null;
+  /** The last command that this node has received, until it is delivered. */
+  #unsafeCommand: UnsafeMessage | null = null;
 
   constructor(outline: ServiceOutline, runner: Runner, host: ServiceHost) {
     const replica = new LocalReplica(outline.name, host, runner, () => this.#backlogChanged());
@@ -189,7 +196,7 @@ export class ServiceMember {
   }
 
   receive(nodeId: number, fn: number, bytes: ByteSpan): void {
-    const { outline, host, status } = this.#parts;
+    const { outline, status } = this.#parts;
     const decoded = decodeMessage(fn, bytes);
     if (decoded === null) {
       status.logRarely(`A message of node ${nodeId} is malformed.`);
@@ -198,8 +205,18 @@ export class ServiceMember {
     if (decoded.ring !== this.#ring.tag.ring) return;
     const { round, message } = decoded;
     if (message.type === "hello") this.#receiveHello(nodeId, message);
-    else if (outline.requireQuorum) host.whenSafe((isSafe) => this.#deliver(nodeId, round, message, isSafe));
+    else if (outline.requireQuorum) this.#deliverWhenSafe(nodeId, round, message);
     else this.#deliver(nodeId, round, message, true);
+  }
+
+  #deliverWhenSafe(nodeId: number, round: number, message: Message): void {
+    const unsafe: UnsafeMessage = { queries: [] };
+    if (message.type === "command") this.#unsafeCommand = unsafe;
+    this.#parts.host.whenSafe((isSafe) => {
+      this.#deliver(nodeId, round, message, isSafe);
+      if (this.#unsafeCommand === unsafe) this.#unsafeCommand = null;
+      for (const run of unsafe.queries) run(isSafe);
+    });
   }
 
   #receiveHello(nodeId: number, hello: Extract<Message, { type: "hello" }>): void {
@@ -527,13 +544,26 @@ export class ServiceMember {
     } else if (phase.name !== "serving" || availability.state !== "serving" || client.isDeferred) {
       calls.answer(calls.add(client, id, NO_BYTES_HELD), refusalOf(availability));
     } else if (id === REQUEST.query) {
-      phase.serving.query(client, request);
+      this.#afterReceivedCommands(phase.serving.acceptQuery(client, request));
     } else {
       if (this.#ring.congested.size > 0) return "later";
       const isSent = phase.serving.sendCommand(client, request);
       if (!isSent) return "later";
     }
     return "done";
+  }
+
+  /**
+   * A query follows the commands that this node has received, because their senders may have found them safe and answered
+   * already. If the round ends first, it is deferred with the other open calls.
+   */
+  #afterReceivedCommands(runQuery: (isSafe: boolean) => void): void {
+    const phase = this.#phase;
+    if (this.#unsafeCommand === null) runQuery(true);
+    else
+      this.#unsafeCommand.queries.push((isSafe) => {
+        if (this.#phase === phase) runQuery(isSafe);
+      });
   }
 
   connectionClosed(connection: ServerConnection): void {

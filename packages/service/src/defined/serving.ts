@@ -84,12 +84,18 @@ export class Serving {
     return true;
   }
 
-  /** Runs the query in a client's request, after that client's earlier commands. */
-  query(client: Client, request: ByteSpan): void {
+  /**
+   * Accepts the query in a client's request.
+   * @returns a function that runs it after that client's earlier commands, given whether the last entry was safe
+   */
+  acceptQuery(client: Client, request: ByteSpan): (isSafe: boolean) => void {
     const call = this.round.calls.add(client, REQUEST.query, request.length);
     const text = decodeText(request.subarray(requestHeader.size));
-    if (client.awaited === null) this.#runQuery(call, text, true);
-    else client.awaited.queries.push({ call, text });
+    const { awaited } = client;
+    return (isSafe) => {
+      if (awaited === null || awaited.isOrdered) this.#runQuery(call, text, isSafe);
+      else awaited.queries.push({ call, text });
+    };
   }
 
   clientLeft({ connection }: Client): void {

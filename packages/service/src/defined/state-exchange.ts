@@ -168,7 +168,7 @@ export class StateExchange {
   }
 
   #prepare(): void {
-    const { replica, send, members } = this.round;
+    const { replica, send, members, status } = this.round;
     const { epoch, release } = this.plan.copy;
     const parts = this.plan.parts.map(({ copy }, index) => ({
       source: this.#keepsOwnState ? null : index,
@@ -178,6 +178,8 @@ export class StateExchange {
     replica.run(
       { type: "prepare", parts, version: release.version, view, startMs: this.plan.nowMs },
       (result) => {
+        if (result.withStack !== undefined)
+          status.log("error", `${parts.length > 1 ? "The merge" : "An upgrade"} failed: ${result.withStack}`);
         if (this.#hasEnded) return;
         if (!("failure" in result)) this.#accept(result.upgradeFailure);
         else if (parts.length > 1)

@@ -356,6 +356,7 @@ describe("a prepared state", () => {
     const machine = new Machine({ version: 2, upgrades });
     expect(machine.prepare([holding("line").pieces()], 2)).toEqual({
       upgradeFailure: expect.stringContaining(text),
+      withStack: expect.stringContaining(text),
     });
     machine.run({ type: "accept" });
     expect(machine.inner.snapshot).toMatchObject({ state: ["line"], version: 1 });
@@ -394,6 +395,7 @@ describe("a prepared state", () => {
     const pieces = holding().pieces();
     expect(new Machine().prepare([pieces, pieces])).toEqual({
       failure: expect.stringContaining("merge must return"),
+      withStack: expect.stringContaining("merge must return"),
     });
   });
 });

@@ -262,17 +262,19 @@ export class StateMachine {
       members,
     }));
     if (first === undefined) return invariantViolated("a state is prepared from no parts");
-    if (others.length > 0) {
-      this.#prepared = this.#merged(first, others, version, startMs);
+    const isMerge = others.length > 0;
+    try {
+      this.#prepared = isMerge
+        ? this.#merged(first, others, version, startMs)
+        : this.#upgraded(first.snapshot, version, startMs);
       return { upgradeFailure: null };
-    }
-    const upgraded = orFailure(() => this.#upgraded(first.snapshot, version, startMs));
-    if ("failure" in upgraded) {
+    } catch (error) {
+      const { message } = describeThrown(error);
+      const withStack = describeWithStack(error);
+      if (isMerge) return { failure: message, withStack };
       this.#prepared = first.snapshot;
-      return { upgradeFailure: upgraded.failure };
+      return { upgradeFailure: message, withStack };
     }
-    this.#prepared = upgraded;
-    return { upgradeFailure: null };
   }
 
   /** Converts a copy, so that an upgrade that throws leaves the state as it was. */

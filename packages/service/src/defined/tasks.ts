@@ -80,7 +80,8 @@ interface Results
   digest: DigestStep | Failure;
   write: Piece | Failure;
   /** After a failed upgrade, the prepared state is the old one. */
-  prepare: { readonly upgradeFailure: string | null } | Failure;
+  /** `withStack` describes the same error for the log. In the status, a stack would displace the advice. */
+  prepare: ({ readonly upgradeFailure: string | null } | Failure) & { readonly withStack?: string };
 }
 
 export type TaskResult<T extends Task = Task> = Results[T["type"]];

@@ -201,8 +201,8 @@ function checkResult(task: Task, result: TaskResult): void {
 }
 
 function faultOf(result: NonNullable<TaskResult>): string | undefined {
+  if ("withStack" in result) return result.withStack;
   if ("failure" in result) return result.failure;
-  if ("upgradeFailure" in result) return result.upgradeFailure ?? undefined;
   if ("lostEvent" in result) return `an event cannot be sent. ${result.lostEvent}`;
   return "mistakes" in result ? result.mistakes?.[0] : undefined;
 }

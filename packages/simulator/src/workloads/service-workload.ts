@@ -122,6 +122,11 @@ export class ServiceWorkload<State, Client, Told> implements Workload {
     return [new DefinedEngine(outlineOf(definition), this.runner(createMachine, delayMs))];
   }
 
+  /** The callers that have not been killed. */
+  get programs(): readonly Pick<Program<Client>, "node" | "client">[] {
+    return [...this.#programs];
+  }
+
   /** Creates the runner of a node that starts. */
   protected runner(createMachine: () => Machine, delayMs: () => number): InlineRunner {
     return new InlineRunner(createMachine, delayMs);

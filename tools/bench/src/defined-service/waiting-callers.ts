@@ -40,5 +40,11 @@ export async function measureWaitingCallers(
   const samples: Sample[] = [];
   for (const [row, load] of Object.entries(ROWS))
     for (const caller of callers) samples.push({ row, column, value: await rateOf(caller, load, seconds) });
+  for (const reader of callers) {
+    const rates = await Promise.all(
+      callers.map((caller) => rateOf(caller, caller === reader ? "read 1" : "set 1", seconds)),
+    );
+    samples.push({ row: "queries, while two others write", column, value: rates[callers.indexOf(reader)]! });
+  }
   return samples;
 }
