@@ -79,8 +79,10 @@ interface Results
     Record<"ping" | "reset" | "read" | "accept", null> {
   digest: DigestStep | Failure;
   write: Piece | Failure;
-  /** After a failed upgrade, the prepared state is the old one. */
-  /** `withStack` describes the same error for the log. In the status, a stack would displace the advice. */
+  /**
+   * After a failed upgrade, the prepared state is the old one. `withStack` describes the error for the log; in the
+   * status, a stack would displace the advice.
+   */
   prepare: ({ readonly upgradeFailure: string | null } | Failure) & { readonly withStack?: string };
 }
 

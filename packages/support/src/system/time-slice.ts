@@ -15,14 +15,14 @@ let virtualRuns = 0;
  */
 export class TimeSlice {
   /** Null until the loop runs in this turn. */
-  #running: { readonly endMs: number; readonly nextTurn: Promise<void> } | null = null;
+  #running: { readonly startMs: number; readonly nextTurn: Promise<void> } | null = null;
 
-  /** Returns a promise for the next turn of the event loop if the first call of this turn was 5 ms ago, or else null. */
-  turnIfDue(): Promise<void> | null {
+  /** Returns a promise for the next turn of the event loop if the first call of this turn was `sliceMs` ago, or else null. */
+  turnIfDue(sliceMs = SLICE_MS): Promise<void> | null {
     if (virtualRuns > 0) return null;
     const nowMs = performance.now();
-    this.#running ??= { endMs: nowMs + SLICE_MS, nextTurn: this.#endAtNextTurn() };
-    return nowMs < this.#running.endMs ? null : this.#running.nextTurn;
+    this.#running ??= { startMs: nowMs, nextTurn: this.#endAtNextTurn() };
+    return nowMs < this.#running.startMs + sliceMs ? null : this.#running.nextTurn;
   }
 
   async #endAtNextTurn(): Promise<void> {

@@ -14,11 +14,15 @@ export class EventDispatcher {
   #mode: "waiting" | "iterated" | "flushing" | "listened" = "waiting";
   /**
    * What the last turn of the event loop added beyond half of the queue. It is read before the next turn, which slows
-   * the ring to the reader's pace. An older backlog is not, because reading all of it would lose the token.
+   * the ring to the reader's pace. An older backlog is not, because that would stall the ring without need.
    */
   #overdueBytes = 0;
 
-  constructor(maxQueuedBytes: number) {
+  /** @param maxTurnMs returns how long a reader that has fallen behind may keep the token waiting */
+  constructor(
+    maxQueuedBytes: number,
+    readonly maxTurnMs: () => number,
+  ) {
     this.#queue = new EventQueue(maxQueuedBytes);
   }
 
@@ -59,7 +63,7 @@ export class EventDispatcher {
     }
     this.#mode = "iterated";
     for (;;) {
-      const turn = this.#overdueBytes > 0 ? null : this.#slice.turnIfDue();
+      const turn = this.#slice.turnIfDue(this.#overdueBytes > 0 ? this.maxTurnMs() : undefined);
       if (turn !== null) {
         const { excessBytes } = this.#queue;
         await turn;

@@ -14,7 +14,7 @@ import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
 import type { TotemDriver } from "../driver.ts";
 import { requireDistinctAddresses } from "../member-list.ts";
 import type { RingCounters } from "../ring/counters.ts";
-import type { TotemSettings } from "../ring/totem-config.ts";
+import type { TotemConfig, TotemSettings } from "../ring/totem-config.ts";
 import type { Totem } from "../totem.ts";
 import type { Member } from "../transport/transport.ts";
 import { sameRing } from "../wire/ring-id-field.ts";
@@ -56,6 +56,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly #whenClosed = deferred<RingError | null>();
 
   #settings: TotemSettings;
+  #config: TotemConfig;
 
   /** Use `createRing` instead of calling this. */
   constructor(
@@ -73,7 +74,12 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     this.#running = running;
     this.#onMemberList = options.onMemberList;
     this.#settings = settings;
-    this.#dispatcher = new EventDispatcher(maxQueuedBytes);
+    this.#config = ringConfig(running.members.length, settings);
+    this.#dispatcher = new EventDispatcher(maxQueuedBytes, () => {
+      const { tokenTimeoutMs, failureTimeoutMs } = this.#config;
+      // The token must return in time even if every member reads for this long.
+      return Math.min(tokenTimeoutMs, failureTimeoutMs || tokenTimeoutMs) / (this.#memberCount + 1);
+    });
     const group = groups.join("ring", {
       deliver: (nodeId, message) => this.#deliver(nodeId, message),
       configurationChanged: (change) => this.#configurationChanged(change),
@@ -219,6 +225,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     checkArgument("settings", settings, OBJECT);
     const config = ringConfig(this.#running.members.length, settings);
     this.#settings = settings;
+    this.#config = config;
     // Deferred, because a listener may call this during a delivery, when the ring must not be reconfigured.
     queueMicrotask(() => this.#running.totem.reconfigure(config));
   }
