@@ -316,6 +316,22 @@ it("loops that send and read let the event loop turn", async () => {
   expect(await mostStepsInOneTurn(() => events.next())).toBeLessThan(15);
 });
 
+it("a reader that has fallen behind lets the event loop turn within half of the failure timeout", {
+  tags: "slow",
+}, async () => {
+  const settings = { ...LONG_TIMEOUTS, failureTimeoutMs: 200 };
+  const ring = (await openRings(1, { maxQueuedBytes: 100_000, settings }))[0]!;
+  const events = ring.events();
+  const bursts = [300, 400];
+  const most = await mostStepsInOneTurn(async () => {
+    await events.next();
+    for (let left = bursts.shift() ?? 0; left > 0; left--) ring.tryMulticast(Uint8Array.of(1));
+    // The work for each event takes 10 ms in all.
+    for (const endMs = performance.now() + 9; performance.now() < endMs; );
+  });
+  expect(most).toBeLessThan(15);
+});
+
 it.each(["is thrown", "goes to its listener"])(
   "the error of a ring that has listeners %s",
   async (outcome) => {
