@@ -83,19 +83,24 @@ it("a drawn rack failure costs each ring of the comparison that rack, and one fa
   });
 });
 
-it("a lossy line between two sites with a quorum device costs one site", async () => {
+// Chance decides a single run. Five in six end well, and one in three without the probation of links.
+it("a lossy line between two sites with a quorum device usually costs only the site without the tie breaker", async () => {
   const line = { kind: "cut", loss: 0.55, atMs: FAULT_MS, forMs: 90_000 } as const;
-  const { lostQuorum, downtimeMs } = await runScenario({
-    nodeCount: 4,
-    profile: { links: 1, delayMs: 0.5 },
-    quorum: { ...PLAIN_QUORUM, deviceVotes: 1 },
-    faults: [
-      { ...line, from: [1, 2], to: [3, 4] },
-      { ...line, from: [3, 4], to: [1, 2] },
-    ],
-    seconds: 90,
-    sendIntervalMs: 1000,
-  });
-  expect(lostQuorum).toEqual(new Set([3, 4]));
-  expect(downtimeMs.get(1)).toBeLessThan(30_000);
+  let goodRuns = 0;
+  for (let seed = 1; seed <= 20; seed++) {
+    const { lostQuorum, downtimeMs } = await runScenario({
+      seed,
+      nodeCount: 4,
+      profile: { links: 1, delayMs: 0.5 },
+      quorum: { ...PLAIN_QUORUM, deviceVotes: 1 },
+      faults: [
+        { ...line, from: [1, 2], to: [3, 4] },
+        { ...line, from: [3, 4], to: [1, 2] },
+      ],
+      seconds: 90,
+      sendIntervalMs: 1000,
+    });
+    if ([...lostQuorum].sort().join() === "3,4" && downtimeMs.get(1)! < 30_000) goodRuns++;
+  }
+  expect(goodRuns).toBeGreaterThan(12);
 });
