@@ -29,6 +29,7 @@ const left = (nodeId: number, kind: string) => ({ left: [{ nodeId, kind, text: k
 const CHURN = { 1: { rings: Array.from({ length: 21 }, (_, index) => ring(50 - 2 * index)) } };
 const CUTS = { failuresAgoMs: [55_000, 40_000, 25_000, 10_000] };
 const STALLED = { messages: { delivered: 0, medianMs: 3000, longestMs: 3000 } };
+const distant = (medianMs: number) => ({ echoes: { 3: { sent: 150, answered: 150, medianMs } } });
 const LINK = evidence().settings!.links[0]!;
 const OF_3 = "192.0.2.3";
 const silent = (seen: object, missing: readonly number[] = [3]): Difference => ({
@@ -112,7 +113,19 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ["unknown", "no machine that answers", silent({}, [2, 3])],
   ["packet-loss", "pings that are lost", { links: { "1-3": { pongs: 140 } } }],
   ["large-packets", "large packets that are lost", { probes: { [OF_3]: { largePackets: false } } }],
-  ["latency", "slow echoes", { daemon: { echoes: { 3: { sent: 150, answered: 150, medianMs: 400 } } } }],
+  [
+    "latency",
+    "slow echoes and messages",
+    { daemon: { ...distant(400), messages: { delivered: 5, medianMs: 800, longestMs: 900 } } },
+  ],
+  ["latency", "echoes so slow that the ring stalls", { daemon: { ...distant(900), ...STALLED } }],
+  ["unknown", "a stall, and a distant node", { daemon: { ...distant(66), ...STALLED } }],
+  ["unknown", "a silent node, and another that is distant", { ...silent({}, [2]), daemon: distant(900) }],
+  [
+    "unknown",
+    "a silent node, and loss on the way to another",
+    { ...silent({}, [2]), links: { "1-3": { pongs: 140 } } },
+  ],
 
   ["too-many-expected-votes", "more votes than there are", { votes: { expectedVotes: 9, quorum: 5 } }],
   ["two-node-with-more", "two_node in force with three nodes", { votes: { twoNode: true } }],
@@ -374,6 +387,11 @@ describe("a diagnosis", () => {
     const { verdict, causes } = diagnose(evidence(difference));
     expect(causes.map((cause) => cause.name)).toEqual([name]);
     expect(verdict).toBe("healthy");
+  });
+
+  it.each([66, 900])("only notes a round trip of %i ms that has no symptom", (ms) => {
+    const seen = evidence({ daemon: distant(ms) });
+    expect(reportText(diagnose(seen), seen)).toMatch(/^The cluster is healthy\..*\n\nNote: .* high latency/);
   });
 
   it("is unknown when the daemon denies access", () => {

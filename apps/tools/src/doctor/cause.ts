@@ -115,6 +115,8 @@ export interface Cause {
   readonly text: string;
   /** The observations that support the cause. */
   readonly evidence: readonly string[];
+  /** For a fault of some paths, the nodes at their ends. It explains no symptom of other nodes. */
+  readonly nodeIds?: readonly number[];
   /** The suggested commands, to be run as root. */
   readonly commands: readonly Command[];
 }

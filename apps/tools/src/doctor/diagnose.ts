@@ -68,8 +68,7 @@ export function diagnose(evidence: Evidence): Diagnosis {
   causes.sort((a, b) => rank(a) - rank(b));
   if (daemon.state !== "answers") return { verdict: "problem", symptoms, causes, unknown: evidence.unknown };
 
-  const explaining = causes.filter(isProblem).map(({ name }) => CAUSES[name]);
-  const unexplained = hasPresentCause ? [] : symptoms.filter((one) => !explaining.includes(kindOf(one)));
+  const unexplained = symptoms.filter((symptom) => !causes.some((cause) => explains(cause, symptom)));
   if (unexplained.length > 0) {
     const position = causes.findLastIndex(({ name }) => WITHHOLDING.includes(name)) + 1;
     causes.splice(
@@ -90,6 +89,12 @@ export function diagnose(evidence: Evidence): Diagnosis {
 
 function isProblem({ severity }: Cause): boolean {
   return severity === "problem";
+}
+
+function explains(cause: Cause, symptom: Symptom): boolean {
+  const kind = CAUSES[cause.name];
+  if (!isProblem(cause) || (kind !== "present" && kind !== kindOf(symptom))) return false;
+  return cause.nodeIds?.some((nodeId) => symptom.nodeIds?.includes(nodeId) ?? true) ?? true;
 }
 
 function kindOf({ name, when }: Symptom): "present" | "past" | "votes" {

@@ -1,6 +1,6 @@
 import { type Cause, type CauseName, here, onNode, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
-import { hasMember, isBroken, isDelayed, peerLinks, reportOf, reportsOf } from "./peer-link.ts";
+import { hasMember, isBroken, isDelayed, peerLinks, reportOf, reportsOf, STALL_MS } from "./peer-link.ts";
 import { isStarved, wasPaused } from "./reported-causes.ts";
 import type { Symptom } from "./symptoms.ts";
 import { distinct, duration, listed, nodeName, nodeNames } from "./wording.ts";
@@ -40,11 +40,10 @@ export function causesOnPaths(evidence: Evidence, symptoms: readonly Symptom[]):
   if (slow.length > 0) {
     const worstMs = Math.max(...slow.map(({ value }) => value));
     const { tokenMs } = daemon;
-    const isHarmful =
-      symptoms.some(({ name }) => name === "slow-link") ||
-      (worstMs >= SLOW_MS &&
-        (worstMs * daemon.nodes.length > tokenMs / 20 ||
-          symptoms.some(({ name }) => name === "slow-messages")));
+    const canStallRing = worstMs * daemon.nodes.length >= Math.min(STALL_MS, tokenMs / 2);
+    const isHarmful = symptoms.some(
+      ({ name }) => canStallRing || name === "slow-link" || (name === "slow-messages" && worstMs >= SLOW_MS),
+    );
     const text = `has a high latency: a round trip takes ${duration(worstMs)}, and the token must visit ${daemon.nodes.length} nodes in ${tokenMs} ms.`;
     causes.push({
       ...pathCause("latency", text, slow, evidence),
@@ -159,12 +158,13 @@ function pathCause(name: CauseName, text: string, found: readonly Measured[], ev
     common.length === 1 ? `of ${nodeName(evidence, common[0]!)}` : `between ${nodeNames(evidence, nodeIds)}`;
   const which = links.length === 0 ? "" : ` (${links.length > 1 ? "links" : "link"} ${listed(links)})`;
   const check = "ip -statistics link; tc -statistics qdisc";
-  return problem(
+  const cause = problem(
     name,
     `The network connection ${where}${which} ${text}`,
     found.slice(0, 6).map(({ seen }) => seen),
     common.length === 1 ? onNode(evidence, common[0]!, check) : here(check),
   );
+  return { ...cause, nodeIds };
 }
 
 function largePackets(evidence: Evidence): readonly Cause[] {
@@ -178,14 +178,13 @@ function largePackets(evidence: Evidence): readonly Cause[] {
     evidence,
     found.map(({ nodeId }) => nodeId),
   );
-  return [
-    problem(
-      "large-packets",
-      `The path to ${who} on link ${links} drops packets as large as the MTU of ${name}, ${mtuBytes} bytes.`,
-      ["Small packets are answered, but large ones are not."],
-      here(
-        `ping -M do -s ${mtuBytes - 48} ${first.address}   # then set the same MTU on all interfaces and switches`,
-      ),
+  const cause = problem(
+    "large-packets",
+    `The path to ${who} on link ${links} drops packets as large as the MTU of ${name}, ${mtuBytes} bytes.`,
+    ["Small packets are answered, but large ones are not."],
+    here(
+      `ping -M do -s ${mtuBytes - 48} ${first.address}   # then set the same MTU on all interfaces and switches`,
     ),
-  ];
+  );
+  return [{ ...cause, nodeIds: distinct(found.map(({ nodeId }) => nodeId)) }];
 }

@@ -12,7 +12,9 @@ export function reportText(
   evidence: Evidence,
   { all = false, colour = false } = {},
 ): string {
-  const { verdict, symptoms, causes, unknown } = diagnosis;
+  const { verdict, symptoms, unknown } = diagnosis;
+  const distance = diagnosis.causes.find(({ name, severity }) => name === "latency" && severity === "advice");
+  const causes = diagnosis.causes.filter((cause) => cause !== distance);
   const answer = {
     healthy: causes.length === 0 ? "The cluster is healthy." : "The cluster works, but needs attention.",
     problem: "The cluster is unhealthy.",
@@ -37,8 +39,9 @@ export function reportText(
         others.map(({ text }) => text),
       ),
     );
-  // This is a choice and no fault, so it does not change the verdict.
-  if (evidence.file?.unencrypted !== undefined) blocks.push(`Note: ${evidence.file.unencrypted}`);
+  // These are choices and no faults, so they do not change the verdict.
+  for (const note of [distance?.text, evidence.file?.unencrypted])
+    if (note !== undefined) blocks.push(`Note: ${note}`);
   const services = serviceLines(evidence);
   if (services.length > 0) blocks.push(list("Services", services));
   if (unknown.length > 0) blocks.push(list("Could not determine", unknown));

@@ -34,6 +34,8 @@ export interface Symptom {
   /** `past` means that it was seen within the window, but need not last. */
   readonly when: "present" | "past";
   readonly text: string;
+  /** The nodes that have it, unless it concerns the whole ring. */
+  readonly nodeIds?: readonly number[];
 }
 
 /** Returns what is wrong with the cluster, without asking why. */
@@ -45,13 +47,14 @@ export function symptomsOf(evidence: Evidence): readonly Symptom[] {
 
 function presentSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Symptom[] {
   const symptoms: Symptom[] = [];
-  const add = (name: Symptom["name"], text: string) =>
-    symptoms.push({ name, when: "present", text: capitalized(text) });
+  const add = (name: Symptom["name"], text: string, nodeIds?: readonly number[]) =>
+    symptoms.push({ name, when: "present", text: capitalized(text), ...(nodeIds && { nodeIds }) });
   const { messages } = daemon;
   const reports = reportsOf(daemon);
   if (isWithoutRing(daemon)) add("no-ring", "This node keeps failing to form a ring.");
   const missing = daemon.nodes.filter(({ isMember }) => !isMember).map(({ nodeId }) => nodeId);
-  if (missing.length > 0) add("missing-members", `Not in the ring: ${nodeNames(evidence, missing)}.`);
+  if (missing.length > 0)
+    add("missing-members", `Not in the ring: ${nodeNames(evidence, missing)}.`, missing);
   const votes = daemon.nodes.find(({ nodeId }) => nodeId === daemon.nodeId)?.votes;
   const count = votes ? `: its ring has ${votes.totalVotes} of ${votes.expectedVotes} votes` : "";
   if (daemon.quorate === false) add("not-quorate", `This node is not quorate${count}.`);
@@ -59,15 +62,15 @@ function presentSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sy
   if (deviceless.length > 0)
     add("quorum-device", `The quorum device does not vote on ${nodeNames(evidence, deviceless)}.`);
 
-  const down = new Map<string, string>();
+  const down = new Map<string, { readonly link: number; readonly pair: readonly number[] }>();
   for (const { nodeId, links } of reports)
     for (const one of links.filter(isDown)) {
       if (missing.includes(nodeId) || missing.includes(one.nodeId)) continue;
       const key = `${[nodeId, one.nodeId].sort()} ${one.link}`;
-      if (!down.has(key))
-        down.set(key, `Link ${one.link} between ${nodeNames(evidence, [nodeId, one.nodeId])} is down.`);
+      if (!down.has(key)) down.set(key, { link: one.link, pair: [nodeId, one.nodeId] });
     }
-  for (const text of [...down.values()].slice(0, LINES_MAX)) add("link-down", text);
+  for (const { link, pair } of [...down.values()].slice(0, LINES_MAX))
+    add("link-down", `Link ${link} between ${nodeNames(evidence, pair)} is down.`, pair);
   for (const text of slowLinks(evidence, daemon).slice(0, LINES_MAX)) add("slow-link", text);
 
   const slowMs = Math.min(SLOW_MAX_MS, Math.max(SLOW_MIN_MS, daemon.tokenMs / 10));
@@ -129,8 +132,8 @@ function slowLinks(evidence: Evidence, daemon: DaemonAnswers): readonly string[]
 
 function pastSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Symptom[] {
   const symptoms: Symptom[] = [];
-  const add = (name: Symptom["name"], text: string) =>
-    symptoms.push({ name, when: "past", text: capitalized(text) });
+  const add = (name: Symptom["name"], text: string, nodeIds?: readonly number[]) =>
+    symptoms.push({ name, when: "past", text: capitalized(text), ...(nodeIds && { nodeIds }) });
   const { nodeId, rings } = unplannedRings(daemon);
   const last = rings.at(-1);
   if (last !== undefined && isAlarming(rings.map(({ agoMs }) => agoMs))) {
@@ -147,6 +150,7 @@ function pastSymptoms(evidence: Evidence, daemon: DaemonAnswers): readonly Sympt
       add(
         "link-failures",
         `Link ${link} between ${nodeNames(evidence, nodeIds)} went down ${howOften(agesMs)}.`,
+        nodeIds,
       );
   if (
     daemon.rings === null &&
