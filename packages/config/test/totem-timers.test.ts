@@ -25,12 +25,12 @@ const FIELDS: Readonly<Record<string, keyof Configuration["totem"]>> = {
   downcheck: "downcheckMs",
 };
 
-function evaluated({ nodes, conf }: TimerRow) {
+function evaluated({ nodes, conf }: TimerRow, sections = "") {
   const keys = Object.entries(conf).map(([key, value]) => `${key}: ${value}\n`);
   const list = Array.from({ length: nodes }, (_, index) => {
     return `node {\nring0_addr: 10.66.0.${index + 1}\nnodeid: ${index + 1}\n}\n`;
   });
-  const text = `totem {\nversion: 2\ntransport: udpu\n${keys.join("")}}\nnodelist {\n${list.join("")}}\n`;
+  const text = `totem {\nversion: 2\ntransport: udpu\n${keys.join("")}${sections}}\nnodelist {\n${list.join("")}}\n`;
   const main = { path: "corosync.conf", content: new TextEncoder().encode(text) };
   const map = parseConfiguration({ main, uidgid: [] }, caseAccounts);
   return evaluate(map, caseEnvironment(configCases[0]!));
@@ -61,4 +61,18 @@ it.each([
   [{ quarantine_time: "0" }, 0],
 ])("the quarantine time of %j is %i ms", (conf, ms) => {
   expect(evaluated({ nodes: 3, conf }).configuration?.totem.quarantineMs).toBe(ms);
+});
+
+it.each([
+  ["3000", "", 750],
+  ["30000", "", 1000],
+  ["30000", "knet_ping_interval: 0", 1000],
+  ["30000", "knet_ping_interval: 5000", 5000],
+  ["30000", "knet_pong_count: 5", 3000],
+])("with a token of %s ms and %j, a link that is down is pinged every %i ms", (token, line, ms) => {
+  const { configuration } = evaluated(
+    { nodes: 2, conf: { token } },
+    `interface {\nlinknumber: 0\n${line}\n}\n`,
+  );
+  expect(configuration?.links[0]?.knet.downPingIntervalMs).toBe(ms);
 });

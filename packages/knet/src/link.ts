@@ -22,6 +22,8 @@ export interface LinkTimes {
   /** The policy "passive" uses the link with the highest priority, 0 to 255. */
   readonly priority: number;
   readonly pingIntervalMs: number;
+  /** The ping interval while the link is not up, unless it flaps. It decides how soon the link returns. Default: `pingIntervalMs`. */
+  readonly downPingIntervalMs?: number;
   /** The link goes down after this time (at least two ticks) plus twice the mean latency without an answer. */
   readonly pongTimeoutMs: number;
   /** The link comes up when more than this number of answers have arrived. */
@@ -106,7 +108,7 @@ export interface Route {
 type LinkState =
   | { readonly name: "down" }
   | { readonly name: "probing"; answeredMs: number; answers: number }
-  | { readonly name: "up"; answeredMs: number };
+  | { readonly name: "up"; readonly sinceMs: number; answeredMs: number };
 
 /**
  * One path to one host (spec knet 5). Pings are sent at an interval. Several answers in a row bring the link up, and it
@@ -134,6 +136,8 @@ export class Link {
   #isBehind = false;
   #isAvoided = false;
   #isRefused = false;
+  /** Whether the link failed again soon after its last return. */
+  #isFlapping = false;
   #acceptsConnected = false;
   #pingedMs = Number.NEGATIVE_INFINITY;
   #unanswered = false;
@@ -240,6 +244,12 @@ export class Link {
     this.#isRefused = true;
   }
 
+  /** Each return of a flapping link costs the ring another timeout, so it must answer for as long as in C. */
+  get #pingIntervalMs(): number {
+    const { pingIntervalMs, downPingIntervalMs = pingIntervalMs } = this.times;
+    return this.connected || this.#isFlapping ? pingIntervalMs : downPingIntervalMs;
+  }
+
   /**
    * Whether to ping in this tick, because the interval would end before the next one. A link that has never been up is
    * pinged on every tick once the host answers, so that a starting cluster gets its links quickly.
@@ -247,7 +257,7 @@ export class Link {
    */
   isPingDue(nowMs: number, repeats: boolean): boolean {
     const waitedMs = nowMs - this.#pingedMs;
-    if (waitedMs + TICK_MS > this.times.pingIntervalMs) return true;
+    if (waitedMs + TICK_MS > this.#pingIntervalMs) return true;
     if (!this.pings.isOpen(nowMs)) return false;
     if (this.#state.name === "probing") return this.#state.answers > 0 && this.counters.ups === 0;
     return repeats && this.connected && this.#unanswered && waitedMs > (2 * this.#latencyUs) / 1000;
@@ -280,12 +290,12 @@ export class Link {
     this.#isRefused = false;
     this.loss.answered(sentMs, nowMs);
     this.#probation?.takeAnswer(sentMs);
-    const { pongTimeoutMs, pongCount, pingIntervalMs } = this.times;
+    const { pongTimeoutMs, pongCount } = this.times;
     if (latencyMs > pongTimeoutMs) return false;
     this.#measure(sentMs, nowMs);
     if (state.name === "up") return false;
     // After a failure, `pongCount` stands for a time, which additional pings must not shorten.
-    const isAdditional = sentMs - this.#countedMs + TICK_MS <= pingIntervalMs;
+    const isAdditional = sentMs - this.#countedMs + TICK_MS <= this.#pingIntervalMs;
     if (!isAdditional || this.#failuresMs.length === 0) {
       this.#countedMs = sentMs;
       state.answers++;
@@ -348,19 +358,23 @@ export class Link {
   up(): void {
     if (this.#state.name === "down")
       invariantViolated(`link ${this.number} to host ${this.hostId} comes up without an answer`);
-    this.#state = { name: "up", answeredMs: this.#state.answeredMs };
+    const { answeredMs } = this.#state;
+    this.#state = { name: "up", sinceMs: answeredMs, answeredMs };
     this.#probation = null;
     this.counters.ups++;
   }
 
   /** Marks the link as down, and returns whether it was up. */
   down(nowMs: number): boolean {
-    const wasUp = this.connected;
+    const before = this.#state;
+    const wasUp = before.name === "up";
     this.#state = { name: "down" };
     this.mtu.restart();
     this.loss.forgetOutage();
     if (wasUp || this.#probation !== null) this.#probation = new Probation(PROOF_ANSWERS);
     if (!wasUp) return false;
+    this.#isFlapping =
+      this.#failuresMs.length > 0 && before.answeredMs - before.sinceMs < this.times.pongTimeoutMs;
     this.counters.downs++;
     if (this.#failuresMs.push(nowMs) > FAILURES_KEPT) this.#failuresMs.shift();
     return true;

@@ -117,6 +117,13 @@ describe("a link on which the host pings us but does not answer", () => {
     expect(link.isOneWay(100)).toBe(false);
   });
 
+  it("is not one-way after an outage that is shorter than three long intervals", () => {
+    const link = newLink({ pingIntervalMs: 7500 });
+    link.pingReceived(0);
+    for (let ms = 1000; ms < 20_000; ms += 1000) link.pinged(ms);
+    expect(link.pingReceived(20_000)).toBe(false);
+  });
+
   it("is not one-way if the host is silent in between", () => {
     const link = newLink();
     expect(first((n) => ignorePing(link, 3000 * n))).toBeNull();

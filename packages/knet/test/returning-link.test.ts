@@ -32,3 +32,30 @@ describe("a link that has failed (spec knet 5.7)", () => {
     expect(returnMs(false, { loses })).toBeLessThan(5000);
   });
 });
+
+describe("a link with a long ping interval", () => {
+  const times = {
+    priority: 1,
+    pingIntervalMs: 7500,
+    downPingIntervalMs: 1000,
+    pongTimeoutMs: 15_000,
+    pongCount: 2,
+    latencySamples: 8,
+  };
+
+  /** Lets the link work for `upMs`, cuts it until it is down, and returns how long it then takes to come up. */
+  function outage(network: VirtualLinks, upMs: number): number {
+    network.run(upMs);
+    network.links[0]!.cut = true;
+    network.run(20_000);
+    network.links[0]!.cut = false;
+    return network.until(() => network.host(1).reachable.has(2));
+  }
+
+  it("returns within 3 s, except while it flaps", () => {
+    const network = new VirtualLinks(2, 1, { links: [times] });
+    expect(outage(network, 5000)).toBeLessThan(3100);
+    expect(outage(network, 5000)).toBeGreaterThan(14_000);
+    expect(outage(network, 25_000)).toBeLessThan(3100);
+  });
+});

@@ -33,6 +33,26 @@ describe("failures (spec totem 19)", () => {
     },
   );
 
+  it.each([
+    { links: 0, lateMs: 1100 },
+    { links: 1, lateMs: 3100 },
+  ])(
+    "end within $lateMs ms of a repair despite a long token, with $links links",
+    async ({ links, lateMs }) => {
+      for (const forMs of [12_000, 18_000, 22_000, 26_000]) {
+        const { rings, stallMs } = await runScenario({
+          nodeCount: 2,
+          profile: { links, tokenTimeoutMs: 30_000 },
+          faults: [{ kind: "partition", sides: [[1]], atMs: FAULT_MS, forMs }],
+          seconds: 35,
+          sendIntervalMs: 200,
+        });
+        expect(rings).toEqual([]);
+        expect(stallMs - forMs).toBeLessThan(lateMs);
+      }
+    },
+  );
+
   // In about one timing of 70, the same token is lost so often in a row that its back-off takes longer.
   it.each([0, 1])(
     "usually stall for under 250 ms when a node loses 10 percent, with %i links",

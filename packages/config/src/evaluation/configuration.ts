@@ -36,6 +36,8 @@ export interface LinkSettings {
     readonly transport: "udp" | "sctp";
     readonly priority: number;
     readonly pingIntervalMs: number;
+    /** The ping interval while the link is not up. */
+    readonly downPingIntervalMs: number;
     readonly pingTimeoutMs: number;
     readonly pingPrecision: number;
     readonly pongCount: number;
@@ -155,6 +157,7 @@ function knetLink({ port, knet }: LinkSettings) {
     port,
     priority: knet.priority,
     pingIntervalMs: knet.pingIntervalMs,
+    downPingIntervalMs: knet.downPingIntervalMs,
     pongTimeoutMs: knet.pingTimeoutMs,
     pongCount: knet.pongCount,
     latencySamples: knet.pingPrecision,

@@ -17,6 +17,7 @@ import {
 } from "./system-settings.ts";
 import { readTotem, type TotemReading } from "./totem/read-totem.ts";
 import { type Link, type TotemDraft, totemWarnings } from "./totem/totem-draft.ts";
+import { downPingIntervalMs } from "./totem/totem-timers.ts";
 import { validateTotem } from "./totem/totem-validation.ts";
 
 const NO_CONFIG_VERSION = 0n;
@@ -146,6 +147,7 @@ function linkSettings(map: ConfigMap, link: Link): LinkSettings {
       transport: link.knetTransport,
       priority: link.priority,
       pingIntervalMs: link.pingIntervalMs,
+      downPingIntervalMs: downPingIntervalMs(map, link),
       pingTimeoutMs: link.pingTimeoutMs,
       pingPrecision: link.pingPrecision,
       pongCount: link.pongCount,

@@ -90,8 +90,12 @@ export class NodeKnet implements Transport, KnetControl {
   }
 
   #topology(): KnetTopology {
+    const { links } = this.#links;
     return {
       ...this.#links,
+      links: this.isOurs
+        ? links
+        : links.map((link) => link && { ...link, downPingIntervalMs: link.pingIntervalMs }),
       hostId: this.owner.nodeId,
       measuresLinks: this.isOurs,
       hosts: this.#members.map(({ nodeId, addresses }) => ({ hostId: nodeId, addresses })),

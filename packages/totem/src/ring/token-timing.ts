@@ -10,6 +10,8 @@ import type { RingCore } from "./ring-core.ts";
 const IDLE_COUNT_SKEW = 2;
 /** The part of an early hold that needs no extra wait, because the time for verifying a suspect already covers it. */
 const VERIFIED_HOLD_MS = 40;
+/** However long the token timeout is, the ring continues within this time after an outage. */
+const BACK_OFF_MAX_MS = 1000;
 
 /** Records that the token has come back, which ends a rotation. */
 export function tokenReturned(core: RingCore): void {
@@ -62,7 +64,7 @@ export function armRetransmit(core: RingCore, heldMs = 0): void {
   const { tokenRetransmitMs } = core.config;
   const hops = core.newMembers.length;
   // Back-off stops at half of the configured value, so that a lossy ring gets more attempts than in C.
-  const backOffLimitMs = Math.max(core.rtt.ptoMs(hops), tokenRetransmitMs / 2);
+  const backOffLimitMs = Math.max(core.rtt.ptoMs(hops), Math.min(tokenRetransmitMs / 2, BACK_OFF_MAX_MS));
   const backedOffMs = Math.min(core.rtt.timeoutMs(hops), backOffLimitMs);
   const measuredMs = core.behaviour.measureRotation ? heldMs + backedOffMs : tokenRetransmitMs;
   core.deadlines.arm(Timer.tokenRetransmit, core.nowMs + Math.min(measuredMs, tokenRetransmitMs));

@@ -73,12 +73,14 @@ async function measureRing(
   );
   await pause(500);
   const formed = nodes.map(({ ring }) => ring.formedCount);
+  const beganMs = performance.now();
   await fault.inject(lab, { number: nodeCount, kill: () => lab.node(nodeCount).kill() }, config);
+  const faultMs = performance.now() - beganMs;
   if (fault.seconds === undefined) await lab.node(1).waitForMembers(numbers.slice(0, -1), 120_000);
   await pause((fault.seconds ?? 1) * 1000);
   const { stallMs, medianMs } = await end();
   const rings = Math.max(...nodes.map(({ ring }, i) => ring.formedCount - formed[i]!));
-  return { stall: stallMs, "median delay": medianMs, rings };
+  return { stall: stallMs, "stall after the repair": stallMs - faultMs, "median delay": medianMs, rings };
 }
 
 /** @returns the milliseconds in which a store completes no write, after the fault has hit its leader */

@@ -2,8 +2,8 @@ import { join } from "node:path";
 import { setTimeout as pause } from "node:timers/promises";
 import type { ConfigOptions, Lab } from "@corosync/lab";
 
-/** The longest stall, the median delay of a message, or the most rings that one node has formed. */
-export type Figure = "stall" | "median delay" | "rings";
+/** The longest stall, its part after `inject` has ended, the median delay of a message, or the most rings that one node has formed. */
+export type Figure = "stall" | "stall after the repair" | "median delay" | "rings";
 
 /** A fault, and what is measured of it. */
 export interface FaultCase {
@@ -80,6 +80,19 @@ export const FAULT_CASES: readonly FaultCase[] = [
     withStores: true,
     withoutC: true,
     inject: silence,
+  },
+  {
+    title: "an outage of 18 s between two nodes, with `token: 30000`",
+    nodeCount: 2,
+    config: { tokenTimeoutMs: 30_000 },
+    senders: { nodes: [1], intervalMs: 100, bytes: 8 },
+    figures: ["stall after the repair", "rings"],
+    seconds: 30,
+    async inject(lab) {
+      await lab.cut([1], [2]);
+      await pause(18_000);
+      await lab.heal();
+    },
   },
   {
     title: "one of two links is cut",

@@ -19,6 +19,8 @@ const DEFAULT_QUARANTINE_MS = 5000;
 const DEFAULT_TOKEN_COEFFICIENT_MS = 650;
 /** Subtracted from the default hold time. It is one clock tick of the C daemon (1000 / HZ). */
 const HOLD_MARGIN_MS = 10;
+/** About the ping interval of three or four nodes with the default token. */
+const DOWN_PING_INTERVAL_MAX_MS = 1000;
 const UDP_NET_MTU_BYTES = 1500;
 const KNET_NET_MTU_BYTES = 65536;
 
@@ -87,6 +89,16 @@ export function pingTimers(configured: PingTimers, tokenTimeoutMs: number): Ping
     pingTimeoutMs: configured.pingTimeoutMs || Math.trunc(tokenTimeoutMs / pongCount),
     pingIntervalMs: configured.pingIntervalMs || Math.trunc(tokenTimeoutMs / (pongCount * 2)),
   };
+}
+
+/**
+ * The ping interval of a link that is not up. A long token is patience with a silent node, and must not delay one that
+ * answers. A file that sets the interval or the pong count has chosen that delay itself (spec knet 5.7).
+ */
+export function downPingIntervalMs(map: ConfigMap, { linkNumber, pingIntervalMs }: Link): number {
+  const isSet = (name: string) => Boolean(map.number(`totem.interface.${linkNumber}.${name}`, "u32"));
+  if (isSet("knet_ping_interval") || isSet("knet_pong_count")) return pingIntervalMs;
+  return Math.min(pingIntervalMs, DOWN_PING_INTERVAL_MAX_MS);
 }
 
 /** Completes and publishes the ping times of the links, for every transport. */
