@@ -30,7 +30,7 @@ const PROGRAMS = {
   release: ["rpm"],
   "rpm-package": ["rpm", "rpmlint", "dnf", "zypper", "createrepo_c"],
   "routine-operations": ["corosync-qnetd"],
-  sbd: ["sbd"],
+  sbd: ["sbd", "corosync-qnetd"],
   systemd: ["corosync-qnetd"],
   containers: ["debootstrap", "dockerd", "docker-compose"],
 };

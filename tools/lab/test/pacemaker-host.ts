@@ -132,7 +132,12 @@ export class PacemakerHost {
   }
 
   #status(): Promise<string> {
-    return this.#host.run([...this.#wrapper, "crm_mon", "-1"]);
+    return this.run(["crm_mon", "-1"]);
+  }
+
+  /** Runs a command where Pacemaker runs, and returns its output. */
+  run(command: readonly string[]): Promise<string> {
+    return this.#host.run([...this.#wrapper, ...command]);
   }
 
   /** Which host the resource runs on. */

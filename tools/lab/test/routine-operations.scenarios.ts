@@ -179,7 +179,15 @@ it(
         await cluster.waitForRing([1, 2]);
         expect(await tool(first, "doctor")).toContain("A quorum device on a third host");
 
-        await configure({ model: "net", votes: 1, "net.host": arbiter.address, "net.tls": "off" });
+        // The doctor asks for these timeouts if the machine has sbd.
+        await configure({
+          model: "net",
+          votes: 1,
+          timeout: 3000,
+          sync_timeout: 4000,
+          "net.host": arbiter.address,
+          "net.tls": "off",
+        });
         const devices = await startDevices();
         expect(await configure({ "net.port": 5404 })).toMatch(
           /net.port .* stop it everywhere before you start it/,

@@ -80,6 +80,7 @@ function plan(old: string, edit: (text: string) => string, circumstances: Circum
   return planChange({
     isOvertaken: false,
     isProxmox: false,
+    sbdWatchdogS: null,
     ...options,
     state: { path: "corosync.conf", text: old, stamp, ring: 4, members, participants, highestVersion: "1" },
     edited: text,
@@ -407,6 +408,14 @@ describe("timers that contradict each other", () => {
 
   it("are refused when they follow from the removal of a node", () => {
     expect(plan(slowPings(cluster(4)), without("delta")).hazards).toEqual([conflict]);
+  });
+
+  it("include a new quorum device that is slower than the watchdog of sbd", () => {
+    const hazards = (old: string, text: string) =>
+      plan(old, () => text, { options: { sbdWatchdogS: 5 } }).hazards;
+    expect(hazards(cluster(2), withDevice(2))).toEqual([expect.stringContaining("sync_timeout (30000 ms)")]);
+    expect(hazards(cluster(2), setting("device", "sync_timeout: 4000")(withDevice(2)))).toEqual([]);
+    expect(hazards(withDevice(2), setting("totem", "max_messages: 20")(withDevice(2)))).toEqual([]);
   });
 
   it("do not block another change if the cluster already has them", () => {

@@ -7,6 +7,7 @@ import {
   configVersion,
   deviceRestartKeys,
   inlineKey,
+  sbdDeviceWarnings,
   timerConflictsInFile,
   withConfigVersion,
 } from "@corosync/config/internal";
@@ -77,6 +78,8 @@ export interface PlanInput extends PlanOptions {
   readonly isOvertaken: boolean;
   /** Whether this host has `PROXMOX_FILE`. */
   readonly isProxmox: boolean;
+  /** The watchdog timeout of diskless sbd on this host, in seconds, or null. */
+  readonly sbdWatchdogS: number | null;
 }
 
 /** The keys that follow from the number of nodes. */
@@ -146,7 +149,7 @@ export function planChange(input: PlanInput): ChangePlan {
     ...links.hazards,
     ...quorum.hazards,
     ...lostProtections(old, next),
-    ...newTimerConflicts(old, next),
+    ...newTimerConflicts(old, next, input),
   ];
   const warnings = [...links.warnings, ...quorum.warnings, ...restartWarnings(changes)];
   const away = nodes.filter((node) => node.state === "away").map(({ nodeId }) => nodeId);
@@ -242,9 +245,13 @@ function lostProtections(old: ConfigMap, next: ConfigMap): readonly string[] {
 }
 
 /** The trial of a file can be too short to show these. One that the cluster already has does not block other changes. */
-function newTimerConflicts(old: ConfigMap, next: ConfigMap): readonly string[] {
-  const known = timerConflictsInFile(old).map(({ text }) => text);
-  return timerConflictsInFile(next)
+function newTimerConflicts(old: ConfigMap, next: ConfigMap, { sbdWatchdogS }: PlanInput): readonly string[] {
+  const conflicts = (map: ConfigMap) => [
+    ...timerConflictsInFile(map),
+    ...sbdDeviceWarnings(map, sbdWatchdogS),
+  ];
+  const known = conflicts(old).map(({ text }) => text);
+  return conflicts(next)
     .filter(({ text }) => !known.includes(text))
     .map(({ text, reason }) => `${text}. ${reason}`);
 }

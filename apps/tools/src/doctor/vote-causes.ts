@@ -100,9 +100,10 @@ export function causesInVotes(evidence: Evidence): readonly Cause[] {
     causes.push(
       advice(
         "two-node-missing",
-        "Each of the two nodes loses quorum when the other fails. A quorum device on a third host prevents that.",
+        "Each of the two nodes loses quorum when the other fails. A quorum device on a third host prevents that. " +
+          "With sbd, set its sync_timeout below the watchdog's timeout in the same change, or sbd resets both hosts.",
         ["two_node is an alternative only with fencing, because it leaves both nodes quorate after a cut."],
-        here("man 8 corosync-qdevice"),
+        here("man 5 votequorum; man 8 corosync-qdevice"),
       ),
     );
   return causes;

@@ -5,11 +5,15 @@ import { describe, expect, it, onTestFinished } from "vitest";
 import { checkFile } from "./load-config.ts";
 
 /** Returns the findings for a file with a line in its totem section, on a host with these files. */
-async function findings(line: string, files: Readonly<Record<string, string>>): Promise<string[]> {
+async function findings(
+  line: string,
+  files: Readonly<Record<string, string>>,
+  sections = "",
+): Promise<string[]> {
   const hostRoot = mkdtempSync(join(tmpdir(), "sbd-"));
   onTestFinished(() => rmSync(hostRoot, { recursive: true }));
   const text = `totem {\n${line}\nversion: 2\n}\nnodelist {\nnode {\nname: a\nnodeid: 1\nring0_addr: 127.0.0.1\nring1_addr: 127.0.0.2\n}\n}\n`;
-  for (const [name, content] of Object.entries({ ...files, "corosync.conf": text })) {
+  for (const [name, content] of Object.entries({ ...files, "corosync.conf": text + sections })) {
     mkdirSync(dirname(join(hostRoot, name)), { recursive: true });
     writeFileSync(join(hostRoot, name), content);
   }
@@ -36,6 +40,24 @@ describe("trust_port_unreachable beside sbd", () => {
     for (const line of ["trust_port_unreachable: no", ""])
       expect(await findings(line, { "etc/default/sbd": "" })).toEqual([]);
   });
+});
+
+it.each([
+  ["#SBD_DEVICE=/dev/sdb", "", "(30000 ms) exceeds SBD_WATCHDOG_TIMEOUT (5 s)"],
+  [
+    'SBD_DEVICE=""\nSBD_WATCHDOG_TIMEOUT="10"',
+    "sync_timeout: 11000",
+    "(11000 ms) exceeds SBD_WATCHDOG_TIMEOUT (10 s)",
+  ],
+  ["SBD_WATCHDOG_TIMEOUT=8000ms", "", "(30000 ms) exceeds SBD_WATCHDOG_TIMEOUT (8 s)"],
+  ["SBD_WATCHDOG_TIMEOUT=5", "sync_timeout: 5999", undefined],
+  ["SBD_WATCHDOG_TIMEOUT=30", "", undefined],
+  ["SBD_DEVICE=/dev/sdb", "", undefined],
+  [null, "", undefined],
+])("compares the settings of sbd %j with a quorum device that has %j", async (sbd, line, warning) => {
+  const quorum = `quorum {\nprovider: corosync_votequorum\ndevice {\nmodel: net\nvotes: 1\n${line}\n}\n}\n`;
+  const found = await findings("", sbd === null ? {} : { "etc/sysconfig/sbd": sbd }, quorum);
+  expect(/warning \d+: quorum.device.sync_timeout (.*?):/.exec(found.join("\n"))?.[1]).toBe(warning);
 });
 
 it("warns of libqb's setting for socket files, unless the daemon creates such files", async () => {

@@ -1,5 +1,7 @@
 import { readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { parse } from "ini";
+import { catalogueKey } from "../catalogue/key-catalogue.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { StartFault } from "../findings/finding.ts";
 
@@ -10,11 +12,51 @@ const KEY = "totem.trust_port_unreachable";
  */
 const SBD_FILES: readonly string[] = ["/etc/default/sbd", "/etc/sysconfig/sbd"];
 
+const SYNC_KEY = "quorum.device.sync_timeout";
+const DEFAULT_WATCHDOG_S = 5;
+
 /**
- * Warns if early exclusion is on and this host has sbd.
+ * Warns of the settings that are dangerous if this host has sbd.
  * @param root the directory that holds `etc` and `proc`
  */
 export async function sbdWarnings(map: ReadonlyConfigMap, root = "/"): Promise<readonly StartFault[]> {
+  return [
+    ...(await earlyExclusionWarnings(map, root)),
+    ...sbdDeviceWarnings(map, await disklessWatchdogS(root)),
+  ];
+}
+
+/** Returns the watchdog timeout in seconds from this host's settings of sbd, or null if there are none or they name a disk. */
+export async function disklessWatchdogS(root = "/"): Promise<number | null> {
+  for (const path of SBD_FILES) {
+    const text = await readFile(join(root, path), "utf8").catch(() => null);
+    if (text === null) continue;
+    const { SBD_DEVICE, SBD_WATCHDOG_TIMEOUT } = parse(text);
+    if (SBD_DEVICE) return null;
+    const timeout = Number.parseInt(`${SBD_WATCHDOG_TIMEOUT}`, 10) || DEFAULT_WATCHDOG_S;
+    return `${SBD_WATCHDOG_TIMEOUT}`.includes("ms") ? Math.trunc(timeout / 1000) : timeout;
+  }
+  return null;
+}
+
+/** Warns if sbd would distrust the quorum device. Like sbd 1.5.2, it compares whole seconds. */
+export function sbdDeviceWarnings(map: ReadonlyConfigMap, watchdogS: number | null): readonly StartFault[] {
+  if (watchdogS === null || !map.string("quorum.device.model")) return [];
+  const syncMs = map.number(SYNC_KEY, "u32") ?? Number(catalogueKey(SYNC_KEY)!.fallback);
+  if (Math.trunc(syncMs / 1000) <= watchdogS) return [];
+  return [
+    {
+      severity: "warning",
+      key: SYNC_KEY,
+      position: map.position(SYNC_KEY) ?? map.position("quorum.device.model"),
+      text: `${SYNC_KEY} (${syncMs} ms) exceeds SBD_WATCHDOG_TIMEOUT (${watchdogS} s): diskless sbd resets every host that loads this file`,
+      reason: `If sbd is in use, set sync_timeout to ${800 * watchdogS} and timeout to ${600 * watchdogS} in quorum.device; see votequorum(5).`,
+      suggestion: null,
+    },
+  ];
+}
+
+async function earlyExclusionWarnings(map: ReadonlyConfigMap, root: string): Promise<readonly StartFault[]> {
   const sign = map.string(KEY) === "yes" ? await signOfSbd(root) : null;
   if (sign === null) return [];
   return [

@@ -107,7 +107,7 @@ function settingsThatNeedFencing(map: ReadonlyConfigMap): readonly RiskySetting[
       key: `quorum.${name}`,
       text: `quorum.${name}${detail} is safe only with fencing`,
       reason:
-        "After several failures, two parts of the cluster can be quorate at once. A quorum device is recommended instead; see votequorum(5).",
+        "After several failures, two parts of the cluster can be quorate at once. A quorum device is recommended instead; see votequorum(5), also for the timeouts that sbd requires.",
     }));
 }
 
