@@ -68,7 +68,10 @@ export async function followNodeList(
       clearTimeout(timer);
       return tracking.close();
     });
-  const nodeList = await readNodeList(cluster, signal);
+  const nodeList = await readNodeList(cluster, signal).catch((error) => {
+    void tracking.close();
+    throw error;
+  });
   changed(nodeList);
   return nodeList;
 }

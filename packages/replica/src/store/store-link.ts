@@ -6,6 +6,7 @@
 import type { MessagePort } from "node:worker_threads";
 import type { Cluster, CpgGroup } from "@corosync/client";
 import { CsError } from "@corosync/service";
+import { pause } from "@corosync/service/internal";
 import { invariantViolated } from "@corosync/support";
 import { followNodeList, type NodeList, ringAddress } from "./node-list.ts";
 import {
@@ -27,6 +28,8 @@ const UNREAD_BYTES_MAX = 32 * 1024 * 1024;
 const MESSAGE_BYTES = 128;
 /** How long a member that leaves waits for its engine. One that hangs sees the member go once it runs again. */
 const LEAVE_MS = 1000;
+/** A request can fail before the cluster reports the loss of its daemon, which has to follow within this time. */
+const LOSS_NOTICED_MS = 1000;
 
 /** The connection to a store's thread. */
 export class StoreLink {
@@ -171,29 +174,31 @@ export class StoreLink {
     const name = `store:${this.settings.store}`;
     await left;
     try {
-      const group = await this.#cluster.cpg.join(name, {
-        pid,
-        signal,
-        receiver: {
-          message: (nodeId, sender, data) => message(nodeId, sender, data.subarray()),
-          membership: ({ members }) =>
-            post({ type: "membership", processes: members.map(({ nodeId, pid }) => ({ nodeId, pid })) }),
-          configuration: ({ ringId, members }) => {
-            post({
-              type: "configuration",
-              ring: `${ringId.representative}.${ringId.sequence}`,
-              nodes: members,
-            });
-            for (const nodeId of members)
-              void ringAddress(this.#cluster, nodeId).then((address) =>
-                post({ type: "address", nodeId, address }),
-              );
+      const join = () =>
+        this.#cluster.cpg.join(name, {
+          pid,
+          signal,
+          receiver: {
+            message: (nodeId, sender, data) => message(nodeId, sender, data.subarray()),
+            membership: ({ members }) =>
+              post({ type: "membership", processes: members.map(({ nodeId, pid }) => ({ nodeId, pid })) }),
+            configuration: ({ ringId, members }) => {
+              post({
+                type: "configuration",
+                ring: `${ringId.representative}.${ringId.sequence}`,
+                nodes: members,
+              });
+              for (const nodeId of members)
+                void ringAddress(this.#cluster, nodeId).then((address) =>
+                  post({ type: "address", nodeId, address }),
+                );
+            },
+            // It was sent in an earlier view, so the members that get it ignore it.
+            missed: () => undefined,
+            disconnected: () => post({ type: "disconnected" }),
           },
-          // It was sent in an earlier view, so the members that get it ignore it.
-          missed: () => undefined,
-          disconnected: () => post({ type: "disconnected" }),
-        },
-      });
+        });
+      const group = await acrossRestarts(this.#cluster, signal, join);
       const advice = "The connection to this node's engine was lost.";
       // `closed` has the error, and also resolves when the cluster is closed.
       group.on("error", () => undefined);
@@ -222,6 +227,27 @@ export class StoreLink {
   }
 }
 
+/** Repeats a step that a restart of the daemon interrupts, if the cluster reconnects. The cluster repeats no request. */
+async function acrossRestarts<T>(cluster: Cluster, signal: AbortSignal, step: () => Promise<T>): Promise<T> {
+  if (cluster.maxReconnectDelayMs === 0) return await step();
+  for (;;) {
+    let wasAway = !cluster.connected;
+    const off = cluster.on("disconnected", () => {
+      wasAway = true;
+    });
+    try {
+      return await step();
+    } catch (error) {
+      // A closed cluster is not connected either.
+      if (error instanceof CsError && error.code === "CS_ERR_BAD_HANDLE") throw error;
+      await pause(LOSS_NOTICED_MS, signal);
+      if (!wasAway) throw error;
+    } finally {
+      off();
+    }
+  }
+}
+
 function portsOf(messages: readonly ToStore[]): MessagePort[] {
   return messages.flatMap((message) => (message.type === "connect" ? [message.port] : []));
 }
@@ -241,9 +267,11 @@ export async function linkStore(
   link.connect(port, true);
   try {
     const cluster = await connecting;
-    const nodeId = await cluster.cpg.localNodeId();
+    const nodeId = await acrossRestarts(cluster, link.stopped, () => cluster.cpg.localNodeId());
     await link.open({ nodeId, name: `node ${nodeId}`, reconnectMs: cluster.maxReconnectDelayMs });
-    const { voters } = await followNodeList(cluster, link.stopped, (nodeList) => link.setNodeList(nodeList));
+    const { voters } = await acrossRestarts(cluster, link.stopped, () =>
+      followNodeList(cluster, link.stopped, (nodeList) => link.setNodeList(nodeList)),
+    );
     if (settings.nodes === null && voters.length === 0) {
       const advice =
         "The configuration has no nodelist with node ids. Name the nodes that vote in the option nodes.";

@@ -239,6 +239,40 @@ describe("linkStore", () => {
     expect(port.transferred).toEqual([program]);
   });
 
+  describe.each([
+    ["cpg", "localNodeId"],
+    ["cmap", "track"],
+    ["cmap", "entries"],
+    ["cpg", "join"],
+  ] as const)("with reconnect, when %s.%s fails", (service, method) => {
+    it.each([
+      { code: "CS_ERR_LIBRARY", isLost: true, outcome: "sent" },
+      { code: "CS_ERR_LIBRARY", isLost: false, outcome: "stop" },
+      { code: "CS_ERR_BAD_HANDLE", isLost: true, outcome: "stop" },
+    ] as const)("goes on only after a loss of the daemon: %j", async ({ code, isLost, outcome }) => {
+      const { port, cluster, exchange } = neighbours({ "nodelist.node.0.nodeid": 1 });
+      const on = vi.fn((_type: string, _listener: () => void) => () => undefined);
+      Object.assign(cluster, { maxReconnectDelayMs: 5000, connected: true, on });
+      vi.spyOn(cluster[service] as unknown as Record<string, () => unknown>, method).mockImplementationOnce(
+        () => {
+          if (isLost) setTimeout(on.mock.lastCall![1], 10);
+          throw new CsError(code, method);
+        },
+      );
+      void linkStore(
+        port.asPort,
+        { port: new TestPort().asPort, settings: storeSettings({}, undefined) },
+        cluster,
+      );
+      const told: ToStore[] = [];
+      for (const message of [STATE, JOIN, SEND]) {
+        await vi.runAllTimersAsync();
+        told.push(...(await exchange(message)));
+      }
+      expect(told.find(({ type }) => type === "stop" || type === "sent")?.type).toBe(outcome);
+    });
+  });
+
   it.each([
     { options: { nodes: [1] }, last: { type: "start" } },
     { options: {}, last: { type: "stop", error: { message: expect.stringContaining("option nodes") } } },
