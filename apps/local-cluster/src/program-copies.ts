@@ -44,7 +44,11 @@ export class ProgramCopies {
     child.once("close", (code, signal) => {
       if (this.#children.get(number) !== child) return;
       this.#children.delete(number);
-      this.#report(number, "error", `${this.#file} ended with ${signal ?? `exit code ${code}`}`);
+      this.#report(
+        number,
+        code === 0 ? "program" : "error",
+        `${this.#file} ended with ${signal ?? `exit code ${code}`}`,
+      );
     });
   }
 

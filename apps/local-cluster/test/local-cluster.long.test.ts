@@ -95,6 +95,7 @@ describe("the cluster on this machine", () => {
     const run = start("--nodes", "2", "--run", "/dev/null");
     await waitFor(() => expect(run.output).toContain("Type a line"));
     expect(new Set(run.output.match(/COROSYNC_SOCKET_DIR=\S+/g)).size).toBe(2);
+    await waitFor(() => expect(run.output).toMatch(/program +\/dev\/null ended with exit code 0/));
     run.write("start 2");
     await waitFor(() => expect(run.output).toContain("node 2 is already running"));
     run.write("kill 2");

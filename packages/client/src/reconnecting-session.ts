@@ -78,7 +78,11 @@ export class ReconnectingSession implements Session {
   async close(): Promise<void> {
     this.#abort.abort(new CsError("CS_ERR_BAD_HANDLE", `${this.#service} session was closed`));
     if (this.#connection === null) this.#end(null);
-    else await this.#connection.close();
+    else {
+      const sending = this.#handler.closing?.();
+      if (sending !== undefined) await sending;
+      await this.#connection?.close();
+    }
     await this.#ended.promise;
   }
 

@@ -106,8 +106,8 @@ export class FakeConnection implements ClientConnection {
     this.paused = false;
   }
 
-  async close(lastRequest?: Uint8Array): Promise<void> {
-    if (lastRequest !== undefined && !this.closing) await this.request(lastRequest);
+  async close(lastRequest?: Uint8Array | Promise<Uint8Array>): Promise<void> {
+    if (lastRequest !== undefined && !this.closing) await this.request(await lastRequest);
     this.break(null);
   }
 

@@ -26,6 +26,24 @@ it("delivers a group's messages from one program to another", async () => {
     }
 });
 
+it.each(["group", "cluster"] as const)("sends the waiting messages when the %s is closed", async (closed) => {
+  const [one, cluster] = await Promise.all([ring.open(1), ring.open(2)]);
+  await waitFor(() => cluster.quorum.isQuorate());
+  const reader = await one.cpg.join("last words");
+  const group = await cluster.cpg.join("last words");
+  const lengths = [...Array<number>(2000).fill(1000), 2_000_000, 1];
+  const sent = lengths.map((length) => group.multicast(new Uint8Array(length)));
+  const done = Promise.all([...sent, { group, cluster }[closed].close()]);
+  const received: number[] = [];
+  for await (const event of reader) {
+    if (event.type === "message") received.push(event.data.length);
+    else if (event.type === "membership" && event.left.length > 0) break;
+  }
+  await done;
+  expect(received).toEqual(lengths);
+  await expect(group.multicast(new Uint8Array(1))).rejects.toThrow("CS_ERR_BAD_HANDLE");
+});
+
 it("loses quorum when one of two programs closes", async () => {
   const [one, two] = await Promise.all([ring.open(1), ring.open(2)]);
   await waitFor(() => one.quorum.isQuorate());

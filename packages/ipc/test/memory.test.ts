@@ -106,6 +106,32 @@ describe("memory transport on an injected loop", () => {
     expect(echo.taken).toEqual(range(0, 10));
   });
 
+  it("waits for a promised last request as long as the server reads, and then rejects what waits", async () => {
+    const loop = new ManualLoop();
+    const echo = new Echo();
+    const transport = memoryTransport(echo, { loop });
+    const client = await connected(loop, transport.connect());
+    const sent = (async () => {
+      await settle();
+      for (const number of range(0, 3)) {
+        const response = client.request(shortRequest(number));
+        loop.run();
+        loop.advance(30_000);
+        await response;
+      }
+      echo.hold(transport.server);
+      const stalled = client.request(shortRequest(3));
+      loop.run();
+      loop.advance(30_000);
+      loop.advance(30_000);
+      await stalled;
+    })();
+    const last = () => shortRequest(4);
+    await client.close(sent.then(last, last));
+    await expect(sent).rejects.toThrow("did not respond in time");
+    expect(echo.taken).toEqual(range(0, 3));
+  });
+
   it("aborts when the server reads nothing for 30 seconds", async () => {
     const loop = new ManualLoop();
     const echo = new Echo();

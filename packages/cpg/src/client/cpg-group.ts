@@ -78,7 +78,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   /** Multicasts fail with this while there is no sender. */
   #refusal = new CsError("CS_ERR_BAD_HANDLE", "cpg multicast");
   #failure: CsError | null = null;
-  #finishing: Promise<void> | null = null;
+  #finalizing: Promise<void> | undefined;
   #onJoined: () => void = () => undefined;
   readonly #whenClosed = deferred<Error | null>();
 
@@ -108,6 +108,7 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       {
         resume: (connection, signal) => group.#resume(connection, signal),
         disconnected: (error) => group.#disconnected(error),
+        closing: () => (group.#sender?.isBusy ? group.#sendRest() : undefined),
         ended: (error) => group.#connectionEnded(error),
       },
       options.signal,
@@ -216,12 +217,11 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   }
 
   /**
-   * Leaves at once, without waiting for events. The others see it as if this process had died. Messages that
-   * were multicast before are still sent.
+   * Leaves without waiting for events. The others see it as if this process had died. Messages that were multicast
+   * before are sent first. If the ring stalls, it gives up after 30 to 60 s, and the calls that still wait reject.
    */
   close(): Promise<void> {
-    this.#finish(new CsError("CS_ERR_BAD_HANDLE", "cpg group was closed"));
-    this.#connection?.resume();
+    void this.#sendRest();
     return this.#disconnect();
   }
 
@@ -272,7 +272,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
       ...delivery,
       ownJoin: () => this.#ownJoin(connection),
       ownLeave: () => {
-        this.#finish(new CsError("CS_ERR_NOT_EXIST", "cpg group was left"));
+        this.#refuse(new CsError("CS_ERR_NOT_EXIST", "cpg group was left"));
+        this.#endEvents();
         void this.#disconnect();
       },
       tooBig: () => this.#fail(new CsError("CS_ERR_NO_MEMORY", "cpg message assembly")),
@@ -320,11 +321,18 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     this.#stream.push({ type: "disconnected", error });
   }
 
-  /** Ends the event stream and refuses further multicasts. */
-  #finish(error: CsError): void {
+  #endEvents(): void {
     this.#state = "closed";
-    this.#refuse(error);
     this.#stream.end(null);
+  }
+
+  /** Ends the events, refuses further multicasts, and closes the connection after those that are queued. */
+  #sendRest(): Promise<void> | undefined {
+    this.#refusal = new CsError("CS_ERR_BAD_HANDLE", "cpg group was closed");
+    const sent = this.#sender?.stop(this.#refusal);
+    this.#endEvents();
+    this.#connection?.resume();
+    return this.#finalize(this.#sender?.isBusy ? sent : undefined);
   }
 
   #refuse(error: CsError): void {
@@ -332,15 +340,16 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     if (this.#sender === null) this.#refusal = error;
   }
 
-  #disconnect(): Promise<void> {
-    this.#finishing ??= this.#finalize();
-    return this.#finishing;
+  async #disconnect(): Promise<void> {
+    await this.#finalize();
+    await this.#session?.close();
   }
 
   /** Sends finalize last. Requests are handled in order, so its response confirms all earlier multicasts. */
-  async #finalize(): Promise<void> {
-    await this.#connection?.close(encodeBareRequest(REQUEST_ID.finalize));
-    await this.#session?.close();
+  #finalize(after?: Promise<void>): Promise<void> | undefined {
+    const request = encodeBareRequest(REQUEST_ID.finalize);
+    this.#finalizing ??= this.#connection?.close(after?.then(() => request) ?? request);
+    return this.#finalizing;
   }
 
   #connectionEnded(error: Error | null): void {

@@ -45,6 +45,11 @@ export class Sender {
     readonly options: SenderOptions,
   ) {}
 
+  /** Whether calls are queued. */
+  get isBusy(): boolean {
+    return this.#waiting > 0;
+  }
+
   /** Makes all calls fail from now on, including the queued ones. */
   close(error: CsError): void {
     this.#closed ??= error;

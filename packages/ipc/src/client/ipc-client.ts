@@ -76,6 +76,8 @@ export class IpcClient implements ClientConnection, ByteSink {
   readonly #responses = new ResponseQueue();
   #drains: DrainWaiter[] = [];
   #state: State = "open";
+  /** The number of completed writes. Unlike `pendingBytes`, it shows progress while the program still sends. */
+  #writes = 0;
   #paused = false;
   #serverGone = false;
   #channelPaused = false;
@@ -166,7 +168,7 @@ export class IpcClient implements ClientConnection, ByteSink {
     this.#wake();
   }
 
-  async close(lastRequest?: Uint8Array): Promise<void> {
+  async close(lastRequest?: Uint8Array | Promise<Uint8Array>): Promise<void> {
     if (lastRequest !== undefined) await this.#sendLastRequest(lastRequest);
     if (this.#state === "open") {
       this.#state = "closing";
@@ -180,13 +182,13 @@ export class IpcClient implements ClientConnection, ByteSink {
   }
 
   /** Sends a last request and waits for the response. Aborts the connection if the server stalls for too long. */
-  async #sendLastRequest(request: Uint8Array): Promise<void> {
-    const response = this.request(request);
+  async #sendLastRequest(request: Uint8Array | Promise<Uint8Array>): Promise<void> {
+    const response = "then" in request ? request.then((bytes) => this.request(bytes)) : this.request(request);
     let cancel: () => void = () => undefined;
     const watch = (before: number): void => {
       cancel = this.#loop.setTimer(this.#limits.stallTimeoutMs, () => {
-        if (this.pendingBytes < before) {
-          watch(this.pendingBytes);
+        if (this.#writes > before) {
+          watch(this.#writes);
           return;
         }
         this.#state = "closing";
@@ -194,7 +196,7 @@ export class IpcClient implements ClientConnection, ByteSink {
         this.#channel.destroy();
       });
     };
-    watch(this.pendingBytes);
+    watch(this.#writes);
     await response.catch(() => undefined);
     cancel();
   }
@@ -218,6 +220,7 @@ export class IpcClient implements ClientConnection, ByteSink {
 
   written(): void {
     this.#output.written();
+    this.#writes++;
     if (this.#state === "closing" && this.#error === null && this.pendingBytes === 0) this.#linger();
     if (this.#state !== "open") return;
     if (this.#output.queuedBytes > 0) this.#wake();

@@ -109,10 +109,10 @@ export interface ClientConnection {
   readonly closed: Promise<Error | null>;
   /**
    * Sends the pending data and disconnects once the server has read it. `closed` then resolves with null.
-   * @param lastRequest a request to send and await first. If the server stalls for `stallTimeoutMs` (30 s by default),
-   *   the connection is aborted.
+   * @param lastRequest a request to send and await first. If it is a promise, others can be sent until it resolves. The
+   *   connection is aborted after a period of `stallTimeoutMs` (30 s by default) without progress.
    */
-  close(lastRequest?: Uint8Array): Promise<void>;
+  close(lastRequest?: Uint8Array | Promise<Uint8Array>): Promise<void>;
 }
 
 /** Counters of one client connection, for statistics (spec quorum 5.2, `stats.ipcs`). */

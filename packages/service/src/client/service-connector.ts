@@ -33,6 +33,8 @@ export interface SessionHandler {
   disconnected?(error: CsError): void;
   /** `resume` has succeeded on a new connection. */
   reconnected?(): void;
+  /** The owner of the connector is about to close the connection. It first awaits the result, which must not reject. */
+  closing?(): Promise<void> | undefined;
   /** The session has ended; `error` is null after `close`. This is the last call. */
   ended(error: Error | null): void;
 }
