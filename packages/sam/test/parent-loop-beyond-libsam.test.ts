@@ -201,3 +201,47 @@ describe("beyond libsam", () => {
     ]);
   });
 });
+
+describe.for([{ flags: [] }, { flags: ["cmap"] }] as const)(
+  "a stop after a warning, with $flags",
+  ({ flags }) => {
+    async function warnedAndStopped(recovery: "quit" | "restart", cause = "silence") {
+      const run = new SupervisionHarness({ policy: policyOf(recovery, "quorum", ...flags) });
+      await run.write(START);
+      if (cause === "silence") run.pass(400);
+      else run.supervision.quorumChanged(false);
+      await run.write(STOP);
+      run.pass(10_000);
+      expect(run.signalTimesMs).toHaveLength(1);
+      return run;
+    }
+
+    it.for(["silence", "lost quorum"])("leads to one restart after %s", async (cause) => {
+      const run = await warnedAndStopped("restart", cause);
+      run.exit(0);
+      run.exit(0);
+      expect(run.end).toMatchObject({ failed: false, restarts: 1 });
+    });
+
+    it("leads to a failure under quit", async () => {
+      const run = await warnedAndStopped("quit");
+      run.exit(0);
+      expect(run.end).toMatchObject({ failed: true, restarts: 0 });
+    });
+
+    it("does not overrule a termination request", async () => {
+      const run = await warnedAndStopped("restart");
+      run.supervision.terminate(SIGTERM);
+      run.exit(0);
+      expect(run.end).toMatchObject({ failed: false, restarts: 0 });
+    });
+
+    it("is forgotten when the instance starts again", async () => {
+      const run = await warnedAndStopped("restart");
+      await run.write(START);
+      await run.write(STOP);
+      run.exit(0);
+      expect(run.end).toMatchObject({ failed: false, restarts: 0 });
+    });
+  },
+);

@@ -109,7 +109,10 @@ export class Sam {
     });
   }
 
-  /** Stops the health checks. After that, hanging or exiting does not count as a failure. */
+  /**
+   * Stops the health checks. After that, hanging or exiting does not count as a failure. An instance that was warned has
+   * already failed: it gets no SIGKILL, but the recovery policy applies when it exits, unless it calls `start` again.
+   */
   async stop(): Promise<void> {
     const operation = "sam stop";
     const { policy, heartbeat } = this.#registrationFor(operation, "started");
@@ -196,7 +199,7 @@ export class Sam {
     await channel.send("sam mark failed", encodeCommand.markFailed());
   }
 
-  /** Ends the supervision. The program goes on without it. No other call may follow. */
+  /** Stops the health checks for good, as by `stop`. The program goes on. No other call may follow. */
   async finalize(): Promise<void> {
     this.#require("sam finalize", "initialized", "registered", "started");
     if (this.#status === "started") await this.stop();

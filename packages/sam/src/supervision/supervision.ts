@@ -56,6 +56,8 @@ export class Supervision implements CommandReceiver {
   readonly #restartDelay: RestartDelay;
   /** Why the instance has failed since it last stopped its checks, if it has. Signs of life then no longer count. */
   #failedFor: FailureReason | null = null;
+  /** The failure after which the instance stopped its checks. It still counts at an exit, until a start succeeds. */
+  #stoppedAfter: FailureReason | null = null;
   /** The number of the latest state that cmap has to confirm. Confirmations of earlier states are ignored. */
   #publication = 0;
   #heldReplies: number[] = [];
@@ -110,6 +112,7 @@ export class Supervision implements CommandReceiver {
     if (this.#checks !== "running") return;
     this.#checks = this.#settings.policy.cmap ? "stopping" : "stopped";
     if (this.#onExit !== "terminate") this.#clearTimers();
+    this.#stoppedAfter = this.#failedFor ?? this.#stoppedAfter;
     this.#failedFor = null;
     this.#publishConfirmed("stopped");
   }
@@ -146,7 +149,7 @@ export class Supervision implements CommandReceiver {
   statePublished(publication: number, error: number): void {
     if (publication !== this.#publication) return;
     if (this.#checks === "starting") {
-      if (error === NO_ERROR) this.#run(this.#settings.intervalMs);
+      if (error === NO_ERROR) this.#completeStart();
       else this.#checks = "notStarted";
     } else if (this.#checks === "stopping") {
       // As in C, the instance stays started if cmap refuses the new state.
@@ -179,8 +182,8 @@ export class Supervision implements CommandReceiver {
     const failure = this.#failure(exit);
     // An earlier instance did start, so whatever prevents it now may pass.
     const failedToRestart = failure.beforeStart && this.#restarts > 0 && exit.code !== 0;
-    const hasCompleted = plain && policy.recovery === "quit" && exit.code === 0 && failure.reason === null;
-    const hasFailed = (this.#started && !hasCompleted) || failedToRestart;
+    const hasCompleted = plain && policy.recovery === "quit" && exit.code === 0;
+    const hasFailed = failure.reason !== null || (this.#started && !hasCompleted) || failedToRestart;
     this.#forgetInstance();
     if (this.#lifecycle === "ended") return;
     if (this.#onExit === "fail") this.#giveUp(failure);
@@ -264,8 +267,13 @@ export class Supervision implements CommandReceiver {
     if (cmap) this.#checks = "starting";
     this.#publishConfirmed("running");
     if (cmap) return;
-    this.#run(this.#settings.intervalMs);
+    this.#completeStart();
     if (this.#settings.policy.quorum) this.#replyAll(NO_ERROR);
+  }
+
+  #completeStart(): void {
+    this.#stoppedAfter = null;
+    this.#run(this.#settings.intervalMs);
   }
 
   /** Publishes a state. With the cmap policy, the next step waits for the confirmation. */
@@ -321,13 +329,14 @@ export class Supervision implements CommandReceiver {
     this.#heldReplies = [];
     this.#checks = "notStarted";
     this.#failedFor = null;
+    this.#stoppedAfter = null;
     this.#escalation = new Escalation(this.#environment, this.#settings.killAfterMs);
     this.#publication++;
   }
 
   #failure(exit: InstanceExit | null): InstanceFailure {
     const beforeStart = this.#checks === "notStarted";
-    return { instanceId: this.#instanceId, reason: this.#failedFor, exit, beforeStart };
+    return { instanceId: this.#instanceId, reason: this.#failedFor ?? this.#stoppedAfter, exit, beforeStart };
   }
 
   #recover(failure: InstanceFailure, minDelayMs = 0): void {
