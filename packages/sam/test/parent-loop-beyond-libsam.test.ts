@@ -1,7 +1,7 @@
 import { constants } from "node:os";
 import { describe, expect, it } from "vitest";
 import { NO_ERROR } from "../src/protocol/replies.ts";
-import { BEAT, policyOf, START, STOP, SupervisionHarness } from "./supervision-harness.ts";
+import { BEAT, FAILED, OK, policyOf, START, STOP, SupervisionHarness } from "./supervision-harness.ts";
 
 const { SIGINT, SIGKILL, SIGTERM } = constants.signals;
 const CS_ERR_LIBRARY = 2;
@@ -245,3 +245,41 @@ describe.for([{ flags: [] }, { flags: ["cmap"] }] as const)(
     });
   },
 );
+
+describe("while the children of a failed instance remain", () => {
+  async function exitedWithChildren() {
+    const run = new SupervisionHarness({ policy: policyOf("restart", "cmap"), restartDelayMs: 50 });
+    await run.write(START);
+    run.taken();
+    run.childrenRemain = true;
+    run.exit(1);
+    return run;
+  }
+
+  it.for([10, 900])("the restart waits for its delay and for their end after %i ms", async (ms) => {
+    const run = await exitedWithChildren();
+    run.pass(ms);
+    run.endChildren();
+    run.pass(50);
+    expect(run.taken()).toEqual([
+      { atMs: 0, what: "stopped" },
+      { atMs: Math.max(50, ms), what: "instance 2" },
+    ]);
+  });
+
+  it("a termination request cancels the restart", async () => {
+    const run = await exitedWithChildren();
+    run.pass(100);
+    run.supervision.terminate(SIGTERM);
+    run.endChildren();
+    expect(run.taken().map(({ what }) => what)).toEqual(["stopped", "ended"]);
+  });
+
+  it("their stop is answered, and their commands do not reach cmap", async () => {
+    const run = await exitedWithChildren();
+    const { touches, answerHex } = run;
+    await run.write(BEAT, STOP, FAILED);
+    expect(run.answerHex).toBe(answerHex + OK);
+    expect(run.touches).toBe(touches);
+  });
+});

@@ -51,6 +51,8 @@ export class SupervisionHarness {
   /** The result with which cmap confirms a state, or null to withhold the confirmation. */
   cmapError: number | null = NO_ERROR;
   instanceId = 0;
+  childrenRemain = false;
+  touches = 0;
   #commands: FrameReader;
   #publication = 0;
   #timers = new Map<SupervisionTimer, number>();
@@ -76,6 +78,7 @@ export class SupervisionHarness {
           this.#commands = commandReader(this.supervision);
           this.#note(`instance ${instanceId}`);
         },
+        childrenRemain: () => this.childrenRemain,
         signal: (signal, reason) => {
           this.signalTimesMs.push(this.nowMs);
           this.#note(`signal ${signalName(signal)}: ${reason}`);
@@ -91,7 +94,7 @@ export class SupervisionHarness {
           this.#publication = publication ?? this.#publication;
           if (publication !== null) queueMicrotask(() => this.confirm());
         },
-        touch: () => {},
+        touch: () => void this.touches++,
         restarting: (_failure, delayMs) => void this.delaysMs.push(delayMs),
         givingUp: () => {},
         finish: (end) => {
@@ -131,6 +134,11 @@ export class SupervisionHarness {
 
   exit(code: number): void {
     this.supervision.exited({ code, signal: null });
+  }
+
+  endChildren(): void {
+    this.childrenRemain = false;
+    this.supervision.childrenEnded();
   }
 
   exitBySignal(signal: number): void {

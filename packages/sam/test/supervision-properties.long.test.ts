@@ -18,8 +18,16 @@ const INSTANCE_EVENTS = [
   "mark failed",
   "channel closed",
   "exit",
+  "exit with children",
 ] as const;
-const OUTSIDE_EVENTS = ["quorate", "not quorate", "published", "not published", "terminate"] as const;
+const OUTSIDE_EVENTS = [
+  "quorate",
+  "not quorate",
+  "published",
+  "not published",
+  "terminate",
+  "children ended",
+] as const;
 const SPAWN_FAILURES = ["spawn failed", "out of resources"] as const;
 const TIMERS: readonly SupervisionTimer[] = ["check", "request", "kill", "restart"];
 
@@ -59,6 +67,7 @@ class Judge {
   readonly timers = new Set<SupervisionTimer>();
   readonly confirmations: number[] = [];
   alive = false;
+  childrenRemain = false;
   ended = false;
   killed = false;
   running = false;
@@ -73,7 +82,9 @@ class Judge {
       setting,
       {
         nowMs: () => 0,
+        childrenRemain: () => this.childrenRemain,
         spawn: () => {
+          expect(this.childrenRemain).toBe(false);
           expect(this.alive).toBe(false);
           expect(this.ended).toBe(false);
           this.alive = true;
@@ -126,7 +137,10 @@ class Judge {
     else if (event.kind === "terminate") supervision.terminate(SIGTERM);
     else if (event.kind === "published") this.#confirm(NO_ERROR);
     else if (event.kind === "not published") this.#confirm(CS_ERR_NOT_EXIST);
-    else if (this.alive) this.#instance(event);
+    else if (event.kind === "children ended") {
+      this.childrenRemain = false;
+      supervision.childrenEnded();
+    } else if (this.alive) this.#instance(event);
     expect(this.ended && this.alive).toBe(false);
   }
 
@@ -139,9 +153,10 @@ class Judge {
     } else if (event.kind === "heartbeat") supervision.heartbeat();
     else if (event.kind === "mark failed") supervision.markFailed();
     else if (event.kind === "channel closed") supervision.channelClosed();
-    else if (["exit", "spawn failed", "out of resources"].includes(event.kind)) {
+    else if (["exit", "exit with children", "spawn failed", "out of resources"].includes(event.kind)) {
       this.alive = false;
-      if (event.kind === "exit") supervision.exited({ code: 1, signal: null });
+      this.childrenRemain = event.kind === "exit with children";
+      if (event.kind.startsWith("exit")) supervision.exited({ code: 1, signal: null });
       else supervision.spawnFailed(event.kind === "out of resources");
     } else {
       this.answersOwed++;

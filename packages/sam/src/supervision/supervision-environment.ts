@@ -73,6 +73,8 @@ export interface SupervisionEnvironment {
   nowMs(): number;
   /** Starts the process of an instance. The stored data and the warning signal go to it first. */
   spawn(instanceId: number): void;
+  /** Whether children of the last instance may still run. If so, a call of `childrenEnded` follows. */
+  childrenRemain(): boolean;
   /** Signals the process of the present instance. */
   signal(signal: number, reason: FailureReason): void;
   /** Answers a command of the present instance. @param error a `cs_error_t`, or `NO_ERROR` */

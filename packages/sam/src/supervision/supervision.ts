@@ -27,7 +27,7 @@ const SPAWN_RETRY_MS = 1_000;
 const MAX_HELD_REPLIES = 64;
 
 /** Whether there is a process. Only a plain program waits for quorum before it gets one. */
-type Lifecycle = "betweenInstances" | "awaitingQuorum" | "spawned" | "ended";
+type Lifecycle = "betweenInstances" | "awaitingChildren" | "awaitingQuorum" | "spawned" | "ended";
 
 /**
  * The health checks of the process. A start waits for quorum, and is then "starting" until cmap has confirmed the new
@@ -109,6 +109,8 @@ export class Supervision implements CommandReceiver {
 
   stop(): void {
     this.#commandReceived();
+    // A program behind a shell outlives the instance, and its SIGTERM handler may wait for this reply.
+    if (this.#lifecycle !== "spawned" && this.#settings.policy.cmap) this.#reply(NO_ERROR);
     if (this.#checks !== "running") return;
     this.#checks = this.#settings.policy.cmap ? "stopping" : "stopped";
     if (this.#onExit !== "terminate") this.#clearTimers();
@@ -135,8 +137,9 @@ export class Supervision implements CommandReceiver {
   }
 
   markFailed(): void {
+    if (this.#lifecycle !== "spawned") return;
     this.#environment.touch();
-    if (this.#lifecycle !== "spawned" || this.#onExit === "terminate") return;
+    if (this.#onExit === "terminate") return;
     this.#onExit = "fail";
     this.#fail("marked failed");
   }
@@ -192,6 +195,11 @@ export class Supervision implements CommandReceiver {
     else this.#recover(failure);
   }
 
+  /** Called when the children of an instance that has exited are gone too. */
+  childrenEnded(): void {
+    if (this.#lifecycle === "awaitingChildren") this.#launch();
+  }
+
   /**
    * Called when the process of the instance could not be spawned.
    * @param outOfResources whether memory, processes or descriptors ran out. The previous instance may have used them
@@ -245,6 +253,10 @@ export class Supervision implements CommandReceiver {
   }
 
   #launch(): void {
+    if (this.#environment.childrenRemain()) {
+      this.#lifecycle = "awaitingChildren";
+      return;
+    }
     this.#instanceId++;
     if (this.#settings.plain && this.#lacksQuorum) {
       this.#lifecycle = "awaitingQuorum";
@@ -290,6 +302,8 @@ export class Supervision implements CommandReceiver {
 
   /** Counts any command from the instance as a sign of life. */
   #commandReceived(): void {
+    // A remaining child must not bring back a key that the end of the supervision has deleted.
+    if (this.#lifecycle !== "spawned") return;
     this.#environment.touch();
     this.#awaitCheck(this.#settings.intervalMs);
   }

@@ -2,6 +2,7 @@ import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { constants } from "node:os";
 import type { InstanceExit } from "../supervision/supervision-environment.ts";
+import { ProcessGroup, sendSignal } from "./process-group.ts";
 
 /** The file descriptor of the channel in the instance. */
 export const CHANNEL_FD = 3;
@@ -12,13 +13,21 @@ const END_MS = 200;
 /** The timeout in ms for reading a dead instance's output, since another process may keep the channel open. */
 const DRAIN_MS = 200;
 
+/** What an instance writes to its channel, if it has one. */
+type ChannelUse = "commands" | "lines" | "none";
+
+/** After the exit of the process its output is read, and then its children are ended. */
+type Phase = "running" | "draining" | "endingChildren" | "ended";
+
 /** Receives the events of an instance. No method is called before the constructor has returned. */
 export interface InstanceReceiver {
   bytes(chunk: Uint8Array): void;
   channelClosed(): void;
-  /** Called last, when the process has exited and all its output has been passed on. */
+  /** Called when the process has exited and all its output has been passed on. */
   exited(exit: InstanceExit): void;
-  /** Called instead of `exited` if the process could not be spawned. */
+  /** Called after `exited`, when the rest of the process group is gone too. */
+  childrenEnded(): void;
+  /** Called instead of both if the process could not be spawned. */
   spawnFailed(error: Error): void;
 }
 
@@ -26,44 +35,54 @@ export interface InstanceReceiver {
  * The process of one instance and the channel to it. Whatever the process does, this does not throw.
  *
  * It leads its own process group, so that a signal to the supervisor's group does not reach it twice, and so that its
- * children can be killed when it exits. Node creates a group only together with a session. The terminal's job control
+ * children can be ended when it exits. Node creates a group only together with a session. The terminal's job control
  * does not apply to another session, so the instance can still read its standard input, but it has no /dev/tty.
  */
 export class InstanceProcess {
   readonly #receiver: InstanceReceiver;
   readonly #child: ChildProcess | null;
   readonly #channel: Socket | null;
+  readonly #group: ProcessGroup | null;
+  readonly #killAfterMs: number;
   #unreadReplies = 0;
-  #ended = false;
-  #exitSeen = false;
+  #phase: Phase = "running";
   #channelOpen = true;
 
   /**
    * @param environment the variables of the process, complete
-   * @param withChannel whether the process gets a channel at all
+   * @param killAfterMs how long its children may outlive it
    */
   constructor(
     command: string,
     args: readonly string[],
     environment: Record<string, string | undefined>,
-    withChannel: boolean,
+    channelUse: ChannelUse,
+    killAfterMs: number,
     receiver: InstanceReceiver,
   ) {
     this.#receiver = receiver;
-    this.#child = this.#spawn(command, args, environment, withChannel);
+    this.#killAfterMs = killAfterMs;
+    this.#child = this.#spawn(command, args, environment, channelUse !== "none");
+    this.#group = this.pid === undefined ? null : new ProcessGroup(this.pid);
     this.#channel = channelTo(this.#child);
     this.#channel?.on("data", (chunk: Uint8Array) => this.#read(chunk));
     this.#channel?.on("error", () => {});
     this.#channel?.on("close", () => this.#channelClosed());
     this.#child?.on("exit", (code, signal) => {
-      this.signal(constants.signals.SIGKILL, "group");
-      this.#drain({ code, signal: signalNumber(signal) });
+      const exit = { code, signal: signalNumber(signal) };
+      if (channelUse === "commands" && this.#channelOpen) this.#drain(exit);
+      else this.#exited(exit);
     });
     this.#child?.on("error", (error) => this.#failed(error));
   }
 
   get pid(): number | undefined {
     return this.#child?.pid;
+  }
+
+  /** Whether `childrenEnded` is still to follow `exited`. */
+  get endingChildren(): boolean {
+    return this.#phase === "endingChildren";
   }
 
   /** Writes to the instance. If the channel is closed, the bytes are silently dropped. */
@@ -81,19 +100,20 @@ export class InstanceProcess {
   /** @param signal a signal number, which is ignored if the system does not know it */
   signal(signal: number, target: "process" | "group"): void {
     const { pid } = this;
-    if (pid === undefined || this.#exitSeen) return;
-    try {
-      // child.kill is not used because it refuses real-time signals.
-      process.kill(target === "group" ? -pid : pid, signal);
-    } catch {
-      // No process is left.
-    }
+    if (pid === undefined || this.#phase === "ended") return;
+    if (target === "group") sendSignal(-pid, signal);
+    else if (this.#phase === "running") sendSignal(pid, signal);
+  }
+
+  /** Asks the whole process group to end, with a terminal's signal. */
+  interrupt(signal: number): void {
+    if (this.#phase === "running") this.#group?.interrupt(signal);
   }
 
   /** Reads one chunk per turn of the event loop. Deadlines count turns, so a flood could otherwise postpone them. */
   #read(chunk: Uint8Array): void {
     this.#receiver.bytes(chunk);
-    if (this.#exitSeen) return;
+    if (this.#phase === "draining") return;
     this.#channel?.pause();
     setImmediate(() => this.#resume());
   }
@@ -123,35 +143,39 @@ export class InstanceProcess {
 
   #failed(error: Error): void {
     // Once the process exists, an error only means that a signal could not be sent.
-    if (this.#ended || this.#child?.pid !== undefined) return;
-    this.#ended = true;
+    if (this.#phase === "ended" || this.#child?.pid !== undefined) return;
+    this.#phase = "ended";
     this.#channel?.destroy();
     this.#receiver.spawnFailed(error);
   }
 
   #channelClosed(): void {
     this.#channelOpen = false;
-    if (this.#exitSeen || this.#ended) return;
+    if (this.#phase !== "running") return;
     const alive = setTimeout(() => this.#receiver.channelClosed(), END_MS);
     this.#child?.once("exit", () => clearTimeout(alive));
   }
 
   /** Reads the instance's remaining output before reporting its exit, since it may contain a stop command. */
   #drain(exit: InstanceExit): void {
-    this.#exitSeen = true;
+    this.#phase = "draining";
     const end = () => {
-      if (this.#ended) return;
-      this.#ended = true;
       clearTimeout(timer);
-      this.#channel?.destroy();
-      this.#receiver.exited(exit);
+      if (this.#phase === "draining") this.#exited(exit);
     };
     const timer = setTimeout(end, DRAIN_MS);
-    if (this.#channel === null || !this.#channelOpen) end();
-    else {
-      this.#channel.once("close", end);
-      this.#channel.resume();
-    }
+    this.#channel?.once("close", end).resume();
+  }
+
+  #exited(exit: InstanceExit): void {
+    this.#phase = "endingChildren";
+    void this.#group?.end(this.#killAfterMs).then(() => {
+      this.#phase = "ended";
+      // A program behind a shell shares the channel, and would die while it saves if that were closed earlier.
+      this.#channel?.destroy();
+      this.#receiver.childrenEnded();
+    });
+    this.#receiver.exited(exit);
   }
 }
 

@@ -20,7 +20,10 @@ export interface SupervisionOptions {
   readonly cmap?: boolean;
   /** Whether the supervisor asks for health checks instead of waiting for them. The default is false. */
   readonly onDemand?: boolean;
-  /** How long SIGKILL follows after a warning or a request to end. The default is the interval, or 5000 without one. */
+  /**
+   * How long SIGKILL follows after a warning or a request to end. The children that an instance leaves get the same
+   * time, from its exit. The default is the interval, or 5000 without one.
+   */
   readonly killAfterMs?: number;
   /** How long to wait before a failed instance is replaced. The default is 0. */
   readonly restartDelayMs?: number;

@@ -60,13 +60,14 @@ export interface SupervisorStart extends Omit<CompleteOptions, "quorum"> {
 
 /** The supervising process's handle on a supervised program. */
 export class Supervisor {
-  /** Resolves when no instance runs and none follows. */
+  /** Resolves when the last instance and its children have ended. */
   readonly outcome: Promise<SupervisionOutcome>;
   readonly #start: SupervisorStart;
   readonly #supervision: Supervision;
   readonly #timers: SupervisionTimers;
   readonly #probes: HealthProbes | null;
   #instance: InstanceProcess | null = null;
+  #childrenEnded: Promise<void> = Promise.resolve();
   #checksAsked: ((healthy: boolean) => void)[] = [];
   #spawnError: Error | null = null;
 
@@ -136,11 +137,13 @@ export class Supervisor {
     return {
       nowMs: () => performance.now(),
       spawn: (instanceId) => this.#spawn(instanceId),
+      childrenRemain: () => this.#instance?.endingChildren ?? false,
       signal: (signal, reason) => {
         const thrown = reason === "missed health check" ? this.#probes?.lastThrown : null;
         if (thrown) onEvent({ type: "check error", error: thrown.error });
         onEvent({ type: "signal", signal, reason });
-        this.pass(signal, reason === "shutdown" && TERMINAL_SIGNALS.has(signal) ? "group" : "process");
+        if (reason === "shutdown" && TERMINAL_SIGNALS.has(signal)) this.#instance?.interrupt(signal);
+        else this.pass(signal, "process");
       },
       reply: (error) => this.#instance?.write(encodeReply.reply(error)),
       requestCheck: () => this.#instance?.write(encodeReply.check()),
@@ -159,7 +162,7 @@ export class Supervisor {
   }
 
   #spawn(instanceId: number): void {
-    const { command, args, plain, probe, env, onEvent } = this.#start;
+    const { command, args, plain, probe, env, killAfterMs, onEvent } = this.#start;
     const commands = commandReader({
       start: () => this.#supervision.start(),
       stop: () => this.#supervision.stop(),
@@ -168,15 +171,23 @@ export class Supervisor {
       setWarnSignal: (signal) => this.#supervision.setWarnSignal(signal),
       markFailed: () => this.#supervision.markFailed(),
     });
-    const withChannel = !plain || probe === "lines";
-    const instance = new InstanceProcess(command, args, this.#variables(env, instanceId), withChannel, {
+    const plainChannelUse = probe === "lines" ? "lines" : "none";
+    const channelUse = plain ? plainChannelUse : "commands";
+    const variables = this.#variables(env, instanceId);
+    const childrenEnded = deferred<void>();
+    const instance = new InstanceProcess(command, args, variables, channelUse, killAfterMs, {
       bytes: (chunk) => this.#bytes(chunk, commands),
       channelClosed: () => this.#supervision.channelClosed(),
       exited: (exit) => {
+        this.#childrenEnded = childrenEnded.promise;
         this.#settleChecks(false);
         this.#probes?.stop();
         onEvent({ type: "exit", exit });
         this.#supervision.exited(exit);
+      },
+      childrenEnded: () => {
+        childrenEnded.resolve();
+        this.#supervision.childrenEnded();
       },
       spawnFailed: (error) => {
         this.#probes?.stop();
@@ -238,7 +249,7 @@ export class Supervisor {
     if (end.failed) onEvent({ type: "state", state: "failed" });
     const quorumClosed = quorum?.close();
     const keysClosed = end.failed ? keys?.leaveFailed() : keys?.remove();
-    await Promise.all([quorumClosed, keysClosed]);
+    await Promise.all([quorumClosed, keysClosed, this.#childrenEnded]);
     const { code, signal } = end.exit ?? { code: 0, signal: null };
     const spawnError = this.#spawnError;
     const ofInstance = signal === null ? code : SIGNAL_EXIT_BASE + signal;
