@@ -283,3 +283,32 @@ describe("while the children of a failed instance remain", () => {
     expect(run.touches).toBe(touches);
   });
 });
+
+describe("a restarted instance", () => {
+  async function restarted(intervalMs: number) {
+    const run = new SupervisionHarness(
+      { policy: policyOf("restart", "quorum"), intervalMs },
+      { quorate: false },
+    );
+    await run.write(START);
+    run.exit(1);
+    run.taken();
+    return run;
+  }
+
+  it.for([
+    { intervalMs: 0, atMs: 5_000 },
+    { intervalMs: 4_000, atMs: 12_000 },
+  ])("is reported once if it has not started after $atMs ms", async ({ intervalMs, atMs }) => {
+    const run = await restarted(intervalMs);
+    run.pass(100_000);
+    expect(run.taken()).toEqual([{ atMs, what: "instance 2 overdue" }]);
+  });
+
+  it("is not reported while its start waits for quorum", async () => {
+    const run = await restarted(400);
+    await run.write(START);
+    run.pass(100_000);
+    expect(run.taken()).toEqual([]);
+  });
+});

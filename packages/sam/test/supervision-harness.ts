@@ -95,6 +95,7 @@ export class SupervisionHarness {
           if (publication !== null) queueMicrotask(() => this.confirm());
         },
         touch: () => void this.touches++,
+        startOverdue: (instanceId) => this.#note(`instance ${instanceId} overdue`),
         restarting: (_failure, delayMs) => void this.delaysMs.push(delayMs),
         givingUp: () => {},
         finish: (end) => {

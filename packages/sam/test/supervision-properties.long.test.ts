@@ -29,7 +29,7 @@ const OUTSIDE_EVENTS = [
   "children ended",
 ] as const;
 const SPAWN_FAILURES = ["spawn failed", "out of resources"] as const;
-const TIMERS: readonly SupervisionTimer[] = ["check", "request", "kill", "restart"];
+const TIMERS: readonly SupervisionTimer[] = ["check", "request", "kill", "restart", "start"];
 
 /** Anything that can happen to a supervision, at any moment. */
 type Input =
@@ -114,6 +114,7 @@ class Judge {
           if (publication !== null) this.confirmations.push(publication);
         },
         touch: () => {},
+        startOverdue: () => expect(this.alive && !this.supervision.running).toBe(true),
         restarting: () => expect(this.alive).toBe(false),
         givingUp: () => expect(this.alive).toBe(false),
         finish: ({ restarts }) => {

@@ -45,7 +45,7 @@ export interface InstanceFailure {
 }
 
 /** The timers of a supervision. */
-export type SupervisionTimer = "check" | "request" | "kill" | "restart";
+export type SupervisionTimer = "check" | "request" | "kill" | "restart" | "start";
 
 /** The settings of a supervision. */
 export interface SupervisionSettings {
@@ -89,6 +89,8 @@ export interface SupervisionEnvironment {
   publish(state: ProcessState, publication: number | null): void;
   /** Updates `last_updated` in cmap, after any command from the instance. */
   touch(): void;
+  /** Reports a restarted instance that has yet to ask for its health checks. */
+  startOverdue(instanceId: number, afterMs: number): void;
   restarting(failure: InstanceFailure, delayMs: number): void;
   givingUp(failure: InstanceFailure): void;
   finish(end: SupervisionEnd): void;

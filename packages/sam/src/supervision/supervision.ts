@@ -25,6 +25,10 @@ const SPAWN_RETRY_MS = 1_000;
  * because it should wait for each reply.
  */
 const MAX_HELD_REPLIES = 64;
+/** Nothing checks an instance before its start, so a restart that hangs there is logged after this many intervals. */
+const START_OVERDUE_INTERVALS = 3;
+/** Loading a program takes time, however short its interval is. */
+const MIN_START_OVERDUE_MS = 5_000;
 
 /** Whether there is a process. Only a plain program waits for quorum before it gets one. */
 type Lifecycle = "betweenInstances" | "awaitingChildren" | "awaitingQuorum" | "spawned" | "ended";
@@ -101,6 +105,7 @@ export class Supervision implements CommandReceiver {
   start(): void {
     this.#commandReceived();
     if (this.#lifecycle !== "spawned" || !this.#idle || this.#onExit === "terminate") return;
+    this.#environment.setTimer("start", null);
     if (this.#lacksQuorum) {
       this.#checks = "awaitingQuorum";
       this.#environment.publish("waiting for quorum", null);
@@ -219,6 +224,7 @@ export class Supervision implements CommandReceiver {
     if (timer === "check") this.#fail("missed health check");
     else if (timer === "kill") this.#escalation.kill("warning ignored");
     else if (timer === "request") this.#environment.requestCheck();
+    else if (timer === "start") this.#environment.startOverdue(this.#instanceId, this.#startOverdueMs);
     else this.#launch();
   }
 
@@ -252,6 +258,10 @@ export class Supervision implements CommandReceiver {
     return this.#settings.policy.quorum && !this.#quorate;
   }
 
+  get #startOverdueMs(): number {
+    return Math.max(START_OVERDUE_INTERVALS * this.#settings.intervalMs, MIN_START_OVERDUE_MS);
+  }
+
   #launch(): void {
     if (this.#environment.childrenRemain()) {
       this.#lifecycle = "awaitingChildren";
@@ -267,6 +277,8 @@ export class Supervision implements CommandReceiver {
   #spawn(): void {
     this.#lifecycle = "spawned";
     this.#spawnedAtMs = this.#environment.nowMs();
+    if (!this.#settings.plain && this.#restarts > 0)
+      this.#environment.setTimer("start", this.#startOverdueMs);
     this.#environment.spawn(this.#instanceId);
     if (!this.#settings.plain) return;
     this.#environment.publish("running", null);
@@ -377,7 +389,7 @@ export class Supervision implements CommandReceiver {
   }
 
   #clearTimers(): void {
-    for (const timer of ["check", "request", "kill", "restart"] as const)
+    for (const timer of ["check", "request", "kill", "restart", "start"] as const)
       this.#environment.setTimer(timer, null);
   }
 }

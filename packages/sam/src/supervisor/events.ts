@@ -10,13 +10,21 @@ import type {
 } from "../supervision/supervision-environment.ts";
 
 const STDERR_FD = 2;
+const REPORTED: readonly SupervisionEvent["type"][] = [
+  "restart",
+  "giving up",
+  "check error",
+  "start overdue",
+];
 
 /**
  * The steps of a supervision, for a log. A failed instance leads to `restart` or `giving up`, with its number and a
  * reason for people to read. `check error` has what a health callback threw, or the last probe before a missed check.
+ * `start overdue` names a restarted instance that has not called `start` after three intervals, and at least 5 s.
  */
 export type SupervisionEvent =
   | { readonly type: "instance"; readonly instanceId: number; readonly pid: number | undefined }
+  | { readonly type: "start overdue"; readonly instanceId: number; readonly afterMs: number }
   | { readonly type: "spawn failed"; readonly error: Error }
   | { readonly type: "check error"; readonly error: unknown }
   | { readonly type: "signal"; readonly signal: number; readonly reason: FailureReason }
@@ -32,7 +40,7 @@ export type SupervisionEvent =
 
 /** The default of `onEvent`. */
 export function reportFailures(event: SupervisionEvent): void {
-  if (event.type !== "restart" && event.type !== "giving up" && event.type !== "check error") return;
+  if (!REPORTED.includes(event.type)) return;
   try {
     writeSync(STDERR_FD, `sam: ${eventText(event)}\n`);
   } catch {
@@ -45,6 +53,8 @@ export function eventText(event: SupervisionEvent): string {
   switch (event.type) {
     case "instance":
       return `instance ${event.instanceId}${event.pid ? ` is process ${event.pid}` : ""}`;
+    case "start overdue":
+      return `instance ${event.instanceId} has not called start after ${event.afterMs} ms; still waiting`;
     case "spawn failed":
       return strerror(event.error);
     case "check error":

@@ -20,7 +20,8 @@ export class SupervisionTimers {
   set(timer: SupervisionTimer, ms: number | null): void {
     this.#cancels.get(timer)?.();
     if (ms === null) return;
-    const start = timer === "check" || timer === "kill" ? setDeadline : setOrdinaryTimeout;
+    const start =
+      timer === "check" || timer === "kill" || timer === "start" ? setDeadline : setOrdinaryTimeout;
     const cancel = start(() => this.#due(timer), ms);
     this.#cancels.set(timer, cancel);
   }

@@ -37,7 +37,8 @@ export interface SupervisionOptions {
   readonly maxRestarts?: number;
   /**
    * Called with everything that happens, for a log. It replaces the default, which writes the events `restart`,
-   * `giving up` and `check error` to standard error. It runs in the supervisor, except for a health callback's error.
+   * `giving up`, `check error` and `start overdue` to standard error. It runs in the supervisor, except for a health
+   * callback's error.
    */
   readonly onEvent?: (event: SupervisionEvent) => void;
   /** How to reach the cluster. The default is the daemon of this machine. */

@@ -155,6 +155,7 @@ export class Supervisor {
           void published.then((error) => this.#supervision.statePublished(publication, error));
       },
       touch: () => keys?.touch(),
+      startOverdue: (instanceId, afterMs) => onEvent({ type: "start overdue", instanceId, afterMs }),
       restarting: (failure, delayMs) => onEvent({ type: "restart", ...describe(failure), delayMs }),
       givingUp: (failure) => onEvent({ type: "giving up", ...describe(failure) }),
       finish,
