@@ -83,7 +83,8 @@ export class Sam {
   /**
    * Splits the program into supervisor and application. In an instance it resolves with the instance's number: 1, 2, 3
    * and so on. In the original process it never resolves: that process becomes the supervisor, runs the program again
-   * as instance 1, and exits when the supervision ends. Code before this call runs in both.
+   * as instance 1, and exits when the supervision ends. Code before this call runs in both, and so does every static
+   * import. Load the application afterwards, with `await import`.
    *
    * @throws CsError CS_ERR_LIBRARY if no process can be spawned or no supervisor answers; with `cmap`, any error from
    *   connecting to the daemon
