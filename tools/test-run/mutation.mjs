@@ -32,7 +32,7 @@ const options = {
   // Only these are copied to the folder in which the mutants run.
   ignorePatterns: [
     "/*/*/**",
-    "!/{packages,apps,tools}/*/tsconfig.json",
+    "!/{packages,apps,tools,examples}/*/tsconfig.json",
     ...packages.map((folder) => `!/${folder}/{src/**,test/**,package.json}`),
     `!/${TOOLS}/*.mjs`,
     "!/tools/test-run/setup.ts",

@@ -29,7 +29,7 @@ const documents = filesOfRepository("*.md")
   .filter(({ examples }) => examples.length > 0);
 
 const RING = "examples/ring/ring.mjs";
-const WORKER = "examples/supervised-group/worker.mjs";
+const SHARED_STATE = filesOfRepository("examples/shared-state/src/*");
 
 let folder: string;
 let project: string;
@@ -112,7 +112,8 @@ beforeAll(async () => {
       if (program !== null) write(join("src", path, `run-${file}`), onFreePorts(program));
     }
   }
-  for (const path of [RING, WORKER]) write(join("src", path), readFileSync(join(root, path), "utf8"));
+  for (const path of [RING, ...SHARED_STATE])
+    write(join("src", path), readFileSync(join(root, path), "utf8"));
   diagnostics = compile();
 }, 120_000);
 
@@ -171,18 +172,4 @@ it(`${RING} delivers lines in one order, and reports a crash`, async () => {
   await one.waitForLog(/^members: 1$/, { from });
   one.endInput();
   expect(await one.waitForExit("the end of its input")).toEqual({ code: 0, signal: null });
-});
-
-it(`${WORKER} gets a new leader when the leader hangs, and replaces it`, async () => {
-  await using one = start(WORKER);
-  await one.waitForLog(/leads a group of 1/);
-  await using two = start(WORKER);
-  const leader = (await two.waitForLog(/leads a group of 2/)).split(" ")[1]!;
-  const [hung, other] = one.log.text.includes(`has pid ${leader}\n`) ? [one, two] : [two, one];
-
-  const from = other.log.lines.length;
-  process.kill(Number(leader), "SIGUSR2");
-  await hung.waitForLog(/^instance 2 /);
-  expect(await other.waitForLog(/leads a group of 1/, { from })).not.toContain(`pid ${leader} `);
-  await other.waitForLog(/leads a group of 2/, { from });
 });

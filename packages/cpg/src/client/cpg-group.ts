@@ -136,8 +136,8 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   /**
    * Sends a message to every member of the group, including this one. Resolves when the message is on its way to the
    * executive; do not change `bytes` before that. The message is lost only if the executive or this process dies before
-   * the executive has read it; `close` waits for that read. Messages above 1 MiB - 1024 bytes are sent in fragments,
-   * and are restarted if the group changes in between.
+   * the executive has read it, or if `close` gives up waiting for that. Messages above 1 MiB - 1024 bytes are sent in
+   * fragments, and are restarted if the group changes in between.
    * @throws CsError when the group is closed, CS_ERR_TOO_BIG above 256 MiB, CS_ERR_LIBRARY when the connection is lost
    *   before the executive has read the message, CS_ERR_TRY_AGAIN while disconnected, CS_ERR_INTERRUPT when group
    *   changes interrupted 16 attempts; the signal's reason when it aborts before the whole message is sent, in which
