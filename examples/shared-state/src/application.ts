@@ -8,6 +8,8 @@ import { connect } from "@corosync/client";
 
 type Entry = { key: string; value: string; version: number };
 const entries = new Map<string, Entry>();
+/** A comparison blocks all members at once. If it outlasted SAM's interval, SAM would erase every copy. */
+const ENTRIES_MAX = 100_000;
 /** The highest version that this process has seen or used. */
 let clock = 0;
 
@@ -72,6 +74,8 @@ createServer(async (request, response) => {
   try {
     if (request.method === "POST") {
       const changes = [...new URLSearchParams(await text(request))];
+      const added = changes.filter(([key]) => !entries.has(key)).length;
+      if (added > 0 && entries.size + added > ENTRIES_MAX) throw new Error(`at most ${ENTRIES_MAX} keys fit`);
       await send(
         changes.map(([key, value]) => ({ type: "entry", entry: { key, value, version: nextVersion() } })),
       );
@@ -91,10 +95,15 @@ setInterval(() => sendInBackground([{ type: "compare" }]), 300_000);
 
 for await (const event of group) {
   if (event.type === "message") {
-    const message: Message = JSON.parse(`${Buffer.from(event.data)}`);
-    if (message.type === "entry") merge(message.entry);
-    else if (message.type === "compare") compare();
-    else takeDigest(message.digest, event.nodeId === group.nodeId && event.pid === group.pid);
+    try {
+      const message: Message = JSON.parse(`${Buffer.from(event.data)}`);
+      if (message.type === "entry") merge(message.entry);
+      else if (message.type === "compare") compare();
+      else takeDigest(message.digest, event.nodeId === group.nodeId && event.pid === group.pid);
+    } catch (error) {
+      // Every member gets the same message, so a crash here would erase every copy.
+      console.error(`Ignored a message from node ${event.nodeId}: ${error}`);
+    }
   } else if (event.type === "missed") {
     console.error(`Missed a message from node ${event.nodeId}; comparing the copies again.`);
     sendInBackground([{ type: "compare" }]);

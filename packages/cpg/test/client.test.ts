@@ -4,7 +4,7 @@ import { type CpgEvent, CpgGroup, type CpgReceiver, type JoinOptions } from "@co
 import { protocol } from "@corosync/cpg/internal";
 import { mostStepsInOneTurn, nextUncaught } from "@corosync/lab-process";
 import { CsError, responseHeader, soleConnection } from "@corosync/service";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, onTestFinished, vi } from "vitest";
 import { FakeConnection } from "./fake-connection.ts";
 import { BUSY, EXIST, INTERRUPT, OK, TOO_BIG, TRY_AGAIN } from "./result-codes.ts";
 
@@ -443,6 +443,19 @@ describe("the end of a group", () => {
     await expect(group.multicast(bytes("x"))).rejects.toThrow("CS_ERR_BAD_HANDLE");
     expect(await group.closed).toBeNull();
   });
+
+  it.each([false, true])(
+    "by closing: a warning tells if waiting messages may be lost (%s)",
+    async (isLost) => {
+      const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+      onTestFinished(() => warn.mockRestore());
+      const { connection, group } = await joined();
+      if (isLost) vi.spyOn(connection, "request").mockRejectedValueOnce(new Error("no response in time"));
+      await Promise.all([group.multicastBatch([bytes("last words")]), group.close(), group.close()]);
+      expect(connection.read()).toEqual(["last words"]);
+      expect(warn).toHaveBeenCalledTimes(isLost ? 1 : 0);
+    },
+  );
 
   it("by a broken connection: the iteration and pending calls fail", async () => {
     const { connection, group } = await joined({ maxPendingBytes: 1 });

@@ -1,3 +1,4 @@
+import { waitFor } from "@corosync/lab-process";
 import { afterEach, expect, it, onTestFinished } from "vitest";
 import {
   initializeWithRestart,
@@ -45,6 +46,16 @@ it.for(["SIGTERM", "SIGINT"] as const)(
 it("warns a child that ignores Ctrl-C with SIGTERM", async () => {
   const { run } = await behindShell("(echo ready; exec sleep 1000) & wait");
   run.signal("SIGINT");
+  expect(await run.ended).toBe(0);
+});
+
+it("continues a stopped child, so that it can handle its warning", async () => {
+  const { run, child } = await behindShell(
+    `${node(`process.on("SIGTERM", () => process.exit()); ${READY}`)} & wait`,
+  );
+  process.kill(child, "SIGSTOP");
+  await waitFor(() => processFields(child)?.state === "T");
+  run.signal("SIGTERM");
   expect(await run.ended).toBe(0);
 });
 

@@ -1,7 +1,7 @@
 import { resolve } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it } from "vitest";
-import type { Host } from "../src/index.ts";
+import { type Host, startStress } from "../src/index.ts";
 import { withCluster } from "./interop-cluster.ts";
 
 const EXAMPLE = resolve(import.meta.dirname, "../../../examples/shared-state/dist/main.js");
@@ -109,6 +109,9 @@ it("the example of shared state converges after a paused daemon, a failed switch
     const members = await Promise.all(lab.hosts.map(startMember));
     const [first, second] = members as [Member, Member];
     await first.write("a=old");
+    // A message that the members cannot read must not end them.
+    (await startStress(lab.host(1), "c", { group: "shared-state", seed: 1 })).send(1);
+    await first.program.errors.waitForText("Ignored a message");
     await allHave(members, ["a=old"]);
 
     cluster.node(1).process.signal("SIGSTOP");

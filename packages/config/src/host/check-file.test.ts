@@ -51,7 +51,8 @@ it.each([
   ],
   ["SBD_WATCHDOG_TIMEOUT=8000ms", "", "(30000 ms) exceeds SBD_WATCHDOG_TIMEOUT (8 s)"],
   ["SBD_WATCHDOG_TIMEOUT=5", "sync_timeout: 5999", undefined],
-  ["SBD_WATCHDOG_TIMEOUT=30", "", undefined],
+  ['SBD_WATCHDOG_TIMEOUT="30" # seconds', "", undefined],
+  ['SBD_OPTS="-d /dev/sdb"', "", undefined],
   ["SBD_DEVICE=/dev/sdb", "", undefined],
   [null, "", undefined],
 ])("compares the settings of sbd %j with a quorum device that has %j", async (sbd, line, warning) => {

@@ -31,10 +31,12 @@ export async function disklessWatchdogS(root = "/"): Promise<number | null> {
   for (const path of SBD_FILES) {
     const text = await readFile(join(root, path), "utf8").catch(() => null);
     if (text === null) continue;
-    const { SBD_DEVICE, SBD_WATCHDOG_TIMEOUT } = parse(text);
-    if (SBD_DEVICE) return null;
-    const timeout = Number.parseInt(`${SBD_WATCHDOG_TIMEOUT}`, 10) || DEFAULT_WATCHDOG_S;
-    return `${SBD_WATCHDOG_TIMEOUT}`.includes("ms") ? Math.trunc(timeout / 1000) : timeout;
+    // A value that is followed by a comment keeps its quotes.
+    const value = (name: string) => `${parse(text)[name] ?? ""}`.replace(/["']/g, "");
+    if (value("SBD_DEVICE") !== "" || /(^| )-d/.test(value("SBD_OPTS"))) return null;
+    const timeout = value("SBD_WATCHDOG_TIMEOUT");
+    const number = Number.parseInt(timeout, 10) || DEFAULT_WATCHDOG_S;
+    return timeout.includes("ms") ? Math.trunc(number / 1000) : number;
   }
   return null;
 }

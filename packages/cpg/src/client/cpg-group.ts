@@ -24,9 +24,10 @@ import {
 } from "@corosync/support";
 import { MAX_MESSAGE_BYTES, REQUEST_ID } from "../protocol/message-ids.ts";
 import { leaveRequest } from "../protocol/requests.ts";
-import type { CpgEvent, CpgMissed } from "./cpg-event.ts";
+import type { CpgEvent } from "./cpg-event.ts";
+import { deliveryToReceiver, deliveryToStream, warnOfMissed } from "./delivery.ts";
 import { EventReader, type GroupObserver } from "./event-reader.ts";
-import type { CpgReceiver, JoinOptions } from "./group-options.ts";
+import type { JoinOptions } from "./group-options.ts";
 import { requestJoin } from "./join-request.ts";
 import { type GroupName, groupNameBytes, readLocalNodeId } from "./queries.ts";
 import { Sender } from "./sender.ts";
@@ -329,10 +330,10 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
   /** Ends the events, refuses further multicasts, and closes the connection after those that are queued. */
   #sendRest(): Promise<void> | undefined {
     this.#refusal = new CsError("CS_ERR_BAD_HANDLE", "cpg group was closed");
-    const sent = this.#sender?.stop(this.#refusal);
+    const sent = this.#sender?.finish(this.#refusal);
     this.#endEvents();
     this.#connection?.resume();
-    return this.#finalize(this.#sender?.isBusy ? sent : undefined);
+    return this.#finalize(sent);
   }
 
   #refuse(error: CsError): void {
@@ -370,33 +371,4 @@ export class CpgGroup implements Events<CpgEvent>, AsyncDisposable {
     // The group ends only when the executive has confirmed the leave, so that the program can join again at once.
     void this.#disconnect();
   }
-}
-
-function warnOfMissed(group: Uint8Array, { nodeId, pid }: CpgMissed): void {
-  process.emitWarning(
-    `This process missed a message from process ${pid} of node ${nodeId} in group ` +
-      `"${new TextDecoder().decode(group)}". Handle the event "missed", and ask the others for their state again.`,
-    "ClusterWarning",
-  );
-}
-
-type Delivery = Pick<GroupObserver, "message" | "missed" | "membership" | "configuration">;
-
-function deliveryToStream(stream: EventStream<CpgEvent>): Delivery {
-  return {
-    message: (nodeId, pid, data, owned) =>
-      stream.push({ type: "message", nodeId, pid, data: owned ?? data.copy() }),
-    missed: (event) => stream.push(event),
-    membership: (event) => stream.push(event),
-    configuration: (event) => stream.push(event),
-  };
-}
-
-function deliveryToReceiver(receiver: CpgReceiver, group: Uint8Array): Delivery {
-  return {
-    message: (nodeId, pid, data) => receiver.message(nodeId, pid, data),
-    missed: (event) => (receiver.missed ? receiver.missed(event) : warnOfMissed(group, event)),
-    membership: (event) => receiver.membership?.(event),
-    configuration: (event) => receiver.configuration?.(event),
-  };
 }

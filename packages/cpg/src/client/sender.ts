@@ -9,6 +9,7 @@ import {
   REQUEST_ID,
 } from "../protocol/message-ids.ts";
 import { encodePartialMcastRequest, mcastRequest } from "../protocol/requests.ts";
+import { readLocalNodeId } from "./queries.ts";
 
 /** The delivery guarantee to request. All guarantees result in agreed delivery. */
 const AGREED = 2;
@@ -19,6 +20,9 @@ const FRAGMENT_RETRY_MS = 10;
 const MESSAGE_ATTEMPTS = 16;
 /** The maximum number of queued calls. */
 const MAX_WAITING = 65_536;
+
+const UNCONFIRMED =
+  "The last messages of a closed group may be lost, because the ring has stalled or the node has stopped.";
 
 const DONE = Promise.resolve();
 const NOTHING = new Uint8Array(0);
@@ -36,6 +40,7 @@ export class Sender {
   #waiting = 0;
   /** Whether the receivers may hold the first fragments of an unfinished message. */
   #isUnfinished = false;
+  #finished: Promise<void> | undefined;
   #closed: CsError | null = null;
   /** The error with which new calls fail. Queued calls still proceed. */
   #stopped: CsError | null = null;
@@ -60,6 +65,23 @@ export class Sender {
   async stop(error: CsError): Promise<void> {
     this.#stopped ??= error;
     await this.#tail;
+  }
+
+  /**
+   * Like `stop`, but returns undefined if no call is queued. A queued call can resolve before the executive has read
+   * its message, so a process warning tells if that read is not confirmed.
+   */
+  finish(error: CsError): Promise<void> | undefined {
+    const sent = this.stop(error);
+    if (!this.isBusy) return undefined;
+    // Requests are handled in order, so any response confirms the earlier ones.
+    this.#finished ??= sent
+      .then(() => readLocalNodeId(this.connection))
+      .then(
+        () => undefined,
+        () => process.emitWarning(UNCONFIRMED, "ClusterWarning"),
+      );
+    return this.#finished;
   }
 
   /** Sends only if no waiting is needed. @throws CsError when the message is too long or the group is closed */

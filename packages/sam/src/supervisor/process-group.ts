@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { processExists } from "@corosync/support/system";
 
-const { SIGKILL, SIGTERM } = constants.signals;
+const { SIGCONT, SIGKILL, SIGTERM } = constants.signals;
 /** The members are not children of this process, so no event reports their exit. */
 const POLL_MS = 20;
 /** A killed process holds its ports until it has exited. One that is stuck in the kernel may never do so. */
@@ -55,6 +55,8 @@ export class ProcessGroup {
   async end(killAfterMs: number): Promise<void> {
     const targets = this.#unwarned?.filter((pid) => this.#member(pid) !== null) ?? [-this.#id];
     for (const target of targets) sendSignal(target, SIGTERM);
+    // A stopped member could not handle the warning.
+    sendSignal(-this.#id, SIGCONT);
     await this.#waitForExit(killAfterMs);
     // This is sent in any case, because a search misses a process that is forked meanwhile.
     sendSignal(-this.#id, SIGKILL);
