@@ -18,7 +18,7 @@ async function findingsOf(quorum: string, totem = "", nodes = 3): Promise<string
   const provider = quorum === "" ? "" : `quorum {\nprovider: corosync_votequorum\n${quorum}\n}\n`;
   const sections = `totem {\nversion: 2\ntransport: udpu\n${totem}}\nnodelist {\n${list.join("\n")}\n}\n`;
   writeFileSync(path, `${provider}${sections}`, { mode: 0o600 });
-  const found = await checkFile(path, { defaultStateDirectory: folder, startFaults });
+  const found = await checkFile(path, { defaultStateDirectory: folder, hostRoot: folder, startFaults });
   return found.map(({ severity, line, text }) => `${severity} ${line}: ${text}`);
 }
 
