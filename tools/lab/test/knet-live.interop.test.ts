@@ -25,6 +25,8 @@ const KNET: ConfigOptions = {
 const TWO_LINKS: ConfigOptions = { ...KNET, links: 2 };
 /** What knet's headers and this cipher and hash leave of 1,500 bytes. */
 const DATA_MTU = 1397;
+/** The same of 1,400 bytes. */
+const FIXED_DATA_MTU = 1285;
 const MESSAGES = 20_000;
 const LARGEST_BYTES = 5000;
 
@@ -78,12 +80,12 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     }
   }
 
-  async function untilMtusKnown(number: number): Promise<void> {
-    const check = async () => {
+  async function untilAllMtus(bytes: number): Promise<void> {
+    const check = async (number: number) => {
       const text = await says(running(), number, "c", ["corosync-cfgtool", "-n"]);
-      expect(text.match(/mtu: \d+/g), `links of node ${number}`).toEqual(Array(4).fill(`mtu: ${DATA_MTU}`));
+      expect(text.match(/mtu: \d+/g), `links of node ${number}`).toEqual(Array(4).fill(`mtu: ${bytes}`));
     };
-    await waitFor(check);
+    for (const number of running().numbers) await waitFor(() => check(number));
   }
 
   it("adds a node by reload, and logs which node has a different key", async () => {
@@ -132,7 +134,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
   it("shows the same with the tools of either kind", async () => {
     const cluster = running();
     // The new link's MTU changes when its discovery ends, which must not be between the calls that are compared.
-    for (const number of cluster.numbers) await untilMtusKnown(number);
+    await untilAllMtus(DATA_MTU);
     for (const command of [
       ["corosync-cfgtool", "-s"],
       ["corosync-cfgtool", "-n"],
@@ -169,6 +171,10 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
     expect(first!.length).toBeGreaterThan(100);
     expect(first).toEqual(second);
   });
+
+  // This also ends libknet's MTU discovery, which has blocked C daemons for longer than the token timeout.
+  it("sets a fixed MTU by reload", () =>
+    reloadUnderLoad({ ...TWO_LINKS, totem: { knet_mtu: 1400 } }, ours, () => untilAllMtus(FIXED_DATA_MTU)));
 
   it("removes a link by reload", () => reloadUnderLoad(KNET, theirs, () => untilAllLinked(1)));
 });
