@@ -229,6 +229,18 @@ describe.for([{ flags: [] }, { flags: ["cmap"] }] as const)(
       expect(run.end).toMatchObject({ failed: true, restarts: 0 });
     });
 
+    it.for([
+      ["exits", "remove"],
+      ["starts again and exits", "leaveFailed"],
+      ["marks itself failed", "leaveFailed"],
+    ])("decides about the keys if the instance then %s: %s", async ([step, keys]) => {
+      const run = await warnedAndStopped("quit");
+      if (step === "starts again and exits") await run.write(START);
+      if (step === "marks itself failed") run.supervision.markFailed();
+      run.exit(0);
+      expect(run.keysAtEnd).toBe(keys);
+    });
+
     it("does not overrule a termination request", async () => {
       const run = await warnedAndStopped("restart");
       run.supervision.terminate(SIGTERM);

@@ -46,6 +46,7 @@ export class SupervisionHarness {
   readonly delaysMs: number[] = [];
   /** Bytes written to the present instance. */
   answers: Uint8Array[] = [];
+  keysAtEnd: string | null = null;
   end: SupervisionEnd | null = null;
   nowMs = 0;
   /** The result with which cmap confirms a state, or null to withhold the confirmation. */
@@ -98,7 +99,8 @@ export class SupervisionHarness {
         startOverdue: (instanceId) => this.#note(`instance ${instanceId} overdue`),
         restarting: (_failure, delayMs) => void this.delaysMs.push(delayMs),
         givingUp: () => {},
-        finish: (end) => {
+        finish: (end, keys) => {
+          this.keysAtEnd = keys;
           this.end = end;
           this.#note(end.failed ? "ended, failed" : "ended");
         },

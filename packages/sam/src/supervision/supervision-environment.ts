@@ -93,5 +93,8 @@ export interface SupervisionEnvironment {
   startOverdue(instanceId: number, afterMs: number): void;
   restarting(failure: InstanceFailure, delayMs: number): void;
   givingUp(failure: InstanceFailure): void;
-  finish(end: SupervisionEnd): void;
+  finish(end: SupervisionEnd, keys: KeysAtEnd): void;
 }
+
+/** What becomes of the keys in cmap. A watchdog may reset the host if they are left with the state "failed". */
+export type KeysAtEnd = "remove" | "leaveFailed";

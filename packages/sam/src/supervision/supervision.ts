@@ -6,6 +6,7 @@ import {
   type FailureReason,
   type InstanceExit,
   type InstanceFailure,
+  type KeysAtEnd,
   NO_TIME_LIMIT,
   type SupervisionEnd,
   type SupervisionEnvironment,
@@ -192,11 +193,13 @@ export class Supervision implements CommandReceiver {
     const failedToRestart = failure.beforeStart && this.#restarts > 0 && exit.code !== 0;
     const hasCompleted = plain && policy.recovery === "quit" && exit.code === 0;
     const hasFailed = failure.reason !== null || (this.#started && !hasCompleted) || failedToRestart;
+    // As in C, an orderly stop must not trip the watchdog, or a failed switch would reset every host.
+    const keys = this.#started || failure.beforeStart ? "leaveFailed" : "remove";
     this.#forgetInstance();
     if (this.#lifecycle === "ended") return;
     if (this.#onExit === "fail") this.#giveUp(failure);
     else if (this.#onExit === "terminate" || !hasFailed) this.#finish({ failed: false, exit });
-    else if (policy.recovery === "quit" || this.#restarts >= maxRestarts) this.#giveUp(failure);
+    else if (policy.recovery === "quit" || this.#restarts >= maxRestarts) this.#giveUp(failure, keys);
     else this.#recover(failure);
   }
 
@@ -377,15 +380,15 @@ export class Supervision implements CommandReceiver {
     else this.#environment.setTimer("restart", delayMs);
   }
 
-  #giveUp(failure: InstanceFailure): void {
+  #giveUp(failure: InstanceFailure, keys: KeysAtEnd = "leaveFailed"): void {
     this.#environment.givingUp(failure);
-    this.#finish({ failed: true, exit: failure.exit });
+    this.#finish({ failed: true, exit: failure.exit }, keys);
   }
 
-  #finish({ failed, exit }: Omit<SupervisionEnd, "restarts">): void {
+  #finish({ failed, exit }: Omit<SupervisionEnd, "restarts">, keys: KeysAtEnd = "remove"): void {
     this.#lifecycle = "ended";
     this.#clearTimers();
-    this.#environment.finish({ failed, exit, restarts: this.#restarts });
+    this.#environment.finish({ failed, exit, restarts: this.#restarts }, keys);
   }
 
   #clearTimers(): void {

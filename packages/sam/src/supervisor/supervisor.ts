@@ -10,6 +10,7 @@ import { encodeReply, NO_ERROR } from "../protocol/replies.ts";
 import { Supervision } from "../supervision/supervision.ts";
 import {
   type InstanceFailure,
+  type KeysAtEnd,
   NO_TIME_LIMIT,
   type SupervisionEnd,
   type SupervisionEnvironment,
@@ -81,7 +82,7 @@ export class Supervisor {
         ...start,
         policy: { recovery: start.recovery, quorum: start.quorum !== null, cmap: start.cmap },
       },
-      this.#environment((end) => void this.#finish(end).then(resolve)),
+      this.#environment((end, keysAtEnd) => void this.#finish(end, keysAtEnd).then(resolve)),
       {
         quorate: start.quorum?.quorate ?? true,
         data: start.data,
@@ -128,7 +129,7 @@ export class Supervisor {
     this.#instance?.signal(signal, target);
   }
 
-  #environment(finish: (end: SupervisionEnd) => void): SupervisionEnvironment {
+  #environment(finish: SupervisionEnvironment["finish"]): SupervisionEnvironment {
     const { keys, onEvent } = this.#start;
     const describe = (failure: InstanceFailure) => ({
       instanceId: failure.instanceId,
@@ -244,12 +245,12 @@ export class Supervisor {
     return new HealthProbes(probe ?? alive, intervalMs, () => this.#supervision.heartbeat());
   }
 
-  async #finish(end: SupervisionEnd): Promise<SupervisionOutcome> {
+  async #finish(end: SupervisionEnd, keysAtEnd: KeysAtEnd): Promise<SupervisionOutcome> {
     const { quorum, keys, onEvent } = this.#start;
     this.#settleChecks(false);
     if (end.failed) onEvent({ type: "state", state: "failed" });
     const quorumClosed = quorum?.close();
-    const keysClosed = end.failed ? keys?.leaveFailed() : keys?.remove();
+    const keysClosed = keysAtEnd === "remove" ? keys?.remove() : keys?.leaveFailed();
     await Promise.all([quorumClosed, keysClosed, this.#childrenEnded]);
     const { code, signal } = end.exit ?? { code: 0, signal: null };
     const spawnError = this.#spawnError;
