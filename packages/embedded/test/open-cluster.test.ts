@@ -44,6 +44,16 @@ it.each(["group", "cluster"] as const)("sends the waiting messages when the %s i
   await expect(group.multicast(new Uint8Array(1))).rejects.toThrow("CS_ERR_BAD_HANDLE");
 });
 
+it("does not warn of lost messages when the cluster is closed while a group is closing", async () => {
+  const cluster = await ring.open(1);
+  const group = await cluster.cpg.join("last words");
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  onTestFinished(() => warn.mockRestore());
+  const sent = group.multicastBatch([new Uint8Array(1)]);
+  await Promise.all([group.close(), sent.then(() => cluster.close())]);
+  expect(warn).not.toHaveBeenCalled();
+});
+
 it("loses quorum when one of two programs closes", async () => {
   const [one, two] = await Promise.all([ring.open(1), ring.open(2)]);
   await waitFor(() => one.quorum.isQuorate());

@@ -29,7 +29,7 @@ export async function requestJoin(
       return;
     } catch (error) {
       if (error instanceof CsError && error.code === "CS_ERR_EXIST") {
-        const advice = `A process with pid ${parameters.pid} on this node is already a member. Processes in different containers can have the same pid; give each a distinct one with the pid option.`;
+        const advice = `A process with pid ${parameters.pid} on this node is already a member. If this process is closing the group, await that first. Processes in different containers can have the same pid; give each a distinct one with the pid option.`;
         throw new CsError("CS_ERR_EXIST", "cpg join", { advice });
       }
       const leaving =

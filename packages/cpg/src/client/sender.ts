@@ -50,9 +50,9 @@ export class Sender {
     readonly options: SenderOptions,
   ) {}
 
-  /** Whether calls are queued. */
+  /** Whether calls are queued, or were at `finish`, whose confirmation needs the connection too. */
   get isBusy(): boolean {
-    return this.#waiting > 0;
+    return this.#waiting > 0 || this.#finished !== undefined;
   }
 
   /** Makes all calls fail from now on, including the queued ones. */
