@@ -15,6 +15,7 @@ let clock = 0;
 
 /** The result must depend neither on the order of the entries nor on how often each arrives. Here the latest wins. */
 function merge(entry: Entry): void {
+  if (!Number.isSafeInteger(entry.version)) throw new Error("the entry has no valid version");
   clock = Math.max(clock, entry.version);
   const known = entries.get(entry.key);
   const isTie = entry.version === known?.version;
