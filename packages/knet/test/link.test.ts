@@ -101,6 +101,29 @@ describe("the next ping is due", () => {
     if (rttMs !== null) link.answered(1000, 1000 + rttMs);
     expect(first((waitedMs) => link.isPingDue(1000 + waitedMs, repeats))).toBe(dueMs);
   });
+
+  it.each([
+    ["sooner before the link has been up", [], false, 500],
+    ["sooner after its first failure", [0], false, 500],
+    ["at the interval when it has returned", [0], true, 900],
+    ["at the interval if it fails again within the timeout", [0, 1999], false, 900],
+    ["sooner if it has lasted that long", [0, 0, 2000], false, 500],
+  ])("with an interval for a link that is down: %s", (_, uptimesMs, isUp, intervalMs) => {
+    const link = newLink({ downPingIntervalMs: 500 });
+    for (const [i, uptimeMs] of uptimesMs.entries()) {
+      const [sinceMs, untilMs] = [10_000 * i, 10_000 * i + uptimeMs];
+      link.answered(sinceMs, sinceMs);
+      link.up();
+      link.answered(untilMs, untilMs);
+      link.down(untilMs + 2000);
+    }
+    link.pinged(50_000);
+    if (isUp) {
+      link.answered(50_000, 50_000);
+      link.up();
+    }
+    expect(first((waitedMs) => link.isPingDue(50_000 + waitedMs, false))).toBe(intervalMs - TICK_MS + 1);
+  });
 });
 
 describe("a link on which the host pings us but does not answer", () => {

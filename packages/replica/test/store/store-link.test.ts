@@ -251,7 +251,8 @@ describe("linkStore", () => {
       { code: "CS_ERR_BAD_HANDLE", isLost: true, outcome: "stop" },
     ] as const)("goes on only after a loss of the daemon: %j", async ({ code, isLost, outcome }) => {
       const { port, cluster, exchange } = neighbours({ "nodelist.node.0.nodeid": 1 });
-      const on = vi.fn((_type: string, _listener: () => void) => () => undefined);
+      const off = vi.fn();
+      const on = vi.fn((_type: string, _listener: () => void) => off);
       Object.assign(cluster, { maxReconnectDelayMs: 5000, connected: true, on });
       vi.spyOn(cluster[service] as unknown as Record<string, () => unknown>, method).mockImplementationOnce(
         () => {
@@ -270,6 +271,7 @@ describe("linkStore", () => {
         told.push(...(await exchange(message)));
       }
       expect(told.find(({ type }) => type === "stop" || type === "sent")?.type).toBe(outcome);
+      expect(off).toHaveBeenCalledTimes(on.mock.calls.length);
     });
   });
 
