@@ -19,7 +19,7 @@ import { ChangeError } from "./change-error.ts";
 import {
   type ChangePlan,
   changesOnlyNodes,
-  obstaclesToNewKey,
+  keyRotationErrors,
   type PlanOptions,
   planChange,
 } from "./change-plan.ts";
@@ -157,9 +157,8 @@ class Change {
     const copyTo = await this.#whileAnswering((signal) => this.#copyTo(plan, signal));
     const result = { changed: plan.changed, text: plan.text, copyTo, plan };
     if (!plan.changed) return result;
-    const obstacles = options.rotatesKey ? obstaclesToNewKey(plan) : [];
-    if (obstacles.length > 0)
-      throw new ChangeError("refused", ["Nothing was changed.", ...obstacles].join("\n"));
+    const errors = options.rotatesKey ? keyRotationErrors(plan) : [];
+    if (errors.length > 0) throw new ChangeError("refused", ["Nothing was changed.", ...errors].join("\n"));
     const review = await this.#review(plan, checked);
     // The daemons notice other changes while the user reads the plan, but not the failure of a link.
     if (review === "asked" && changesLinks(plan.changes)) return await this.attempt();

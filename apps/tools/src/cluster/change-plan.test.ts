@@ -4,7 +4,7 @@ import type { CmapValue, VoteInformation } from "@corosync/client";
 import { addNode, listNodes, removeNode, setValue } from "@corosync/config";
 import { withConfigVersion } from "@corosync/config/internal";
 import { describe, expect, it } from "vitest";
-import { obstaclesToNewKey, type PlanInput, planChange } from "./change-plan.ts";
+import { keyRotationErrors, type PlanInput, planChange } from "./change-plan.ts";
 import { planText } from "./plan-text.ts";
 import { parseText } from "./setting-changes.ts";
 
@@ -297,27 +297,27 @@ describe("the plan of a new key", () => {
 
   it("is a change although the file stays the same", () => {
     const planned = rotation(cluster(3));
-    expect([planned.changed, planned.hazards, obstaclesToNewKey(planned)]).toEqual([true, [], []]);
+    expect([planned.changed, planned.hazards, keyRotationErrors(planned)]).toEqual([true, [], []]);
     expect(planText(planned, false)).toContain("all nodes get a new key");
   });
 
   it("is refused if no nodelist says which nodes are away, or if one without an id is", () => {
-    const obstacles = (text: string, members: number[]) => obstaclesToNewKey(rotation(text, { members }));
-    expect(obstacles(ONE.replace(/^nodelist.*?^}\n/ms, ""), [1])).toEqual([
+    const errors = (text: string, members: number[]) => keyRotationErrors(rotation(text, { members }));
+    expect(errors(ONE.replace(/^nodelist.*?^}\n/ms, ""), [1])).toEqual([
       expect.stringContaining("Without a nodelist"),
     ]);
     const withoutIds = cluster(3).replace(/.*nodeid.*\n/g, "");
-    expect(obstacles(withoutIds, [1, 2])).toEqual([expect.stringContaining("is unreachable")]);
-    expect(obstacles(withoutIds, [1, 2, 3])).toEqual([]);
+    expect(errors(withoutIds, [1, 2])).toEqual([expect.stringContaining("is unreachable")]);
+    expect(errors(withoutIds, [1, 2, 3])).toEqual([]);
   });
 
   it("names the nodes that would be left with the old key, and a key that is not in a file", () => {
-    expect(obstaclesToNewKey(rotation(cluster(4), { members: [1, 2, 3], cMembers: [2] }))).toEqual([
+    expect(keyRotationErrors(rotation(cluster(4), { members: [1, 2, 3], cMembers: [2] }))).toEqual([
       expect.stringMatching(/^beta runs C Corosync/),
       expect.stringMatching(/^delta is unreachable/),
     ]);
     const inline = setting("totem", `key: ${"k".repeat(127)}`)(cluster(3));
-    expect(obstaclesToNewKey(rotation(inline))).toEqual([expect.stringContaining("Change totem.key")]);
+    expect(keyRotationErrors(rotation(inline))).toEqual([expect.stringContaining("Change totem.key")]);
   });
 });
 

@@ -177,8 +177,8 @@ export function planChange(input: PlanInput): ChangePlan {
 }
 
 /** Returns the reasons why the cluster cannot get a new key. No force overrides them, because it would split the cluster. */
-export function obstaclesToNewKey({ nodes, text }: ChangePlan): readonly string[] {
-  const obstacles = nodes.flatMap(({ name, state }) => {
+export function keyRotationErrors({ nodes, text }: ChangePlan): readonly string[] {
+  const errors = nodes.flatMap(({ name, state }) => {
     if (state === "away" || state === "cut-off")
       return `${name} is unreachable, and could not return with the old key. Start it or remove it first.`;
     if (state !== "by-hand") return [];
@@ -186,18 +186,16 @@ export function obstaclesToNewKey({ nodes, text }: ChangePlan): readonly string[
   });
   const listed = listNodes(text).length;
   if (listed === 0)
-    obstacles.push(
+    errors.push(
       "Without a nodelist, a node may be unreachable without being noticed. Copy a new key to all nodes by hand; see corosync-cluster(8).",
     );
   // The plan has a node without a nodeid only while it is a member.
   else if (listed > nodes.length)
-    obstacles.push(
-      "A node is unreachable, and could not return with the old key. Start it or remove it first.",
-    );
+    errors.push("A node is unreachable, and could not return with the old key. Start it or remove it first.");
   const settings = parseText(text);
   if (settings.get("totem.key") !== undefined && settings.get("totem.keyfile") === undefined)
-    obstacles.push('The key is in corosync.conf. Change totem.key with "corosync-cluster apply".');
-  return obstacles;
+    errors.push('The key is in corosync.conf. Change totem.key with "corosync-cluster apply".');
+  return errors;
 }
 
 /** Whether the change would replace a file that is not the cluster's, an earlier one of the cluster's, or the new one. */

@@ -2,7 +2,7 @@ import { removeNode } from "@corosync/config";
 import { hasNode, nodeNames } from "@corosync/config/internal";
 import { type ChangeContext, type ChangeFlags, runChange } from "./change-command.ts";
 import { editNodelist } from "./change-error.ts";
-import { obstaclesToNewKey } from "./change-plan.ts";
+import { keyRotationErrors } from "./change-plan.ts";
 import { rotateKey } from "./rotate-key.ts";
 
 /**
@@ -28,7 +28,7 @@ export async function remove(name: string, flags: ChangeFlags, context: ChangeCo
   // If this node is the removed one, its daemon is stopping or has stopped.
   const self = await cluster.cfg.localNodeId().catch(() => null);
   const remains = plan.nodes.some(({ nodeId, state }) => nodeId === self && state === "accepts");
-  if (!remains || obstaclesToNewKey(plan).length > 0) return;
+  if (!remains || keyRotationErrors(plan).length > 0) return;
   // The user has seen the hazards of the removal, but not those of this change.
   if (await confirm("Change the key now?")) await rotateKey({ ...flags, yes: true, force: false }, context);
 }
