@@ -56,7 +56,7 @@ function printRepeatCommand({ name }: RunnerTask): void {
   const { TEST_SUITE, TEST_SEED = "1" } = process.env;
   if (!TEST_SUITE) return;
   const pattern = `${name.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")}$`;
-  console.error(`To repeat: ${repeatCommand(TEST_SEED, [TEST_SUITE, "-t", pattern])}`);
+  console.error(`To repeat: ${repeatCommand(TEST_SEED, [...TEST_SUITE.split(" "), "-t", pattern])}`);
 }
 
 function explainWaits(): Error[] {

@@ -7,7 +7,8 @@ import { newSeed, onPackagedNode, repeatCommand, root, run } from "./commands.mj
 import { interopLacks, namespaceFault, whyNoInterop } from "./interop-needs.mjs";
 import { listSuites, selectSuites } from "./suites.mjs";
 
-const seed = process.env["TEST_SEED"] || (process.argv.includes("nightly") ? newSeed() : "1");
+const drawsSeed = process.argv.includes("nightly") || process.argv.includes("release-check");
+const seed = process.env["TEST_SEED"] || (drawsSeed ? newSeed() : "1");
 const suites = suitesOrUsage();
 installPackages(root);
 if ((await run("build", ["turbo", "run", "build"], { quiet: true })) !== 0) process.exit(1);
@@ -27,7 +28,7 @@ for (const { name, command, simulates, skipReason } of plan) {
     skipReason === undefined &&
     (await run(name, simulates ? await onFasterNode(command) : command, { env })) === 0;
   if (!passed) process.exitCode = 1;
-  const args = suites.length === 1 ? process.argv.slice(2) : [name];
+  const args = suites.length === 1 ? process.argv.slice(2) : name.split(" ");
   const failure = `FAILED; to repeat: ${repeatCommand(seed, args)}`;
   const result = passed ? "passed" : skipReason ? `not run: ${skipReason}` : failure;
   rows.push(row(name, ((performance.now() - startMs) / 60_000).toFixed(1), result));

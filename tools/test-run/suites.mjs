@@ -6,8 +6,9 @@ import { AREAS } from "./mutation-areas.mjs";
 
 /**
  * @typedef {object} Suite
- * @property {string} name
- * @property {string} about one line for `npm test -- --help`
+ * @property {string} name the arguments of `npm test` that select it: one word, or two as in `node 24`
+ * @property {string} [about] for `npm test -- --help`, where suites with the same first word share a line
+ * @property {string} [parameter] what stands for the second word there, if one is required
  * @property {string[]} command
  * @property {boolean} [needsLab] whether it needs root and the packages of the interop tests
  * @property {string[]} [programs] what it needs besides, each from the Debian package of that name, or from docker.io
@@ -40,6 +41,30 @@ export const CI_STAGES = { checks: 1, unit: 2, sockets: 1, simulations: 2, inter
 /** The tests of these folders have a hosted job of their own. */
 const STORE = ["packages/replica/", "packages/adapters/", "packages/embedded/"];
 
+/** Long tests with more cases than in CI: the variable that sets their number, and the arguments of vitest. */
+const SWEEPS = {
+  merge: ["MERGE_SEEDS=1000", "merge.long"],
+  unstable: ["HOST_SEEDS=1000", "lost-hosts.long", "-t", "unstable"],
+  replay: ["REPLAY_SEEDS=1000", "replay.long"],
+  "service-history": ["SERVICE_SEEDS=1020", "service-history"],
+  "service-sequences": ["SERVICE_DEPTH=3", "all-sequences", "--testTimeout=1800000"],
+};
+
+/** What a release needs besides CI. docs/contributors/releasing.md has their times. */
+const RELEASE_CHECK = [
+  "release",
+  "debian-12",
+  "rpm-package",
+  "systemd",
+  "upgrade",
+  "newest",
+  "routine-operations",
+  "sbd",
+  "linearizability",
+  "memory",
+  "faults",
+];
+
 /**
  * Lists everything that `npm test -- SUITE` can run.
  *
@@ -59,9 +84,22 @@ export function listSuites(root, firstSeed = "1") {
     command: ["node", `tools/lab/dist/${program}/main.js`, ...args],
     needsLab: true,
   });
-  /** @param {string} program */
-  const simulate = (program) => ["node", ...GC_OPTIONS, `packages/simulator/dist/cli/${program}.js`];
-  const differential = simulate("differential");
+  /** @param {string} name @param {string} about @param {number} count of seeds */
+  const simulation = (name, about, count) => ({
+    name,
+    about,
+    command: ["node", ...GC_OPTIONS, `packages/simulator/dist/cli/${name}.js`, ...seed, `--seeds=${count}`],
+    simulates: true,
+  });
+  /** @param {Suite} suite @param {string[]} args */
+  const variant = (suite, ...args) => ({ ...withArguments(suite, args), name: `${suite.name} ${args[0]}` });
+  const differential = simulation("differential", "simulates bad lines, and compares the delays with C", 200);
+  const linearizability = inLab(
+    "linearizability",
+    "a map's reads and writes under faults",
+    "linearizability",
+    ...seed,
+  );
   /** @type {Suite[]} */
   const nightly = [
     { name: "unit", about: "the unit tests", command: [...withoutLong, "vitest", ...unit] },
@@ -70,66 +108,39 @@ export function listSuites(root, firstSeed = "1") {
       about: "the tests that take seconds, *.long.test.ts",
       command: ["vitest", ...unit, ".long.test.ts"],
     },
-    {
-      name: "fuzz",
-      about: "five minutes of fuzzing (docs/contributors/testing.md)",
-      command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300", ...seed],
-    },
+    ...Object.entries(SWEEPS).map(([name, [cases = "", ...args]]) => ({
+      name: `sweep ${name}`,
+      parameter: "NAME",
+      about: "a long test with many more cases",
+      command: ["env", cases, "vitest", ...unit, ...args],
+      simulates: true,
+    })),
+    ...NODES.map((version) => ({
+      name: `node ${version}`,
+      parameter: "VERSION",
+      about: "the unit tests of packages/ and apps/ on another Node",
+      command: [
+        ...withoutLong,
+        ...vitestOnNode(version),
+        ...unit,
+        join(root, "packages/"),
+        join(root, "apps/"),
+      ],
+    })),
     ...Object.keys(AREAS).map((area) => ({
-      name: `mutation-${area}`,
-      about: "mutation testing (docs/contributors/testing.md)",
+      name: `mutation ${area}`,
+      parameter: "AREA",
+      about: "checks that the tests notice small changes to the code",
       command: ["node", "tools/test-run/mutation.mjs", area],
     })),
     {
-      name: "differential",
-      simulates: true,
-      about: "simulates long, narrow and lossy lines under load, and compares delays and throughput with C",
-      command: [...differential, ...seed, "--seeds", "200"],
-    },
-    {
-      name: "differential-slow",
-      simulates: true,
-      about: "the same, with slow processors and rings of 16",
-      command: [...differential, "--slow", ...seed, "--seeds", "100"],
-    },
-    {
-      name: "merge",
-      simulates: true,
-      about: "simulates 1,000 cases of random cuts, after which the nodes must merge",
-      command: ["env", "MERGE_SEEDS=1000", "vitest", ...unit, "merge.long"],
-    },
-    {
-      name: "unstable",
-      simulates: true,
-      about: "simulates 1,000 clusters in which an unstable minority must not stop the others",
-      command: ["env", "HOST_SEEDS=1000", "vitest", ...unit, "lost-hosts.long", "-t", "unstable"],
-    },
-    {
-      name: "faults",
-      simulates: true,
-      about: "simulates 900 drawn faults, and compares the lost hosts and the downtime with C",
-      command: [...simulate("faults"), ...seed, "--seeds", "900"],
-    },
-    {
-      name: "service-history",
-      simulates: true,
-      about: "simulates a service on 1,020 seeds, with cuts, restarts, lost disks and upgrades",
-      command: ["env", "SERVICE_SEEDS=1020", "vitest", ...unit, "service-history"],
-    },
-    {
-      name: "service-sequences",
-      about: "every sequence of three commands and faults on a service; CI takes two",
-      command: ["env", "SERVICE_DEPTH=3", "vitest", ...unit, "all-sequences", "--testTimeout=1800000"],
-    },
-    {
-      name: "replay",
-      simulates: true,
-      about: "simulates 1,000 clusters whose network sends earlier packets again",
-      command: ["env", "REPLAY_SEEDS=1000", "vitest", ...unit, "replay.long"],
+      name: "fuzz",
+      about: "five minutes of fuzzing",
+      command: ["node", "tools/fuzz/dist/main.js", "--seconds", "300", ...seed],
     },
     {
       name: "model",
-      about: "checks models of the rule for safe packets and, with Spin, of the replica protocol",
+      about: "checks models of safe packets and of the replica protocol",
       command: [
         "sh",
         "-c",
@@ -139,82 +150,49 @@ export function listSuites(root, firstSeed = "1") {
       ],
       programs: ["spin", "gcc"],
     },
-    ...NODES.map((version) => ({
-      name: `node-${version}`,
-      about: `the unit tests of packages/ and apps/ on Node ${version}`,
-      command: [
-        ...withoutLong,
-        ...vitestOnNode(version),
-        ...unit,
-        join(root, "packages/"),
-        join(root, "apps/"),
-      ],
-    })),
+    simulation("faults", "simulates faults, and compares the lost hosts with C", 900),
+    differential,
+    variant(differential, "--slow", "--seeds=100"),
+    inLab("comparison", "such cases on real daemons, ours and C", "comparison", ...seed),
+    inLab("memory", "looks for leaks while members come and go", "stress", "--churn", ...seed),
+    inLab("doctor", "asks corosync-doctor about injected faults", "doctor"),
+    linearizability,
+    variant(linearizability, "--embedded"),
+    variant(linearizability, "--c-daemons"),
     {
       name: "interop-all",
-      about: "the interop tests in all their variants",
+      about: "mixed rings with C Corosync, in all variants",
       command: ["env", "COROSYNC_INTEROP_ALL=1", ...interop],
       needsLab: true,
     },
     ...scenarios(root),
-    // C occasionally breaks virtual synchrony by itself: see docs/administrators/compatibility.md.
-    inLab(
-      "stress",
-      "2 C nodes and 3 of ours under kills, pauses, partitions and loss",
-      "stress",
-      "--no-synchrony-with-c",
-      ...seed,
-    ),
-    inLab(
-      "memory",
-      "measures the memory of daemons while a member and clients come and go",
-      "stress",
-      "--churn",
-      ...seed,
-    ),
-    inLab(
-      "comparison",
-      "40 random cases on real daemons, ours and C (docs/contributors/testing.md)",
-      "comparison",
-      ...seed,
-    ),
-    inLab(
-      "doctor",
-      "injects faults, asks corosync-doctor for their causes, and writes docs/administrators/doctor.md",
-      "doctor",
-    ),
-    inLab(
-      "linearizability",
-      "checks ten minutes of reads and writes of a map under faults",
-      "linearizability",
-      ...seed,
-    ),
-    inLab("linearizability-embedded", "the same on embedded nodes", "linearizability", "--embedded", ...seed),
-    inLab("linearizability-on-c", "the same on C daemons", "linearizability", "--c-daemons", ...seed),
   ];
   return [
     {
       name: "changed",
-      about: "the unit tests of the packages that differ from main, and of those that depend on them",
+      about: "the unit tests that your changes since main can affect",
       command: [...withoutLong, "node", "tools/test-run/changed.mjs", "vitest", ...unit],
     },
-    {
-      name: "interop",
-      about: "mixed rings with C Corosync; the seed chooses which hosts run C",
-      command: interop,
-      needsLab: true,
-    },
     ...nightly.map((suite) => ({ ...suite, nightly: true })),
+    { name: "interop", about: "the variants that the seed chooses", command: interop, needsLab: true },
+    // C occasionally breaks virtual synchrony by itself: see docs/administrators/compatibility.md.
+    inLab("stress", "interop's random faults, with your options", "stress", "--no-synchrony-with-c", ...seed),
     ...ciJobs(),
   ];
+}
+
+/** @param {Suite} suite @param {string[]} args @returns {Suite} */
+function withArguments(suite, args) {
+  return { ...suite, command: [...suite.command, ...args] };
 }
 
 /** @returns {Suite[]} the parts of `CI=true npm test`, for as many machines */
 function ciJobs() {
   /** @param {string} name @param {string[]} args @param {string[]} [env] */
   const job = (name, args, env = []) => ({
-    name: `ci-${name}`,
-    about: `a job of CI: ${args.join(" ")}`,
+    name: `ci ${name}`,
+    parameter: "JOB",
+    about: "a job of the hosted CI",
     command: ["env", "CI=true", ...env, "node", "tools/test-run/test-run.mjs", ...args],
     ci: true,
   });
@@ -245,7 +223,6 @@ function scenarios(root) {
         .filter((file) => file.endsWith(SCENARIOS))
         .map((file) => ({
           name: file.slice(0, -SCENARIOS.length),
-          about: `${folder}/${file}`,
           command: ["vitest", "run", "--config", "tools/test-run/vitest.scenarios.ts", `${folder}/${file}`],
           needsLab: true,
           programs: PROGRAMS[file.slice(0, -SCENARIOS.length)] ?? [],
@@ -259,29 +236,51 @@ function scenarios(root) {
  * @param {Suite[]} suites
  * @param {string[]} args
  * @returns {Suite[]}
- * @throws {Error} that lists the suites, if a name is unknown
+ * @throws {Error} that lists the choices, if a name is unknown
  */
 export function selectSuites(suites, args) {
-  /** @param {string} name */
+  /** @param {string} name @returns {Suite[]} */
   const named = (name) =>
-    suites.filter((suite) => (name === "nightly" ? suite.nightly : suite.name === name));
-  const unknown = args.find((name) => named(name).length === 0);
-  if (unknown === undefined) return args.flatMap(named);
-  const first = suites.find(({ name }) => name === args[0]);
-  if (first !== undefined && unknown === args[1])
-    return [{ ...first, command: [...first.command, ...args.slice(1)] }];
-  const nightly = {
-    name: "nightly",
-    about: "all of these but changed, interop and ci-*, with new seeds; takes hours",
-    needsLab: true,
-  };
-  throw new Error(
-    [
-      ...(unknown === "--help" ? [] : [`there is no suite ${unknown}`]),
-      "usage: npm test [-- SUITE... | -- SUITE ARGUMENT...]",
-      ...[...suites, nightly].map(
-        ({ name, about, needsLab }) => `  ${name.padEnd(32)}${about}${needsLab ? "; needs root" : ""}`,
-      ),
-    ].join("\n"),
+    name === "release-check"
+      ? RELEASE_CHECK.flatMap(named)
+      : suites.filter((suite) => (name === "nightly" ? suite.nightly : suite.name === name));
+  /** @type {Suite[]} */
+  const selected = [];
+  const rest = [...args];
+  while (rest.length > 0) {
+    const words = [2, 1].find((count) => named(rest.slice(0, count).join(" ")).length > 0);
+    if (words === undefined) break;
+    selected.push(...named(rest.splice(0, words).join(" ")));
+  }
+  const [unknown] = rest;
+  if (unknown === undefined || selected.length === 1)
+    return selected.map((suite) => withArguments(suite, rest));
+  const choices = suites.flatMap(({ name }) => (name.startsWith(`${unknown} `) ? name.split(" ")[1] : []));
+  if (choices.length > 0) throw new Error(`${unknown} needs one of: ${choices.join(", ")}`);
+  throw new Error(`${unknown === "--help" ? "" : `there is no suite ${unknown}\n`}${usage(suites)}`);
+}
+
+/** @param {Suite[]} suites */
+function usage(suites) {
+  const groups = [
+    { name: "release-check", about: "what a release needs besides CI", needsLab: true, parameter: "" },
+    {
+      name: "nightly",
+      about: "all suites, with a new seed; takes many hours",
+      needsLab: true,
+      parameter: "",
+    },
+  ];
+  const lines = [...suites.filter(({ about }) => about), ...groups].map(
+    ({ name, parameter = "", about, needsLab }) =>
+      `  ${`${name.split(" ")[0]} ${parameter}`.padEnd(17)}${about}${needsLab ? "; needs root" : ""}`,
   );
+  const others = suites.filter(({ about }) => !about).map(({ name }) => name);
+  return [
+    "usage: npm test [-- SUITE... | -- SUITE ARGUMENT...]",
+    ...new Set(lines),
+    ...(`Each file *${SCENARIOS} is a suite that needs root: ${others.join(" ")}`.match(
+      /\S.{0,108}(?= |$)/g,
+    ) ?? []),
+  ].join("\n");
 }

@@ -66,7 +66,7 @@ async function main(): Promise<void> {
     if (isViolation || (known !== undefined && comparison.worse.length > 0)) failed++;
     if (known === undefined && (isViolation || isMuchWorse(comparison)))
       console.log(
-        `  To repeat: npm test -- differential${slow ? "-slow" : ""} --seed ${scenario.seed} --seeds 1`,
+        `  To repeat: npm test -- differential${slow ? " --slow" : ""} --seed ${scenario.seed} --seeds 1`,
       );
   }
   if (trace !== undefined) return;
