@@ -95,7 +95,9 @@ describe("the documents", () => {
     const scripts = manifests()[0]?.scripts ?? {};
     const named = [...read(document).matchAll(/npm run ([a-z:-]+)/g)].map((match) => match[1] ?? "");
     expect(named.filter((name) => !(name in scripts))).toEqual([]);
-    for (const [, name = ""] of read(document).matchAll(/npm test -- ([a-z][a-z\d-]*)(?![\w-])/g))
-      expect(() => selectSuites(suites, [name])).not.toThrow();
+    // A word in capitals stands for a parameter, as in `mutation AREA`.
+    const commands = /(?<=npm test -- )[a-z][a-z\d-]*( [a-z\d.-]+)?(?![\w-]| [A-Z])/g;
+    for (const words of read(document).match(commands) ?? [])
+      expect(() => selectSuites(suites, words.split(" "))).not.toThrow();
   });
 });

@@ -34,7 +34,13 @@ beforeAll(() => {
   writeFileSync(join(folder, "failing.test.mjs"), FAILING_TESTS);
   writeFileSync(join(folder, "hook.test.mjs"), FAILING_HOOK);
   symlinkSync(join(import.meta.dirname, "../../node_modules"), join(folder, "node_modules"));
-  const env = { ...process.env, TEST_LOGS: logsFolder, TEST_SEED: "7", TEST_SUITE: "merge", NO_COLOR: "1" };
+  const env = {
+    ...process.env,
+    TEST_LOGS: logsFolder,
+    TEST_SEED: "7",
+    TEST_SUITE: "sweep merge",
+    NO_COLOR: "1",
+  };
   output = spawnSync("node_modules/.bin/vitest", ["run"], { cwd: folder, env, encoding: "utf8" }).stderr;
 });
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -61,5 +67,5 @@ it("a beforeAll that fails leaves the output of its processes", () => {
 });
 
 it("a test that fails prints the command that repeats it", () => {
-  expect(output).toContain(String.raw`TEST_SEED=7 npm test -- merge -t 'fails \(C'\''s way\)$'`);
+  expect(output).toContain(String.raw`TEST_SEED=7 npm test -- sweep merge -t 'fails \(C'\''s way\)$'`);
 });

@@ -1,5 +1,5 @@
 // @ts-check
-// The script for `npm test -- mutation-AREA`: StrykerJS generates the mutants of an area, and runs its tests on each.
+// The script for `npm test -- mutation AREA`: StrykerJS generates the mutants of an area, and runs its tests on each.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { installPackages } from "../start/installation.mjs";
@@ -13,7 +13,7 @@ const [name = "", option, ...rest] = process.argv.slice(2);
 const area = AREAS[name];
 const isRepeat = option === "--survivors";
 if (area === undefined || (option !== undefined && !isRepeat) || rest.length > 0) {
-  console.error(`usage: npm test -- mutation-AREA [--survivors]\nareas: ${Object.keys(AREAS).join(", ")}`);
+  console.error(`usage: npm test -- mutation AREA [--survivors]\nareas: ${Object.keys(AREAS).join(", ")}`);
   process.exit(2);
 }
 const output = join(root, "node_modules/.cache/mutation", name);

@@ -23,6 +23,7 @@ import { AREAS } from "./mutation-areas.mjs";
  */
 const NODES = ["20.19.0", "22.2.0", "24.0.0", "24", "26"];
 const SCENARIOS = ".scenarios.ts";
+const LINE_OF_WORDS = /\S.{0,109}(?= |$)/g;
 /** @type {Record<string, string[]>} */
 const PROGRAMS = {
   newest: ["debootstrap"],
@@ -262,25 +263,15 @@ export function selectSuites(suites, args) {
 
 /** @param {Suite[]} suites */
 function usage(suites) {
-  const groups = [
-    { name: "release-check", about: "what a release needs besides CI", needsLab: true, parameter: "" },
-    {
-      name: "nightly",
-      about: "all suites, with a new seed; takes many hours",
-      needsLab: true,
-      parameter: "",
-    },
-  ];
-  const lines = [...suites.filter(({ about }) => about), ...groups].map(
-    ({ name, parameter = "", about, needsLab }) =>
-      `  ${`${name.split(" ")[0]} ${parameter}`.padEnd(17)}${about}${needsLab ? "; needs root" : ""}`,
-  );
+  /** @param {Omit<Suite, "command">} suite */
+  const line = ({ name, parameter = "", about, needsLab }) =>
+    `  ${`${name.split(" ")[0]} ${parameter}`.padEnd(17)}${about}${needsLab ? "; needs root" : ""}`;
   const others = suites.filter(({ about }) => !about).map(({ name }) => name);
   return [
     "usage: npm test [-- SUITE... | -- SUITE ARGUMENT...]",
-    ...new Set(lines),
-    ...(`Each file *${SCENARIOS} is a suite that needs root: ${others.join(" ")}`.match(
-      /\S.{0,108}(?= |$)/g,
-    ) ?? []),
+    ...new Set(suites.filter(({ about }) => about).map(line)),
+    line({ name: "release-check", about: "what a release needs besides CI", needsLab: true }),
+    line({ name: "nightly", about: "everything, with a new seed; takes many hours", needsLab: true }),
+    ...(`Files *${SCENARIOS}, which need root: ${others.join(" ")}`.match(LINE_OF_WORDS) ?? []),
   ].join("\n");
 }

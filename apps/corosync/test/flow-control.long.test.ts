@@ -60,8 +60,7 @@ function allMessages(groups: readonly CpgGroup[], count: number): Promise<void> 
   });
 }
 
-// The ring's speed is measured with real-time priority, in ring-pace.interop.test.ts of
-// @corosync/bench. Memory left by dead clients is tested in client-memory.long.test.ts.
+// Memory left by dead clients is tested in client-memory.long.test.ts.
 describe("a ring of two daemons keeps running with bounded memory", () => {
   it("while 150 MB each are sent to clients that never read", { timeout: 120_000 }, async () => {
     const sender = await cluster.cpg.join("flood", { pid: 2 });

@@ -1,6 +1,6 @@
 /**
  * Takes every sequence of the steps of `SequenceRun`, breadth first. Of the sequences that lead to the same situation,
- * only the first is continued. The nightly suite `service-sequences` raises the depth.
+ * only the first is continued. The nightly suite `sweep service-sequences` raises the depth.
  */
 import { expect, it } from "vitest";
 import { ignoringCallers, journal } from "./journal-ring.ts";

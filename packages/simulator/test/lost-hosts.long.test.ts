@@ -8,7 +8,7 @@ import { healthyNodes, WATCHDOG_SAFE_MS } from "../src/faults/unstable-nodes.ts"
 import { checkUnstableCase, FAULT_MS, runScenario, unstableCase } from "../src/index.ts";
 import { PLAIN_QUORUM } from "../src/node/quorum-settings.ts";
 
-/** The nightly suite `unstable` raises it. */
+/** The nightly suite `sweep unstable` raises it. */
 const SEED_COUNT = Number(process.env["HOST_SEEDS"] ?? 6);
 /** A few new seeds cannot be judged by a share, so only a whole sweep draws them. */
 const FIRST_SEED = process.env["HOST_SEEDS"] ? Number(process.env["TEST_SEED"]) : 1;

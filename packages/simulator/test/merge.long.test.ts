@@ -1,7 +1,7 @@
 import { describe, expect, it } from "vitest";
 import { FAULT_MS, randomCuts, runScenario } from "../src/index.ts";
 
-/** The nightly suite `merge` raises it. */
+/** The nightly suite `sweep merge` raises it. */
 const SEED_COUNT = Number(process.env["MERGE_SEEDS"] ?? 2);
 const FIRST_SEED = Number(process.env["TEST_SEED"]);
 

@@ -15,7 +15,7 @@ import { runService, SERVICE_PROFILE } from "../src/simulate-service.ts";
 import { type ServiceSimulation, ServiceWorkload } from "../src/workloads/service-workload.ts";
 import { ServiceFaults } from "./service-faults.ts";
 
-/** The nightly suite `service-history` raises it. */
+/** The nightly suite `sweep service-history` raises it. */
 const SEED_COUNT = Number(process.env["SERVICE_SEEDS"] ?? 15);
 const FIRST_SEED = Number(process.env["TEST_SEED"]);
 const DURATION_MS = 10_000;

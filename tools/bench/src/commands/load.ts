@@ -10,8 +10,8 @@ import {
 } from "@corosync/lab";
 import { benchCommand, inTurns, kindsOption, secondsOption } from "../bench-command.ts";
 import { KIND_NAMES } from "../client-command.ts";
-import { keepOnProcessors, usableProcessors } from "../clients/processors.ts";
 import { processorMs } from "../processor-time.ts";
+import { keepOnProcessors, usableProcessors } from "../processors.ts";
 import { formatTable, type Sample, sampleCells } from "../sample-table.ts";
 
 /** The coefficient is Proxmox's. Real-time daemons that are overloaded would leave no time for their clients. */

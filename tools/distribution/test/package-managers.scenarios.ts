@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { promisify } from "node:util";
@@ -11,7 +11,7 @@ import { examplesOf } from "./code-blocks.ts";
 const TIMEOUT_MS = 600_000;
 const guide = readFileSync(join(root, "docs/programmers/writing-a-service.md"), "utf8");
 const sourceOf = (name: string) => examplesOf(guide).find(({ file }) => file === name)!.source;
-const folder = mkdtempSync(join(tmpdir(), "service-client-"));
+const folder = mkdtempSync(join(tmpdir(), "package-managers-"));
 const jobs = join(folder, "jobs");
 const env = { ...process.env, PATH: `${folder}/tool/node_modules/.bin:${process.env["PATH"]}` };
 const run = (cwd: string, program: string, ...args: string[]) =>
@@ -50,3 +50,25 @@ it.each([
     await cluster.kill("SIGTERM");
   },
 );
+
+it("install-into leaves a pnpm workspace that installs again and runs", { timeout: 300_000 }, async () => {
+  const workspace = join(folder, "workspace");
+  const app = join(workspace, "app");
+  mkdirSync(app, { recursive: true });
+  writeFileSync(join(app, "package.json"), '{ "name": "app" }');
+  writeFileSync(join(workspace, "pnpm-workspace.yaml"), `packages: [app]\nstoreDir: ${folder}/store\n`);
+  await run(
+    app,
+    "node",
+    join(root, "tools/distribution/dist/install-into-main.js"),
+    app,
+    "@corosync/embedded",
+  );
+  expect(existsSync(join(app, "package-lock.json"))).toBe(false);
+  for (const each of [workspace, app]) rmSync(join(each, "node_modules"), { recursive: true });
+  await run(app, "pnpm", "install", "--frozen-lockfile");
+  const program = `import { openCluster } from "@corosync/embedded";
+    await (await openCluster({})).close();
+    console.log("closed");`;
+  expect((await run(app, "node", "--input-type=module", "-e", program)).stdout).toBe("closed\n");
+});
