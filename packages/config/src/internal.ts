@@ -29,7 +29,7 @@ export {
   readConfiguration,
   readLogSettings,
 } from "./host/load-config.ts";
-export { disklessWatchdogS, sbdDeviceWarnings } from "./host/sbd.ts";
+export { disklessWatchdogS, isSbdInUse, sbdDeviceWarnings } from "./host/sbd.ts";
 export { KEY_CHARACTERS_MIN } from "./misplaced-key.ts";
 export { type ConfigurationFiles, parseConfiguration } from "./parser/parse-configuration.ts";
 export {

@@ -10,7 +10,7 @@ import {
   rollout,
 } from "@corosync/cfg/internal";
 import { type Cluster, CsError } from "@corosync/client";
-import { configVersion, disklessWatchdogS, withConfigVersion } from "@corosync/config/internal";
+import { configVersion, disklessWatchdogS, isSbdInUse, withConfigVersion } from "@corosync/config/internal";
 import { fillSystemRandom, generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES, encryptAuthkey } from "@corosync/crypto/internal";
 import { readVoteSituation } from "../exporter/vote-situation.ts";
@@ -152,7 +152,7 @@ class Change {
       situation,
       isOvertaken,
       isProxmox,
-      sbdWatchdogS: await disklessWatchdogS(),
+      sbdWatchdogS: (await isSbdInUse()) ? await disklessWatchdogS() : null,
     });
     const copyTo = await this.#whileAnswering((signal) => this.#copyTo(plan, signal));
     const result = { changed: plan.changed, text: plan.text, copyTo, plan };

@@ -3,6 +3,18 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { checkFile } from "./load-config.ts";
+import { isSbdInUse } from "./sbd.ts";
+
+/** Returns the root directory of a host with these files. */
+function hostWith(files: Readonly<Record<string, string>>): string {
+  const hostRoot = mkdtempSync(join(tmpdir(), "sbd-"));
+  onTestFinished(() => rmSync(hostRoot, { recursive: true }));
+  for (const [name, content] of Object.entries(files)) {
+    mkdirSync(dirname(join(hostRoot, name)), { recursive: true });
+    writeFileSync(join(hostRoot, name), content);
+  }
+  return hostRoot;
+}
 
 /** Returns the findings for a file with a line in its totem section, on a host with these files. */
 async function findings(
@@ -10,13 +22,8 @@ async function findings(
   files: Readonly<Record<string, string>>,
   sections = "",
 ): Promise<string[]> {
-  const hostRoot = mkdtempSync(join(tmpdir(), "sbd-"));
-  onTestFinished(() => rmSync(hostRoot, { recursive: true }));
   const text = `totem {\n${line}\nversion: 2\n}\nnodelist {\nnode {\nname: a\nnodeid: 1\nring0_addr: 127.0.0.1\nring1_addr: 127.0.0.2\n}\n}\n`;
-  for (const [name, content] of Object.entries({ ...files, "corosync.conf": text + sections })) {
-    mkdirSync(dirname(join(hostRoot, name)), { recursive: true });
-    writeFileSync(join(hostRoot, name), content);
-  }
+  const hostRoot = hostWith({ ...files, "corosync.conf": text + sections });
   const found = await checkFile(join(hostRoot, "corosync.conf"), {
     hostRoot,
     defaultStateDirectory: hostRoot,
@@ -59,6 +66,14 @@ it.each([
   const quorum = `quorum {\nprovider: corosync_votequorum\ndevice {\nmodel: net\nvotes: 1\n${line}\n}\n}\n`;
   const found = await findings("", sbd === null ? {} : { "etc/sysconfig/sbd": sbd }, quorum);
   expect(/warning \d+: quorum.device.sync_timeout (.*?):/.exec(found.join("\n"))?.[1]).toBe(warning);
+});
+
+it.each([
+  ["etc/sysconfig/sbd", false],
+  ["etc/systemd/system/corosync.service.requires/sbd.service", true],
+  ["proc/77/comm", true],
+])("sbd is in use on a host with only %s: %s", async (name, isInUse) => {
+  expect(await isSbdInUse(hostWith({ [name]: "sbd\n" }))).toBe(isInUse);
 });
 
 it("warns of libqb's setting for socket files, unless the daemon creates such files", async () => {

@@ -1,4 +1,4 @@
-import { readdir, readFile, stat } from "node:fs/promises";
+import { lstat, readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
 import { parse } from "ini";
 import { catalogueKey } from "../catalogue/key-catalogue.ts";
@@ -11,6 +11,8 @@ const KEY = "totem.trust_port_unreachable";
  * after the daemon.
  */
 const SBD_FILES: readonly string[] = ["/etc/default/sbd", "/etc/sysconfig/sbd"];
+/** `systemctl enable sbd` makes this link. */
+const SBD_UNIT_LINK = "/etc/systemd/system/corosync.service.requires/sbd.service";
 
 const SYNC_KEY = "quorum.device.sync_timeout";
 const DEFAULT_WATCHDOG_S = 5;
@@ -75,13 +77,24 @@ async function earlyExclusionWarnings(map: ReadonlyConfigMap, root: string): Pro
   ];
 }
 
-async function signOfSbd(root: string): Promise<string | null> {
+/** Whether sbd runs on this host, or will start with the daemon. Its settings exist wherever it is installed. */
+export async function isSbdInUse(root = "/"): Promise<boolean> {
+  const link = await lstat(join(root, SBD_UNIT_LINK)).catch(() => null);
+  return link !== null || isSbdRunning(root);
+}
+
+async function isSbdRunning(root: string): Promise<boolean> {
   const entries = await readdir(join(root, "proc")).catch(() => []);
   for (const pid of entries.filter((name) => /^\d+$/.test(name))) {
     // The process may have exited in the meantime.
     const name = await readFile(join(root, "proc", pid, "comm"), "utf8").catch(() => null);
-    if (name === "sbd\n") return "it is running";
+    if (name === "sbd\n") return true;
   }
+  return false;
+}
+
+async function signOfSbd(root: string): Promise<string | null> {
+  if (await isSbdRunning(root)) return "it is running";
   for (const path of SBD_FILES) {
     const found = await stat(join(root, path)).catch(() => null);
     if (found !== null) return `${path} exists`;
