@@ -159,6 +159,12 @@ logging {\n to_logfile: yes\n logfile: ${LOG}\n}\n`,
     );
   });
 
+  it("keeps its state directory if the defaults file still has COROSYNC_RUN_DIR", () => {
+    sh("echo COROSYNC_RUN_DIR=/missing >>/etc/default/corosync; rm /var/lib/corosync/ringid_1");
+    sh("systemctl reset-failed corosync; systemctl restart corosync");
+    expect(sh("ls /var/lib/corosync")).toContain("ringid_1");
+  });
+
   it("runs, reloads and stops where executable memory is forbidden, and logs the cost once", async () => {
     const journal = override("MemoryDenyWriteExecute=yes");
     sh("systemctl start corosync; systemctl reload corosync; systemctl stop corosync");
