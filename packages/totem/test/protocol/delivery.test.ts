@@ -120,6 +120,11 @@ describe("a packet that this node sends (spec totem 11.5)", () => {
     expect(ring.token().ring.safeSeq).toBe(1);
   });
 
+  it("does not vouch for a later packet, which the members after this node may lack", () => {
+    const ring = sent().receive(mcast(3, RING, 2, "later"));
+    expect(ring.token({ seq: 2, aru: 2 }).ring.safeSeq).toBe(1);
+  });
+
   it("is safe only one rotation after a member that lacked it has raised the aru", () => {
     const ring = sent();
     expect(ring.token({ aru: 0, aruAddr: 3 }).ring.safeSeq).toBe(0);
