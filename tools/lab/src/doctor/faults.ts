@@ -385,8 +385,8 @@ export const FAULTS: readonly Fault[] = [
   changedFile(
     "A configuration key that Corosync 3 has removed",
     { 3: "file-setting" },
-    (text) => text.replace("totem {\n", "totem {\n  rrp_mode: passive\n"),
-    /rrp_mode/,
+    (text) => text.replace("totem {\n", "totem {\n  rrp_problem_count_timeout: 2000\n"),
+    /rrp_problem_count_timeout/,
   ),
   {
     title: "The key file is world-readable",
