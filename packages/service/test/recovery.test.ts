@@ -11,6 +11,19 @@ const FIRST_DELAY_MS = 250;
 const losses = (ring: JournalRing, nodeId: number) =>
   ring.errors(nodeId).filter((line) => line.includes(LOSS));
 
+it.each([[[2]], [[2, 3]]])(
+  "a new service has lost nothing if its ring changes before %j have its state",
+  (slow) => {
+    const ring = new JournalRing(journal({ onLoss: "wait" }));
+    for (const nodeId of slow) ring.stall(nodeId, "prepare");
+    ring.form(1, 2, 3);
+    ring.form(1, 2, 3);
+    for (const nodeId of slow) ring.resume(nodeId);
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
+    expect(ring.errors(1)).toEqual([]);
+  },
+);
+
 describe("a service whose process is killed", () => {
   it("is restarted in the same ring, and fetches the state", async () => {
     const ring = JournalRing.formed();

@@ -238,6 +238,12 @@ describe("a loss", () => {
     ],
     ["not to wait for node 3", [member(1), blank(2, { isForced: true })]],
     ["state directory of nodes 2, 3", [member(1), blank(2), blank(3)]],
+    ["state directory of nodes 1, 3", [blank(1), member(2, { history: [] }), blank(3)]],
+    ["state directory of nodes 1, 2", [blank(1), blank(2), member(3, {}, { record: null })]],
+    [
+      "state directory of nodes 1, 2, 3",
+      [blank(1), blank(2), blank(3, { saved: { copy: member(3, { history: [] }).copy!, nowMs: 0 } })],
+    ],
     [
       "nodes 2, 3 may have completed it",
       [member(1, interruptedAt(3, 1)), member(2, null), member(3, { epoch: epochOf(2) })],

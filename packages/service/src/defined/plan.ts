@@ -338,8 +338,13 @@ function judgeHistory(
     return lost(`the state directory of ${describeNodes(copied)} is a copy, such as a backup`);
   const empty = members.filter(({ record, copy, isSaved }) => record === null && (copy === null || isSaved));
   const forgetful = idsOf(empty).filter((nodeId) => newest?.members.includes(nodeId));
-  if (forgetful.length === 0) return { loss: null };
+  // A first round can end before all have accepted the initial state, and so before any has written its file.
+  if (forgetful.length === 0 || !members.some(showsEarlierUse)) return { loss: null };
   return lost(`its file is missing from the state directory of ${describeNodes(forgetful)}`);
+}
+
+function showsEarlierUse({ record, saved, copy }: Announced): boolean {
+  return record !== null || saved !== undefined || (copy !== null && copy.history.length > 0);
 }
 
 function describeRemainder(hasState: boolean): string {
