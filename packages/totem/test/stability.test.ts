@@ -313,8 +313,13 @@ describe("a quarantine", () => {
 });
 
 it("a node stays silent while a ring of C has a member that it does not reach", () => {
-  const node = new ProbedRing().play(FAILOVER_MS + 100, [2]);
-  node.joins(2, { processors: [2, 3], isFromC: true }).play(INTERVAL_MS, [2]);
-  expect(node.ring.audience).toEqual([]);
-  expect(node.joins(2, { processors: [2, 3], failed: [3], isFromC: true }).ring.audience).toBeNull();
+  const silent = () =>
+    new ProbedRing()
+      .play(FAILOVER_MS + 100, [2])
+      .joins(2, { processors: [2, 3], isFromC: true })
+      .pass(INTERVAL_MS);
+  expect(silent().ring.audience).toEqual([]);
+  expect(silent().joins(2, { processors: [2, 3], failed: [3], isFromC: true }).ring.audience).toBeNull();
+  // A probe shows that the node has been restarted with our daemon.
+  expect(silent().probe(2).pass(INTERVAL_MS).ring.audience).toBeNull();
 });

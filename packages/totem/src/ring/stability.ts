@@ -144,6 +144,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
   if (!core.behaviour.handlePartialPartitions || !core.environment.peers().includes(sender)) return;
   if (isEnabled(core)) {
     core.stall.measuredBy.set(sender, "probes");
+    quarantine.withdrawal.foundToRunOurs(sender);
     if (isAnswer && core.reachability.observe(sender).probation?.takeAnswer(sentMs)) {
       continueProbation(core, sender, situation(core));
       scheduleHello(core);
@@ -163,7 +164,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
   core.stall.measuredBy.delete(join.systemFrom);
-  core.quarantine.withdrawal.cJoinReceived(join);
+  core.quarantine.withdrawal.cJoinReceived(join, core.nowMs);
   if (!core.ignores(join.systemFrom)) return;
   core.reachability.foundToRunC(join.systemFrom, situation(core));
   decide(core);

@@ -34,7 +34,7 @@ class Node extends Withdrawal {
   }
 
   joinOfNode2(failed: readonly number[]): this {
-    this.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed, unlisted: null }));
+    this.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed, unlisted: null }), START_MS);
     return this;
   }
 
@@ -126,5 +126,22 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
 
   it("forgets the join when it may have missed a later one", () => {
     expect(cutOff().probe(5, [2, 3]).withdraws).toBe(false);
+  });
+
+  it.each([
+    { change: { nowMs: START_MS + 120_000 - 1 }, withdraws: true },
+    { change: { nowMs: START_MS + 120_000 }, withdraws: false },
+    { change: { peers: [3, 4] }, withdraws: false },
+  ])("keeps the join for two minutes, while its sender is listed: $change", ({ change, withdraws }) => {
+    const node = cutOff();
+    node.review(0, situation(change));
+    expect(node.withdraws).toBe(withdraws);
+  });
+
+  it.each([2, 4])("forgets the join only if it is its sender that runs ours: node %i", (id) => {
+    const node = cutOff();
+    node.foundToRunOurs(id);
+    node.foundToRunOurs(5);
+    expect(node.withdraws).toBe(id !== 2);
   });
 });

@@ -9,6 +9,11 @@ import { pauseLimitMs, type Situation } from "./situation.ts";
 const MAJORITY_WAIT_MS = 2000;
 /** After this time a split tries to merge, even if the path is no better. Each attempt may stall both sides. */
 const SPLIT_MS = 25_000;
+/**
+ * For so long a C node's join stands for its ring. A C node that ends up alone says so only once, and that packet may be
+ * lost. The time is long, because each new attempt to join stalls the majority.
+ */
+const C_JOIN_MS = 120_000;
 
 /** What a node does on its own when no majority of our nodes can decide (spec totem 6.8). */
 export class Withdrawal {
@@ -17,8 +22,8 @@ export class Withdrawal {
   readonly #observe: (nodeId: number) => Observation;
   #splitFrom: readonly number[] = [];
   #splitUntilMs = 0;
-  /** The latest join of a C node, as long as this node cannot have missed a later one. */
-  #cJoin: Join | null = null;
+  /** The latest join of a C node, as long as it is likely to describe that node's ring. */
+  #cJoin: (Join & { readonly untilMs: number }) | null = null;
 
   constructor(nodeId: number, blame: Blame, observe: (nodeId: number) => Observation) {
     this.#nodeId = nodeId;
@@ -31,8 +36,13 @@ export class Withdrawal {
     return this.#splitFrom;
   }
 
-  cJoinReceived(join: Join): void {
-    this.#cJoin = join;
+  cJoinReceived(join: Join, nowMs: number): void {
+    this.#cJoin = { ...join, untilMs: nowMs + C_JOIN_MS };
+  }
+
+  /** Records that a node does not run C, although it may have done so before a restart. */
+  foundToRunOurs(nodeId: number): void {
+    if (this.#cJoin?.systemFrom === nodeId) this.#cJoin = null;
   }
 
   /** Ends a split, because a majority has taken over and knows better when it needs this node. */
@@ -43,7 +53,10 @@ export class Withdrawal {
   /** Call it after each probe interval. @param stallMs for how long the ring has delivered nothing */
   review(stallMs: number, now: Situation): void {
     const probesOf = (id: number) => this.#blame.probesOf(id);
-    if (this.#cJoin !== null && probesOf(this.#cJoin.systemFrom).isDown) this.#cJoin = null;
+    if (this.#cJoin !== null) {
+      const { systemFrom: id, untilMs } = this.#cJoin;
+      if (now.nowMs >= untilMs || probesOf(id).isDown || !now.peers.includes(id)) this.#cJoin = null;
+    }
     if (this.#splitFrom.some((id) => probesOf(id).isUp || !now.peers.includes(id))) this.endSplit();
     if (now.nowMs >= this.#splitUntilMs) this.endSplit();
     if (stallMs < pauseLimitMs(now) + MAJORITY_WAIT_MS) return;
