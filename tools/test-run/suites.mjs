@@ -271,7 +271,7 @@ function usage(suites) {
     "usage: npm test [-- SUITE... | -- SUITE ARGUMENT...]",
     ...new Set(suites.filter(({ about }) => about).map(line)),
     line({ name: "release-check", about: "what a release needs besides CI", needsLab: true }),
-    line({ name: "nightly", about: "everything, with a new seed; takes many hours", needsLab: true }),
+    line({ name: "nightly", about: "the nightly jobs, with a new seed; takes many hours", needsLab: true }),
     ...(`Files *${SCENARIOS}, which need root: ${others.join(" ")}`.match(LINE_OF_WORDS) ?? []),
   ].join("\n");
 }
