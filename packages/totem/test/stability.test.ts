@@ -312,14 +312,27 @@ describe("a quarantine", () => {
   });
 });
 
+/** Node 1 alone, which reaches only node 2, and hears a join of C that proposes nodes 2 and 3. */
+function excluded(sender = 2): ProbedRing {
+  const node = new ProbedRing()
+    .play(FAILOVER_MS + 100, [2])
+    .agree([1], [2, 3])
+    .commit()
+    .recover()
+    .install();
+  return node.joins(sender, { processors: [2, 3], isFromC: true });
+}
+
 it("a node stays silent while a ring of C has a member that it does not reach", () => {
-  const silent = () =>
-    new ProbedRing()
-      .play(FAILOVER_MS + 100, [2])
-      .joins(2, { processors: [2, 3], isFromC: true })
-      .pass(INTERVAL_MS);
-  expect(silent().ring.audience).toEqual([]);
-  expect(silent().joins(2, { processors: [2, 3], failed: [3], isFromC: true }).ring.audience).toBeNull();
+  expect(excluded().ring.audience).toEqual([]);
+  expect(excluded().joins(2, { processors: [2, 3], failed: [3], isFromC: true }).ring.audience).toBeNull();
   // A probe shows that the node has been restarted with our daemon.
-  expect(silent().probe(2).pass(INTERVAL_MS).ring.audience).toBeNull();
+  expect(excluded().probe(2).pass(INTERVAL_MS).ring.audience).toBeNull();
+  expect(excluded(9).pass(INTERVAL_MS).ring.audience).toBeNull();
+  expect(excluded(1).ring.audience).toBeNull();
+});
+
+it("a quorate node acts on the join of C that excludes it before it withdraws", () => {
+  const node = new ProbedRing({ peers: [2, 3, 4] }, [1, 2, 3, 4]).play(2 * TOKEN_MS, [2]);
+  expect(node.joins(2, { failed: [1], isFromC: true }).lastJoin?.failed).toContain(2);
 });

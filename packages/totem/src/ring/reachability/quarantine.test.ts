@@ -276,7 +276,7 @@ describe("a node that is kept out (spec totem 6.8)", () => {
 
   it("withdraws from a ring of C nodes, one of which it does not reach", () => {
     const node = new Node({ members: [1] }).probe(5, [3]);
-    node.quarantine.withdrawal.cJoinReceived(joinOf(2, { processors: [2, 3] }), START_MS);
+    node.quarantine.withdrawal.cJoinReceived(joinOf(2, { processors: [2, 3] }), situation());
     node.decide();
     const withdrawn = { kind: "withdrawn", harm: "partition" };
     expect(node.separations).toEqual({ 2: withdrawn, 3: withdrawn });

@@ -34,7 +34,7 @@ class Node extends Withdrawal {
   }
 
   joinOfNode2(failed: readonly number[]): this {
-    this.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed, unlisted: null }), START_MS);
+    this.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed, unlisted: null }), this.now);
     return this;
   }
 
@@ -129,10 +129,10 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
   });
 
   it.each([
-    { change: { nowMs: START_MS + 120_000 - 1 }, withdraws: true },
-    { change: { nowMs: START_MS + 120_000 }, withdraws: false },
+    { change: { nowMs: START_MS + 15 * FAILOVER_MS - 1 }, withdraws: true },
+    { change: { nowMs: START_MS + 15 * FAILOVER_MS }, withdraws: false },
     { change: { peers: [3, 4] }, withdraws: false },
-  ])("keeps the join for two minutes, while its sender is listed: $change", ({ change, withdraws }) => {
+  ])("keeps the join for 15 failovers, while its sender is listed: $change", ({ change, withdraws }) => {
     const node = cutOff();
     node.review(0, situation(change));
     expect(node.withdraws).toBe(withdraws);

@@ -10,10 +10,10 @@ const MAJORITY_WAIT_MS = 2000;
 /** After this time a split tries to merge, even if the path is no better. Each attempt may stall both sides. */
 const SPLIT_MS = 25_000;
 /**
- * For so long a C node's join stands for its ring. A C node that ends up alone says so only once, and that packet may be
- * lost. The time is long, because each new attempt to join stalls the majority.
+ * For so many failovers a C node's join stands for its ring. A C node that ends up alone says so only once, and that
+ * packet may be lost. The time is long, because each new attempt to merge stalls the majority for about one failover.
  */
-const C_JOIN_MS = 120_000;
+const C_JOIN_FAILOVERS = 15;
 
 /** What a node does on its own when no majority of our nodes can decide (spec totem 6.8). */
 export class Withdrawal {
@@ -36,8 +36,8 @@ export class Withdrawal {
     return this.#splitFrom;
   }
 
-  cJoinReceived(join: Join, nowMs: number): void {
-    this.#cJoin = { ...join, untilMs: nowMs + C_JOIN_MS };
+  cJoinReceived(join: Join, { nowMs, failoverMs }: Situation): void {
+    this.#cJoin = { ...join, untilMs: nowMs + C_JOIN_FAILOVERS * failoverMs };
   }
 
   /** Records that a node does not run C, although it may have done so before a restart. */
