@@ -195,12 +195,8 @@ describe("hellos", () => {
     });
     expect(node.ofType(PacketType.join).map(({ to }) => to)).toEqual([3]);
     expect(node.ring.counters.memb_join_tx).toBe(before + 1);
-    expect(
-      node
-        .stall(STALL_MS + 6 * INTERVAL_MS, [2])
-        .forget()
-        .pass(HELLO_MS).lastJoin,
-    ).toBeUndefined();
+    hello(node.pass(STALL_MS).deliver(6 * INTERVAL_MS, [2]), 3);
+    expect(node.forget().pass(2 * HELLO_MS).lastJoin).toBeUndefined();
   });
 
   it.each<[string, (node: ProbedRing) => unknown]>([
@@ -325,6 +321,14 @@ describe("a suspect that returns (spec totem 6.8)", () => {
     expect(logs).toEqual([expect.stringContaining("Node 3 is back, but loses packets")]);
     answerProbes(node.forget().deliver(HELLO_MS, [2]));
     expect(isProposed(node)).toBe(true);
+  });
+
+  it("is proposed when it is needed for quorum, unless this node ignores it", () => {
+    const heard = () => hello(afterExclusion(), 3, { 1: "reachable" });
+    const proposed = (node: ProbedRing) =>
+      node.joins(2, { processors: [1], failed: [2], leave: true }).lastJoin?.processors;
+    expect(proposed(heard())).toEqual([1, 2, 3]);
+    expect(proposed(heard().says(3, 1, { quarantine: "stalls" }))).toEqual([1, 2]);
   });
 
   it("is not waited for if it has missed no probes", () => {

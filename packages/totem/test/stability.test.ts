@@ -216,6 +216,12 @@ describe("the harm of a stall", () => {
     },
   );
 
+  it("does not split two nodes early because this process has paused", () => {
+    const node = new ProbedRing({ peers: [2] }, [1, 2]);
+    node.nowMs += 30_000;
+    expect(node.play(10 * INTERVAL_MS, []).ring.separations.size).toBe(0);
+  });
+
   it("splits the ring 2 s later if half of the nodes do not answer", () => {
     const node = new ProbedRing({ peers: [2, 3, 4] }, [1, 2, 3, 4]).stall(18_000, [4]);
     expect(node.ring.state).toBe("operational");
@@ -251,7 +257,9 @@ describe("a quarantine", () => {
     node.nowMs += 3000;
     node.pass(0).says(2, 1, { quarantine: "stalls" }).agree([1, 2, 3], [2, 3]).recover().install();
     expect([node.ring.members, node.reason?.cause.kind]).toEqual([[1], "unstable"]);
-    node.deliver(FAILOVER_MS, []).ring.requestRing();
+    // The opinion expires between two probes.
+    node.deliver(FAILOVER_MS - 1, []).nowMs++;
+    node.ring.requestRing();
     expect(node.lastJoin?.processors).toEqual([1]);
   });
 
