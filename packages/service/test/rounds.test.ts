@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { OutcomeUnknownError, type SetupContext } from "../src/index.ts";
 import { concatenate, ignoringCallers, type Journal, JournalRing, journal } from "./journal-ring.ts";
 
@@ -173,6 +173,18 @@ describe("a state transfer", () => {
     expect(
       ring.messages(1, "piece").filter(({ message }) => "text" in message && !message.text),
     ).toHaveLength(1);
+  });
+
+  it("has no more pieces under way because another part arrives", async () => {
+    const ring = JournalRing.formed(journal({ merge: concatenate }), [1, 2]);
+    for (const nodeId of ring.nodeIds) ring.form(nodeId);
+    await ring.on(1).add(randomBytes(400_000).toString("base64"));
+    await ring.on(2).add("line");
+    ring.stall(1, "write");
+    ring.form(1, 2);
+    vi.spyOn(ring, "settle").mockImplementationOnce(() => ring.node(1).pass(0));
+    ring.resume(1);
+    expect(ring.node(1).sent).toHaveLength(3);
   });
 
   it("is ended once, and takes no piece after its end", () => {

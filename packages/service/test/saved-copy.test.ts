@@ -163,6 +163,7 @@ describe("a node whose withdrawal the ring does not order", () => {
     for (const nodeId of ring.nodeIds) await stopUnheard(ring, nodeId);
     await startAgain(ring, [1, 2, 3]);
     expect(await ring.on(2).all()).toEqual(["line"]);
+    expect(new Set(ring.messages(1, "piece").map(({ sender }) => sender)).size).toBe(1);
     expect(ring.errors(1)).toEqual([]);
   });
 
@@ -364,6 +365,32 @@ describe("without requireQuorum, a saved copy", () => {
     expect(await keptAtStop(ring, 1)).not.toBeNull();
   });
 
+  it.each([
+    { merge: concatenate, lines: [1, 2], state: "serving" },
+    { merge: () => expect.unreachable(), lines: [1], state: "stopped" },
+  ])("of each partition is merged, or else the first serves: $lines", async ({ merge, lines, state }) => {
+    const ring = JournalRing.formed(journal({ merge }), [1, 2]);
+    for (const nodeId of ring.nodeIds) ring.form(nodeId);
+    for (const nodeId of ring.nodeIds) await ring.on(nodeId).add(nodeId);
+    await ring.stop(1, 2);
+    for (const nodeId of ring.nodeIds) ring.start(nodeId);
+    await ring.formWithDisks(1, 2);
+    expect(ring.states).toEqual(["serving", state]);
+    expect(await ring.on(1).all()).toEqual(lines);
+  });
+
+  it("counts its timers as changes again once a client has run a command", async () => {
+    const ring = JournalRing.formed(journal({ merge: concatenate }));
+    await ring.on(1).later({ line: "due", ms: 100 });
+    await ring.stop(1, 2, 3);
+    await startAgain(ring, [1, 2]);
+    await ring.on(1).removeLast();
+    for (const nodeId of [1, 2]) ring.form(nodeId);
+    ring.pass(100);
+    ring.form(1, 2);
+    expect(await ring.on(1).all()).toEqual(["due", "due"]);
+  });
+
   it("is given up if that merge throws", async () => {
     const ring = await servedSinceSaving(journal({ merge: () => expect.unreachable() }));
     await startAgain(ring, [1, 2]);
@@ -377,6 +404,7 @@ describe("without requireQuorum, a saved copy", () => {
     }
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
     expect(await ring.on(3).all()).toEqual(["new"]);
+    expect(ring.messages(1, "nextRound").map(({ sender }) => sender)).toEqual([1, 2, 3]);
   });
 
   it.each([
