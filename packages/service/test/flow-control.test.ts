@@ -44,8 +44,7 @@ describe("while a member is far behind", () => {
 describe("a member that falls behind", () => {
   const COMMAND_TIMEOUT_MS = 10_000;
 
-  function withFullBacklog(nodeIds: number[]): JournalRing {
-    const ring = JournalRing.formed();
+  function withFullBacklog(nodeIds: number[], ring = JournalRing.formed()): JournalRing {
     for (const nodeId of nodeIds) ring.stall(nodeId, "command");
     const large = `cancel ${serialize("x".repeat(1_000_000))}`;
     while (connect(ring, 1).ask(encodeCall(REQUEST.command, large, "cancel")) !== "later") ring.settle();
@@ -64,6 +63,9 @@ describe("a member that falls behind", () => {
     await ring.on(1).add("meanwhile");
     ring.resume(3);
     expect(await ring.on(3).all()).toEqual(["meanwhile"]);
+    ring.form(1, 2, 3);
+    ring.pass(COMMAND_TIMEOUT_MS);
+    expect([ring.status(3, "state"), ring.messages(1, "withdrawal")]).toEqual(["serving", []]);
   });
 
   it("stays as long as most members are behind", { tags: "slow" }, () => {
@@ -104,6 +106,38 @@ describe("a member that falls behind", () => {
     expect(ring.states).toEqual(["serving", "serving", "joining"]);
     ring.resume(3);
     expect(ring.states).toEqual(["serving", "serving", "serving"]);
+  });
+
+  it("stays if it is half of the members, or the only one", { tags: "slow" }, () => {
+    const ring = withFullBacklog([2], JournalRing.formed(journal(), [1, 2]));
+    ring.form(1, 2);
+    ring.pass(COMMAND_TIMEOUT_MS);
+    ring.form(2);
+    ring.reportStall(2);
+    expect(ring.errors(2)).toEqual([]);
+  });
+
+  it("stays if it announces in time, although another member does not", () => {
+    const ring = JournalRing.formed(journal(), [1, 2, 3, 4, 5]);
+    for (const nodeId of [4, 5]) ring.stall(nodeId, "reset");
+    ring.form(...ring.nodeIds);
+    ring.resume(4);
+    ring.pass(COMMAND_TIMEOUT_MS);
+    expect(ring.messages(1, "withdrawal")).toMatchObject([{ sender: 5 }]);
+  });
+
+  it.each(["stopped", "failed to write"])("does not rejoin when it catches up, if it has %s", (what) => {
+    const ring = JournalRing.formed();
+    const writes = ring.startWithSlowDisk(3);
+    ring.form(1, 2, 3);
+    ring.node(3).confirmsSafe = false;
+    ring.stall(3, "ping");
+    ring.reportStall(3);
+    if (what === "stopped") void ring.node(3).engines[0]!.prepareStop!();
+    else writes.pop()!(new Error("EIO"));
+    ring.reportStall(3);
+    ring.resume(3);
+    expect([ring.messages(1, "withdrawal").length, ring.messages(1, "rejoin")]).toEqual([2, []]);
   });
 
   it("keeps its copy, so nothing is lost if all do", async () => {

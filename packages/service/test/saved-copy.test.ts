@@ -68,6 +68,34 @@ describe("a node that shuts down", () => {
     expect(await ring.on(1).all()).toEqual([lineOfSeveralPieces]);
   });
 
+  it("saves a state that it has got since it began to stop", async () => {
+    const ring = JournalRing.formed();
+    ring.start(1);
+    ring.stall(1, "prepare");
+    ring.form(1, 2, 3);
+    ring.node(1).confirmsSafe = false;
+    const ended = beginStop(ring, 1);
+    ring.resume(1);
+    ring.node(1).confirmsSafe = true;
+    await ended();
+    expect(ring.hasSavedCopy(1)).toBe(true);
+  });
+
+  it("replaces a saved copy that is ahead only by a command which the majority has dropped", async () => {
+    const ring = JournalRing.formed();
+    new TestClient(ring.node(1).engines[0]!).ask(encodeCall(REQUEST.command, `add ${serialize(1)}`, "add"));
+    ring.node(1).confirmsSafe = false;
+    ring.node(1).flush();
+    ring.form(2, 3);
+    ring.form(1);
+    await ring.stop(1);
+    ring.start(1);
+    await ring.formWithDisks(1, 2, 3);
+    await ring.stop(1);
+    await startAgain(ring, [1, 2, 3]);
+    expect(await ring.on(1).all()).toEqual([]);
+  });
+
   it("saves nothing and logs no error if it has not got the state yet", async () => {
     const ring = JournalRing.formed();
     ring.start(1);
@@ -97,6 +125,7 @@ describe("a saved copy", () => {
   it.each<[string, (texts: string[]) => string[], string]>([
     ["is empty", () => [], "it is incomplete"],
     ["lacks the state", (texts) => texts.slice(0, 1), "it is incomplete"],
+    ["has been replaced", (texts) => texts.with(0, '{"copy":{"epoch":{"id":"other"}}}'), "has been replaced"],
   ])("is not used if it %s, and the state is reported as lost", async (_, damage, cause) => {
     const ring = await stopped();
     changeStorage(ring, 1, (real) => ({
@@ -109,6 +138,12 @@ describe("a saved copy", () => {
     await ring.settleUntil(() => ring.status(1, "state") === "serving");
     expect(ring.errors(1)).toEqual([expect.stringContaining(cause), expect.stringContaining("may be lost")]);
     expect(await ring.on(1).all()).toEqual([]);
+  });
+
+  it("is reported if its header is damaged", async () => {
+    const ring = await stopped();
+    changeStorage(ring, 1, () => ({ inspect: () => ({ isCopied: false, snapshotHeader: "{" }) }));
+    expect(ring.status(1, "problem")).toContain("Its header is damaged.");
   });
 
   it("is read again, and not reported as unusable, if the process ends while it is read", async () => {
@@ -189,6 +224,31 @@ describe("a node whose withdrawal the ring does not order", () => {
     },
   );
 
+  it.each([
+    ["reset", false],
+    ["prepare", false],
+    ["prepare", true],
+  ] as const)("vouches for its copy while a round waits for %s (new disk: %s)", async (task, hasLostDisk) => {
+    const ring = JournalRing.formed();
+    if (hasLostDisk) ring.start(1, { hasLostDisk });
+    ring.stall(2, task);
+    ring.form(1, 2, 3);
+    await stopUnheard(ring, 1);
+    await startAgain(ring, [1, 2], hasLostDisk ? "waiting" : "serving");
+  });
+
+  it("has lost nothing if the other processes end without a further command", async () => {
+    const ring = JournalRing.formed();
+    await ring.on(1).add("line");
+    await stopUnheard(ring, 1);
+    ring.install([2, 3]);
+    for (const nodeId of [2, 3]) ring.killProcess(nodeId);
+    ring.start(1);
+    ring.pass(1000);
+    await ring.formWithDisks(1, 2, 3);
+    expect([await ring.on(1).all(), hasReportedLoss(ring)]).toEqual([["line"], false]);
+  });
+
   it("does not know the outcome of a command that it has sent", async () => {
     const ring = JournalRing.formed();
     const client = new TestClient(ring.node(1).engines[0]!);
@@ -200,14 +260,23 @@ describe("a node whose withdrawal the ring does not order", () => {
 });
 
 /** All nodes have saved the line "saved", and have then replaced it with "later". */
-async function servedSinceSaving(service = journal({ merge: concatenate })): Promise<JournalRing> {
+async function servedSinceSaving(service = journal({ merge: concatenate }), hadLoss = false) {
   const ring = JournalRing.formed(service);
+  if (hadLoss) await startAgain(ring, [1, 2, 3]);
   await ring.on(1).add("saved");
   await ring.stop(1, 2, 3);
   await startAgain(ring, [1, 2, 3]);
   await ring.on(1).removeLast();
   await ring.on(1).add("later");
   return ring;
+}
+
+/** Runs commands in further rounds, until the history no longer lists the round of the saved copy. */
+async function forgetHistory(ring: JournalRing): Promise<void> {
+  for (let round = 0; round < 3; round++) {
+    await ring.on(2).cancel("none");
+    ring.form(1, 2, 3);
+  }
 }
 
 describe.each(KINDS)("$kind, the last saved copy", ({ service }) => {
@@ -218,17 +287,21 @@ describe.each(KINDS)("$kind, the last saved copy", ({ service }) => {
     await ring.settleWithDisks();
     expect(await ring.on(2).all()).toEqual(["saved"]);
     expect(hasReportedLoss(ring)).toBe(true);
+    await forgetHistory(ring);
     expect(await keptAtStop(ring, 1)).toBeNull();
   });
 
-  it("is simply replaced after a crash that the state has survived", async () => {
-    const ring = await servedSinceSaving(service);
-    ring.form(1, 2, 3);
-    ring.start(1);
-    ring.form(1);
-    await ring.formWithDisks(1, 2, 3);
-    expect(await keptAtStop(ring, 1)).toBeNull();
-  });
+  it.each([false, true])(
+    "is simply replaced after a crash that the state has survived (earlier loss: %s)",
+    async (hadLoss) => {
+      const ring = await servedSinceSaving(service, hadLoss);
+      ring.form(1, 2, 3);
+      ring.start(1);
+      ring.form(1);
+      await ring.formWithDisks(1, 2, 3);
+      expect(await keptAtStop(ring, 1)).toBeNull();
+    },
+  );
 
   it("is set aside if it could not be read, and commands have run since", async () => {
     const ring = JournalRing.formed(service, [1]);
@@ -307,12 +380,18 @@ describe("without requireQuorum, a saved copy", () => {
     expect(ring.errors(1)).toEqual([]);
   });
 
-  it("is set aside if such a node has run a command", async () => {
-    const ring = await servedSinceSaving();
-    await startAgain(ring, [1]);
-    await ring.on(1).add("alone");
-    expect(await keptAtStop(ring, 1)).not.toBeNull();
-  });
+  it.each(["node", "process"])(
+    "is set aside if a %s has crashed, and has run a command alone",
+    async (what) => {
+      const ring = await servedSinceSaving();
+      ring.killProcess(1);
+      if (what === "node") ring.start(1);
+      ring.form(1);
+      ring.pass(1000);
+      await ring.on(1).add("alone");
+      expect(await keptAtStop(ring, 1)).not.toBeNull();
+    },
+  );
 
   it("is reported while it waits for a dead node, until an administrator forces its use", async () => {
     const ring = await servedSinceSaving();
@@ -428,27 +507,38 @@ describe("without requireQuorum, a saved copy", () => {
 
 describe("a state directory from a backup", () => {
   /** Returns a function that restores it. */
-  async function backUp(ring: JournalRing, nodeId: number): Promise<() => void> {
+  async function backUp(ring: JournalRing, nodeId: number, hasRecord = true): Promise<() => void> {
     const [real, copy] = [ring.node(nodeId).storage("journal"), memoryStorage()("journal")];
-    copy.save(real.load()!, () => undefined);
+    if (hasRecord) copy.save(real.load()!, () => undefined);
     await copy.writeSnapshot(real.readSnapshot());
     return () => {
-      ring.node(nodeId).storage = () => ({ ...copy, inspect: () => ({ ...copy.inspect(), isCopied: true }) });
+      const inspect = () => ({ ...copy.inspect(), isCopied: hasRecord });
+      ring.node(nodeId).storage = () => ({ ...copy, inspect });
     };
   }
 
-  it("is reported and kept if the other nodes have begun anew", async () => {
+  it.each([true, false])("is reported and kept if the others have begun anew (record: %s)", async (has) => {
     const ring = JournalRing.formed(journal({ merge: concatenate }));
     await ring.on(1).add("saved");
     await ring.stop(2);
-    (await backUp(ring, 2))();
+    (await backUp(ring, 2, has))();
     for (const nodeId of ring.nodeIds) ring.start(nodeId, { hasLostDisk: nodeId !== 2 });
     await ring.formWithDisks(1, 3);
     await ring.on(1).add("new");
     await ring.formWithDisks(2);
+    expect(ring.status(2, "problem")).not.toContain("backup");
     await ring.formWithDisks(1, 2, 3);
     expect(ring.status(2, "problem")).toContain("comes from a backup and is not used");
     expect(await keptAtStop(ring, 2)).not.toBeNull();
+  });
+
+  it("is not reported with requireQuorum if the others have simply gone on", async () => {
+    const ring = await servedSinceSaving(journal());
+    await forgetHistory(ring);
+    (await backUp(ring, 1))();
+    ring.start(1);
+    await ring.formWithDisks(1, 2, 3);
+    expect([await ring.on(1).all(), ring.errors(1)]).toEqual([["later"], []]);
   });
 
   it("does not make a majority with a node that was down", async () => {

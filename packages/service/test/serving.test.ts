@@ -1,10 +1,11 @@
 import { waitFor } from "@corosync/lab-process";
-import { describe, expect, it } from "vitest";
+import { describe, expect, it, vi } from "vitest";
 import { encodeCall } from "../src/client/call-queue.ts";
 import { NO_QUORUM } from "../src/defined/plan.ts";
 import { REQUEST } from "../src/defined/protocol.ts";
 import { serialize } from "../src/defined/state-slices.ts";
 import { OutcomeUnknownError } from "../src/index.ts";
+import { DefinedEngine } from "../src/internal.ts";
 import { TestClient } from "../src/testing/index.ts";
 import { eventsOf, JournalRing } from "./journal-ring.ts";
 
@@ -187,6 +188,20 @@ describe("a query on a node that has not yet found an answered command safe", ()
     confirm(ring);
     ring.resume(1);
     expect(await lines).toEqual(["answered"]);
+  });
+
+  it("sees it although an earlier command has become safe", async () => {
+    const start = vi.spyOn(DefinedEngine.prototype, "start");
+    const ring = JournalRing.formed();
+    const [host] = start.mock.calls[0]!;
+    start.mockRestore();
+    const { calls } = vi.spyOn(host, "whenSafe").mockReturnValue().mock;
+    for (const line of ["earlier", "answered"]) await ring.on(2).add(line);
+    calls[0]![0](true);
+    const lines = ring.on(1).all();
+    await ring.requests(1);
+    calls[1]![0](true);
+    expect(await ring.during(lines)).toEqual(["earlier", "answered"]);
   });
 
   it("sees it in the next ring", async () => {
