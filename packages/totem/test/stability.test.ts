@@ -320,27 +320,23 @@ describe("a quarantine", () => {
   });
 });
 
-/** Node 1 alone, which reaches only node 2, and hears a join of C that proposes nodes 2 and 3. */
-function excluded(sender = 2): ProbedRing {
-  const node = new ProbedRing()
-    .play(FAILOVER_MS + 100, [2])
-    .agree([1], [2, 3])
-    .commit()
-    .recover()
-    .install();
-  return node.joins(sender, { processors: [2, 3], isFromC: true });
+const RING_OF_C = { processors: [2, 3], isFromC: true };
+
+/** Node 1 is alone, and reaches only node 2, which runs C and has a ring with node 3. */
+function withdrawn(): ProbedRing {
+  const node = new ProbedRing({ environment: { ping: (id) => id === 2 } }).play(FAILOVER_MS + 100, []);
+  return node.joins(2, RING_OF_C).pass(INTERVAL_MS).agree([1], [2, 3]).recover().install();
 }
 
 it("a node stays silent while a ring of C has a member that it does not reach", () => {
-  expect(excluded().ring.audience).toEqual([]);
-  expect(excluded().joins(2, { processors: [2, 3], failed: [3], isFromC: true }).ring.audience).toBeNull();
+  expect(withdrawn().ring.audience).toEqual([]);
+  expect(withdrawn().joins(2, { ...RING_OF_C, failed: [3] }).ring.audience).toBeNull();
   // A probe shows that the node has been restarted with our daemon.
-  expect(excluded().probe(2).pass(INTERVAL_MS).ring.audience).toBeNull();
-  expect(excluded(9).pass(INTERVAL_MS).ring.audience).toBeNull();
-  expect(excluded(1).ring.audience).toBeNull();
+  expect(withdrawn().probe(2).pass(INTERVAL_MS).ring.audience).toBeNull();
 });
 
-it("a quorate node acts on the join of C that excludes it before it withdraws", () => {
-  const node = new ProbedRing({ peers: [2, 3, 4] }, [1, 2, 3, 4]).play(2 * TOKEN_MS, [2]);
-  expect(node.joins(2, { failed: [1], isFromC: true }).lastJoin?.failed).toContain(2);
+it("such a node tries again after 15 failovers, and falls silent as soon as it is excluded", () => {
+  const node = withdrawn().deliver(15 * FAILOVER_MS, []);
+  expect(node.ring.audience).toBeNull();
+  expect(node.joins(2, RING_OF_C).ring.audience).toEqual([]);
 });

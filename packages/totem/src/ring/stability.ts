@@ -164,13 +164,9 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 export function noteJoinOfC(core: RingCore, join: Join): void {
   if (!isFromC(join)) return;
   core.stall.measuredBy.delete(join.systemFrom);
-  const { withdrawal } = core.quarantine;
   const now = situation(core);
-  withdrawal.cJoinReceived(join, now);
-  // A withdrawal cannot wait for the next probe, because this node's next packet would end the ring that is forming.
-  // But a node that is still quorate must act on the join, and so give up its quorum first.
-  const mayWithdraw = now.peers.includes(join.systemFrom) && !now.wouldBeQuorate(now.members);
-  if (!core.ignores(join.systemFrom) && !(mayWithdraw && withdrawal.isSilent(now))) return;
+  const hasRetryFailed = core.quarantine.withdrawal.cJoinReceived(join, now);
+  if (!core.ignores(join.systemFrom) && !hasRetryFailed) return;
   core.reachability.foundToRunC(join.systemFrom, now);
   decide(core);
 }

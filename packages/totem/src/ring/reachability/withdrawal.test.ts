@@ -138,6 +138,21 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
     expect(node.withdraws).toBe(withdraws);
   });
 
+  it("decides without waiting for a probe only while it retries", () => {
+    const alone = situation({ members: [1], nowMs: START_MS + 15 * FAILOVER_MS });
+    const decides = (reviews: Situation[], node = cutOff(), from = 2, processors = [2, 3]) => {
+      for (const now of reviews) node.review(0, now);
+      return node.cJoinReceived(joinOf(from, { processors }), alone);
+    };
+    const node = cutOff();
+    expect([decides([alone], node), decides([alone], node)]).toEqual([true, false]);
+    expect(decides([alone, situation()])).toBe(false);
+    expect(decides([alone], cutOff().joinOfNode2([]))).toBe(false);
+    expect(decides([alone], cutOff(), 1)).toBe(false);
+    expect(decides([alone], cutOff(), 2, [1, 2, 3])).toBe(false);
+    expect(decides([], new Node(alone).probe(5, [3]))).toBe(false);
+  });
+
   it.each([2, 4])("forgets the join only if it is its sender that runs ours: node %i", (id) => {
     const node = cutOff();
     node.foundToRunOurs(id);

@@ -24,6 +24,8 @@ export class Withdrawal {
   #splitUntilMs = 0;
   /** The latest join of a C node, as long as it is likely to describe that node's ring. */
   #cJoin: (Join & { readonly untilMs: number }) | null = null;
+  /** Whether this node tries to merge because that join has expired, and not because a path has returned. */
+  #isRetrying = false;
 
   constructor(nodeId: number, blame: Blame, observe: (nodeId: number) => Observation) {
     this.#nodeId = nodeId;
@@ -36,8 +38,13 @@ export class Withdrawal {
     return this.#splitFrom;
   }
 
-  cJoinReceived(join: Join, { nowMs, failoverMs }: Situation): void {
-    this.#cJoin = { ...join, untilMs: nowMs + C_JOIN_FAILOVERS * failoverMs };
+  /**
+   * Returns whether a retry has failed, so that this node must fall silent before it ends the ring that is forming.
+   * At other times the next probe decides, because the path may just have been repaired.
+   */
+  cJoinReceived(join: Join, now: Situation): boolean {
+    this.#cJoin = { ...join, untilMs: now.nowMs + C_JOIN_FAILOVERS * now.failoverMs };
+    return this.#isRetrying && now.peers.includes(join.systemFrom) && this.isSilent(now);
   }
 
   /** Records that a node does not run C, although it may have done so before a restart. */
@@ -55,8 +62,11 @@ export class Withdrawal {
     const probesOf = (id: number) => this.#blame.probesOf(id);
     if (this.#cJoin !== null) {
       const { systemFrom: id, untilMs } = this.#cJoin;
-      if (now.nowMs >= untilMs || probesOf(id).isDown || !now.peers.includes(id)) this.#cJoin = null;
+      const hasExpired = now.nowMs >= untilMs;
+      if (this.isSilent(now)) this.#isRetrying = hasExpired;
+      if (hasExpired || probesOf(id).isDown || !now.peers.includes(id)) this.#cJoin = null;
     }
+    if (now.wouldBeQuorate(now.members)) this.#isRetrying = false;
     if (this.#splitFrom.some((id) => probesOf(id).isUp || !now.peers.includes(id))) this.endSplit();
     if (now.nowMs >= this.#splitUntilMs) this.endSplit();
     if (stallMs < pauseLimitMs(now) + MAJORITY_WAIT_MS) return;
