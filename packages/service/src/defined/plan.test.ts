@@ -1,7 +1,15 @@
 import { assert, describe, expect, it } from "vitest";
 import { OUTLINE as outline } from "../../test/idle-host.ts";
 import type { Copy, EpochRecord } from "./messages.ts";
-import { type Announced, decide, LOSS_NOTICE, NO_QUORUM, type Plan, type RoundFacts } from "./plan.ts";
+import {
+  type Announced,
+  decide,
+  isAhead,
+  LOSS_NOTICE,
+  NO_QUORUM,
+  type Plan,
+  type RoundFacts,
+} from "./plan.ts";
 
 const MERGING = { outline: { ...outline, requireQuorum: false } };
 
@@ -335,6 +343,42 @@ describe("without requireQuorum, a round whose members have lost their copies", 
   it("is forgotten when one of them has kept its copy", () => {
     const members = [member(1), crashed(2, 1, 2, 3)];
     expect(plan(members, MERGING).copy).toMatchObject({ loss: null, lostCopies: [] });
+  });
+});
+
+describe("a saved copy", () => {
+  const copyOf = (fields: Partial<Copy>) => member(1, fields).copy!;
+  const saved = { copy: copyOf({ epoch: epochOf(2) }), nowMs: 0 };
+
+  it("does not replace a live state, even in a minority", () => {
+    expect(plan([member(1, {}, { saved }), member(2, null)]).parts).toMatchObject([{ holders: [1] }]);
+    expect(plan([member(1)], MERGING).copy.isProvisional).toBe(false);
+  });
+
+  it("is merged with the commands of a provisional state, once a majority runs the service", () => {
+    const members = [member(1, { isProvisional: true }), member(2, null, { saved }), member(3, null)];
+    expect(sendersOf(plan(members, MERGING))).toEqual([1, 2]);
+    const { postponement } = plan([blank(1, { saved })], { ...MERGING, withoutService: [2, 3] });
+    expect(postponement).toContain("because the other nodes may");
+  });
+
+  it("counts as restored until it meets a live state, or all nodes", () => {
+    const restored = (nodeId: number) => member(nodeId, { isRestored: true, epoch: epochOf(8) });
+    const rounds = [[restored(1)], [restored(1), member(2)], [1, 2, 3].map(restored), [blank(1)]];
+    expect(rounds.map((each) => plan(each, MERGING).copy.isRestored)).toEqual([true, false, false, false]);
+  });
+
+  it("that was interrupted is ahead only of a state without commands", () => {
+    const interrupted = copyOf({ history: historyOf([4, 2]), ...interruptedAt(2, 1) });
+    const initial = copyOf({ history: [], ...interruptedAt(1, 2) });
+    expect([isAhead(interrupted, initial), isAhead(interrupted, copyOf({}))]).toEqual([true, false]);
+    expect(isAhead(initial, initial)).toBe(false);
+  });
+
+  it("is a loss if all nodes come from backups", () => {
+    const record = recordOf({ epoch: epochOf(2), isCopied: true });
+    const { copy } = plan([1, 2, 3].map((nodeId) => member(nodeId, null, { saved, record })));
+    expect(copy.loss?.text).toContain("such as a backup");
   });
 });
 
