@@ -311,6 +311,7 @@ describe("a prepared state", () => {
     const machine = holding("own");
     machine.prepare([holding("other").pieces()]);
     expect(machine.lines).toEqual(["own"]);
+    machine.run({ type: "ping" });
     machine.run({ type: "accept" });
     expect(machine.lines).toEqual(["other"]);
   });

@@ -370,7 +370,7 @@ describe("the lists of GATHER (spec totem 6.3)", () => {
 
   it("count a node as having left only for a leave message of this ring", () => {
     const ring = ringIn("operational").receive(leaveOf(3, 1)).agree([1, 2, 3], [3]).recover().install();
-    expect(ring.logs.join()).not.toContain("LEAVE");
+    expect(ring.logs.join()).not.toContain("is leaving");
     expect(ring.reason?.left.map(({ kind }) => kind)).not.toContain("shutDown");
   });
 
