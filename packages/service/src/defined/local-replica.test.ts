@@ -38,7 +38,7 @@ describe("the record", () => {
     expect(setUp(JSON.stringify(record)).replica.record).toEqual(record);
   });
 
-  it.each([undefined, "{", '{"format":3}'])("%s counts as none", (text) => {
+  it.each([undefined, "{", "{}", '{"format":3}'])("%s counts as none", (text) => {
     expect(setUp(text).replica.record).toBeNull();
   });
 
@@ -156,4 +156,11 @@ describe("tasks", () => {
     ]);
     expect(() => replica.addBacklog(-1)).toThrow("invariant violated");
   });
+});
+
+it.each(["ordinary", "unusable"] as const)("a saved copy is announced only if it is usable: %s", (use) => {
+  const { replica } = setUp();
+  replica.savedHeader = { copy: copyOf("a"), nowMs: 0 };
+  replica.savedUse = use;
+  expect(replica.saved !== undefined).toBe(use === "ordinary");
 });

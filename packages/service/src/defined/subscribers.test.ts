@@ -1,5 +1,6 @@
 import { expect, it } from "vitest";
 import { idleHost, OUTLINE } from "../../test/idle-host.ts";
+import { responseText } from "../client/call-queue.ts";
 import { responseHeader } from "../message-header.ts";
 import type { TestClient } from "../testing/index.ts";
 import { decodeText } from "./protocol.ts";
@@ -92,4 +93,19 @@ it("the queue holds the most that one entry may emit", () => {
 it("knows whether anyone has subscribed", () => {
   expect(setUp(0).subscribers.isEmpty).toBe(true);
   expect(setUp(1).subscribers.isEmpty).toBe(false);
+});
+
+it("subscribers learn of the first state and of each new or later loss, and a late one of the last", () => {
+  const { subscribers, clients, connect } = setUp(1);
+  const loss = (sequence: number) => ({ epoch: { sequence, round: 1, id: `${sequence}` }, text: "why" });
+  const report = (id: number, isNew = false) =>
+    `loss {"loss":{"id":"${id}","reason":"why"},"isNew":${isNew}}`;
+  for (const each of [null, null, loss(8), loss(8), loss(4), null, loss(12)])
+    subscribers.stateAccepted(each, false);
+  subscribers.stateAccepted(loss(4), true);
+  clients.push(connect());
+  subscribers.add(clients[1]!);
+  const [early, late] = clients.map((each) => each.takeEvents().map((bytes) => responseText(bytes, "")));
+  expect(early).toEqual(['loss {"loss":null,"isNew":false}', report(8), report(12), report(4, true)]);
+  expect(late).toEqual([report(4)]);
 });
