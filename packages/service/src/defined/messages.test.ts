@@ -52,7 +52,7 @@ it.each<ProtocolMessage>([
       interruption: { at: 1, nodeId: 1 },
       loss: { epoch, text: "lost" },
     },
-    record: { format: 1, epoch, release, members: [1], voterLists: [voters] },
+    record: { format: 1, epoch, release, members: [1], voterLists: [voters], isCopied: true },
     finalProgress: [{ nodeId: 1, epochId: "id", completed: 1 }],
     nowMs: 1,
     timeOfDayMs: 2,

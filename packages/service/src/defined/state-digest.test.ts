@@ -66,3 +66,21 @@ it("a linked list is walked in steps", () => {
   for (let index = 0; index < 20_000; index++) list = { index, next: list };
   expect([...digestSteps(list)].length).toBeGreaterThan(3);
 });
+
+it("has the digest that other releases compare with", () => {
+  const state = { text: "a", frozen: Object.freeze([1]), since: new Date(0) };
+  expect([...digestSteps(state)]).toEqual([{ digest: 2553755064, bytes: 117, isLast: true }]);
+});
+
+it("walks an array as it was at the first step, and refuses what cannot be sent", () => {
+  const state = ["x".repeat(300_000), "end"];
+  const [digest, steps] = [digestOf(state), digestSteps(state)];
+  steps.next();
+  state[1] = "changed";
+  expect(steps.next().value?.digest).toBe(digest);
+  expect(() => digestOf([Object.preventExtensions(Uint8Array.of(1))])).toThrow("not extensible");
+});
+
+it("does not count the further references to an object towards the size limit", () => {
+  expect(() => digestOf(new Array(10_000).fill(["x".repeat(16_000)]))).not.toThrow();
+});

@@ -129,7 +129,10 @@ it.each(['[["__proto__", 1]]', '[[0, ["length"]]]', "[[7, 1]]", "{}"])(
 );
 
 it("never ends a slice between a key and its value", () => {
-  const map = new Map([["x".repeat(70_000), 1]]);
+  const map = new Map([
+    ["x".repeat(300_000), 1],
+    ["next", 2],
+  ]);
   expect(copy(map)).toEqual(map);
 });
 
@@ -137,4 +140,5 @@ it("writes the values of JSON as they are, so that a small argument stays small"
   expect(serialize({ a: [1.5, "b", true, null] })).toBe(
     '[[0,["object"]],[1,"a",["array"]],[2,1.5,"b",true,null]]',
   );
+  expect(serialize(new Set([1]))).toBe('[[0,["set"]],[1,1]]');
 });
