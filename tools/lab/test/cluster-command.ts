@@ -20,6 +20,15 @@ export function runCluster(host: Host, args: readonly string[], input = ""): Pro
 export const etc = (host: Host, name = "corosync.conf") =>
   readFileSync(join(host.directory, "etc", name), "latin1");
 
+export const NEW_FILE = "/etc/corosync/new.conf";
+
+/** Runs `corosync-cluster apply` with an edited copy of the host's file. */
+export function apply(host: Host, edit: (text: string) => string, ...options: string[]): Promise<string> {
+  host.writeEtc("new.conf", edit(etc(host)));
+  const command = [...toolCommand("ts", "corosync-cluster"), "apply", NEW_FILE, ...options];
+  return host.run(command, { timeoutMs: 60_000 });
+}
+
 /** Checks that the hosts are the whole of a quorate cluster, with one file that C accepts. Returns that file. */
 export async function expectCluster(lab: Lab, numbers: readonly number[]): Promise<string> {
   const hosts = numbers.map((number) => lab.host(number));

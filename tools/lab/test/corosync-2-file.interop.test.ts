@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange } from "./delivery-check.ts";
 import { type InteropCluster, withCluster } from "./interop-cluster.ts";
 
 const OURS = ["ts", "ts", "ts"] as const;
@@ -39,11 +39,7 @@ async function exercise(cluster: InteropCluster, ids: readonly number[]): Promis
   for (const number of cluster.numbers) cluster.start(number);
   await ring(cluster.numbers);
   const clients = await cluster.joinAll();
-  for (const client of clients) client.send(COUNT);
-  await expectOneOrder(
-    clients,
-    clients.map((by) => ({ by, count: COUNT })),
-  );
+  await expectExchange(clients, COUNT);
   await cluster.node(2).kill("SIGKILL");
   await ring([1, 3]);
   cluster.start(2);

@@ -1,6 +1,6 @@
 import { describe, expect, it } from "vitest";
 import { type DaemonKind, type StressClient, startStress } from "../src/index.ts";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange } from "./delivery-check.ts";
 import { Callbacks, join, totem } from "./group-callbacks.ts";
 import { type InteropCluster, mixTitle, withCluster } from "./interop-cluster.ts";
 
@@ -27,9 +27,7 @@ describe(mixTitle(MIX), () => {
       for (const host of cluster.numbers) clients.push(await client(cluster, host));
       await Promise.all(clients.map((one) => one.waitForGroup(clients)));
       const count = 2;
-      for (const one of clients) one.send(count);
-      const sent = clients.map((by) => ({ by, count }));
-      await expectOneOrder(clients, sent);
+      await expectExchange(clients, count);
     }));
 
   it("a join between two fragments ends a message, a later one arrives (8.6)", () =>

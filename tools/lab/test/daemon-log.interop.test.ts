@@ -1,6 +1,6 @@
 import { beforeAll, describe, expect, it } from "vitest";
 import type { DaemonNode } from "../src/index.ts";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange } from "./delivery-check.ts";
 import { type InteropCluster, MIXES, type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
 
 const LIMIT_MS = 180_000;
@@ -18,11 +18,7 @@ function complaints(node: DaemonNode): string[] {
 async function exercise(cluster: InteropCluster): Promise<void> {
   await cluster.startAll();
   const clients = await cluster.joinAll();
-  for (const client of clients) client.send(400);
-  await expectOneOrder(
-    clients,
-    clients.map((by) => ({ by, count: 400 })),
-  );
+  await expectExchange(clients, 400);
   await cluster.node(3).stop();
   await cluster.waitForRing([1, 2]);
   cluster.start(3);

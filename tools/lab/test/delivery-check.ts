@@ -22,6 +22,13 @@ export async function expectOneOrder(
   for (const { by, count } of sent) expectAllOf(by, count, messages);
 }
 
+/** Lets each client send so many messages, and checks them with `expectOneOrder`. */
+export function expectExchange(clients: readonly StressClient[], count: number): Promise<void> {
+  for (const client of clients) client.send(count);
+  const sent = clients.map((by) => ({ by, count }));
+  return expectOneOrder(clients, sent);
+}
+
 /** Checks that all receivers print the same lines; a failure shows the first difference only. */
 export function expectSameLines(
   receivers: readonly StressClient[],

@@ -1,7 +1,7 @@
 import { describe, it } from "vitest";
 import type { ConfigOptions } from "../src/index.ts";
 import { untilLinks } from "./cfgtool.ts";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange } from "./delivery-check.ts";
 import { type Mix, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 const MIXES: readonly Mix[] = [
@@ -34,9 +34,7 @@ describe.concurrent.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as co
         ] as const)
           await untilLinks(cluster, number, Array(links).fill(state).join(" "));
         const clients = await cluster.joinAll(LARGEST_BYTES);
-        for (const client of clients) client.send(COUNT);
-        const sent = clients.map((by) => ({ by, count: COUNT }));
-        await expectOneOrder(clients, sent);
+        await expectExchange(clients, COUNT);
       }),
     );
   },

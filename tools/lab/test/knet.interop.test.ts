@@ -3,7 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import type { ConfigOptions } from "../src/index.ts";
 import { cfgtool, untilLinks } from "./cfgtool.ts";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange, expectOneOrder } from "./delivery-check.ts";
 import { type Mix, mixTitle, withCluster } from "./interop-cluster.ts";
 
 const MIXES: readonly Mix[] = [
@@ -76,9 +76,7 @@ it.concurrent("a node that encrypts with @noble shares a ring, and its file, wit
       await cluster.startAll();
       await cluster.node(1).waitForLog(/crypto library: noble/);
       const clients = await cluster.joinAll(20_000);
-      for (const client of clients) client.send(100);
-      const sent = clients.map((by) => ({ by, count: 100 }));
-      await expectOneOrder(clients, sent);
+      await expectExchange(clients, 100);
     },
   ));
 

@@ -1,8 +1,8 @@
 import { describe, expect, it } from "vitest";
 import type { DaemonKind } from "../src/index.ts";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange } from "./delivery-check.ts";
 import { type InteropCluster, MIXES, mixTitle, withCluster } from "./interop-cluster.ts";
-import { toolCommand } from "./node-tools.ts";
+import { toolOutput } from "./node-tools.ts";
 
 /** Short, so that a crash is noticed soon. */
 const QUICK = { tokenTimeoutMs: 1000 };
@@ -16,11 +16,7 @@ const REASON_LEAVE = 2;
 /** Checks that a client on every node can join and send, and that all deliver in one order. */
 async function expectMessagesFlow(cluster: InteropCluster): Promise<void> {
   const clients = await cluster.joinAll(20_000);
-  for (const client of clients) client.send(30);
-  await expectOneOrder(
-    clients,
-    clients.map((by) => ({ by, count: 30 })),
-  );
+  await expectExchange(clients, 30);
   for (const client of clients) await client.quit();
 }
 
@@ -30,9 +26,8 @@ const LAST_CHANGE = {
   ts: /\n {4}left: \S+ \(its host reports that the port is closed\)\n {4}because .*\n$/,
 };
 
-async function historyOf(cluster: InteropCluster, number: number): Promise<string> {
-  const command = [...toolCommand("ts", "corosync-quorumtool"), "--history"];
-  return cluster.lab.host(number).run(["sh", "-c", '"$@" 2>&1 || true', "sh", ...command]);
+function historyOf(cluster: InteropCluster, number: number): Promise<string> {
+  return toolOutput(cluster.lab.host(number), "corosync-quorumtool", "--history");
 }
 
 /** One host of each kind in the mix, so that a test covers both kinds. */

@@ -1,7 +1,7 @@
 import { expect, it } from "vitest";
 import { inRoot } from "../src/index.ts";
 import { installDebian, shareWithRoot } from "./debian-root.ts";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange } from "./delivery-check.ts";
 import { withCluster } from "./interop-cluster.ts";
 import { PacemakerHost } from "./pacemaker-host.ts";
 
@@ -33,9 +33,7 @@ it(
         await cluster.waitForRing([1, 2, 3]);
 
         const clients = await cluster.joinAll(LARGEST_BYTES);
-        for (const client of clients) client.send(MESSAGES);
-        const sent = clients.map((by) => ({ by, count: MESSAGES }));
-        await expectOneOrder(clients, sent);
+        await expectExchange(clients, MESSAGES);
 
         const hosts = await Promise.all(
           [newest, ours].map((host) => PacemakerHost.start(host, `${lab.name}${host.number}`, root)),

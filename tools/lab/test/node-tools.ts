@@ -1,11 +1,17 @@
 import { resolve } from "node:path";
-import type { DaemonKind } from "../src/index.ts";
+import type { DaemonKind, Host } from "../src/index.ts";
 
 const OUR_TOOLS = resolve(import.meta.dirname, "../../../apps/tools/bin");
 
 /** The command that runs C's or our version of a tool. */
 export function toolCommand(kind: DaemonKind, name: string): string[] {
   return kind === "c" ? [`/usr/sbin/${name}`] : [process.execPath, `${OUR_TOOLS}/${name}.cjs`];
+}
+
+/** Runs one of our tools and returns its output, whatever its exit status. */
+export function toolOutput(host: Host, name: string, ...args: string[]): Promise<string> {
+  const command = [...toolCommand("ts", name), ...args];
+  return host.run(["sh", "-c", '"$@" 2>&1 || true', "sh", ...command], { timeoutMs: 60_000 });
 }
 
 const HIDE_KOFFI = `export const resolve = (name, context, next) => {

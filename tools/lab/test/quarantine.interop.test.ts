@@ -3,7 +3,8 @@ import { waitFor } from "@corosync/lab-process";
 import { expect, it } from "vitest";
 import { type ConfigOptions, type Host, watchStall } from "../src/index.ts";
 import { withCluster } from "./interop-cluster.ts";
-import { toolCommand } from "./node-tools.ts";
+import { cmapctl } from "./map-keys.ts";
+import { toolCommand, toolOutput } from "./node-tools.ts";
 
 /** Only the administrator ends the quarantine, so that the speed of the machine does not matter. */
 const QUARANTINE_MS = 600_000;
@@ -15,13 +16,6 @@ const CONFIG: ConfigOptions = {
 
 const QUARANTINED =
   "is quarantined by the majority, because the ring stalled while it did not answer reliably. It rejoins after 600.0 s without faults";
-
-/** Returns a tool's output, whatever its exit status. */
-function run(host: Host, tool: string, ...args: string[]): Promise<string> {
-  return host.run(["sh", "-c", '"$@" 2>&1 || true', "sh", ...toolCommand("ts", tool), ...args], {
-    timeoutMs: 60_000,
-  });
-}
 
 /**
  * Stops a daemon for a little less than a failover. Each time adds to its harm, whereas under random loss chance decides
@@ -61,7 +55,7 @@ it("both sides report the quarantine of a node that stalls the ring, and corosyn
         kind: "quarantinedBy",
       },
     ];
-    const historyOf = (host: Host) => run(host, "corosync-quorumtool", "--history");
+    const historyOf = (host: Host) => toolOutput(host, "corosync-quorumtool", "--history");
 
     await Promise.all(
       sides.map(({ host, inLog }) => host.node.waitForLog(new RegExp(`${inLog} ${QUARANTINED}`))),
@@ -78,12 +72,12 @@ it("both sides report the quarantine of a node that stalls the ring, and corosyn
           `corosync_node_quarantined{node_id="3",node="${third}",kind="${kind}",harm="stalls",until="stable"} 1`,
         );
         expect(await historyOf(host)).toContain(`${inHistory} ${QUARANTINED}`);
-        expect(await run(host, "corosync-quorumtool", "-s")).toContain(
+        expect(await toolOutput(host, "corosync-quorumtool", "-s")).toContain(
           `${inLog.toLowerCase()} ${QUARANTINED}`,
         );
 
         const causes: { name: string; text: string }[] = JSON.parse(
-          await run(host, "corosync-doctor", "--json"),
+          await toolOutput(host, "corosync-doctor", "--json"),
         ).causes;
         expect(causes.find(({ name }) => name === "quarantine")?.text).toContain(
           `${inDoctor} ${QUARANTINED}`,
@@ -93,14 +87,7 @@ it("both sides report the quarantine of a node that stalls the ring, and corosyn
     );
 
     for (const ms of [0, QUARANTINE_MS])
-      for (const host of lab.hosts)
-        await host.run([
-          ...toolCommand("c", "corosync-cmapctl"),
-          "-s",
-          "totem.quarantine_time",
-          "u32",
-          `${ms}`,
-        ]);
+      for (const host of lab.hosts) await cmapctl(host, "c", "-s", "totem.quarantine_time", "u32", `${ms}`);
     await cluster.waitForRing([1, 2, 3]);
     for (const { host, inLog, inHistory } of sides) {
       await waitFor(async () =>
@@ -109,6 +96,8 @@ it("both sides report the quarantine of a node that stalls the ring, and corosyn
       expect(
         host.node.log.lines.filter((line) => line.includes(`${inLog} is `) && /quarantined/.test(line)),
       ).toHaveLength(2);
-      expect(await run(host, "corosync-cmapctl", "-m", "stats", "-g", "stats.quarantines")).toContain("= []");
+      expect(await toolOutput(host, "corosync-cmapctl", "-m", "stats", "-g", "stats.quarantines")).toContain(
+        "= []",
+      );
     }
   }));

@@ -1,6 +1,7 @@
 import { expect, it } from "vitest";
 import { withCluster } from "./interop-cluster.ts";
-import { toolCommand, WITHOUT_KOFFI } from "./node-tools.ts";
+import { cmapctl } from "./map-keys.ts";
+import { WITHOUT_KOFFI } from "./node-tools.ts";
 
 const crypto = { cipher: "aes256", hash: "sha256" };
 
@@ -24,12 +25,7 @@ it.each([
       await cluster.waitForRing([1]);
       expect(node.log.text).not.toContain("is open there");
       if (config.transport !== "knet") return;
-      const statistics = await host.run([
-        ...toolCommand("ts", "corosync-cmapctl"),
-        "-m",
-        "stats",
-        "stats.knet.node2.",
-      ]);
+      const statistics = await cmapctl(host, "ts", "-m", "stats", "stats.knet.node2.");
       for (const kind of ["data", "ping", "pong", "total"])
         expect(statistics).toMatch(new RegExp(`tx_${kind}_errors .* = [1-9]`));
     }),

@@ -2,11 +2,11 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
-import { C_DAEMON_FILE, type ConfigOptions, type Host } from "../src/index.ts";
-import { etc } from "./cluster-command.ts";
+import { C_DAEMON_FILE, type ConfigOptions } from "../src/index.ts";
+import { apply, etc, NEW_FILE } from "./cluster-command.ts";
 import { sharedCluster } from "./interop-cluster.ts";
 import { cmapctl } from "./map-keys.ts";
-import { toolCommand } from "./node-tools.ts";
+import { toolCommand, toolOutput } from "./node-tools.ts";
 
 const CONFIG: ConfigOptions = {
   transport: "knet",
@@ -15,15 +15,9 @@ const CONFIG: ConfigOptions = {
   totem: { config_version: 1, trust_port_unreachable: "yes" },
   hosts: [1, 2, 3],
 };
-const NEW_FILE = "/etc/corosync/new.conf";
 
 const command = (...args: string[]) => [...toolCommand("ts", "corosync-cluster"), ...args];
 const withTotem = (line: string) => (text: string) => text.replace("totem {", `totem {\n  ${line}`);
-
-function apply(host: Host, edit: (text: string) => string, ...options: string[]): Promise<string> {
-  host.writeEtc("new.conf", edit(etc(host)));
-  return host.run(command("apply", NEW_FILE, ...options), { timeoutMs: 60_000 });
-}
 
 describe("changes of corosync.conf on all nodes", () => {
   const cluster = sharedCluster(["ts", "ts", "ts", "c"], CONFIG);
@@ -117,14 +111,7 @@ describe("changes of corosync.conf on all nodes", () => {
       .start(3)
       .waitForLog(/Conflict: \S+ was written by corosync-cluster/);
     await cluster().waitForRing([1, 2, 3]);
-    const doctor = await host(1).run([
-      "sh",
-      "-c",
-      '"$@"; true',
-      "sh",
-      ...toolCommand("ts", "corosync-doctor"),
-      "--all",
-    ]);
+    const doctor = await toolOutput(host(1), "corosync-doctor", "--all");
     expect(doctor).toContain("The nodes have different corosync.conf files");
     expect([1, 2, 3].map((number) => etc(host(number)))).toEqual([template, template, old]);
 

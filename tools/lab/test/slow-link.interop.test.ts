@@ -1,5 +1,5 @@
 import { expect, it } from "vitest";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange } from "./delivery-check.ts";
 import { withCluster } from "./interop-cluster.ts";
 
 /** The rate is so low that the packets of one visit take a large part of a second to send. */
@@ -14,10 +14,6 @@ it("waits for a slow link, and neither loses the ring nor a message", () =>
     await cluster.lab.host(1).run(["tc", "qdisc", "add", "dev", "eth0", ...shape]);
     const formed = cluster.numbers.map((number) => cluster.node(number).ring.formedCount);
     const clients = await cluster.joinAll(60_000);
-    for (const client of clients) client.send(COUNT);
-    await expectOneOrder(
-      clients,
-      clients.map((by) => ({ by, count: COUNT })),
-    );
+    await expectExchange(clients, COUNT);
     expect(cluster.numbers.map((number) => cluster.node(number).ring.formedCount)).toEqual(formed);
   }));

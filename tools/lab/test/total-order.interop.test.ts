@@ -1,11 +1,13 @@
 import { describe, it } from "vitest";
-import { expectOneOrder, expectSameLines } from "./delivery-check.ts";
+import { expectExchange, expectOneOrder, expectSameLines } from "./delivery-check.ts";
 import { MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 /** The messages have 1 B to 900 kB, with a mean near 6.8 kB: about 140 MB in all. */
 const MESSAGE_COUNT = 20_000;
 const LARGEST_LOSSY_BYTES = 65_536;
-const LOSSY_COUNT = 200;
+const LOSSY_COUNTS = { udpu: 200, udp: 50 };
+/** Enough retransmissions that no token is lost for good, because the ring must not change. */
+const LOSSY_CONFIG = { tokenTimeoutMs: 2000, totem: { token_retransmits_before_loss_const: 20 } };
 
 describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s", (_title, mix) => {
   it(`delivers ${MESSAGE_COUNT} messages, sent by all at once, in one order`, { timeout: 300_000 }, () =>
@@ -19,22 +21,13 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
     }),
   );
 
-  it("keeps one order while a tenth of the packets is lost", { timeout: 240_000 }, () =>
-    // Allow enough retransmissions that no token is lost for good, because the ring must not change here.
-    withCluster(
-      mix,
-      { tokenTimeoutMs: 2000, totem: { token_retransmits_before_loss_const: 20 } },
-      async (cluster) => {
-        await cluster.startAll();
-        const clients = await cluster.joinAll(LARGEST_LOSSY_BYTES);
-        for (const number of cluster.numbers) await cluster.lab.loss(number, 0.1);
-        for (const client of clients) client.send(LOSSY_COUNT);
-        await expectOneOrder(
-          clients,
-          clients.map((by) => ({ by, count: LOSSY_COUNT })),
-        );
-      },
-    ),
+  it.each(["udpu", "udp"] as const)("keeps one order under loss, %s", { timeout: 240_000 }, (transport) =>
+    withCluster(mix, { ...LOSSY_CONFIG, transport }, async (cluster) => {
+      await cluster.startAll();
+      const clients = await cluster.joinAll(LARGEST_LOSSY_BYTES);
+      for (const number of cluster.numbers) await cluster.lab.loss(number, 0.1);
+      await expectExchange(clients, LOSSY_COUNTS[transport]);
+    }),
   );
 
   it("keeps one order of messages and changes while processes come and go", () =>

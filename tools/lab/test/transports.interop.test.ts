@@ -1,10 +1,9 @@
 import { describe, it } from "vitest";
 import type { ConfigOptions } from "../src/index.ts";
-import { expectOneOrder } from "./delivery-check.ts";
+import { expectExchange } from "./delivery-check.ts";
 import { MIXES, mixTitle, oneIn, withCluster } from "./interop-cluster.ts";
 
 const COUNT = 1000;
-const LOSSY_COUNT = 50;
 const LARGEST_BYTES = 65_536;
 /** The number of messages, of any length up to 900 kB, that a client sends. */
 const LONG_COUNT = 20;
@@ -22,11 +21,7 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
     withCluster(mix, config, async (cluster) => {
       await cluster.startAll();
       const clients = await cluster.joinAll(LARGEST_BYTES);
-      for (const client of clients) client.send(COUNT);
-      await expectOneOrder(
-        clients,
-        clients.map((by) => ({ by, count: COUNT })),
-      );
+      await expectExchange(clients, COUNT);
     }),
   );
 
@@ -39,32 +34,7 @@ describe.each(oneIn(2, MIXES).map((mix) => [mixTitle(mix), mix] as const))("%s",
         }
         await cluster.startAll();
         const clients = await cluster.joinAll();
-        for (const client of clients) client.send(LONG_COUNT);
-        await expectOneOrder(
-          clients,
-          clients.map((by) => ({ by, count: LONG_COUNT })),
-        );
+        await expectExchange(clients, LONG_COUNT);
       }),
   );
-
-  it("keeps one order over udp multicast while a tenth of the packets is lost", () =>
-    withCluster(
-      mix,
-      {
-        transport: "udp",
-        tokenTimeoutMs: 2000,
-        // Allow enough retransmissions that no token is lost for good.
-        totem: { token_retransmits_before_loss_const: 20 },
-      },
-      async (cluster) => {
-        await cluster.startAll();
-        const clients = await cluster.joinAll(LARGEST_BYTES);
-        for (const number of cluster.numbers) await cluster.lab.loss(number, 0.1);
-        for (const client of clients) client.send(LOSSY_COUNT);
-        await expectOneOrder(
-          clients,
-          clients.map((by) => ({ by, count: LOSSY_COUNT })),
-        );
-      },
-    ));
 });
