@@ -42,6 +42,13 @@ const heard = (received: object, sent: object = {}): Difference => ({
   peers: { [OF_3]: traffic(3, received, sent) },
 });
 
+const OLD_VERSION = "Received config version (2) is different than my config version (1)! Exiting";
+const OUTDATED = {
+  state: "absent" as const,
+  reason: "",
+  exits: [{ agoMs: 9000, code: 0, reason: OLD_VERSION }],
+};
+
 const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ["daemon-absent", "no daemon", { silent: { state: "absent", reason: "nobody answers", exits: [] } }],
   [
@@ -245,40 +252,11 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
       },
     },
   ],
-  [
-    "outdated-file",
-    "a daemon that exited for its old version",
-    {
-      silent: {
-        state: "absent",
-        reason: "",
-        exits: [
-          {
-            agoMs: 9000,
-            code: 0,
-            reason: "Received config version (2) is different than my config version (1)! Exiting",
-          },
-        ],
-      },
-    },
-  ],
+  ["outdated-file", "a daemon that exited for its old version", { silent: OUTDATED }],
   [
     "daemon-absent",
     "such a daemon whose file has been replaced since",
-    {
-      file: { configVersion: 2 },
-      silent: {
-        state: "absent",
-        reason: "",
-        exits: [
-          {
-            agoMs: 9000,
-            code: 0,
-            reason: "Received config version (2) is different than my config version (1)! Exiting",
-          },
-        ],
-      },
-    },
+    { file: { configVersion: 2 }, silent: OUTDATED },
   ],
   [
     "peer-daemon-absent",

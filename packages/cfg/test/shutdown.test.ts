@@ -14,6 +14,21 @@ function goes(node: CfgNode): boolean {
   return node.done.includes("shutdown");
 }
 
+/** A shutdown that waits for the answer of a new tracker. */
+function asking(flag: number, node = new CfgNode()) {
+  const [tracker, requester] = [node.client(), node.client()];
+  tracker.track();
+  requester.tryShutdown(flag);
+  return { node, tracker, requester };
+}
+
+function askingTwo(node = new CfgNode()) {
+  const a = node.client();
+  a.track();
+  const { tracker: b, requester } = asking(request, node);
+  return { node, a, b, requester };
+}
+
 describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   it("that is immediate asks nobody, and happens even while others are asked", () => {
     const node = new CfgNode();
@@ -90,11 +105,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   });
 
   it("is cancelled by one veto", () => {
-    const node = new CfgNode();
-    const [a, b, requester] = [node.client(), node.client(), node.client()];
-    a.track();
-    b.track();
-    requester.tryShutdown(request);
+    const { node, a, b, requester } = askingTwo();
     a.reply(true);
     expect(b.reply(false)).toBe(OK);
     expect(requester.error()).toBe(BUSY);
@@ -103,10 +114,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   });
 
   it("ignores a veto in regardless mode", () => {
-    const node = new CfgNode();
-    const [tracker, requester] = [node.client(), node.client()];
-    tracker.track();
-    requester.tryShutdown(regardless);
+    const { node, tracker, requester } = asking(regardless);
     expect(tracker.asked()).toEqual([regardless]);
     tracker.reply(false);
     expect(requester.error()).toBe(OK);
@@ -114,21 +122,15 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   });
 
   it("counts the vote of a client that was not asked", () => {
-    const node = new CfgNode();
-    const [tracker, requester] = [node.client(), node.client()];
-    tracker.track();
-    requester.tryShutdown(request);
+    const { node, requester } = asking(request);
     expect(node.client().reply(true)).toBe(OK);
     expect(requester.error()).toBe(OK);
     expect(goes(node)).toBe(true);
   });
 
   it("counts only the last vote of a client that was not asked", () => {
-    const node = new CfgNode();
-    const [a, b, outsider, requester] = [node.client(), node.client(), node.client(), node.client()];
-    a.track();
-    b.track();
-    requester.tryShutdown(request);
+    const { node, a, requester } = askingTwo();
+    const outsider = node.client();
     for (const yes of [true, true, false]) expect(outsider.reply(yes)).toBe(OK);
     expect(requester.responses).toHaveLength(0);
     a.reply(true);
@@ -138,11 +140,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   it.each(["untrack", "close"] as const)(
     "treats a tracker's %s as consent, whatever it had voted",
     (leave) => {
-      const node = new CfgNode();
-      const [a, b, requester] = [node.client(), node.client(), node.client()];
-      a.track();
-      b.track();
-      requester.tryShutdown(request);
+      const { node, a, b, requester } = askingTwo();
       a.reply(false);
       a[leave]();
       expect(requester.responses).toHaveLength(0);
@@ -153,10 +151,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   );
 
   it("is cancelled, with its timer, when its requester disconnects", () => {
-    const node = new CfgNode();
-    const [tracker, requester] = [node.client(), node.client()];
-    tracker.track();
-    requester.tryShutdown(request);
+    const { node, tracker, requester } = asking(request);
     requester.close();
     expect(node.timers).toEqual([]);
     expect(tracker.reply(true)).toBe(ACCESS);
@@ -179,11 +174,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   });
 
   it("asks a tracker again when it resubscribes", () => {
-    const node = new CfgNode();
-    const [a, b, requester] = [node.client(), node.client(), node.client()];
-    a.track();
-    b.track();
-    requester.tryShutdown(request);
+    const { a, b, requester } = askingTwo();
     a.untrack();
     a.track();
     b.reply(true);
@@ -193,10 +184,7 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   });
 
   it("is cancelled at the timeout", () => {
-    const node = new CfgNode();
-    const [tracker, requester] = [node.client(), node.client()];
-    tracker.track();
-    requester.tryShutdown(request);
+    const { node, tracker, requester } = asking(request);
     node.expireTimers();
     expect(requester.error()).toBe(BUSY);
     expect(goes(node)).toBe(false);
@@ -204,21 +192,14 @@ describe("a shutdown (spec services-quorum-cmap-cfg 6.4)", () => {
   });
 
   it("happens at the timeout in regardless mode", () => {
-    const node = new CfgNode();
-    const [tracker, requester] = [node.client(), node.client()];
-    tracker.track();
-    requester.tryShutdown(regardless);
+    const { node, requester } = asking(regardless);
     node.expireTimers();
     expect(requester.error()).toBe(OK);
     expect(goes(node)).toBe(true);
   });
 
   it("counts a changed vote once, and resets the votes for each request", () => {
-    const node = new CfgNode();
-    const [a, b, requester] = [node.client(), node.client(), node.client()];
-    a.track();
-    b.track();
-    requester.tryShutdown(request);
+    const { a, b, requester } = askingTwo();
     a.reply(false);
     a.reply(true);
     b.reply(false);

@@ -65,9 +65,7 @@ describe("a cluster that reconnects", () => {
     const cluster = await connected(executive, { reconnect: true });
     expect(await cluster.cpg.localNodeId()).toBe(1);
     expect(cluster.connected).toBe(true);
-    const lost = nextEvent(cluster, "disconnected");
-    await executive.stop();
-    await lost;
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
     expect(cluster.connected).toBe(false);
     await executive.attempts(3);
     const back = nextEvent(cluster, "reconnected");
@@ -80,9 +78,7 @@ describe("a cluster that reconnects", () => {
   it("holds a request until the executive is back or the signal aborts", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, { reconnect: true });
-    const lost = nextEvent(cluster, "disconnected");
-    await executive.stop();
-    await lost;
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
     const abort = new AbortController();
     const given = cluster.cpg.localNodeId(abort.signal);
     const waiting = cluster.cpg.localNodeId();
@@ -98,9 +94,7 @@ describe("a cluster that reconnects", () => {
     await using subscription = await cluster.service(numbers);
     executive.sendEvent(1);
     expect(await take(subscription, 1)).toEqual([1]);
-    const lost = nextEvent(cluster, "disconnected");
-    await executive.stop();
-    await lost;
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
     await executive.attempts(2);
     const back = nextEvent(cluster, "reconnected");
     executive.start();
@@ -157,9 +151,7 @@ describe("a cluster that reconnects", () => {
     const cluster = await connected(executive, { reconnect: true });
     await cluster.cpg.localNodeId();
     const subscription = await cluster.service(numbers);
-    const lost = nextEvent(cluster, "disconnected");
-    await executive.stop();
-    await lost;
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
     const early = cluster.service({ ...numbers, ipcName: "quorum" });
     await executive.attempts(2);
     executive.names = ["cpg", "quorum"];
@@ -179,9 +171,7 @@ describe("a cluster that reconnects", () => {
     const cluster = await connect({ open: executive.open, reconnect: anHour });
     clusters.push(cluster);
     const subscriptions = [await cluster.service(numbers), await cluster.service(numbers)];
-    const lost = nextEvent(cluster, "disconnected");
-    await executive.stop();
-    await lost;
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
     executive.start();
     const back = nextEvent(cluster, "reconnected");
     subscriptions.push(await cluster.service({ ...numbers, ipcName: "quorum" }));
@@ -222,9 +212,7 @@ describe("a cluster that reconnects", () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, { reconnect: true });
     const subscription = await cluster.service(numbers);
-    const lost = nextEvent(cluster, "disconnected");
-    await executive.stop();
-    await lost;
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
     const asking = cluster.cpg.localNodeId();
     await cluster.close();
     await expect(asking).rejects.toMatchObject({ code: "CS_ERR_BAD_HANDLE" });
@@ -237,9 +225,7 @@ describe("a cluster that reconnects", () => {
     const executive = new FakeExecutive(["cpg", "numbers"]);
     const cluster = await connected(executive, { reconnect: true });
     const subscription: Subscription<{ readonly type: string }> = await cluster.service(numbers);
-    const lost = nextEvent(cluster, "disconnected");
-    await executive.stop();
-    await lost;
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
     await subscription.close();
     const back = nextEvent(cluster, "reconnected");
     executive.start();
@@ -253,9 +239,7 @@ describe("a cluster that does not reconnect", () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, { reconnect: false });
     const subscription = await cluster.service(numbers);
-    const lost = nextEvent(cluster, "disconnected");
-    await executive.stop();
-    await lost;
+    await Promise.all([nextEvent(cluster, "disconnected"), executive.stop()]);
     expect(cluster.connected).toBe(false);
     await expect(take(subscription, 1)).rejects.toMatchObject({ code: "CS_ERR_LIBRARY" });
     expect(await subscription.closed).toBeInstanceOf(CsError);

@@ -16,6 +16,12 @@ async function connected(loop: ManualLoop, connecting: Promise<ClientConnection>
   return connecting;
 }
 
+async function echoClient(options: Parameters<typeof memoryTransport>[1] = {}) {
+  const [loop, echo] = [new ManualLoop(), new Echo()];
+  const transport = memoryTransport(echo, { ...options, loop });
+  return { loop, echo, transport, client: await connected(loop, transport.connect()) };
+}
+
 describe("memory transport on an injected loop", () => {
   it("is deterministic, and runs only within the loop's turns", async () => {
     const traces: string[][] = [];
@@ -50,19 +56,13 @@ describe("memory transport on an injected loop", () => {
   });
 
   it("passes the configured credentials to the handler", async () => {
-    const loop = new ManualLoop();
-    const echo = new Echo();
     const credentials = { pid: 1, uid: 2, gid: 3 };
-    const transport = memoryTransport(echo, { loop, credentials });
-    await connected(loop, transport.connect());
+    const { echo } = await echoClient({ credentials });
     expect(echo.opened[0]!.credentials).toEqual(credentials);
   });
 
   it("serves clients while the flow-control word is not 0", async () => {
-    const loop = new ManualLoop();
-    const echo = new Echo();
-    const transport = memoryTransport(echo, { loop });
-    const client = await connected(loop, transport.connect());
+    const { loop, echo, transport, client } = await echoClient();
     transport.server.setFlowControl(FlowControl.offForBulk);
     void client.request(shortRequest(5));
     loop.run();
@@ -71,10 +71,7 @@ describe("memory transport on an injected loop", () => {
   });
 
   it("times out a client that waits for a stalled server", async () => {
-    const loop = new ManualLoop();
-    const echo = new Echo();
-    const transport = memoryTransport(echo, { loop });
-    const client = await connected(loop, transport.connect());
+    const { loop, echo, transport, client } = await echoClient();
     const release = echo.hold(transport.server);
     client.send(64).write(0, request(ASK, 64));
     const closing = client.close();
@@ -90,10 +87,7 @@ describe("memory transport on an injected loop", () => {
   });
 
   it("sends pending data before closing, however slow the server is", async () => {
-    const loop = new ManualLoop();
-    const echo = new Echo();
-    const transport = memoryTransport(echo, { loop });
-    const client = await connected(loop, transport.connect());
+    const { loop, echo, transport, client } = await echoClient();
     const release = echo.hold(transport.server);
     loop.run();
     for (const number of range(0, 10)) client.send(300_000).write(0, request(ASK, 300_000, number));
@@ -107,10 +101,7 @@ describe("memory transport on an injected loop", () => {
   });
 
   it("waits for a promised last request as long as the server reads, and then rejects what waits", async () => {
-    const loop = new ManualLoop();
-    const echo = new Echo();
-    const transport = memoryTransport(echo, { loop });
-    const client = await connected(loop, transport.connect());
+    const { loop, echo, transport, client } = await echoClient();
     const sent = (async () => {
       await settle();
       for (const number of range(0, 3)) {
@@ -133,10 +124,7 @@ describe("memory transport on an injected loop", () => {
   });
 
   it("aborts when the server reads nothing for 30 seconds", async () => {
-    const loop = new ManualLoop();
-    const echo = new Echo();
-    const transport = memoryTransport(echo, { loop });
-    const client = await connected(loop, transport.connect());
+    const { loop, echo, transport, client } = await echoClient();
     echo.hold(transport.server);
     loop.run();
     for (const number of range(0, 10)) client.send(300_000).write(0, request(ASK, 300_000, number));
@@ -154,10 +142,7 @@ describe("memory transport on an injected loop", () => {
   });
 
   it("fails a request whose response is queued behind unread events", async () => {
-    const loop = new ManualLoop();
-    const echo = new Echo();
-    const transport = memoryTransport(echo, { loop, clientLimits: { heldBytes: 500 } });
-    const client = await connected(loop, transport.connect());
+    const { loop, echo, client } = await echoClient({ clientLimits: { heldBytes: 500 } });
     let events = 0;
     client.onEvent = () => events++;
     const ask = async ({ readsEvents }: { readsEvents: boolean }) => {

@@ -32,6 +32,14 @@ const RING = 8; // each node had a ring alone, then comes the common one
 const deviceFlags = (node: VoteNode, nodeId = 0) => node.client().info(nodeId).flags & 0x3c0;
 const lastStatus = (client: VoteClient) => responseHeader.decode(client.responses.at(-1)!.copy()).error;
 
+function registered(keys: Readonly<Record<string, number>> = {}) {
+  const nodes = pair(keys);
+  const client = nodes.one.client();
+  register(client, "QD");
+  nodes.cluster.settle();
+  return { ...nodes, client };
+}
+
 describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
   it("is registered when its registration is delivered, and casts its vote when it polls", () => {
     const { cluster, one, two } = pair();
@@ -48,10 +56,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
   });
 
   it("counts towards the quorum of a smaller ring only while it casts its vote", () => {
-    const { cluster, one } = pair();
-    const client = one.client();
-    register(client, "QD");
-    cluster.settle();
+    const { cluster, one, client } = registered();
     poll(client, "QD", 1, RING);
     cluster.settle();
     expect(one.engine.wouldBeQuorate([1])).toBe(true);
@@ -150,10 +155,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
   });
 
   it("loses its vote when it does not poll in time", () => {
-    const { cluster, one, two } = pair();
-    const client = one.client();
-    register(client, "QD");
-    cluster.settle();
+    const { cluster, one, two, client } = registered();
     poll(client, "QD", 1, RING);
     cluster.settle();
     expect(one.timers.map(({ ms }) => ms)).toEqual([10_000]);
@@ -165,10 +167,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
   });
 
   it("blocks the synchronization until it polls with the new ring or times out", () => {
-    const { cluster, one } = pair();
-    const client = one.client();
-    register(client, "QD");
-    cluster.settle();
+    const { cluster, one, client } = registered();
     poll(client, "QD", 1, RING);
     cluster.settle();
     cluster.kill(2);
@@ -187,10 +186,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
   });
 
   it("is reported to trackers, after the nodes and as node 0 (recorded with a synchronization held)", () => {
-    const { cluster, one } = pair();
-    const client = one.client();
-    register(client, "QD");
-    cluster.settle();
+    const { cluster, one, client } = registered();
     const fields = { context: new Uint8Array(8), flags: protocol.TRACK.changes };
     client.request(encodeRequest(REQUEST_ID.trackStart, protocol.trackStartRequest, fields));
     poll(client, "QD", 1, RING);
@@ -216,10 +212,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
   });
 
   it("uses the configured timeouts, also during a synchronization", () => {
-    const { cluster, one } = pair({ "device.timeout": 700, "device.sync_timeout": 900 });
-    const client = one.client();
-    register(client, "QD");
-    cluster.settle();
+    const { cluster, one, client } = registered({ "device.timeout": 700, "device.sync_timeout": 900 });
     poll(client, "QD", 1, RING);
     expect(one.timers.map(({ ms }) => ms)).toEqual([700]);
     cluster.form([1, 2]);
@@ -227,10 +220,7 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
   });
 
   it("is renamed on all nodes, and its name is released when the last one unregisters", () => {
-    const { cluster, one, two } = pair();
-    const client = one.client();
-    register(client, "QD");
-    cluster.settle();
+    const { cluster, one, two, client } = registered();
     const rename = { oldName: "QD", newName: "Q2" };
     const update = encodeRequest(REQUEST_ID.deviceUpdate, protocol.deviceUpdateRequest, rename);
     expect(client.request(update)).toBe(1);

@@ -92,11 +92,11 @@ describe("a received commit token (spec totem 7.3)", () => {
   it("goes round twice, and its third arrival at the representative starts the ring", () => {
     const ring = ringIn("gather").agree([1, 2, 3]);
     expect(ring.ring.state).toBe("commit");
-    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }));
+    ring.filledCommitToken(3);
     expect(ring.ring.state).toBe("recovery");
     expect(lastCommitToken(ring).tokenSeq).toBe(4);
     expect(ring.tokens).toEqual([]);
-    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }));
+    ring.filledCommitToken(6);
     expect(ring.tokens).toHaveLength(1);
   });
 });

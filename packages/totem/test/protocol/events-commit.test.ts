@@ -77,10 +77,7 @@ eventTable("12.3", "commit", [
     event: "commit token, same ring seq, fully filled",
     action: "8.1",
     enters: [{ state: "recovery" }],
-    when: (ring) =>
-      ring.receive(
-        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }),
-      ),
+    when: (ring) => ring.filledCommitToken(3),
     expected: (ring) => expect(ring.trace).toEqual(["commit_token"]),
   },
   {

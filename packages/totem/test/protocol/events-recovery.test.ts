@@ -3,7 +3,7 @@ import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { INITIAL_ARU } from "../wire-layout.ts";
 import { eventTable } from "./event-table.ts";
-import { commitToken, join, mcast, orfToken, readToken } from "./scripted-packets.ts";
+import { join, mcast, orfToken, readToken } from "./scripted-packets.ts";
 import type { ScriptedRing } from "./scripted-ring.ts";
 import { HOLD_MS, RETRANSMIT_MS, TOKEN_MS } from "./scripted-ring.ts";
 
@@ -13,7 +13,7 @@ const FOREIGN = { representative: 7, sequence: 99 };
 function recoverBeforeInitialToken(ring: ScriptedRing): void {
   ring.ring.forceGather();
   ring.agree([1, 2, 3]);
-  ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }));
+  ring.filledCommitToken(3);
   expect(ring.ring.state).toBe("recovery");
   ring.forget();
 }
@@ -112,9 +112,7 @@ eventTable("12.4", "recovery", [
     action: "initial ORF token",
     when: (ring) => {
       recoverBeforeInitialToken(ring);
-      ring.receive(
-        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }),
-      );
+      ring.filledCommitToken(6);
     },
     expected: (ring) => {
       expect(ring.trace).toEqual(["orf_token"]);
@@ -125,19 +123,13 @@ eventTable("12.4", "recovery", [
   {
     event: "commit token, initial token already sent",
     ignored: true,
-    when: (ring) =>
-      ring.receive(
-        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }),
-      ),
+    when: (ring) => ring.filledCommitToken(6),
   },
   {
     event: "commit token, not the representative",
     ignored: true,
     options: { nodeId: 2 },
-    when: (ring) =>
-      ring.receive(
-        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 4 }),
-      ),
+    when: (ring) => ring.filledCommitToken(4),
   },
   {
     event: "hold cancel, own ring",

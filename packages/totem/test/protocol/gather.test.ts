@@ -9,7 +9,7 @@ import { decodeJoin, PROCESSOR_COUNT_MAX } from "../../src/wire/join.ts";
 import { encodeMergeDetect } from "../../src/wire/merge-detect.ts";
 import { encodeStabilityProbe } from "../../src/wire/stability-probe.ts";
 import { byNodeId, opinion } from "../situation.ts";
-import { commitToken, type JoinFields, join, mcast } from "./scripted-packets.ts";
+import { type JoinFields, join, mcast } from "./scripted-packets.ts";
 import { CONSENSUS_MS, ringIn, ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./scripted-ring.ts";
 
 const FOREIGN = { representative: 7, sequence: 99 };
@@ -243,17 +243,7 @@ describe("the consensus timeout (spec totem 6.4, 6.5)", () => {
 
   it("ends when the commit token comes in time", () => {
     const ring = ringIn("gather", { nodeId: 2 });
-    ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-    ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-    ring.pass(4400);
-    ring.receive(
-      commitToken({
-        ringId: { representative: 1, sequence: 5 },
-        members: [1, 2],
-        memberIndex: 1,
-        tokenSeq: 1,
-      }),
-    );
+    ring.agree([1, 2]).pass(4400).commit();
     expect(ring.ring.state).toBe("commit");
   });
 });

@@ -5,7 +5,7 @@ import { ENCAPSULATED_AT, HEADER_BYTES, PacketType, TARGET_NODE_ID_AT } from "..
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { Mcast } from "../../src/wire/mcast.ts";
 import { INITIAL_ARU, JoinLayout, RING_SEQUENCE_STEP } from "../wire-layout.ts";
-import { commitToken, join, mcast, mcastSeq, orfToken, readToken } from "./scripted-packets.ts";
+import { join, mcast, mcastSeq, orfToken, readToken } from "./scripted-packets.ts";
 import {
   HOLD_MS,
   ringIn,
@@ -298,16 +298,7 @@ describe("quirks without a switch", () => {
 
   it("a delayed join is forgotten in COMMIT (spec totem Q18)", () => {
     const committing = new ScriptedRing({ nodeId: 2, settings: { sendJoinMs: 30 } }).start();
-    committing.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-    committing.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-    committing.receive(
-      commitToken({
-        ringId: { representative: 1, sequence: 5 },
-        members: [1, 2],
-        memberIndex: 1,
-        tokenSeq: 1,
-      }),
-    );
+    committing.agree([1, 2]).commit();
     expect(committing.ring.state).toBe("commit");
     committing.pass(100);
     expect(committing.ofType(PacketType.join)).toEqual([]);

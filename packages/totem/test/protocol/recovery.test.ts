@@ -4,7 +4,7 @@ import { ENCAPSULATED_AT } from "../../src/wire/header.ts";
 import { encodeHoldCancel } from "../../src/wire/hold-cancel.ts";
 import { Encapsulated, Mcast } from "../../src/wire/mcast.ts";
 import { INITIAL_ARU } from "../wire-layout.ts";
-import { commitToken, join, mcast, mcastSeq, readToken } from "./scripted-packets.ts";
+import { join, mcast, mcastSeq, readToken } from "./scripted-packets.ts";
 import { ringIn, ScriptedRing, type ScriptedRingOptions, TOKEN_MS } from "./scripted-ring.ts";
 
 const OLD_RING = { representative: 1, sequence: 5 };
@@ -31,7 +31,7 @@ const inner = (bytes: Uint8Array): number => mcastSeq(bytes.subarray(Mcast.paylo
 describe("entering RECOVERY (spec totem 8.1)", () => {
   it("forwards the commit token before anything else", () => {
     const ring = ringIn("commit", { nodeId: 2 });
-    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 4 }));
+    ring.filledCommitToken(4);
     expect(ring.trace).toEqual(["commit_token"]);
   });
 

@@ -259,17 +259,21 @@ export class ScriptedRing implements PacketSource {
   recover(entry?: (nodeId: number) => Partial<CommitEntry>): this {
     const members = this.#members;
     const index = members.indexOf(this.nodeId);
-    const { ringId } = this.ring;
     const count = members.length;
-    this.receive(commitToken({ ringId, members, memberIndex: count, tokenSeq: count + index, entry }));
+    this.filledCommitToken(count + index, entry);
     const isRepresentative = index === 0;
-    if (isRepresentative)
-      this.receive(commitToken({ ringId, members, memberIndex: count, tokenSeq: 2 * count, entry }));
+    if (isRepresentative) this.filledCommitToken(2 * count, entry);
     this.#lastSeq = 0;
     // The representative sends token_seq 0, and each hop adds 1. `token` adds a whole rotation before it delivers.
     const firstTokenSeq = isRepresentative ? count - 1 : index - 1;
     this.#lastTokenSeq = firstTokenSeq - count;
     return this;
+  }
+
+  /** Delivers the commit token of the agreed ring, with the entries of all members. */
+  filledCommitToken(tokenSeq: number, entry?: (nodeId: number) => Partial<CommitEntry>): this {
+    const [members, { ringId }] = [this.#members, this.ring];
+    return this.receive(commitToken({ ringId, members, memberIndex: members.length, tokenSeq, entry }));
   }
 
   /** Delivers the four tokens that take a ring with nothing to recover from RECOVERY to OPERATIONAL. */

@@ -52,7 +52,7 @@ describe("the token loss timer (spec totem 5)", () => {
 
   it("is armed by entering COMMIT, and again by entering RECOVERY", () => {
     const ring = ringIn("commit").pass(3000);
-    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }));
+    ring.filledCommitToken(3);
     ring.pass(TOKEN_MS - 1);
     expect(ring.ring.state).toBe("recovery");
     ring.pass(1);
@@ -69,7 +69,7 @@ describe("the token loss timer (spec totem 5)", () => {
       }),
     );
     ring.pass(3000);
-    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 6 }));
+    ring.filledCommitToken(6);
     ring.pass(TOKEN_MS - 1);
     expect(ring.ring.state).toBe("recovery");
     ring.pass(1);
@@ -134,7 +134,7 @@ describe("the token retransmit timer (spec totem 5)", () => {
 
   it("is armed by sending a commit token, in COMMIT and in RECOVERY", () => {
     const ring = ringIn("commit").pass(800);
-    ring.receive(commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 3, tokenSeq: 3 }));
+    ring.filledCommitToken(3);
     ring.forget();
     ring.pass(RETRANSMIT_MS - 1);
     expect(ring.trace).toEqual([]);
