@@ -2,6 +2,7 @@ import { describe, expect, it } from "vitest";
 import { NO_QUARANTINE } from "../src/ring/totem-config.ts";
 import { C_TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { Mcast } from "../src/wire/mcast.ts";
+import { encodeMergeDetect } from "../src/wire/merge-detect.ts";
 import { FAILOVER_MS, INTERVAL_MS, OPPOSED, ProbedRing, STALL_MS } from "./probed-ring.ts";
 import { mcast } from "./protocol/scripted-packets.ts";
 import { CONSENSUS_MS, HOLD_MS, TOKEN_MS } from "./protocol/scripted-ring.ts";
@@ -339,4 +340,13 @@ it("such a node tries again after 15 failovers, and falls silent as soon as it i
   const node = withdrawn().deliver(15 * FAILOVER_MS, []);
   expect(node.ring.audience).toBeNull();
   expect(node.joins(2, RING_OF_C).ring.audience).toEqual([]);
+});
+
+it("such a node returns when an idle or a busy member shows that the ring of C has ended", () => {
+  const ringId = { representative: 2, sequence: 99 };
+  for (const packet of [encodeMergeDetect({ systemFrom: 2, ringId }), mcast(2, ringId, 1, "m")]) {
+    const node = withdrawn().deliver(TOKEN_MS, []).receive(packet);
+    expect([node.ring.state, node.ring.audience]).toEqual(["operational", []]);
+    expect(node.deliver(INTERVAL_MS, []).ring.audience).toBeNull();
+  }
 });

@@ -2,6 +2,7 @@ import type { ByteSpan } from "@corosync/codec";
 import { invariantViolated } from "@corosync/support";
 import { newCommitToken } from "../wire/commit-token.ts";
 import { decodeJoin, encodeJoin, type Join, PROCESSOR_COUNT_MAX } from "../wire/join.ts";
+import { RING_SEQUENCE_STEP } from "../wire/ring-id-field.ts";
 import {
   excludeCandidates,
   isFutile,
@@ -28,9 +29,6 @@ import { noteJoinDuringHold } from "./token-timing.ts";
  * Totem's rules it adds two steps: `mayAdmit` before a node becomes a candidate, and `excludeCandidates` whenever there
  * is new evidence about the candidates. The `note` functions pass that evidence on.
  */
-
-/** By how much a new ring's sequence exceeds the highest that its representative has heard of. */
-const RING_SEQUENCE_STEP = 4;
 
 /** Enters GATHER (spec totem 6.1). */
 export function enterGather(core: RingCore, reason: GatherReason, by: number): void {

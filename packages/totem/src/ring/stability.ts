@@ -144,7 +144,7 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
   if (!core.behaviour.handlePartialPartitions || !core.environment.peers().includes(sender)) return;
   if (isEnabled(core)) {
     core.stall.measuredBy.set(sender, "probes");
-    quarantine.withdrawal.foundToRunOurs(sender);
+    quarantine.withdrawal.forgetJoinOf(sender);
     if (isAnswer && core.reachability.observe(sender).probation?.takeAnswer(sentMs)) {
       continueProbation(core, sender, situation(core));
       scheduleHello(core);

@@ -1,6 +1,9 @@
 import { CodecError } from "@corosync/codec";
 import type { RingId } from "@corosync/virtual-synchrony";
 
+/** By how much a new ring's sequence exceeds the highest that its representative has heard of. */
+export const RING_SEQUENCE_STEP = 4;
+
 /** A ring id inside a packet: representative u32, sequence u64 (spec totem 2.2). */
 export const RING_ID_BYTES = 12;
 const SEQUENCE_AT = 4;

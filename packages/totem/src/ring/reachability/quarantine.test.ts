@@ -280,6 +280,8 @@ describe("a node that is kept out (spec totem 6.8)", () => {
     node.decide();
     const withdrawn = { kind: "withdrawn", harm: "partition" };
     expect(node.separations).toEqual({ 2: withdrawn, 3: withdrawn });
+    // A later ring with its sender outdates the join.
+    expect(node.install([1, 2]).install([1]).separations).toEqual({});
   });
 
   it("asserts that it does not ignore itself", () => {

@@ -140,6 +140,7 @@ export class Quarantine {
 
   /** Records that a ring with these members is being installed. `now` still describes the old one. */
   installed(members: readonly number[], now: Situation): void {
+    for (const id of members) this.withdrawal.forgetJoinOf(id);
     // A dead node must not count as an opponent. A living one repeats its opinions.
     for (const id of without(now.members, members)) if (!this.#separations.has(id)) this.#received.delete(id);
   }

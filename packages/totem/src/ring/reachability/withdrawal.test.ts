@@ -153,10 +153,22 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
     expect(decides([], new Node(alone).probe(5, [3]))).toBe(false);
   });
 
+  it("forgets the join when a member is heard in another ring, after the time to form one", () => {
+    const stays = (id: number, representative: number, sequence: number, heardBefore = 4) => {
+      const node = cutOff();
+      node.ringHeard(3, { representative: 3, sequence: heardBefore }, START_MS + 2999);
+      node.ringHeard(id, { representative, sequence }, START_MS + 3000);
+      node.ringHeard(5, { representative, sequence }, START_MS + 3000);
+      return node.withdraws;
+    };
+    expect([stays(3, 2, 8), stays(3, 2, 16, 16), stays(4, 4, 12)]).toEqual([true, true, true]);
+    expect([stays(3, 3, 8), stays(3, 2, 12), stays(2, 2, 4)]).toEqual([false, false, false]);
+  });
+
   it.each([2, 4])("forgets the join only if it is its sender that runs ours: node %i", (id) => {
     const node = cutOff();
-    node.foundToRunOurs(id);
-    node.foundToRunOurs(5);
+    node.forgetJoinOf(id);
+    node.forgetJoinOf(5);
     expect(node.withdraws).toBe(id !== 2);
   });
 });

@@ -1,4 +1,6 @@
+import type { RingId } from "@corosync/virtual-synchrony";
 import type { Join } from "../../wire/join.ts";
+import { RING_SEQUENCE_STEP } from "../../wire/ring-id-field.ts";
 import { without } from "../node-set.ts";
 import type { Blame } from "./blame.ts";
 import type { Observation } from "./peer.ts";
@@ -15,6 +17,17 @@ const SPLIT_MS = 25_000;
  */
 const C_JOIN_FAILOVERS = 15;
 
+interface CJoin {
+  readonly systemFrom: number;
+  /** The members that it proposes. */
+  readonly ring: readonly number[];
+  /** By this time that ring has formed, or C has sent another join. */
+  readonly formedMs: number;
+  /** The sequence of that ring. It is an estimate until then, because another member may have had a higher one. */
+  sequence: number;
+  readonly untilMs: number;
+}
+
 /** What a node does on its own when no majority of our nodes can decide (spec totem 6.8). */
 export class Withdrawal {
   readonly #nodeId: number;
@@ -23,7 +36,7 @@ export class Withdrawal {
   #splitFrom: readonly number[] = [];
   #splitUntilMs = 0;
   /** The latest join of a C node, as long as it is likely to describe that node's ring. */
-  #cJoin: (Join & { readonly untilMs: number }) | null = null;
+  #cJoin: CJoin | null = null;
   /** Whether this node tries to merge because that join has expired, and not because a path has returned. */
   #isRetrying = false;
 
@@ -42,13 +55,24 @@ export class Withdrawal {
    * Returns whether a retry has failed, so that this node must fall silent before it ends the ring that is forming.
    * At other times the next probe decides, because the path may just have been repaired.
    */
-  cJoinReceived(join: Join, now: Situation): boolean {
-    this.#cJoin = { ...join, untilMs: now.nowMs + C_JOIN_FAILOVERS * now.failoverMs };
-    return this.#isRetrying && now.peers.includes(join.systemFrom) && this.isSilent(now);
+  cJoinReceived({ systemFrom, processors, failed, ringSequence }: Join, now: Situation): boolean {
+    const formedMs = now.nowMs + now.allowedPauseMs;
+    const untilMs = now.nowMs + C_JOIN_FAILOVERS * now.failoverMs;
+    const sequence = ringSequence + RING_SEQUENCE_STEP;
+    this.#cJoin = { systemFrom, ring: without(processors, failed), formedMs, sequence, untilMs };
+    return this.#isRetrying && now.peers.includes(systemFrom) && this.isSilent(now);
   }
 
-  /** Records that a node does not run C, although it may have done so before a restart. */
-  foundToRunOurs(nodeId: number): void {
+  /** Records in which ring a node is. Without pings, only a change of that ring shows that C has failed. */
+  ringHeard(nodeId: number, { representative, sequence }: RingId, nowMs: number): void {
+    const join = this.#cJoin;
+    if (join === null || !join.ring.includes(nodeId)) return;
+    if (nowMs < join.formedMs) join.sequence = Math.max(join.sequence, sequence);
+    else if (sequence !== join.sequence || representative !== Math.min(...join.ring)) this.#cJoin = null;
+  }
+
+  /** Call it when a node has since been restarted with our daemon, or has formed a ring with this one. */
+  forgetJoinOf(nodeId: number): void {
     if (this.#cJoin?.systemFrom === nodeId) this.#cJoin = null;
   }
 
@@ -88,7 +112,7 @@ export class Withdrawal {
   isSilent(now: Situation): boolean {
     const isDown = (id: number) => this.#blame.probesOf(id).isDown;
     if (this.#cJoin === null) return false;
-    const ring = without(this.#cJoin.processors, this.#cJoin.failed);
+    const { ring } = this.#cJoin;
     if (ring.includes(this.#nodeId) || !now.wouldBeQuorate(ring)) return false;
     // The join alone proves nothing: it may be outdated, or come from an unstable node that nobody follows.
     const reached = without(now.gather.processors, now.gather.failed).filter((id) => !isDown(id));
