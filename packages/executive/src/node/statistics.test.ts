@@ -43,14 +43,16 @@ function connection(
 /** Each counter is the length of its name, plus a fraction. */
 const counters = new Proxy({} as RingCounters, { get: (_target, name) => String(name).length + 0.7 });
 
+function ringStatistics(clear = () => {}): StatisticsMap {
+  const statistics = new StatisticsMap();
+  const groupCounters = () => ({ msg_queue_avail: 3, msg_reserved: 4 });
+  addRingStatistics(statistics, { counters: () => counters, groupCounters, clear });
+  return statistics;
+}
+
 describe("the map of statistics", () => {
   it("has the keys and types of a C node of one client, transport udpu, and our counters (spec quorum 5.2)", () => {
-    const statistics = new StatisticsMap();
-    addRingStatistics(statistics, {
-      counters: () => counters,
-      groupCounters: () => ({ msg_queue_avail: 3, msg_reserved: 4 }),
-      clear: () => {},
-    });
+    const statistics = ringStatistics();
     const clients = new ClientStatistics(statistics, (pid) => `p${pid}`);
     clients.opened(protocol.CMAP_SERVICE_ID, connection(RECORDED_CONNECTION_ID, RECORDED_PID));
     const ours = keys(statistics).map((key) => `${key} (${statistics.get(key)?.type})`);
@@ -67,12 +69,7 @@ describe("the map of statistics", () => {
   });
 
   it("shows what the ring counts, whole numbers only", () => {
-    const statistics = new StatisticsMap();
-    addRingStatistics(statistics, {
-      counters: () => counters,
-      groupCounters: () => ({ msg_queue_avail: 3, msg_reserved: 4 }),
-      clear: () => {},
-    });
+    const statistics = ringStatistics();
     expect(statistics.get("stats.srp.mcast_tx")).toEqual({
       type: "u64",
       bytes: Uint8Array.of(8, 0, 0, 0, 0, 0, 0, 0),
@@ -81,13 +78,8 @@ describe("the map of statistics", () => {
   });
 
   it("clears the ring's counters for stats.clear.knet, but not for stats.clear.ipc", () => {
-    const statistics = new StatisticsMap();
     let cleared = 0;
-    addRingStatistics(statistics, {
-      counters: () => counters,
-      groupCounters: () => ({ msg_queue_avail: 3, msg_reserved: 4 }),
-      clear: () => cleared++,
-    });
+    const statistics = ringStatistics(() => cleared++);
     statistics.set("stats.clear.knet");
     statistics.set("stats.clear.ipc");
     expect(cleared).toBe(1);

@@ -83,23 +83,12 @@ eventTable("12.3", "commit", [
   {
     event: "commit token, not fully filled",
     ignored: true,
-    when: (ring) =>
-      ring.receive(
-        commitToken({ ringId: ring.ring.ringId, members: [1, 2, 3], memberIndex: 2, tokenSeq: 2 }),
-      ),
+    when: (ring) => ring.receive(commitToken({ ringId: ring.ring.ringId, memberIndex: 2 })),
   },
   {
     event: "commit token, other ring seq",
     ignored: true,
-    when: (ring) =>
-      ring.receive(
-        commitToken({
-          ringId: { representative: 1, sequence: 99 },
-          members: [1, 2, 3],
-          memberIndex: 3,
-          tokenSeq: 3,
-        }),
-      ),
+    when: (ring) => ring.receive(commitToken({ ringId: { representative: 1, sequence: 99 } })),
   },
   {
     event: "hold cancel, own ring",

@@ -190,13 +190,7 @@ eventTable("12.2", "gather", [
       ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
       ring.forget();
       ring.receive(
-        commitToken({
-          ringId: old,
-          members: [1, 2],
-          memberIndex: 1,
-          tokenSeq: 1,
-          entry: () => ({ ringId: old }),
-        }),
+        commitToken({ ringId: old, members: [1, 2], memberIndex: 1, entry: () => ({ ringId: old }) }),
       );
     },
   },

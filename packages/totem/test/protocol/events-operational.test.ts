@@ -131,14 +131,7 @@ eventTable("12.1", "operational", [
     event: "commit token",
     ignored: true,
     when: (ring) =>
-      ring.receive(
-        commitToken({
-          ringId: { representative: 1, sequence: 99 },
-          members: [1, 2, 3],
-          memberIndex: 0,
-          tokenSeq: 0,
-        }),
-      ),
+      ring.receive(commitToken({ ringId: { representative: 1, sequence: 99 }, memberIndex: 0 })),
   },
   {
     event: "hold cancel, own ring",

@@ -108,19 +108,19 @@ export function join(fields: JoinFields): Uint8Array {
 
 interface CommitTokenFields {
   readonly ringId: RingId;
-  readonly members: readonly number[];
+  readonly members?: readonly number[];
   /** The number of members that have filled in their entries. */
-  readonly memberIndex: number;
-  readonly tokenSeq: number;
+  readonly memberIndex?: number;
+  readonly tokenSeq?: number;
   /** Overrides fields of the entries that are filled in. */
   readonly entry?: ((nodeId: number) => Partial<CommitEntry>) | undefined;
 }
 
 export function commitToken({
   ringId,
-  members,
-  memberIndex,
-  tokenSeq,
+  members = [1, 2, 3],
+  memberIndex = members.length,
+  tokenSeq = memberIndex,
   entry,
 }: CommitTokenFields): Uint8Array {
   const entries = members.map((nodeId, i): CommitEntry => {

@@ -60,14 +60,7 @@ describe("the token loss timer (spec totem 5)", () => {
   });
 
   it("is armed by the representative's initial token", () => {
-    const ring = ringIn("commit").receive(
-      commitToken({
-        ringId: { representative: 1, sequence: 5 },
-        members: [1, 2, 3],
-        memberIndex: 3,
-        tokenSeq: 3,
-      }),
-    );
+    const ring = ringIn("commit").receive(commitToken({ ringId: { representative: 1, sequence: 5 } }));
     ring.pass(3000);
     ring.filledCommitToken(6);
     ring.pass(TOKEN_MS - 1);
