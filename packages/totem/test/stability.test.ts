@@ -332,6 +332,8 @@ function withdrawn(): ProbedRing {
 it("a node stays silent while a ring of C has a member that it does not reach", () => {
   expect(withdrawn().ring.audience).toEqual([]);
   expect(withdrawn().joins(2, { ...RING_OF_C, failed: [3] }).ring.audience).toBeNull();
+  const givenUp = withdrawn().joins(3, { failed: [2] });
+  expect(givenUp.pass(INTERVAL_MS).ring.audience).toBeNull();
   // A probe shows that the node has been restarted with our daemon.
   expect(withdrawn().probe(2).pass(INTERVAL_MS).ring.audience).toBeNull();
 });

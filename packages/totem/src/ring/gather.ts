@@ -21,7 +21,7 @@ import { watchNodes } from "./liveness.ts";
 import { addAll, ascending, sameNodes, without } from "./node-set.ts";
 import { causeOf, notePause, unlistedCause } from "./reasons.ts";
 import { GatherReason, type RingCore } from "./ring-core.ts";
-import { noteJoinOfC, proposeNeeded } from "./stability.ts";
+import { noteAnyJoin, proposeNeeded } from "./stability.ts";
 import { noteJoinDuringHold } from "./token-timing.ts";
 
 /**
@@ -154,7 +154,7 @@ export function receiveJoin(core: RingCore, packet: ByteSpan): void {
     discardStalePackets(core, pausedMs);
     return;
   }
-  noteJoinOfC(core, join);
+  noteAnyJoin(core, join);
   if (core.ignores(join.systemFrom) && !join.leave) return;
   core.tokenRingSequence = Math.max(core.tokenRingSequence, join.ringSequence);
   const older = join.ringSequence < core.ringId.sequence;

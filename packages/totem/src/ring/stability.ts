@@ -161,7 +161,8 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 }
 
 /** Records a join, even from a node that is ignored. */
-export function noteJoinOfC(core: RingCore, join: Join): void {
+export function noteAnyJoin(core: RingCore, join: Join): void {
+  core.quarantine.withdrawal.joinReceived(join);
   if (!isFromC(join)) return;
   core.stall.measuredBy.delete(join.systemFrom);
   const now = situation(core);

@@ -17,6 +17,11 @@ function loseToken(ring: ScriptedRing): void {
   ring.forget();
 }
 
+function commitAfterJoin(ring: ScriptedRing, members: number[], memberIndex: number): void {
+  ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 })).forget();
+  ring.receive(commitToken({ ringId: A_RING, members, memberIndex, tokenSeq: 1 }));
+}
+
 eventTable("12.2", "gather", [
   {
     event: "ORF token",
@@ -153,33 +158,21 @@ eventTable("12.2", "gather", [
     action: "7.2",
     enters: [{ state: "commit" }],
     options: { nodeId: 2 },
-    when: (ring) => {
-      ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-      ring.forget();
-      ring.receive(commitToken({ ringId: A_RING, members: [1, 2], memberIndex: 1, tokenSeq: 1 }));
-    },
+    when: (ring) => commitAfterJoin(ring, [1, 2], 1),
     expected: (ring) => expect(ring.trace).toEqual(["persist 9", "commit_token"]),
   },
   {
     event: "commit token, other set",
     ignored: true,
     options: { nodeId: 2 },
-    when: (ring) => {
-      ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-      ring.forget();
-      ring.receive(commitToken({ ringId: A_RING, members: [1, 2, 3], memberIndex: 1, tokenSeq: 1 }));
-    },
+    when: (ring) => commitAfterJoin(ring, [1, 2, 3], 1),
   },
   {
     event: "commit token, at the turn of another member",
     // C would send it to itself, and install a ring with members that are not there.
     ignored: true,
     options: { nodeId: 2 },
-    when: (ring) => {
-      ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-      ring.forget();
-      ring.receive(commitToken({ ringId: A_RING, members: [1, 2], memberIndex: 0, tokenSeq: 1 }));
-    },
+    when: (ring) => commitAfterJoin(ring, [1, 2], 0),
   },
   {
     event: "commit token, not newer",

@@ -165,6 +165,12 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
     expect([stays(3, 3, 8), stays(3, 2, 12), stays(2, 2, 4)]).toEqual([false, false, false]);
   });
 
+  it.each([3, 4])("forgets the join only if a member of that ring gives its sender up: node %i", (id) => {
+    const node = cutOff();
+    for (const join of [joinOf(id, { failed: [2] }), joinOf(3, { failed: [1] })]) node.joinReceived(join);
+    expect(node.withdraws).toBe(id !== 3);
+  });
+
   it.each([2, 4])("forgets the join only if it is its sender that runs ours: node %i", (id) => {
     const node = cutOff();
     node.forgetJoinOf(id);

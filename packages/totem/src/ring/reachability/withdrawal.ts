@@ -21,7 +21,7 @@ interface CJoin {
   readonly systemFrom: number;
   /** The members that it proposes. */
   readonly ring: readonly number[];
-  /** By this time that ring has formed, or C has sent another join. */
+  /** By this time that ring has formed, if it ever does. */
   readonly formedMs: number;
   /** The sequence of that ring. It is an estimate until then, because another member may have had a higher one. */
   sequence: number;
@@ -63,7 +63,12 @@ export class Withdrawal {
     return this.#isRetrying && now.peers.includes(systemFrom) && this.isSilent(now);
   }
 
-  /** Records in which ring a node is. Without pings, only a change of that ring shows that C has failed. */
+  /** Records any join. If C fails while its ring forms, the ring of the others gets the id that was expected. */
+  joinReceived({ systemFrom, failed }: Join): void {
+    if (this.#cJoin?.ring.includes(systemFrom)) for (const id of failed) this.forgetJoinOf(id);
+  }
+
+  /** Records in which ring a node is. That is repeated, so it makes up for lost joins. */
   ringHeard(nodeId: number, { representative, sequence }: RingId, nowMs: number): void {
     const join = this.#cJoin;
     if (join === null || !join.ring.includes(nodeId)) return;
@@ -71,7 +76,7 @@ export class Withdrawal {
     else if (sequence !== join.sequence || representative !== Math.min(...join.ring)) this.#cJoin = null;
   }
 
-  /** Call it when a node has since been restarted with our daemon, or has formed a ring with this one. */
+  /** Call it when a node has since failed, has been restarted with our daemon, or has formed a ring with this one. */
   forgetJoinOf(nodeId: number): void {
     if (this.#cJoin?.systemFrom === nodeId) this.#cJoin = null;
   }
