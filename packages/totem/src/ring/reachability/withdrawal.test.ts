@@ -165,9 +165,11 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
     expect([stays(3, 3, 8), stays(3, 2, 12), stays(2, 2, 4)]).toEqual([false, false, false]);
   });
 
-  it.each([3, 4])("forgets the join only if a member of that ring gives its sender up: node %i", (id) => {
+  it.each([3, 4])("forgets the join only if a member gives its sender up and lacks quorum: node %i", (id) => {
     const node = cutOff();
-    for (const join of [joinOf(id, { failed: [2] }), joinOf(3, { failed: [1] })]) node.joinReceived(join);
+    node.joinReceived(joinOf(id, { processors: [1, 2, id], failed: [2] }), node.now);
+    node.joinReceived(joinOf(3, { failed: [1] }), node.now);
+    node.joinReceived(joinOf(3, { processors: [2, 3, 4], failed: [2] }), node.now);
     expect(node.withdraws).toBe(id !== 3);
   });
 

@@ -64,8 +64,10 @@ export class Withdrawal {
   }
 
   /** Records any join. If C fails while its ring forms, the ring of the others gets the id that was expected. */
-  joinReceived({ systemFrom, failed }: Join): void {
-    if (this.#cJoin?.ring.includes(systemFrom)) for (const id of failed) this.forgetJoinOf(id);
+  joinReceived({ systemFrom, processors, failed }: Join, now: Situation): void {
+    if (!this.#cJoin?.ring.includes(systemFrom) || !failed.includes(this.#cJoin.systemFrom)) return;
+    // C may only be restarting, and a node that is not needed would disturb its return.
+    if (!now.wouldBeQuorate(without(processors, [...failed, this.#nodeId]))) this.#cJoin = null;
   }
 
   /** Records in which ring a node is. That is repeated, so it makes up for lost joins. */
@@ -76,7 +78,7 @@ export class Withdrawal {
     else if (sequence !== join.sequence || representative !== Math.min(...join.ring)) this.#cJoin = null;
   }
 
-  /** Call it when a node has since failed, has been restarted with our daemon, or has formed a ring with this one. */
+  /** Call it when a node has since been restarted with our daemon, or has formed a ring with this one. */
   forgetJoinOf(nodeId: number): void {
     if (this.#cJoin?.systemFrom === nodeId) this.#cJoin = null;
   }
