@@ -349,6 +349,6 @@ it("such a node returns when an idle or a busy member shows that the ring of C h
   for (const packet of [encodeMergeDetect({ systemFrom: 2, ringId }), mcast(2, ringId, 1, "m")]) {
     const node = withdrawn().deliver(TOKEN_MS, []).receive(packet);
     expect([node.ring.state, node.ring.audience]).toEqual(["operational", []]);
-    expect(node.deliver(INTERVAL_MS, []).ring.audience).toBeNull();
+    expect(node.deliver(TOKEN_MS + INTERVAL_MS, []).ring.audience).toBeNull();
   }
 });

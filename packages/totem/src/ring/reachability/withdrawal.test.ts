@@ -28,8 +28,8 @@ class Node extends Withdrawal {
       .probe(count - 1, lossy);
   }
 
-  stall(ms: number): this {
-    this.review(ms, this.now);
+  stall(ms: number, change: Partial<Situation> = {}): this {
+    this.review(ms, { ...this.now, ...change });
     return this;
   }
 
@@ -68,8 +68,7 @@ describe("a split (spec totem 6.8)", () => {
   });
 
   it("is from the nodes that have missed at least 8 probes", () => {
-    const node = new Node(situation({ peers: [2, 3, 4] })).lose(7, [2, 3, 4]).probe(1, [3, 4]);
-    expect(node.stall(SPLIT_MS).splitFrom).toEqual([3, 4]);
+    expect(ofFour().lose(7, [2, 3, 4]).probe(1, [3, 4]).stall(SPLIT_MS).splitFrom).toEqual([3, 4]);
   });
 
   it.each([
@@ -82,16 +81,13 @@ describe("a split (spec totem 6.8)", () => {
 
   it("ends when one of the nodes is no longer listed", () => {
     const node = ofFour().lose(8, [2, 3]).stall(SPLIT_MS);
-    node.review(0, situation({ peers: [2] }));
-    expect(node.splitFrom).toEqual([]);
+    expect(node.stall(0, { peers: [2] }).splitFrom).toEqual([]);
   });
 
   it("ends after 25 s, however short the quarantine time is", () => {
     const node = ofFour().lose(8, [2, 3]).stall(SPLIT_MS);
-    node.review(0, situation({ nowMs: START_MS + 25_000 - 1 }));
-    expect(node.splitFrom).toEqual([2, 3]);
-    node.review(0, situation({ nowMs: START_MS + 25_000 }));
-    expect(node.splitFrom).toEqual([]);
+    expect(node.stall(0, { nowMs: START_MS + 25_000 - 1 }).splitFrom).toEqual([2, 3]);
+    expect(node.stall(0, { nowMs: START_MS + 25_000 }).splitFrom).toEqual([]);
   });
 
   it("ends when one node has answered ten probes in a row, and is not repeated for old misses", () => {
@@ -133,9 +129,7 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
     { change: { nowMs: START_MS + 15 * FAILOVER_MS }, withdraws: false },
     { change: { peers: [3, 4] }, withdraws: false },
   ])("keeps the join for 15 failovers, while its sender is listed: $change", ({ change, withdraws }) => {
-    const node = cutOff();
-    node.review(0, situation(change));
-    expect(node.withdraws).toBe(withdraws);
+    expect(cutOff().stall(0, change).withdraws).toBe(withdraws);
   });
 
   it("decides without waiting for a probe only while it retries", () => {
@@ -157,9 +151,9 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
     const stays = (id: number, representative: number, sequence: number, heardBefore = 4) => {
       const node = cutOff();
       node.ringHeard(3, { representative: 3, sequence: heardBefore }, START_MS + 2999);
-      node.ringHeard(id, { representative, sequence }, START_MS + 3000);
-      node.ringHeard(5, { representative, sequence }, START_MS + 3000);
-      return node.withdraws;
+      for (const ms of [3000, 4000]) node.ringHeard(id, { representative, sequence }, START_MS + ms);
+      expect(node.stall(0, { nowMs: START_MS + 5999 }).withdraws).toBe(true);
+      return node.stall(0, { nowMs: START_MS + 6000 }).withdraws;
     };
     expect([stays(3, 2, 8), stays(3, 2, 16, 16), stays(4, 4, 12)]).toEqual([true, true, true]);
     expect([stays(3, 3, 8), stays(3, 2, 12), stays(2, 2, 4)]).toEqual([false, false, false]);
@@ -175,8 +169,8 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
 
   it.each([2, 4])("forgets the join only if it is its sender that runs ours: node %i", (id) => {
     const node = cutOff();
-    node.forgetJoinOf(id);
-    node.forgetJoinOf(5);
+    for (const forgotten of [id, 5]) node.forgetJoinOf(forgotten);
+    node.ringHeard(5, { representative: 5, sequence: 4 }, START_MS);
     expect(node.withdraws).toBe(id !== 2);
   });
 });

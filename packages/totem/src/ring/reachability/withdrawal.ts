@@ -21,11 +21,12 @@ interface CJoin {
   readonly systemFrom: number;
   /** The members that it proposes. */
   readonly ring: readonly number[];
-  /** By this time that ring has formed, if it ever does. */
-  readonly formedMs: number;
+  readonly receivedMs: number;
+  /** Within this time that ring forms, if it ever does. */
+  readonly allowedPauseMs: number;
   /** The sequence of that ring. It is an estimate until then, because another member may have had a higher one. */
   sequence: number;
-  readonly untilMs: number;
+  untilMs: number;
 }
 
 /** What a node does on its own when no majority of our nodes can decide (spec totem 6.8). */
@@ -56,10 +57,11 @@ export class Withdrawal {
    * At other times the next probe decides, because the path may just have been repaired.
    */
   cJoinReceived({ systemFrom, processors, failed, ringSequence }: Join, now: Situation): boolean {
-    const formedMs = now.nowMs + now.allowedPauseMs;
-    const untilMs = now.nowMs + C_JOIN_FAILOVERS * now.failoverMs;
+    const { nowMs: receivedMs, allowedPauseMs } = now;
+    const untilMs = receivedMs + C_JOIN_FAILOVERS * now.failoverMs;
     const sequence = ringSequence + RING_SEQUENCE_STEP;
-    this.#cJoin = { systemFrom, ring: without(processors, failed), formedMs, sequence, untilMs };
+    const ring = without(processors, failed);
+    this.#cJoin = { systemFrom, ring, receivedMs, allowedPauseMs, sequence, untilMs };
     return this.#isRetrying && now.peers.includes(systemFrom) && this.isSilent(now);
   }
 
@@ -74,8 +76,10 @@ export class Withdrawal {
   ringHeard(nodeId: number, { representative, sequence }: RingId, nowMs: number): void {
     const join = this.#cJoin;
     if (join === null || !join.ring.includes(nodeId)) return;
-    if (nowMs < join.formedMs) join.sequence = Math.max(join.sequence, sequence);
-    else if (sequence !== join.sequence || representative !== Math.min(...join.ring)) this.#cJoin = null;
+    if (nowMs < join.receivedMs + join.allowedPauseMs) join.sequence = Math.max(join.sequence, sequence);
+    // A restarted member is alone at first, so C gets time to propose the next ring.
+    else if (sequence !== join.sequence || representative !== Math.min(...join.ring))
+      join.untilMs = Math.min(join.untilMs, nowMs + join.allowedPauseMs);
   }
 
   /** Call it when a node has since been restarted with our daemon, or has formed a ring with this one. */
