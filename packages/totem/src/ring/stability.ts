@@ -162,10 +162,10 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 
 /** Records a join, even from a node that is ignored. */
 export function noteAnyJoin(core: RingCore, join: Join): void {
-  const now = situation(core);
-  core.quarantine.withdrawal.joinReceived(join, now);
+  core.quarantine.withdrawal.joinReceived(join);
   if (!isFromC(join)) return;
   core.stall.measuredBy.delete(join.systemFrom);
+  const now = situation(core);
   const hasRetryFailed = core.quarantine.withdrawal.cJoinReceived(join, now);
   if (!core.ignores(join.systemFrom) && !hasRetryFailed) return;
   core.reachability.foundToRunC(join.systemFrom, now);

@@ -38,6 +38,11 @@ class Node extends Withdrawal {
     return this;
   }
 
+  joinOfOurs(sender: number, failed: readonly number[]): this {
+    this.joinReceived(joinOf(sender, { failed }));
+    return this;
+  }
+
   get withdraws() {
     return this.isSilent(this.now);
   }
@@ -101,7 +106,8 @@ describe("a split (spec totem 6.8)", () => {
 describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", () => {
   const cutOff = (failed = [2]) => new Node(situation({ gather: { failed } })).joinOfNode2([1]).probe(5, [3]);
 
-  it("withdraws while it does not reach one of them", () => {
+  it("withdraws while it does not reach one of them, and returns when it is proposed", () => {
+    expect(cutOff().joinOfNode2([]).withdraws).toBe(false);
     expect(cutOff().withdraws).toBe(true);
     expect(cutOff().probe(1).withdraws).toBe(false);
   });
@@ -109,10 +115,6 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
   it("stays while the candidates that it reaches would be quorate, because the join may be outdated or wrong", () => {
     expect(cutOff([]).withdraws).toBe(false);
     expect(cutOff([3]).withdraws).toBe(false);
-  });
-
-  it("returns when it is proposed", () => {
-    expect(cutOff().joinOfNode2([]).withdraws).toBe(false);
   });
 
   it("stays if that ring would not be quorate", () => {
@@ -159,18 +161,17 @@ describe("a node that a quorate ring of C nodes has excluded (spec totem 6.8)", 
     expect([stays(3, 3, 8), stays(3, 2, 12), stays(2, 2, 4)]).toEqual([false, false, false]);
   });
 
-  it.each([3, 4])("forgets the join only if a member gives its sender up and lacks quorum: node %i", (id) => {
-    const node = cutOff();
-    node.joinReceived(joinOf(id, { processors: [1, 2, id], failed: [2] }), node.now);
-    node.joinReceived(joinOf(3, { failed: [1] }), node.now);
-    node.joinReceived(joinOf(3, { processors: [2, 3, 4], failed: [2] }), node.now);
-    expect(node.withdraws).toBe(id !== 3);
+  it("follows the failed lists of the members once C is on one, and returns only when it is needed", () => {
+    const node = new Node(situation({ peers: [2, 3, 4, 5], members: [1] })).probe(5, [3]);
+    node.cJoinReceived(joinOf(2, { processors: [2, 3, 4, 5] }), node.now);
+    expect(node.joinOfOurs(4, [3, 5]).joinOfOurs(6, [2, 5]).joinOfOurs(4, [2]).withdraws).toBe(true);
+    expect(node.joinOfOurs(4, [5]).withdraws).toBe(false);
   });
 
   it.each([2, 4])("forgets the join only if it is its sender that runs ours: node %i", (id) => {
     const node = cutOff();
     for (const forgotten of [id, 5]) node.forgetJoinOf(forgotten);
     node.ringHeard(5, { representative: 5, sequence: 4 }, START_MS);
-    expect(node.withdraws).toBe(id !== 2);
+    expect(node.joinOfOurs(5, []).withdraws).toBe(id !== 2);
   });
 });

@@ -19,8 +19,8 @@ const C_JOIN_FAILOVERS = 15;
 
 interface CJoin {
   readonly systemFrom: number;
-  /** The members that it proposes. */
-  readonly ring: readonly number[];
+  /** The members that it proposes, or those that remain after C has gone. */
+  ring: readonly number[];
   readonly receivedMs: number;
   /** Within this time that ring forms, if it ever does. */
   readonly allowedPauseMs: number;
@@ -65,11 +65,13 @@ export class Withdrawal {
     return this.#isRetrying && now.peers.includes(systemFrom) && this.isSilent(now);
   }
 
-  /** Records any join. If C fails while its ring forms, the ring of the others gets the id that was expected. */
-  joinReceived({ systemFrom, processors, failed }: Join, now: Situation): void {
-    if (!this.#cJoin?.ring.includes(systemFrom) || !failed.includes(this.#cJoin.systemFrom)) return;
-    // C may only be restarting, and a node that is not needed would disturb its return.
-    if (!now.wouldBeQuorate(without(processors, [...failed, this.#nodeId]))) this.#cJoin = null;
+  /** Records any join. Once C has left or failed, only the other members tell who remains in its ring. */
+  joinReceived({ systemFrom, failed }: Join): void {
+    const join = this.#cJoin;
+    if (join === null || !join.ring.includes(systemFrom)) return;
+    const remaining = without(join.ring, failed);
+    // The join is kept, because C may only be restarting, and a node that is not needed would disturb its return.
+    if (!remaining.includes(join.systemFrom)) join.ring = remaining;
   }
 
   /** Records in which ring a node is. That is repeated, so it makes up for lost joins. */
