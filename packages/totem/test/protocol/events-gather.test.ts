@@ -77,8 +77,7 @@ eventTable("12.2", "gather", [
     event: "join with our lists, others still missing",
     action: "sender joins the consensus set",
     when: (ring) => {
-      ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }));
-      ring.forget();
+      ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 })).forget();
       ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }));
     },
     expected: (ring) => expect(ring.trace).toEqual([]),
@@ -87,8 +86,7 @@ eventTable("12.2", "gather", [
     event: "join with older information",
     ignored: true,
     when: (ring) => {
-      ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 }));
-      ring.forget();
+      ring.receive(join({ from: 2, processors: [1, 2, 3], ringSequence: 1 })).forget();
       ring.receive(join({ from: 3, processors: [3], ringSequence: 1 }));
     },
   },
@@ -96,8 +94,7 @@ eventTable("12.2", "gather", [
     event: "join of a failed node",
     ignored: true,
     when: (ring) => {
-      ring.receive(join({ from: 2, processors: [1, 2], failed: [1], ringSequence: 1 }));
-      ring.forget();
+      ring.receive(join({ from: 2, processors: [1, 2], failed: [1], ringSequence: 1 })).forget();
       ring.receive(join({ from: 2, processors: [1, 2, 4], failed: [1], ringSequence: 1 }));
     },
   },
@@ -136,8 +133,7 @@ eventTable("12.2", "gather", [
     action: "creates the commit token",
     enters: [{ state: "commit" }],
     when: (ring) => {
-      ring.receive(join({ from: 2, processors: [1, 2], ringSequence: 4 }));
-      ring.forget();
+      ring.receive(join({ from: 2, processors: [1, 2], ringSequence: 4 })).forget();
       ring.receive(join({ from: 2, processors: [1, 2], ringSequence: 4 }));
     },
     expected: (ring) => expect(ring.ring.ringId).toEqual({ representative: 1, sequence: 8 }),
@@ -147,8 +143,7 @@ eventTable("12.2", "gather", [
     action: "waits for the commit token",
     options: { nodeId: 2 },
     when: (ring) => {
-      ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-      ring.forget();
+      ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 })).forget();
       ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
     },
     expected: (ring) => expect(ring.trace).toEqual([]),
@@ -180,8 +175,7 @@ eventTable("12.2", "gather", [
     options: { nodeId: 2 },
     when: (ring) => {
       const old = { representative: 1, sequence: 1 };
-      ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 }));
-      ring.forget();
+      ring.receive(join({ from: 1, processors: [1, 2], ringSequence: 1 })).forget();
       ring.receive(
         commitToken({ ringId: old, members: [1, 2], memberIndex: 1, entry: () => ({ ringId: old }) }),
       );
@@ -206,8 +200,7 @@ eventTable("12.2", "gather", [
     action: "6.4: who is silent has failed",
     enters: [{ state: "gather", reason: "consensusTimeout" }],
     when: (ring) => {
-      ring.receive(join({ from: 2, processors: [1, 2], ringSequence: 1 }));
-      ring.forget();
+      ring.receive(join({ from: 2, processors: [1, 2], ringSequence: 1 })).forget();
       ring.pass(CONSENSUS_MS);
     },
     expected: (ring) => {
