@@ -95,6 +95,11 @@ const PROBLEMS: readonly (readonly [CauseName, string, Difference])[] = [
   ["local-packet-drop", "pings that the daemon does not get", heard({}, { pongs: 0 })],
   ["one-way-link", "pings without answers", heard({ pongs: 0 })],
   ["unknown", "a non-member that answers pings", heard({})],
+  [
+    "corosync-2",
+    "packets of Corosync 2",
+    heard({ kinds: [{ protocol: "corosync2", crypto: "as-configured" }] }),
+  ],
   ["transport-mismatch", "packets of udpu", heard({ kinds: [{ protocol: "totem", crypto: "none" }] })],
   [
     "crypto-mismatch",

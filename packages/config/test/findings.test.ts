@@ -324,8 +324,8 @@ sytem {
   );
 
   const withSecondNode = (lines: string) => NODELIST.replace(/}\n$/, `node {\nnodeid: 2\n${lines}\n}\n}\n`);
-  const errorsOf = (nodes: string) => {
-    return findingsIn(`totem {\nversion: 2\n}\n${nodes}`).filter((one) => one.severity === "error");
+  const errorsOf = (nodes: string, totem = "") => {
+    return findingsIn(`totem {\nversion: 2\n${totem}}\n${nodes}`).filter((one) => one.severity === "error");
   };
 
   it("shows the addresses of all nodes if none is this host", () => {
@@ -355,6 +355,20 @@ sytem {
         line: 11,
         source: "ring0_addr: fd66::9",
         reason: expect.stringContaining("ring0_addr 10.66.0.1 (line 6), ring0_addr fd66::9 (line 11)."),
+      }),
+    ]);
+  });
+
+  it("points to knet for two rings on udpu, before it asks for node names", () => {
+    const rings = withSecondNode("ring0_addr: 10.66.0.2\nring1_addr: 10.66.1.2").replace(
+      "nodeid: 1",
+      "nodeid: 1\nring1_addr: 10.66.1.1",
+    );
+    expect(errorsOf(rings, "transport: udpu\nrrp_mode: passive\n")).toEqual([
+      expect.objectContaining({
+        text: expect.stringContaining("Several links need transport knet"),
+        source: "ring1_addr: 10.66.1.1",
+        reason: expect.stringContaining("stop the cluster"),
       }),
     ]);
   });

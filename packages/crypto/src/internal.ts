@@ -9,6 +9,7 @@ export {
 export { BARE_ENVELOPE } from "./envelope/bare-envelope.ts";
 export { ChangingEnvelope } from "./envelope/changing-envelope.ts";
 export { CIPHER_NAMES, HASH_NAMES } from "./envelope/cipher-suite.ts";
+export { isCorosync2Message } from "./envelope/corosync-2-message.ts";
 export { CRYPTO_LIBRARIES } from "./envelope/crypto-library.ts";
 export { openFailureReason } from "./envelope/open-failure-reason.ts";
 export { isOpenFailure } from "./envelope/packet-envelope.ts";

@@ -116,6 +116,18 @@ describe("the receive path", () => {
         bytes: ALL_ONES.slice(0, HEADER_BYTES + below(1000)),
         reason: /not in Totem's format \(likely sender: Corosync 2.2\)/,
       },
+      // Once as it is after decryption, and once as it is sent without encryption.
+      ...[[], [0xfe, 0xfe, 0, 0]].map((envelope) => ({
+        bytes: Uint8Array.of(
+          ...envelope,
+          below(FIRST_UNKNOWN_TYPE),
+          0,
+          0x22,
+          0xff,
+          ...new Uint8Array(HEADER_BYTES),
+        ),
+        reason: /the sender runs Corosync 2,/,
+      })),
       { bytes: header({ version: VERSION + 1 + below(100) }), reason: /unknown version \d+/ },
       { bytes: header({ type: FIRST_UNKNOWN_TYPE + below(100) }), reason: /unknown type \d+/ },
       {

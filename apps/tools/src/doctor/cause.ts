@@ -27,6 +27,7 @@ export const CAUSES = {
   "wrong-option": "present",
   "name-unresolved": "present",
   // Causes between the nodes.
+  "corosync-2": "present",
   "transport-mismatch": "present",
   "crypto-mismatch": "present",
   "key-mismatch": "present",

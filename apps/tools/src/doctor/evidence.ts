@@ -215,14 +215,14 @@ export interface Packets {
   readonly localAddresses: readonly string[];
   /** The sender node ids found in the packets. */
   readonly nodeIds: readonly number[];
-  /** The kinds of packet seen: their protocol, `knet` or `totem` (udp and udpu), and their encryption. */
+  /** The kinds of packet seen: their protocol, `knet`, `totem` (udp and udpu) or `corosync2`, and their encryption. */
   readonly kinds: readonly PacketKind[];
 }
 
 /** A packet's protocol and encryption. `crypto` is `as-configured`, or says what differs. */
 export type PacketKind =
   /** What differs is `none`, or the cipher and hash with which the packet opens under our key. */
-  | { readonly protocol: "knet" | "totem"; readonly crypto: string }
+  | { readonly protocol: "knet" | "totem" | "corosync2"; readonly crypto: string }
   /** The packet uses another key, or is not a cluster packet. */
   | { readonly protocol: "unknown"; readonly crypto: "unreadable" };
 

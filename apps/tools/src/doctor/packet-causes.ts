@@ -42,6 +42,7 @@ export function mismatchInPackets(peer: PeerLink, evidence: Evidence, settings: 
   const canRead = evidence.traffic?.hasKey === true && isReadable(evidence) !== false;
   const isHeard = (peer.traffic?.received.total ?? 0) > 0;
   const found =
+    corosync2(peer) ??
     rewrittenSource(peer) ??
     (isHeard && canRead ? otherSettings(peer, settings) : null) ??
     (isHeard ? null : otherAddress(peer, evidence, settings)) ??
@@ -59,6 +60,17 @@ function accepts(daemon: DaemonAnswers, report: NodeReport, senderId: number): b
     report.links.some(({ nodeId, pongs }) => nodeId === senderId && pongs > 0) ||
     [report.nodeId, senderId].every((id) => reportOf(daemon, id) !== null || isInWorkingRing(id))
   );
+}
+
+function corosync2({ nodeId, address, traffic }: PeerLink): Found | null {
+  if (!traffic?.received.kinds.some(({ protocol }) => protocol === "corosync2")) return null;
+  return {
+    name: "corosync-2",
+    text: (who) =>
+      `Corosync 2 runs on ${who}, and cannot share a ring with this node. Such a cluster cannot be migrated one node at a time: leave the other nodes running, and see "Corosync 2" in the migration guide.`,
+    evidence: [`Packets from ${address} have the message header of Corosync 2.`],
+    commands: [there(nodeId, "corosync -v")],
+  };
 }
 
 function rewrittenSource({ traffic, localAddress, address }: PeerLink): Found | null {

@@ -6,14 +6,14 @@ import {
   type HashName,
   type PacketEnvelope,
 } from "@corosync/crypto";
-import { CIPHER_NAMES, HASH_NAMES } from "@corosync/crypto/internal";
+import { CIPHER_NAMES, HASH_NAMES, isCorosync2Message } from "@corosync/crypto/internal";
 import type { PacketKind } from "./evidence.ts";
 
 /** The facts that one cluster packet reveals about its sender. */
 export interface ReadPacket {
   readonly kind: PacketKind;
   readonly type: "ping" | "pong" | "other";
-  /** The sender's node id, or null if the packet is unreadable. */
+  /** The sender's node id, or null if the packet is unreadable or from Corosync 2. */
   readonly nodeId: number | null;
   /** The number that the sender of a ping gives to the link. */
   readonly link?: number;
@@ -98,7 +98,10 @@ function readPlain(frame: Uint8Array, crypto: string): ReadPacket | null {
     return { kind: { protocol: "totem", crypto }, type: "other", nodeId: view.getUint32(5, true) };
   }
   const type = frame.length >= 7 && frame[0] === KNET_VERSION ? KNET_TYPES.get(frame[1]!) : undefined;
-  if (type === undefined) return null;
+  if (type === undefined)
+    return isCorosync2Message(frame)
+      ? { kind: { protocol: "corosync2", crypto }, type: "other", nodeId: null }
+      : null;
   return {
     kind: { protocol: "knet", crypto },
     type,

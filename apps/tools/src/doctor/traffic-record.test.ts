@@ -8,14 +8,21 @@ const otherKey = authkeyFromBytes(new Uint8Array(128).fill(8), "key");
 /** A ping of knet: version 1, type, host id 3. */
 const PING = Uint8Array.of(1, 0x81, 0, 3, ...new Uint8Array(22));
 const PONG = Uint8Array.of(1, 0x82, 0, 3, ...new Uint8Array(22));
+/** The header of a mcast of Corosync 2, whose first byte is also the version of knet. */
+const COROSYNC_2 = Uint8Array.of(1, 2, 0x22, 0xff, 3, 0, 0, 0);
 
-function sealed(plain: Uint8Array, hash: "sha1" | "sha256", by = key): Uint8Array {
+function sealed(
+  plain: Uint8Array,
+  hash: "sha1" | "sha256",
+  by = key,
+  format: "knet" | "corosync2" = "knet",
+): Uint8Array {
   const envelope = createEnvelope({
     cipher: "aes256",
     hash,
     key: by,
     fillRandom: fillSystemRandom,
-    format: "knet",
+    format,
   })!;
   const out = new Uint8Array(300);
   return out.slice(0, envelope.seal(plain, 0, plain.length, out, 0));
@@ -60,6 +67,9 @@ it.each([
   ["no encryption", PING, "knet", "none"],
   ["another key", sealed(PING, "sha256", otherKey), "unknown", "unreadable"],
   ["udpu", Uint8Array.of(0x70, 0xc0, 3, 2, 0, 3, 0, 0, 0, 0, 0, 0, 0, 0), "totem", "none"],
+  ["Corosync 2", sealed(COROSYNC_2, "sha256", key, "corosync2"), "corosync2", "as-configured"],
+  ["Corosync 2 without encryption", Uint8Array.of(0xfe, 0xfe, 0, 0, ...COROSYNC_2), "corosync2", "none"],
+  ["another key on udpu", sealed(PING, "sha256", otherKey, "corosync2"), "unknown", "unreadable"],
 ])("recognizes %s", (_title, payload, protocol, how) => {
   const peers = record([datagram(3, 1, 5405, payload)]);
   expect(peers["192.0.2.3"]?.received.kinds).toEqual([{ protocol, crypto: how }]);

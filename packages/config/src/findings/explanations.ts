@@ -240,7 +240,8 @@ export const EXPLANATIONS: Readonly<Record<ConfigErrorCode, Explanation>> = {
   },
   "too-many-nodes": { reason: ({ max }) => `A cluster can have at most ${max} nodes.` },
   "too-many-links": {
-    reason: ({ value }) => `udp and udpu support one link, but ${value} are configured. Use transport knet.`,
+    reason:
+      "knet replaces the redundant rings of Corosync 2. Set transport: knet, and give each node a name, a nodeid and its addresses in the nodelist. Nodes with different transports cannot form a ring, so stop the cluster for this change.",
   },
   "link-number-too-large": {
     mark: "line",

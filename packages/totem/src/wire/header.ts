@@ -1,4 +1,5 @@
 import type { ByteSpan } from "@corosync/codec";
+import { isCorosync2Message } from "@corosync/crypto/internal";
 
 /**
  * The header that starts every packet (spec totem 2.1), 13 bytes, packed:
@@ -99,6 +100,8 @@ export function describeHeaderFault(fault: number, packet: ByteSpan): string {
     case HeaderFault.badType:
       return `message is of the unknown type ${packet.view.getInt8(packet.offset + TYPE_AT)}`;
     default:
+      if (isCorosync2Message(packet.bytes.subarray(packet.offset, packet.offset + packet.length)))
+        return "the sender runs Corosync 2, which cannot share a ring with this node. Such a cluster cannot be migrated one node at a time";
       return `message is not in Totem's format (likely sender: ${guessSender(packet)})`;
   }
 }
@@ -110,7 +113,5 @@ function guessSender(packet: ByteSpan): string {
   if (first === COROSYNC_2_2_MARK && second === COROSYNC_2_2_MARK) return "Corosync 2.2";
   if (first === COROSYNC_2_3_MARK && second === COROSYNC_2_3_MARK) return "Corosync 2.3+";
   if (first === KNET_VERSION) return "unencrypted Kronosnet";
-  // The oldest formats begin with the packet type.
-  if (first <= PacketType.holdCancel) return "Corosync 2.1 or older, without encryption";
   return "Corosync with another encryption setting, or an unknown program";
 }

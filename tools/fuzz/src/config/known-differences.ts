@@ -58,6 +58,10 @@ export const KNOWN_DIFFERENCES: readonly KnownDifference[] = [
       !c.stderr.startsWith("parser error"),
   },
   {
+    name: "Several links with `udp` or `udpu` are reported last",
+    applies: (ours, c) => ours.kind === "too-many-links" && ours.exit === c.exit,
+  },
+  {
     name: "`-t` creates the log files",
     applies: (ours, c, text) => ours.exit === c.exit && c.stderr === "" && text.includes("to_stderr"),
   },

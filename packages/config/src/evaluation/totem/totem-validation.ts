@@ -18,11 +18,12 @@ const MIN_FAILURE_TIMEOUT_MS = 200;
 
 /**
  * Checks totem's configuration in the order of the C daemon (spec config 3.8), except that udp and
- * udpu may be encrypted.
+ * udpu may be encrypted, and that the number of links comes first.
  * @throws ConfigError of step "validation": the first check that fails
  */
 export function validateTotem(draft: TotemDraft, totem: TotemTimers): void {
-  const { map, configuredLinks, transport, withoutNodelist } = draft;
+  const { map, configuredLinks, withoutNodelist } = draft;
+  validateLinkCount(draft);
   if (configuredLinks.length === 0)
     throw invalid("no-links", "No link is configured. Give each node a ring0_addr");
   if (!withoutNodelist && map.number("nodelist.local_node_pos", "u32") === undefined) {
@@ -48,11 +49,19 @@ export function validateTotem(draft: TotemDraft, totem: TotemTimers): void {
     const message = invalidChoice("link_mode", mode, LINK_MODES);
     throw invalid("invalid-choice", message, { key: "totem.link_mode", value: mode, allowed: LINK_MODES });
   }
+}
+
+/** C checks this last, and so first asks for changes, such as node names, that cannot make the file work. */
+function validateLinkCount({ map, configuredLinks, transport }: TotemDraft): void {
+  const [, second] = configuredLinks;
+  if (transport === "knet" || second === undefined) return;
   const { length } = configuredLinks;
-  if (transport !== "knet" && length > 1) {
-    const message = `Transport ${transport} supports one link, but the file has ${length}`;
-    throw invalid("too-many-links", message, { value: String(length), max: 1 });
-  }
+  const message = `Transport ${transport} supports one link, but the file has ${length}. Several links need transport knet`;
+  throw invalid("too-many-links", message, {
+    relatedKeys: ringKeys(map, second.linkNumber),
+    value: String(length),
+    max: 1,
+  });
 }
 
 function invalid(code: ConfigErrorCode, summary: string, details: ConfigErrorDetails = {}): ConfigError {
