@@ -238,13 +238,14 @@ it("says how to start the daemon when it replaces one that was disabled, as pcs 
   expect(sh("systemctl start corosync; systemctl is-enabled corosync || true")).toBe("disabled");
 });
 
-it("two nodes with a quorum device stay quorate while the migration guide is followed, in both directions", {
+it("two nodes with a quorum device stay quorate while the migration guide is followed, in both directions, with standby and in maintenance mode", {
   timeout: 900_000,
 }, async () => {
   const guide = readFileSync(new URL("../../../docs/administrators/migration.md", import.meta.url), "utf8");
   const blocksFrom = (heading: string) =>
     [...guide.slice(guide.indexOf(heading)).matchAll(/```sh\n(.*?)```/gs)].map(([, commands]) => commands!);
   const [checkVotes, standby, recordUnits, migrate, checkNode, resume] = blocksFrom("## Migrating a node");
+  const [beginMaintenance, endMaintenance] = blocksFrom("## Migrating in maintenance mode");
   const [goBack] = blocksFrom("## Returning to Debian's corosync");
   const sh = (machine: MachineCopy, script: string) =>
     machine.run(["env", "DEBIAN_FRONTEND=noninteractive", "timeout", "120", "sh", "-ec", script]).trim();
@@ -285,34 +286,48 @@ device {\nmodel: net\nvotes: 1\nnet {\nhost: 192.0.2.3\ntls: off\nalgorithm: ffs
   expect(sh(alpha, `${checkVotes!.trim()} || echo refused`)).toBe("Spare votes: 0\nrefused");
   sh(alpha, "systemctl start corosync-qdevice");
 
-  for (const [file, commands] of [
-    [debianPackage, migrate!],
-    [original, goBack!],
-  ] as const) {
-    for (const [machine, other] of [
-      [alpha, beta],
-      [beta, alpha],
-    ] as const) {
+  const turns = [
+    [alpha, beta],
+    [beta, alpha],
+  ] as const;
+  // The agent creates its file when it starts the resource.
+  const resourceStart = (machine: MachineCopy) =>
+    sh(machine, "find /run -name Dummy-dummy.state -printf %T@");
+  const quorumLosses = (machine: MachineCopy) =>
+    sh(machine, "journalctl --unit corosync | grep -c non-primary || true");
+  /** Follows steps 2 and 3, until the node shows `state`. The other node must not be disturbed. */
+  const replacePackage = async (machine: MachineCopy, other: MachineCopy, file: string, state: string) => {
+    const before = [resourceStart(other), quorumLosses(other)];
+    expect(sh(machine, recordUnits!)).toContain("corosync-qdevice.service");
+    machine.run(["sh", "-c", "cat >/tmp/package.deb"], readFileSync(file));
+    const commands = file === original ? goBack! : migrate!;
+    const printed = sh(
+      machine,
+      commands.replace(/(apt-get install.*) \S+/, "$1 --yes --no-install-recommends /tmp/package.deb"),
+    );
+    if (file !== original) expect(printed).toContain("systemctl start corosync-qdevice");
+    await shows(machine, checkNode!, new RegExp(`Total votes: +3.*${state}`, "s"));
+    expect(sh(machine, "corosync -v").includes("TypeScript")).toBe(file !== original);
+    expect([resourceStart(other), quorumLosses(other)]).toEqual(before);
+  };
+
+  for (const file of [debianPackage, original])
+    for (const [machine, other] of turns) {
       await shows(other, checkVotes!, "Spare votes: 1");
       await shows(machine, standby!, `Started ${sh(other, "hostname")}`);
-      // The agent creates its file when it starts the resource.
-      const undisturbed = () =>
-        sh(
-          other,
-          "find /run -name Dummy-dummy.state -printf '%T@ '; journalctl --unit corosync | grep -c non-primary || true",
-        );
-      const before = undisturbed();
-      expect(sh(machine, recordUnits!)).toContain("corosync-qdevice.service");
-      machine.run(["sh", "-c", "cat >/tmp/package.deb"], readFileSync(file));
-      const printed = sh(
-        machine,
-        commands.replace(/(apt-get install.*) \S+/, "$1 --yes --no-install-recommends /tmp/package.deb"),
-      );
-      if (file !== original) expect(printed).toContain("systemctl start corosync-qdevice");
-      await shows(machine, checkNode!, /Total votes: +3.*: standby/s);
-      expect(sh(machine, "corosync -v").includes("TypeScript")).toBe(file !== original);
-      expect(undisturbed()).toBe(before);
+      await replacePackage(machine, other, file, ": standby");
       await shows(machine, resume!, "Online: [ alpha beta ]");
     }
+
+  const started = machines.map(resourceStart);
+  expect(started).toEqual([expect.stringMatching(/^\d/), ""]);
+  for (const file of [debianPackage, original]) {
+    expect(sh(alpha, beginMaintenance!)).toContain("Resource management is DISABLED");
+    for (const [machine, other] of turns) {
+      await shows(other, checkVotes!, "Spare votes: 1");
+      await replacePackage(machine, other, file, "Online: \\[ alpha beta \\].*Started alpha");
+    }
+    expect(sh(alpha, endMaintenance!)).toMatch(/Started alpha$/m);
+    expect(machines.map(resourceStart)).toEqual(started);
   }
 });
