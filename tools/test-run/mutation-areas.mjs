@@ -153,7 +153,7 @@ export const AREAS = {
     ],
   },
   quarantine: {
-    files: ["packages/totem/src/ring/reachability/{quarantine,opposition,withdrawal,situation}.ts"],
-    tests: ["packages/totem/src/ring/reachability/{quarantine,opposition,withdrawal}.test.ts"],
+    files: ["packages/totem/src/ring/reachability/{quarantine,opposition,split,withdrawal,situation}.ts"],
+    tests: ["packages/totem/src/ring/reachability/{quarantine,opposition,split,withdrawal}.test.ts"],
   },
 };

@@ -1,8 +1,9 @@
-import { expect, it } from "vitest";
+import { describe, expect, it } from "vitest";
 import { Violation } from "../src/checkers/violation.ts";
 import { ReferenceViolation, runReference } from "../src/differential/compare.ts";
 import { drawnFault, FAULT_KINDS } from "../src/differential/drawn-fault.ts";
 import { compareRings } from "../src/differential/fault-sweep.ts";
+import type { Fault } from "../src/faults/fault.ts";
 import type { ScenarioOutcome } from "../src/faults/scenario.ts";
 import { healthyNodes, WATCHDOG_SAFE_MS } from "../src/faults/unstable-nodes.ts";
 import { checkUnstableCase, FAULT_MS, runScenario, unstableCase } from "../src/index.ts";
@@ -103,4 +104,46 @@ it("a lossy line between two sites with a quorum device usually costs only the s
     if ([...lostQuorum].sort().join() === "3,4" && downtimeMs.get(1)! < 30_000) goodRuns++;
   }
   expect(goodRuns).toBeGreaterThan(12);
+});
+
+describe.each([
+  ["knet", 1],
+  ["udpu", 0],
+])("on %s, our node 2 among C nodes, whose path to node 3 is broken (spec totem 6.8)", (_, links) => {
+  const FAILOVER_MS = 8030;
+  const cut = { kind: "cut", atMs: FAULT_MS, forMs: 80_000 } as const;
+  const run = (faults: readonly Fault[]) =>
+    runScenario({
+      nodeCount: 3,
+      profile: { links, delayMs: 0.5 },
+      quorum: PLAIN_QUORUM,
+      cTimingIds: [1, 3],
+      faults: [{ ...cut, from: [2], to: [3] }, { ...cut, from: [3], to: [2] }, ...faults],
+      seconds: 100,
+      senders: [1, 2, 3],
+      sendIntervalMs: 1000,
+    });
+
+  it("stalls the others at most once in three failovers, even after a reboot", async () => {
+    const reboot = {
+      kind: "crash",
+      node: 2,
+      forgets: false,
+      atMs: FAULT_MS + 10_000,
+      forMs: 10_000,
+    } as const;
+    const { lostQuorum, downtimeMs } = await run([reboot]);
+    expect([...lostQuorum]).toEqual([]);
+    // The exclusion, and up to three attempts in the minute that follows the reboot.
+    expect(downtimeMs.get(1)).toBeLessThan(4 * FAILOVER_MS);
+  });
+
+  it("returns when node 1 needs it for quorum, even if it has missed the joins that say so", async () => {
+    const atMs = FAULT_MS + 15_000;
+    const { withoutServiceMs } = await run([
+      { kind: "crash", node: 3, forgets: false, atMs, forMs: 65_000 },
+      { kind: "cut", from: [1], to: [2], atMs, forMs: FAILOVER_MS + 2000 },
+    ]);
+    expect(withoutServiceMs.get(1)).toBeLessThan(3 * FAILOVER_MS);
+  });
 });

@@ -5,7 +5,7 @@ import { Mcast } from "../src/wire/mcast.ts";
 import { encodeMergeDetect } from "../src/wire/merge-detect.ts";
 import { FAILOVER_MS, INTERVAL_MS, OPPOSED, ProbedRing, STALL_MS } from "./probed-ring.ts";
 import { mcast } from "./protocol/scripted-packets.ts";
-import { CONSENSUS_MS, HOLD_MS, TOKEN_MS } from "./protocol/scripted-ring.ts";
+import { CONSENSUS_MS, HOLD_MS, type ScriptedRingOptions, TOKEN_MS } from "./protocol/scripted-ring.ts";
 
 describe("a stall (spec totem 6.8)", () => {
   /** Whether node 1 probes during two seconds of these tokens. It has 20 messages, which the others may lack. */
@@ -321,34 +321,53 @@ describe("a quarantine", () => {
   });
 });
 
-const RING_OF_C = { processors: [2, 3], isFromC: true };
+describe("a node that a ring of C nodes excludes (spec totem 6.8)", () => {
+  const EXCLUSION = { processors: [1, 2, 3], failed: [1], isFromC: true };
+  const WITHOUT_PINGS = {};
+  const REACHING_2 = { ping: (id: number) => id === 2 };
 
-/** Node 1 is alone, and reaches only node 2, which runs C and has a ring with node 3. */
-function withdrawn(): ProbedRing {
-  const node = new ProbedRing({ environment: { ping: (id) => id === 2 } }).play(FAILOVER_MS + 100, []);
-  return node.joins(2, RING_OF_C).pass(INTERVAL_MS).agree([1], [2, 3]).recover().install();
-}
-
-it("a node stays silent while a ring of C has a member that it does not reach", () => {
-  expect(withdrawn().ring.audience).toEqual([]);
-  expect(withdrawn().joins(2, { ...RING_OF_C, failed: [3] }).ring.audience).toBeNull();
-  const givenUp = withdrawn().joins(3, { failed: [2] });
-  expect(givenUp.pass(INTERVAL_MS).ring.audience).toBeNull();
-  // A probe shows that the node has been restarted with our daemon.
-  expect(withdrawn().probe(2).pass(INTERVAL_MS).ring.audience).toBeNull();
-});
-
-it("such a node tries again after 15 failovers, and falls silent as soon as it is excluded", () => {
-  const node = withdrawn().deliver(15 * FAILOVER_MS, []);
-  expect(node.ring.audience).toBeNull();
-  expect(node.joins(2, RING_OF_C).ring.audience).toEqual([]);
-});
-
-it("such a node returns when an idle or a busy member shows that the ring of C has ended", () => {
-  const ringId = { representative: 2, sequence: 99 };
-  for (const packet of [encodeMergeDetect({ systemFrom: 2, ringId }), mcast(2, ringId, 1, "m")]) {
-    const node = withdrawn().deliver(TOKEN_MS, []).receive(packet);
-    expect([node.ring.state, node.ring.audience]).toEqual(["operational", []]);
-    expect(node.deliver(TOKEN_MS + INTERVAL_MS, []).ring.audience).toBeNull();
+  /** Node 1 has lost both others, and has formed a ring of one. */
+  function alone(environment: ScriptedRingOptions["environment"] = REACHING_2): ProbedRing {
+    return new ProbedRing({ environment })
+      .play(FAILOVER_MS + 100, [])
+      .agree([1], [2, 3])
+      .recover()
+      .install();
   }
+
+  it("falls silent at once, and ignores that ring", () => {
+    const ringId = { representative: 2, sequence: 99 };
+    const node = alone().joins(2, EXCLUSION);
+    expect(node.ring.audience).toEqual([]);
+    node.receive(encodeMergeDetect({ systemFrom: 2, ringId })).receive(mcast(2, ringId, 1, "m"));
+    expect(node.ring.state).toBe("operational");
+  });
+
+  it.each([
+    ["a node misses its pings", REACHING_2],
+    ["the transport has no pings", WITHOUT_PINGS],
+  ])("tries again after three failovers if %s, and withdraws again", (_, environment) => {
+    const node = alone(environment).joins(2, EXCLUSION).joins(3, EXCLUSION);
+    expect(node.deliver(3 * FAILOVER_MS - INTERVAL_MS, []).ring.audience).toEqual([]);
+    expect(node.deliver(2 * INTERVAL_MS, []).ring.audience).toBeNull();
+    expect(node.joins(2, EXCLUSION).ring.audience).toEqual([]);
+  });
+
+  it("returns when all nodes have answered ten pings in a row", () => {
+    const reached = [2];
+    const node = alone({ ping: (id) => reached.includes(id) }).joins(2, EXCLUSION);
+    reached.push(3);
+    expect(node.deliver(9 * INTERVAL_MS, []).ring.audience).toEqual([]);
+    expect(node.deliver(INTERVAL_MS, []).ring.audience).toBeNull();
+  });
+
+  it("returns at once when a join shows that it is needed for quorum", () => {
+    const node = alone().joins(2, EXCLUSION);
+    expect(node.joins(2, { processors: [2, 3], failed: [3], isFromC: true }).ring.audience).toBeNull();
+  });
+
+  it("does not withdraw for the join of an unlisted node, or of one of ours", () => {
+    expect(alone().joins(4, EXCLUSION).ring.separations.size).toBe(0);
+    expect(alone().joins(2, { ...EXCLUSION, isFromC: false }).ring.separations.size).toBe(0);
+  });
 });

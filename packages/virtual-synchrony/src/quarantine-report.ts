@@ -75,13 +75,11 @@ export function describeQuarantine(
       : `${reporter} has split from ${nodes}, because the ring stalled and it reaches no majority reliably. They merge when the path works again.`;
   const who = kind === "quarantined" ? nodes : reporter;
   if (hasEnded) return `${who} is no longer quarantined.`;
-  const how =
-    kind === "withdrawn"
-      ? "has quarantined itself from a ring with C nodes"
-      : "is quarantined by the majority";
+  if (kind === "withdrawn")
+    return `${who} has quarantined itself from a ring with C nodes, because that ring has excluded it. It tries to rejoin after three times the sum of token and consensus, or on knet as soon as all nodes answer its pings.`;
   const end =
     quarantinedUntil(report) === "stable"
       ? `after ${seconds(ms)} without faults (totem.quarantine_time), or when the others need it for quorum. ${ADVICE}`
       : "when the path works again";
-  return `${who} ${how}, because ${HARMS.get(harm) ?? `of ${harm}`}. It rejoins ${end}.`;
+  return `${who} is quarantined by the majority, because ${HARMS.get(harm) ?? `of ${harm}`}. It rejoins ${end}.`;
 }

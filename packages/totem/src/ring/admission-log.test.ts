@@ -43,7 +43,7 @@ it("announces no end while a partition still keeps the node out", () => {
 
 it.each([
   ["split", /^This node has split from node 2, node 3, .* when the path works again\.$/],
-  ["withdrawn", /^This node has quarantined itself from a ring with C nodes, .* after 25\.0 s/],
+  ["withdrawn", /^This node has quarantined itself from a ring with C nodes, .* after three times/],
 ] as const)("logs one line for all peers when this node has %s", (kind, line) => {
   expect(logOf({ kind, harm: "stalls" }, alone(2, 3))).toEqual([expect.stringMatching(line)]);
 });

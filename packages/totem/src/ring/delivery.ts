@@ -46,11 +46,10 @@ export function receiveMcast(core: RingCore, packet: ByteSpan): string | null {
 /** Handles a mcast of another ring, whose nodes might join this one. */
 function heardForeign(core: RingCore, { view, offset }: ByteSpan): void {
   const systemFrom = view.getUint32(offset + Mcast.systemFromAt, true);
-  const ringId = readRingId(view, offset + Mcast.ringIdAt, "mcast");
-  core.quarantine.withdrawal.ringHeard(systemFrom, ringId, core.nowMs);
+  const { sequence } = readRingId(view, offset + Mcast.ringIdAt, "mcast");
   if (core.ignores(systemFrom)) return;
-  noteForeign(core, systemFrom, ringId.sequence);
-  foreignTraffic(core, systemFrom, ringId.sequence, false);
+  noteForeign(core, systemFrom, sequence);
+  foreignTraffic(core, systemFrom, sequence, false);
 }
 
 /**

@@ -305,9 +305,8 @@ export class Ring {
       receiveStabilityProbe(core, packet);
       return null;
     }
-    // A mcast may be a retransmission by another member. An ignored node's joins and ring id are still evidence.
-    const isCheckedLater =
-      type === PacketType.mcast || type === PacketType.join || type === PacketType.mergeDetect;
+    // A mcast may be a retransmission by another member. The joins of an ignored node are still evidence.
+    const isCheckedLater = type === PacketType.mcast || type === PacketType.join;
     if (!isCheckedLater && core.ignores(packet.u32(NODE_ID_AT))) return null;
     switch (type) {
       case PacketType.orfToken:
@@ -320,8 +319,6 @@ export class Ring {
         core.counters.memb_merge_detect_rx++;
         const mergeDetect = decodeMergeDetect(packet);
         const { systemFrom, ringId } = mergeDetect;
-        core.quarantine.withdrawal.ringHeard(systemFrom, ringId, core.nowMs);
-        if (core.ignores(systemFrom)) return null;
         noteMergeDetect(core, mergeDetect);
         if (!sameRing(ringId, core.ringId)) foreignTraffic(core, systemFrom, ringId.sequence, true);
         return null;

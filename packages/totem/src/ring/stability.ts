@@ -79,7 +79,10 @@ export function stabilityTimerExpired(core: RingCore): void {
     for (const id of now.peers) if (exchangePing(core, id)) quarantine.blame.answered(id);
     const deliveredMs = isStalled || stallMs >= DELIVERY_GAP_MS ? 0 : elapsedMs;
     quarantine.blame.endInterval({ excessMs, deliveredMs }, now);
-    quarantine.withdrawal.review(stallMs, now);
+    quarantine.split.review(stallMs, now);
+    // Without pings, the answers of a C node are only assumed, and say nothing about its path.
+    const answering = [...stall.measuredBy.keys()].filter((id) => quarantine.blame.probesOf(id).isUp);
+    quarantine.withdrawal.review(answering, now);
   }
   decide(core);
   enforce(core);
@@ -144,7 +147,6 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
   if (!core.behaviour.handlePartialPartitions || !core.environment.peers().includes(sender)) return;
   if (isEnabled(core)) {
     core.stall.measuredBy.set(sender, "probes");
-    quarantine.withdrawal.forgetJoinOf(sender);
     if (isAnswer && core.reachability.observe(sender).probation?.takeAnswer(sentMs)) {
       continueProbation(core, sender, situation(core));
       scheduleHello(core);
@@ -162,12 +164,13 @@ export function receiveStabilityProbe(core: RingCore, packet: ByteSpan): void {
 
 /** Records a join, even from a node that is ignored. */
 export function noteAnyJoin(core: RingCore, join: Join): void {
-  core.quarantine.withdrawal.joinReceived(join);
-  if (!isFromC(join)) return;
+  if (!isFromC(join) || !core.environment.peers().includes(join.systemFrom)) return;
   core.stall.measuredBy.delete(join.systemFrom);
   const now = situation(core);
-  const hasRetryFailed = core.quarantine.withdrawal.cJoinReceived(join, now);
-  if (!core.ignores(join.systemFrom) && !hasRetryFailed) return;
+  const { withdrawal } = core.quarantine;
+  withdrawal.cJoinReceived(join, now);
+  // The silence cannot wait for the next probe, or this node would end the ring that is forming without it.
+  if (!core.ignores(join.systemFrom) && !withdrawal.isSilent(now)) return;
   core.reachability.foundToRunC(join.systemFrom, now);
   decide(core);
 }

@@ -8,6 +8,7 @@ export interface NodeListVotes {
   readonly nodeCount: number;
   readonly ownVotes: number;
   readonly allVotes: number;
+  readonly byNodeId: ReadonlyMap<number, number>;
 }
 
 /** The settings of the quorum device. */
@@ -25,6 +26,7 @@ export function readNodeListVotes(map: Icmap): NodeListVotes | null {
   let nodeCount = 0;
   let ownVotes = 0;
   let allVotes = 0;
+  const byNodeId = new Map<number, number>();
   let last: number | null = null;
   for (const key of map.keys(NODE_PREFIX)) {
     const parsed = parseNodeKey(key);
@@ -36,8 +38,10 @@ export function readNodeListVotes(map: Icmap): NodeListVotes | null {
     const votes = map.number(nodeKey(position, "quorum_votes"), "u32") ?? 1;
     allVotes = (allVotes + votes) >>> 0;
     if (position === ownPosition) ownVotes = votes;
+    const nodeId = map.number(nodeKey(position, "nodeid"), "u32");
+    if (nodeId !== undefined) byNodeId.set(nodeId, votes);
   }
-  return { nodeCount, ownVotes, allVotes };
+  return { nodeCount, ownVotes, allVotes, byNodeId };
 }
 
 /** The quorum device; null when none is configured. */

@@ -218,6 +218,7 @@ class ConfigurationReader {
       us.votes = this.nodeList.ownVotes;
       us.expectedVotes = this.allVotes;
     }
+    state.listedVotes = this.nodeList?.byNodeId ?? new Map();
     if (expected > 0) us.expectedVotes = expected;
     if (this.device === null) device.votes = 0;
     else if (this.deviceVotes !== UNSET) device.votes = this.deviceVotes;

@@ -25,6 +25,8 @@ export class VoteSettings {
   /** Highest expected votes ever, when they are tracked. */
   trackedExpectedVotes = 0;
   deviceCanOperate = true;
+  /** The votes that the node list gives to each node id. */
+  listedVotes: ReadonlyMap<number, number> = new Map();
 
   constructor(
     readonly host: Pick<ServiceHost, "nodeId" | "map" | "log">,

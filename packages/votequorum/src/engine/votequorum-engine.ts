@@ -52,7 +52,8 @@ export interface VotequorumServiceEngine extends ServiceEngine {
   readNodeList(): void;
   /**
    * Whether these nodes have enough votes for the present quorum, or undefined if the engine does not run. The quorum
-   * device counts while it votes for this node. A node that has never been a member counts as having no votes.
+   * device counts while it votes for this node. A node that has never been a member has the votes that the node list
+   * gives it, or else one.
    */
   wouldBeQuorate(nodeIds: readonly number[]): boolean | undefined;
 }
@@ -130,7 +131,8 @@ class VotequorumEngine implements VotequorumServiceEngine {
     const isThisRing = nodeIds.length === members.length && members.every((id) => nodeIds.includes(id));
     if (isThisRing && !synchronizing) return quorate;
     const deviceVotes = voteCount.deviceCasts ? voteCount.deviceVotes : 0;
-    return nodeIds.reduce((sum, id) => sum + (state.find(id)?.votes ?? 0), deviceVotes) >= quorum;
+    const votesOf = (id: number) => state.find(id)?.votes ?? state.listedVotes.get(id) ?? 1;
+    return nodeIds.reduce((sum, id) => sum + votesOf(id), deviceVotes) >= quorum;
   }
 
   readNodeList(): void {

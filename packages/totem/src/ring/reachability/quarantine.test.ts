@@ -64,7 +64,7 @@ class Node {
     this.probe(1, from)
       .probe(1, [])
       .probe(7, from)
-      .quarantine.withdrawal.review(3 * FAILOVER_MS, this.now);
+      .quarantine.split.review(3 * FAILOVER_MS, this.now);
     return this.decide();
   }
 
@@ -274,14 +274,12 @@ describe("a node that is kept out (spec totem 6.8)", () => {
     expect(new Node({ peers: [2] }).observe(2, C).split([2]).ignored).toEqual([2]);
   });
 
-  it("withdraws from a ring of C nodes, one of which it does not reach", () => {
-    const node = new Node({ members: [1] }).probe(5, [3]);
-    node.quarantine.withdrawal.cJoinReceived(joinOf(2, { processors: [2, 3] }), situation());
+  it("ignores all nodes while it is withdrawn from a ring of C nodes", () => {
+    const node = new Node({ members: [1] });
+    node.quarantine.withdrawal.cJoinReceived(joinOf(2, { processors: [1, 2, 3], failed: [1] }), situation());
     node.decide();
     const withdrawn = { kind: "withdrawn", harm: "partition" };
     expect(node.separations).toEqual({ 2: withdrawn, 3: withdrawn });
-    // A later ring with its sender outdates the join.
-    expect(node.install([1, 2]).install([1]).separations).toEqual({});
   });
 
   it("asserts that it does not ignore itself", () => {

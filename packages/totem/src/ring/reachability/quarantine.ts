@@ -21,6 +21,7 @@ import { chooseOpposed, type Findings, isComplaint } from "./opposition.ts";
 import type { Observation } from "./peer.ts";
 import { BAD_PATH_MISSES, PROBES_KEPT } from "./probe-history.ts";
 import { isMajority, type Situation } from "./situation.ts";
+import { Split } from "./split.ts";
 import { Withdrawal } from "./withdrawal.ts";
 
 /**
@@ -45,6 +46,7 @@ const PARDONED = { isSuspect: false, accusation: null, isOpposed: false, quarant
 
 export class Quarantine {
   readonly blame = new Blame();
+  readonly split: Split;
   readonly withdrawal: Withdrawal;
   readonly #nodeId: number;
   readonly #observe: (nodeId: number) => Observation;
@@ -61,7 +63,8 @@ export class Quarantine {
   constructor(nodeId: number, observe: (nodeId: number) => Observation) {
     this.#nodeId = nodeId;
     this.#observe = observe;
-    this.withdrawal = new Withdrawal(nodeId, this.blame, observe);
+    this.split = new Split(this.blame, observe);
+    this.withdrawal = new Withdrawal(nodeId);
   }
 
   /** The nodes that this one ignores, as of the last decision. */
@@ -140,7 +143,6 @@ export class Quarantine {
 
   /** Records that a ring with these members is being installed. `now` still describes the old one. */
   installed(members: readonly number[], now: Situation): void {
-    for (const id of members) this.withdrawal.forgetJoinOf(id);
     // A dead node must not count as an opponent. A living one repeats its opinions.
     for (const id of without(now.members, members)) if (!this.#separations.has(id)) this.#received.delete(id);
   }
@@ -258,8 +260,9 @@ export class Quarantine {
       const harm = this.#opinionOf(id, this.#nodeId)?.quarantine;
       if (harm) separations.set(id, { kind: "quarantinedBy", harm });
     }
-    if (separations.size > 0) this.withdrawal.endSplit();
-    for (const id of this.withdrawal.splitFrom) separations.set(id, { kind: "split", harm: "stalls" });
+    // A majority has taken over, and knows better when it needs this node.
+    if (separations.size > 0) this.split.end();
+    for (const id of this.split.otherHalf) separations.set(id, { kind: "split", harm: "stalls" });
     if (this.withdrawal.isSilent(now))
       for (const id of now.peers) separations.set(id, { kind: "withdrawn", harm: "partition" });
     for (const [id, harm] of quarantined) separations.set(id, { kind: "quarantined", harm });
