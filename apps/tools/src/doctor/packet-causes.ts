@@ -196,7 +196,7 @@ function otherSettings(peer: PeerLink, settings: Settings): Found | null {
     return found(
       "crypto-mismatch",
       (who) =>
-        `Packets from ${who} are encrypted, but this node does not use encryption. The transport may differ, too.`,
+        `Packets from ${who} are encrypted, but this node does not use encryption. The transport may differ too, or the sender may run Corosync 2, which encrypts by default.`,
       ", and none could be decoded",
       "crypto|secauth|transport",
     );
