@@ -68,6 +68,14 @@ export class KnetCore {
     return host?.reachable === false && host.links.some((link) => link?.isOneWay(nowMs));
   }
 
+  /** Whether several hosts reach this one on a link, and none hears it there. */
+  isUnheard(number: number): boolean {
+    const nowMs = this.#environment.now();
+    const links = [...this.#table.hosts.values()].flatMap((host) => host.links[number] ?? []);
+    const live = links.filter((link) => link.answers || link.seemsOneWay(nowMs));
+    return live.length > 1 && live.every((link) => link.seemsOneWay(nowMs));
+  }
+
   /** The number of message bytes that currently fit in one datagram. */
   get dataMtuBytes(): number {
     return this.#table.dataMtuBytes;

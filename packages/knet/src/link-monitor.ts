@@ -247,6 +247,7 @@ export class LinkMonitor {
     const before = queue.state;
     const others = host.otherLinks(link).map((other) => other.queue);
     queue.answered(sentMs, nowMs, others, link.isAvoided && !link.isLossy);
+    link.lastingDelay.answered({ ms: nowMs - sentMs, endMs: nowMs }, queue.isDelayed);
     if (queue.state === before) return;
     const delay = `${Math.round(queue.delayMs)} ms`;
     const text =

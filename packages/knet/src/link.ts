@@ -1,4 +1,5 @@
 import { invariantViolated, Probation } from "@corosync/support";
+import { LastingDelay } from "./lasting-delay.ts";
 import { OneWayWatch } from "./one-way-watch.ts";
 import type { PathMtu } from "./path-mtu.ts";
 import { PingLoss } from "./ping-loss.ts";
@@ -122,6 +123,7 @@ export class Link {
   readonly loss = new PingLoss();
   readonly pings = new PingWindow();
   readonly queue = new QueueDelay();
+  readonly lastingDelay = new LastingDelay();
   readonly #oneWay = new OneWayWatch();
   readonly #failuresMs: number[] = [];
   #state: LinkState = { name: "down" };
@@ -209,6 +211,11 @@ export class Link {
   /** Whether the host has pinged us recently but does not hear us. */
   isOneWay(nowMs: number): boolean {
     return this.#oneWay.isOneWay && this.#isHeard(nowMs);
+  }
+
+  /** Like `isOneWay`, but true earlier, because links that fail together do not reach that verdict together. */
+  seemsOneWay(nowMs: number): boolean {
+    return this.#oneWay.isSuspected && this.#isHeard(nowMs);
   }
 
   #isHeard(nowMs: number): boolean {

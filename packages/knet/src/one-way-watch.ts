@@ -20,6 +20,11 @@ export class OneWayWatch {
     return this.#state === "oneWay";
   }
 
+  /** Whether the host has ignored more than one ping, although it pings us. */
+  get isSuspected(): boolean {
+    return this.#state !== "unsuspected" && this.#ignoredPings > 1;
+  }
+
   pingSent(): void {
     if (this.#state === "counting" && this.#pingsInGap++ < PINGS_PER_GAP) this.#ignoredPings++;
   }

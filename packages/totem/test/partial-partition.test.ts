@@ -185,6 +185,13 @@ describe("a node behind one-way links (spec totem 6.7)", () => {
     }
   });
 
+  it("advises checking its own host if no node hears it", () => {
+    const network = filteredNetwork(3, (to, from) => from !== 3 || to === 3);
+    network.run(30_000);
+    const advice = expect.stringContaining("No node hears this one, so check this host first");
+    expect(warnings(network.nodes.get(3)!)).toEqual([advice, advice]);
+  });
+
   it("rejoins at once if a member's message reaches it before any hello", () => {
     const network = filteredNetwork(3, (id) => id !== 3);
     network.run(30_000);

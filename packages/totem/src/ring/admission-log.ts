@@ -9,7 +9,7 @@ import type { RingEnvironment } from "./environment.ts";
 import type { Separation } from "./reachability/quarantine.ts";
 import type { Reachability } from "./reachability/reachability.ts";
 import { isMajority, type Situation } from "./reachability/situation.ts";
-import { sendRefusalText } from "./send-refusal.ts";
+import { sendRefusalText, UNHEARD_ADVICE } from "./send-refusal.ts";
 import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
@@ -63,6 +63,11 @@ export class AdmissionLog {
     if (warning.isLogged) this.#environment.log("notice", `Node ${nodeId} receives our packets again.`);
   }
 
+  /** Forgets the warnings about the members of a new ring. `review` cannot, because a complete ring sends no hellos. */
+  installed(members: readonly number[]): void {
+    for (const id of members) this.#warnings.delete(id);
+  }
+
   /** Logs the warnings that have become due. Call it at each hello. */
   review(now: Situation): void {
     const nodeIds = new Set([...this.#reachability.hello(now).keys(), ...this.#warnings.keys()]);
@@ -106,18 +111,18 @@ export class AdmissionLog {
 
   #warningAbout(id: number, now: Situation): Warning | null {
     const peer = this.#reachability.observe(id);
-    const { state, report } = peer;
     if (!peer.isHeard(now)) return null;
     // Nodes that ignore each other look as if a firewall were between them.
     if (now.quarantineMs !== NO_QUARANTINE && this.#separations.has(id)) return null;
     // A path that returns is one-way until the first answer.
     const delayMs = now.lifetimeMs / 2;
-    if (state.name === "oneWay" || report.get(this.#nodeId) === "unheard") {
+    if (this.#isOneWay(id)) {
       const refusal = sendRefusalText(id, this.#environment.sendError?.(id));
       if (refusal !== null) return { kind: "oneWay", text: refusal, delayMs };
       const number = this.#environment.portOf?.(id);
       const port = number === undefined ? "its UDP port" : `UDP port ${number}`;
-      const text = `Node ${id} reaches this node but does not receive our packets. Check that ${port} is open there.`;
+      const advice = this.#isUnheard(now) ? UNHEARD_ADVICE : `Check that ${port} is open there.`;
+      const text = `Node ${id} reaches this node but does not receive our packets. ${advice}`;
       const doubt = " It is a C node and gives no reason, so it may instead be cut off from another member.";
       return { kind: "oneWay", text: peer.kind === "c" ? text + doubt : text, delayMs };
     }
@@ -130,9 +135,20 @@ export class AdmissionLog {
       const text = `Node ${id} is back, but loses packets. It is admitted when it answers reliably. Check its network connection.`;
       return { kind: "probation", text, delayMs: now.lifetimeMs };
     }
-    if (report.get(this.#nodeId) !== "refused") return null;
+    if (peer.report.get(this.#nodeId) !== "refused") return null;
     const text = `Node ${id} keeps this node out of its ring, because a member cannot reach this node reliably. Check the paths to all members, and that all of them list this node.`;
     return { kind: "refused", text, delayMs: now.lifetimeMs };
+  }
+
+  #isOneWay(id: number): boolean {
+    const { state, report } = this.#reachability.observe(id);
+    return state.name === "oneWay" || report.get(this.#nodeId) === "unheard";
+  }
+
+  /** Whether several nodes reach this one, and none hears it. */
+  #isUnheard(now: Situation): boolean {
+    const heard = now.peers.filter((id) => this.#reachability.observe(id).isHeard(now));
+    return now.members.length === 1 && heard.length > 1 && heard.every((id) => this.#isOneWay(id));
   }
 
   #warn(text: string): void {

@@ -32,6 +32,7 @@ export function enterOperational(core: RingCore): void {
   const reason = membershipReason(core, left, joined);
   noteInstalled(core);
   core.members = [...core.newMembers];
+  core.admissionLog.installed(core.members);
   upper.configurationChanged({
     kind: "transitional",
     members: transitional,

@@ -13,3 +13,7 @@ export function sendRefusalText(nodeId: number, code: string | null | undefined,
   const cause = LOCAL_CAUSES.get(code ?? "");
   return cause === undefined ? null : `This host refuses to send to node ${nodeId}${where}: ${cause}`;
 }
+
+/** The advice when several nodes reach this one and none hears it. One fault here is likelier than one on each of them. */
+export const UNHEARD_ADVICE =
+  "No node hears this one, so check this host first: its network card, its switch port and its firewall.";

@@ -9,7 +9,7 @@ import {
 } from "@corosync/crypto/internal";
 import { ReplayReport } from "@corosync/knet/internal";
 import type { LogLevel } from "@corosync/support";
-import { sendRefusalText } from "../ring/send-refusal.ts";
+import { sendRefusalText, UNHEARD_ADVICE } from "../ring/send-refusal.ts";
 import {
   type ChallengeKind,
   decodeChallenge,
@@ -194,11 +194,16 @@ export class ReplayFilter {
     const count = before !== undefined && nowMs - before.lastMs < SILENT_MS ? before.count + 1 : 1;
     this.#unanswered.set(nodeId, { count, lastMs: nowMs });
     if (count !== ONE_WAY_CHALLENGES) return;
+    const others = this.#host.peers().filter((peer) => peer.nodeId !== this.#host.nodeId);
+    const advice =
+      others.length > 1 && others.every((peer) => this.#unanswered.has(peer.nodeId))
+        ? `${UNHEARD_ADVICE} Then check that the others list this node.`
+        : `Check that UDP port ${port} is open there, and that it lists this node.`;
     this.#host.log(
       "warning",
       label.kind === "labelled"
         ? (sendRefusalText(nodeId, this.#host.sendError?.(nodeId)) ??
-            `Node ${nodeId} reaches this node but does not receive our packets. Check that UDP port ${port} is open there, and that it lists this node.`)
+            `Node ${nodeId} reaches this node but does not receive our packets. ${advice}`)
         : `Node ${nodeId} is kept out: its packets no longer have replay protection, and it answers no challenge. Either its old packets are being replayed, or it now runs C Corosync, which this daemon accepts only after its own restart.`,
     );
   }
