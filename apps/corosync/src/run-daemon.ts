@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
+import { HISTORY_FILE_NAME } from "@corosync/cmap/internal";
 import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
 import { libqbWarnings } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
@@ -19,6 +20,7 @@ import { writeEarlyError } from "./logging/syslog-target.ts";
 import type { Starter } from "./process/background.ts";
 import { Crash, LOG_DEADLINE_MS, logExit } from "./process/crash.ts";
 import { ExitRecord } from "./process/exit-record.ts";
+import { HistoryFile } from "./process/history-file.ts";
 import { isCorosyncProcess, lockPidFile, PidFile } from "./process/pid-file.ts";
 import { watchSchedule } from "./process/schedule-watch.ts";
 import {
@@ -193,13 +195,18 @@ class Daemon {
         ? PidFile.acquire(pidPath, process.pid, isCorosyncProcess)
         : lockPidFile(pidPath, process.pid, native);
     const exits = new ExitRecord(directory);
-    this.#crash.recordExit = (exitCode, reason) => exits.end(exitCode, reason);
+    const history = new HistoryFile(resolve(HISTORY_FILE_NAME), exits, (text) => this.#log("warning", text));
+    const recordExit = (exitCode: number, reason: string) => {
+      history.close(directory);
+      return exits.end(exitCode, reason);
+    };
+    this.#crash.recordExit = recordExit;
     try {
-      await this.#serve(settings, file, exits, native, directory);
+      await this.#serve(settings, file, exits, history, native, directory);
       const { text, detail } = (await this.#stop.reason) as Exclude<ExitReason, DaemonExit>;
-      await exits.end(EXIT.normal, text ?? detail ?? "Node was shut down on request");
+      await recordExit(EXIT.normal, text ?? detail ?? "Node was shut down on request");
     } catch (error) {
-      if (error instanceof DaemonExit) await exits.end(error.exitCode, error.message || KILLED_TEXT);
+      if (error instanceof DaemonExit) await recordExit(error.exitCode, error.message || KILLED_TEXT);
       throw error;
     } finally {
       await directory.idleOrStalled();
@@ -212,6 +219,7 @@ class Daemon {
     settings: NodeSettings,
     file: ConfigurationFile,
     exits: ExitRecord,
+    history: HistoryFile,
     native: Native | null,
     stateDirectory: StateDirectory,
   ): Promise<void> {
@@ -244,6 +252,7 @@ class Daemon {
       bindAddress,
       stop,
       stateDirectory,
+      history,
       readConfiguration: () => file.read(),
       configurationFile: file,
       describeFiles: async (loaded, key) => ({

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
-import { DaemonProcess, READY, type Sandbox, twoNodes } from "./daemon-process.ts";
+import { DaemonProcess, READY, Sandbox, twoNodes } from "./daemon-process.ts";
 
 const PATH_KEY = "runtime.state_dir.stalled_path";
 const SINCE_KEY = "runtime.state_dir.stalled_since";
@@ -84,4 +84,16 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
   stalled.signal("SIGTERM");
   expect((await stalled.outcome).stderr).toContain("Corosync Cluster Engine exiting normally");
   expect([stalled.child.signalCode, existsSync(second.pidPath)]).toEqual(["SIGTERM", false]);
+});
+
+it("starts, forms rings and stops while the membership history hangs", async () => {
+  const sandbox = new Sandbox();
+  stall(join(sandbox.stateDirectory, "membership_history"));
+  const daemon = await start(sandbox);
+  const cluster = await connect({ socketDirectory: sandbox.path });
+  onTestFinished(() => cluster.close());
+  await cluster.cmap.set("runtime.force_gather", "str", "yes");
+  await waitFor(async () => expect(await cluster.membershipHistory()).toHaveLength(2));
+  daemon.signal("SIGTERM");
+  expect((await daemon.outcome).stderr).toContain("Corosync Cluster Engine exiting normally");
 });

@@ -2,6 +2,7 @@ import { CfgClient } from "@corosync/cfg";
 import { connectStream, serviceAddress } from "@corosync/ipc";
 import { START_THE_DAEMON } from "@corosync/ipc/internal";
 import { Quorum } from "@corosync/quorum";
+import type { MembershipRecord } from "@corosync/quorum/internal";
 import { abortable, CsError, type ListenOptions, type ServiceClient } from "@corosync/service";
 import { type EventOf, type EventType, pause } from "@corosync/service/internal";
 import {
@@ -22,7 +23,7 @@ import { Cmap, Pload } from "./cmap.ts";
 import { type ClusterEvent, Connections, type OpenConnection } from "./connections.ts";
 import { Cpg } from "./cpg.ts";
 import { Membership, type MembershipOptions } from "./membership/membership.ts";
-import { type MembershipRecord, readMembershipHistory } from "./membership/membership-history.ts";
+import { readMembershipHistory } from "./membership/membership-history.ts";
 import { type Health, HealthMonitor, type HealthOptions, type ReadinessCheck } from "./monitoring/health.ts";
 import { isAbsent, OptionalServices } from "./monitoring/optional-services.ts";
 

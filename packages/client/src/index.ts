@@ -41,6 +41,7 @@ export type {
   LeftKind,
   MembersChange,
   MembershipReason,
+  MembershipRecord,
   NodesReason,
   QuorumChange,
   QuorumEvent,
@@ -63,7 +64,7 @@ export {
   type SubscriptionEvent,
   TooLargeError,
 } from "@corosync/service";
-export type { QuarantineEvent, QuarantineReport } from "@corosync/virtual-synchrony";
+export type { MembershipObservation, QuarantineEvent, QuarantineReport } from "@corosync/virtual-synchrony";
 export type { Votequorum } from "@corosync/votequorum";
 export type {
   DeviceEvents,
@@ -83,6 +84,5 @@ export type { ClusterEvent } from "./connections.ts";
 export type { Cpg, CpgJoinOptions, GroupListOptions } from "./cpg.ts";
 export type { MembershipEvent } from "./membership/event-order.ts";
 export type { Membership, MembershipOptions } from "./membership/membership.ts";
-export type { MembershipRecord } from "./membership/membership-history.ts";
 export type { Health, HealthOptions, ReadinessCheck, Unready } from "./monitoring/health.ts";
 export { type MetricsRegistry, registerMetrics } from "./monitoring/register-metrics.ts";

@@ -42,6 +42,8 @@ export interface TotemDriverOptions {
   readonly onFatal: (error: Error) => void;
   /** Called for each packet from a numeric address that no member has. It must be cheap, since anyone can send one. */
   readonly onUnlisted?: (address: string) => void;
+  /** Called when a listed node's host answers "port unreachable", whether or not the ring trusts that. */
+  readonly onPortClosed?: (nodeId: number) => void;
   /**
    * Called when the ring has waited for `ringIds` so long that the other nodes may go on without this one. Its members
    * are out of date until the next configuration change.
@@ -231,6 +233,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
 
   suspect(nodeId: number, evidence: Evidence): void {
     if (evidence === "restarted") this.#outdated.restarted(nodeId);
+    else this.#options.onPortClosed?.(nodeId);
     this.totem.suspect(nodeId, evidence);
   }
 

@@ -7,6 +7,7 @@ export type {
   Reason,
 } from "./membership-reason.ts";
 export { MemoryGroups } from "./memory-groups.ts";
+export type { MembershipObservation } from "./observation.ts";
 export type {
   ConfigurationChange,
   GroupReceiver,

@@ -86,6 +86,11 @@ export type LeftKind =
   | "thisNodeQuarantined"
   | "unreliablePath";
 
+/** Whether a `LeftKind` is one that an administrator has asked for. */
+export function isPlanned(kind: string): boolean {
+  return kind === "shutDown" || kind === "unlisted";
+}
+
 /**
  * How a node came into the ring. `started` applies only to this node. All others are `merged`, because even a node that
  * has just started comes from a ring of its own.

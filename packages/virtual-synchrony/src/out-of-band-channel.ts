@@ -15,12 +15,13 @@ const DATAGRAM_KINDS = {
 const BLOB_KINDS = {
   report: { code: 6, chunksMax: 60 },
   configuration: { code: 7, chunksMax: 400 },
+  history: { code: 8, chunksMax: 60 },
 } as const;
 
 /** A message that fits into one packet, and may be lost. */
 export type DatagramKind = "echo" | "echoReply" | "offer" | "decline" | "announcement";
 /** Bytes that a node fetches from another, in chunks and with retries. */
-export type BlobKind = "report" | "configuration";
+export type BlobKind = "report" | "configuration" | "history";
 
 /** `kind u8 | id u32 | index u16 | count u16`. The count is 0 in a request, and that of all chunks in a chunk. */
 const HEADER_BYTES = 9;

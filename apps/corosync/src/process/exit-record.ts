@@ -32,6 +32,12 @@ export class ExitRecord {
     return parseExits(this.#earlier, Date.now());
   }
 
+  /** Resolves with the end of the earlier run that was under way at `time`, or null if none is recorded. */
+  async firstSince(time: Date): Promise<NodeStatus["exits"][number] | null> {
+    await this.#written;
+    return parseExits(this.#earlier, time.getTime()).find(({ agoMs }) => agoMs <= 0) ?? null;
+  }
+
   /** Records the end of this run. Resolves when that is done, or the directory is stalled. */
   end(exitCode: number, reason: string): Promise<void> {
     const written = this.#written.then(() => this.#write(line(exitCode, reason)));

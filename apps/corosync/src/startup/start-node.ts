@@ -64,6 +64,7 @@ export interface DaemonContext {
   reopenLogFiles(): void;
   dumpFlightData(): Promise<boolean>;
   readonly describeFiles?: NodePlatform["describeFiles"];
+  readonly history?: NodePlatform["history"];
 }
 
 /**
@@ -126,6 +127,7 @@ function daemonPlatform({ nodeId, map, file }: NodeSettings, daemon: DaemonConte
     stop: (reason, detail) =>
       daemon.stop.request(exitOf(reason) ?? { kind: "requested", text: null, detail }),
     ...(daemon.describeFiles && { describeFiles: daemon.describeFiles }),
+    ...(daemon.history && { history: daemon.history }),
     reopenLogFiles: daemon.reopenLogFiles,
     dumpFlightData: daemon.dumpFlightData,
     removeZeroCopyFile,

@@ -1,10 +1,10 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { type Cluster, CsError, connect } from "@corosync/client";
-import { readMaps, withServices } from "@corosync/client/internal";
+import { parseMembershipRecord, readMaps, withServices } from "@corosync/client/internal";
 import { type NodeStatus, parseNodeStatus, STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
 import { nodeKey } from "@corosync/icmap";
 import type { DaemonProcess } from "./daemon-process.ts";
-import type { DaemonEvidence, Echoes, NodeReport } from "./evidence.ts";
+import type { DaemonEvidence, Echoes, NodeHistory, NodeReport } from "./evidence.ts";
 import { measureMessages, median } from "./message-wait.ts";
 
 /** The timeout for the daemon's first answer, which is long enough for an overloaded machine. */
@@ -25,6 +25,7 @@ export interface Asked {
   readonly daemon: DaemonEvidence;
   /** The keys of the daemon's map, to be compared with its file, or null if it does not answer. */
   readonly keys: ReadonlyMap<string, string | number> | null;
+  readonly histories: readonly NodeHistory[];
 }
 
 /**
@@ -77,12 +78,22 @@ export async function askDaemon(process: DaemonProcess | null, sinceMs: number):
       others: others.map(({ first, last }) => measured(first, last, windowMs)),
       echoes: Object.fromEntries(others.map((one) => [one.nodeId, one.echoes])),
     };
-    return { daemon, keys };
+    // A survey carries only the latest records, so this node's are read directly. The diagnosis can do without them.
+    const records = await cluster.membershipHistory(signal).catch((error: unknown) => {
+      if (signal.aborted || error instanceof CsError) return null;
+      throw error;
+    });
+    const histories = [
+      ...(records === null ? [] : [{ nodeId, records }]),
+      ...others.flatMap(({ history }) => history ?? []),
+    ];
+    return { daemon, keys, histories };
   } catch (error) {
     if (!signal.aborted && !(error instanceof CsError)) throw error;
     return {
       daemon: unanswered(process, cluster !== null, signal.aborted ? null : (error as CsError)),
       keys: null,
+      histories: [],
     };
   } finally {
     // The connection of the test messages stays open while the ring stands still.
@@ -103,10 +114,17 @@ async function runSurvey({ cmap }: Cluster, { nodes }: NodeStatus, signal: Abort
     const roundTripsMs = ((await result(`node${nodeId}.round_trips`)).match(/\S+/g) ?? []).map(Number);
     const sent = Number(await result(`node${nodeId}.echoes`));
     const echoes: Echoes = { sent, answered: roundTripsMs.length, medianMs: median(roundTripsMs) };
+    const history = parseHistory(nodeId, await result(`node${nodeId}.history`));
     // A node may know itself by another id.
-    return last === null ? [] : { nodeId, echoes, first: first ?? last, last: { ...last, nodeId } };
+    return last === null ? [] : { nodeId, echoes, history, first: first ?? last, last: { ...last, nodeId } };
   });
   return (await Promise.all(results)).flat();
+}
+
+/** Parses a membership history with one record on each line. Returns null if it has no valid record. */
+export function parseHistory(nodeId: number, text: string): NodeHistory | null {
+  const records = text.split("\n").flatMap((line) => parseMembershipRecord(line) ?? []);
+  return records.length === 0 ? null : { nodeId, records };
 }
 
 /** Compares a node's status from the start of the measurement with that from its end. */

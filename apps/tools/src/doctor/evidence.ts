@@ -1,3 +1,4 @@
+import type { MembershipRecord } from "@corosync/client";
 import type { NodeStatus } from "@corosync/client/internal";
 import type { CipherName, HashName } from "@corosync/crypto";
 import type { NetworkInterface, Route } from "@corosync/host-network";
@@ -21,8 +22,16 @@ export interface Evidence {
   readonly traffic: Traffic | null;
   /** The answers from the machines of the other nodes, by `NODE.LINK`. */
   readonly probes: Readonly<Record<string, Probe>>;
+  /** The membership histories of the nodes that gave one, this node first. The diagnosis does not use them. */
+  readonly histories?: readonly NodeHistory[];
   /** Descriptions of the facts that could not be determined, with the reasons. */
   readonly unknown: readonly string[];
+}
+
+export interface NodeHistory {
+  readonly nodeId: number;
+  /** The oldest first. */
+  readonly records: readonly MembershipRecord[];
 }
 
 /** A setting in corosync.conf that is wrong or has no effect. */

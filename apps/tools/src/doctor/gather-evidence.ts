@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
-import { parseExits } from "@corosync/cmap/internal";
+import { HISTORY_FILE_NAME, parseExits } from "@corosync/cmap/internal";
 import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
 import { inlineKey, inlineKeyWarning, isLoopback } from "@corosync/config/internal";
 import type { Authkey } from "@corosync/crypto";
@@ -9,7 +9,7 @@ import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
 import { boundUdpSockets, isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
 import { isProxmoxHost } from "../proxmox.ts";
-import { askDaemon } from "./ask-daemon.ts";
+import { askDaemon, parseHistory } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
 import {
   configurationFile,
@@ -58,7 +58,7 @@ export async function gatherEvidence(
   const process = env["COROSYNC_SOCKET_DIR"] ? null : (findDaemons()[0] ?? null);
   const countsBefore = readNetworkCounts();
   waitFor("the daemon and the reports of the other nodes");
-  const { daemon: asked, keys } = await askDaemon(process, sinceMs);
+  const { daemon: asked, keys, histories } = await askDaemon(process, sinceMs);
   const answers = asked.state === "answers" ? asked : null;
   const windowMs = Math.round(Date.now() - sinceMs);
   // Every corosync.conf has this key.
@@ -146,6 +146,11 @@ export async function gatherEvidence(
     asked.state === "absent" && hasFile
       ? { ...asked, exits: await readExits(stateDirectory) }
       : withLogEvents(asked, log, process, windowMs);
+  // Many hosts do not start the daemon after a fencing.
+  const stored =
+    asked.state === "absent" && settings !== null
+      ? parseHistory(settings.nodeId, await readStateFile(stateDirectory, HISTORY_FILE_NAME))
+      : null;
   // The table is read twice, because a socket that closes during a read can hide another.
   const readSockets = () => [...boundUdpSockets(), ...boundUdpSockets()];
   const unbound =
@@ -154,6 +159,7 @@ export async function gatherEvidence(
       : [];
   const local: Evidence = {
     ...{ windowMs, settings, host, daemon, log, unknown },
+    histories: stored === null ? histories : [stored],
     ...{
       file: hasFile
         ? {
@@ -254,11 +260,16 @@ function keyOf(
 
 /** Reads how our daemon's last runs ended. */
 async function readExits(stateDirectory: string) {
-  const text = await unlessStalled(
-    readFile(join(stateDirectory, "last_exits"), "utf8").catch(() => ""),
+  const text = await readStateFile(stateDirectory, "last_exits");
+  return parseExits(text.split("\n"), Date.now());
+}
+
+/** Returns an empty text for a file that cannot be read. */
+function readStateFile(stateDirectory: string, name: string): Promise<string> {
+  return unlessStalled(
+    readFile(join(stateDirectory, name), "utf8").catch(() => ""),
     "",
   );
-  return parseExits(text.split("\n"), Date.now());
 }
 
 /** C keeps no times of rings and link failures, so they are taken from its log. */

@@ -1,3 +1,4 @@
+import { isPlanned } from "@corosync/virtual-synchrony/internal";
 import type { DaemonAnswers, NodeReport, Pause, RingChange } from "./evidence.ts";
 import { reportOf, reportsOf } from "./peer-link.ts";
 
@@ -16,8 +17,6 @@ const FAILURE_CAUSES = [
   "messageLost",
   "interfaceChanged",
 ];
-/** The reasons for leaving that an administrator has asked for. */
-const PLANNED = ["shutDown", "unlisted"];
 
 /** Whether disturbances of these ages still make the cluster unhealthy. */
 export function isAlarming(agesMs: readonly number[]): boolean {
@@ -28,14 +27,14 @@ export function isAlarming(agesMs: readonly number[]): boolean {
 function isFailure(daemon: DaemonAnswers, { cause, left, agoMs }: RingChange): boolean {
   if (left.length === 0) return FAILURE_CAUSES.includes(cause);
   const isSameRing = (atMs: number) => Math.abs(atMs - agoMs) <= SAME_RING_MS;
-  return left.some(({ nodeId }) => !departures(daemon, nodeId, PLANNED).some(isSameRing));
+  return left.some(({ nodeId }) => !departures(daemon, nodeId, isPlanned).some(isSameRing));
 }
 
-/** How long ago any node has seen this one leave for one of these reasons. */
-function departures(daemon: DaemonAnswers, nodeId: number, kinds: readonly string[]): number[] {
+/** How long ago any node has seen this one leave for a wanted reason. */
+function departures(daemon: DaemonAnswers, nodeId: number, isWanted: (kind: string) => boolean): number[] {
   return reportsOf(daemon)
     .flatMap(({ rings }) => rings ?? [])
-    .filter(({ left }) => left.some((one) => one.nodeId === nodeId && kinds.includes(one.kind)))
+    .filter(({ left }) => left.some((one) => one.nodeId === nodeId && isWanted(one.kind)))
     .map(({ agoMs }) => agoMs);
 }
 
@@ -85,7 +84,7 @@ function wasAway(daemon: DaemonAnswers, nodeId: number, agoMs: number): boolean 
   const isNear = (atMs: number) => Math.abs(atMs - agoMs) <= 2.2 * tokenMs + SLACK_MS;
   const covers = (pause: Pause) => isDuring(agoMs, pause);
   return (
-    departures(daemon, nodeId, ["shutDown", "refused", "restarted"]).some(isNear) ||
+    departures(daemon, nodeId, (kind) => ["shutDown", "refused", "restarted"].includes(kind)).some(isNear) ||
     (report !== null &&
       (longPauses(report).some(covers) || agoMs >= (report.uptimeMs ?? Number.POSITIVE_INFINITY) - SLACK_MS))
   );

@@ -1,5 +1,10 @@
 import type { MembershipRecord } from "@corosync/client";
-import { describeCause, describeLeft, describeQuarantine } from "@corosync/virtual-synchrony/internal";
+import {
+  describeCause,
+  describeLeft,
+  describeObservation,
+  describeQuarantine,
+} from "@corosync/virtual-synchrony/internal";
 import type { NodeNaming } from "./node-names.ts";
 import { ringIdText } from "./report.ts";
 
@@ -11,18 +16,19 @@ export async function historyText(
   const names = await naming.nodelist();
   const name = (nodeId: number) => names.get(nodeId) ?? `node ${nodeId}`;
   const nodes = (nodeIds: readonly number[]) => nodeIds.map(name).join(", ");
-  const lines = history.flatMap(({ time, ringId, members, reason, quarantines = [] }) => [
+  const lines = history.flatMap(({ time, ringId, members, reason, quarantines = [], observations = [] }) => [
     `${localTime(time)}  ${nodes(members)}  (ring ${ringIdText(ringId)})\n`,
     ...reason.left.map((one) => `    left: ${nodes(one.nodeIds)} (${describeLeft(one, name)})\n`),
     ...reason.joined.map((one) => `    joined: ${nodes(one.nodeIds)} (${one.text})\n`),
     `    because ${describeCause(reason.cause, name)}\n`,
+    ...observations.map((one) => `    observed: ${describeObservation(one, name)}\n`),
     ...quarantines.map((one) => `${localTime(one.time)}  ${describeQuarantine(one, name)}\n`),
   ]);
   return lines.join("");
 }
 
 /** Formats a time with the year first, so that it sorts, and with milliseconds, for comparing nodes' logs. */
-function localTime(time: Date): string {
+export function localTime(time: Date): string {
   return new Date(time.getTime() - time.getTimezoneOffset() * 60_000)
     .toISOString()
     .replace("T", " ")
@@ -32,12 +38,13 @@ function localTime(time: Date): string {
 /** Formats the history as one line of JSON. */
 export function historyJson(history: readonly MembershipRecord[]): string {
   return JSON.stringify({
-    history: history.map(({ time, ringId, members, reason, quarantines }) => ({
+    history: history.map(({ time, ringId, members, reason, quarantines, observations }) => ({
       time: time.toISOString(),
       ringId: ringIdText(ringId),
       members,
       ...reason,
       quarantines,
+      observations,
     })),
   });
 }

@@ -51,6 +51,19 @@ describe("the history of the membership in the statistics", () => {
     expect(second.quarantines.at(-1).ms).toBe(40);
   });
 
+  it("puts the records of earlier runs first, within its bounds", () => {
+    const history = new MembershipHistory(new StatisticsMap(), () => "noon", { changes: 3, bytes: 1e6 });
+    history.add(change(8));
+    history.add(change(12));
+    history.restore(['{"time":"first"}', '{"time":"second"}'], [{ kind: "previousExit", code: null }]);
+    history.addObservations([{ kind: "quorumLost" }]);
+    expect(history.lines.map((line) => JSON.parse(line))).toMatchObject([
+      { time: "second" },
+      { ringId: { sequence: 8 }, observations: [{ time: "noon", kind: "previousExit" }] },
+      { ringId: { sequence: 12 }, observations: [{ kind: "quorumLost" }] },
+    ]);
+  });
+
   /** Has a node leave every 90 seconds for two days, and returns the records that are kept. */
   function afterTwoDays(nodeCount: number): string[] {
     const statistics = new StatisticsMap();

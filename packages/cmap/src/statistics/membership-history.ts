@@ -1,14 +1,22 @@
 import { stringValue, textOf } from "@corosync/icmap/internal";
-import type { ConfigurationChange, QuarantineEvent } from "@corosync/virtual-synchrony";
+import type {
+  ConfigurationChange,
+  MembershipObservation,
+  QuarantineEvent,
+} from "@corosync/virtual-synchrony";
 import type { StatisticsMap } from "./statistics-map.ts";
 
 /** The number of changes that are kept: enough for a day with one change every 86 seconds. */
 const CHANGES_MAX = 1000;
 /** The limit on the total size of the records, which are longer in a large ring. */
-const BYTES_MAX = 1024 * 1024;
-/** The number of quarantine events that are kept for one ring. */
-const QUARANTINES_MAX = 32;
+export const HISTORY_BYTES_MAX = 1024 * 1024;
+/** The number of quarantine events, and of observations, that are kept for one ring. */
+const EVENTS_MAX = 32;
 const KEY_DIGITS = 8;
+/** The file in the daemon's state directory that has the records, one on each line. */
+export const HISTORY_FILE_NAME = "membership_history";
+
+type EventList = "quarantines" | "observations";
 
 /**
  * Shows the latest changes of membership with their reasons as `stats.membership.00000001` and so on: one key for each
@@ -30,39 +38,76 @@ export class MembershipHistory {
   constructor(
     statistics: StatisticsMap,
     time: () => string,
-    bounds = { changes: CHANGES_MAX, bytes: BYTES_MAX },
+    bounds = { changes: CHANGES_MAX, bytes: HISTORY_BYTES_MAX },
   ) {
     this.#statistics = statistics;
     this.#time = time;
     this.#bounds = bounds;
   }
 
+  /** The records as lines of JSON, the oldest first. */
+  get lines(): string[] {
+    return Array.from({ length: this.#count - this.#oldest + 1 }, (_, index) =>
+      textOf(this.#statistics.get(keyOf(this.#oldest + index))!),
+    );
+  }
+
   /** Records a newly formed ring. */
-  add({ ringId, members, reason }: ConfigurationChange): void {
-    const value = stringValue(JSON.stringify({ time: this.#time(), ringId, members, reason }));
-    this.#count++;
-    this.#bytes += value.bytes.length;
-    this.#forget();
-    this.#statistics.add(keyOf(this.#count), { type: "str", read: () => value });
+  add(
+    { ringId, members, reason }: ConfigurationChange,
+    observations: readonly MembershipObservation[] = [],
+  ): void {
+    const line = JSON.stringify({ time: this.#time(), ringId, members, reason });
+    this.#append(this.#withEvents(line, "observations", observations), { silent: false });
     for (const event of this.#early.splice(0)) this.addQuarantine(event);
   }
 
   /** Adds an event to the record of the current ring, because a quarantine often begins or ends without a new one. */
   addQuarantine(event: QuarantineEvent): void {
-    const key = keyOf(this.#count);
-    const before = this.#statistics.get(key);
-    if (before === undefined) {
-      this.#early = [...this.#early, event].slice(-QUARANTINES_MAX);
-      return;
-    }
-    const record: { readonly quarantines?: readonly object[] } = JSON.parse(textOf(before));
-    const quarantines = [...(record.quarantines ?? []), { time: this.#time(), ...event }].slice(
-      -QUARANTINES_MAX,
+    if (this.#count === 0) this.#early = [...this.#early, event].slice(-EVENTS_MAX);
+    else this.#amend("quarantines", [event]);
+  }
+
+  /** Adds to the record of the current ring, if there is one, what was seen only after it had formed. */
+  addObservations(observations: readonly MembershipObservation[]): void {
+    if (this.#count > 0) this.#amend("observations", observations);
+  }
+
+  /**
+   * Puts the records of earlier runs before those of this one, and numbers all anew. Trackers are not notified.
+   * @param atStart is added to the first record of this run
+   */
+  restore(earlier: readonly string[], atStart: readonly MembershipObservation[]): void {
+    const own = this.lines.map((line, index) =>
+      index === 0 ? this.#withEvents(line, "observations", atStart) : line,
     );
-    const value = stringValue(JSON.stringify({ ...record, quarantines }));
+    while (this.#count >= this.#oldest) this.#statistics.remove(keyOf(this.#count--), true);
+    this.#bytes = 0;
+    for (const line of [...earlier, ...own]) this.#append(line, { silent: true });
+  }
+
+  #append(line: string, { silent }: { readonly silent: boolean }): void {
+    const value = stringValue(line);
+    this.#count++;
+    this.#bytes += value.bytes.length;
+    this.#forget();
+    this.#statistics.add(keyOf(this.#count), { type: "str", read: () => value }, silent);
+  }
+
+  #amend(list: EventList, events: readonly object[]): void {
+    const key = keyOf(this.#count);
+    const before = this.#statistics.get(key)!;
+    const value = stringValue(this.#withEvents(textOf(before), list, events));
     this.#bytes += value.bytes.length - before.bytes.length;
     this.#forget();
     this.#statistics.add(key, { type: "str", read: () => value }, true);
+  }
+
+  #withEvents(line: string, list: EventList, events: readonly object[]): string {
+    if (events.length === 0) return line;
+    const record: Partial<Record<EventList, readonly object[]>> = JSON.parse(line);
+    const added = events.map((event) => ({ time: this.#time(), ...event }));
+    return JSON.stringify({ ...record, [list]: [...(record[list] ?? []), ...added].slice(-EVENTS_MAX) });
   }
 
   /** Drops the oldest records until the limits are met. The latest record is always kept. */

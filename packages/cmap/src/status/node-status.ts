@@ -96,7 +96,7 @@ const ring = v.object({
 export const QUARANTINES_KEY = "stats.quarantines";
 
 /** The schema of a `QuarantineReport`. */
-export const QUARANTINE_REPORT = v.object({ kind: text, harm: text, nodeIds: v.array(number), ms: number });
+const QUARANTINE_REPORT = v.object({ kind: text, harm: text, nodeIds: v.array(number), ms: number });
 
 const service: v.GenericSchema<ServiceStatus> = v.object({
   name: text,
@@ -145,7 +145,7 @@ const schema = v.object({
   uptimeMs: v.nullable(number),
   /** How long the node has waited for a CPU. */
   cpuWaitMs: number,
-  /** The latest rings, the oldest first. */
+  /** The latest rings since its start, the oldest first. */
   rings: v.nullable(v.array(ring)),
   /** The senders whose packets it has refused, by address or as `node N`. */
   refusals: v.array(v.object({ from: text, reason: text, agoMs: number })),
@@ -153,10 +153,16 @@ const schema = v.object({
   excluded: v.record(text, text),
   /**
    * The interface that has its address on each link. The name is null if no running interface has it. `fault` then says
-   * why, if that is known: `address-missing`, `no-carrier` or `disabled`.
+   * why, if that is known: `address-missing`, `no-carrier` or `disabled`, and `device` names the faulty interface.
    */
   interfaces: v.array(
-    v.object({ link: number, name: v.nullable(text), mtuBytes: number, fault: v.optional(text) }),
+    v.object({
+      link: number,
+      name: v.nullable(text),
+      mtuBytes: number,
+      fault: v.optional(text),
+      device: v.optional(text),
+    }),
   ),
   /** Its corosync.conf and its key, compared with what it runs with. */
   file: v.nullable(

@@ -5,7 +5,7 @@ import {
   type RolloutServiceEngine,
 } from "@corosync/cfg/internal";
 import { createCmapEngine } from "@corosync/cmap";
-import { ClientStatistics, MembershipHistory, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
+import { ClientStatistics, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
 import type { Configuration } from "@corosync/config";
 import { type CpgServiceEngine, createCpgEngine } from "@corosync/cpg";
 import type { Icmap } from "@corosync/icmap";
@@ -21,6 +21,7 @@ import { createVotequorumEngine } from "@corosync/votequorum";
 import type { VotequorumServiceEngine } from "@corosync/votequorum/internal";
 import { createExecutive, type Executive } from "../executive.ts";
 import { ServiceLoadError } from "../service-load-error.ts";
+import { HistoryRecorder } from "./history-recorder.ts";
 import { serviceEnvironment, stopServices } from "./host-services.ts";
 import { KnetStatistics } from "./knet-statistics.ts";
 import {
@@ -34,7 +35,7 @@ import {
 import { MemberNames } from "./member-names.ts";
 import type { NodeConfiguration } from "./node-configuration.ts";
 import { serveReports } from "./node-report.ts";
-import type { NodePlatform } from "./platform.ts";
+import type { HostObserver, NodePlatform } from "./platform.ts";
 import { showQuarantines } from "./quarantine-statistics.ts";
 import { Reloader } from "./reload.ts";
 import { RingCrypto } from "./ring-crypto.ts";
@@ -104,7 +105,8 @@ class RunningNode implements ClusterNode {
   readonly cpg: CpgServiceEngine;
   readonly votequorum: VotequorumServiceEngine;
   readonly #statistics = new StatisticsMap();
-  readonly #history = new MembershipHistory(this.#statistics, () => this.#platform.time());
+  readonly history: HistoryRecorder;
+  host: HostObserver | null = null;
   /** The result of the latest dump that was requested through the map. */
   #flightDataWritten: Promise<boolean> | null = null;
   readonly scheduleMisses = new ScheduleMisses(this.#statistics);
@@ -120,6 +122,7 @@ class RunningNode implements ClusterNode {
     this.#platform = platform;
     this.map = map;
     this.ringConfig = totem;
+    this.history = new HistoryRecorder(configuration.nodeId, this, this.#statistics, platform);
     if (crypto !== undefined) {
       const log = (text: string) => platform.log("TOTEM", "info", text);
       const library = file?.system.cryptoLibrary ?? "openssl";
@@ -174,10 +177,11 @@ class RunningNode implements ClusterNode {
         log: (level, text) => platform.log("TOTEM", level, text),
         onFatal: (error) => platform.stop(error),
         onUnlisted: (address) => this.#names?.heardUnlisted(address),
+        onPortClosed: (id) => this.history.portClosed(id),
         wouldBeQuorate: (nodeIds) => this.votequorum.wouldBeQuorate(nodeIds),
         onStalled: () => this.executive.ringStalled(),
         onQuarantine: (event) => {
-          this.#history.addQuarantine(event);
+          this.history.addQuarantine(event);
           showQuarantines(this.#statistics, this);
           if (event.event === "began") platform.warn?.(describeQuarantine(event));
         },
@@ -187,8 +191,11 @@ class RunningNode implements ClusterNode {
     this.#names = new MemberNames(nodeId, this.ring, platform, (moved) => this.#publishAddresses(moved));
     this.#addRingStatistics();
     this.#executive = this.#createExecutive(services);
+    const { quorum } = this.executive;
+    quorum.subscribe(() => this.history.quorumChanged(quorum.quorate));
     await this.executive.serve(platform.listen);
     this.#watchKeys();
+    this.host = platform.observeHost?.() ?? null;
     this.#stopReports = serveReports(nodeId, this, this.#statistics, platform, this.#reloader);
     this.ring.start();
     this.#names.start();
@@ -207,19 +214,24 @@ class RunningNode implements ClusterNode {
 
   async leave(signal?: AbortSignal): Promise<Error | null> {
     const notSaved = await stopServices(this.executive, this.#platform, signal);
-    this.#names?.close();
-    this.#stopReports();
+    this.#stopWatching();
     await this.ring.leave();
     this.crypto?.envelope.wipe();
     return notSaved;
   }
 
   async close(): Promise<void> {
-    this.#names?.close();
-    this.#stopReports();
+    this.#stopWatching();
     // The ring stops first, so that it sends none of the farewells of the services.
     await Promise.all([this.#ring?.close(), this.#executive?.close(AbortSignal.abort())]);
     this.crypto?.envelope.wipe();
+  }
+
+  #stopWatching(): void {
+    this.#names?.close();
+    this.#stopReports();
+    this.history.close();
+    this.host?.close();
   }
 
   /** Changes the ring's settings in a later turn, because a delivery must finish with the values it started with. */
@@ -240,7 +252,7 @@ class RunningNode implements ClusterNode {
         statistics: this.#statistics,
         ...(rollout && { deferExit: (exitIfOutdated) => rollout.deferExit(exitIfOutdated) }),
         outdated: (detail) => platform.stop("shutdown", detail),
-        history: this.#history,
+        history: this.history,
         // C's corosync-blackbox reads the file as soon as its write is answered.
         pendingAction: (key) => (key === DUMP_FLIGHT_DATA ? this.#flightDataWritten : null),
       }),

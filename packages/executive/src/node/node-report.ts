@@ -1,8 +1,9 @@
 import type { NodeStatus, StatisticsMap } from "@corosync/cmap/internal";
 import type { IcmapValue } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
+import type { HistoryRecorder } from "./history-recorder.ts";
 import { encodeStatus, keysOf, ownStatus, type StatusSources } from "./own-status.ts";
-import type { NodePlatform } from "./platform.ts";
+import type { HostObserver, NodePlatform } from "./platform.ts";
 import type { Reloader } from "./reload.ts";
 import { KEYLESS_FINGERPRINT, type RingCrypto } from "./ring-crypto.ts";
 import { REPORT_BYTES_MAX, type SurveyedNode, Surveyor } from "./survey.ts";
@@ -15,15 +16,17 @@ const RESULTS_KEPT_MS = 30_000;
 /** The longest wait for facts from the machine's disks. */
 const HOST_TIMEOUT_MS = 500;
 
-/** A report from another node, with `?` for each character that is not printable ASCII. */
+/** A report from another node, with `?` for each character that is neither printable ASCII nor a newline. */
 function printableValue(report: Uint8Array): IcmapValue {
   const text = new TextDecoder().decode(report);
-  return stringValue(text.replace(/[^ -~]/g, "?"));
+  return stringValue(text.replace(/[^ -~\n]/g, "?"));
 }
 
 /** The parts of a node that its report describes. */
 interface ReportedNode extends StatusSources {
   readonly crypto: RingCrypto | null;
+  readonly host: HostObserver | null;
+  readonly history: HistoryRecorder;
 }
 
 /**
@@ -39,9 +42,8 @@ export function serveReports(
   reloader: Reloader | null,
 ): () => void {
   const { loop } = platform;
-  const { ring, map } = node;
+  const { ring, map, host } = node;
   const startedMs = loop.now();
-  const host = platform.observeHost?.();
   let cancelRemoval = (): void => undefined;
   let surveys = 0;
 
@@ -68,6 +70,7 @@ export function serveReports(
     nodeId,
     loop,
     report,
+    history: (bytesMax) => node.history.encodeRecent(bytesMax),
     peers: () => ring.members.map((member) => member.nodeId).filter((id) => id !== nodeId),
     channel: ring.channel,
     pingLinks: (to) => ring.checkLinks(to),
@@ -81,9 +84,10 @@ export function serveReports(
     removeResults();
     const add = (name: string, value: IcmapValue) =>
       statistics.add(RESULTS + name, { type: value.type, read: () => value });
-    for (const [id, { first, last, echoes, roundTripsMs }] of nodes) {
+    for (const [id, { first, last, history, echoes, roundTripsMs }] of nodes) {
       if (first !== null) add(`node${id}.first`, printableValue(first));
       if (last !== null) add(`node${id}.last`, printableValue(last));
+      if (history) add(`node${id}.history`, printableValue(history));
       add(`node${id}.echoes`, numberValue("u32", echoes));
       const roundTrips = roundTripsMs.map((ms) => ms.toFixed(1)).join(" ");
       add(`node${id}.round_trips`, stringValue(roundTrips));
@@ -100,6 +104,5 @@ export function serveReports(
     untrack();
     surveyor.close();
     cancelRemoval();
-    host?.close();
   };
 }

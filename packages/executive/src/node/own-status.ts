@@ -99,7 +99,9 @@ function latestRings(statistics: StatisticsMap): RingRecord[] {
     const json = String(plainValue(value));
     records.push(JSON.parse(json));
   }
-  return records;
+  // The history reaches across restarts, but the health of a node does not depend on its earlier runs.
+  const start = records.findLastIndex(({ reason }) => reason.cause.kind === "started");
+  return records.slice(Math.max(0, start));
 }
 
 function ringChange({ time, reason }: RingRecord, now: number) {
@@ -114,7 +116,7 @@ function ringChange({ time, reason }: RingRecord, now: number) {
 
 /** Encodes a status as JSON in ASCII. One that is too long loses events and links, and as a last resort everything. */
 export function encodeStatus(status: NodeStatus, bytesMax: number): Uint8Array {
-  const json = JSON.stringify(status).replace(NOT_PRINTABLE_ASCII, unicodeEscape);
+  const json = asciiJson(JSON.stringify(status));
   if (json.length <= bytesMax) return new TextEncoder().encode(json);
   const bytesOf = (name: keyof NodeStatus) => JSON.stringify(status[name] ?? []).length;
   const longest = SHORTENED_LISTS.reduce((most, name) => (bytesOf(name) > bytesOf(most) ? name : most));
@@ -122,6 +124,11 @@ export function encodeStatus(status: NodeStatus, bytesMax: number): Uint8Array {
   if (list.length === 0) return new TextEncoder().encode("null");
   const secondHalf = list.slice(Math.ceil(list.length / 2));
   return encodeStatus({ ...status, [longest]: secondHalf }, bytesMax);
+}
+
+/** Escapes the characters of a line of JSON that are not printable ASCII. */
+export function asciiJson(json: string): string {
+  return json.replace(NOT_PRINTABLE_ASCII, unicodeEscape);
 }
 
 function unicodeEscape(character: string): string {

@@ -32,6 +32,22 @@ export interface HostObserver {
   close(): void;
 }
 
+/** The membership history that a node's earlier runs have left. */
+export interface EarlierHistory {
+  /** Valid records in JSON, the oldest first. */
+  readonly lines: readonly string[];
+  /** How the run ended that wrote the last of them, if that is known. */
+  readonly exit: { readonly code: number | null } | null;
+}
+
+/** Keeps the membership history across restarts. The node never waits for it, and it reports its own errors. */
+export interface HistoryStore {
+  /** It never rejects, but stays pending while the disk is stalled. */
+  readonly earlier: Promise<EarlierHistory>;
+  /** Replaces the stored history soon, with what `lines` returns then. */
+  save(lines: () => readonly string[]): void;
+}
+
 /** The files that a reload reads and the log settings that it changes. */
 export interface ReloadPlatform {
   /** Reads corosync.conf as it is now. Returns a promise if it has names to resolve. Both ways may fail with a ConfigError. */
@@ -106,6 +122,8 @@ export interface NodePlatform {
   serviceStorage(service: string): ServiceStorage;
   /** The directory of these stores, if they are files. The node publishes its stalls in the map. */
   readonly stateDirectory?: StateDirectory;
+  /** Without it, the membership history ends with the node. */
+  readonly history?: HistoryStore;
   /** Replaces votequorum's count of votes, for an owner whose own service decides which nodes vote. */
   readonly isQuorate?: () => boolean;
   /** Opens the server that the clients of a service connect to. */
@@ -129,7 +147,7 @@ export interface NodePlatform {
    * @param detail says why a "shutdown" is needed, unless a client has asked for it
    */
   stop(reason: StopReason, detail?: string): void;
-  /** Starts to watch the machine, for the node's report. */
+  /** Starts to watch the machine, for the node's report and its membership history. */
   observeHost?(): HostObserver;
   /**
    * Describes the files on disk for the node's report: how they differ from what the node runs with, and how its

@@ -45,6 +45,7 @@ function network(reportBytes: number, isLost: (datagramNumber: number) => boolea
       channel,
       pingLinks: () => undefined,
       peers: () => peers,
+      history: (bytesMax) => new Uint8Array(bytesMax).fill(nodeId),
       report: (done) => {
         reports++;
         done(new Uint8Array(reportBytes).fill(reports));
@@ -90,6 +91,20 @@ it("collects two whole reports and the round trips of a node", () => {
   expect(last[0]).toBeGreaterThan(first[0]!);
   expect(echoes).toBeGreaterThan(140);
   expect(roundTripsMs).toEqual(Array(echoes).fill(2 * LATENCY_MS));
+});
+
+it("collects a node's whole history", () => {
+  const { history } = network(100).survey(ANSWERING_NODE);
+  expect(history).toHaveLength(60_000);
+  expect(new Set(history)).toEqual(new Set([ANSWERING_NODE]));
+});
+
+it("gets the reports of an older node, which ignores the request for its history", () => {
+  const { answering, survey } = network(100);
+  answering.channel.serve("history", () => undefined);
+  const { last, history } = survey(ANSWERING_NODE);
+  expect(last).toHaveLength(100);
+  expect(history).toBeUndefined();
 });
 
 it("sends no echo to a node that is silent", () => {

@@ -23,6 +23,8 @@ export interface SurveyHost {
   pingLinks(nodeId: number): void;
   /** Calls `done` with this node's report, of at most `REPORT_BYTES_MAX` bytes. */
   report(done: (report: Uint8Array) => void): void;
+  /** Returns the latest part of this node's membership history. */
+  history(bytesMax: number): Uint8Array;
 }
 
 /** What a survey has learnt about one node. */
@@ -30,14 +32,18 @@ export interface SurveyedNode {
   /** The reports from the start and from the end of the survey, or null where none arrived. */
   readonly first: Uint8Array | null;
   readonly last: Uint8Array | null;
+  /** The membership history of another node, if it arrived. */
+  readonly history?: Uint8Array;
   /** The number of echoes sent. A node gets none until it has answered, and C never does. */
   readonly echoes: number;
   readonly roundTripsMs: readonly number[];
 }
 
+type Round = "first" | "last";
+
 interface Peer {
-  /** The first and the last report, as far as they have arrived. */
-  readonly reports: Record<"first" | "last", Uint8Array | null>;
+  /** The first and the last report and the history, as far as they have arrived. */
+  readonly reports: Record<Round, Uint8Array | null> & { history?: Uint8Array };
   readonly fetches: BlobFetch[];
   /** The times of the unanswered echoes, by their number. */
   readonly sentMs: Map<number, number>;
@@ -63,6 +69,7 @@ export class Surveyor {
     channel.serve("report", (done) => {
       if (!this.#closed) host.report(done);
     });
+    channel.serve("history", (done) => done(host.history(blobBytesMax("history"))));
     channel.on("echo", (nodeId, echo) => {
       if (echo.length === ECHO_BYTES) channel.send(nodeId, "echoReply", echo);
     });
@@ -111,14 +118,24 @@ export class Surveyor {
     this.#end();
   }
 
-  #fetchReports(peers: ReadonlyMap<number, Peer>, round: keyof Peer["reports"]): void {
-    for (const [nodeId, { fetches, reports }] of peers) {
+  #fetchReports(peers: ReadonlyMap<number, Peer>, round: Round): void {
+    for (const [nodeId, peer] of peers) {
+      const { fetches, reports } = peer;
       fetches.at(-1)?.cancel();
       const fetch = this.#host.channel.fetch(nodeId, "report", (report) => {
         reports[round] = report;
+        if (round === "last" && report !== null) this.#fetchHistory(nodeId, peer);
       });
       fetches.push(fetch);
     }
+  }
+
+  /** It comes last, so that a long history can neither disturb the measurement nor hold up the report. */
+  #fetchHistory(nodeId: number, { fetches, reports }: Peer): void {
+    const fetch = this.#host.channel.fetch(nodeId, "history", (history) => {
+      if (history !== null) reports.history = history;
+    });
+    fetches.push(fetch);
   }
 
   #echo(peers: ReadonlyMap<number, Peer>, number: number, left: number, done: () => void): void {
@@ -147,7 +164,7 @@ export class Surveyor {
   }
 
   #awaitReports(peers: ReadonlyMap<number, Peer>, endMs: number, done: () => void): void {
-    const isAwaited = (peer: Peer) => hasAnswered(peer) && peer.reports.last === null;
+    const isAwaited = (peer: Peer) => hasAnswered(peer) && peer.reports.history === undefined;
     const isAnyAwaited = [...peers.values()].some(isAwaited);
     if (this.#host.loop.now() >= endMs || !isAnyAwaited) done();
     else this.#after(ECHO_INTERVAL_MS, () => this.#awaitReports(peers, endMs, done));

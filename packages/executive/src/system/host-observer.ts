@@ -59,7 +59,7 @@ function interfaceOf(
   if (local === null) return { name: null, mtuBytes: 0, fault: "address-missing" };
   const device = local.interfaceName === null ? null : readInterface(local.interfaceName);
   if (device?.state === "up") return { name: device.name, mtuBytes: device.mtuBytes ?? 0 };
-  return { name: null, mtuBytes: 0, ...(device && { fault: device.state }) };
+  return { name: null, mtuBytes: 0, ...(device && { fault: device.state, device: device.name }) };
 }
 
 /** Returns null on a system that does not have the file. */

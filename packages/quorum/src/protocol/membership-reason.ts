@@ -1,10 +1,10 @@
 import type { CauseKind, JoinedKind, LeftKind, MembershipReason } from "@corosync/virtual-synchrony";
 import * as v from "valibot";
 
-const IDS = v.array(v.number());
+export const IDS = v.array(v.number());
 
 /** Any kind is accepted, because a newer daemon may know more of them. */
-const anyKind = <Kind extends string>() => v.custom<Kind>((value) => typeof value === "string");
+export const anyKind = <Kind extends string>() => v.custom<Kind>((value) => typeof value === "string");
 
 function reasonFields<Kind extends string>() {
   return { kind: anyKind<Kind>(), by: IDS, ms: v.number(), text: v.string() };

@@ -54,6 +54,7 @@ function run(input: Uint8Array): void {
     loop,
     channel,
     peers: () => PEERS,
+    history: () => new Uint8Array(1),
     pingLinks: () => undefined,
     report: (done) => ((setUp & 4) === 0 ? done(ownReport) : void setTimer(100, () => done(ownReport))),
   });

@@ -1,0 +1,153 @@
+/**
+ * Joins the nodes' membership histories into failures. A failure is identified by the ring that it ended: all sides have
+ * that ring in their histories, whatever their clocks say and whichever rings they formed next.
+ */
+import type { MembershipRecord } from "@corosync/client";
+import { isPlanned } from "@corosync/virtual-synchrony/internal";
+import type { NodeHistory } from "./evidence.ts";
+
+/** A ring can fall apart in steps. Losses that follow each other within this time on one node are one failure. */
+const SAME_FAILURE_MS = 30_000;
+
+/** What one member's history says about the end of a ring. */
+export interface Account {
+  readonly nodeId: number;
+  /** The rings in which it lost members. It has none if it did not live to record one. */
+  readonly losses: readonly MembershipRecord[];
+  /** The members that stayed with it, itself included. */
+  readonly side: readonly number[];
+  /** Its next start, if that came before any node joined it. */
+  readonly restart: MembershipRecord | null;
+  /** Its whole history, up to and including the ring, and after it. */
+  readonly before: readonly MembershipRecord[];
+  readonly after: readonly MembershipRecord[];
+}
+
+export interface Failure {
+  /** The ring that ended. */
+  readonly ring: MembershipRecord;
+  /** Its members, except for those that left it as planned. */
+  readonly members: readonly number[];
+  /** The accounts of the members whose histories reach back that far. */
+  readonly accounts: readonly Account[];
+}
+
+/** Whether a node left a ring because an administrator had asked for it. */
+type LeftAsPlanned = (nodeId: number, ring: MembershipRecord) => boolean;
+
+/** Two consecutive records of one node. */
+interface Step {
+  readonly nodeId: number;
+  readonly from: MembershipRecord;
+  readonly to: MembershipRecord;
+}
+
+/** Returns each failure once, in the order of the rings. */
+export function joinFailures(histories: readonly NodeHistory[]): Failure[] {
+  const steps = histories
+    .flatMap(({ nodeId, records }) =>
+      records.slice(1).map((to, index) => ({ nodeId, from: records[index]!, to })),
+    )
+    .sort((a, b) => a.from.ringId.sequence - b.from.ringId.sequence);
+  const leftAsPlanned = plannedDepartures(steps);
+  const outlived = new Set(steps.filter(({ to }) => !isStart(to)).map(({ from }) => keyOf(from)));
+  // If no member outlived a ring, only their next starts show that it failed.
+  const isUnwitnessed = ({ from, to }: Step) => hasFailedBefore(to) && !outlived.has(keyOf(from));
+
+  const failures: Failure[] = [];
+  const explained = new Set<MembershipRecord>();
+  // Losses come first, because they explain most restarts.
+  const losing = steps.filter((step) => lostIn(step, leftAsPlanned).length > 0);
+  for (const step of [...losing, ...steps.filter(isUnwitnessed)]) {
+    if (explained.has(step.to)) continue;
+    const ring = step.from;
+    const members = ring.members.filter((nodeId) => !leftAsPlanned(nodeId, ring));
+    const accounts = histories.flatMap(({ nodeId, records }) => {
+      const position = nodeId === step.nodeId ? records.indexOf(ring) : positionOf(ring, records);
+      if (position < 0 || !members.includes(nodeId)) return [];
+      return accountOf({ nodeId, records }, position, members, leftAsPlanned);
+    });
+    for (const { losses, restart } of accounts)
+      for (const record of restart === null ? losses : [...losses, restart]) explained.add(record);
+    failures.push({ ring, members, accounts });
+  }
+  return failures.sort((a, b) => a.ring.ringId.sequence - b.ring.ringId.sequence);
+}
+
+/** A leave message is sent once, so it is enough that one node got it, or that the leaver recorded a clean exit. */
+function plannedDepartures(steps: readonly Step[]): LeftAsPlanned {
+  const departures = new Set<string>();
+  for (const { nodeId, from, to } of steps) {
+    const { cause, left } = to.reason;
+    const leavers = [
+      ...left.flatMap(({ kind, nodeIds }) => (isPlanned(kind) ? nodeIds : [])),
+      ...(cause.kind === "shutDown" ? cause.by : []),
+      ...(previousExit(to)?.code === 0 ? [nodeId] : []),
+    ];
+    for (const leaver of leavers) departures.add(`${leaver} ${keyOf(from)}`);
+  }
+  return (nodeId, ring) => departures.has(`${nodeId} ${keyOf(ring)}`);
+}
+
+function lostIn({ nodeId, from, to }: Step, leftAsPlanned: LeftAsPlanned): number[] {
+  // A node that the others have removed from their nodelists loses them all.
+  if (leftAsPlanned(nodeId, from)) return [];
+  return to.reason.left.flatMap(({ nodeIds }) => nodeIds).filter((id) => !leftAsPlanned(id, from));
+}
+
+/** A node that was reset may not have stored its last ring. The one before then stands for it. */
+function positionOf(ring: MembershipRecord, records: readonly MembershipRecord[]): number {
+  const { sequence } = ring.ringId;
+  const exact = records.findLastIndex(
+    (one) => one.ringId.sequence === sequence && keyOf(one) === keyOf(ring),
+  );
+  return exact >= 0 ? exact : records.findLastIndex(({ ringId }) => ringId.sequence < sequence);
+}
+
+function accountOf(
+  { nodeId, records }: NodeHistory,
+  position: number,
+  members: readonly number[],
+  leftAsPlanned: LeftAsPlanned,
+): Account {
+  const after = records.slice(position + 1);
+  const losses: MembershipRecord[] = [];
+  let side = members;
+  for (const to of after) {
+    const from = losses.at(-1) ?? records[position]!;
+    const lost = lostIn({ nodeId, from, to }, leftAsPlanned);
+    const isLater = losses.length > 0 && to.time.getTime() - from.time.getTime() > SAME_FAILURE_MS;
+    if (lost.length === 0 || isLater) break;
+    losses.push(to);
+    side = side.filter((id) => !lost.includes(id));
+    if (to.reason.joined.length > 0) break;
+  }
+  // The cluster has continued on a majority, so whatever happens to it later is another failure.
+  const hasContinued = losses.length > 0 && isMajority(side, members);
+  const next = after.find(({ reason }) => reason.joined.length > 0);
+  const restart = next !== undefined && isStart(next) && !hasContinued ? next : null;
+  return { nodeId, losses, side, restart, before: records.slice(0, position + 1), after };
+}
+
+export function isMajority(side: readonly number[], members: readonly number[]): boolean {
+  return 2 * side.length > members.length;
+}
+
+/** How the daemon had ended before the start that this record shows, if that is known. */
+export function previousExit({ observations }: MembershipRecord) {
+  return observations?.find((one) => one.kind === "previousExit");
+}
+
+function hasFailedBefore(record: MembershipRecord): boolean {
+  const exit = previousExit(record);
+  return exit !== undefined && exit.code !== 0;
+}
+
+function isStart({ reason }: MembershipRecord): boolean {
+  return reason.cause.kind === "started";
+}
+
+/** It includes the members, because a reset can lose the last ring id, which is then used again. */
+function keyOf({ ringId, members }: MembershipRecord): string {
+  return `${ringId.representative}.${ringId.sequence} ${members}`;
+}

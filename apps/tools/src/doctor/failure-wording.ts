@@ -1,0 +1,133 @@
+import type { MembershipRecord } from "@corosync/client";
+import { describeLeft, describeObservation } from "@corosync/virtual-synchrony/internal";
+import { localTime } from "../quorumtool/history.ts";
+import { ringIdText } from "../quorumtool/report.ts";
+import { type Account, type Failure, isMajority, joinFailures, previousExit } from "./earlier-failures.ts";
+import type { Evidence } from "./evidence.ts";
+import { distinct, listed } from "./wording.ts";
+
+const WEEK_MS = 7 * 24 * 60 * 60 * 1000;
+const JOURNAL_ADVICE = "if the host was reset, read the previous boot's journal there: journalctl -b -1 -e";
+
+/** A failure as the report shows it. */
+export interface EarlierFailure {
+  /** By the clock of a node on the largest side. If no node outlived the ring, it is the time of the next start. */
+  readonly time: Date;
+  /** The ring that ended. */
+  readonly ringId: string;
+  readonly text: string;
+  /** What the nodes saw. Those that saw the same share an entry. */
+  readonly seen: readonly { readonly nodeIds: readonly number[]; readonly text: string }[];
+}
+
+type Name = (nodeId: number) => string;
+
+/** Returns the failures of the week before `nowMs`, the oldest first, and the nodes whose histories are missing. */
+export function earlierFailures(evidence: Evidence, nowMs: number) {
+  const { histories = [], daemon, settings } = evidence;
+  const asked = histories.map(({ nodeId }) => nodeId);
+  const nodes = daemon.state === "answers" ? daemon.nodes : (settings?.links[0]?.members ?? []);
+  return {
+    failures: joinFailures(histories)
+      .flatMap((failure) => describe(failure, asked, shortNames(evidence)) ?? [])
+      .filter(({ time }) => nowMs - time.getTime() <= WEEK_MS),
+    notAsked: nodes.map(({ nodeId }) => nodeId).filter((nodeId) => !asked.includes(nodeId)),
+  };
+}
+
+/** Names nodes as the nodelist does, so that a failure reads the same on every node. */
+export function shortNames({ daemon }: Evidence): Name {
+  const nodes = daemon.state === "answers" ? daemon.nodes : [];
+  return (nodeId) => nodes.find((node) => node.nodeId === nodeId)?.name || `node ${nodeId}`;
+}
+
+/** Formats a local time to the second, without its date if that is the date of `context`. */
+export function timeText(time: Date, context?: Date): string {
+  const [date = "", clock = ""] = localTime(time).split(/[ .]/);
+  return context !== undefined && localTime(context).startsWith(date) ? clock : `${date} ${clock}`;
+}
+
+function describe(failure: Failure, asked: readonly number[], name: Name): EarlierFailure | null {
+  const { ring, members, accounts } = failure;
+  const witnesses = accounts
+    .filter(({ losses }) => losses.length > 0)
+    .sort((a, b) => b.side.length - a.side.length);
+  const time = (witnesses[0]?.losses[0] ?? accounts.find(({ restart }) => restart !== null)?.restart)?.time;
+  if (time === undefined) return null;
+  const seenBy = new Map<string, number[]>();
+  for (const nodeId of members) {
+    const account = accounts.find((one) => one.nodeId === nodeId);
+    const gap = asked.includes(nodeId)
+      ? "the history received does not reach back that far"
+      : "could not be asked";
+    for (const text of account === undefined ? [gap] : distinct(accountLines(account, time, name)))
+      seenBy.set(text, [...(seenBy.get(text) ?? []), nodeId]);
+  }
+  return {
+    time,
+    ringId: ringIdText(ring.ringId),
+    text: headline(failure, witnesses, time, name),
+    seen: [...seenBy].map(([text, nodeIds]) => ({ nodeIds, text })),
+  };
+}
+
+/** @param witnesses the accounts with losses, the largest side first */
+function headline(
+  { members, accounts }: Failure,
+  witnesses: readonly Account[],
+  time: Date,
+  name: Name,
+): string {
+  const names = (nodeIds: readonly number[]) => listed(nodeIds.toSorted((a, b) => a - b).map(name));
+  const restarted = accounts.filter(({ restart }) => restart !== null).map(({ nodeId }) => nodeId);
+  const [witness] = witnesses;
+  if (witness === undefined) return `${names(restarted)} started again without having been shut down`;
+
+  const { side, after, losses } = witness;
+  const lost = members.filter((id) => !side.includes(id));
+  const reunion = after
+    .slice(losses.length - 1)
+    .find((ring) => lost.every((id) => ring.members.includes(id)));
+  const at = reunion && timeText(reunion.time, time);
+  if (isMajority(side, members)) {
+    const how = lost.every((id) => restarted.includes(id)) ? " after a restart" : "";
+    return `${names(lost)} left${at ? `, and returned${how} at ${at}` : ""}`;
+  }
+  const isEachAlone = witnesses.length === members.length && side.length === 1;
+  const what = isEachAlone
+    ? `${names(members)} lost contact with each other`
+    : `${names(side)} lost contact with ${names(lost)}`;
+  return `${what}${at ? ` until ${at}` : ""}`;
+}
+
+function accountLines({ losses, side, restart, before }: Account, time: Date, name: Name): string[] {
+  const left = losses.flatMap(({ reason }) => reason.left);
+  const lines = [
+    ...losses.flatMap(({ observations = [] }) => observations.map((one) => describeObservation(one, name))),
+    ...left.map((one) => `lost ${listed(one.nodeIds.map(name))} (${describeLeft(one, name)})`),
+  ];
+  const deaf = left.flatMap(({ kind, nodeIds }) => (kind === "oneWayLink" ? nodeIds : []));
+  if (side.length === 1 && deaf.length > 1)
+    lines.push("it heard the others, but no node heard it, so check this host first");
+  const exit = restart && previousExit(restart);
+  if (losses.length === 0)
+    lines.push(quorumLoss(before, time, name) ?? `left no record of the cause; ${JOURNAL_ADVICE}`);
+  if (restart !== null)
+    lines.push(`started at ${timeText(restart.time, time)}${exit ? `; ${describeObservation(exit)}` : ""}`);
+  return lines;
+}
+
+/** Says who had been stopped, if a node lost quorum in its last rings although nothing failed. */
+function quorumLoss(before: readonly MembershipRecord[], time: Date, name: Name): string | null {
+  const rings = before.slice(before.findLastIndex(({ reason }) => reason.joined.length > 0) + 1);
+  const loss = rings
+    .flatMap(({ observations = [] }) => observations)
+    .findLast(({ kind }) => kind === "quorumLost");
+  const stops = rings.flatMap((ring) =>
+    ring.reason.left
+      .flatMap(({ kind, nodeIds }) => (kind === "shutDown" ? nodeIds : []))
+      .map((nodeId) => `${name(nodeId)} was stopped at ${timeText(ring.time, time)}`),
+  );
+  if (loss === undefined || stops.length === 0) return null;
+  return `${listed(stops)}; quorum was lost at ${timeText(loss.time, time)}`;
+}

@@ -1,0 +1,82 @@
+import type {
+  MembershipObservation,
+  MembershipReason,
+  QuarantineEvent,
+  RingId,
+} from "@corosync/virtual-synchrony";
+import * as v from "valibot";
+import { anyKind, IDS, MEMBERSHIP_REASON } from "../protocol/membership-reason.ts";
+
+/** A ring that the daemon's node was in, and why it was formed. */
+export interface MembershipRecord {
+  /** When it was formed, by the clock of the daemon's machine. */
+  readonly time: Date;
+  readonly ringId: RingId;
+  readonly members: readonly number[];
+  readonly reason: MembershipReason;
+  /** The latest quarantines that began or ended before the next ring, the oldest first. Absent if there were none. */
+  readonly quarantines?: readonly (QuarantineEvent & {
+    /** When it happened. */
+    readonly time: Date;
+  })[];
+  /** What the node saw of its host and its links, mostly when it lost members. Absent if there was nothing. */
+  readonly observations?: readonly (MembershipObservation & {
+    /** When the node noted it. */
+    readonly time: Date;
+  })[];
+}
+
+const time = v.pipe(v.string(), v.isoTimestamp(), v.toDate());
+const number = v.number();
+
+const QUARANTINE = v.object({
+  time,
+  event: v.picklist(["began", "ended"]),
+  kind: anyKind<QuarantineEvent["kind"]>(),
+  harm: anyKind<QuarantineEvent["harm"]>(),
+  nodeIds: IDS,
+  ms: number,
+});
+
+const OBSERVATION = v.variant("kind", [
+  v.object({ time, kind: v.literal("paused"), ms: number }),
+  v.object({
+    time,
+    kind: v.picklist(["noCarrier", "interfaceDown", "addressMissing"]),
+    link: number,
+    address: v.string(),
+    device: v.nullable(v.string()),
+  }),
+  v.object({ time, kind: v.literal("delayed"), nodeIds: IDS, link: number, ms: number }),
+  v.object({ time, kind: v.literal("portClosed"), nodeIds: IDS }),
+  v.object({ time, kind: v.literal("quorumLost") }),
+  v.object({ time, kind: v.literal("previousExit"), code: v.nullable(number) }),
+]);
+
+/** A kind that only a newer daemon knows is left out, so that it does not cost the whole record. */
+const OBSERVATIONS = v.pipe(
+  v.array(v.fallback(v.nullable(OBSERVATION), null)),
+  v.transform((all) => all.filter((one) => one !== null)),
+);
+
+const RECORD = v.pipe(
+  v.string(),
+  // A record may come from another machine, and is printed on a terminal.
+  v.parseJson({
+    reviver: (_, value) => (typeof value === "string" ? value.replace(/\p{Cc}/gu, "?") : value),
+  }),
+  v.object({
+    time,
+    ringId: v.object({ representative: number, sequence: number }),
+    members: IDS,
+    reason: MEMBERSHIP_REASON,
+    quarantines: v.exactOptional(v.array(QUARANTINE)),
+    observations: v.exactOptional(OBSERVATIONS),
+  }),
+);
+
+/** Parses a line of the membership history. Returns null if it is damaged, or from an incompatible version. */
+export function parseMembershipRecord(line: string): MembershipRecord | null {
+  const { success, output } = v.safeParse(RECORD, line);
+  return success ? output : null;
+}
