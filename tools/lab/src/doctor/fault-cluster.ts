@@ -7,7 +7,7 @@ import { CommandError } from "../execute.ts";
 import { createLab, type Lab } from "../lab.ts";
 
 /** The names of the test clusters. Each is reused for many faults. */
-export type ClusterName = "files" | "knet" | "udpu" | "pair" | "nat";
+export type ClusterName = "files" | "knet" | "udpu" | "pair" | "nat" | "past";
 
 const DOCTOR = resolve(import.meta.dirname, "../../../../apps/tools/bin/corosync-doctor.cjs");
 const CFGTOOL = resolve(DOCTOR, "../corosync-cfgtool.cjs");
@@ -24,6 +24,7 @@ const CONFIG: Readonly<Record<ClusterName, ConfigOptions>> = {
     tokenTimeoutMs: 1000,
     votequorum: true,
   },
+  past: { transport: "knet", crypto: { cipher: "aes256", hash: "sha256" }, votequorum: true },
   nat: { transport: "knet", tokenTimeoutMs: 1000, votequorum: true },
   udpu: { transport: "udpu", tokenTimeoutMs: 1000, votequorum: true },
   pair: {

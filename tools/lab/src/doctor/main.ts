@@ -6,7 +6,9 @@ import type { DaemonKind } from "../daemon-node.ts";
 import { labPrerequisites } from "../prerequisites.ts";
 import { faultPage } from "./fault-table.ts";
 import { FAULTS, HEALTHY } from "./faults.ts";
+import { PAST_FAULTS } from "./past-faults.ts";
 import { detectable, runFaults } from "./run-faults.ts";
+import { runPastFault } from "./run-past-faults.ts";
 
 const PAGE = resolve(import.meta.dirname, "../../../../docs/administrators/doctor.md");
 
@@ -29,5 +31,14 @@ async function run(kinds: readonly DaemonKind[]): Promise<void> {
     const before = existsSync(PAGE) ? readFileSync(PAGE, "utf8") : "";
     writeFileSync(PAGE, faultPage(before, results, kind));
     if (correct < results.length) process.exitCode = 1;
+  }
+  // Only our daemon keeps a history.
+  if (!kinds.includes("ts")) return;
+  for (const fault of PAST_FAULTS.filter(({ title }) => pattern.test(`past: ${title}`))) {
+    const mistakes = await runPastFault(fault);
+    console.log(
+      [`${mistakes.length === 0 ? "ok" : "FAILED"}  past: ${fault.title}`, ...mistakes].join("\n  "),
+    );
+    if (mistakes.length > 0) process.exitCode = 1;
   }
 }
