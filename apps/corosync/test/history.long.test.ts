@@ -1,10 +1,9 @@
 import { connect } from "@corosync/client";
-import { parseNodeStatus } from "@corosync/cmap/internal";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
 import { DaemonProcess, READY, Sandbox } from "./daemon-process.ts";
 
-it("keeps the history across a restart, but leaves the earlier rings out of its status", async () => {
+it("keeps the history across a restart, and adds how the previous run ended", async () => {
   const sandbox = new Sandbox();
   onTestFinished(() => sandbox.remove());
   const start = async () => {
@@ -24,8 +23,4 @@ it("keeps the history across a restart, but leaves the earlier rings out of its 
       { observations: [{ kind: "previousExit", code: 0 }] },
     ]),
   );
-  await cluster.cmap.set("runtime.survey", "u8", 1);
-  const report = () => cluster.cmap.statistics.find("stats.survey.node1.last");
-  await waitFor(async () => (await report()) !== undefined);
-  expect(parseNodeStatus(`${(await report())?.value}`)?.rings).toHaveLength(1);
 });

@@ -1,4 +1,4 @@
-import type { MembershipRecord } from "@corosync/client";
+import type { LeftKind, MembershipRecord, NodesReason } from "@corosync/client";
 import { describeLeft, describeObservation } from "@corosync/virtual-synchrony/internal";
 import { localTime } from "../quorumtool/history.ts";
 import { ringIdText } from "../quorumtool/report.ts";
@@ -54,13 +54,14 @@ function describe(failure: Failure, asked: readonly number[], name: Name): Earli
     .sort((a, b) => b.side.length - a.side.length);
   const time = (witnesses[0]?.losses[0] ?? accounts.find(({ restart }) => restart !== null)?.restart)?.time;
   if (time === undefined) return null;
+  const reasons = witnesses.flatMap(reasonsOf).sort((a, b) => a.ms - b.ms);
   const seenBy = new Map<string, number[]>();
   for (const nodeId of members) {
     const account = accounts.find((one) => one.nodeId === nodeId);
     const gap = asked.includes(nodeId)
       ? "the history received does not reach back that far"
       : "could not be asked";
-    for (const text of account === undefined ? [gap] : distinct(accountLines(account, time, name)))
+    for (const text of account === undefined ? [gap] : distinct(accountLines(account, reasons, time, name)))
       seenBy.set(text, [...(seenBy.get(text) ?? []), nodeId]);
   }
   return {
@@ -100,8 +101,23 @@ function headline(
   return `${what}${at ? ` until ${at}` : ""}`;
 }
 
-function accountLines({ losses, side, restart, before }: Account, time: Date, name: Name): string[] {
-  const left = losses.flatMap(({ reason }) => reason.left);
+function reasonsOf({ losses }: Account): NodesReason<LeftKind>[] {
+  return losses.flatMap(({ reason }) => reason.left);
+}
+
+/** @param reasons those of all nodes, the shortest duration first */
+function accountLines(
+  account: Account,
+  reasons: readonly NodesReason<LeftKind>[],
+  time: Date,
+  name: Name,
+): string[] {
+  const { losses, side, restart, before } = account;
+  // Each node measures a slightly different silence. With the shortest one, they can share a line.
+  const left = reasonsOf(account).map((own) => {
+    const same = reasons.find(({ kind, nodeIds }) => kind === own.kind && `${nodeIds}` === `${own.nodeIds}`);
+    return { ...own, ms: (same ?? own).ms };
+  });
   const lines = [
     ...losses.flatMap(({ observations = [] }) => observations.map((one) => describeObservation(one, name))),
     ...left.map((one) => `lost ${listed(one.nodeIds.map(name))} (${describeLeft(one, name)})`),

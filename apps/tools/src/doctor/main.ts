@@ -30,7 +30,7 @@ async function run(): Promise<number> {
     .description(
       "Checks the health of this node's cluster, and suggests a fix for each problem. It changes nothing.",
     )
-    .option("-a, --all", "show the evidence for every cause, not only the first")
+    .option("-a, --all", "show the evidence for every cause, and all earlier failures")
     .option("--json", "print verdict, symptoms, causes and evidence as JSON")
     .option("--since <seconds>", "count only the events of the last seconds", seconds, 600)
     .option("-c, --config <file>", "the configuration file (default: the running daemon's)")

@@ -90,7 +90,8 @@ interface RingRecord {
   readonly reason: MembershipReason;
 }
 
-function latestRings(statistics: StatisticsMap): RingRecord[] {
+/** Returns the latest records of this run. */
+export function latestRings(statistics: StatisticsMap): RingRecord[] {
   const keys = keysOf(statistics, "stats.membership.").slice(-RINGS_MAX);
   const records: RingRecord[] = [];
   for (const key of keys) {

@@ -67,7 +67,7 @@ async function restartEach(cluster: FaultCluster): Promise<void> {
 }
 
 /** The others saw only silence, and the node itself nothing. */
-const NO_RECORD = /after a restart.*\n([12,]+: lost \S+ \(not heard.*\n)+3: left no record.*journalctl -b -1/;
+const NO_RECORD = /after a restart.*\n1,2: lost \S+ \(not heard.*\n3: left no record.*journalctl -b -1/;
 
 export const PAST_FAULTS: readonly PastFault[] = [
   {
