@@ -73,8 +73,8 @@ export interface Cluster extends AsyncDisposable {
    */
   membership(options?: MembershipOptions): Promise<Membership>;
   /**
-   * Returns the latest membership changes with their reasons, oldest first. Returns null if the daemon keeps no
-   * history, as is the case with C Corosync.
+   * Returns the latest membership changes with their reasons, oldest first, including those of the daemon's earlier
+   * runs. Returns null if the daemon keeps no history, as is the case with C Corosync.
    * @throws CsError; the signal's reason when it aborts
    */
   membershipHistory(signal?: AbortSignal): Promise<readonly MembershipRecord[] | null>;

@@ -18,10 +18,10 @@ export async function historyText(
   const nodes = (nodeIds: readonly number[]) => nodeIds.map(name).join(", ");
   const lines = history.flatMap(({ time, ringId, members, reason, quarantines = [], observations = [] }) => [
     `${localTime(time)}  ${nodes(members)}  (ring ${ringIdText(ringId)})\n`,
+    ...observations.map((one) => `    observed: ${describeObservation(one, name)}\n`),
     ...reason.left.map((one) => `    left: ${nodes(one.nodeIds)} (${describeLeft(one, name)})\n`),
     ...reason.joined.map((one) => `    joined: ${nodes(one.nodeIds)} (${one.text})\n`),
     `    because ${describeCause(reason.cause, name)}\n`,
-    ...observations.map((one) => `    observed: ${describeObservation(one, name)}\n`),
     ...quarantines.map((one) => `${localTime(one.time)}  ${describeQuarantine(one, name)}\n`),
   ]);
   return lines.join("");

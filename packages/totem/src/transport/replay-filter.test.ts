@@ -221,6 +221,18 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
     expect([network.admits(2, mcast, 3), network.admits(2, mcast, 1)]).toEqual([true, false]);
   });
 
+  it("advises checking this host if none of the others answers its challenges", () => {
+    const network = new Network();
+    network.peers = [1, 2, 3].map((nodeId) => ({ ...PEERS[0]!, nodeId, address: `10.0.0.${nodeId}` }));
+    for (const nodeId of [1, 2, 3]) network.start(nodeId);
+    network.deaf.add(1).add(3);
+    for (let i = 0; i < 25; i++) {
+      for (const from of network.deaf) network.send(PacketType.mergeDetect, ALL_RECEIVERS, from);
+      network.run();
+    }
+    expect(network.events.filter((line) => line.includes("check this host first"))).toHaveLength(2);
+  });
+
   it("reports a node that answers no challenge as behind a one-way link, until it does", () => {
     const network = new Network();
     for (const nodeId of [1, 2]) network.start(nodeId);
