@@ -323,18 +323,6 @@ describe("a suspect that returns (spec totem 6.8)", () => {
     expect(isProposed(node)).toBe(true);
   });
 
-  it("is not said to lose packets because it was on probation at an earlier return", () => {
-    const node = afterExclusion();
-    expect(isProposed(node)).toBe(false);
-    answerProbes(node.deliver(HELLO_MS, [2]));
-    expect(isProposed(node)).toBe(true);
-    node.agree([1, 2, 3]).recover().install().ring.acknowledgeTransition();
-    node.deliver(FAILOVER_MS).stall(CONSENSUS_MS + 1, [2]);
-    node.agree([1, 2, 3], [3]).recover().install().ring.acknowledgeTransition();
-    expect(isProposed(node.forget())).toBe(false);
-    expect(node.deliver(HELLO_MS, [2]).logs.join()).not.toContain("loses packets");
-  });
-
   it("is proposed when it is needed for quorum, unless this node ignores it", () => {
     const heard = () => hello(afterExclusion(), 3, { 1: "reachable" });
     const proposed = (node: ProbedRing) =>

@@ -299,3 +299,17 @@ describe("nodes that do not all hear each other (spec totem 6.7)", () => {
     },
   );
 });
+
+it("does not say that a node loses packets because it was on probation at an earlier return", {
+  tags: "slow",
+}, () => {
+  const network = filteredNetwork(3, () => true);
+  for (let returns = 0; returns < 3; returns++) {
+    network.run(12_000);
+    network.filter = ({ from, to }) => (from === 3) === (to === 3);
+    network.runUntil(() => network.isRing([1, 2]), 20_000, "a ring without node 3");
+    network.filter = () => true;
+    network.runUntil(() => network.isRing([1, 2, 3]), 20_000, "a ring of all");
+  }
+  for (const { logs } of network.nodes.values()) expect(logs.join("\n")).not.toContain("loses packets");
+});
