@@ -2,16 +2,31 @@ import { once } from "node:events";
 import { type AddressInfo, createConnection, type Socket } from "node:net";
 import { connect } from "@corosync/client";
 import { createCmapEngine } from "@corosync/cmap";
-import { StatisticsMap } from "@corosync/cmap/internal";
+import { count, ScheduleMisses, StatisticsMap } from "@corosync/cmap/internal";
 import { createQuorumEngine } from "@corosync/quorum";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { createExporter } from "../src/exporter/corosync-exporter.ts";
 import { cfgEngine, SingleNode } from "./single-node.ts";
 
-const startNode = () =>
+const startNode = (statistics = new StatisticsMap()) =>
   SingleNode.start({
-    services: [cfgEngine(), createCmapEngine({ statistics: new StatisticsMap() }), createQuorumEngine()],
+    services: [cfgEngine(), createCmapEngine({ statistics }), createQuorumEngine()],
   });
+
+/** Starts an exporter. Returns a function that scrapes a metric without labels, and gives null if it is absent. */
+async function metricReader({ socketDirectory }: SingleNode, name: string) {
+  const server = createExporter({
+    connect: (signal) => connect({ socketDirectory, services: ["cmap"], signal }),
+    log: () => undefined,
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  onTestFinished(() => server.close().closeAllConnections());
+  return async () => {
+    const response = await fetch(`http://127.0.0.1:${(server.address() as AddressInfo).port}/metrics`);
+    const match = new RegExp(`^${name} (.*)`, "m").exec(await response.text());
+    return match === null ? null : Number(match[1]);
+  };
+}
 
 describe("corosync-exporter", () => {
   it("keeps 256 connections, and closes the oldest for a new one", async () => {
@@ -26,6 +41,30 @@ describe("corosync-exporter", () => {
     }
     expect((await fetch(`http://127.0.0.1:${port}/`)).status).toBe(200);
     expect(idle.flatMap(({ destroyed }, i) => (destroyed ? i : []))).toEqual([0]);
+  });
+
+  it("has the age of the latest pause, once there has been one", async () => {
+    const statistics = new StatisticsMap();
+    const pauses = new ScheduleMisses(statistics);
+    await using node = await startNode(statistics);
+    const age = await metricReader(node, "corosync_last_pause_age_seconds");
+    expect(await age()).toBeNull();
+    const pausedMs = Date.now() - 60_000;
+    pauses.add(0, 3000);
+    pauses.add(pausedMs, 3000);
+    expect(await age()).toBeGreaterThanOrEqual(60);
+    expect(await age()).toBeLessThanOrEqual((Date.now() - pausedMs) / 1000);
+  });
+
+  it("counts the packets that could not be reassembled", async () => {
+    const statistics = new StatisticsMap();
+    statistics.add(
+      "stats.srp.assembly_dropped",
+      count("u64", () => 7),
+    );
+    await using node = await startNode(statistics);
+    const dropped = await metricReader(node, "corosync_assembly_dropped_packets_total");
+    expect(await dropped()).toBe(7);
   });
 
   it("serves metrics while the daemon runs, stops and restarts", async () => {

@@ -62,6 +62,8 @@ export class LinkCounters {
   /** The link has an average of its own for its timeouts, which `clear` must not change. */
   latencyMeanUs = 0;
   latencySamples = 0;
+  /** The round trip of the latest answer, even if it came too late to count for the average. */
+  latencyLastUs = 0;
 
   /** Records a round trip. The average has the weight of at most `samplesMax` of them. */
   addLatency(latencyUs: number, samplesMax: number): void {
@@ -85,6 +87,7 @@ export class LinkCounters {
     this.latencyMaxUs = 0;
     this.latencyMeanUs = 0;
     this.latencySamples = 0;
+    this.latencyLastUs = 0;
   }
 }
 
@@ -298,6 +301,7 @@ export class Link {
     this.loss.answered(sentMs, nowMs);
     this.#probation?.takeAnswer(sentMs);
     const { pongTimeoutMs, pongCount } = this.times;
+    this.counters.latencyLastUs = 1000 * latencyMs;
     if (latencyMs > pongTimeoutMs) return false;
     this.#measure(sentMs, nowMs);
     if (state.name === "up") return false;

@@ -159,7 +159,7 @@ describe.each(MIXES.map((mix) => [mixTitle(mix), mix] as const))("a running ring
       const keys = await keysOf(cluster.lab.host(number), mix[number - 1]!, "-m", "stats", "stats.knet.");
       // Only our daemon has these.
       const lines = [...keys]
-        .filter(([key]) => !/\.(ping_loss|queue_delay)$/.test(key))
+        .filter(([key]) => !/\.(ping_loss|queue_delay|latency_last)$/.test(key))
         .map(([key, value]) => {
           const name = key.replace(`node${number}.`, "self.").replace(`node${3 - number}.`, "other.");
           const isSettled = /\.(enabled|connected|mtu)$/.test(key);

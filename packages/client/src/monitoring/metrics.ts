@@ -169,6 +169,12 @@ const METRICS: readonly Metric[] = [
   },
   {
     type: "gauge",
+    name: "corosync_link_round_trip_seconds",
+    help: "Round-trip time of the latest answered ping on a link (knet; not on a C daemon)",
+    read: (state) => linkSamples(state, "roundTripMs", MS_PER_SECOND),
+  },
+  {
+    type: "gauge",
     name: "corosync_link_loss_ratio",
     help: "Fraction of the last 64 pings on a link that were lost (knet; not on a C daemon)",
     read: (state) => linkSamples(state, "lossPercent", 100),
@@ -266,6 +272,12 @@ const METRICS: readonly Metric[] = [
   },
   {
     type: "counter",
+    name: "corosync_assembly_dropped_packets_total",
+    help: "Packets that could not be reassembled, and whose messages this node has lost (not on a C daemon)",
+    read: statistic("srp.assembly_dropped"),
+  },
+  {
+    type: "counter",
     name: "corosync_tokens_received_total",
     help: "Tokens received",
     read: statistic("srp.orf_token_rx"),
@@ -299,6 +311,14 @@ const METRICS: readonly Metric[] = [
     name: "corosync_firewall_suspected",
     help: "Whether this node cannot form a ring, as when a firewall or a broken network card stops its packets",
     read: statistic("srp.firewall_enabled_or_nic_failure"),
+  },
+  {
+    type: "gauge",
+    name: "corosync_last_pause_age_seconds",
+    help: "Time since this node was last paused for most of a token timeout; absent before the first pause",
+    read: ({ pauses: [latest] }) =>
+      // The clock may have been set back since the pause.
+      latest === undefined ? [] : [sample(Math.max(0, latest.agoMs) / MS_PER_SECOND)],
   },
   {
     type: "gauge",

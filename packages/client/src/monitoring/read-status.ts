@@ -26,8 +26,8 @@ export interface StatusServices {
 }
 
 /**
- * Reads the status of the node, which may run this daemon or the C daemon. The result omits clients, pauses, problems
- * and most settings.
+ * Reads the status of the node, which may run this daemon or the C daemon. The result omits clients, problems,
+ * most settings, and all pauses but the latest.
  * @param known the current quorum, if the caller tracks it; otherwise an extra connection is opened to read it
  * @throws CsError when the daemon does not answer; the signal's reason when it aborts
  */

@@ -17,6 +17,7 @@ export const STATISTICS = [
   "srp.continuous_gather",
   "srp.consensus_timeouts",
   "srp.firewall_enabled_or_nic_failure",
+  "srp.assembly_dropped",
   "replay.rx_refused",
   "pg.msg_queue_avail",
   "pg.msg_reserved",
@@ -70,6 +71,8 @@ const link = v.object({
   isInUse: flag,
   /** The long-term average of the round-trip time. */
   latencyMs: number,
+  /** The round-trip time of the latest answered ping, or 0 before the first. Absent with C Corosync. */
+  roundTripMs: v.optional(number),
   /** The loss of the last 64 pings. C Corosync does not measure it. */
   lossPercent: v.nullable(number),
   /** What a queue adds to the round trip while the link counts as slow, and otherwise 0. Absent with C Corosync. */

@@ -22,13 +22,15 @@ export const STATUS_KEYS = {
     "quorum.provider",
     "runtime.services.cfg.3.rx",
     QUARANTINES_KEY,
+    "stats.schedmiss.0.timestamp",
+    "stats.schedmiss.0.delay",
     "config.reload_status",
     "config.totemconfig_reload_in_progress",
     ...Object.values(BLOCKED_CRYPTO_KEYS),
     ...STATISTICS.map((name) => `stats.${name}`),
   ],
   ofLink: (nodeId: number, link: number) =>
-    "connected mtu latency_ave ping_loss queue_delay down_count tx_ping_packets rx_pong_packets tx_total_bytes rx_total_bytes tx_total_errors"
+    "connected mtu latency_ave latency_last ping_loss queue_delay down_count tx_ping_packets rx_pong_packets tx_total_bytes rx_total_bytes tx_total_errors"
       .split(" ")
       .map((name) => `stats.knet.node${nodeId}.link${link}.${name}`),
   otherPrefixes: [
@@ -175,6 +177,7 @@ function linksOf(values: MapValues): NodeStatus["links"] {
       link: Number(link),
       connected: number(key) === 1,
       latencyMs: number(`${prefix}latency_ave`) / 1000,
+      ...(values.has(`${prefix}latency_last`) && { roundTripMs: number(`${prefix}latency_last`) / 1000 }),
       lossPercent: values.has(`${prefix}ping_loss`) ? number(`${prefix}ping_loss`) : null,
       ...(values.has(`${prefix}queue_delay`) && { queueDelayMs: number(`${prefix}queue_delay`) / 1000 }),
       mtuBytes: number(`${prefix}mtu`),

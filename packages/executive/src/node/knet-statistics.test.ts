@@ -8,7 +8,7 @@ import { KnetStatistics } from "./knet-statistics.ts";
 
 /** The keys of a link, as `corosync-cmapctl -m stats stats.knet.` of corosync 3.1.7 shows them, and our two. */
 const LINK_KEYS =
-  `connected u8, down_count u32, enabled u8, latency_ave u32, latency_max u32, latency_min u32,
+  `connected u8, down_count u32, enabled u8, latency_ave u32, latency_last u32, latency_max u32, latency_min u32,
 latency_samples u32, mtu u32, ping_loss u32, queue_delay u32, rx_data_bytes u64, rx_data_packets u64, rx_ping_bytes u64, rx_ping_packets u64,
 rx_pmtu_bytes u64, rx_pmtu_packets u64, rx_pong_bytes u64, rx_pong_packets u64, rx_total_bytes u64,
 rx_total_packets u64, rx_total_retries u64, tx_data_bytes u64, tx_data_errors u32, tx_data_packets u64,
@@ -68,6 +68,15 @@ describe("the statistics of knet (spec knet 14)", () => {
     for (const link of ["node1.link0", "node2.link0", "node2.link1"])
       expect(keysOf(map, `stats.knet.${link}.`)).toEqual(LINK_KEYS);
     expect(keysOf(map, "stats.knet.handle.")).toEqual(HANDLE_KEYS.map((key) => `${key} u64`));
+  });
+
+  it.each([468, 2000])("show the latest round trip of %i ms, which the average hides", (rttMs) => {
+    const { core, map } = open();
+    const link = core.hosts.get(2)!.links[0]!;
+    for (let sentMs = 0; sentMs < 100; sentMs++) link.answered(sentMs, sentMs + 1);
+    link.answered(1000, 1000 + rttMs);
+    expect(plainValue(map.get("stats.knet.node2.link0.latency_last")!)).toBe(1000 * rttMs);
+    expect(plainValue(map.get("stats.knet.node2.link0.latency_ave")!)).toBeLessThan(10_000);
   });
 
   it("are reset when cleared", () => {

@@ -102,6 +102,8 @@ function ofCounters(counters: LinkCounters): Readonly<Record<string, Statistic>>
     latency_min: count("u32", () => Math.min(counters.latencyMinUs, NEVER_U32)),
     latency_max: count("u32", () => counters.latencyMaxUs),
     latency_ave: count("u32", () => counters.latencyMeanUs),
+    // C lacks this key. The average spans many minutes, and hides a queue that has just formed.
+    latency_last: count("u32", () => Math.min(counters.latencyLastUs, NEVER_U32)),
     latency_samples: count("u32", () => counters.latencySamples),
     up_count: count("u32", () => counters.ups),
     down_count: count("u32", () => counters.downs + counters.configurations),
