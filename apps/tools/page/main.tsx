@@ -7,6 +7,7 @@ import { EMPTY_VIEW, followExporter, isCurrent, type LiveView } from "./live-vie
 import { Nodes } from "./nodes.tsx";
 import { RingPicture } from "./ring-picture.tsx";
 import { Services } from "./services.tsx";
+import { verdictOf } from "./verdict.ts";
 import { Votes } from "./votes.tsx";
 import { criticalText, type Fates, nextFate } from "./what-if.ts";
 
@@ -41,11 +42,6 @@ function Page() {
       )}
     </>
   );
-}
-
-function verdictOf(view: LiveView): { readonly text: string; readonly style: string } {
-  if (!isCurrent(view)) return { text: "unknown", style: "unknown" };
-  return view.cluster?.quorate ? { text: "quorate", style: "good" } : { text: "not quorate", style: "bad" };
 }
 
 function Header({ view }: { readonly view: LiveView }) {

@@ -145,6 +145,7 @@ describe("the page of an exporter on a C daemon", () => {
     await cluster().node(3).kill("SIGKILL");
     await shows("2 of 3 votes present, 2 needed.");
     await shows(/ left$/);
+    await shows("quorate, 1 node missing");
     await shows("Quorum will be lost if any other node fails.");
     await cluster().node(1).kill("SIGKILL");
     await shows("The daemon is not responding.");

@@ -46,6 +46,12 @@ describe("what a page shows of a cluster", () => {
     expect(shown.votes!.device).toEqual({ name: "QD", votes: 2, casts: true });
   });
 
+  it("charts the latest round trip, and the average only where the daemon has nothing else", () => {
+    const links = [link(2, { latencyMs: 14, roundTripMs: 468 }), link(2, { link: 1, latencyMs: 9 })];
+    const reading = { timeMs: 1000, state: state({ links }) };
+    expect(sampleBetween(reading, reading).latencyMs).toEqual([468, 9]);
+  });
+
   it("charts no latency for a link that is down", () => {
     const links = [link(2, { latencyMs: 0.3 }), link(2, { link: 1, connected: false, latencyMs: 9 })];
     const reading = { timeMs: 1000, state: state({ links }) };

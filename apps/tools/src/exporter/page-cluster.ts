@@ -46,6 +46,7 @@ function linksTo({ nodeId, addresses }: NodeStatus["nodes"][number], { links }: 
     const {
       connected = null,
       latencyMs = null,
+      roundTripMs = null,
       lossPercent = null,
     } = links.find((one) => one.nodeId === nodeId && one.link === link) ?? {};
     // The daemon keeps the last latency of a link that is down.
@@ -53,7 +54,7 @@ function linksTo({ nodeId, addresses }: NodeStatus["nodes"][number], { links }: 
       link,
       address: used ?? configured,
       connected,
-      latencyMs: connected === false ? null : latencyMs,
+      latencyMs: connected === false ? null : (roundTripMs ?? latencyMs),
       lossPercent,
     };
   });

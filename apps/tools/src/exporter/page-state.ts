@@ -9,6 +9,7 @@ export interface PageLink {
   readonly address: string;
   /** Whether the link is up, or null if the transport does not report it, as with udpu. */
   readonly connected: boolean | null;
+  /** The latest round-trip time, or the long-term average if the daemon has only that, as C does. */
   readonly latencyMs: number | null;
   /** The part of the recent pings that got no answer, or null if the daemon does not measure it. */
   readonly lossPercent: number | null;
