@@ -1,5 +1,6 @@
 import { readFileSync } from "node:fs";
 import type { NodeStatus } from "@corosync/client/internal";
+import { STATUS_KEYS, statusFromMaps } from "@corosync/cmap/internal";
 import { describe, expect, it } from "vitest";
 import { link, node, status, VOTES } from "../../test/node-status.ts";
 import { metricsText } from "./metrics.ts";
@@ -68,16 +69,28 @@ describe("the metrics of a cluster", () => {
     ]);
   });
 
-  it("are those that the Grafana dashboard shows", async () => {
-    const board = readFileSync(new URL("../../grafana/corosync.json", import.meta.url), "utf8");
-    const shown = [...board.matchAll(/\b(?:ha_cluster_)?corosync_[a-z_]+/g)].map(([name]) => name);
-    const keys = ["srp.operational_entered", "srp.operational_token_lost", "srp.mcast_retx", "srp.mcast_tx"];
-    keys.push("srp.mtt_rx_token", "pg.msg_reserved", "ipcs.global.active");
-    const state = cluster({ links: [link(2)], statistics: Object.fromEntries(keys.map((key) => [key, 1])) });
-    const reported = (await metricsText(state)).matchAll(/^# TYPE (\S+)/gm);
-    expect(shown.length).toBeGreaterThan(10);
-    expect([...reported].map(([, name]) => name)).toEqual(expect.arrayContaining(shown));
+  it("have the latest round trip of a link in seconds, where the daemon measures it", async () => {
+    const maps = new Map(STATUS_KEYS.ofLink(2, 0).map((key) => [key, key.endsWith("_last") ? 468_000 : 1]));
+    const { links } = statusFromMaps(1, maps.set("stats.knet.node2.link1.connected", 1), 0);
+    expect(await samples(cluster({ links }), "corosync_link_round_trip")).toEqual([
+      'corosync_link_round_trip_seconds{node_id="2",node="n2",link="0"} 0.468',
+    ]);
   });
+
+  it.each(["grafana/corosync.json", "prometheus/corosync-alerts.yml"])(
+    "include all that %s names",
+    async (file) => {
+      const text = readFileSync(new URL(`../../${file}`, import.meta.url), "utf8");
+      const shown = [...text.matchAll(/\b(?:ha_cluster_)?corosync_[a-z_]+/g)].map(([name]) => name);
+      const keys = [...STATUS_KEYS.single, ...STATUS_KEYS.ofLink(2, 0)];
+      const { links, statistics, pauses } = statusFromMaps(1, new Map(keys.map((key) => [key, 1])), 0);
+      const quarantines = [{ kind: "quarantined", harm: "stalls", nodeIds: [2], ms: 5000 }];
+      const state = cluster({ links, statistics, pauses, quarantines });
+      const reported = (await metricsText(state)).matchAll(/^# TYPE (\S+)/gm);
+      expect(shown.length).toBeGreaterThan(10);
+      expect([...reported].map(([, name]) => name)).toEqual(expect.arrayContaining(shown));
+    },
+  );
 
   it("contain only corosync_up 0 when the daemon does not respond", async () => {
     expect((await metricsText(null)).split("\n").filter((line) => !line.startsWith("#"))).toEqual([
