@@ -65,6 +65,8 @@ export async function layOutNpmPackage(
   });
   cpSync(new URL("../files/deployment", import.meta.url), join(folder, "deployment"), { recursive: true });
   cpSync(join(root, "apps/tools/grafana/corosync.json"), join(folder, "deployment", "grafana.json"));
+  const alerts = "corosync-alerts.yml";
+  cpSync(join(root, "apps/tools/prometheus", alerts), join(folder, "deployment", alerts));
   const schema = "tool-output.schema.json";
   cpSync(join(root, "apps/tools/schema", schema), join(folder, "deployment", schema));
   const { version } = packages[0]!.manifest;

@@ -64,7 +64,8 @@ export function layOutSystemFiles(options: SystemPackageOptions, stage: string, 
   copyFileSync(runtime.program, join(stage, RUNTIME));
   layOutKoffi(options.koffi, stage);
   layOutManPages(options.manPages, stage);
-  stageFile(stage, `${unitFolder}/corosync.service`, deployed("corosync.service"));
+  for (const unit of ["corosync.service", "corosync-exporter.service"])
+    stageFile(stage, `${unitFolder}/${unit}`, deployed(unit));
   for (const folder of ["etc/corosync/uidgid.d", "var/lib/corosync", "var/log/corosync"])
     mkdirSync(join(stage, folder), { recursive: true });
   const changelog = readFileSync(join(npmPackage.folder, "CHANGELOG.md"));
@@ -72,7 +73,8 @@ export function layOutSystemFiles(options: SystemPackageOptions, stage: string, 
   const security = readFileSync(join(root, "SECURITY.md"), "utf8");
   stageFile(stage, `${DOCUMENT_FOLDER}/SECURITY.md`, withoutLocalLinks(security));
   stageFile(stage, `${DOCUMENT_FOLDER}/sbom.cdx.json`, `${JSON.stringify(billOfMaterials(root), null, 2)}\n`);
-  stageFile(stage, `${DOCUMENT_FOLDER}/examples/grafana.json`, deployed("grafana.json"));
+  for (const example of ["grafana.json", "corosync-alerts.yml"])
+    stageFile(stage, `${DOCUMENT_FOLDER}/examples/${example}`, deployed(example));
   stageFile(stage, `${DOCUMENT_FOLDER}/tool-output.schema.json`, deployed("tool-output.schema.json"));
 }
 

@@ -45,10 +45,13 @@ cp -a "%{stage}/." "%{buildroot}"
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
 
 %preun
+if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl disable --now corosync-exporter.service || :; fi
 if [ "$1" = 0 ] && [ -d /run/systemd/system ]; then systemctl disable --now corosync.service || :; fi
 
 %postun
 if [ -d /run/systemd/system ]; then systemctl daemon-reload || :; fi
+# Restarting the exporter after an upgrade does not disturb the cluster.
+if [ "$1" != 0 ] && [ -d /run/systemd/system ]; then systemctl try-restart corosync-exporter.service || :; fi
 if [ "$1" = 0 ]; then %{enable_again}; fi
 
 # The distribution's corosync disables the unit both when it is installed and when it is erased. dnf swaps packages in
@@ -73,6 +76,7 @@ fi
 /usr/bin/*
 /usr/lib/@NAME@
 /usr/lib/systemd/system/corosync.service
+/usr/lib/systemd/system/corosync-exporter.service
 /usr/sbin/*
 %doc /usr/share/doc/@NAME@
 %license /usr/share/licenses/@NAME@
