@@ -18,6 +18,7 @@ const SECTIONS = [
       "docs/administrators/first-cluster.md",
       "docs/administrators/migration.md",
       "docs/administrators/daemon.md",
+      "docs/administrators/monitoring.md",
       "docs/administrators/failures.md",
       /^docs\/administrators\//,
       "examples/daemon-container/README.md",

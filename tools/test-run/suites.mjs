@@ -34,6 +34,8 @@ const PROGRAMS = {
   "routine-operations": ["corosync-qnetd"],
   sbd: ["sbd", "corosync-qnetd"],
   systemd: ["corosync-qnetd"],
+  alerts: ["prometheus"],
+  exporter: ["prometheus", "rpm"],
   containers: ["debootstrap", "dockerd", "docker-compose"],
 };
 
@@ -57,6 +59,8 @@ const RELEASE_CHECK = [
   "debian-12",
   "rpm-package",
   "systemd",
+  "alerts",
+  "exporter",
   "upgrade",
   "newest",
   "routine-operations",
