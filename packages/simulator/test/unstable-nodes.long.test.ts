@@ -338,9 +338,10 @@ describe("in a mixed ring", () => {
     expect([...new Set(rings)]).toEqual(["1 2 3"]);
   });
 
-  it("a node of ours that does not reach one C node leaves the other in peace", async () => {
+  it("a node of ours that does not reach one C node leaves the other in peace for three failovers", async () => {
     const { rings, mergeMs } = await run(cutBetween(3, [1]), { profile: { cTiming: 2 }, senders: [2] });
-    expect(rings).toEqual(["1 2"]);
+    // The exclusion, and the one attempt to rejoin that fits into the run.
+    expect(rings).toEqual(["1 2", "1 2"]);
     expect(mergeMs).toBeLessThan(5000);
   });
 });
