@@ -366,6 +366,18 @@ describe("a node that a ring of C nodes excludes (spec totem 6.8)", () => {
     expect(node.joins(2, { processors: [2, 3], failed: [3], isFromC: true }).ring.audience).toBeNull();
   });
 
+  it("still admits other nodes afterwards if it behaves like C", () => {
+    const node = new ProbedRing({ behaviour: C_TOTEM_BEHAVIOUR });
+    node
+      .pass(FAILOVER_MS + 100)
+      .agree([1], [2, 3])
+      .recover()
+      .install()
+      .joins(2, EXCLUSION);
+    node.agree([1, 2]).commit().recover().install();
+    expect(node.joins(3, { processors: [3], isFromC: true }).ring.state).toBe("gather");
+  });
+
   it("does not withdraw for the join of an unlisted node, or of one of ours", () => {
     expect(alone().joins(4, EXCLUSION).ring.separations.size).toBe(0);
     expect(alone().joins(2, { ...EXCLUSION, isFromC: false }).ring.separations.size).toBe(0);

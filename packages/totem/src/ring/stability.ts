@@ -168,7 +168,7 @@ export function noteAnyJoin(core: RingCore, join: Join): void {
   core.stall.measuredBy.delete(join.systemFrom);
   const now = situation(core);
   const { withdrawal } = core.quarantine;
-  withdrawal.cJoinReceived(join, now);
+  if (isEnabled(core)) withdrawal.cJoinReceived(join, now);
   // The silence cannot wait for the next probe, or this node would end the ring that is forming without it.
   if (!core.ignores(join.systemFrom) && !withdrawal.isSilent(now)) return;
   core.reachability.foundToRunC(join.systemFrom, now);
