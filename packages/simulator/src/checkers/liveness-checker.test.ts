@@ -16,7 +16,7 @@ const TIMES = {
 class HandMade implements WatchedCluster {
   readonly ids = [1, 2, 3];
   readonly linkUpMs = 0;
-  readonly separations = { size: 0 };
+  readonly separations = new Map<number, { kind: string }>();
   ringConfigs = [TIMES, TIMES, TIMES];
   readonly nodes: WatchedCluster["nodes"][number][] = [{ pausedForMs: 0, clients: [] }];
   readonly context = {
@@ -79,12 +79,22 @@ describe("L1: every component becomes one ring within a bound", () => {
   it("allows for a quarantine only after faults that can justify it", async () => {
     const lateAfter = (faultsMs: number) => {
       const cluster = new HandMade().ringsAt(BOUND_MS + TIMES.quarantineMs, [1, 2, 3]);
-      cluster.separations.size = 1;
+      cluster.separations.set(3, { kind: "quarantined" });
       cluster.context.faultsMs = faultsMs;
       return formed(cluster, [[1, 2, 3]]);
     };
     await lateAfter(8001);
     await expect(lateAfter(8000)).rejects.toThrow(/^L1: /);
+  });
+
+  it("allows three failovers and two probe intervals for a withdrawal", async () => {
+    const lateBy = (ms: number) => {
+      const cluster = new HandMade().ringsAt(BOUND_MS + ms, [1, 2, 3]);
+      cluster.separations.set(3, { kind: "withdrawn" });
+      return formed(cluster, [[1, 2, 3]]);
+    };
+    await lateBy(12_400);
+    await expect(lateBy(12_401)).rejects.toThrow(/^L1: /);
   });
 
   it("requires all components at the same time", async () => {

@@ -7,6 +7,9 @@ import { Violation } from "./violation.ts";
 const IDLE_MS = 2000;
 /** Faults that are no longer than this in sum cannot justify a quarantine (spec totem 6.8). */
 const HARMLESS_MS = 8000;
+/** The length of a withdrawal, as spec totem 6.8 promises it: this many failovers, each of at least this time. */
+const SILENT_FAILOVERS = 3;
+const FAILOVER_MIN_MS = 4000;
 
 /** The parts of a cluster that these checks use. */
 export interface WatchedCluster {
@@ -23,7 +26,7 @@ export interface WatchedCluster {
   }[];
   node(id: number): {
     readonly totem: {
-      readonly separations: { readonly size: number };
+      readonly separations: ReadonlyMap<number, { readonly kind: string }>;
       readonly state: string;
       readonly ringId: { readonly sequence: number };
     };
@@ -51,18 +54,28 @@ interface WatchedClient {
   send(bytes: number, count: number): void;
 }
 
-/** Whether a state is reached by `endMs`. A quarantine extends that time only if the injected faults can justify it. */
+/** The time for which the nodes that are kept out now may stay out. The injected faults must justify a quarantine. */
+function keptOutMs(cluster: WatchedCluster): number {
+  const { ids, ringConfigs, context } = cluster;
+  const separations = ids.flatMap((id) => [...cluster.node(id).totem.separations.values()]);
+  const failoversMs = ringConfigs.map((config) => config.tokenTimeoutMs + config.consensusMs);
+  if (separations.some(({ kind }) => kind === "withdrawn"))
+    return SILENT_FAILOVERS * Math.max(FAILOVER_MIN_MS, ...failoversMs);
+  if (separations.length === 0 || context.faultsMs <= HARMLESS_MS) return 0;
+  return Math.max(...ringConfigs.map((config) => config.quarantineMs));
+}
+
+/** Whether a state is reached by `endMs`. One quarantine or withdrawal extends that time. */
 async function reaches(cluster: WatchedCluster, endMs: number, done: () => boolean): Promise<boolean> {
-  const { scheduler, profile, faultsMs } = cluster.context;
-  const isKeptOut = () => cluster.ids.some((id) => cluster.node(id).totem.separations.size > 0);
-  const wasKeptOut = isKeptOut();
+  const { scheduler, profile } = cluster.context;
+  const keptOutBeforeMs = keptOutMs(cluster);
   if (done() || (await scheduler.runUntil(endMs, done))) return true;
-  if (faultsMs <= HARMLESS_MS || (!wasKeptOut && !isKeptOut())) return false;
-  const quarantineMs = Math.max(...cluster.ringConfigs.map((config) => config.quarantineMs));
+  const extraMs = Math.max(keptOutBeforeMs, keptOutMs(cluster));
+  if (extraMs === 0) return false;
   // The last fault and the end of the quarantine are each noticed at the end of a probe interval (spec totem 6.8).
   const tokenMs = Math.max(...cluster.ringConfigs.map((config) => config.tokenTimeoutMs));
   const probeIntervalMs = Math.max(200, Math.min(500, tokenMs / 10), 40 * cluster.ids.length);
-  return scheduler.runUntil(endMs + (quarantineMs + 2 * probeIntervalMs) * (1 + 2 * profile.clockSkew), done);
+  return scheduler.runUntil(endMs + (extraMs + 2 * probeIntervalMs) * (1 + 2 * profile.clockSkew), done);
 }
 
 /** L1: each component becomes one ring within the time that the membership protocol needs at most. */
