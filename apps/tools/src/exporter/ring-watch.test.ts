@@ -54,6 +54,18 @@ describe("the rings of a node", () => {
     ]);
   });
 
+  it("include the current one although a long history has later times", async () => {
+    const history = Array.from({ length: 150 }, (_, index) => ({
+      time: new Date(9000 + index),
+      ringId: ringId(index),
+      members: [1, 2],
+      reason: REASON,
+    }));
+    const { rings } = await watched(history, [quorum(256, true)]);
+    expect(rings).toHaveLength(100);
+    expect(rings).toContainEqual(expect.objectContaining({ ringId: "1.100", quorate: true }));
+  });
+
   it("are the observed ones with the C daemon, including changes of quorum alone", async () => {
     const next = { ringId: ringId(20), members: [1, 2, 3], joined: [3], left: [], reason: null };
     const events: QuorumEvent[] = [

@@ -84,8 +84,10 @@ export class RingWatch {
   }
 
   #add(ring: PageRing): void {
+    // The new ring must stay even if it seems the oldest, as it does after the clock was set back.
+    const kept = [ring, ...this.rings].slice(0, RINGS_MAX);
     // Sort, because the exporter may have switched to another daemon that remembers older rings.
-    this.rings = [ring, ...this.rings].sort((a, b) => b.timeMs - a.timeMs).slice(0, RINGS_MAX);
+    this.rings = kept.sort((a, b) => b.timeMs - a.timeMs);
   }
 }
 
