@@ -195,7 +195,7 @@ export class OutOfBandChannel {
     const missing = firstMissing(transfer);
     if (missing === count) {
       this.#end(id, transfer);
-      transfer.done(Uint8Array.from(transfer.chunks.flatMap((chunk) => [...chunk])));
+      transfer.done(concatenate(transfer.chunks));
     } else if (missing >= transfer.requested + WINDOW_CHUNKS) this.#request(id, transfer);
     // The request that is still open counts, or the fetch would fail one interval later than promised.
     else transfer.fruitlessRequests = 1;
@@ -277,4 +277,14 @@ function firstMissing({ chunks }: Transfer): number {
   let index = 0;
   while (chunks[index] !== undefined) index++;
   return index;
+}
+
+function concatenate(chunks: readonly Uint8Array[]): Uint8Array {
+  const whole = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
+  let offset = 0;
+  for (const chunk of chunks) {
+    whole.set(chunk, offset);
+    offset += chunk.length;
+  }
+  return whole;
 }
