@@ -1,7 +1,7 @@
 import { hostname } from "node:os";
 import { isAbsolute, resolve } from "node:path";
 import { chdir } from "node:process";
-import { HISTORY_FILE_NAME } from "@corosync/cmap/internal";
+import { historyFileName } from "@corosync/cmap/internal";
 import { type ConfigError, type Configuration, type LoadConfigOptions, loadConfig } from "@corosync/config";
 import { libqbWarnings } from "@corosync/config/internal";
 import { type ClusterNode, StateDirectory } from "@corosync/executive/internal";
@@ -195,7 +195,8 @@ class Daemon {
         ? PidFile.acquire(pidPath, process.pid, isCorosyncProcess)
         : lockPidFile(pidPath, process.pid, native);
     const exits = new ExitRecord(directory);
-    const history = new HistoryFile(resolve(HISTORY_FILE_NAME), exits, (text) => this.#log("warning", text));
+    const historyPath = resolve(historyFileName(settings.nodeId));
+    const history = new HistoryFile(historyPath, exits, (text) => this.#log("warning", text));
     const recordExit = (exitCode: number, reason: string) => {
       history.close(directory);
       return exits.end(exitCode, reason);

@@ -1,3 +1,5 @@
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { connect } from "@corosync/client";
 import { waitFor } from "@corosync/lab-process";
 import { expect, it, onTestFinished } from "vitest";
@@ -13,6 +15,9 @@ it("keeps the history across a restart, and adds how the previous run ended", as
     return daemon;
   };
   await (await start()).kill("SIGTERM");
+  // The clock has been set back since the first ring was formed.
+  const path = join(sandbox.stateDirectory, "membership_history_1");
+  writeFileSync(path, readFileSync(path, "utf8").replace(/"time":"\d+/, '"time":"2999'));
   await start();
   const cluster = await connect({ socketDirectory: sandbox.path });
   onTestFinished(() => cluster.close());

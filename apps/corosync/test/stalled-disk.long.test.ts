@@ -88,7 +88,7 @@ it("answers, names the disk and is not quorate while the ring id cannot be writt
 
 it("starts, forms rings and stops while the membership history hangs", async () => {
   const sandbox = new Sandbox();
-  stall(join(sandbox.stateDirectory, "membership_history"));
+  stall(join(sandbox.stateDirectory, "membership_history_1"));
   const daemon = await start(sandbox);
   const cluster = await connect({ socketDirectory: sandbox.path });
   onTestFinished(() => cluster.close());

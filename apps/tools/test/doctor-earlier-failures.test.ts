@@ -86,10 +86,36 @@ it.each([
 
 it.each<[string, Histories]>([
   ["one node got its leave message", { 2: [whole(4), ring(8, [1, 2], { shutDown: [3] })] }],
-  ["it recorded a clean exit", { 3: [whole(4), start(12, 3, 0)] }],
   ["it was removed", { 2: [whole(4), ring(8, [1, 2], { unlisted: [3] })], 3: UNPLUGGED.slice(0, 2) }],
 ])("does not list a departure if %s", (_, others) => {
   expect(headlines({ 1: SURVIVOR, ...others })).toEqual([]);
+});
+
+it.each([
+  { code: 0, text: "gamma: was shut down, but no other node has recorded its leave message" },
+  { code: 255, text: "gamma: the daemon exited; its log" },
+])("lists an exit with status $code of which no node was told", ({ code, text }) => {
+  expect(report({ 1: SURVIVOR, 3: [whole(4), start(12, 3, code)] })).toContain(text);
+});
+
+it("lists no simultaneous shutdown, and names only the node that did not complete it", () => {
+  const stopped = [whole(4), start(8, 1, 0)];
+  expect(headlines({ 1: stopped, 2: [whole(4), start(8, 2, 0)] })).toEqual([]);
+  expect(headlines({ 1: stopped, 2: [whole(4), start(8, 2)] })).toEqual([
+    "beta started again without having been shut down",
+  ]);
+});
+
+it("does not take a later start for the return of a node whose history has a gap", () => {
+  const text = report({ 1: SURVIVOR, 3: [start(1, 3), start(24, 3, 0)] });
+  expect(text).toContain("gamma left, and returned at");
+  expect(text).toMatch(/gamma: .* does not cover/);
+});
+
+it("says that a survivor with a dead interface had another link", () => {
+  expect(report({ 1: [whole(4), ring(8, [1, 2], { silent: [3], seen: NO_CARRIER })] })).toContain(
+    "alpha: eth0 had no carrier (link 0), but another link still worked",
+  );
 });
 
 it("says who was stopped before a node lost quorum, unless that node was stopped too", () => {
@@ -115,7 +141,7 @@ it("tells a node without a record from one without a history, and from one that 
   expect(report({ 1: SURVIVOR, 3: [whole(4), start(12, 3)] })).toMatch(
     /gamma: left no record.*journalctl -b -1/,
   );
-  expect(report({ 1: SURVIVOR, 3: [start(12, 3)] })).toMatch(/gamma: .* does not reach back/);
+  expect(report({ 1: SURVIVOR, 3: [start(12, 3)] })).toMatch(/gamma: .* does not cover/);
   expect(report({ 1: SURVIVOR })).toContain("beta and gamma: could not be asked");
   expect(report({ 1: [whole(4)] })).toContain("None found. Could not ask beta and gamma");
 });

@@ -6,7 +6,7 @@ export type { CmapMapName } from "./client/map-access.ts";
 export type { CmapChange, CmapTracking, CmapTrackOptions } from "./client/tracking.ts";
 export * as protocol from "./protocol/index.ts";
 export { ClientStatistics } from "./statistics/client-statistics.ts";
-export { HISTORY_BYTES_MAX, HISTORY_FILE_NAME, MembershipHistory } from "./statistics/membership-history.ts";
+export { HISTORY_BYTES_MAX, historyFileName, MembershipHistory } from "./statistics/membership-history.ts";
 export { ScheduleMisses } from "./statistics/schedule-misses.ts";
 export { type ClearSubject, count, type Statistic, StatisticsMap } from "./statistics/statistics-map.ts";
 export {

@@ -32,10 +32,13 @@ export class ExitRecord {
     return parseExits(this.#earlier, Date.now());
   }
 
-  /** Resolves with the end of the earlier run that was under way at `time`, or null if none is recorded. */
-  async firstSince(time: Date): Promise<NodeStatus["exits"][number] | null> {
+  /**
+   * Resolves with the end of the previous run, or null if none is recorded. The times of the runs are not compared,
+   * because the clock may have been set back, as after a power cut.
+   */
+  async previous(): Promise<NodeStatus["exits"][number] | null> {
     await this.#written;
-    return parseExits(this.#earlier, time.getTime()).find(({ agoMs }) => agoMs <= 0) ?? null;
+    return this.earlier.at(-1) ?? null;
   }
 
   /** Records the end of this run. Resolves when that is done, or the directory is stalled. */

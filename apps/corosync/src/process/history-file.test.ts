@@ -24,12 +24,7 @@ async function open(content?: string) {
   if (content !== undefined) writeFileSync(path, content);
   const warnings: string[] = [];
   const replace = vi.fn<typeof replaceFile>(async () => undefined);
-  const file = new HistoryFile(
-    path,
-    { firstSince: async () => null },
-    (text) => warnings.push(text),
-    replace,
-  );
+  const file = new HistoryFile(path, { previous: async () => null }, (text) => warnings.push(text), replace);
   const { lines } = await file.earlier;
   vi.useFakeTimers();
   const close = () => {

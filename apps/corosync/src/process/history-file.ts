@@ -38,7 +38,7 @@ export class HistoryFile implements HistoryStore {
   /** Starts to read the file. Create it only while holding the lock that keeps a second daemon out. */
   constructor(
     path: string,
-    exits: Pick<ExitRecord, "firstSince">,
+    exits: Pick<ExitRecord, "previous">,
     warn: (text: string) => void,
     replace = replaceFile,
   ) {
@@ -63,7 +63,7 @@ export class HistoryFile implements HistoryStore {
     void directory.watch(this.#path, written);
   }
 
-  async #read(exits: Pick<ExitRecord, "firstSince">): Promise<EarlierHistory> {
+  async #read(exits: Pick<ExitRecord, "previous">): Promise<EarlierHistory> {
     const stream = createReadStream(this.#path, { end: HISTORY_BYTES_MAX });
     const content = await this.#watch("read", text(stream)).catch((error: NodeJS.ErrnoException) => {
       if (error.code !== "ENOENT") this.#logFault("read", strerror(error));
@@ -75,8 +75,7 @@ export class HistoryFile implements HistoryStore {
       this.#warn(
         `The membership history ${this.#path} is damaged. Lines dropped: ${all.length - lines.length}.`,
       );
-    const last = parseMembershipRecord(lines.at(-1) ?? "");
-    return { lines, exit: last && (await exits.firstSince(last.time)) };
+    return { lines, exit: lines.length === 0 ? null : await exits.previous() };
   }
 
   #scheduleWrite(): void {

@@ -5,6 +5,7 @@
 import type { MembershipRecord } from "@corosync/client";
 import { isPlanned } from "@corosync/virtual-synchrony/internal";
 import type { NodeHistory } from "./evidence.ts";
+import { distinct } from "./wording.ts";
 
 /** A ring can fall apart in steps. Losses that follow each other within this time on one node are one failure. */
 const SAME_FAILURE_MS = 30_000;
@@ -28,12 +29,12 @@ export interface Failure {
   readonly ring: MembershipRecord;
   /** Its members, except for those that left it as planned. */
   readonly members: readonly number[];
-  /** The accounts of the members whose histories reach back that far. */
+  /** The accounts of the members whose histories cover that time. */
   readonly accounts: readonly Account[];
 }
 
-/** Whether a node left a ring because an administrator had asked for it. */
-type LeftAsPlanned = (nodeId: number, ring: MembershipRecord) => boolean;
+/** Returns the nodes that left a ring because an administrator had asked for it. */
+type LeftAsPlanned = (ring: MembershipRecord) => ReadonlySet<number>;
 
 /** Two consecutive records of one node. */
 interface Step {
@@ -61,9 +62,13 @@ export function joinFailures(histories: readonly NodeHistory[]): Failure[] {
   for (const step of [...losing, ...steps.filter(isUnwitnessed)]) {
     if (explained.has(step.to)) continue;
     const ring = step.from;
-    const members = ring.members.filter((nodeId) => !leftAsPlanned(nodeId, ring));
+    const planned = leftAsPlanned(ring);
+    const members = distinct(ring.members).filter((nodeId) => !planned.has(nodeId));
+    const { records: witnessed } = histories.find(({ nodeId }) => nodeId === step.nodeId)!;
+    const later = witnessed.slice(witnessed.indexOf(step.to));
     const accounts = histories.flatMap(({ nodeId, records }) => {
-      const position = nodeId === step.nodeId ? records.indexOf(ring) : positionOf(ring, records);
+      const nextShared = later.find((one) => one.members.includes(nodeId));
+      const position = nodeId === step.nodeId ? records.indexOf(ring) : positionOf(ring, records, nextShared);
       if (position < 0 || !members.includes(nodeId)) return [];
       return accountOf({ nodeId, records }, position, members, leftAsPlanned);
     });
@@ -74,34 +79,51 @@ export function joinFailures(histories: readonly NodeHistory[]): Failure[] {
   return failures.sort((a, b) => a.ring.ringId.sequence - b.ring.ringId.sequence);
 }
 
-/** A leave message is sent once, so it is enough that one node got it, or that the leaver recorded a clean exit. */
+/**
+ * A leave message is sent once, so it is enough that one node got it. A clean exit is not enough: if nobody was told,
+ * the ring has stalled, and the host may have been fenced.
+ */
 function plannedDepartures(steps: readonly Step[]): LeftAsPlanned {
-  const departures = new Set<string>();
-  for (const { nodeId, from, to } of steps) {
+  const departures = new Map<string, ReadonlySet<number>>();
+  const leftAsPlanned: LeftAsPlanned = (ring) => departures.get(keyOf(ring)) ?? new Set();
+  for (const { from, to } of steps) {
     const { cause, left } = to.reason;
     const leavers = [
+      ...leftAsPlanned(from),
       ...left.flatMap(({ kind, nodeIds }) => (isPlanned(kind) ? nodeIds : [])),
       ...(cause.kind === "shutDown" ? cause.by : []),
-      ...(previousExit(to)?.code === 0 ? [nodeId] : []),
     ];
-    for (const leaver of leavers) departures.add(`${leaver} ${keyOf(from)}`);
+    departures.set(keyOf(from), new Set(leavers));
   }
-  return (nodeId, ring) => departures.has(`${nodeId} ${keyOf(ring)}`);
+  return leftAsPlanned;
 }
 
 function lostIn({ nodeId, from, to }: Step, leftAsPlanned: LeftAsPlanned): number[] {
+  const planned = leftAsPlanned(from);
   // A node that the others have removed from their nodelists loses them all.
-  if (leftAsPlanned(nodeId, from)) return [];
-  return to.reason.left.flatMap(({ nodeIds }) => nodeIds).filter((id) => !leftAsPlanned(id, from));
+  if (planned.has(nodeId)) return [];
+  return to.reason.left.flatMap(({ nodeIds }) => nodeIds).filter((id) => !planned.has(id));
 }
 
-/** A node that was reset may not have stored its last ring. The one before then stands for it. */
-function positionOf(ring: MembershipRecord, records: readonly MembershipRecord[]): number {
+/**
+ * Returns the index of a ring in a member's history, or -1. A node that was reset may not have stored its last ring. The
+ * one before then stands for it, unless the history has a longer gap, as from a time when the node ran C.
+ *
+ * @param nextShared the next ring in which another node has seen this member
+ */
+function positionOf(
+  ring: MembershipRecord,
+  records: readonly MembershipRecord[],
+  nextShared: MembershipRecord | undefined,
+): number {
   const { sequence } = ring.ringId;
   const exact = records.findLastIndex(
     (one) => one.ringId.sequence === sequence && keyOf(one) === keyOf(ring),
   );
-  return exact >= 0 ? exact : records.findLastIndex(({ ringId }) => ringId.sequence < sequence);
+  if (exact >= 0) return exact;
+  const before = records.findLastIndex(({ ringId }) => ringId.sequence < sequence);
+  const next = records[before + 1];
+  return next && nextShared && next.ringId.sequence > nextShared.ringId.sequence ? -1 : before;
 }
 
 function accountOf(
@@ -138,7 +160,8 @@ export function previousExit({ observations }: MembershipRecord) {
   return observations?.find((one) => one.kind === "previousExit");
 }
 
-function hasFailedBefore(record: MembershipRecord): boolean {
+/** Whether this record shows a start, and the previous daemon had not been shut down. */
+export function hasFailedBefore(record: MembershipRecord): boolean {
   const exit = previousExit(record);
   return exit !== undefined && exit.code !== 0;
 }

@@ -2,7 +2,14 @@ import type { LeftKind, MembershipRecord, NodesReason } from "@corosync/client";
 import { describeLeft, describeObservation } from "@corosync/virtual-synchrony/internal";
 import { localTime } from "../quorumtool/history.ts";
 import { ringIdText } from "../quorumtool/report.ts";
-import { type Account, type Failure, isMajority, joinFailures, previousExit } from "./earlier-failures.ts";
+import {
+  type Account,
+  type Failure,
+  hasFailedBefore,
+  isMajority,
+  joinFailures,
+  previousExit,
+} from "./earlier-failures.ts";
 import type { Evidence } from "./evidence.ts";
 import { distinct, listed } from "./wording.ts";
 
@@ -59,7 +66,7 @@ function describe(failure: Failure, asked: readonly number[], name: Name): Earli
   for (const nodeId of members) {
     const account = accounts.find((one) => one.nodeId === nodeId);
     const gap = asked.includes(nodeId)
-      ? "the history received does not reach back that far"
+      ? "the history received does not cover that time"
       : "could not be asked";
     for (const text of account === undefined ? [gap] : distinct(accountLines(account, reasons, time, name)))
       seenBy.set(text, [...(seenBy.get(text) ?? []), nodeId]);
@@ -82,7 +89,10 @@ function headline(
   const names = (nodeIds: readonly number[]) => listed(nodeIds.toSorted((a, b) => a - b).map(name));
   const restarted = accounts.filter(({ restart }) => restart !== null).map(({ nodeId }) => nodeId);
   const [witness] = witnesses;
-  if (witness === undefined) return `${names(restarted)} started again without having been shut down`;
+  if (witness === undefined) {
+    const failed = accounts.filter(({ restart }) => restart !== null && hasFailedBefore(restart));
+    return `${names(failed.map(({ nodeId }) => nodeId))} started again without having been shut down`;
+  }
 
   const { side, after, losses } = witness;
   const lost = members.filter((id) => !side.includes(id));
@@ -119,18 +129,32 @@ function accountLines(
     return { ...own, ms: (same ?? own).ms };
   });
   const lines = [
-    ...losses.flatMap(({ observations = [] }) => observations.map((one) => describeObservation(one, name))),
+    ...losses.flatMap((loss) => observationLines(loss, name)),
     ...left.map((one) => `lost ${listed(one.nodeIds.map(name))} (${describeLeft(one, name)})`),
   ];
   const deaf = left.flatMap(({ kind, nodeIds }) => (kind === "oneWayLink" ? nodeIds : []));
   if (side.length === 1 && deaf.length > 1)
     lines.push("it heard the others, but no node heard it, so check this host first");
   const exit = restart && previousExit(restart);
-  if (losses.length === 0)
-    lines.push(quorumLoss(before, time, name) ?? `left no record of the cause; ${JOURNAL_ADVICE}`);
+  if (losses.length === 0) lines.push(quorumLoss(before, time, name) ?? unrecordedLoss(exit?.code ?? null));
   if (restart !== null)
     lines.push(`started at ${timeText(restart.time, time)}${exit ? `; ${describeObservation(exit)}` : ""}`);
   return lines;
+}
+
+/** A spare link may have been dead for weeks, and must not pass for the reason why another node was lost. */
+function observationLines({ observations = [], members }: MembershipRecord, name: Name): string[] {
+  return observations.map((one) => {
+    const hadOtherLink = "device" in one && members.length > 1;
+    return `${describeObservation(one, name)}${hadOtherLink ? ", but another link still worked" : ""}`;
+  });
+}
+
+/** Says where to look for the cause if a node has not recorded the loss. @param exitCode null if it is unknown */
+function unrecordedLoss(exitCode: number | null): string {
+  if (exitCode === null) return `left no record of the cause; ${JOURNAL_ADVICE}`;
+  if (exitCode === 0) return "was shut down, but no other node has recorded its leave message";
+  return "the daemon exited; its log and the file last_exits in its state directory say why";
 }
 
 /** Says who had been stopped, if a node lost quorum in its last rings although nothing failed. */

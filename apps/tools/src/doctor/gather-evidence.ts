@@ -1,7 +1,7 @@
 import { readFile } from "node:fs/promises";
 import { dirname, isAbsolute, join, resolve } from "node:path";
 import { env, geteuid } from "node:process";
-import { HISTORY_FILE_NAME, parseExits } from "@corosync/cmap/internal";
+import { historyFileName, parseExits } from "@corosync/cmap/internal";
 import { type Configuration, checkFile, type Finding, loadConfig, readAuthkey } from "@corosync/config";
 import { inlineKey, inlineKeyWarning, isLoopback } from "@corosync/config/internal";
 import type { Authkey } from "@corosync/crypto";
@@ -149,7 +149,7 @@ export async function gatherEvidence(
   // Many hosts do not start the daemon after a fencing.
   const stored =
     asked.state === "absent" && settings !== null
-      ? parseHistory(settings.nodeId, await readStateFile(stateDirectory, HISTORY_FILE_NAME))
+      ? parseHistory(settings.nodeId, await readStateFile(stateDirectory, historyFileName(settings.nodeId)))
       : null;
   // The table is read twice, because a socket that closes during a read can hide another.
   const readSockets = () => [...boundUdpSockets(), ...boundUdpSockets()];

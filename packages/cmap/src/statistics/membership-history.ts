@@ -13,8 +13,14 @@ export const HISTORY_BYTES_MAX = 1024 * 1024;
 /** The number of quarantine events, and of observations, that are kept for one ring. */
 const EVENTS_MAX = 32;
 const KEY_DIGITS = 8;
-/** The file in the daemon's state directory that has the records, one on each line. */
-export const HISTORY_FILE_NAME = "membership_history";
+
+/**
+ * Returns the name of the file in the daemon's state directory that has the records, one on each line. It includes the
+ * node id, so that the clone of a host does not take the original's history for its own.
+ */
+export function historyFileName(nodeId: number): string {
+  return `membership_history_${nodeId}`;
+}
 
 type EventList = "quarantines" | "observations";
 

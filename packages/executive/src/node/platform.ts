@@ -36,7 +36,7 @@ export interface HostObserver {
 export interface EarlierHistory {
   /** Valid records in JSON, the oldest first. */
   readonly lines: readonly string[];
-  /** How the run ended that wrote the last of them, if that is known. */
+  /** How the previous run ended, if that is known. */
   readonly exit: { readonly code: number | null } | null;
 }
 

@@ -21,7 +21,7 @@ setInterval(() => { for (let i = 0; i < 12; i++) socket.send(Buffer.alloc(1400),
 
 /** Waits until a host's file has a record with this text, as it does long before a real fencing. */
 async function stored(cluster: FaultCluster, number: number, text: string): Promise<void> {
-  const script = 'until grep -qsF "$0" /var/lib/corosync/membership_history; do sleep 0.1; done';
+  const script = `until grep -qsF "$0" /var/lib/corosync/membership_history_${number}; do sleep 0.1; done`;
   await cluster.run(number, "sh", "-c", script, text);
 }
 
