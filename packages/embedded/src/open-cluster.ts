@@ -50,7 +50,7 @@ export interface PeerOptions {
   readonly leaseMs?: number;
   /** Your own services. Each runs in a child process, which imports its module; that must be JavaScript. */
   readonly services?: readonly ServiceOption<ServiceModule>[];
-  /** Timeouts and other ring settings, as in `NodeOptions`. `netMtuBytes` is 1280 by default. */
+  /** Timeouts and other ring settings, as in `NodeOptions`. By default `netMtuBytes` is 1280, and `windowScale` is 3. */
   readonly settings?: TotemSettings;
   /** A pino logger. Each subsystem logs to a child, such as `{ subsys: "TOTEM" }`. */
   readonly logger?: Logger;

@@ -14,13 +14,11 @@ import { ownAddress, systemLookup, watchOwnAddress } from "./own-address.ts";
 import { PeerDiscovery } from "./peer-discovery.ts";
 import type { Peer } from "./peer-list.ts";
 import { PeerService } from "./peer-service.ts";
+import { peerSettings } from "./peer-settings.ts";
 import { Problems } from "./problems.ts";
 import { type StartedNode, startNode } from "./start-node.ts";
 import { openStateDirectory, stopReason } from "./state-directory.ts";
 import { waitForPort } from "./wait-for-port.ts";
-
-/** The smallest MTU that IPv6 allows, which also fits VXLAN, WireGuard and other overlay networks. */
-const NET_MTU_BYTES = 1280;
 
 /** The checked options of a node that is given by `self` and `peers`. They can be sent to a thread. */
 export interface PeerNodeOptions {
@@ -117,7 +115,7 @@ export async function startPeerNode(options: PeerNodeOptions, host: PeerNodeHost
       nodeId: self.nodeId,
       members: discovery.initialMembers(service.knownPeers),
       transport,
-      settings: { netMtuBytes: NET_MTU_BYTES, ...settings },
+      settings: peerSettings(settings),
       ringIdDirectory: stateDirectory,
       socketDirectory: options.socketDirectory,
       services: options.services,

@@ -106,7 +106,7 @@ const TOTEM_KEYS = {
   netMtuBytes: "netmtu",
   cancelTokenHoldOnRetransmit: "cancel_token_hold_on_retransmit",
   blockUnlistedIps: "block_unlisted_ips",
-} as const satisfies Record<Exclude<keyof TotemConfig, "sequenceOrigin">, string>;
+} as const satisfies Record<Exclude<keyof TotemConfig, "sequenceOrigin" | "windowScale">, string>;
 
 /** The `failureTimeoutMs` that leaves failure detection to the token timeout. */
 const NO_FAILURE_TIMEOUT = 0;
@@ -142,6 +142,11 @@ export async function startNode(
     failureTimeoutMs: totem.failureTimeoutMs,
     trustPortUnreachable: totem.trustPortUnreachable,
     netMtuBytes: totem.netMtuBytes,
+    // The scale has no key, so the map holds what follows from it.
+    ...(totem.windowScale !== undefined && {
+      windowSizePackets: totem.windowSizePackets,
+      maxMessagesPackets: totem.maxMessagesPackets,
+    }),
   });
   if (transportName !== undefined) map.setString("totem.transport", transportName);
   warnOfServiceFaults(map, nodeId, warn);

@@ -54,6 +54,12 @@ it("does not warn of lost messages when the cluster is closed while a group is c
   expect(warn).not.toHaveBeenCalled();
 });
 
+it("keeps Corosync's window, because a node with members may share a ring with daemons", async () => {
+  const { cmap } = await ring.open(1);
+  expect(await cmap.get("runtime.config.totem.window_size")).toMatchObject({ value: 50 });
+  expect(await cmap.get("runtime.config.totem.max_messages")).toMatchObject({ value: 17 });
+});
+
 it("loses quorum when one of two programs closes", async () => {
   const [one, two] = await Promise.all([ring.open(1), ring.open(2)]);
   await waitFor(() => one.quorum.isQuorate());

@@ -85,6 +85,17 @@ function network({ onTestFinished }: TestContext) {
 }
 
 describe.concurrent("nodes that are given by self and peers", { timeout: 120_000 }, () => {
+  it("have a scaled window, and keep it when a key of the ring changes", async (context) => {
+    const { map, node } = await network(context).start(1);
+    map.setNumber("totem.join", "u32", 60);
+    await waitFor(() => node.ringConfig.joinMs === 60);
+    expect(node.ringConfig).toMatchObject({
+      windowScale: 3,
+      windowSizePackets: 150,
+      maxMessagesPackets: 100,
+    });
+  });
+
   it("give no second quorum to two new instances and a restarted one that are cut off", async (context) => {
     const { list, start } = network(context);
     const three = list(1, 2, 3);

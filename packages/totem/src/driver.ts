@@ -31,6 +31,8 @@ export interface TotemDriverOptions {
    */
   readonly discoverMembers?: boolean;
   readonly config: TotemConfig;
+  /** The longest packet to send, in bytes. Default, and at most: the transport's `packetBytes`. */
+  readonly packetBytes?: number;
   /** How a transition ends. Default "synchronized". */
   readonly transitions?: TransitionPolicy;
   /** The switches for behaviour that differs from C Corosync. */
@@ -108,7 +110,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     const { nodeId, config, loop = SYSTEM_LOOP, transitions, behaviour } = options;
     this.#loop = loop;
     this.#listed = options.members;
-    const packetBytes = Math.min(transport.packetBytes, FRAME_BYTES_MAX);
+    const packetBytes = Math.min(options.packetBytes ?? Infinity, transport.packetBytes, FRAME_BYTES_MAX);
     this.totem = new Totem(nodeId, config, this, { packetBytes, transitions, behaviour });
     this.#outdated = new OutdatedPackets(this.totem, transport);
     this.#pacer = new TokenPacer({

@@ -102,7 +102,7 @@ export class Pod {
 
   /** @param option the option `peers` */
   async start(option: readonly string[]): Promise<void> {
-    const { PeerDiscovery, PeerService, Problems, parsePeer, startNode } = this.release;
+    const { PeerDiscovery, PeerService, Problems, parsePeer, peerSettings, startNode } = this.release;
     const { name, volume, context } = this;
     const [loop, lookup] = [this.#loop, (host: string) => context.lookup(host)];
     const warn = (text: string) => {
@@ -126,7 +126,7 @@ export class Pod {
       new PodTransport(this.host, context.network, input);
     const members = discovery.initialMembers(service.knownPeers);
     this.#node = await startNode(
-      { nodeId: this.nodeId, members, transport, ringIdDirectory: "" },
+      { nodeId: this.nodeId, members, transport, settings: peerSettings(), ringIdDirectory: "" },
       {
         engines: [service],
         warn,

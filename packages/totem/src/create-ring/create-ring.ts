@@ -3,6 +3,7 @@ import {
   BOOLEAN,
   CHECKED_LATER,
   checkOptions,
+  type LogLevel,
   NUMBER,
   OBJECT,
   type OptionSchemas,
@@ -10,18 +11,23 @@ import {
   STRING,
 } from "@corosync/support";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
-import { openTotem, type TotemDriver } from "../driver.ts";
+import { TotemDriver, type TotemDriverOptions } from "../driver.ts";
 import { type Logger, subsystemLogs } from "../logger.ts";
-import { requireDistinctAddresses } from "../member-list.ts";
+import { memberList, requireDistinctAddresses } from "../member-list.ts";
 import type { TotemSettings } from "../ring/totem-config.ts";
 import { RingIdFile } from "../ring-id-file.ts";
-import type { Member, OpenTransport } from "../transport/transport.ts";
+import { KnetTransport } from "../transport/knet.ts";
+import type { Member, OpenTransport, Transport } from "../transport/transport.ts";
 import { checkQueuedBytes } from "./event-queue.ts";
 import { JoinedRing } from "./joined-ring.ts";
 import { LOGGER, MEMBERS, TRANSPORT } from "./option-schemas.ts";
 import { protectedTransport } from "./protected-transport.ts";
 import { RingError } from "./ring-error.ts";
 import { isSetting, ringConfig } from "./ring-settings.ts";
+import { withScaledWindow } from "./scaled-window.ts";
+
+/** A packet of this length fits one Ethernet frame, with the headers of IP, UDP and knet and with encryption. */
+const UNFRAGMENTED_BYTES = 1380;
 
 const FROM_THE_CLOCK = { load: () => Date.now(), store: () => undefined };
 
@@ -65,7 +71,7 @@ export interface CreateRingOptions {
    * so `multicast` is refused. All members must run an executive. Default false.
    */
   readonly forExecutive?: boolean;
-  /** Timeouts, window size and other settings. Omitted ones get Corosync's defaults. */
+  /** Timeouts, window size and other settings. Omitted ones get Corosync's defaults, except as `windowScale` says. */
   readonly settings?: TotemSettings;
   /**
    * The directory that stores the last ring sequence, so that none is used twice. Without it, sequences start from the
@@ -116,28 +122,38 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
   requireDistinctAddresses(members);
   let listed = () => members;
-  const transport = protectedTransport(options, () => listed());
-  const log = subsystemLogs(options.logger);
+  const open = protectedTransport(options, () => listed());
+  const logs = subsystemLogs(options.logger);
+  const log = (level: LogLevel, text: string) => logs("TOTEM", level, text);
   // A service may derive fencing tokens from the ring sequence, which must then survive a power cut.
   const durable = forExecutive;
-  const driver = await openTotem({
+  const ringIds =
+    ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId, durable);
+  const input = {
     nodeId,
-    members,
     config: ringConfig(members.length, settings),
+    members: memberList(nodeId, members),
+    log,
+  };
+  const transport = await open(input);
+  const packetBytes = longestPacketBytes(transport, settings);
+  const driverOptions: TotemDriverOptions = {
+    ...input,
+    config: ringConfig(members.length, withScaledWindow(settings, packetBytes)),
+    packetBytes,
     transitions: forExecutive ? "synchronized" : "immediate",
-    transport,
-    ringIds:
-      ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId, durable),
-    log: (level, text) => log("TOTEM", level, text),
+    ringIds,
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
     onStalled: () => handover.onStalled(),
     onQuarantine: (event) => {
       if (event.event === "began") process.emitWarning(describeQuarantine(event), "ClusterWarning");
     },
-  });
+  };
+  const driver = new TotemDriver(driverOptions, transport);
   listed = () => driver.members;
   const ring = new JoinedRing(driver, {
     settings,
+    packetBytes,
     maxQueuedBytes: options.maxQueuedBytes,
     forExecutive,
     onMemberList: () => handover.onMemberList(),
@@ -160,6 +176,13 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     throw error;
   }
   return ring;
+}
+
+/** Knet adds its headers to `netMtuBytes`, so with Corosync's default it would send each full packet as two datagrams. */
+function longestPacketBytes(transport: Transport, { netMtuBytes }: TotemSettings): number {
+  return transport instanceof KnetTransport && netMtuBytes === undefined
+    ? UNFRAGMENTED_BYTES
+    : transport.packetBytes;
 }
 
 /**

@@ -24,6 +24,7 @@ import { MulticastQueue } from "./multicast-queue.ts";
 import { MEMBERS, NODE_IDS } from "./option-schemas.ts";
 import { RingError } from "./ring-error.ts";
 import { ringConfig } from "./ring-settings.ts";
+import { withScaledWindow } from "./scaled-window.ts";
 
 const DEFAULT_QUEUED_BYTES = 64 * 1024 * 1024;
 /** How long `leave` waits by default. A few nodes with Corosync's defaults recover from a lost token in this time. */
@@ -55,6 +56,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   readonly #changes = new Waiters();
   readonly #whenClosed = deferred<RingError | null>();
 
+  readonly #packetBytes: number;
   #settings: TotemSettings;
   #config: TotemConfig;
 
@@ -63,6 +65,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     running: TotemDriver,
     options: {
       settings: TotemSettings;
+      packetBytes: number;
       maxQueuedBytes: number | undefined;
       forExecutive: boolean;
       onMemberList: () => void;
@@ -74,7 +77,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     this.#running = running;
     this.#onMemberList = options.onMemberList;
     this.#settings = settings;
-    this.#config = ringConfig(running.members.length, settings);
+    this.#packetBytes = options.packetBytes;
+    this.#config = this.#configOf(settings);
     this.#dispatcher = new EventDispatcher(maxQueuedBytes, () => {
       const { tokenTimeoutMs, failureTimeoutMs } = this.#config;
       // The token must return in time even if every member reads for this long.
@@ -223,11 +227,15 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   reconfigure(settings: TotemSettings): void {
     if (this.#ended !== null) throw wasClosed();
     checkArgument("settings", settings, OBJECT);
-    const config = ringConfig(this.#running.members.length, settings);
+    const config = this.#configOf(settings);
     this.#settings = settings;
     this.#config = config;
     // Deferred, because a listener may call this during a delivery, when the ring must not be reconfigured.
     queueMicrotask(() => this.#running.totem.reconfigure(config));
+  }
+
+  #configOf(settings: TotemSettings): TotemConfig {
+    return ringConfig(this.#running.members.length, withScaledWindow(settings, this.#packetBytes));
   }
 
   /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */

@@ -4,6 +4,7 @@ import {
   type TotemConfig,
   type TotemSettings,
   totemConfig,
+  UNSCALED,
 } from "../ring/totem-config.ts";
 
 const U32_MAX = 0xffffffff;
@@ -45,6 +46,12 @@ const LIMITS: Readonly<Record<SettingOfType<number>, Limits>> = {
   netMtuBytes: { min: 576, max: 65_500 },
 };
 
+/** The limits of the settings that a complete configuration may lack. */
+const OPTIONAL_LIMITS = {
+  windowScale: { min: UNSCALED, max: 64 },
+  sequenceOrigin: { min: 0, max: U32_MAX },
+} as const;
+
 type Switch = SettingOfType<boolean>;
 
 const SWITCHES: Readonly<Record<Switch, true>> = {
@@ -54,7 +61,7 @@ const SWITCHES: Readonly<Record<Switch, true>> = {
 };
 
 export function isSetting(name: string): boolean {
-  return Object.hasOwn(LIMITS, name) || Object.hasOwn(SWITCHES, name) || name === "sequenceOrigin";
+  return [LIMITS, OPTIONAL_LIMITS, SWITCHES].some((names) => Object.hasOwn(names, name));
 }
 
 /**
@@ -78,10 +85,14 @@ export function ringConfig(memberCount: number, settings: TotemSettings): TotemC
 }
 
 function checkLimits(config: TotemConfig): void {
+  // These come first, so that an invalid scale is reported rather than the window that was derived from it.
+  for (const [name, limits] of Object.entries(OPTIONAL_LIMITS)) {
+    const value = config[name as keyof typeof OPTIONAL_LIMITS];
+    if (value !== undefined) checkWholeNumber(name, value, limits);
+  }
   for (const [name, limits] of Object.entries(LIMITS)) {
     checkWholeNumber(name, config[name as keyof typeof LIMITS], limits);
   }
-  checkWholeNumber("sequenceOrigin", config.sequenceOrigin ?? 0, { min: 0, max: U32_MAX });
 }
 
 function checkWholeNumber(name: string, value: number, { min, max }: Limits): void {

@@ -1,12 +1,15 @@
 import { OrfToken } from "../wire/orf-token.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
-import { sequenceBefore, sequenceLessThan } from "./sequence.ts";
+import { sequenceAfter, sequenceBefore, sequenceLessThan } from "./sequence.ts";
+import { DEFAULT_VISIT_PACKETS, UNSCALED } from "./totem-config.ts";
 
 /** Flow control uses the ring-wide sums in the token (spec totem 10.1). It counts packets, not bytes. */
 
 /** After this many rotations without a message or a hole, every member's share of `fcc` is 0. */
 const QUIET_ROTATIONS = 3;
+/** The windows by which the token's aru may lag without any loss, because a token can overtake the packets before it. */
+const LAG_WINDOWS = 2;
 
 /**
  * Resets a wrong `fcc` once the ring has been quiet for so long that it must be 0. Members only add and subtract their
@@ -22,16 +25,35 @@ export function repairFlowControl(core: RingCore, token: DataView): void {
   if (flow.wrongCounts > QUIET_ROTATIONS) token.setUint32(OrfToken.fccAt, 0, true);
 }
 
-/** Returns how many packets this visit may send, including retransmissions. */
-export function allowedPackets(core: RingCore, token: DataView, backlog: number): number {
+/**
+ * Returns how many packets of this visit count as one in `fcc` (spec totem 10.9). The window is not scaled while a member
+ * lacks packets: one on a narrow line would lose more in each rotation than it can request, and fall ever further behind.
+ */
+export function visitScale({ config }: RingCore, token: DataView): number {
+  const hasRequests = token.getInt32(OrfToken.rtrEntriesAt, true) !== 0;
+  const lagLimit = sequenceAfter(
+    token.getUint32(OrfToken.aruAt, true),
+    LAG_WINDOWS * config.windowSizePackets,
+  );
+  const lags = sequenceLessThan(lagLimit, token.getUint32(OrfToken.seqAt, true));
+  return hasRequests || lags ? UNSCALED : (config.windowScale ?? UNSCALED);
+}
+
+/**
+ * Returns how many packets this visit may send, including retransmissions.
+ * @param scale the result of `visitScale`
+ */
+export function allowedPackets(core: RingCore, token: DataView, backlog: number, scale: number): number {
   const { flow } = core;
-  const { maxMessagesPackets, windowSizePackets } = core.config;
+  const { maxMessagesPackets, windowSizePackets, windowScale = UNSCALED } = core.config;
+  const windowPackets = Math.ceil((windowSizePackets * scale) / windowScale);
   const fcc = token.getUint32(OrfToken.fccAt, true);
   // A member with a larger window may have overdrawn this node's (spec totem Q12).
-  let allowed = Math.min(maxMessagesPackets, Math.max(0, windowSizePackets - fcc));
+  let allowed = Math.min(maxMessagesPackets, Math.max(0, windowPackets - scale * fcc));
+  if (scale < windowScale) allowed = Math.min(allowed, DEFAULT_VISIT_PACKETS);
   const ringBacklog = toUint32(token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog);
   if (ringBacklog > 0) {
-    const share = Math.floor((windowSizePackets * flow.previousBacklog) / ringBacklog);
+    const share = Math.floor((windowPackets * flow.previousBacklog) / ringBacklog);
     if (share > 0 && allowed > share) allowed = share;
   }
   return allowed;
@@ -45,8 +67,9 @@ export function guardWindow(core: RingCore, tokenSeq: number, allowed: number): 
 }
 
 /** Replaces this node's share in the token's sums by what it sent and has queued now. */
-export function updateFlowControl(core: RingCore, token: DataView, sent: number): void {
+export function updateFlowControl(core: RingCore, token: DataView, packets: number, scale: number): void {
   const { flow } = core;
+  const sent = Math.ceil(packets / scale);
   const fcc = token.getUint32(OrfToken.fccAt, true);
   token.setUint32(OrfToken.fccAt, toUint32(fcc + sent - flow.transmitCount), true);
   flow.transmitCount = sent;

@@ -5,7 +5,13 @@ import { OrfToken, orfTokenFault, orfTokenLength } from "../wire/orf-token.ts";
 import { isRingIdAt } from "../wire/ring-id-field.ts";
 import { Timer } from "./deadlines.ts";
 import { deliverReceived, freeMessages, noteSafe } from "./delivery.ts";
-import { allowedPackets, guardWindow, repairFlowControl, updateFlowControl } from "./flow-control.ts";
+import {
+  allowedPackets,
+  guardWindow,
+  repairFlowControl,
+  updateFlowControl,
+  visitScale,
+} from "./flow-control.ts";
 import { abandonRecovery } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
 import { addAll } from "./node-set.ts";
@@ -92,9 +98,10 @@ function visit(core: RingCore, token: DataView): void {
   }
 
   repairFlowControl(core, token);
-  const sent = sendPackets(core, token);
+  const scale = visitScale(core, token);
+  const sent = sendPackets(core, token, scale);
   const isRepairing = sent.retransmitted > 0 || token.getInt32(OrfToken.rtrEntriesAt, true) > 0;
-  updateFlowControl(core, token, sent.retransmitted + sent.fresh);
+  updateFlowControl(core, token, sent.retransmitted + sent.fresh, scale);
   updateAru(core, token, lastAru);
   const lacking = token.getUint32(OrfToken.aruAddrAt, true);
   if (rotation.aruCount > core.config.failRecvConst && lacking === core.nodeId) {
@@ -158,14 +165,14 @@ function judgeToken(core: RingCore, packet: ByteSpan): void {
 const sent = { retransmitted: 0, fresh: 0 };
 
 /** Steps 9 to 12: retransmissions first, then new packets, both within the flow control's allowance. */
-function sendPackets(core: RingCore, token: DataView): typeof sent {
+function sendPackets(core: RingCore, token: DataView, scale: number): typeof sent {
   const { messages } = core;
   const recovering = core.state === "recovery";
   if (recovering) dropRecovered(core);
   const store = recovering ? messages.recovery : messages.regular;
   const backlog = recovering ? core.recovery.queueLength : core.upper.backlogPackets();
   core.flow.currentBacklog = backlog;
-  const limit = allowedPackets(core, token, backlog);
+  const limit = allowedPackets(core, token, backlog, scale);
   core.tokenTimes.received(core.nowMs, backlog);
   const tokenSeq = token.getUint32(OrfToken.seqAt, true);
   core.congestion.open(core.detector.timeoutMs !== NO_FAILURE_TIMEOUT, core.silenceLimitMs, core.nowMs);

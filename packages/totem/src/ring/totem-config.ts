@@ -5,6 +5,15 @@ const TOKEN_COEFFICIENT_MS = 650;
 /** The default of `seqnoUnchangedConst`. */
 export const DEFAULT_SEQNO_UNCHANGED_CONST = 30;
 
+/** Corosync's defaults of `windowSizePackets` and `maxMessagesPackets`. */
+export const DEFAULT_WINDOW_PACKETS = 50;
+export const DEFAULT_VISIT_PACKETS = 17;
+
+/** The value of `windowScale` with which flow control is Corosync's. */
+export const UNSCALED = 1;
+/** The part of a scaled window that one visit may use by default. The rest lets others send in the same rotation. */
+const SCALED_VISIT_PART = 2 / 3;
+
 /** The value of `failureTimeoutMs` that turns it off. */
 export const NO_FAILURE_TIMEOUT = 0;
 
@@ -50,8 +59,16 @@ export interface TotemConfig {
   readonly seqnoUnchangedConst: number;
   /** The number of token visits for which a packet must be missing before it is requested. */
   readonly missCountConst: number;
+  /** The most packets that all members together may send in one rotation of the token. */
   readonly windowSizePackets: number;
+  /** The most packets that this node may send in one visit of the token. */
   readonly maxMessagesPackets: number;
+  /**
+   * Multiplies the default window of 50 packets, by 1 to 64. That many of this node's packets count as one in the token,
+   * so members may differ in it (spec totem 10.9). The default is 3 for `createRing` and for embedded nodes with `peers`,
+   * and less for packets above 1,500 bytes. It is 1 elsewhere, and if `windowSizePackets` is given.
+   */
+  readonly windowScale?: number;
   /** 0 turns the heartbeat off. */
   readonly heartbeatFailuresAllowed: number;
   readonly maxNetworkDelayMs: number;
@@ -82,6 +99,7 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
     settings.failureTimeoutMs ?? NO_FAILURE_TIMEOUT,
   );
   const tokenRetransmitMs = settings.tokenRetransmitMs ?? Math.trunc(token / (retransmits + 0.2));
+  const { windowScale = UNSCALED, windowSizePackets = windowScale * DEFAULT_WINDOW_PACKETS } = settings;
   const given = Object.entries(settings).filter(([, value]) => value !== undefined);
   return {
     failureTimeoutMs: NO_FAILURE_TIMEOUT,
@@ -100,8 +118,9 @@ export function totemConfig(nodeCount: number, settings: TotemSettings = {}): To
     failRecvConst: 2500,
     seqnoUnchangedConst: DEFAULT_SEQNO_UNCHANGED_CONST,
     missCountConst: 5,
-    windowSizePackets: 50,
-    maxMessagesPackets: 17,
+    windowSizePackets,
+    maxMessagesPackets:
+      windowScale === UNSCALED ? DEFAULT_VISIT_PACKETS : Math.round(SCALED_VISIT_PART * windowSizePackets),
     heartbeatFailuresAllowed: 0,
     maxNetworkDelayMs: 50,
     netMtuBytes: 1500,
