@@ -5,6 +5,7 @@ import { cClientsCommand } from "./commands/c-clients.ts";
 import { faultsCommand } from "./commands/faults.ts";
 import { loadCommand } from "./commands/load.ts";
 import { membersCommand } from "./commands/members.ts";
+import { ringCommand } from "./commands/ring.ts";
 import { serviceCommand } from "./commands/service.ts";
 import { startupCommand } from "./commands/startup.ts";
 import { storeCommand } from "./commands/store.ts";
@@ -15,6 +16,7 @@ const program = new Command("npm run bench --")
     "Benchmarks. `help <command>` lists the options of one; docs/administrators/performance.md has results.",
   )
   .addCommand(throughputCommand, { isDefault: true })
+  .addCommand(ringCommand)
   .addCommand(serviceCommand)
   .addCommand(loadCommand)
   .addCommand(membersCommand)

@@ -1,0 +1,74 @@
+/**
+ * bulk-member OPTIONS
+ *
+ * One member of an encrypted ring without daemons. It prints "ready" when all members have joined, and then obeys lines:
+ *   send BYTES       prints "sending", and multicasts messages of that size until the process ends
+ *   count SECONDS    prints "received BYTES_PER_SECOND" after that time
+ */
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { setTimeout as pause } from "node:timers/promises";
+import type { TotemSettings } from "@corosync/totem";
+
+/** The program's argument, as JSON. */
+export interface BulkMemberOptions {
+  /** The built checkout whose packages run. */
+  readonly checkout: string;
+  readonly kind: "udpu" | "knet" | "embedded";
+  /** The position of this member in `addresses`, from 1. */
+  readonly nodeId: number;
+  readonly addresses: readonly string[];
+  readonly secret: string;
+  readonly stateDirectory: string;
+  readonly settings: TotemSettings;
+}
+
+/** What a ring and a process group have in common. */
+interface Group {
+  on(event: "message", listener: (message: { data: Uint8Array }) => void): unknown;
+  on(event: "membership", listener: (membership: { members: readonly unknown[] }) => void): unknown;
+  multicast(message: Uint8Array): Promise<unknown>;
+}
+
+const PORT = 5405;
+
+async function open(options: BulkMemberOptions): Promise<Group> {
+  const { checkout, kind, nodeId, addresses, secret, stateDirectory, settings } = options;
+  const load = (name: string) => import(join(checkout, "packages", name, "dist/index.js"));
+  if (kind === "embedded") {
+    const { openCluster }: typeof import("@corosync/embedded") = await load("embedded");
+    const self = addresses[nodeId - 1]!;
+    const cluster = await openCluster({ self, peers: addresses, secret, stateDirectory, settings });
+    return await cluster.cpg.join("bulk");
+  }
+  const { createRing, knet, udpu }: typeof import("@corosync/totem") = await load("totem");
+  const members = addresses.map((address, at) => ({ nodeId: at + 1, addresses: [address] }));
+  const transport = kind === "knet" ? knet({ links: [{ port: PORT }] }) : udpu({ port: PORT });
+  return await createRing({ nodeId, members, transport, secret, settings });
+}
+
+const options: BulkMemberOptions = JSON.parse(process.argv[2]!);
+const group = await open(options);
+let receivedBytes = 0;
+let mostMembers = 0;
+group.on("message", ({ data }) => {
+  receivedBytes += data.length;
+});
+group.on("membership", ({ members }) => {
+  if (mostMembers === options.addresses.length) throw new Error("the members changed during the measurement");
+  mostMembers = Math.max(mostMembers, members.length);
+  if (mostMembers === options.addresses.length) console.log("ready");
+});
+
+for await (const line of createInterface({ input: process.stdin })) {
+  const [command, argument] = line.split(" ");
+  if (command === "send") {
+    const message = new Uint8Array(Number(argument));
+    console.log("sending");
+    for (;;) await group.multicast(message);
+  }
+  receivedBytes = 0;
+  const startMs = performance.now();
+  await pause(Number(argument) * 1000);
+  console.log(`received ${(1000 * receivedBytes) / (performance.now() - startMs)}`);
+}
