@@ -22,15 +22,17 @@ const LATENCY_RATE = 1000;
 const STATE_BYTES = 16 * 1024 * 1024;
 const FILE_SIZES = [2048, 16_384, 1_048_576];
 const NO_FILES = { files: 0, fileBytes: 0 };
-/** The seconds after a start that are measured one by one. They also warm our daemons up. */
-const FIRST_SECONDS = 5;
+/** V8 is still compiling our daemon's code during the first 15 to 30 seconds of writes. */
+const WARM_UP_SECONDS = 30;
+const REPORTED_SECONDS = [1, 2, 5, 10, 20];
 
+/** Writes until the daemons are warm, and returns the rates of some seconds on the way. */
 async function measureStart(cluster: BenchCluster, column: string): Promise<Sample[]> {
   const samples: Sample[] = [];
-  for (let second = 1; second <= FIRST_SECONDS; second++) {
+  for (let second = 1; second <= WARM_UP_SECONDS; second++) {
     const { writesPerSecond } = await cluster.measureFileSystem(2, { ...NO_FILES, seconds: 1 });
     const row = `pmxcfs writes on node 2, second ${second} after the start`;
-    samples.push({ row, column, value: writesPerSecond });
+    if (REPORTED_SECONDS.includes(second)) samples.push({ row, column, value: writesPerSecond });
   }
   return samples;
 }
@@ -39,7 +41,7 @@ async function measureRates(cluster: BenchCluster, column: string, seconds: numb
   const samples: Sample[] = [];
   for (const host of HOSTS) {
     const { writesPerSecond } = await cluster.measureFileSystem(host, { ...NO_FILES, seconds });
-    samples.push({ row: `pmxcfs writes on node ${host}`, column, value: writesPerSecond });
+    samples.push({ row: `pmxcfs writes on node ${host}, warm`, column, value: writesPerSecond });
   }
   for (const fileBytes of FILE_SIZES) {
     const load = { files: STATE_BYTES / fileBytes, fileBytes, seconds: 0 };
