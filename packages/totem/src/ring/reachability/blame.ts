@@ -3,7 +3,7 @@ import { HarmRecord, type Interval } from "./harm-record.ts";
 import { ProbeHistory } from "./probe-history.ts";
 import type { Situation } from "./situation.ts";
 
-/** A suspect misses this many times as many probes as the majority does, and `CHANCE_MISSES` more. */
+/** A peer is a suspect if it has missed at least `SUSPECT_FACTOR` * baseline + `CHANCE_MISSES` probes. */
 const SUSPECT_FACTOR = 3;
 const CHANCE_MISSES = 4;
 
@@ -13,13 +13,18 @@ class Observed {
 }
 
 /**
- * This node's own view of who harms the ring (spec totem 6.8). Stalls are the harm; missed probes only
- * decide who is blamed for it. Misses are compared with those of the majority, so nobody is blamed when all paths are
- * equally bad. A node whose own connection is bad sees exactly that.
+ * This node's own view of which peers harm the ring (spec totem 6.8). Missing probes is not penalized in itself: the
+ * misses only determine which peer is charged for a stall.
+ *
+ * A peer's misses are compared with those of the majority, so no peer is blamed when all paths are equally bad. This
+ * also keeps a node whose own connection is bad from blaming the others, because all its paths look equally bad.
  */
 export class Blame {
   readonly #nodes = new Map<number, Observed>();
-  /** The misses of the worst among the best nodes that make a majority with this one. */
+  /**
+   * The number of misses that counts as normal. It is the highest in the majority that consists of this node and the
+   * peers with the fewest misses.
+   */
   #baseline = 0;
 
   probesOf(nodeId: number): Omit<ProbeHistory, "answered" | "endInterval"> {
@@ -48,7 +53,7 @@ export class Blame {
     this.#baseline = 0;
   }
 
-  /** Ends the interval of one probe, and charges its excess to the nodes that are to blame. */
+  /** Ends one probe interval, and adds the stall time beyond the allowed pause to the penalties of the peers to blame. */
   endInterval({ excessMs, deliveredMs }: Pick<Interval, "excessMs" | "deliveredMs">, now: Situation): void {
     for (const id of without([...this.#nodes.keys()], now.peers)) this.#nodes.delete(id);
     const peers = now.peers.map((id) => this.#record(id));
@@ -64,7 +69,10 @@ export class Blame {
     }
   }
 
-  /** The suspects for which the ring waits. One that is down explains a stall fully, so the merely lossy are spared. */
+  /**
+   * The suspects to charge for the current stall. A suspect that is down fully explains the stall, so in that case the
+   * suspects that only lose some packets are not charged.
+   */
   #culprits({ gather }: Situation): readonly number[] {
     const suspects = without(gather.processors, gather.failed).filter(
       (id) => this.isSuspect(id) && !this.probesOf(id).hasRecovered,

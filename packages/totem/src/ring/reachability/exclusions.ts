@@ -30,7 +30,7 @@ export function chooseExclusions(evidence: Evidence): readonly number[] {
   return excluded;
 }
 
-/** The candidates on which this node has a verdict, and those that form a ring without it. */
+/** Rule 1: the candidates on which this node has a verdict, and those that are forming a ring without this node. */
 function separatedFromThisNode(candidates: readonly number[], { observe }: Evidence): readonly number[] {
   return candidates.filter(
     (id) => observe(id).state.name !== "reachable" || observe(id).attempt.excludesThisNode,
@@ -42,9 +42,11 @@ function falseAccusers(candidates: readonly number[], evidence: Evidence): reado
 }
 
 /**
- * Whether a candidate's failed list has a living node that is more stable than the candidate itself. Totem would adopt
- * that list, and so exclude the wrong node. A doubt goes against the listed node, unless the candidate has left the ring
- * or has given up on the majority.
+ * Rule 2: whether `author` has put a living node on its failed list although it is itself the less stable of the two.
+ * Totem would adopt that list, and so exclude the wrong node.
+ *
+ * If neither node is clearly less stable, the failed list is normally believed. It is not believed if its author has
+ * since been in another ring, or has excluded so many nodes that no majority remains.
  */
 function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const { observe, instabilityOf, isAnswering, gather, joinsSinceMs } = evidence;
@@ -52,7 +54,8 @@ function isFalseAccuser(author: number, evidence: Evidence): boolean {
   if (join === null || join.leave || join.failed.length === 0) return false;
   const others = without(gather.processors, [...gather.failed, author]);
   const hasGivenUp = !isMajority(1 + without(others, join.failed).length, evidence);
-  // A join that ends the ring may have overtaken the leave message that caused it.
+  // A node that answered until just now may have left cleanly: the join that lists it as failed can arrive before its
+  // own leave message.
   const mayHaveLeft = (id: number) =>
     evidence.state === "operational" && !hasGivenUp && !join.unheard.includes(id);
   const isAlive = (id: number) => observe(id).heardMs > joinsSinceMs || (isAnswering(id) && !mayHaveLeft(id));
@@ -68,9 +71,9 @@ function isFalseAccuser(author: number, evidence: Evidence): boolean {
 }
 
 /**
- * One side of each broken path between other candidates. Nothing is chosen until a reporter has put the other side on
- * its failed list, because until then the path may have returned. Then all known paths are considered together, so that
- * the choice does not depend on the order in which the joins arrive.
+ * Rule 3: one side of each conflict, which is a broken path that a candidate has reported. Nothing is chosen until a
+ * reporter has put the other side on its failed list, because until then the path may have been repaired. Then all
+ * known conflicts are considered together, so that the choice does not depend on the order in which the joins arrive.
  */
 function inConflict(candidates: readonly number[], evidence: Evidence): readonly number[] {
   const { observe } = evidence;
@@ -88,9 +91,11 @@ function inConflict(candidates: readonly number[], evidence: Evidence): readonly
 }
 
 /**
- * Chooses whom to exclude so that no conflict is left, and spares a majority whose nodes all reach each other. Reports
- * arrive one by one, and an exclusion cannot be taken back, so that majority also avoids the paths that only the probes
- * show to be bad so far. All nodes that have the same evidence make the same choice, except that none excludes itself.
+ * Chooses the candidates to exclude so that no conflict is left, while preserving a majority whose nodes all reach each
+ * other. Reports arrive one by one, and an exclusion cannot be undone. The search for that majority therefore also
+ * treats a path with many missed probes as a conflict, because it may be reported next.
+ *
+ * All nodes that have the same evidence make the same choice, except that none excludes itself.
  */
 function resolve(
   conflicts: readonly Conflict[],
@@ -107,8 +112,9 @@ function resolve(
 }
 
 /**
- * Finds a majority without a conflict, or returns no nodes. If the ranking alone leaves none, each node that it excludes
- * is spared in turn. Among five nodes that misses no majority; an exact search among many would take exponential time.
+ * Finds a majority that has no conflict among its nodes, or returns an empty list. If `excludeByRank` leaves no
+ * majority, it is repeated with each of the excluded nodes spared in turn. With up to five nodes this finds a majority
+ * whenever there is one. With more it may not, but an exact search would take exponential time.
  */
 function connectedMajority(
   conflicts: readonly Conflict[],
@@ -124,9 +130,12 @@ function connectedMajority(
 }
 
 /**
- * Excludes candidates until no conflict is left: first those that have stopped sending joins, then those outside a ring
- * of the majority, then the less stable, then those with the most conflicts, then those from the smaller ring, then those
- * with the higher id. One that sends joins is taken back if all its opponents were excluded after it.
+ * Excludes one candidate at a time until no conflict is left. In order of precedence, it chooses a node that has
+ * stopped sending joins, is not a majority member, is less stable, has more conflicts, comes from the smaller ring, or
+ * has the higher id. A chosen node that still sends joins stays after all, if every node with which it conflicts was
+ * excluded later.
+ *
+ * Here a node's `opponents` are the nodes with which it conflicts. They are unrelated to the vote on a quarantine.
  * @param spared candidates that stay, and have no conflict with each other
  */
 function excludeByRank(
@@ -177,9 +186,9 @@ function excludeByRank(
 }
 
 /**
- * Settles the failed lists of our nodes from other rings. Totem does not adopt those, and their authors cannot take them
- * back, so all would wait for the consensus timeout. This node adopts such a list, unless it has a member of this
- * node's ring. Then its author is excluded instead.
+ * Rule 4: handles the failed lists that our nodes send from other rings. Totem does not adopt such a list, and its
+ * author cannot shorten it, so the nodes would disagree until the consensus timeout. This node therefore adopts the
+ * list. If the list contains a member of this node's ring, it excludes the author instead.
  */
 function disputed(candidates: readonly number[], evidence: Evidence): readonly number[] {
   const { nodeId, observe, members } = evidence;
@@ -197,7 +206,10 @@ function disputed(candidates: readonly number[], evidence: Evidence): readonly n
   return excluded;
 }
 
-/** Whether a node is in a ring of the majority. Its exclusion means fencing, whereas a newcomer is only delayed. */
+/**
+ * Whether a node is a majority member: it is in this node's ring, and that ring holds a majority. Excluding such a node
+ * gets its host fenced, whereas excluding a node from another ring only delays its return.
+ */
 function isInMajority(id: number, evidence: Evidence): boolean {
   return evidence.members.includes(id) && isMajority(evidence.members.length, evidence);
 }

@@ -15,9 +15,9 @@ export interface Interval {
 type Limits = Pick<Situation, "nowMs" | "failoverMs" | "allowedPauseMs" | "quarantineMs">;
 
 /**
- * The harm that one node has done. Only the part of a pause beyond the token timeout counts, because the administrator
- * has allowed that much, and each second of delivery forgives a second. Too much harm leads to an accusation, which
- * lasts until the node has had no fault for the quarantine time.
+ * One peer's penalty, and the accusation that it can lead to. The penalty grows by the part of each stall beyond the
+ * allowed pause, and shrinks by a second for each second in which the ring delivers. When it reaches the penalty limit,
+ * the peer is accused until it has had no relapse for the quarantine time.
  */
 export class HarmRecord {
   #penaltyMs = 0;
@@ -27,7 +27,7 @@ export class HarmRecord {
     return this.#accusation !== null;
   }
 
-  /** Whether further intervals can change nothing, unless they bring new harm. */
+  /** Whether the peer has neither a penalty nor an accusation, so that no probes are needed to end them. */
   get isClear(): boolean {
     return this.#penaltyMs === 0 && this.#accusation === null;
   }
@@ -44,10 +44,12 @@ export class HarmRecord {
     const accusation = this.#accusation;
     if (accusation === null) return;
     accusation.mostMisses = Math.max(accusation.mostMisses, probes.isDown ? PROBES_KEPT : probes.misses);
-    // A far lighter fault than the one that did the harm, such as a short stun, must not keep the node out.
+    // A missed probe is a relapse, which restarts the quarantine time, only if the peer has at least half as many
+    // misses as at its worst. A much lighter fault, such as a brief pause of a virtual machine, must not keep it out.
     if (isSuspect && probes.hasMissedLast && 2 * probes.misses >= accusation.mostMisses)
       accusation.faultMs = now.nowMs;
-    // A large cluster sends few probes in that time, and perhaps no long one.
+    // Also require several answers in a row. A large cluster sends few probes within the quarantine time, and perhaps
+    // none of the padded ones that reveal a wrong MTU.
     if (now.nowMs - accusation.faultMs >= now.quarantineMs && probes.hasRecovered) this.pardon();
   }
 

@@ -1,11 +1,17 @@
 import type { Opinions } from "../../wire/stability-probe.ts";
 import { without } from "../node-set.ts";
 
-/** Nodes that reach this part of the worst rating share it, so that chance does not separate the two ends of a path. */
+/**
+ * A node whose mean is at least this fraction of the worst mean gets the same rating as the worst node. Otherwise
+ * chance would decide which end of a bad path is rated as less stable.
+ */
 const TIE_PART = 3 / 4;
-/** A single lost packet says nothing about a node. */
+/** The number of misses from which a node is rated, because a single lost packet says nothing about it. */
 const MISSES_MIN = 2;
-/** The first node to notice a fault reports its misses one probe before the others, which can give it this rating. */
+/**
+ * The margin in comparisons of ratings. The first node to notice a fault reports its misses one probe before the others
+ * do, which can give it a rating of this size although it is healthy.
+ */
 const HEAD_START = 1 / 2;
 
 /** Whether one rating exceeds another by more than chance explains. */
@@ -16,9 +22,10 @@ export function isClearlyWorse(rating: number, other: number): boolean {
 /**
  * Rates how unstable each node is, from the probes that all nodes have missed (spec totem 6.8).
  *
- * A node cannot tell from its own probes which end of a path is at fault. If each chose by them whom to exclude, the
- * choices would differ, and Totem would exclude the nodes of all of them. Here every node works from the same figures.
- * The nodes with the worst paths are rated and set aside first, so that their losses do not count against the others.
+ * A node cannot tell from its own probes which end of a path is at fault. If each node relied on those alone, they
+ * would exclude different nodes, and Totem would combine all their failed lists. Every node therefore works from the
+ * misses that all nodes report. The nodes with the worst paths are rated and set aside first, so that their losses do
+ * not count against the nodes at the other ends of those paths.
  *
  * @param opinions the latest opinions of each node that sends any, by its id
  * @returns the mean misses on a node's paths, by node id. Stable nodes are omitted.

@@ -11,11 +11,13 @@ export function isComplaint(finding: Finding): boolean {
 }
 
 /**
- * Chooses the nodes that this one opposes, so that no accusation remains between the others (spec totem 6.8).
+ * Chooses the nodes that this one opposes, which means that it votes for their quarantine. They are chosen so that none
+ * of the remaining nodes accuses another (spec totem 6.8).
  *
- * An accusation shows only that two nodes cannot share a ring, and not which of them is at fault. So the nodes are
- * ranked, and each is kept unless it conflicts with one that has been kept before. Nodes with the same findings make the
- * same choice, except that none opposes itself.
+ * An accusation shows only that two nodes cannot share a ring, and not which of them is at fault. The nodes are
+ * therefore ranked by how few nodes suspect or accuse them. In that order, each is kept unless it accuses, or is
+ * accused by, a node that has already been kept. Nodes with the same findings make the same choice, except that none
+ * opposes itself.
  *
  * @param isQuarantined such nodes rank last, so that a decision is not reversed by chance
  */

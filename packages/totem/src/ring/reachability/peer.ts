@@ -13,12 +13,12 @@ export function isPathFault(status: PeerStatus | undefined): status is PathFault
   return status === "unlisted" || status === "unheard" || status === "oneWay";
 }
 
-/** Whether the author of a status would not form a ring with the node that it is about. */
+/** Whether this status in a report means that the reporter would not form a ring with the peer. */
 export function keepsOut(status: PeerStatus | undefined): boolean {
   return status === "refused" || isPathFault(status);
 }
 
-/** Whether the author of a status receives the packets of the node that it is about. */
+/** Whether this status in a report means that the reporter receives the peer's packets. */
 export function showsHearing(status: PeerStatus | undefined): boolean {
   return status !== undefined && status !== "unheard" && status !== "unlisted";
 }
@@ -32,8 +32,8 @@ export function showsHearing(status: PeerStatus | undefined): boolean {
  * | `reachable` | `unheard`   | a ring could not be formed with it, and it was not heard         |
  * | `reachable` | `oneWay`    | the same, but it was heard and did not answer                    |
  * | `reachable` | `oneWay`    | it is heard during its probation, but answers nothing            |
- * | any         | `unlisted`  | it is a candidate, but not in the member list                    |
- * | `unlisted`  | `unheard`   | it is added to the member list                                   |
+ * | any         | `unlisted`  | it is a candidate, but not in the node list                      |
+ * | `unlisted`  | `unheard`   | it is added to the node list                                     |
  * | `unheard`   | `oneWay`    | it is heard                                                      |
  * | `unheard`   | `reachable` | one of its joins is heard, which does not name this node unheard |
  * | `oneWay`    | `unheard`   | it is no longer heard                                            |
@@ -45,36 +45,45 @@ export type PeerState =
 
 export const REACHABLE: PeerState = { name: "reachable" };
 
-/** What a peer has shown since this node installed its ring. It counts only until the next ring is installed. */
+/** What is known about a peer's part in the attempt to form the next ring. It is reset when a ring is installed. */
 export class Attempt {
-  /** Its latest join. */
+  /** The peer's latest join. */
   join: Join | null = null;
-  /** Whether it is known to form a ring without this node. */
+  /** Whether the peer is known to be forming a ring without this node. */
   excludesThisNode = false;
-  /** Whether it is a member, but has since been in a later ring without some members, as after a restart. */
+  /** Whether the peer is a member, but has since been in a later ring without some members, as after a restart. */
   hasLeftRing = false;
-  /** Whether this node's joins give a broken path as the reason for its failure. They do so even if the verdict ends. */
+  /**
+   * Whether this node's joins report the peer as unheard, to explain why it is on the failed list. The peer stays on
+   * that list until the next ring, so the explanation stays too, even if the verdict ends.
+   */
   isReportedUnheard = false;
 }
 
 /** What `Reachability` knows about another node. */
 export class Peer {
   state = REACHABLE;
-  /** When its last join, or its last packet of another ring, arrived, and the sequence of its ring at that time. */
+  /** When the peer's last join or packet from another ring arrived, and the peer's ring sequence at that time. */
   heardMs = LONG_AGO;
   ringSequence = 0;
-  /** When it last showed that it hears this node, unless it has since said that it does not. */
+  /** When the peer last showed that it hears this node, or `LONG_AGO` if it has since indicated that it does not. */
   answeredMs = LONG_AGO;
-  /** When an attempt to merge with it last ended without it. */
+  /** When an attempt to merge with the peer last failed. */
   failedToMergeMs = LONG_AGO;
-  /** What it has said about other nodes, and until when that counts. */
+  /** The peer's latest report, and when that report expires. */
   report: Report = new Map();
   reportUntilMs = LONG_AGO;
   attempt = new Attempt();
-  /** Set from when a ring is installed without it while it is a suspect, until it is a member again. */
+  /**
+   * The peer's probation, or null. It is created when a ring is installed without the peer while the peer is a suspect,
+   * and is removed when the peer becomes a member again.
+   */
   probation: Probation | null = null;
 
-  /** @param kind which implementation it runs, as its joins show. A ring can form without any of them arriving here. */
+  /**
+   * @param kind which implementation the peer runs, as its joins show. Even a member can be `unknown`, because a ring
+   * can form without any of that member's joins arriving here.
+   */
   constructor(public kind: "unknown" | "c" | "ours" = "unknown") {}
 
   /** Makes a verdict, or replaces it. */
@@ -93,7 +102,7 @@ export class Peer {
     this.reportUntilMs = nowMs + lifetimeMs;
   }
 
-  /** Whether it has said that it would not form a ring with a node, for whatever reason. */
+  /** Whether the peer has reported that it keeps the given node out, for whatever reason. */
   refuses(nodeId: number): boolean {
     return keepsOut(this.report.get(nodeId));
   }

@@ -1,16 +1,22 @@
 /** The number of recent probes that are remembered. */
 export const PROBES_KEPT = 32;
-/** With so many misses a path can explain a stall, even if no other path is better. */
+/** The number of misses from which a path is bad enough to explain a stall, even if all other paths are as bad. */
 export const BAD_PATH_MISSES = PROBES_KEPT / 4;
-/** So many equal results in a row show that a path is down, or that it is up. */
+/** A peer is down after `DOWN_PROBES` misses in a row, and up after `UP_PROBES` answers in a row. */
 const DOWN_PROBES = 5;
 const UP_PROBES = 10;
-/** So many answers in a row end an outage. Even a path with heavy loss sometimes answers twice. */
+/** The number of answers in a row that end an outage. Two are too few: a very lossy path sometimes delivers two. */
 const REPAIR_PROBES = 3;
-/** Jitter can move an answer into the interval of another one, so an answer may also count for the next interval. */
+/**
+ * The number of intervals that the answers received so far can cover. Jitter can put two answers into one interval and
+ * none into the next, so the second answer is carried over.
+ */
 const CREDIT_MAX = 2;
 
-/** Which of the recent stability probes a node has answered in time. Loss in either direction and delay look alike. */
+/**
+ * Records which of the recent stability probes a peer has answered in time. A lost probe, a lost answer and a late
+ * answer all count as a miss.
+ */
 export class ProbeHistory {
   /** Whether each probe was answered, the newest first. */
   readonly #results: boolean[] = [];
@@ -32,7 +38,7 @@ export class ProbeHistory {
     this.#sinceRepair = isRepaired ? REPAIR_PROBES : this.#sinceRepair + 1;
   }
 
-  /** The misses without those of an outage that is over, such as a reboot. They describe the path as it is now. */
+  /** The number of misses since the last outage, such as a reboot, ended. It describes the path as it is now. */
   get missesSinceRepair(): number {
     return this.#results.slice(0, this.#sinceRepair).filter((isAnswered) => !isAnswered).length;
   }
@@ -45,12 +51,12 @@ export class ProbeHistory {
     return this.#results[0] === false;
   }
 
-  /** Whether it has missed two of the last five, which is the first sign of a fault that chance rarely explains. */
+  /** Whether the peer has missed at least two of the last five probes, which rarely happens by chance. */
   get isFailing(): boolean {
     return this.#results.slice(0, DOWN_PROBES).filter((isAnswered) => !isAnswered).length >= 2;
   }
 
-  /** Whether its misses are too old to explain a stall that is going on now. */
+  /** Whether the peer has answered the last five probes, so that its earlier misses cannot explain a current stall. */
   get hasRecovered(): boolean {
     return this.#endsWith(true, DOWN_PROBES);
   }

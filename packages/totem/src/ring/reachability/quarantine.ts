@@ -1,15 +1,17 @@
 /**
- * Keeps an unstable node from stopping the healthy majority (spec totem 6.8). Totem excludes a node only if it stays
- * silent for its timeouts, and admits it again as soon as it is heard. A node that is half dead therefore stalls ring
- * after ring. The remedy is to *ignore* its ring packets, so that to Totem it is simply dead:
+ * Keeps an unstable node from stopping the healthy majority (spec totem 6.8, which defines the terms and has an
+ * example). Totem excludes a node only if it stays silent until the timeouts expire, and admits it again as soon as it
+ * is heard. A node that loses most of its packets therefore stalls one ring after another. The remedy is to *ignore*
+ * its ring packets, so that Totem treats it as dead:
  *
  * 1. Each node *accuses* the nodes that it blames for too much harm (`Blame`).
- * 2. From the accusations of all, each node chooses the nodes that it *opposes* (`chooseOpposed`).
+ * 2. From all nodes' accusations, each node chooses which nodes it *opposes*, or votes to keep out (`chooseOpposed`).
  * 3. A node is *quarantined* while its opponents are a majority, and would be quorate by themselves.
  *
  * This is safe, because ignoring a node is the same as losing its packets, which Totem must tolerate anyway. Only the
- * first step has a memory. The others are computed anew from opinions that expire, so a quarantine ends with the last
- * accusation, and at once when an opponent fails that was needed for quorum.
+ * first step keeps a history. The other two are recomputed from the *opinions* that nodes send with their probes, and
+ * those expire. A quarantine therefore ends with the last accusation, or as soon as the remaining opponents are no
+ * longer a quorate majority.
  */
 
 import { invariantViolated } from "@corosync/support";
@@ -38,10 +40,16 @@ export interface Separation {
   readonly harm: Harm;
 }
 
-/** The part of a failover for which a ring must lack quorum before a partition counts as harm. Rings may still merge. */
+/**
+ * How long this node must lack quorum before it accuses a peer of partition, as a fraction of a failover. The delay
+ * gives the rings time to merge by themselves.
+ */
 const INQUORATE_PART = 1 / 4;
 
-/** What a pardon changes in an opinion. The misses are measurements, and remain. */
+/**
+ * The fields that are reset in an opinion when its subject is admitted to a ring. The number of misses is kept, because
+ * it is a measurement and not a judgement.
+ */
 const PARDONED = { isSuspect: false, accusation: null, isOpposed: false, quarantine: null, isIgnored: false };
 
 export class Quarantine {
@@ -79,7 +87,8 @@ export class Quarantine {
 
   /** How unstable a node is, as `rateInstability` finds from the latest opinions. It is 0 for a stable one. */
   instabilityOf(nodeId: number, peers: readonly number[]): number {
-    // A flapping node has no misses between two outages, and must not then outrank the nodes that exclude it.
+    // A flapping node has no misses between two outages. It gets the worst rating while it is quarantined, so that it
+    // never appears more stable than the nodes that keep it out.
     if (this.#isQuarantined(nodeId)) return PROBES_KEPT;
     if (this.#instability === null) {
       const received = new Map([...this.#received].map(([author, { opinions }]) => [author, opinions]));
@@ -123,8 +132,9 @@ export class Quarantine {
   }
 
   /**
-   * Records that a ring with these members has been agreed on. An accused node among them was needed, and only new harm
-   * may exclude it again, or it would be fenced as soon as another node returns.
+   * Records that a ring with these members has been agreed on, and ends the accusations against them. An accused node
+   * is among them because it was needed. If its accusation remained, it would be quarantined and fenced as soon as
+   * another node returned, without having done any new harm.
    */
   committed(members: readonly number[]): void {
     if (members.length === 1) return;
@@ -143,7 +153,8 @@ export class Quarantine {
 
   /** Records that a ring with these members is being installed. `now` still describes the old one. */
   installed(members: readonly number[], now: Situation): void {
-    // A dead node must not count as an opponent. A living one repeats its opinions.
+    // Forget the opinions of members that have dropped out, so that a dead node does not count as an opponent. A node
+    // that is still alive will send its opinions again.
     for (const id of without(now.members, members)) if (!this.#separations.has(id)) this.#received.delete(id);
   }
 
@@ -182,14 +193,20 @@ export class Quarantine {
   }
 
   /**
-   * The candidates to add to the failed list now. An ignored member may be cut off and still quorate, so Totem's timeouts
-   * have to exclude it, unless it ignores this node too, or this node leaves and does not take the quorum with it.
+   * The candidates to add to the failed list without waiting for a timeout. If a member has quarantined this node,
+   * these are all other candidates, so that this node leaves the ring.
+   *
+   * Otherwise they are the ignored candidates. However, an ignored member may be cut off and still consider itself
+   * quorate, so it is normally left to Totem's timeouts. It is excluded at once only if it has said that it ignores
+   * this node too, or if this node is splitting or withdrawing and does not take the quorum away from the ignored
+   * nodes.
    */
   exclusions(now: Situation): readonly number[] {
     const candidates = without(now.gather.processors, now.gather.failed);
     if (now.members.some((id) => this.#separations.get(id)?.kind === "quarantinedBy"))
       return without(candidates, [this.#nodeId]);
-    // When this node is needed, some nodes propose it before the others have said that its quarantine is over.
+    // Do not exclude the nodes that quarantine this one. When this node is needed for quorum, some of them propose it
+    // before the others have announced that the quarantine is over.
     const ignored = candidates.filter(
       (id) => this.#separations.has(id) && this.#separations.get(id)?.kind !== "quarantinedBy",
     );
@@ -215,7 +232,7 @@ export class Quarantine {
     return state.name === "unheard" || state.name === "oneWay" || report.get(this.#nodeId) === "unheard";
   }
 
-  /** The findings of this node, and of the nodes that it has nothing against. */
+  /** Collects the suspicions and accusations of this node, and of the peers that it neither suspects nor accuses. */
   #findings(now: Situation): Findings {
     const lacksQuorum = now.nowMs - (this.#inquorateSinceMs ?? now.nowMs) >= INQUORATE_PART * now.failoverMs;
     const own = new Map(
@@ -230,7 +247,7 @@ export class Quarantine {
     const findings = new Map([[this.#nodeId, own]]);
     for (const [author, { opinions }] of this.#received) {
       if (isComplaint(own.get(author)!)) continue;
-      // A quorate ring is not broken up for the sake of another one.
+      // A quorate node disregards accusations from outside its ring, so that outsiders cannot break up a working ring.
       if (this.#inquorateSinceMs === null && !now.members.includes(author)) continue;
       const relevant = [...opinions].filter(
         ([, opinion]) => this.#inquorateSinceMs !== null || opinion.accusation !== "partition",
@@ -244,7 +261,8 @@ export class Quarantine {
     const remaining = without(now.peers, [...opposed.keys(), ...now.gather.failed]);
     // A C member proposes every node that it hears, and cannot be told to ignore one.
     if (remaining.some((id) => now.members.includes(id) && this.#observe(id).kind === "c")) return new Map();
-    // Once the token is lost, a silent opponent is about to be excluded, and a node that is needed must be heard by then.
+    // Outside OPERATIONAL, an opponent that is down is about to be excluded. Stop counting it now, so that a
+    // quarantined node that is needed in its place can be a candidate for the same ring.
     const present = remaining.filter((id) => now.state === "operational" || !this.blame.probesOf(id).isDown);
     return new Map(
       [...opposed].filter(([id]) => {
@@ -260,7 +278,8 @@ export class Quarantine {
       const harm = this.#opinionOf(id, this.#nodeId)?.quarantine;
       if (harm) separations.set(id, { kind: "quarantinedBy", harm });
     }
-    // A majority has taken over, and knows better when it needs this node.
+    // If a majority has quarantined this node, that majority decides when it returns. A split would only keep this node
+    // away when it is needed.
     if (separations.size > 0) this.split.end();
     for (const id of this.split.otherHalf) separations.set(id, { kind: "split", harm: "stalls" });
     if (this.withdrawal.isSilent(now))
@@ -270,7 +289,10 @@ export class Quarantine {
   }
 }
 
-/** Whether opinions differ in more than their misses and suspects, which change often and decide nothing by themselves. */
+/**
+ * Whether two sets of opinions differ in a way that calls for a new decision. Misses and suspicions are not compared,
+ * because they change often and cause no quarantine by themselves.
+ */
 function differ(one: Opinions, other: Opinions): boolean {
   const fields = ["accusation", "isOpposed", "quarantine", "isIgnored"] as const;
   return [...one.keys(), ...other.keys()].some((id) =>

@@ -1,7 +1,11 @@
 /**
- * Decides which nodes can share a ring when some paths are broken and others work (spec totem 6.7). Totem forms a new
- * ring for every node that any member hears, again and again if that cannot succeed. Here the first attempt leaves a
- * *verdict* on the broken path. Nodes tell each other their verdicts in *reports*, which joins and *hellos* carry.
+ * Decides which nodes can share a ring when some paths are broken and others work (spec totem 6.7, which defines the
+ * terms and has an example).
+ *
+ * Totem starts a merge with every node that any member hears, and repeats it endlessly if another member cannot reach
+ * that node. To prevent this, a node remembers which path made the first attempt fail. That finding is a *verdict*.
+ * Nodes tell each other their verdicts in *reports*, which are appended to joins and to merge detects. A merge detect
+ * with a report is a *hello*. A peer of another ring is kept out for one of these reasons:
  *
  * | `whyKeptOut`  | meaning                                      | is renewed by                 | ends when                 |
  * |---------------|----------------------------------------------|-------------------------------|---------------------------|
@@ -12,11 +16,13 @@
  * | `probation`   | it was a suspect, and this ring is quorate   | (does not expire)             | it answers reliably       |
  * | `refuses`     | it keeps this node out, for one of the above | its hellos and joins          | one accepts this node     |
  *
- * What is not renewed expires after one lifetime in OPERATIONAL. All nodes merge once the network is whole:
+ * In OPERATIONAL, a verdict or report expires if it is not renewed for `Situation.lifetimeMs`. No node stays out after
+ * the network is repaired, for these reasons:
  *
  * 1. A node sends hellos on a timer while it keeps a node out, or hears that another one does.
- * 2. So every verdict gets its answer, and every probation its probes. Only a new fault makes another.
- * 3. Each further row depends only on the rows above it, so they end in turn. What remains is plain Totem.
+ * 2. These hellos show that the paths work, which ends every verdict, and they trigger the probes that end every
+ *    probation. Only a new fault causes a new verdict.
+ * 3. Each further reason in the table depends only on those above it, so they end in turn. Totem then merges the rings.
  *
  * C nodes answer a hello with a join, as they do any merge detect.
  */
@@ -43,11 +49,15 @@ import type { Situation } from "./situation.ts";
 /** Why a node of another ring is not proposed. The table above explains each reason. */
 export type KeptOutReason = PathFault | "reported" | "failedMerge" | "leftToC" | "probation" | "refuses";
 
-/** The part of the lifetime for which the joins of a failed merge may still arrive. They would end the next one too. */
+/**
+ * How long to wait after a failed merge, as a fraction of the lifetime. Joins from the failed attempt may still arrive
+ * during this time, and their failed lists would make the next attempt fail too.
+ */
 const LATE_JOINS_PART = 1 / 8;
 /**
- * What a returning suspect must show (spec totem 6.8). Retransmissions could complete a merge with a lossy node, but the
- * programs above would then stall in their own state transfer, and sbd resets healthy hosts for that.
+ * To pass its probation, a peer must answer `PROOF_ANSWERS` probes in a row, and lose at most `PROOF_GAPS` of the
+ * recent ones (spec totem 6.8). Retransmissions could complete a merge with a lossy node, but programs such as
+ * Pacemaker would then stall in their own state transfer, and sbd would reset healthy hosts.
  */
 const PROOF_ANSWERS = 20;
 const PROOF_GAPS = 10;
@@ -82,14 +92,18 @@ export class Reachability {
     if (now.state === "operational" && now.members.some((id) => this.observe(id).kind === "c"))
       return "leftToC";
     if (this.isOnProbation(nodeId, now)) return "probation";
-    // GATHER would only stall this ring.
+    // A peer that refuses this node would not take part in a merge, so entering GATHER would only stall this ring.
     return this.observe(nodeId).refuses(this.#nodeId) ? "refuses" : null;
   }
 
-  /** Whether a node has yet to prove its path. C answers no probes, and a ring that may need the node does not wait. */
+  /**
+   * Whether a peer is kept out until it passes its probation. C nodes are exempt, because they answer no probes.
+   * Probation is also waived while this ring lacks quorum or is changing, because the peer may be needed.
+   */
   isOnProbation(nodeId: number, now: Situation): boolean {
     const { probation, kind } = this.observe(nodeId);
-    // A node of unknown kind waits too. If it runs C, it shows that by answering the first hello with a join.
+    // A peer whose implementation is unknown is not exempt. If it runs C, it soon reveals that by answering the first
+    // hello with a join.
     if (probation === null || probation.isPassed || kind === "c") return false;
     return (
       now.quarantineMs !== NO_QUARANTINE && now.state === "operational" && now.wouldBeQuorate(now.members)
@@ -98,7 +112,8 @@ export class Reachability {
 
   /** The nodes on probation to propose in GATHER, because the ring is about to lose its quorum without them. */
   neededFromProbation(now: Situation): readonly number[] {
-    // A node that is cut off has heard nobody for a whole pause, and must not keep its quorum for another timeout.
+    // Propose only peers that were heard recently. If this node is the one that is cut off, it has heard none for the
+    // whole allowed pause, and waiting for them would let it keep its quorum for another timeout.
     const sinceMs = now.nowMs - now.allowedPauseMs / 2;
     const waiting = now.peers.filter(
       (id) =>
@@ -123,11 +138,13 @@ export class Reachability {
     const peer = this.#record(nodeId, now);
     peer.heardMs = now.nowMs;
     peer.ringSequence = ringSequence;
-    // A node that was refused has given up with a failed list. That list must not count against it in the next merge.
+    // A peer that this ring refused has ended its attempt to merge by putting our members on its failed list. Forget
+    // that join once the peer is in a later ring, or its failed list would spoil the next merge.
     const isOutside = now.state === "operational" && !now.members.includes(nodeId);
     if (isOutside && (peer.attempt.join?.ringSequence ?? ringSequence) < ringSequence)
       peer.attempt.join = null;
-    // A probation prevents the attempt to form a ring that would otherwise reveal a one-way path.
+    // A one-way path is normally revealed by a failed attempt to form a ring. No attempt is made with a peer on
+    // probation, so its unanswered probes serve as the evidence instead.
     const isDeaf = peer.probation?.isUnanswered && peer.answeredMs < now.nowMs - now.lifetimeMs;
     if (peer.state.name !== "reachable" || isDeaf)
       peer.judge(now.isListed(nodeId) ? "oneWay" : "unlisted", now);
@@ -148,7 +165,8 @@ export class Reachability {
   joinReceived(join: Join, now: Situation): void {
     const { systemFrom, processors, failed, unheard } = join;
     const peer = this.#record(systemFrom, now);
-    // The sender is in GATHER and answers no hellos, so the attempt itself has to show whether it hears this node.
+    // The sender is in GATHER, where it answers no hellos. Drop the verdict, and let the attempt to form a ring show
+    // whether the sender hears this node.
     if (peer.state.name === "unheard" && !unheard.includes(this.#nodeId)) peer.state = REACHABLE;
     this.heard(systemFrom, join.ringSequence, now);
     peer.kind = isFromC(join) ? "c" : "ours";
@@ -167,19 +185,23 @@ export class Reachability {
     this.#record(nodeId, now).kind = "c";
   }
 
-  /** Records the candidates with which no agreement was reached, and judges those that have not answered. */
+  /**
+   * Handles candidates with which no agreement was reached. Each gets a verdict, unless it has left or has shown that
+   * it hears this node.
+   */
   timedOut(nodeIds: readonly number[], now: Situation): void {
     const sinceMs = listeningSinceMs(now);
     for (const id of nodeIds) {
       const peer = this.#record(id, now);
-      // A member has had no reason to send a join before this GATHER, but another node's answer must be a new one.
+      // A node from another ring must have answered during this GATHER. For a member, an answer from within the last
+      // lifetime is accepted too.
       const hasAnswered = peer.answeredMs >= (now.members.includes(id) ? sinceMs : now.gather.startedMs);
       if (peer.state.name !== "reachable" || now.gather.leavers.has(id) || hasAnswered) continue;
       peer.judge(peer.heardMs >= sinceMs ? "oneWay" : "unheard", now);
     }
   }
 
-  /** Records a candidate that is not in this node's member list. Returns whether that is news. */
+  /** Gives the verdict `unlisted` to a candidate that is not in the node list. Returns whether the verdict is new. */
   judgeUnlisted(nodeId: number, now: Situation): boolean {
     const peer = this.#record(nodeId, now);
     const isNews = peer.state.name !== "unlisted";
@@ -208,14 +230,14 @@ export class Reachability {
       if (members.includes(id)) peer.state = REACHABLE;
       else if (peer.attempt.join !== null && now.gather.failed.includes(id) && !now.members.includes(id))
         peer.failedToMergeMs = now.nowMs;
-      // No hellos are sent while a ring forms, so what remains starts a new lifetime.
+      // No hellos are sent while a ring forms, so the remaining verdicts and reports get a new lifetime.
       peer.renew(now);
       peer.believe(new Map([...peer.report].filter(([other]) => !settled.includes(other))), now);
       peer.attempt = new Attempt();
     }
   }
 
-  /** Ends what has not been renewed. Call it before each hello. */
+  /** Drops the verdicts and reports that have not been renewed in time. Call it before each hello. */
   expire(now: Situation): void {
     for (const [id, peer] of this.#peers) {
       if (peer.reportUntilMs <= now.nowMs) peer.report = STRANGER.report;
@@ -236,14 +258,14 @@ export class Reachability {
     return reports.some((report) => [...report.values()].some(keepsOut));
   }
 
-  /** The report of the next hello. It omits the nodes that are simply gone. */
+  /** The report for the next hello. It covers the members, the peers with a verdict, and the peers that are heard. */
   hello(now: Situation): Report {
     const report = new Map<number, PeerStatus>();
     for (const id of without(now.members, [this.#nodeId])) report.set(id, "member");
     for (const [id, peer] of this.#peers) {
       if (peer.state.name !== "reachable") report.set(id, peer.state.name);
       else if (!report.has(id) && peer.isHeard(now)) {
-        // A refusal is not returned, or two nodes would refuse each other for ever.
+        // Do not refuse a peer merely because it refuses this node, or the two would refuse each other forever.
         const reason = this.whyKeptOut(id, now);
         report.set(id, reason === null || reason === "refuses" ? "reachable" : "refused");
       }
@@ -251,7 +273,7 @@ export class Reachability {
     return report;
   }
 
-  /** The report of the next join. It has only two lists, so one-way paths count as unheard. */
+  /** The report for the next join. A join has no list for one-way paths, so those peers are reported as unheard. */
   joinReport(now: Situation): Pick<Join, "unlisted" | "unheard"> {
     const named = [...this.#peers]
       .filter(([, { state, attempt }]) => state.name !== "reachable" || attempt.isReportedUnheard)
@@ -261,8 +283,9 @@ export class Reachability {
   }
 
   /**
-   * The nodes of ours that do not answer and send no hellos. When its path returns, such a node may hear one member's
-   * message first and enter GATHER. There it answers no hellos, but it does answer a join that proposes it.
+   * The peers that must be sent a join which proposes them: those that run our daemon, have the verdict `oneWay`, and
+   * send no hellos. When its path is repaired, such a peer may hear a member's message first and enter GATHER. There it
+   * answers no hellos, but it does answer such a join.
    */
   get needProposal(): readonly number[] {
     return [...this.#peers]
@@ -317,9 +340,10 @@ export class Reachability {
   }
 
   /**
-   * Whether a C node has put this one on its failed list because it does not hear it. C gives no reasons, but it needs a
-   * consensus timeout to conclude that. If it does so sooner, it only follows another node's failed list, perhaps this
-   * node's own. A verdict would then exclude it from the next attempt too, and so on without end.
+   * Whether a C node may have excluded this node because it does not hear it. C gives no reasons, but it needs a
+   * consensus timeout to reach that conclusion. If it excludes this node sooner, it is only reacting to another failed
+   * list, perhaps this node's own. A verdict on the C node would then exclude it from the next attempt too, which would
+   * cause the same reaction again.
    */
   #mayHaveTimedOut(join: Join, { nowMs, gather, lifetimeMs }: Situation): boolean {
     return isFromC(join) && join.failed.includes(this.#nodeId) && nowMs - gather.startedMs >= lifetimeMs / 2;
@@ -329,10 +353,11 @@ export class Reachability {
   #reportOf({ systemFrom, processors, failed, unlisted, unheard }: Join, now: Situation): Report {
     const peer = this.observe(systemFrom);
     const report = new Map<number, PeerStatus>();
-    // A join cannot express a refusal, so one continues until the sender proposes this node.
+    // A join has no field for refusals, so an earlier refusal stays in force until the sender proposes this node.
     const stillRefuses = peer.refuses(this.#nodeId) && !processors.includes(this.#nodeId);
     if (stillRefuses || failed.includes(this.#nodeId)) report.set(this.#nodeId, "refused");
-    // Keep the entries that have led to an exclusion, because this join may be older than the one that made them.
+    // Joins can arrive out of order. Keep the reported verdicts that have already led to an exclusion, because this
+    // join may be older than the one that reported them.
     for (const id of without(now.gather.failed, failed))
       if (peer.report.get(id) === "unheard") report.set(id, "unheard");
     for (const id of unheard) report.set(id, "unheard");
@@ -341,8 +366,9 @@ export class Reachability {
   }
 
   /**
-   * Records that the nodes which a join proposes will form a ring without this node. Those that send no joins cannot say
-   * so themselves, and this node would keep its quorum for another consensus timeout if it waited for them.
+   * Handles a join that excludes this node, by recording that all its candidates will form a ring without this node.
+   * Candidates whose joins do not arrive here cannot say so themselves. If this node waited for them, it would keep its
+   * quorum for another consensus timeout.
    */
   #excludedBy({ systemFrom, processors, failed }: Join, now: Situation): void {
     const isNews = now.state !== "operational" && !now.gather.failed.includes(systemFrom);
@@ -352,20 +378,22 @@ export class Reachability {
       !now.members.includes(systemFrom) ||
       !now.wouldBeQuorate(without(processors, failed));
     for (const id of without(processors, failed)) {
-      // An unstable node, a newcomer or a minority does not speak for the members that still answer this node.
+      // If the sender is unstable, is not a member, or proposes a ring without quorum, the others may not follow it. Do
+      // not give up on members that still answer this node because of such a join.
       if (isDoubtful && id !== systemFrom && now.members.includes(id) && now.isAnswering(id)) continue;
       const peer = this.#record(id, now);
       if (!peer.refuses(this.#nodeId)) peer.believe(new Map(peer.report).set(this.#nodeId, "refused"), now);
-      // In GATHER, Totem itself counts the sender as failed. In later states it may ignore the join.
+      // In GATHER, Totem itself puts the sender on the failed list. In COMMIT and RECOVERY it may ignore the join, so
+      // the sender has to be marked here.
       const isGone = id === systemFrom ? now.state !== "gather" : !isResponsive(id, evidence);
       if (isNews && isGone) peer.attempt.excludesThisNode = true;
     }
   }
 
   /**
-   * Whether a failed candidate has left, or none of the nodes within reach hears it. Such a node is forgotten: nobody
-   * would propose it, and when it returns it should join without delay. A C member reports nothing, but a candidate from
-   * outside the old ring may be one that it hears.
+   * Whether an excluded candidate has left, or is heard by no node within reach. No verdict on it is needed, because no
+   * node would propose it, and a verdict would delay its return. A C member does not report which nodes it hears, so it
+   * is assumed to hear any candidate from outside the old ring.
    */
   #isAbsent(nodeId: number, newMembers: readonly number[], now: Situation): boolean {
     if (now.gather.leavers.has(nodeId)) return true;
@@ -380,8 +408,9 @@ export class Reachability {
 }
 
 /**
- * The time since which a candidate must have been heard to count as audible. It is no later than the start of this
- * GATHER, because other rings are heard only occasionally, and such a packet may have started it.
+ * The time since which a packet of a candidate must have arrived for the candidate to count as heard. It is no later
+ * than the start of this GATHER, because packets of other rings arrive only occasionally, and the last one may be the
+ * one that started this GATHER.
  */
 function listeningSinceMs({ gather, nowMs, lifetimeMs }: Situation): number {
   return Math.min(gather.startedMs, nowMs - lifetimeMs);

@@ -14,41 +14,50 @@ export interface Situation {
     /** When the last ring ended. */
     readonly startedMs: number;
   };
-  /** How long a verdict, a report or a packet counts as evidence. It is the consensus timeout, unless that is short. */
+  /**
+   * How long a verdict, a report or a received packet counts as evidence. It is the consensus timeout, but at least
+   * long enough for several hellos or merge detects to arrive.
+   */
   readonly lifetimeMs: number;
   /** A candidate that has not been heard since this time has stopped sending joins. */
   readonly joinsSinceMs: number;
   /** Whether GATHER has only just begun, so that a member may not have sent a join yet. */
   readonly isGatherNew: boolean;
-  /** Whether the member list has a node. */
+  /** Whether a node is in the node list. */
   isListed(nodeId: number): boolean;
-  /** The other nodes of the member list. */
+  /** The other nodes of the node list. */
   readonly peers: readonly number[];
   /** Whether a ring of these nodes would have quorum. */
   wouldBeQuorate(nodeIds: readonly number[]): boolean;
-  /** The rating of `rateInstability`, which is 0 for a stable node, and the highest for one that has just fallen silent. */
+  /**
+   * A node's instability, as computed by `rateInstability`. It is 0 for a stable node, and has the highest possible
+   * value for one that is quarantined or has just fallen silent.
+   */
   instabilityOf(nodeId: number): number;
   /** Whether either of two nodes says that the other misses many of its probes. */
   isBadPath(one: number, other: number): boolean;
-  /** Whether a candidate has left no probe unanswered lately. */
+  /** Whether a candidate has answered its recent probes. */
   isAnswering(nodeId: number): boolean;
-  /** The stall that one dead node causes: the token timeout plus the consensus timeout, unless those are short. */
+  /** The length of a failover, which is the stall that one crash causes: token + consensus, but at least 4 s. */
   readonly failoverMs: number;
   /** The pause that the administrator has allowed: the failure timeout, or else the token timeout. */
   readonly allowedPauseMs: number;
-  /** How long a quarantined node must be stable. */
+  /** How long an accused node must go without a relapse before the accusation ends: `totem.quarantine_time`. */
   readonly quarantineMs: number;
 }
 
-/** It is no multiple of the failover, because two failovers of a large cluster outlast a watchdog. */
+/**
+ * How far the pause limit exceeds one failover. It is a fixed time and not a multiple of the failover, because in a
+ * large cluster two failovers take longer than a watchdog waits.
+ */
 const PAUSE_MARGIN_MS = 8000;
 
-/** The length of a single pause after which Totem's timeouts are no longer expected to end it. */
+/** The pause limit: if a single stall lasts this long, Totem's own timeouts are no longer expected to end it. */
 export function pauseLimitMs({ failoverMs }: Pick<Situation, "failoverMs">): number {
   return failoverMs + PAUSE_MARGIN_MS;
 }
 
-/** Whether so many nodes are more than half of the member list. */
+/** Whether `count` nodes are more than half of the node list. */
 export function isMajority(count: number, { peers }: Pick<Situation, "peers">): boolean {
   return 2 * count > peers.length + 1;
 }

@@ -3,9 +3,12 @@ import type { Observation } from "./peer.ts";
 import { BAD_PATH_MISSES } from "./probe-history.ts";
 import { pauseLimitMs, type Situation } from "./situation.ts";
 
-/** How long a split waits after the pause limit, so that a majority decides first if there is one. */
+/** How long to wait beyond the pause limit before splitting, so that a quarantine, if one is possible, comes first. */
 const MAJORITY_WAIT_MS = 2000;
-/** After this time a split tries to merge, even if the path is no better. Each attempt may stall both sides. */
+/**
+ * The longest duration of a split. The halves then try to merge even if the path is no better, which may stall both of
+ * them again.
+ */
 const SPLIT_MS = 25_000;
 
 /**
@@ -44,7 +47,8 @@ export class Split {
     const bad = now.peers.filter(
       (id) => probesOf(id).missesSinceRepair >= BAD_PATH_MISSES && probesOf(id).isFailing,
     );
-    // A half can be quorate by a device, a tie breaker or two_node. Any other split may leave nobody with quorum.
+    // Split only into equal halves, one of which can be quorate through a quorum device, a tie breaker or two_node. Any
+    // other split might leave no side with quorum.
     if (2 * bad.length !== 1 + now.peers.length) return;
     // A C node would adopt this node's failed list, and leave the majority with it.
     if (now.peers.length > 1 && now.peers.some((id) => this.#observe(id).kind === "c")) return;

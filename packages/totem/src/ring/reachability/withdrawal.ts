@@ -3,8 +3,8 @@ import { without } from "../node-set.ts";
 import type { Situation } from "./situation.ts";
 
 /**
- * The length of the silence, in multiples of token + consensus. An attempt to merge over a broken path stalls the others
- * for about one such time, so they have service for most of the time, whatever their timeouts are.
+ * The length of a withdrawal, in failovers (token + consensus). Each attempt to merge over a broken path stalls the
+ * other nodes for about one failover, so they have service for most of the time, whatever their timeouts are.
  */
 const SILENT_FAILOVERS = 3;
 
@@ -14,21 +14,22 @@ const SILENT_FAILOVERS = 3;
  */
 export class Withdrawal {
   readonly #nodeId: number;
-  /** When the silence ends at the latest, or null if none has begun or it has ended early. */
+  /** When the withdrawal ends at the latest, or null if none has begun or it has ended early. */
   #untilMs: number | null = null;
 
   constructor(nodeId: number) {
     this.#nodeId = nodeId;
   }
 
-  /** Begins the silence if the join of a C node excludes this node, or ends it if the proposed ring lacks quorum. */
+  /** Begins the withdrawal if the join of a C node excludes this node, or ends it if the proposed ring lacks quorum. */
   cJoinReceived({ processors, failed }: Join, now: Situation): void {
     if (!now.wouldBeQuorate(without(processors, failed))) this.#untilMs = null;
     else if (failed.includes(this.#nodeId)) this.#untilMs = now.nowMs + SILENT_FAILOVERS * now.failoverMs;
   }
 
   /**
-   * Ends the silence if its reason is gone. Call it after each probe interval.
+   * Ends the withdrawal early if this node is in a quorate ring, or all peers answer again. Call it after each probe
+   * interval.
    * @param answering the nodes that answer pings or probes reliably
    */
   review(answering: readonly number[], now: Situation): void {
@@ -39,7 +40,8 @@ export class Withdrawal {
   /** Whether this node must ignore all others, and send them nothing that would end their ring. */
   isSilent(now: Situation): boolean {
     if (this.#untilMs === null || now.nowMs >= this.#untilMs) return false;
-    // The join may have come from an unstable node that the others do not follow.
+    // Do not stay silent while this node's own candidates would be quorate. The join that excluded it may have come
+    // from an unstable node that the others do not follow.
     return !now.wouldBeQuorate(without(now.gather.processors, now.gather.failed));
   }
 }
