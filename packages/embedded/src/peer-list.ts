@@ -1,8 +1,7 @@
 import { createHash } from "node:crypto";
 import { isIPv4, isIPv6, SocketAddress } from "node:net";
+import { LINK_DEFAULTS } from "@corosync/support/defaults";
 
-/** Corosync's usual port. */
-const DEFAULT_PORT = 5405;
 const MAX_PORT = 65_535;
 /** The longest list. */
 export const PEERS_MAX = 64;
@@ -29,7 +28,7 @@ export function parsePeer(text: unknown, option: string): Peer {
   const withBrackets = isIPv6(trimmed) ? `[${trimmed}]` : trimmed;
   const { bracketed, plain, port: digits } = PEER.exec(withBrackets)?.groups ?? {};
   const host = bracketed === undefined ? plain?.toLowerCase() : canonicalIPv6(bracketed);
-  const port = Number(digits ?? DEFAULT_PORT);
+  const port = Number(digits ?? LINK_DEFAULTS.mcastport);
   if (host === undefined || port < 1 || port > MAX_PORT) {
     throw new TypeError(
       `${option}: ${JSON.stringify(text)} is not a host name or address with an optional port. Write it like "web-0.web", "10.0.0.1:5405" or "[fd00::1]:5405".`,

@@ -2,6 +2,7 @@ import { ByteSpan } from "@corosync/codec";
 import type { PacketEnvelope } from "@corosync/crypto";
 import { MESSAGE_LANE, type ReplayGuard } from "@corosync/crypto/internal";
 import { LogLimiter, type PeerError } from "@corosync/support";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import {
   DATA_HEADER_BYTES,
   FRAME_BYTES_MIN,
@@ -12,7 +13,7 @@ import {
   VERSION,
 } from "./frame.ts";
 import type { KnetParts } from "./frame-sender.ts";
-import { type Host, LINKS_MAX } from "./host.ts";
+import type { Host } from "./host.ts";
 import type { HostTable } from "./host-table.ts";
 import type { KnetCounters } from "./knet-counters.ts";
 import type { KnetEnvironment } from "./knet-environment.ts";
@@ -83,7 +84,7 @@ export class FrameReceiver {
       }
       this.#takeData(host, from, openedMs);
     } else {
-      const link = frame.link < LINKS_MAX ? host.links[frame.link] : undefined;
+      const link = frame.link < MAX_LINKS ? host.links[frame.link] : undefined;
       if (link?.address === from) this.#monitor.take(frame, host, link);
       else this.#refuse(from, `Host ${host.id} has no link ${frame.link} at this address`);
     }

@@ -1,6 +1,7 @@
 import type { PacketEnvelope } from "@corosync/crypto";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import { HEADER_BYTES_MAX } from "./frame.ts";
-import { Host, LINKS_MAX } from "./host.ts";
+import { Host } from "./host.ts";
 import type { KnetEnvironment, KnetTopology } from "./knet-environment.ts";
 import { Link, type Route } from "./link.ts";
 import { PathMtu } from "./path-mtu.ts";
@@ -84,7 +85,7 @@ export class HostTable {
     for (const { hostId, addresses } of topology.hosts) {
       if (hostId === topology.hostId) continue;
       const host = this.#hosts.get(hostId) ?? new Host(hostId);
-      for (let number = 0; number < LINKS_MAX; number++)
+      for (let number = 0; number < MAX_LINKS; number++)
         this.#setLink(host, number, addresses[number] ?? null);
       hosts.set(hostId, host);
     }

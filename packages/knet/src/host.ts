@@ -2,9 +2,6 @@ import type { Link } from "./link.ts";
 import { ROUND_MS } from "./queue-delay.ts";
 import { ReceiveWindow } from "./receive-window.ts";
 
-/** The maximum number of links between two hosts. */
-export const LINKS_MAX = 8;
-
 /** A ping that messages have overtaken arrives within this time. A host that restarts is silent for longer. */
 const OVERTAKEN_MS = 50;
 

@@ -1,4 +1,5 @@
 import * as zlib from "node:zlib";
+import { DEFAULT_COMPRESSION_THRESHOLD_BYTES } from "@corosync/support/defaults";
 import { MESSAGE_BYTES_MAX } from "./frame.ts";
 
 /** The names of the compression formats, indexed by the number that identifies each in a frame (spec knet 9). */
@@ -52,8 +53,6 @@ export class CompressionError extends Error {
   override readonly name = "CompressionError";
 }
 
-const DEFAULT_THRESHOLD_BYTES = 100;
-
 /**
  * @param find looks for the formats that Node lacks; Node has zlib, and zstd since 22.15
  * @throws CompressionError when the configured format is not available
@@ -77,7 +76,7 @@ export function createCompression(
     );
   return {
     kind: COMPRESSION_NAMES.indexOf(model),
-    thresholdBytes: thresholdBytes || DEFAULT_THRESHOLD_BYTES,
+    thresholdBytes: thresholdBytes || DEFAULT_COMPRESSION_THRESHOLD_BYTES,
     compress: (message) => codec?.compress(message, level) ?? null,
     decompress(kind, payload) {
       try {

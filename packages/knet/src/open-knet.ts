@@ -4,6 +4,12 @@ import { fillSystemRandom, type PacketEnvelope } from "@corosync/crypto";
 import { BARE_ENVELOPE } from "@corosync/crypto/internal";
 import type { LogLevel } from "@corosync/support";
 import { checkArgument, expecting, FUNCTION_OR_NULL, OBJECT } from "@corosync/support";
+import {
+  defaultPingIntervalMs,
+  defaultPingTimeoutMs,
+  LINK_DEFAULTS,
+  TOTEM_DEFAULTS,
+} from "@corosync/support/defaults";
 import type { LinkPolicy } from "./host.ts";
 import { KnetCore } from "./knet-core.ts";
 import type { HostEvents, KnetEnvironment, KnetHost, KnetTopology } from "./knet-environment.ts";
@@ -69,11 +75,11 @@ export interface KnetOptions extends KnetNetwork, HostEvents {
 }
 
 const DEFAULT_TIMES: LinkTimes = {
-  priority: 1,
-  pingIntervalMs: 750,
-  pongTimeoutMs: 1500,
-  pongCount: 2,
-  latencySamples: 2048,
+  priority: LINK_DEFAULTS.knet_link_priority,
+  pingIntervalMs: defaultPingIntervalMs(TOTEM_DEFAULTS.token, LINK_DEFAULTS.knet_pong_count),
+  pongTimeoutMs: defaultPingTimeoutMs(TOTEM_DEFAULTS.token, LINK_DEFAULTS.knet_pong_count),
+  pongCount: LINK_DEFAULTS.knet_pong_count,
+  latencySamples: LINK_DEFAULTS.knet_ping_precision,
 };
 const NO_COMPRESSION: CompressionSettings = { model: "none", level: 0, thresholdBytes: 0 };
 
@@ -313,7 +319,13 @@ export class Knet implements AsyncDisposable {
   }
 
   #topology(): KnetTopology {
-    const { hosts, links, policy = "passive", mtuBytes = 0, mtuSearchIntervalMs = 30_000 } = this.#network;
+    const {
+      hosts,
+      links,
+      policy = TOTEM_DEFAULTS.link_mode,
+      mtuBytes = 0,
+      mtuSearchIntervalMs = TOTEM_DEFAULTS.knet_pmtud_interval * 1000,
+    } = this.#network;
     return {
       hostId: this.#options.hostId,
       hosts,

@@ -1,7 +1,7 @@
 import type { IcmapChange } from "@corosync/icmap";
 import type { ServiceHost } from "@corosync/service";
+import { RESOURCE_DEFAULTS } from "@corosync/support/defaults";
 
-const DEFAULT_PERIOD_MS = 3000;
 const MIN_PERIOD_MS = 500;
 const MAX_PERIOD_MS = 120_000;
 
@@ -27,7 +27,7 @@ export class Resource {
   readonly #path: string;
   #state: State = "stopped";
   #limit = Number.POSITIVE_INFINITY;
-  #periodMs = DEFAULT_PERIOD_MS;
+  #periodMs: number = RESOURCE_DEFAULTS.poll_period;
   #cancelTimer: () => void = () => undefined;
   readonly #endTracking: () => void;
 
@@ -56,7 +56,7 @@ export class Resource {
   showPeriod(): void {
     const { map } = this.host;
     const key = `${this.#path}poll_period`;
-    if (!map.has(key)) map.setU64(key, BigInt(DEFAULT_PERIOD_MS));
+    if (!map.has(key)) map.setU64(key, BigInt(RESOURCE_DEFAULTS.poll_period));
   }
 
   #changed({ event, key }: IcmapChange): void {
@@ -99,15 +99,15 @@ export class Resource {
    */
   #readPeriod(deleted: string | null): number {
     const key = `${this.#path}poll_period`;
-    if (key === deleted) return DEFAULT_PERIOD_MS;
+    if (key === deleted) return RESOURCE_DEFAULTS.poll_period;
     const { map } = this.host;
     const text = map.string(key);
     const period = text === undefined ? map.u64(key) : /^\d+$/.test(text) ? BigInt(text) : undefined;
-    if (period === undefined) return DEFAULT_PERIOD_MS;
+    if (period === undefined) return RESOURCE_DEFAULTS.poll_period;
     if (period >= MIN_PERIOD_MS && period <= MAX_PERIOD_MS) return Number(period);
     const refusal = `poll_period of ${this.measure.name} must be between ${MIN_PERIOD_MS} and ${MAX_PERIOD_MS} ms, but is ${period}`;
     this.host.log("warning", refusal);
-    return DEFAULT_PERIOD_MS;
+    return RESOURCE_DEFAULTS.poll_period;
   }
 
   #sample(): void {

@@ -1,4 +1,5 @@
 import type { ServiceHost } from "@corosync/service";
+import { RESOURCE_DEFAULTS } from "@corosync/support/defaults";
 
 /** An open watchdog, which restarts the machine when nobody tickles it. */
 export interface Watchdog {
@@ -23,7 +24,6 @@ export interface WdEnvironment {
 const TIMEOUT_KEY = "resources.watchdog_timeout";
 const RELOADING = "config.reload_in_progress";
 const DEVICE_KEY = "resources.watchdog_device";
-const DEFAULT_TIMEOUT_S = 6;
 const MIN_TIMEOUT_S = 2;
 const MAX_TIMEOUT_S = 120;
 
@@ -33,7 +33,7 @@ const MAX_TIMEOUT_S = 120;
  */
 export class Tickler {
   #watchdog: Watchdog | null = null;
-  #timeoutS = DEFAULT_TIMEOUT_S;
+  #timeoutS: number = RESOURCE_DEFAULTS.watchdog_timeout;
   #healthy = true;
   #cancelTimer: () => void = () => undefined;
   readonly #ends: readonly (() => void)[];
@@ -43,7 +43,7 @@ export class Tickler {
     readonly environment: WdEnvironment,
   ) {
     const configured = this.#configuredTimeout();
-    if (configured !== null && configured !== DEFAULT_TIMEOUT_S) this.#apply(configured);
+    if (configured !== null && configured !== RESOURCE_DEFAULTS.watchdog_timeout) this.#apply(configured);
     this.#open();
     const { map } = host;
     this.#ends = [
@@ -53,7 +53,8 @@ export class Tickler {
       }),
       // If a reload has removed the timeout, the default applies again, as it would after a restart.
       map.track(RELOADING, { modify: true }, () => {
-        if (!this.#reloading && !map.has(TIMEOUT_KEY)) map.setNumber(TIMEOUT_KEY, "u32", DEFAULT_TIMEOUT_S);
+        if (!this.#reloading && !map.has(TIMEOUT_KEY))
+          map.setNumber(TIMEOUT_KEY, "u32", RESOURCE_DEFAULTS.watchdog_timeout);
       }),
     ];
     this.#wait();
@@ -96,7 +97,7 @@ export class Tickler {
     if (wanted !== undefined) {
       this.host.log("warning", `watchdog_timeout must be between ${MIN_TIMEOUT_S} and ${MAX_TIMEOUT_S} s.`);
     }
-    map.setNumber(TIMEOUT_KEY, "u32", this.#reloading ? DEFAULT_TIMEOUT_S : this.#timeoutS);
+    map.setNumber(TIMEOUT_KEY, "u32", this.#reloading ? RESOURCE_DEFAULTS.watchdog_timeout : this.#timeoutS);
     return null;
   }
 

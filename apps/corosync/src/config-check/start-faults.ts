@@ -10,6 +10,7 @@ import { createExecutive, LocalRing, ServiceLoadError } from "@corosync/executiv
 import { machineLoad, nodeMap } from "@corosync/executive/internal";
 import { createQuorumEngine } from "@corosync/quorum";
 import { createMonEngine } from "@corosync/resources";
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { createVotequorumEngine } from "@corosync/votequorum";
 import { packageModule } from "../services/package-module.ts";
 import { fipsWarning } from "../startup/fips-mode.ts";
@@ -127,7 +128,7 @@ function ofServiceStart(map: ReadonlyConfigMap, configuration: Configuration): r
 }
 
 function ofLinks(map: ReadonlyConfigMap): readonly StartFault[] {
-  if ((map.string("totem.transport") ?? "knet") !== "knet") return [];
+  if ((map.string("totem.transport") ?? TOTEM_DEFAULTS.transport) !== "knet") return [];
   return map
     .keysUnder("totem.interface.")
     .filter((key) => key.endsWith(".knet_transport") && map.string(key) === "sctp")

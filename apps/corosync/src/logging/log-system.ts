@@ -2,6 +2,7 @@ import { FlightRecorder } from "@corosync/blackbox";
 import type { LogSettings } from "@corosync/config";
 import type { ExecutiveLog } from "@corosync/executive";
 import type { LogLevel } from "@corosync/service";
+import { LOGGING_DEFAULTS } from "@corosync/support/defaults";
 import { subsystemLogs } from "@corosync/totem/internal";
 import { type DestinationStream, type Logger, pino } from "pino";
 import { type CallSite, callSite } from "./call-site.ts";
@@ -200,14 +201,18 @@ const TAGS: Readonly<Record<string, number>> = {
 
 /** The settings before the configuration is read. */
 export const DEFAULT_LOG_SETTINGS: LogSettings = {
-  timestamp: "hires",
+  timestamp: LOGGING_DEFAULTS.timestamp,
   fileLine: false,
   functionName: false,
-  blackbox: true,
+  blackbox: LOGGING_DEFAULTS.blackbox === "on",
   json: false,
-  toStderr: true,
-  toSyslog: true,
-  syslogFacility: "daemon",
-  topLevel: { fileLevel: "info", syslogLevel: "info", logFile: null },
+  toStderr: LOGGING_DEFAULTS.to_stderr === "yes",
+  toSyslog: LOGGING_DEFAULTS.to_syslog === "yes",
+  syslogFacility: LOGGING_DEFAULTS.syslog_facility,
+  topLevel: {
+    fileLevel: LOGGING_DEFAULTS.logfile_priority,
+    syslogLevel: LOGGING_DEFAULTS.syslog_priority,
+    logFile: null,
+  },
   subsystems: new Map(),
 };

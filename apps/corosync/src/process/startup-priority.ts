@@ -1,6 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 import { readSections } from "@corosync/config/grammar";
+import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
 
 /** The lowest real-time priority, so that loading holds up no other real-time program, such as a watchdog. */
 const LOADING_PRIORITY = 1;
@@ -47,7 +48,7 @@ export function wantedPriority(content: Uint8Array): WantedPriority {
     leave: () => undefined,
   });
   const { PRIORITY_HIGHEST } = constants.priority;
-  const realtime = (values.get("system.sched_rr") ?? "yes") === "yes";
+  const realtime = (values.get("system.sched_rr") ?? SYSTEM_DEFAULTS.sched_rr) === "yes";
   const priority = values.get("system.priority") ?? "";
   if (realtime || priority === "max") return { realtime, nice: PRIORITY_HIGHEST };
   const nice = /^-\d+$/.test(priority)

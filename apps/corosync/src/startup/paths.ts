@@ -1,9 +1,6 @@
-type Environment = Readonly<Record<string, string | undefined>>;
+import { DEFAULT_PATHS } from "@corosync/support/defaults";
 
-const DEFAULT_CONFIG = "/etc/corosync/corosync.conf";
-const DEFAULT_AUTHKEY = "/etc/corosync/authkey";
-const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
-const DEFAULT_PID_FILE = "/var/run/corosync.pid";
+type Environment = Readonly<Record<string, string | undefined>>;
 
 /**
  * The paths of files that the configuration does not name. The three `COROSYNC_*` variables come from the 2.x series,
@@ -19,9 +16,9 @@ export interface DefaultPaths {
 export function defaultPaths(environment: Environment): DefaultPaths {
   const value = (name: string) => environment[name] || undefined;
   return {
-    config: value("COROSYNC_MAIN_CONFIG_FILE") ?? DEFAULT_CONFIG,
-    authkey: value("COROSYNC_TOTEM_AUTHKEY_FILE") ?? DEFAULT_AUTHKEY,
-    stateDirectory: value("STATE_DIRECTORY") ?? value("COROSYNC_RUN_DIR") ?? DEFAULT_STATE_DIRECTORY,
-    pidFile: DEFAULT_PID_FILE,
+    config: value("COROSYNC_MAIN_CONFIG_FILE") ?? DEFAULT_PATHS.configFile,
+    authkey: value("COROSYNC_TOTEM_AUTHKEY_FILE") ?? DEFAULT_PATHS.keyFile,
+    stateDirectory: value("STATE_DIRECTORY") ?? value("COROSYNC_RUN_DIR") ?? DEFAULT_PATHS.stateDirectory,
+    pidFile: DEFAULT_PATHS.pidFile,
   };
 }

@@ -4,13 +4,12 @@ import { setTimeout as delay } from "node:timers/promises";
 import { FlightDataError, flightDataText, readFlightData } from "@corosync/blackbox";
 import { levelName } from "@corosync/blackbox/internal";
 import { getopt, type OptionSyntax, strerrorWithNumber } from "@corosync/support";
+import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { processName } from "@corosync/support/system";
 import { isCProgram } from "../c-program.ts";
 import { ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-blackbox";
-const DEFAULT_PID_FILE = "/var/run/corosync.pid";
-const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
 /** Largest file that is read, in bytes; a dump has 8 MiB. */
 const MAX_FILE_BYTES = 256 * 1024 * 1024;
 const DUMP_KEY = "runtime.blackbox.dump_flight_data";
@@ -20,8 +19,8 @@ const USAGE = `Usage: corosync-blackbox [OPTION]... [FILE]
 
 Prints the running daemon's flight data, or the dump in FILE.
 
-  -l FILE       the daemon's pid file (default: ${DEFAULT_PID_FILE})
-  -s DIRECTORY  its state directory (default: ${DEFAULT_STATE_DIRECTORY})
+  -l FILE       the daemon's pid file (default: ${DEFAULT_PATHS.pidFile})
+  -s DIRECTORY  its state directory (default: ${DEFAULT_PATHS.stateDirectory})
   --json        print one line of JSON for each message
   -h            print this help
 `;
@@ -49,8 +48,8 @@ export interface BlackboxIo {
  * @returns the exit code; if the daemon has left no dump, this is 0 as in C, or 1 with `--json`
  */
 export async function runBlackbox(args: readonly string[], io: BlackboxIo): Promise<number> {
-  let pidFile = DEFAULT_PID_FILE;
-  let stateDirectory = DEFAULT_STATE_DIRECTORY;
+  let pidFile = DEFAULT_PATHS.pidFile;
+  let stateDirectory = DEFAULT_PATHS.stateDirectory;
   const { options, operands } = getopt(PROGRAM, args, SYNTAX);
   const json = options.some(({ option }) => option === "json");
   for (const { option, argument, error } of options) {

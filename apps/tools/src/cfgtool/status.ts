@@ -1,8 +1,6 @@
 import { type CfgNodeStatus, type Cluster, CsError, type NodeLinkStatus } from "@corosync/client";
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
-
-/** The maximum number of links per node. */
-const MAX_LINKS = 8;
+import { MAX_LINKS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 
 /** A link of a node, with its number and its transport protocol. */
 export interface ToolLink extends NodeLinkStatus {
@@ -35,7 +33,7 @@ export interface NodesView {
  */
 export async function readNodes(cluster: Cluster, warn: (text: string) => void): Promise<NodesView> {
   const localNodeId = await cluster.cfg.localNodeId();
-  const transport = (await textOf(cluster, "totem.transport")) ?? "knet";
+  const transport = (await textOf(cluster, "totem.transport")) ?? TOTEM_DEFAULTS.transport;
   const ids: number[] = [];
   for await (const [key, value] of cluster.cmap.entries(NODE_PREFIX)) {
     if (parseNodeKey(key)?.name === "nodeid" && value.type === "u32") ids.push(value.value);

@@ -3,6 +3,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { addNode, type NewNode, removeNode } from "@corosync/config";
 import { MAX_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { PskListener } from "@corosync/ipc/tls";
+import { LINK_DEFAULTS } from "@corosync/support/defaults";
 import { ToolFailure } from "../tool-failure.ts";
 import type { ChangeResult } from "./change-configuration.ts";
 import { ChangeError, editNodelist } from "./change-error.ts";
@@ -188,7 +189,7 @@ export class Invitation {
     if (missing.length === 0) return;
     throw refused(
       `After ${memberTimeoutMs / 1000} s the ring still lacks ${missing.join(", ")}. ` +
-        "Open the cluster's UDP ports between all hosts: by default 5405, and the next one for each further link.",
+        `Open the cluster's UDP ports between all hosts: by default ${LINK_DEFAULTS.mcastport}, and the next one for each further link.`,
     );
   }
 

@@ -2,6 +2,7 @@ import { execFile, spawn } from "node:child_process";
 import { once } from "node:events";
 import { readdirSync, rmSync } from "node:fs";
 import { connect, createServer } from "node:net";
+import { LINK_DEFAULTS, MAX_LINKS } from "@corosync/support/defaults";
 import { integer } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
 import { runDirectory, thisHost } from "./host.ts";
@@ -12,7 +13,7 @@ import type { Subcommand } from "./subcommand.ts";
 import { formatToken } from "./token.ts";
 
 /** Each open invitation takes the first of these TCP ports that is free. */
-const DEFAULT_PORTS = [5405, 5406, 5407, 5408, 5409, 5410, 5411, 5412];
+const DEFAULT_PORTS = Array.from({ length: MAX_LINKS }, (_, link) => LINK_DEFAULTS.mcastport + link);
 const DEFAULT_TTL_SECONDS = 600;
 const MAX_TTL_SECONDS = 86_400;
 const MEMBER_TIMEOUT_MS = 15_000;

@@ -2,6 +2,7 @@ import type { NodeVote } from "@corosync/cfg/internal";
 import type { ConfigMap } from "@corosync/config";
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { SettingChange } from "./setting-changes.ts";
 
 /** What a change of the configuration does to the paths between the nodes. */
@@ -77,7 +78,7 @@ function linkNames(links: readonly number[]): string {
 
 /** The numbers of each node's links, by node id. After a restart, udp and udpu use link 0 alone. */
 function usedLinks(settings: ConfigMap): ReadonlyMap<number, readonly number[]> {
-  const isKnet = (settings.string("totem.transport") ?? "knet") === "knet";
+  const isKnet = (settings.string("totem.transport") ?? TOTEM_DEFAULTS.transport) === "knet";
   const links = new Map<number, number[]>();
   for (const key of settings.keysUnder(NODE_PREFIX)) {
     const { position, name = "" } = parseNodeKey(key) ?? {};

@@ -5,6 +5,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { type Cluster, CsError, connect } from "@corosync/client";
 import { nameOrAddress, readNodeStatus } from "@corosync/client/internal";
+import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { ToolFailure } from "../tool-failure.ts";
 import {
   ANSWER_TIMEOUT_MS,
@@ -15,8 +16,7 @@ import {
 import type { ChangePlan } from "./change-plan.ts";
 
 const UNIT = "corosync.service";
-const PID_FILE = "/var/run/corosync.pid";
-const DIRECTORIES = ["/var/lib/corosync", "/var/log/corosync"];
+const DIRECTORIES = [DEFAULT_PATHS.stateDirectory, "/var/log/corosync"];
 const START_TIMEOUT_MS = 90_000;
 const CHANGE_TIMEOUT_MS = 90_000;
 const POLL_INTERVAL_MS = 50;
@@ -151,7 +151,9 @@ async function ask<T>(request: (cluster: Cluster, signal: AbortSignal) => Promis
 }
 
 async function shutDown(): Promise<void> {
-  const pid = existsSync(PID_FILE) ? Number.parseInt(readFileSync(PID_FILE, "latin1"), 10) : Number.NaN;
+  const pid = existsSync(DEFAULT_PATHS.pidFile)
+    ? Number.parseInt(readFileSync(DEFAULT_PATHS.pidFile, "latin1"), 10)
+    : Number.NaN;
   const wasRunning = await ask(async ({ cfg }, signal) => {
     await cfg.tryShutdown("request", signal).catch((error: unknown) => {
       if (!(error instanceof CsError) || error.code !== "CS_ERR_BUSY") throw error;

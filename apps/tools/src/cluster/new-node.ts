@@ -1,12 +1,10 @@
 import type { NewNode } from "@corosync/config";
 import { parseIpAddress } from "@corosync/config/internal";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import { repeated } from "../tool-command.ts";
 import { ToolFailure } from "../tool-failure.ts";
 import type { Host } from "./host.ts";
 import { type JsonCommand, usageFailure } from "./subcommand.ts";
-
-/** The most links that knet supports. */
-const MAX_LINKS = 8;
 
 /** Adds the options that `init` and `join` share. */
 export function withNodeOptions(command: JsonCommand) {

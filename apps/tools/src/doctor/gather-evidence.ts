@@ -8,6 +8,7 @@ import type { Authkey } from "@corosync/crypto";
 import { AuthkeyError } from "@corosync/crypto";
 import { authkeyFromConfig } from "@corosync/crypto/internal";
 import { boundUdpSockets, isArpUnanswered, lookUpRoute, type Route } from "@corosync/host-network";
+import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { isProxmoxHost } from "../proxmox.ts";
 import { askDaemon, parseHistory } from "./ask-daemon.ts";
 import { readDaemonLog } from "./daemon-log.ts";
@@ -29,11 +30,9 @@ import { wasRemoved } from "./removed-node.ts";
 import { fileSettings, runningSettings } from "./settings.ts";
 import { unboundPortKeys } from "./unbound-ports.ts";
 
-const DEFAULT_FILE = "/etc/corosync/corosync.conf";
 const USUAL_MTU_BYTES = 1500;
 const SYSTEMD_START_DIRECTORY = "/";
 const DENIED = "Permission denied";
-const DEFAULT_STATE_DIRECTORY = "/var/lib/corosync";
 /** The bounds of the capture time. Knet sends a ping every quarter of the token timeout. */
 const LISTEN_MIN_MS = 1500;
 const LISTEN_MAX_MS = 10_000;
@@ -63,13 +62,13 @@ export async function gatherEvidence(
   const windowMs = Math.round(Date.now() - sinceMs);
   // Every corosync.conf has this key.
   const isEmbedded = keys !== null && !keys.has("totem.version");
-  const filePath = path ?? answers?.file?.path ?? configurationFile(process) ?? DEFAULT_FILE;
+  const filePath = path ?? answers?.file?.path ?? configurationFile(process) ?? DEFAULT_PATHS.configFile;
   const isRoot = geteuid?.() === 0;
   const isForeign =
     isRoot &&
     path === null &&
     Boolean(answers?.file) &&
-    filePath !== DEFAULT_FILE &&
+    filePath !== DEFAULT_PATHS.configFile &&
     !isServedByRoot(env["COROSYNC_SOCKET_DIR"]);
   // Root's working directory counts only for a file that root has named, as in `corosync -t`.
   const knownStart = isRoot && path === null ? resolveForDaemon(".", process) : ".";
@@ -106,7 +105,7 @@ export async function gatherEvidence(
   const settings = answers === null ? written : runningSettings(answers, written);
   const stateDirectory = resolve(
     startDirectory,
-    configuration?.system.stateDirectory ?? DEFAULT_STATE_DIRECTORY,
+    configuration?.system.stateDirectory ?? DEFAULT_PATHS.stateDirectory,
   );
   const { key, warning } =
     configuration === null ? { key: null, warning: null } : keyOf(configuration, stateDirectory, unknown);
@@ -121,7 +120,7 @@ export async function gatherEvidence(
       findings.some(isAboutLocalNode) &&
       (await wasRemoved(filePath, startDirectory)),
     keyWarning: warning ?? (configuration && inlineKeyWarning(configuration.cmap)),
-    isProxmox: filePath === DEFAULT_FILE && (await unlessStalled(isProxmoxHost(), true)),
+    isProxmox: filePath === DEFAULT_PATHS.configFile && (await unlessStalled(isProxmoxHost(), true)),
     ...(configuration && answers && (await compareQnetd(configuration, unknown))),
     ...(written && { links: written.links }),
     ...(configuration && keys

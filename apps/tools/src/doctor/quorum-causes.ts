@@ -1,3 +1,4 @@
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { type Cause, here, onNode, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, SeenNode } from "./evidence.ts";
 import { withoutDevice } from "./symptoms.ts";
@@ -50,7 +51,7 @@ export function whyInquorate(evidence: Evidence, daemon: DaemonAnswers, own: Vot
       `This node's ring has exactly half of the votes, and without auto_tie_breaker neither half is quorate.${all}`,
       [count],
     );
-  const rule = daemon.settings["quorum.auto_tie_breaker_node"] ?? "lowest";
+  const rule = daemon.settings["quorum.auto_tie_breaker_node"] ?? QUORUM_DEFAULTS.auto_tie_breaker_node;
   return problem(
     "tie-breaker",
     "This node's ring has exactly half of the votes, and auto_tie_breaker does not choose it: the tie breaker is in the other half, or this node has not been quorate since it started.",

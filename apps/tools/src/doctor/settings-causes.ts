@@ -1,4 +1,5 @@
 import { timerConflicts } from "@corosync/config/internal";
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { advice, type Cause, editFile, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
 import { hasMember, isDown, reportsOf } from "./peer-link.ts";
@@ -199,7 +200,9 @@ function shortToken(evidence: Evidence, { nodes, tokenMs }: DaemonAnswers): read
     problem(
       "token-short",
       `The token timeout of ${tokenMs} ms is too short for ${nodes.length} nodes: a busy machine is mistaken for a failed one.`,
-      ["The default is 3000 ms for two nodes, plus 650 ms for each additional node."],
+      [
+        `The default is ${TOTEM_DEFAULTS.token} ms for two nodes, plus ${TOTEM_DEFAULTS.token_coefficient} ms for each additional node.`,
+      ],
       ...editFile(evidence, "remove totem.token and consensus on all nodes, then: corosync-cfgtool -R"),
     ),
   ];

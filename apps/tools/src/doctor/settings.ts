@@ -1,10 +1,9 @@
 import { isIP } from "node:net";
 import type { NodeStatus } from "@corosync/client/internal";
 import type { Configuration } from "@corosync/config";
+import { LINK_DEFAULTS } from "@corosync/support/defaults";
 import type { Settings, SettingsLink } from "./evidence.ts";
 import { distinct } from "./wording.ts";
-
-const DEFAULT_PORT = 5405;
 
 /** Returns the settings that follow from a file. */
 export function fileSettings({
@@ -36,7 +35,8 @@ export function runningSettings({ nodeId, transport, nodes }: NodeStatus, file: 
   const links = distinct(all.map(({ link }) => link)).map((link): SettingsLink => {
     const members = all.filter((one) => one.link === link);
     const self = members.find((one) => one.nodeId === nodeId);
-    const port = self?.port ?? file?.links.find((one) => one.link === link)?.port ?? DEFAULT_PORT + link;
+    const port =
+      self?.port ?? file?.links.find((one) => one.link === link)?.port ?? LINK_DEFAULTS.mcastport + link;
     return { link, members, port, localAddress: self?.address ?? null };
   });
   return { nodeId, transport, cipher: file?.cipher ?? "none", hash: file?.hash ?? "none", links };

@@ -1,10 +1,8 @@
 import { type NodeStatus, nameOrAddress } from "@corosync/client/internal";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import { describeQuarantine, keptOutNodes } from "@corosync/virtual-synchrony/internal";
 import { ringIdText } from "../quorumtool/report.ts";
 import type { PageCluster, PageLink, PageNode, Sample } from "./page-state.ts";
-
-/** The maximum number of links per node. */
-const LINKS_MAX = 8;
 
 /** Makes the page's view of a cluster. */
 export function pageCluster(state: NodeStatus): PageCluster {
@@ -79,7 +77,7 @@ export function sampleBetween(before: TimedState, after: TimedState): Sample {
     ({ nodeId, isMember }) => isMember && nodeId !== after.state.nodeId,
   );
   const links = others.flatMap((node) => linksTo(node, after.state));
-  const linkCount = Math.min(LINKS_MAX, Math.max(0, ...links.map(({ link }) => link + 1)));
+  const linkCount = Math.min(MAX_LINKS, Math.max(0, ...links.map(({ link }) => link + 1)));
   return {
     timeMs: after.timeMs,
     sentPerSecond: rate("srp.mcast_tx"),

@@ -2,17 +2,17 @@ import { closeSync, fchmodSync, openSync, readSync, writeSync } from "node:fs";
 import { generateAuthkey } from "@corosync/crypto";
 import { DEFAULT_AUTHKEY_BYTES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { type FoundOption, getopt, type OptionSyntax, strerror } from "@corosync/support";
+import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { failureJson, ToolFailure } from "../tool-failure.ts";
 
 const PROGRAM = "corosync-keygen";
-const DEFAULT_KEY_FILE = "/etc/corosync/authkey";
 const DEFAULT_RANDOM_FILE = "/dev/urandom";
 
 const USAGE = `Usage: corosync-keygen [OPTION]...
 
 Creates the key that all nodes of a cluster share. See corosync-keygen(8).
 
-  -k, --key-file FILE     where to write it (default: ${DEFAULT_KEY_FILE})
+  -k, --key-file FILE     where to write it (default: ${DEFAULT_PATHS.keyFile})
   -s, --size BYTES        its size, ${MIN_AUTHKEY_BYTES} to ${MAX_AUTHKEY_BYTES} (default: ${DEFAULT_AUTHKEY_BYTES})
   -r, --random-file FILE  where to read random bytes (default: ${DEFAULT_RANDOM_FILE})
       --json              print one line of JSON
@@ -75,7 +75,7 @@ export function runKeygen(args: readonly string[], io: KeygenIo): number {
 
 /** Parses the options. Returns null if help was requested. */
 function readOptions(found: readonly FoundOption[], io: KeygenIo): KeygenOptions | null {
-  let keyFile = DEFAULT_KEY_FILE;
+  let keyFile = DEFAULT_PATHS.keyFile;
   let randomFile = DEFAULT_RANDOM_FILE;
   let sizeBytes = DEFAULT_AUTHKEY_BYTES;
   for (const { option, argument, error } of found) {

@@ -58,6 +58,3 @@ export const SHUTDOWN_FLAGS = {
 
 /** Steps of a change of key, cipher or hash. */
 export const CRYPTO_PHASE = { activate: 1, cleanup: 2 } as const;
-
-/** The maximum number of links of a node. */
-export const MAX_LINKS = 8;

@@ -1,5 +1,5 @@
 import { array, type Field, struct, u8, u32 } from "@corosync/codec";
-import { MAX_LINKS } from "./message-ids.ts";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import { fixedText } from "./text-fields.ts";
 
 /** The only existing version of the node status format. */

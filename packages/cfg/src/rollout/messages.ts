@@ -1,6 +1,6 @@
 import { CodecError } from "@corosync/codec";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import * as v from "valibot";
-import { MAX_LINKS } from "../protocol/message-ids.ts";
 import { REASON_CODES, type RolloutReason } from "./reasons.ts";
 
 // The messages of the rollout service. They are rare, so each is a header followed by JSON in UTF-8.

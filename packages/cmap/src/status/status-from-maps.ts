@@ -1,4 +1,5 @@
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
+import { LINK_DEFAULTS, QUORUM_DEFAULTS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { type NodeStatus, parseQuarantines, QUARANTINES_KEY, STATISTICS } from "./node-status.ts";
 import { SERVICE_STATES, SERVICE_STATUS_PREFIX, type ServiceStatus } from "./service-status.ts";
 
@@ -52,9 +53,9 @@ const SHARED_KEYS: readonly (readonly [RegExp, ...string[]])[] = [
   [/^runtime\.config\.totem\./, ""],
   [/^quorum\.(?!cancel_wait_for_all$|votes$)/, "0"],
   [/^totem\.failure_timeout$/, "0"],
-  [/^totem\.interface\.\d+\.knet_link_priority$/, "0", "1"],
-  [/^totem\.quarantine_time$/, "5000"],
-  [/^totem\.link_mode$/, "passive"],
+  [/^totem\.interface\.\d+\.knet_link_priority$/, "0", `${LINK_DEFAULTS.knet_link_priority}`],
+  [/^totem\.quarantine_time$/, `${TOTEM_DEFAULTS.quarantine_time}`],
+  [/^totem\.link_mode$/, TOTEM_DEFAULTS.link_mode],
   [/^totem\.(cluster_name|interface\.\d+\.mcastaddr)$/, ""],
 ];
 
@@ -75,7 +76,7 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
     nodeId,
     isC: !values.has("stats.srp.token_retx"),
     clusterName: text("totem.cluster_name") ?? "",
-    transport: text("totem.transport") ?? "knet",
+    transport: text("totem.transport") ?? TOTEM_DEFAULTS.transport,
     settings: Object.fromEntries(
       shared.map(([key, value]) => [key.replace(/^runtime\.config\./, ""), `${value}`]),
     ),
@@ -140,7 +141,8 @@ export function nodesFromMap(values: MapValues): NodeStatus["nodes"] {
       nodeId,
       name: section?.get("name") ?? "",
       isMember: members.includes(nodeId),
-      listedVotes: section === undefined ? null : Number(section.get("quorum_votes") ?? 1),
+      listedVotes:
+        section === undefined ? null : Number(section.get("quorum_votes") ?? QUORUM_DEFAULTS.votes),
       votes: null,
       configVersion: version === null ? null : Number(version),
       otherClusterName: announced("other_cluster_name"),
@@ -191,8 +193,9 @@ function linksOf(values: MapValues): NodeStatus["links"] {
     }),
   );
   // In passive mode, knet uses the connected link with the highest priority, and among equals the first.
-  const isPassive = (values.get("totem.link_mode") ?? "passive") === "passive";
-  const rank = (link: number) => (number(`totem.interface.${link}.knet_link_priority`) || 1) - link / 10;
+  const isPassive = (values.get("totem.link_mode") ?? TOTEM_DEFAULTS.link_mode) === "passive";
+  const rank = (link: number) =>
+    (number(`totem.interface.${link}.knet_link_priority`) || LINK_DEFAULTS.knet_link_priority) - link / 10;
   return links.map((one) => {
     const isBetter = (other: typeof one) =>
       other.nodeId === one.nodeId && other.connected && rank(other.link) > rank(one.link);

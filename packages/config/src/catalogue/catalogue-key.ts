@@ -33,17 +33,19 @@ export interface CatalogueKey {
 /** A key within its section. Without `fallback` it has no default, and without `use` it has that of the section. */
 interface SectionKey extends Pick<CatalogueKey, "type" | "meaning" | "choices" | "maximum" | "since"> {
   readonly name: string;
-  readonly fallback?: string;
+  readonly fallback?: string | number;
   readonly use?: KeyUse;
 }
 
 /** The keys of one section. */
 export function section(path: string, keys: readonly SectionKey[], use: KeyUse = "used"): CatalogueKey[] {
-  return keys.map(({ name, ...key }) => ({ path: `${path}.${name}`, fallback: null, use, ...key }));
+  return keys.map(({ name, fallback, ...key }) => ({
+    path: `${path}.${name}`,
+    fallback: fallback?.toString() ?? null,
+    use,
+    ...key,
+  }));
 }
-
-/** The maximum number of links in a cluster (INTERFACE_MAX). */
-export const MAX_LINKS = 8;
 
 export const YES_NO: readonly string[] = ["yes", "no"];
 export const ON_OFF: readonly string[] = ["on", "off"];

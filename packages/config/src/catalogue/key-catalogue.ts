@@ -1,4 +1,5 @@
-import { type CatalogueKey, MAX_LINKS } from "./catalogue-key.ts";
+import { MAX_LINKS } from "@corosync/support/defaults";
+import type { CatalogueKey } from "./catalogue-key.ts";
 import { OTHER_CATALOGUE } from "./other-keys.ts";
 import { TOTEM_CATALOGUE } from "./totem-keys.ts";
 

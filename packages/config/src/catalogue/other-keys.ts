@@ -1,3 +1,11 @@
+import {
+  DEFAULT_PATHS,
+  LOGGING_DEFAULTS,
+  MAX_LINKS,
+  QUORUM_DEFAULTS,
+  RESOURCE_DEFAULTS,
+  SYSTEM_DEFAULTS,
+} from "@corosync/support/defaults";
 import { type CatalogueKey, ON_OFF, section, YES_NO } from "./catalogue-key.ts";
 
 export const SWITCH: readonly string[] = ["yes", "no", "on", "off"];
@@ -47,35 +55,47 @@ const NODE = section("nodelist.node", [
     type: "str",
     meaning: "name of the node; this node is the one with this machine's name or address",
   },
-  { name: "ringX_addr", type: "str", meaning: "address or name on link X, 0 to 7" },
-  { name: "quorum_votes", type: "u32", fallback: "1", meaning: "votes of the node" },
+  { name: "ringX_addr", type: "str", meaning: `address or name on link X, 0 to ${MAX_LINKS - 1}` },
+  { name: "quorum_votes", type: "u32", fallback: QUORUM_DEFAULTS.votes, meaning: "votes of the node" },
 ]);
 
 /** The keys that the top level and each subsystem may have. */
 function loggingKeys(path: string): CatalogueKey[] {
   return section(path, [
-    { name: "to_stderr", type: "str", fallback: "yes", meaning: "log to stderr", choices: SWITCH },
-    { name: "to_syslog", type: "str", fallback: "yes", meaning: "log to syslog", choices: SWITCH },
+    {
+      name: "to_stderr",
+      type: "str",
+      fallback: LOGGING_DEFAULTS.to_stderr,
+      meaning: "log to stderr",
+      choices: SWITCH,
+    },
+    {
+      name: "to_syslog",
+      type: "str",
+      fallback: LOGGING_DEFAULTS.to_syslog,
+      meaning: "log to syslog",
+      choices: SWITCH,
+    },
     { name: "to_logfile", type: "str", fallback: "no", meaning: "log to logfile", choices: SWITCH },
     { name: "logfile", type: "str", meaning: "path of the log file" },
     {
       name: "logfile_priority",
       type: "str",
-      fallback: "info",
+      fallback: LOGGING_DEFAULTS.logfile_priority,
       meaning: "least severe level for file and stderr",
       choices: PRIORITIES,
     },
     {
       name: "syslog_facility",
       type: "str",
-      fallback: "daemon",
+      fallback: LOGGING_DEFAULTS.syslog_facility,
       meaning: "facility for syslog",
       choices: SYSLOG_FACILITIES,
     },
     {
       name: "syslog_priority",
       type: "str",
-      fallback: "info",
+      fallback: LOGGING_DEFAULTS.syslog_priority,
       meaning: "least severe level for syslog",
       choices: PRIORITIES,
     },
@@ -102,7 +122,7 @@ const LOGGING: readonly CatalogueKey[] = [
     {
       name: "timestamp",
       type: "str",
-      fallback: "hires",
+      fallback: LOGGING_DEFAULTS.timestamp,
       meaning: "prefix each line with a timestamp",
       choices: ["on", "off", "hires"],
     },
@@ -120,7 +140,13 @@ const LOGGING: readonly CatalogueKey[] = [
       meaning: "log the function name",
       choices: ON_OFF,
     },
-    { name: "blackbox", type: "str", fallback: "on", meaning: "flight recorder", choices: ON_OFF },
+    {
+      name: "blackbox",
+      type: "str",
+      fallback: LOGGING_DEFAULTS.blackbox,
+      meaning: "flight recorder",
+      choices: ON_OFF,
+    },
     {
       name: "json",
       type: "str",
@@ -151,12 +177,18 @@ const SYSTEM = section("system", [
     meaning: "transport between clients and daemon",
     choices: ["native", "shm", "socket"],
   },
-  { name: "sched_rr", type: "str", fallback: "yes", meaning: "real-time scheduling", choices: YES_NO },
+  {
+    name: "sched_rr",
+    type: "str",
+    fallback: SYSTEM_DEFAULTS.sched_rr,
+    meaning: "real-time scheduling",
+    choices: YES_NO,
+  },
   { name: "priority", type: "str", meaning: "nice value without sched_rr: a number, max or min" },
   {
     name: "move_to_root_cgroup",
     type: "str",
-    fallback: "auto",
+    fallback: SYSTEM_DEFAULTS.move_to_root_cgroup,
     meaning: "move the daemon to the root cgroup",
     choices: ["yes", "no", "auto"],
   },
@@ -168,11 +200,11 @@ const SYSTEM = section("system", [
     choices: YES_NO,
     use: "stored",
   },
-  { name: "state_dir", type: "str", fallback: "/var/lib/corosync", meaning: "working directory" },
+  { name: "state_dir", type: "str", fallback: DEFAULT_PATHS.stateDirectory, meaning: "working directory" },
   {
     name: "crypto_library",
     type: "str",
-    fallback: "openssl",
+    fallback: SYSTEM_DEFAULTS.crypto_library,
     meaning: "what encrypts the ring's packets",
     choices: ["openssl", "noble"],
     use: "own",
@@ -200,18 +232,28 @@ const QUORUM = section("quorum", [
     fallback: "sum of the nodes' votes",
     meaning: "votes of the whole cluster",
   },
-  { name: "votes", type: "u32", fallback: "1", meaning: "votes of this node without nodelist" },
+  {
+    name: "votes",
+    type: "u32",
+    fallback: QUORUM_DEFAULTS.votes,
+    meaning: "votes of this node without nodelist",
+  },
   { name: "two_node", type: "u8", fallback: "0", meaning: "one of two nodes is enough" },
   { name: "wait_for_all", type: "u8", fallback: "two_node", meaning: "first quorum only with all nodes" },
   { name: "last_man_standing", type: "u8", fallback: "0", meaning: "expected votes follow the members" },
   {
     name: "last_man_standing_window",
     type: "u32",
-    fallback: "10000",
+    fallback: QUORUM_DEFAULTS.last_man_standing_window,
     meaning: "milliseconds until last_man_standing lowers the expected votes",
   },
   { name: "auto_tie_breaker", type: "u8", fallback: "0", meaning: "half of the votes can be enough" },
-  { name: "auto_tie_breaker_node", type: "str", fallback: "lowest", meaning: "lowest, highest, or node ids" },
+  {
+    name: "auto_tie_breaker_node",
+    type: "str",
+    fallback: QUORUM_DEFAULTS.auto_tie_breaker_node,
+    meaning: "lowest, highest, or node ids",
+  },
   {
     name: "allow_downscale",
     type: "u8",
@@ -241,13 +283,13 @@ const QUORUM = section("quorum", [
   {
     name: "device.timeout",
     type: "u32",
-    fallback: "10000",
+    fallback: QUORUM_DEFAULTS.device.timeout,
     meaning: "milliseconds without a heartbeat from the device",
   },
   {
     name: "device.sync_timeout",
     type: "u32",
-    fallback: "30000",
+    fallback: QUORUM_DEFAULTS.device.sync_timeout,
     meaning: "the device's timeout during a synchronization, in milliseconds",
   },
   { name: "device.master_wins", type: "u8", fallback: "0", meaning: "the device's partition wins" },
@@ -260,7 +302,7 @@ const RESOURCES = section("resources", [
   {
     name: "watchdog_timeout",
     type: "u32",
-    fallback: "6",
+    fallback: RESOURCE_DEFAULTS.watchdog_timeout,
     meaning: "seconds until the watchdog acts, 2 to 120",
   },
   { name: "system.load_15min.max", type: "str", meaning: "limit" },
@@ -270,13 +312,13 @@ const RESOURCES = section("resources", [
   {
     name: "system.load_15min.poll_period",
     type: "u64",
-    fallback: "3000",
+    fallback: RESOURCE_DEFAULTS.poll_period,
     meaning: "milliseconds between checks, 500 to 120000",
   },
   {
     name: "system.memory_used.poll_period",
     type: "u64",
-    fallback: "3000",
+    fallback: RESOURCE_DEFAULTS.poll_period,
     meaning: "milliseconds between checks, 500 to 120000",
   },
 ]);

@@ -1,3 +1,11 @@
+import {
+  DEFAULT_COMPRESSION_THRESHOLD_BYTES,
+  DEFAULT_NET_MTU_BYTES,
+  DEFAULT_PATHS,
+  LINK_DEFAULTS,
+  MAX_LINKS,
+  TOTEM_DEFAULTS,
+} from "@corosync/support/defaults";
 import { type CatalogueKey, section, YES_NO } from "./catalogue-key.ts";
 
 /** The largest value that fits C's int; C silently ignores larger ones (spec config 1.7). */
@@ -19,14 +27,14 @@ const CLUSTER = section("totem", [
   {
     name: "transport",
     type: "str",
-    fallback: "knet",
+    fallback: TOTEM_DEFAULTS.transport,
     meaning: "network transport",
     choices: ["knet", "udpu", "udp"],
   },
   {
     name: "ip_version",
     type: "str",
-    fallback: "ipv6-4; ipv4 for udp",
+    fallback: `${TOTEM_DEFAULTS.ip_version}; ipv4 for udp`,
     meaning: "families that names are resolved to, and which comes first",
     choices: ["ipv4", "ipv6", "ipv4-6", "ipv6-4"],
   },
@@ -45,11 +53,16 @@ const CLUSTER = section("totem", [
     meaning: "clears the highest bit of automatic node ids",
     choices: YES_NO,
   },
-  { name: "netmtu", type: "u32", fallback: "1500; 65536 for knet", meaning: "maximum packet size in bytes" },
+  {
+    name: "netmtu",
+    type: "u32",
+    fallback: `${DEFAULT_NET_MTU_BYTES.udp}; ${DEFAULT_NET_MTU_BYTES.knet} for knet`,
+    meaning: "maximum packet size in bytes",
+  },
   {
     name: "block_unlisted_ips",
     type: "str",
-    fallback: "yes",
+    fallback: TOTEM_DEFAULTS.block_unlisted_ips,
     meaning: "ignore packets of addresses that are not listed",
     choices: YES_NO,
   },
@@ -73,7 +86,7 @@ const CRYPTO = section("totem", [
   {
     name: "crypto_model",
     type: "str",
-    fallback: "nss",
+    fallback: TOTEM_DEFAULTS.crypto_model,
     meaning: "encryption library of C nodes; see system.crypto_library",
     choices: ["nss", "openssl"],
   },
@@ -94,7 +107,7 @@ const CRYPTO = section("totem", [
   {
     name: "keyfile",
     type: "str",
-    fallback: "/etc/corosync/authkey",
+    fallback: DEFAULT_PATHS.keyFile,
     meaning: "file of the key, at least 128 bytes",
   },
   { name: "key", type: "str", meaning: "the key itself, at least 127 characters; used without keyfile" },
@@ -104,7 +117,7 @@ const TIMERS = section("totem", [
   {
     name: "token",
     type: "u32",
-    fallback: "3000",
+    fallback: TOTEM_DEFAULTS.token,
     meaning: "milliseconds without a token until it counts as lost, at least 30",
   },
   {
@@ -117,7 +130,7 @@ const TIMERS = section("totem", [
   {
     name: "quarantine_time",
     type: "u32",
-    fallback: "5000",
+    fallback: TOTEM_DEFAULTS.quarantine_time,
     meaning: "milliseconds that an unstable node must be stable before it rejoins; 0 never keeps a node out",
     use: "own",
   },
@@ -133,13 +146,13 @@ const TIMERS = section("totem", [
   {
     name: "token_coefficient",
     type: "u32",
-    fallback: "650",
+    fallback: TOTEM_DEFAULTS.token_coefficient,
     meaning: "milliseconds added to token for each node beyond the second",
   },
   {
     name: "token_warning",
     type: "u32",
-    fallback: "75",
+    fallback: TOTEM_DEFAULTS.token_warning,
     meaning: "percent of token after which a missing one is logged, to 100; 0 is never",
   },
   {
@@ -151,7 +164,7 @@ const TIMERS = section("totem", [
   {
     name: "token_retransmits_before_loss_const",
     type: "u32",
-    fallback: "4",
+    fallback: TOTEM_DEFAULTS.token_retransmits_before_loss_const,
     meaning: "how often a token is sent again before it is lost",
   },
   {
@@ -163,7 +176,7 @@ const TIMERS = section("totem", [
   {
     name: "join",
     type: "u32",
-    fallback: "50",
+    fallback: TOTEM_DEFAULTS.join,
     meaning: "milliseconds between joins while a ring forms, at least 30",
   },
   {
@@ -181,25 +194,25 @@ const TIMERS = section("totem", [
   {
     name: "merge",
     type: "u32",
-    fallback: "200",
+    fallback: TOTEM_DEFAULTS.merge,
     meaning: "milliseconds between checks for other rings, at least 30",
   },
   {
     name: "downcheck",
     type: "u32",
-    fallback: "1000",
+    fallback: TOTEM_DEFAULTS.downcheck,
     meaning: "milliseconds between checks for a missing interface, at least 30",
   },
   {
     name: "fail_recv_const",
     type: "u32",
-    fallback: "2500",
+    fallback: TOTEM_DEFAULTS.fail_recv_const,
     meaning: "rotations without the missing message until a node counts as failed",
   },
   {
     name: "seqno_unchanged_const",
     type: "u32",
-    fallback: "30",
+    fallback: TOTEM_DEFAULTS.seqno_unchanged_const,
     meaning: "idle rotations until the token is held",
   },
   {
@@ -211,25 +224,25 @@ const TIMERS = section("totem", [
   {
     name: "max_network_delay",
     type: "u32",
-    fallback: "50",
+    fallback: TOTEM_DEFAULTS.max_network_delay,
     meaning: "milliseconds that a packet may take, at least 30",
   },
   {
     name: "window_size",
     type: "u32",
-    fallback: "50",
+    fallback: TOTEM_DEFAULTS.window_size,
     meaning: "maximum number of packets on a ring in one rotation",
   },
   {
     name: "max_messages",
     type: "u32",
-    fallback: "17",
+    fallback: TOTEM_DEFAULTS.max_messages,
     meaning: "maximum number of packets of a node in one rotation",
   },
   {
     name: "miss_count_const",
     type: "u32",
-    fallback: "5",
+    fallback: TOTEM_DEFAULTS.miss_count_const,
     meaning: "rotations until a missing packet is asked for",
   },
 ]);
@@ -238,14 +251,14 @@ const KNET = section("totem", [
   {
     name: "link_mode",
     type: "str",
-    fallback: "passive",
+    fallback: TOTEM_DEFAULTS.link_mode,
     meaning: "how several links are used",
     choices: ["passive", "active", "rr"],
   },
   {
     name: "knet_pmtud_interval",
     type: "u32",
-    fallback: "30",
+    fallback: TOTEM_DEFAULTS.knet_pmtud_interval,
     meaning: "seconds between path MTU discoveries",
   },
   { name: "knet_mtu", type: "u32", fallback: "0", meaning: "MTU in bytes; 0 discovers it" },
@@ -260,7 +273,7 @@ const KNET = section("totem", [
     name: "knet_compression_threshold",
     type: "u32",
     fallback: "0",
-    meaning: "minimum size to compress, in bytes; 0 means the default of 100",
+    meaning: `minimum size to compress, in bytes; 0 means the default of ${DEFAULT_COMPRESSION_THRESHOLD_BYTES}`,
   },
   { name: "knet_compression_level", type: "i32", fallback: "0", meaning: "compression level" },
 ]);
@@ -290,7 +303,12 @@ const DROPPED = section(
 );
 
 const INTERFACE = section("totem.interface", [
-  { name: "linknumber", type: "u8", fallback: "0", meaning: "the link that the section is about, 0 to 7" },
+  {
+    name: "linknumber",
+    type: "u8",
+    fallback: "0",
+    meaning: `the link that the section is about, 0 to ${MAX_LINKS - 1}`,
+  },
   { name: "bindnetaddr", type: "str", meaning: "network or address to bind; a nodelist wins" },
   { name: "mcastaddr", type: "str", fallback: "from cluster_name", meaning: "multicast address (udp)" },
   {
@@ -303,14 +321,19 @@ const INTERFACE = section("totem.interface", [
   {
     name: "mcastport",
     type: "u16",
-    fallback: "5405 + link",
+    fallback: `${LINK_DEFAULTS.mcastport} + link`,
     meaning: "UDP port, with udp also the one before it",
   },
-  { name: "ttl", type: "u8", fallback: "1", meaning: "time to live of multicast packets (udp)" },
+  {
+    name: "ttl",
+    type: "u8",
+    fallback: LINK_DEFAULTS.ttl,
+    meaning: "time to live of multicast packets (udp)",
+  },
   {
     name: "knet_link_priority",
     type: "u8",
-    fallback: "1",
+    fallback: LINK_DEFAULTS.knet_link_priority,
     meaning: "links of the highest priority are used first",
   },
   {
@@ -330,21 +353,21 @@ const INTERFACE = section("totem.interface", [
   {
     name: "knet_ping_precision",
     type: "u32",
-    fallback: "2048",
+    fallback: LINK_DEFAULTS.knet_ping_precision,
     meaning: "weight of earlier samples in the average latency",
     maximum: MAX_I32,
   },
   {
     name: "knet_pong_count",
     type: "u32",
-    fallback: "2",
+    fallback: LINK_DEFAULTS.knet_pong_count,
     meaning: "pongs required before a link is up",
     maximum: MAX_I32,
   },
   {
     name: "knet_transport",
     type: "str",
-    fallback: "udp",
+    fallback: LINK_DEFAULTS.knet_transport,
     meaning: "transport protocol of the knet link",
     choices: ["udp", "sctp"],
   },

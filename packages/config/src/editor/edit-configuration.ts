@@ -1,6 +1,7 @@
 import { nodeKey } from "@corosync/icmap";
 import { NODE_SECTION } from "@corosync/icmap/internal";
 import { checkArgument, checkOptions, STRING, STRINGS } from "@corosync/support";
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { nodePositions, ringAddresses } from "../evaluation/node-keys.ts";
 import { parseConfig, parseText } from "../parser/parse-config.ts";
@@ -42,7 +43,7 @@ export function nodesOf(keys: ReadonlyConfigMap): readonly ListedNode[] {
     name: keys.string(nodeKey(position, "name")) ?? null,
     nodeId: keys.number(nodeKey(position, "nodeid")) ?? null,
     addresses: Array.from(ringAddresses(keys, position), ({ address }) => address),
-    votes: keys.number(nodeKey(position, "quorum_votes")) ?? 1,
+    votes: keys.number(nodeKey(position, "quorum_votes")) ?? QUORUM_DEFAULTS.votes,
   }));
 }
 

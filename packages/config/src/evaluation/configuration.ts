@@ -1,4 +1,5 @@
 import type { IcmapValue } from "@corosync/icmap";
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ServiceSection } from "../parser/service-section.ts";
 import type { IpFamily } from "./addresses/ip-address.ts";
@@ -7,7 +8,7 @@ import type { LogSettings } from "./logging.ts";
 import type { SystemSettings } from "./system-settings.ts";
 import type { CryptoSettings } from "./totem/crypto-settings.ts";
 import type { TransportName } from "./totem/totem-draft.ts";
-import { DEFAULT_MTU_SEARCH_INTERVAL_S, DISCOVER_MTU, type TotemTimers } from "./totem/totem-timers.ts";
+import { DISCOVER_MTU, type TotemTimers } from "./totem/totem-timers.ts";
 
 /** A node and its address on one link. */
 export interface ConfiguredMember {
@@ -143,7 +144,7 @@ export function knetLinks({ links, linkMode, cmap }: Configuration) {
   const byNumber: (ReturnType<typeof knetLink> | undefined)[] = [];
   for (const link of links) byNumber[link.linkNumber] = knetLink(link);
   const mtuSearchIntervalS =
-    cmap.number("runtime.config.totem.knet_pmtud_interval", "u32") ?? DEFAULT_MTU_SEARCH_INTERVAL_S;
+    cmap.number("runtime.config.totem.knet_pmtud_interval", "u32") ?? TOTEM_DEFAULTS.knet_pmtud_interval;
   return {
     links: Array.from(byNumber, (link) => link ?? null),
     policy: linkMode,

@@ -1,5 +1,6 @@
 import { nodeKey } from "@corosync/icmap";
 import { stringBytes } from "@corosync/icmap/internal";
+import { LINK_DEFAULTS, QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { catalogueKey, filePath, keyName } from "../catalogue/key-catalogue.ts";
 import { SWITCH } from "../catalogue/other-keys.ts";
 import { differingKeys, type ReadonlyConfigMap, valueText } from "../config-map.ts";
@@ -8,7 +9,7 @@ import { unusedKeys } from "../warnings/unused-keys.ts";
 import { nodePositions, ringKeys } from "./node-keys.ts";
 import { cipherSuite } from "./totem/crypto-settings.ts";
 import { automaticMulticastAddress } from "./totem/interface-links.ts";
-import { DEFAULT_PORT, ipVersion, UNSET } from "./totem/totem-draft.ts";
+import { ipVersion, UNSET } from "./totem/totem-draft.ts";
 import { pingTimers, readTotemTimers } from "./totem/totem-timers.ts";
 import { isWithoutNodelist, transportOf } from "./totem/without-nodelist.ts";
 
@@ -38,7 +39,7 @@ export function effectiveValues(file: ReadonlyConfigMap): (key: string) => strin
   const family = ipVersion(map, transport, isWithoutNodelist(map));
   const { secauth, cipher, hash } = cipherSuite(map);
   const votes = nodePositions(map).reduce(
-    (sum, at) => sum + (map.number(nodeKey(at, "quorum_votes")) ?? 1),
+    (sum, at) => sum + (map.number(nodeKey(at, "quorum_votes")) ?? QUORUM_DEFAULTS.votes),
     0,
   );
   const name = map.get("totem.cluster_name");
@@ -67,7 +68,7 @@ export function effectiveValues(file: ReadonlyConfigMap): (key: string) => strin
       "totem.nodeid": () => isWithoutNodelist(map) && written,
       "totem.interface.bindnetaddr": () => ringKeys(map, link).length > 0 || written,
       "totem.interface.mcastport": () =>
-        written ?? DEFAULT_PORT + link * (map.keys().some(isBroadcast) ? 2 : 1),
+        written ?? LINK_DEFAULTS.mcastport + link * (map.keys().some(isBroadcast) ? 2 : 1),
       "totem.interface.mcastaddr": () =>
         written ??
         (name &&
@@ -76,7 +77,8 @@ export function effectiveValues(file: ReadonlyConfigMap): (key: string) => strin
       "totem.interface.knet_ping_timeout": () => pings.pingTimeoutMs,
       "quorum.wait_for_all": () => written ?? map.number("quorum.two_node") ?? 0,
       "quorum.expected_votes": () => written ?? (map.get("quorum.device.model") ? undefined : votes),
-      "quorum.auto_tie_breaker_node": () => (map.number("quorum.auto_tie_breaker") ? written : "lowest"),
+      "quorum.auto_tie_breaker_node": () =>
+        map.number("quorum.auto_tie_breaker") ? written : QUORUM_DEFAULTS.auto_tie_breaker_node,
       "resources.watchdog_device": () => written ?? "off",
       "system.qb_ipc_type": () => "shm",
     };

@@ -1,4 +1,5 @@
 import { invariantViolated } from "@corosync/support";
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { ConfigError } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
 import { ineffectiveSettingWarnings } from "../warnings/ineffective-settings.ts";
@@ -164,6 +165,6 @@ function multicast({ multicastAddress, ttl }: Link, broadcast: boolean): Multica
 }
 
 function linkMode(map: ConfigMap): Configuration["linkMode"] {
-  const word = map.string("totem.link_mode");
+  const word = map.string("totem.link_mode") ?? TOTEM_DEFAULTS.link_mode;
   return word === "active" || word === "rr" ? word : "passive";
 }

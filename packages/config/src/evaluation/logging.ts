@@ -1,4 +1,5 @@
 import { LOG_LEVELS, type LogLevel } from "@corosync/support";
+import { LOGGING_DEFAULTS } from "@corosync/support/defaults";
 import { ON_OFF } from "../catalogue/catalogue-key.ts";
 import { keyName } from "../catalogue/key-catalogue.ts";
 import { PRIORITIES, SWITCH, SYSLOG_FACILITIES } from "../catalogue/other-keys.ts";
@@ -70,8 +71,9 @@ const SUBSYSTEM_KEY = /^logging\.logger_subsys\.([^.]+)\.subsys$/;
 export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogSettings {
   const fileLine = readChoice(map, "logging.fileline", ON_OFF) === "on";
   const functionName = readChoice(map, "logging.function_name", ON_OFF) === "on";
-  const timestamp = readChoice(map, "logging.timestamp", ["on", "off", "hires"]) ?? "hires";
-  const blackbox = readChoice(map, "logging.blackbox", ON_OFF) !== "off";
+  const timestamp =
+    readChoice(map, "logging.timestamp", ["on", "off", "hires"]) ?? LOGGING_DEFAULTS.timestamp;
+  const blackbox = (readChoice(map, "logging.blackbox", ON_OFF) ?? LOGGING_DEFAULTS.blackbox) === "on";
   const top = readLoggingSection(map, "logging", environment);
   const sections = readSubsystems(map, environment);
   // The facility is global: a section that names one sets it for all subsystems (spec config 9.5).
@@ -82,9 +84,9 @@ export function readLogging(map: ReadonlyConfigMap, environment: LogFiles): LogS
     functionName,
     blackbox,
     json: readSwitch(map, "logging.json") ?? false,
-    toStderr: top.toStderr ?? true,
-    toSyslog: top.toSyslog ?? true,
-    syslogFacility: lastWithFacility?.facility ?? "daemon",
+    toStderr: top.toStderr ?? LOGGING_DEFAULTS.to_stderr === "yes",
+    toSyslog: top.toSyslog ?? LOGGING_DEFAULTS.to_syslog === "yes",
+    syslogFacility: lastWithFacility?.facility ?? LOGGING_DEFAULTS.syslog_facility,
     topLevel: resolve(top, {}),
     subsystems: new Map([...sections].map(([name, section]) => [name, resolve(section, top)])),
   };
@@ -96,8 +98,8 @@ function resolve(own: SectionLogSettings, top: SectionLogSettings): SubsystemLog
   const debugLevel = DEBUG_LEVELS[own.debug ?? "off"];
   const toLogFile = own.toLogFile ?? top.toLogFile ?? false;
   return {
-    fileLevel: debugLevel ?? own.filePriority ?? top.filePriority ?? "info",
-    syslogLevel: debugLevel ?? own.syslogPriority ?? top.syslogPriority ?? "info",
+    fileLevel: debugLevel ?? own.filePriority ?? top.filePriority ?? LOGGING_DEFAULTS.logfile_priority,
+    syslogLevel: debugLevel ?? own.syslogPriority ?? top.syslogPriority ?? LOGGING_DEFAULTS.syslog_priority,
     logFile: toLogFile ? logFile : null,
   };
 }

@@ -1,4 +1,5 @@
 import type { CryptoLibrary } from "@corosync/crypto";
+import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
 import { ConfigError } from "../config-error.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ConfigEnvironment } from "./environment.ts";
@@ -61,10 +62,14 @@ export function readSystem(
     stateDirectory: readStateDirectory(map, environment),
     ipcSocketDirectory: map.string("system.ipc_socket_dir") || null,
     ipcBacklogMebibytes: map.number("system.ipc_backlog_limit", "u32") ?? AUTOMATIC_BACKLOG_LIMIT,
-    cryptoLibrary: map.string("system.crypto_library") === "noble" ? "noble" : "openssl",
-    realtimeScheduling: (map.string("system.sched_rr") ?? "yes") === "yes",
+    cryptoLibrary:
+      (map.string("system.crypto_library") ?? SYSTEM_DEFAULTS.crypto_library) === "noble"
+        ? "noble"
+        : "openssl",
+    realtimeScheduling: (map.string("system.sched_rr") ?? SYSTEM_DEFAULTS.sched_rr) === "yes",
     priority: priority(map.string("system.priority"), testOnly),
-    moveToRootCgroup: cgroup === "yes" || cgroup === "no" ? cgroup : "auto",
+    moveToRootCgroup:
+      cgroup === "yes" || cgroup === "no" || cgroup === "auto" ? cgroup : SYSTEM_DEFAULTS.move_to_root_cgroup,
   };
 }
 

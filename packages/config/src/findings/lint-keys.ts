@@ -1,3 +1,4 @@
+import { LINK_DEFAULTS } from "@corosync/support/defaults";
 import type { CatalogueKey } from "../catalogue/catalogue-key.ts";
 import {
   CATALOGUE_SECTIONS,
@@ -153,5 +154,9 @@ function replacedZero(map: ReadonlyConfigMap, key: string, { fallback, path }: C
 /** Whether a link has priority 1, in the file or by default. */
 function hasLinkOfPriorityOne(map: ReadonlyConfigMap): boolean {
   const links = [...nodeKeys(map)].flatMap(({ name }) => /^ring(\d)_addr$/.exec(name)?.[1] ?? []);
-  return links.some((link) => (map.number(`totem.interface.${link}.knet_link_priority`, "u8") ?? 1) === 1);
+  return links.some(
+    (link) =>
+      (map.number(`totem.interface.${link}.knet_link_priority`, "u8") ?? LINK_DEFAULTS.knet_link_priority) ===
+      1,
+  );
 }

@@ -1,6 +1,7 @@
 import { hostname } from "node:os";
 import { isAbsolute } from "node:path";
 import { localAddresses } from "@corosync/host-network";
+import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { ipAddress, parseIpAddress } from "../evaluation/addresses/ip-address.ts";
 import { findLocalNode } from "../evaluation/addresses/local-node.ts";
@@ -51,8 +52,8 @@ function environmentWithoutLookups(options: HostOptions): ConfigEnvironment {
       path === options.currentStateDirectory ? null : hostFiles.enterDirectory(located(path)),
     hostName: options.hostName ?? hostname(),
     interfaces: options.interfaces ?? localInterfaces(),
-    defaultKeyFile: options.defaultKeyFile ?? "/etc/corosync/authkey",
-    defaultStateDirectory: options.defaultStateDirectory ?? "/var/lib/corosync",
+    defaultKeyFile: options.defaultKeyFile ?? DEFAULT_PATHS.keyFile,
+    defaultStateDirectory: options.defaultStateDirectory ?? DEFAULT_PATHS.stateDirectory,
     resolve: () => [],
   };
 }

@@ -1,7 +1,7 @@
 import { lstat, readdir, readFile, stat } from "node:fs/promises";
 import { join } from "node:path";
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { parse } from "ini";
-import { catalogueKey } from "../catalogue/key-catalogue.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { StartFault } from "../findings/finding.ts";
 
@@ -46,7 +46,7 @@ export async function disklessWatchdogS(root = "/"): Promise<number | null> {
 /** Warns if sbd would distrust the quorum device. Like sbd 1.5.2, it compares whole seconds. */
 export function sbdDeviceWarnings(map: ReadonlyConfigMap, watchdogS: number | null): readonly StartFault[] {
   if (watchdogS === null || !map.string("quorum.device.model")) return [];
-  const syncMs = map.number(SYNC_KEY, "u32") ?? Number(catalogueKey(SYNC_KEY)!.fallback);
+  const syncMs = map.number(SYNC_KEY, "u32") ?? QUORUM_DEFAULTS.device.sync_timeout;
   if (Math.trunc(syncMs / 1000) <= watchdogS) return [];
   return [
     {

@@ -1,5 +1,6 @@
 import type { IcmapValue } from "@corosync/icmap";
 import { numberValue } from "@corosync/icmap/internal";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import { catalogueKey } from "../catalogue/key-catalogue.ts";
 import type { FilePosition } from "../config-error.ts";
 import type { ConfigMap } from "../config-map.ts";
@@ -38,7 +39,7 @@ export class InterfaceSection {
       else this.#values.set(name, { value: numberValue(type, value), position });
       return true;
     }
-    if (this.#ringNumbers && name === "ringnumber" && /^[0-7]$/.test(text)) {
+    if (this.#ringNumbers && name === "ringnumber" && /^[0-9]$/.test(text) && Number(text) < MAX_LINKS) {
       this.#ringNumber = Number(text);
       return true;
     }

@@ -1,3 +1,4 @@
+import { QUORUM_DEFAULTS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { filePath } from "../catalogue/key-catalogue.ts";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys } from "../evaluation/node-keys.ts";
@@ -49,7 +50,7 @@ const RULES: Readonly<Record<string, Rule>> = {
       "Since Corosync 3, an interface section without linknumber is about link 0, whatever its ringnumber.",
     ),
   "totem.interface.knet_link_priority": (map) => {
-    const mode = map.string("totem.link_mode") ?? "passive";
+    const mode = map.string("totem.link_mode") ?? TOTEM_DEFAULTS.link_mode;
     return because(
       mode === "active" || mode === "rr",
       `has no effect with link_mode ${mode}`,
@@ -89,7 +90,7 @@ const RULES: Readonly<Record<string, Rule>> = {
   "quorum.last_man_standing": (map, key) => {
     const listed = nodeNumbers(map, "quorum_votes");
     const hasNodelist = map.keysUnder("nodelist.node.").length > 0;
-    const votes = hasNodelist ? listed : [map.number("quorum.votes", "u32") ?? 1];
+    const votes = hasNodelist ? listed : [map.number("quorum.votes", "u32") ?? QUORUM_DEFAULTS.votes];
     return because(
       isOn(map, key) && votes.some((one) => one > 1),
       "has no effect, because a node has more than one vote",

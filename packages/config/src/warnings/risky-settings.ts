@@ -1,5 +1,5 @@
 import { nodeKey } from "@corosync/icmap";
-import { catalogueKey } from "../catalogue/key-catalogue.ts";
+import { QUORUM_DEFAULTS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { nodeKeys, nodePositions } from "../evaluation/node-keys.ts";
 import { NO_FAILURE_TIMEOUT } from "../evaluation/totem/totem-timers.ts";
@@ -39,7 +39,7 @@ function timerMs(map: ReadonlyConfigMap, name: string): number {
  */
 function shortConsensus(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const key = "totem.consensus";
-  const writtenMs = map.number("totem.token", "u32") || Number(catalogueKey("totem.token")?.fallback);
+  const writtenMs = map.number("totem.token", "u32") || TOTEM_DEFAULTS.token;
   const [tokenMs, consensusMs] = [timerMs(map, "token"), timerMs(map, "consensus")];
   const isLongEnough = consensusMs >= Math.max(Math.floor(1.2 * writtenMs), tokenMs);
   if (isLongEnough || !map.number(key, "u32") || [1, 2].includes(nodePositions(map).length)) return [];
@@ -69,7 +69,9 @@ function quorumRisks(map: ReadonlyConfigMap): readonly RiskySetting[] {
 function lowExpectedVotes(map: ReadonlyConfigMap): readonly RiskySetting[] {
   const key = "quorum.expected_votes";
   const expected = map.number(key, "u32") ?? 0;
-  const votes = nodePositions(map).map((at) => map.number(nodeKey(at, "quorum_votes"), "u32") ?? 1);
+  const votes = nodePositions(map).map(
+    (at) => map.number(nodeKey(at, "quorum_votes"), "u32") ?? QUORUM_DEFAULTS.votes,
+  );
   const deviceVotes = map.string("quorum.device.model") ? (map.number("quorum.device.votes", "u32") ?? 0) : 0;
   const total = votes.reduce((sum, own) => sum + own, deviceVotes);
   const quorum = Math.floor(expected / 2) + 1;

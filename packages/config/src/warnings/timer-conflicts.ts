@@ -1,4 +1,4 @@
-import { MAX_LINKS } from "../catalogue/catalogue-key.ts";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import { effectiveValues } from "../evaluation/effective-values.ts";
 import { ringKeys } from "../evaluation/node-keys.ts";

@@ -15,6 +15,7 @@ import { startYkd } from "@corosync/quorum/internal";
 import { createMonEngine, createWdEngine, type WdEnvironment } from "@corosync/resources";
 import type { ServiceEngine } from "@corosync/service";
 import { invariantViolated } from "@corosync/support";
+import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { Member, TotemConfig, TotemDriver } from "@corosync/totem";
 import { describeQuarantine } from "@corosync/virtual-synchrony/internal";
 import { createVotequorumEngine } from "@corosync/votequorum";
@@ -125,7 +126,7 @@ class RunningNode implements ClusterNode {
     this.history = new HistoryRecorder(configuration.nodeId, this, this.#statistics, platform);
     if (crypto !== undefined) {
       const log = (text: string) => platform.log("TOTEM", "info", text);
-      const library = file?.system.cryptoLibrary ?? "openssl";
+      const library = file?.system.cryptoLibrary ?? SYSTEM_DEFAULTS.crypto_library;
       if (library !== "openssl") log(`crypto library: ${library}`);
       try {
         this.crypto = new RingCrypto(crypto, { ...platform.crypto, format: crypto.format, library }, log);

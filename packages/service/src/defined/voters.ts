@@ -1,4 +1,5 @@
 import { type Icmap, nodeKey } from "@corosync/icmap";
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import type { Voters } from "./messages.ts";
 
 /** Stands for a node that the configuration counts, but whose id it does not give. */
@@ -13,7 +14,7 @@ export function votersOf(map: Icmap, ringMembers: readonly number[]): Voters {
   const hasNextNode = () => ["nodeid", "name", "ring0_addr"].some((field) => map.has(key(field)));
   while (hasNextNode()) {
     const nodeId = map.number(key("nodeid"), "u32") ?? UNKNOWN_NODE;
-    listed.push({ nodeId, votes: map.number(key("quorum_votes"), "u32") ?? 1 });
+    listed.push({ nodeId, votes: map.number(key("quorum_votes"), "u32") ?? QUORUM_DEFAULTS.votes });
   }
   if (namesAllNodes(listed)) return listed;
 

@@ -6,10 +6,10 @@ import {
   parseIpAddress,
 } from "@corosync/config/internal";
 import { AuthkeyError } from "@corosync/crypto";
+import { DEFAULT_PATHS, MAX_LINKS } from "@corosync/support/defaults";
 import { addressOf } from "./configuration-text.ts";
 
-const LINKS_MAX = 8;
-const PATH = "/etc/corosync/corosync.conf";
+const PATH = DEFAULT_PATHS.configFile;
 
 /** Parses a configuration file into its keys. @throws ConfigError */
 export function readFile(text: string): ConfigMap {
@@ -21,15 +21,15 @@ export function readFile(text: string): ConfigMap {
 export function machineOf(nodeId: number): ConfigEnvironment {
   return {
     hostName: `node-${nodeId}`,
-    interfaces: Array.from({ length: LINKS_MAX }, (_, link) => ({
+    interfaces: Array.from({ length: MAX_LINKS }, (_, link) => ({
       interfaceName: `net${link}`,
       address: parseIpAddress(addressOf(nodeId, link))!,
       netmask: parseIpAddress("255.255.254.0")!,
       loopback: false,
       hostName: null,
     })),
-    defaultKeyFile: "/etc/corosync/authkey",
-    defaultStateDirectory: "/var/lib/corosync",
+    defaultKeyFile: DEFAULT_PATHS.keyFile,
+    defaultStateDirectory: DEFAULT_PATHS.stateDirectory,
     resolve: () => [],
     readKeyFile: () => ({ failed: "open", reason: "No such file or directory" }),
     checkLogFile: () => null,

@@ -1,4 +1,5 @@
-import { DEFAULT_WINDOW_PACKETS, type TotemSettings, UNSCALED } from "../ring/totem-config.ts";
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
+import { type TotemSettings, UNSCALED } from "../ring/totem-config.ts";
 
 /**
  * The default window, as a scale and in bytes. Where `net.core.rmem_max` has its usual value of 212,992, a socket holds
@@ -15,6 +16,6 @@ const DEFAULT_WINDOW_BYTES = 225_000;
  */
 export function withScaledWindow(settings: TotemSettings, packetBytes: number): TotemSettings {
   if (settings.windowScale !== undefined || settings.windowSizePackets !== undefined) return settings;
-  const fitting = Math.floor(DEFAULT_WINDOW_BYTES / (DEFAULT_WINDOW_PACKETS * packetBytes));
+  const fitting = Math.floor(DEFAULT_WINDOW_BYTES / (TOTEM_DEFAULTS.window_size * packetBytes));
   return fitting > UNSCALED ? { ...settings, windowScale: Math.min(fitting, DEFAULT_SCALE_MAX) } : settings;
 }

@@ -1,8 +1,9 @@
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { OrfToken } from "../wire/orf-token.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceBefore, sequenceLessThan } from "./sequence.ts";
-import { DEFAULT_VISIT_PACKETS, UNSCALED } from "./totem-config.ts";
+import { UNSCALED } from "./totem-config.ts";
 
 /** Flow control uses the ring-wide sums in the token (spec totem 10.1). It counts packets, not bytes. */
 
@@ -50,7 +51,7 @@ export function allowedPackets(core: RingCore, token: DataView, backlog: number,
   const fcc = token.getUint32(OrfToken.fccAt, true);
   // A member with a larger window may have overdrawn this node's (spec totem Q12).
   let allowed = Math.min(maxMessagesPackets, Math.max(0, windowPackets - scale * fcc));
-  if (scale < windowScale) allowed = Math.min(allowed, DEFAULT_VISIT_PACKETS);
+  if (scale < windowScale) allowed = Math.min(allowed, TOTEM_DEFAULTS.max_messages);
   const ringBacklog = toUint32(token.getUint32(OrfToken.backlogAt, true) + backlog - flow.previousBacklog);
   if (ringBacklog > 0) {
     const share = Math.floor((windowPackets * flow.previousBacklog) / ringBacklog);

@@ -1,3 +1,4 @@
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { ENCAPSULATED_AT } from "../wire/header.ts";
 import { Encapsulated, Mcast } from "../wire/mcast.ts";
 import { formatRingId, isRingIdAt } from "../wire/ring-id-field.ts";
@@ -10,7 +11,6 @@ import { membershipReason, reasonLine } from "./reasons.ts";
 import type { RingCore } from "./ring-core.ts";
 import { sequenceAfter, sequenceDistance, sequenceLessThan } from "./sequence.ts";
 import { decide } from "./stability.ts";
-import { DEFAULT_SEQNO_UNCHANGED_CONST } from "./totem-config.ts";
 
 /**
  * Installs the new ring, following the steps of spec totem section 9. The old ring's remaining messages are delivered
@@ -64,7 +64,7 @@ export function enterOperational(core: RingCore): void {
   core.log("notice", reasonLine(reason));
   core.hold.isEarly =
     core.behaviour.holdEarly &&
-    core.config.seqnoUnchangedConst === DEFAULT_SEQNO_UNCHANGED_CONST &&
+    core.config.seqnoUnchangedConst === TOTEM_DEFAULTS.seqno_unchanged_const &&
     core.members.every((id) => core.reachability.observe(id).kind !== "c");
   core.becomeOperational();
   watchNodes(core, core.members);

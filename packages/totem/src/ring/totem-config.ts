@@ -1,13 +1,10 @@
-/** Corosync's defaults of `token` and of `token_coefficient`, which is added for each node beyond the second. */
-const DEFAULT_TOKEN_MS = 3000;
-const TOKEN_COEFFICIENT_MS = 650;
-
-/** The default of `seqnoUnchangedConst`. */
-export const DEFAULT_SEQNO_UNCHANGED_CONST = 30;
-
-/** Corosync's defaults of `windowSizePackets` and `maxMessagesPackets`. */
-export const DEFAULT_WINDOW_PACKETS = 50;
-export const DEFAULT_VISIT_PACKETS = 17;
+import {
+  DEFAULT_NET_MTU_BYTES,
+  defaultConsensusMs,
+  defaultHoldMs,
+  defaultRetransmitMs,
+  TOTEM_DEFAULTS,
+} from "@corosync/support/defaults";
 
 /** The value of `windowScale` with which flow control is Corosync's. */
 export const UNSCALED = 1;
@@ -92,40 +89,42 @@ export type TotemSettings = Partial<TotemConfig>;
  * `tokenTimeoutMs` only. The token timeout is raised to the failure timeout, so that it cannot expire first.
  */
 export function totemConfig(nodeCount: number, settings: TotemSettings = {}): TotemConfig {
-  const retransmits = settings.tokenRetransmitsBeforeLossConst ?? 4;
-  const defaultToken = DEFAULT_TOKEN_MS + Math.max(0, nodeCount - 2) * TOKEN_COEFFICIENT_MS;
+  const retransmits =
+    settings.tokenRetransmitsBeforeLossConst ?? TOTEM_DEFAULTS.token_retransmits_before_loss_const;
+  const defaultToken = TOTEM_DEFAULTS.token + Math.max(0, nodeCount - 2) * TOTEM_DEFAULTS.token_coefficient;
   const token = Math.max(
     settings.tokenTimeoutMs ?? defaultToken,
     settings.failureTimeoutMs ?? NO_FAILURE_TIMEOUT,
   );
-  const tokenRetransmitMs = settings.tokenRetransmitMs ?? Math.trunc(token / (retransmits + 0.2));
-  const { windowScale = UNSCALED, windowSizePackets = windowScale * DEFAULT_WINDOW_PACKETS } = settings;
+  const tokenRetransmitMs = settings.tokenRetransmitMs ?? defaultRetransmitMs(token, retransmits);
+  const { windowScale = UNSCALED, windowSizePackets = windowScale * TOTEM_DEFAULTS.window_size } = settings;
   const given = Object.entries(settings).filter(([, value]) => value !== undefined);
   return {
     failureTimeoutMs: NO_FAILURE_TIMEOUT,
     trustPortUnreachable: false,
-    quarantineMs: 5000,
-    tokenWarningPercent: 75,
+    quarantineMs: TOTEM_DEFAULTS.quarantine_time,
+    tokenWarningPercent: TOTEM_DEFAULTS.token_warning,
     tokenRetransmitMs,
     tokenRetransmitsBeforeLossConst: retransmits,
-    holdMs: Math.trunc(tokenRetransmitMs * 0.8 - 10),
-    joinMs: 50,
+    holdMs: defaultHoldMs(tokenRetransmitMs),
+    joinMs: TOTEM_DEFAULTS.join,
     sendJoinMs: 0,
-    // C computes this product in single precision.
-    consensusMs: Math.trunc(Math.fround(1.2 * token)),
-    mergeMs: 200,
-    downcheckMs: 1000,
-    failRecvConst: 2500,
-    seqnoUnchangedConst: DEFAULT_SEQNO_UNCHANGED_CONST,
-    missCountConst: 5,
+    consensusMs: defaultConsensusMs(token),
+    mergeMs: TOTEM_DEFAULTS.merge,
+    downcheckMs: TOTEM_DEFAULTS.downcheck,
+    failRecvConst: TOTEM_DEFAULTS.fail_recv_const,
+    seqnoUnchangedConst: TOTEM_DEFAULTS.seqno_unchanged_const,
+    missCountConst: TOTEM_DEFAULTS.miss_count_const,
     windowSizePackets,
     maxMessagesPackets:
-      windowScale === UNSCALED ? DEFAULT_VISIT_PACKETS : Math.round(SCALED_VISIT_PART * windowSizePackets),
+      windowScale === UNSCALED
+        ? TOTEM_DEFAULTS.max_messages
+        : Math.round(SCALED_VISIT_PART * windowSizePackets),
     heartbeatFailuresAllowed: 0,
-    maxNetworkDelayMs: 50,
-    netMtuBytes: 1500,
+    maxNetworkDelayMs: TOTEM_DEFAULTS.max_network_delay,
+    netMtuBytes: DEFAULT_NET_MTU_BYTES.udp,
     cancelTokenHoldOnRetransmit: false,
-    blockUnlistedIps: true,
+    blockUnlistedIps: TOTEM_DEFAULTS.block_unlisted_ips === "yes",
     ...Object.fromEntries(given),
     tokenTimeoutMs: token,
   };

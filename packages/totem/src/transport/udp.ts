@@ -2,6 +2,7 @@ import type { RemoteInfo } from "node:dgram";
 import { isIP, isIPv4, isIPv6 } from "node:net";
 import { hasLinkScope, isCongested, trafficClassOf, withoutZone } from "@corosync/knet/internal";
 import { checkOptions, FUNCTION_OR_NULL, NUMBER, type OptionSchemas, STRING } from "@corosync/support";
+import { LINK_DEFAULTS } from "@corosync/support/defaults";
 import type { PacketBatch } from "../ring/environment.ts";
 import { bindWhenPossible } from "./bind-when-possible.ts";
 import { DatagramTransport } from "./datagram-transport.ts";
@@ -51,7 +52,7 @@ const SETTINGS: OptionSchemas<UdpSettings> = {
  */
 export function udp(settings: UdpSettings): OpenTransport {
   checkOptions(settings, SETTINGS, ["port", "group"]);
-  const { group, ttl = 1, port, dscp = DEFAULT_DSCP, prioritizeSocket } = settings;
+  const { group, ttl = LINK_DEFAULTS.ttl, port, dscp = DEFAULT_DSCP, prioritizeSocket } = settings;
   const trafficClass = trafficClassOf(dscp, Boolean(prioritizeSocket));
   checkPort(port, PORT_MIN + SENDER_PORT_BELOW);
   if (!Number.isInteger(ttl) || ttl < 0 || ttl > 255) {

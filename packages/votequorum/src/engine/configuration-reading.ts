@@ -1,7 +1,7 @@
 import type { Icmap } from "@corosync/icmap";
 import { nodeKey } from "@corosync/icmap";
 import { NODE_PREFIX, parseNodeKey } from "@corosync/icmap/internal";
-import { DEFAULT_DEVICE_SYNC_TIMEOUT_MS, DEFAULT_DEVICE_TIMEOUT_MS } from "./vote-options.ts";
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 
 /** The votes in the list of nodes. */
 export interface NodeListVotes {
@@ -35,7 +35,7 @@ export function readNodeListVotes(map: Icmap): NodeListVotes | null {
     if (position === null || position === last) continue;
     last = position;
     nodeCount++;
-    const votes = map.number(nodeKey(position, "quorum_votes"), "u32") ?? 1;
+    const votes = map.number(nodeKey(position, "quorum_votes"), "u32") ?? QUORUM_DEFAULTS.votes;
     allVotes = (allVotes + votes) >>> 0;
     if (position === ownPosition) ownVotes = votes;
     const nodeId = map.number(nodeKey(position, "nodeid"), "u32");
@@ -50,7 +50,7 @@ export function readDevice(map: Icmap): DeviceConfiguration | null {
   if (model === undefined || model === "") return null;
   return {
     votes: map.number("quorum.device.votes", "u32") ?? null,
-    timeoutMs: map.number("quorum.device.timeout", "u32") ?? DEFAULT_DEVICE_TIMEOUT_MS,
-    syncTimeoutMs: map.number("quorum.device.sync_timeout", "u32") ?? DEFAULT_DEVICE_SYNC_TIMEOUT_MS,
+    timeoutMs: map.number("quorum.device.timeout", "u32") ?? QUORUM_DEFAULTS.device.timeout,
+    syncTimeoutMs: map.number("quorum.device.sync_timeout", "u32") ?? QUORUM_DEFAULTS.device.sync_timeout,
   };
 }

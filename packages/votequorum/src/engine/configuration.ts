@@ -1,3 +1,4 @@
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import {
   type DeviceConfiguration,
@@ -6,7 +7,6 @@ import {
   readNodeListVotes,
 } from "./configuration-reading.ts";
 import { NO_TIE_BREAKER, parseTieBreakerNode, TIE_BREAKER } from "./tie-breaker.ts";
-import { DEFAULT_LAST_MAN_STANDING_WINDOW_MS } from "./vote-options.ts";
 import type { VoteSettings } from "./vote-settings.ts";
 
 /** The value that C uses for device votes that are not configured. */
@@ -112,7 +112,7 @@ class ConfigurationReader {
     options.waitForAll = waitForAll !== undefined && waitForAll !== 0;
     options.lastManStanding = this.#isSet("quorum.last_man_standing");
     options.lastManStandingWindowMs =
-      map.number("quorum.last_man_standing_window", "u32") ?? DEFAULT_LAST_MAN_STANDING_WINDOW_MS;
+      map.number("quorum.last_man_standing_window", "u32") ?? QUORUM_DEFAULTS.last_man_standing_window;
     this.#readTieBreaker();
     options.trackExpectedVotes = this.#isSet("quorum.expected_votes_tracking") || options.allowDownscale;
     if (!options.trackExpectedVotes) return;
@@ -213,7 +213,7 @@ class ConfigurationReader {
     // The file may be older than the node list. A reload keeps the tracked value until the new nodes join, as in C.
     const tracked = Math.max(state.trackedExpectedVotes, this.runtime ? 0 : this.allVotes);
     const expected = options.trackExpectedVotes ? tracked : expectedVotes;
-    if (this.nodeList === null) us.votes = host.map.number("quorum.votes", "u32") ?? 1;
+    if (this.nodeList === null) us.votes = host.map.number("quorum.votes", "u32") ?? QUORUM_DEFAULTS.votes;
     else {
       us.votes = this.nodeList.ownVotes;
       us.expectedVotes = this.allVotes;

@@ -1,5 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { NODE_FLAG, VOTEQUORUM_SERVICE_ID } from "../protocol/message-ids.ts";
 import { VOTEQUORUM_BEHAVIOUR, type VotequorumBehaviour } from "../votequorum-behaviour.ts";
 import { ClientRequests, respondStatus } from "./client-requests.ts";
@@ -131,7 +132,8 @@ class VotequorumEngine implements VotequorumServiceEngine {
     const isThisRing = nodeIds.length === members.length && members.every((id) => nodeIds.includes(id));
     if (isThisRing && !synchronizing) return quorate;
     const deviceVotes = voteCount.deviceCasts ? voteCount.deviceVotes : 0;
-    const votesOf = (id: number) => state.find(id)?.votes ?? state.listedVotes.get(id) ?? 1;
+    const votesOf = (id: number) =>
+      state.find(id)?.votes ?? state.listedVotes.get(id) ?? QUORUM_DEFAULTS.votes;
     return nodeIds.reduce((sum, id) => sum + votesOf(id), deviceVotes) >= quorum;
   }
 

@@ -4,6 +4,7 @@ import { ByteSpan } from "@corosync/codec";
 import * as cpg from "@corosync/cpg/internal";
 import * as quorum from "@corosync/quorum/internal";
 import { responseHeader } from "@corosync/service";
+import { MAX_LINKS } from "@corosync/support/defaults";
 import * as votequorum from "@corosync/votequorum/internal";
 import { lockProtocol } from "../internals.ts";
 import { CheckFailure, check } from "../target.ts";
@@ -70,7 +71,7 @@ function cmapProtocol(): ServiceProtocol {
 }
 
 function cfgProtocol(): ServiceProtocol {
-  const { RESPONSE_ID: id, EVENT_ID, MAX_LINKS, testShutdownEvent } = cfg.protocol;
+  const { RESPONSE_ID: id, EVENT_ID, testShutdownEvent } = cfg.protocol;
   const { decodeRingStatus, decodeNodeAddresses, decodeNodeStatus, nodeAddressesLength } = cfg.protocol;
   const { RING_STATUS_RESPONSE_BYTES, NODE_STATUS_RESPONSE_BYTES } = cfg.protocol;
   return {

@@ -1,6 +1,7 @@
 import type { CipherName, HashName } from "@corosync/crypto";
 import { CIPHER_NAMES, HASH_NAMES, MAX_AUTHKEY_BYTES, MIN_AUTHKEY_BYTES } from "@corosync/crypto/internal";
 import { stringBytes } from "@corosync/icmap/internal";
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { ConfigMap, ReadonlyConfigMap } from "../../config-map.ts";
 import { shownValue } from "../../findings/secret-lines.ts";
 import type { ConfigEnvironment } from "../environment.ts";
@@ -51,7 +52,7 @@ export function readCrypto(
   }
   const needsKey = cipher !== "none" || hash !== "none";
   return {
-    model: map.string("totem.crypto_model") ?? "nss",
+    model: map.string("totem.crypto_model") ?? TOTEM_DEFAULTS.crypto_model,
     cipher,
     hash,
     keySource: needsKey ? findKey(map, environment, stateDirectory) : { from: "none" },

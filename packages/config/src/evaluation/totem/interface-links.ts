@@ -1,18 +1,9 @@
 import { stringBytes } from "@corosync/icmap/internal";
+import { LINK_DEFAULTS } from "@corosync/support/defaults";
 import type { ConfigMap } from "../../config-map.ts";
 import { type IpAddress, type IpFamily, ipAddress, ipv6BytesOfGroups } from "../addresses/ip-address.ts";
 import { ringAddresses } from "../node-keys.ts";
-import {
-  DEFAULT_PING_PRECISION,
-  DEFAULT_PONG_COUNT,
-  DEFAULT_PORT,
-  type Link,
-  MAX_MEMBERS,
-  NO_NODE_ID,
-  type TotemDraft,
-  totemError,
-  UNSET,
-} from "./totem-draft.ts";
+import { type Link, MAX_MEMBERS, NO_NODE_ID, type TotemDraft, totemError, UNSET } from "./totem-draft.ts";
 
 /** An automatic multicast address is in 239.192.0.0/16 or ff15::/112. */
 const IPV4_GROUP_PREFIX = [239, 192];
@@ -66,9 +57,9 @@ function readLink(draft: TotemDraft, link: Link): void {
   if (map.string(`${prefix}broadcast`) === "yes") draft.broadcast = true;
 
   const portStep = draft.broadcast ? 2 : 1;
-  link.port = map.number(`${prefix}mcastport`, "u16") ?? DEFAULT_PORT + portStep * link.linkNumber;
-  link.ttl = map.number(`${prefix}ttl`, "u8") ?? 1;
-  const knetTransport = map.string(`${prefix}knet_transport`) ?? "udp";
+  link.port = map.number(`${prefix}mcastport`, "u16") ?? LINK_DEFAULTS.mcastport + portStep * link.linkNumber;
+  link.ttl = map.number(`${prefix}ttl`, "u8") ?? LINK_DEFAULTS.ttl;
+  const knetTransport = map.string(`${prefix}knet_transport`) ?? LINK_DEFAULTS.knet_transport;
   if (knetTransport !== "udp" && knetTransport !== "sctp") {
     throw totemError("invalid-choice", `knet_transport must be udp or sctp, but is "${knetTransport}"`, {
       key: `${prefix}knet_transport`,
@@ -78,11 +69,11 @@ function readLink(draft: TotemDraft, link: Link): void {
   }
   link.knetTransport = knetTransport;
   link.configured = true;
-  link.priority = map.number(`${prefix}knet_link_priority`, "u8") ?? 1;
+  link.priority = map.number(`${prefix}knet_link_priority`, "u8") ?? LINK_DEFAULTS.knet_link_priority;
   link.pingIntervalMs = map.number(`${prefix}knet_ping_interval`, "u32") ?? UNSET;
   link.pingTimeoutMs = map.number(`${prefix}knet_ping_timeout`, "u32") ?? UNSET;
-  link.pingPrecision = map.number(`${prefix}knet_ping_precision`, "u32") ?? DEFAULT_PING_PRECISION;
-  link.pongCount = map.number(`${prefix}knet_pong_count`, "u32") ?? DEFAULT_PONG_COUNT;
+  link.pingPrecision = map.number(`${prefix}knet_ping_precision`, "u32") ?? LINK_DEFAULTS.knet_ping_precision;
+  link.pongCount = map.number(`${prefix}knet_pong_count`, "u32") ?? LINK_DEFAULTS.knet_pong_count;
   readMembers(draft, link, prefix);
 }
 

@@ -1,4 +1,4 @@
-import { MAX_LINKS } from "../../catalogue/catalogue-key.ts";
+import { LINK_DEFAULTS, MAX_LINKS, TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import {
   ConfigError,
   type ConfigErrorCode,
@@ -131,7 +131,7 @@ export function totemError(
 /** Returns `totem.ip_version`, which the parser has checked, or its default. */
 export function ipVersion(map: ReadonlyConfigMap, transport: string, withoutNodelist: boolean): IpVersion {
   const configured = map.string("totem.ip_version") as IpVersion | undefined;
-  if (configured !== undefined || transport !== "udp") return configured ?? "ipv6-4";
+  if (configured !== undefined || transport !== "udp") return configured ?? TOTEM_DEFAULTS.ip_version;
   if (!withoutNodelist) return "ipv4";
   // The IPv6 example in C's corosync_overview(8) sets no ip_version.
   return parseIpAddress(map.string("totem.interface.0.bindnetaddr") ?? "")?.family ?? "ipv4";
@@ -149,9 +149,6 @@ export const NO_NODE_ID = 0;
 export const UNSET = 0;
 /** The maximum number of nodes in a cluster (PROCESSOR_COUNT_MAX). */
 export const MAX_MEMBERS = 384;
-export const DEFAULT_PORT = 5405;
-export const DEFAULT_PING_PRECISION = 2048;
-export const DEFAULT_PONG_COUNT = 2;
 
 /** A node's address on a link. */
 export interface LinkMember {
@@ -172,7 +169,7 @@ export class Link {
   multicastAddress: IpAddress | null = null;
   port = UNSET;
   ttl = UNSET;
-  knetTransport: "udp" | "sctp" = "udp";
+  knetTransport: "udp" | "sctp" = LINK_DEFAULTS.knet_transport;
   priority = UNSET;
   pingIntervalMs = UNSET;
   pingTimeoutMs = UNSET;
@@ -184,10 +181,10 @@ export class Link {
 
   /** Replaces missing or zero values with defaults. It is called for links on which this node has an address. */
   fillDefaults(): void {
-    this.priority ||= 1;
-    this.pingPrecision ||= DEFAULT_PING_PRECISION;
-    this.pongCount ||= DEFAULT_PONG_COUNT;
-    this.port ||= DEFAULT_PORT + this.linkNumber;
+    this.priority ||= LINK_DEFAULTS.knet_link_priority;
+    this.pingPrecision ||= LINK_DEFAULTS.knet_ping_precision;
+    this.pongCount ||= LINK_DEFAULTS.knet_pong_count;
+    this.port ||= LINK_DEFAULTS.mcastport + this.linkNumber;
   }
 }
 

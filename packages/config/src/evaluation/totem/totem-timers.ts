@@ -1,5 +1,15 @@
+import {
+  DEFAULT_NET_MTU_BYTES,
+  defaultConsensusMs,
+  defaultHoldMs,
+  defaultPingIntervalMs,
+  defaultPingTimeoutMs,
+  defaultRetransmitMs,
+  LINK_DEFAULTS,
+  TOTEM_DEFAULTS,
+} from "@corosync/support/defaults";
 import type { ConfigMap } from "../../config-map.ts";
-import { DEFAULT_PONG_COUNT, type Link } from "./totem-draft.ts";
+import type { Link } from "./totem-draft.ts";
 
 /**
  * The values that govern a ring (spec totem 5), as `TotemConfig` of `@corosync/totem` describes them; each is
@@ -11,18 +21,11 @@ export type TotemTimers = Readonly<ReturnType<typeof readTotemTimers>>;
 export const NO_FAILURE_TIMEOUT = 0;
 /** The `knet_mtu` that turns on path MTU discovery. */
 export const DISCOVER_MTU = 0;
-export const DEFAULT_MTU_SEARCH_INTERVAL_S = 30;
 
 const MIN_I32 = -0x8000_0000;
 const MAX_I32 = 0x7fff_ffff;
-const DEFAULT_QUARANTINE_MS = 5000;
-const DEFAULT_TOKEN_COEFFICIENT_MS = 650;
-/** Subtracted from the default hold time. It is one clock tick of the C daemon (1000 / HZ). */
-const HOLD_MARGIN_MS = 10;
 /** About the ping interval of three or four nodes with the default token. */
 const DOWN_PING_INTERVAL_MAX_MS = 1000;
-const UDP_NET_MTU_BYTES = 1500;
-const KNET_NET_MTU_BYTES = 65536;
 
 /**
  * Computes the effective values, in the order in which they depend on each other, and publishes them
@@ -38,43 +41,45 @@ export function readTotemTimers(map: ConfigMap, memberCount: number, knet: boole
     map.setNumber(`runtime.config.totem.${name}`, "u32", value);
     return value;
   };
-  const tokenRetransmitsBeforeLossConst = u32("token_retransmits_before_loss_const", 4);
+  const tokenRetransmitsBeforeLossConst = u32(
+    "token_retransmits_before_loss_const",
+    TOTEM_DEFAULTS.token_retransmits_before_loss_const,
+  );
   const failureTimeoutMs = map.number("totem.failure_timeout", "u32") ?? NO_FAILURE_TIMEOUT;
-  const scaledTokenMs = scaledToken(map, u32("token", 3000), memberCount);
+  const scaledTokenMs = scaledToken(map, u32("token", TOTEM_DEFAULTS.token), memberCount);
   // The token timeout must not expire before the failure timeout.
   const tokenTimeoutMs = Math.max(scaledTokenMs, failureTimeoutMs);
   map.setNumber("runtime.config.totem.token", "u32", tokenTimeoutMs);
-  const defaultRetransmitMs = unsignedOfDouble(tokenTimeoutMs / (tokenRetransmitsBeforeLossConst + 0.2));
-  const tokenRetransmitMs = u32("token_retransmit", defaultRetransmitMs);
-  const defaultHoldMs = unsignedOfDouble(tokenRetransmitMs * 0.8 - HOLD_MARGIN_MS);
-  // C computes this product in double and rounds it to single precision.
-  const defaultConsensusMs = unsignedOfDouble(Math.fround(1.2 * tokenTimeoutMs));
-  const defaultNetMtuBytes = knet ? KNET_NET_MTU_BYTES : UDP_NET_MTU_BYTES;
+  const tokenRetransmitMs = u32(
+    "token_retransmit",
+    unsignedOfDouble(defaultRetransmitMs(tokenTimeoutMs, tokenRetransmitsBeforeLossConst)),
+  );
+  const defaultNetMtuBytes = knet ? DEFAULT_NET_MTU_BYTES.knet : DEFAULT_NET_MTU_BYTES.udp;
   publishKnetGlobals(map, u32);
   return {
     tokenTimeoutMs,
     failureTimeoutMs,
-    tokenWarningPercent: u32("token_warning", 75, "valid"),
+    tokenWarningPercent: u32("token_warning", TOTEM_DEFAULTS.token_warning, "valid"),
     tokenRetransmitMs,
     tokenRetransmitsBeforeLossConst,
-    holdMs: u32("hold", defaultHoldMs),
-    joinMs: u32("join", 50),
+    holdMs: u32("hold", unsignedOfDouble(defaultHoldMs(tokenRetransmitMs))),
+    joinMs: u32("join", TOTEM_DEFAULTS.join),
     sendJoinMs: u32("send_join", 0, "valid"),
-    consensusMs: u32("consensus", defaultConsensusMs),
-    mergeMs: u32("merge", 200),
-    downcheckMs: u32("downcheck", 1000),
-    failRecvConst: u32("fail_recv_const", 2500),
-    seqnoUnchangedConst: u32("seqno_unchanged_const", 30),
-    missCountConst: u32("miss_count_const", 5),
-    windowSizePackets: u32("window_size", 50),
-    maxMessagesPackets: u32("max_messages", 17),
+    consensusMs: u32("consensus", unsignedOfDouble(defaultConsensusMs(tokenTimeoutMs))),
+    mergeMs: u32("merge", TOTEM_DEFAULTS.merge),
+    downcheckMs: u32("downcheck", TOTEM_DEFAULTS.downcheck),
+    failRecvConst: u32("fail_recv_const", TOTEM_DEFAULTS.fail_recv_const),
+    seqnoUnchangedConst: u32("seqno_unchanged_const", TOTEM_DEFAULTS.seqno_unchanged_const),
+    missCountConst: u32("miss_count_const", TOTEM_DEFAULTS.miss_count_const),
+    windowSizePackets: u32("window_size", TOTEM_DEFAULTS.window_size),
+    maxMessagesPackets: u32("max_messages", TOTEM_DEFAULTS.max_messages),
     heartbeatFailuresAllowed: u32("heartbeat_failures_allowed", 0, "valid"),
-    maxNetworkDelayMs: u32("max_network_delay", 50),
+    maxNetworkDelayMs: u32("max_network_delay", TOTEM_DEFAULTS.max_network_delay),
     netMtuBytes: map.number("totem.netmtu", "u32") || defaultNetMtuBytes,
     cancelTokenHoldOnRetransmit: yesNo(map, "cancel_token_hold_on_retransmit", false),
-    blockUnlistedIps: yesNo(map, "block_unlisted_ips", true),
+    blockUnlistedIps: yesNo(map, "block_unlisted_ips", TOTEM_DEFAULTS.block_unlisted_ips === "yes"),
     // The C daemon does not have these keys, so they are not published.
-    quarantineMs: map.number("totem.quarantine_time", "u32") ?? DEFAULT_QUARANTINE_MS,
+    quarantineMs: map.number("totem.quarantine_time", "u32") ?? TOTEM_DEFAULTS.quarantine_time,
     trustPortUnreachable: map.string("totem.trust_port_unreachable") === "yes",
   };
 }
@@ -83,11 +88,11 @@ type PingTimers = Pick<Link, "pongCount" | "pingTimeoutMs" | "pingIntervalMs">;
 
 /** Ping times that are not configured, and therefore 0, follow from the token (spec config 4.1). */
 export function pingTimers(configured: PingTimers, tokenTimeoutMs: number): PingTimers {
-  const pongCount = configured.pongCount || DEFAULT_PONG_COUNT;
+  const pongCount = configured.pongCount || LINK_DEFAULTS.knet_pong_count;
   return {
     pongCount,
-    pingTimeoutMs: configured.pingTimeoutMs || Math.trunc(tokenTimeoutMs / pongCount),
-    pingIntervalMs: configured.pingIntervalMs || Math.trunc(tokenTimeoutMs / (pongCount * 2)),
+    pingTimeoutMs: configured.pingTimeoutMs || defaultPingTimeoutMs(tokenTimeoutMs, pongCount),
+    pingIntervalMs: configured.pingIntervalMs || defaultPingIntervalMs(tokenTimeoutMs, pongCount),
   };
 }
 
@@ -114,13 +119,13 @@ export function readPingTimers(map: ConfigMap, links: readonly Link[], tokenTime
 /** Each node after the second lengthens the token timeout, a configured one too. The sum wraps, as in C. */
 function scaledToken(map: ConfigMap, tokenMs: number, memberCount: number): number {
   if (memberCount <= 2) return tokenMs;
-  const coefficientMs = map.number("totem.token_coefficient", "u32") ?? DEFAULT_TOKEN_COEFFICIENT_MS;
+  const coefficientMs = map.number("totem.token_coefficient", "u32") ?? TOTEM_DEFAULTS.token_coefficient;
   const addedMs = Math.imul(memberCount - 2, coefficientMs);
   return toU32(tokenMs + addedMs);
 }
 
 function publishKnetGlobals(map: ConfigMap, u32: (name: string, fallback: number) => number): void {
-  u32("knet_pmtud_interval", DEFAULT_MTU_SEARCH_INTERVAL_S);
+  u32("knet_pmtud_interval", TOTEM_DEFAULTS.knet_pmtud_interval);
   u32("knet_mtu", DISCOVER_MTU);
   u32("knet_compression_threshold", 0);
   const level = map.number("totem.knet_compression_level", "i32") ?? 0;

@@ -1,3 +1,4 @@
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import {
   ConfigError,
   type ConfigErrorCode,
@@ -44,7 +45,7 @@ export function validateTotem(draft: TotemDraft, totem: TotemTimers): void {
   if (error !== null) throw error;
   validateMembers(map, configuredLinks);
   validateNodeIds(map);
-  const mode = map.string("totem.link_mode") ?? "passive";
+  const mode = map.string("totem.link_mode") ?? TOTEM_DEFAULTS.link_mode;
   if (!LINK_MODES.includes(mode)) {
     const message = invalidChoice("link_mode", mode, LINK_MODES);
     throw invalid("invalid-choice", message, { key: "totem.link_mode", value: mode, allowed: LINK_MODES });

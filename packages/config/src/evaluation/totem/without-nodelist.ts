@@ -1,3 +1,4 @@
+import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { PARSE_ERROR_PREFIX } from "../../config-error.ts";
 import type { ReadonlyConfigMap } from "../../config-map.ts";
 import { findBindAddress } from "../addresses/bind-address.ts";
@@ -25,7 +26,7 @@ export function isWithoutNodelist(map: ReadonlyConfigMap): boolean {
 
 /** Returns `totem.transport` or its default. The value is not checked. */
 export function transportOf(map: ReadonlyConfigMap): string {
-  return map.string("totem.transport") ?? (isWithoutNodelist(map) ? "udp" : "knet");
+  return map.string("totem.transport") ?? (isWithoutNodelist(map) ? "udp" : TOTEM_DEFAULTS.transport);
 }
 
 /**
