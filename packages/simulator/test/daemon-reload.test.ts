@@ -1,11 +1,12 @@
 // @module-tag slow
 import { CfgClient } from "@corosync/cfg";
 import { soleConnection } from "@corosync/service";
-import { expect, it } from "vitest";
+import { assert, expect, it, vi } from "vitest";
 import { formed } from "../src/checkers/liveness-checker.ts";
 import type { Cluster } from "../src/cluster.ts";
 import { PROFILES, runSimulation } from "../src/index.ts";
 import { type ClusterSettings, configurationText } from "../src/node/configuration-text.ts";
+import { NodeKnet } from "../src/node/node-knet.ts";
 import type { TraceEvent } from "../src/runtime/trace.ts";
 
 /** Runs three nodes on two encrypted links, and then the scenario. Returns the nodes' log lines. */
@@ -54,6 +55,35 @@ it("runs the daemon's reload, which changes the ring and reports what needs a re
       expect(daemon.ringConfig.tokenTimeoutMs).toBe(1500);
       expect(executive.map.string("config.reload_restart_keys")).toBe("quorum.allow_downscale");
     }
+  });
+});
+
+it("applies a knet_mtu that is written to the map, until it is deleted", async () => {
+  await run(async (cluster) => {
+    const { map } = cluster.node(1).executive;
+    const { transport } = cluster.node(1).daemon.ring;
+    assert(transport instanceof NodeKnet);
+    const mtuBytes = () => transport.core.dataMtuBytes;
+    await pass(cluster, 3000);
+    const discovered = mtuBytes();
+    expect(discovered).toBeGreaterThan(1200);
+    map.setNumber("totem.knet_mtu", "u32", 1200);
+    await pass(cluster, 3000);
+    expect(mtuBytes()).toBeLessThan(1200);
+    map.delete("totem.knet_mtu");
+    await pass(cluster, 3000);
+    expect(mtuBytes()).toBe(discovered);
+  });
+});
+
+it("passes a reloaded block_unlisted_ips to the transport", async () => {
+  await run(async (cluster) => {
+    const setBlockUnlistedIps = vi.fn();
+    Object.assign(cluster.node(1).daemon.ring.transport, { setBlockUnlistedIps });
+    const text = configurationText(cluster.context.settings);
+    cluster.disk(1).configuration = text.replace("totem {", "totem {\nblock_unlisted_ips: no");
+    await reload(cluster);
+    expect(setBlockUnlistedIps).toHaveBeenLastCalledWith(false);
   });
 });
 

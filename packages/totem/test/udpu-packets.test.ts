@@ -101,3 +101,22 @@ it("passes on only the out-of-band datagrams of an unlisted address with hearsAl
   await waitFor(() => lengths.length > 0);
   expect(lengths).toEqual([datagram.length]);
 });
+
+it("follows a change of block_unlisted_ips while it is open (spec totem 15.1)", async () => {
+  const { nodes, members, port, network } = await openNodes(1, () => null);
+  await nodes[0]!.driver.close();
+  const transport = await udpu({ port })({ nodeId: 1, members, config: totemConfig(1), log: vi.fn() });
+  onTestFinished(() => transport.close());
+  const [receive, unlisted] = [vi.fn(), vi.fn()];
+  const ignored = { refused: vi.fn(), multicastSent: vi.fn(), suspect: vi.fn(), heard: vi.fn() };
+  transport.start({ ...ignored, pathChanged: vi.fn(), receive, unlisted });
+  const { socket } = await silentMember(`${network}.2`, port);
+  for (const isBlocking of [false, true]) {
+    receive.mockClear();
+    unlisted.mockClear();
+    transport.setBlockUnlistedIps?.(isBlocking);
+    socket.send(new Uint8Array(100), port, `${network}.1`);
+    await waitFor(() => expect(unlisted).toHaveBeenCalled());
+    expect(receive).toHaveBeenCalledTimes(isBlocking ? 0 : 1);
+  }
+});

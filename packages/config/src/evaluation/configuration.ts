@@ -1,4 +1,4 @@
-import type { IcmapValue } from "@corosync/icmap";
+import type { Icmap, IcmapValue } from "@corosync/icmap";
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { ReadonlyConfigMap } from "../config-map.ts";
 import type { ServiceSection } from "../parser/service-section.ts";
@@ -139,16 +139,19 @@ function ringMember(nodeId: number, byLink: readonly (ConfiguredMember | undefin
   return hasNames ? { nodeId, addresses, names } : { nodeId, addresses };
 }
 
-/** The links of knet, by number, as `KnetLinks` of `@corosync/totem` describes them. */
-export function knetLinks({ links, linkMode, cmap }: Configuration) {
+/**
+ * The links of knet, by number, as `KnetLinks` of `@corosync/totem` describes them.
+ * @param published the map that has the effective MTU settings; by default that of the configuration
+ */
+export function knetLinks({ links, linkMode, cmap }: Configuration, published: Pick<Icmap, "number"> = cmap) {
   const byNumber: (ReturnType<typeof knetLink> | undefined)[] = [];
   for (const link of links) byNumber[link.linkNumber] = knetLink(link);
   const mtuSearchIntervalS =
-    cmap.number("runtime.config.totem.knet_pmtud_interval", "u32") ?? TOTEM_DEFAULTS.knet_pmtud_interval;
+    published.number("runtime.config.totem.knet_pmtud_interval", "u32") ?? TOTEM_DEFAULTS.knet_pmtud_interval;
   return {
     links: Array.from(byNumber, (link) => link ?? null),
     policy: linkMode,
-    mtuBytes: cmap.number("runtime.config.totem.knet_mtu", "u32") ?? DISCOVER_MTU,
+    mtuBytes: published.number("runtime.config.totem.knet_mtu", "u32") ?? DISCOVER_MTU,
     mtuSearchIntervalMs: mtuSearchIntervalS * 1000,
   };
 }

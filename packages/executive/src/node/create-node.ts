@@ -240,6 +240,7 @@ class RunningNode implements ClusterNode {
     this.#platform.loop.schedule(() => {
       this.ringConfig = { ...this.ringConfig, ...config };
       this.ring.totem.reconfigure(this.ringConfig);
+      this.ring.transport.setBlockUnlistedIps?.(this.ringConfig.blockUnlistedIps);
     });
   }
 
@@ -400,10 +401,12 @@ class RunningNode implements ClusterNode {
       forceGather: () => this.ring.totem.forceGather(),
       log: (level, text) => platform.log("MAIN", level, text),
     });
+    const reloader = this.#reloader;
     followTotemKeys(this.map, {
       memberCount: this.#configuration.members.length,
       knet: isKnet(this.ring.transport),
       reconfigure: (config) => this.reconfigureRing(config),
+      applyMtu: reloader && (() => reloader.applyMtu()),
       log: (level, text) => platform.log("TOTEM", level, text),
     });
   }

@@ -47,7 +47,7 @@ export class Reloader implements ReloadTarget {
   /** @param started the configuration that the ring and the services were started with */
   constructor(
     node: ReloadableNode,
-    started: Configuration,
+    readonly started: Configuration,
     platform: ReloadPlatform,
     readonly log: ExecutiveLog,
   ) {
@@ -208,6 +208,16 @@ export class Reloader implements ReloadTarget {
       });
     }
     this.#node.reconfigureRing(next.totem);
+  }
+
+  /** Gives knet the MTU settings that the map shows as effective, after a program has written one. */
+  applyMtu(): void {
+    const { ring, map } = this.#node;
+    if (!isKnet(ring.transport)) return;
+    ring.transport.setLinks(knetLinks(this.running, map));
+    ring.transport.setMemberList(ring.members).catch((error: unknown) => {
+      this.log("TOTEM", "error", `The MTU settings could not be applied: ${strerror(error)}`);
+    });
   }
 
   #applyLogging({ logging }: Configuration): readonly string[] {

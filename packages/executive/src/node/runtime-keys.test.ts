@@ -2,8 +2,8 @@ import { readFileSync } from "node:fs";
 import { Icmap } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
 import { type TotemConfig, totemConfig } from "@corosync/totem";
-import { assert, describe, expect, it } from "vitest";
-import { followTotemKeys, watchTriggers } from "./runtime-keys.ts";
+import { assert, describe, expect, it, vi } from "vitest";
+import { type ChangingRing, followTotemKeys, watchTriggers } from "./runtime-keys.ts";
 
 interface Recorded {
   situation: string;
@@ -18,7 +18,7 @@ const records = vector.records.filter(({ situation }) => situation.includes("tot
 /** The recorded command whose value C applies, although it is out of range. */
 const OUT_OF_RANGE = "set totem.token u32 10";
 
-function start(memberCount = 1) {
+function start(memberCount = 1, more: Partial<ChangingRing> = {}) {
   const map = new Icmap();
   const applied: TotemConfig[] = [];
   const log: string[] = [];
@@ -28,6 +28,8 @@ function start(memberCount = 1) {
     knet: false,
     reconfigure: (config) => applied.push(config),
     log: (level, text) => log.push(`${level} ${text}`),
+    applyMtu: null,
+    ...more,
   });
   return { map, applied, log };
 }
@@ -73,6 +75,36 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
     expect(applied.at(-1)?.tokenTimeoutMs).toBe(4000);
     map.delete("totem.token_coefficient");
     expect(applied.at(-1)?.tokenTimeoutMs).toBe(4650);
+  });
+
+  it.each([
+    ["block_unlisted_ips str no", "only transport udpu uses it", {}],
+    ["knet_compression_model str zlib", "change it in corosync.conf", {}],
+    ["knet_compression_threshold u32 500", "change it in corosync.conf", {}],
+    ["knet_mtu u32 575", "it must be 0 or between 576 and 65535, but is 575", {}],
+    ["knet_mtu u32 65536", "it must be 0 or between 576 and 65535, but is 65536", {}],
+    ["knet_mtu u32 1200", "only transport knet uses it", { knet: false }],
+    ["knet_mtu u32 1200", "it is read only when the node starts", { applyMtu: null }],
+  ])("are not shown as effective if they are not: %s, %s", (write, reason, more) => {
+    const applyMtu = vi.fn();
+    const { map, log, applied } = start(1, { knet: true, applyMtu, ...more });
+    const key = `totem.${write.split(" ")[0]}`;
+    act(map, "set totem.token u32 3000");
+    const before = map.get(`runtime.config.${key}`);
+    act(map, `set totem.${write}`);
+    act(map, "set totem.token u32 4000");
+    expect(map.get(`runtime.config.${key}`)).toEqual(before);
+    expect(log).toEqual([expect.stringContaining(`${key} in the map has no effect: ${reason}`)]);
+    expect(applyMtu).not.toHaveBeenCalled();
+    expect(applied.at(-1)?.tokenTimeoutMs).toBe(4000);
+  });
+
+  it("reach knet if they change the interval of the MTU discovery", () => {
+    const applyMtu = vi.fn();
+    const { map } = start(1, { knet: true, applyMtu });
+    act(map, "set totem.token u32 3000");
+    act(map, "set totem.knet_pmtud_interval u32 5");
+    expect(applyMtu).toHaveBeenCalledOnce();
   });
 
   it("wait for the end of a reload", () => {

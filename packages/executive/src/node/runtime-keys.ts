@@ -1,11 +1,18 @@
+import type { ReadonlyConfigMap } from "@corosync/config";
 import { storeConfiguration, volatileTotem } from "@corosync/config/internal";
 import type { Icmap } from "@corosync/icmap";
-import { NODE_PREFIX } from "@corosync/icmap/internal";
+import { equalValues, NODE_PREFIX } from "@corosync/icmap/internal";
 import type { TotemConfig } from "@corosync/totem";
 import { sectionKeys } from "./node-map.ts";
 
 const SECTION = "totem.";
 const RELOADING = "config.reload_in_progress";
+const EFFECTIVE = "runtime.config.";
+const MTU = "totem.knet_mtu";
+const MTU_KEYS = [MTU, "totem.knet_pmtud_interval"];
+const COMPRESSION_KEYS = ["model", "level", "threshold"].map((name) => `totem.knet_compression_${name}`);
+/** The sizes of an IPv4 packet that every host accepts, and of the largest one. */
+const MTU_BYTES = { min: 576, max: 65_535 };
 
 /** The parts of a ring that change with the keys of `totem`. */
 export interface ChangingRing {
@@ -14,12 +21,15 @@ export interface ChangingRing {
   /** Whether the transport is knet, which allows longer packets. */
   readonly knet: boolean;
   reconfigure(config: TotemConfig): void;
+  /** Gives knet the MTU settings under `runtime.config`. Null if a program has configured the transport. */
+  readonly applyMtu: (() => void) | null;
   log(level: "error", text: string): void;
 }
 
 /**
  * Applies run-time changes of `totem.*` to the ring (spec config 7.2), except during a reload, which applies them
- * itself. Values that are out of range are logged and ignored, whereas C uses them anyway.
+ * itself. Values that are out of range are logged and ignored, whereas C uses them anyway. So are values that a write
+ * cannot put into effect, because `runtime.config` must show only what the node uses.
  */
 export function followTotemKeys(map: Icmap, ring: ChangingRing): void {
   const all = { add: true, modify: true, delete: true, prefix: true };
@@ -34,9 +44,41 @@ export function followTotemKeys(map: Icmap, ring: ChangingRing): void {
       ring.log("error", fault);
       return;
     }
-    storeConfiguration(map, published);
+    const usable = published.copy();
+    const changes = (key: string) => {
+      const [shown, next] = [map.get(EFFECTIVE + key), usable.get(EFFECTIVE + key)];
+      return shown !== undefined && next !== undefined && !equalValues(shown, next);
+    };
+    for (const [key, reason] of unusableKeys(published, ring)) {
+      if (!changes(key)) continue;
+      usable.delete(EFFECTIVE + key);
+      if (key === change.key) ring.log("error", `The change of ${key} in the map has no effect: ${reason}`);
+    }
+    const changesMtu = MTU_KEYS.some(changes);
+    storeConfiguration(map, usable);
     ring.reconfigure(totem);
+    if (changesMtu) ring.applyMtu?.();
   });
+}
+
+/** Returns the keys whose written values could not be put into effect, each with the reason. */
+function unusableKeys(
+  published: ReadonlyConfigMap,
+  { knet, applyMtu }: ChangingRing,
+): ReadonlyMap<string, string> {
+  const reasons = new Map<string, string>();
+  if (knet) reasons.set("totem.block_unlisted_ips", "only transport udpu uses it");
+  if (!knet || applyMtu === null) {
+    for (const key of [...MTU_KEYS, ...COMPRESSION_KEYS])
+      reasons.set(key, knet ? "it is read only when the node starts" : "only transport knet uses it");
+    return reasons;
+  }
+  for (const key of COMPRESSION_KEYS) reasons.set(key, "change it in corosync.conf on all nodes, and reload");
+  const bytes = published.number(EFFECTIVE + MTU, "u32");
+  const { min, max } = MTU_BYTES;
+  if (bytes && (bytes < min || bytes > max))
+    reasons.set(MTU, `it must be 0 or between ${min} and ${max}, but is ${bytes}`);
+  return reasons;
 }
 
 function memberCount(map: Icmap, ring: ChangingRing): number {

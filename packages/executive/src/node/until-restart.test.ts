@@ -82,7 +82,6 @@ const watchdog = (device: string) => `resources {\nwatchdog_device: ${device}\n}
 describe("UntilRestart", () => {
   const WAITS = { quorum: "wait_for_all: 1" };
   it.each<[key: string, started: File, next: File]>([
-    ["totem.block_unlisted_ips", {}, { totem: "block_unlisted_ips: no" }],
     ["quorum.allow_downscale", {}, { quorum: "allow_downscale: 1" }],
     ["quorum.wait_for_all", {}, WAITS],
     ["quorum.wait_for_all", { quorum: "two_node: 1" }, { quorum: "two_node: 1\nwait_for_all: 0" }],
@@ -110,7 +109,7 @@ describe("UntilRestart", () => {
 
   it.each<File>([
     { more: watchdog("off") },
-    { totem: "block_unlisted_ips: yes" },
+    { totem: "block_unlisted_ips: no" },
     { quorum: "wait_for_all: 0\nallow_downscale: 0\nlast_man_standing_window: 5\nauto_tie_breaker_node: 2" },
   ])("does not name a default or a key without effect: %j", (file) => {
     expect([...keys({}, file), ...keys(file, {})]).toEqual([]);

@@ -18,7 +18,7 @@ const LAST_MAN_STANDING = "quorum.last_man_standing";
 /** The device is opened only at startup, because closing a running watchdog may reboot the machine. */
 const WATCHDOG_DEVICE = "resources.watchdog_device";
 
-const KEYS = ["totem.block_unlisted_ips", ...VOTEQUORUM_KEYS, WATCHDOG_DEVICE];
+const KEYS = [...VOTEQUORUM_KEYS, WATCHDOG_DEVICE];
 
 /** Finds the changed keys that take effect only at the next start, although C does not treat them as fixed. */
 export class UntilRestart {

@@ -101,11 +101,13 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
   readonly #sendErrors = new Map<number, string | undefined>();
   #members: readonly Member[];
   #listedAddresses: ReadonlySet<string>;
+  #blockUnlistedIps: boolean;
   readonly #options: UdpuOptions;
 
   private constructor(options: UdpuOptions) {
     super(options, { sendsToAll: false, blocksRemoved: !options.hearsAll });
     this.#options = options;
+    this.#blockUnlistedIps = options.blockUnlistedIps;
     const { peers, bindAddress, log } = options;
     this.#members = options.members;
     this.#listedAddresses = addressesOf(peers);
@@ -229,6 +231,10 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
       this.#options.log("notice", `${action} the udpu peer ${peerText(peer, this.port)}`);
   }
 
+  setBlockUnlistedIps(isBlocking: boolean): void {
+    this.#blockUnlistedIps = isBlocking;
+  }
+
   readonly #portUnreachable = (address: string, port: number): void => {
     const peer = this.peers.find((one) => one.address === address && one.port === port);
     if (peer !== undefined && this.sockets !== null) this.packets.receiver?.suspect(peer.nodeId, "refused");
@@ -240,7 +246,7 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
     const isListed = this.#listedAddresses.has(from);
     if (!isListed) this.packets.receiver?.unlisted?.(from);
     if (isListed || this.#options.hearsAll) this.packets.take(bytes, offset, length, from, isListed);
-    else if (!this.#options.blockUnlistedIps) this.packets.take(bytes, offset, length, from);
+    else if (!this.#blockUnlistedIps) this.packets.take(bytes, offset, length, from);
   };
 }
 
