@@ -1,5 +1,5 @@
 import { execFile } from "node:child_process";
-import { readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { describe, it } from "vitest";
@@ -34,7 +34,7 @@ describe.concurrent("corosync-doctor with running nodes", { timeout: 120_000 }, 
   }) => {
     const [one, two] = daemonPair();
     for (const daemon of [one, two]) onTestFinished(() => daemon.remove());
-    setInTotem(two, "token: 5000");
+    setInTotem(two, "token: 5000\ntrust_port_unreachable: yes");
     await Promise.all([one.start(), two.start()]);
     await two.stop("SIGKILL");
     await two.start();
@@ -43,6 +43,9 @@ describe.concurrent("corosync-doctor with running nodes", { timeout: 120_000 }, 
     const { causes } = await doctor(one.socketDirectory);
     const textOf = (name: string) => causes.find((cause) => cause.name === name)?.text;
     expect(textOf("settings-mismatch")).toMatch(/totem\.token is 3000 on this node, but 5000 on node 2/);
+    expect(causes.find(({ name }) => name === "settings-mismatch")?.evidence.join()).toContain(
+      "totem.trust_port_unreachable is no on this node, but yes on node 2",
+    );
     expect(textOf("not-loaded")).toContain(`${fileOf(two)} on node 2`);
     expect(causes.find(({ name }) => name === "daemon-restarted")?.evidence.join()).toContain("was killed");
   });
@@ -54,13 +57,14 @@ describe.concurrent("corosync-doctor with running nodes", { timeout: 120_000 }, 
     await Promise.all([one.start(), two.start()]);
     await two.logged("Members[2]");
     writeFileSync(fileOf(two), readFileSync(fileOf(two), "utf8").replace("netmtu: 1400\n", ""));
-    setInTotem(two, "block_unlisted_ips: no\ninterface {\nlinknumber: 0\nmcastport: 5500\n}");
+    setInTotem(two, "interface {\nlinknumber: 0\nmcastport: 5500\n}");
+    appendFileSync(fileOf(two), "resources {\nwatchdog_device: /dev/null\n}\n");
     const env = { ...process.env, COROSYNC_SOCKET_DIR: two.socketDirectory };
     await new Promise((resolve) => execFile(process.execPath, [CFGTOOL, "-R"], { env }, resolve));
-    await two.logged("totem.block_unlisted_ips");
+    await two.logged("resources.watchdog_device");
     const { causes } = await doctor(one.socketDirectory);
     expect(causes.find(({ name }) => name === "not-loaded")?.evidence).toEqual([
-      "These keys differ: totem.interface.0.mcastport, totem.netmtu, totem.block_unlisted_ips.",
+      "These keys differ: totem.interface.0.mcastport, totem.netmtu, resources.watchdog_device.",
       expect.stringContaining("stop all nodes before you start any"),
     ]);
   });

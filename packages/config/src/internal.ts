@@ -14,6 +14,7 @@ export { changedKeys } from "./evaluation/effective-values.ts";
 export type { ConfigEnvironment } from "./evaluation/environment.ts";
 export { evaluate } from "./evaluation/evaluate.ts";
 export type { SubsystemLogSettings } from "./evaluation/logging.ts";
+export { sharedSettings } from "./evaluation/shared-settings.ts";
 export { inlineKey } from "./evaluation/totem/crypto-settings.ts";
 export { volatileTotem } from "./evaluation/totem/totem-validation.ts";
 export type { StartFault } from "./findings/finding.ts";

@@ -1,4 +1,4 @@
-import { timerConflicts } from "@corosync/config/internal";
+import { catalogueKey, filePath, shownValue, timerConflicts } from "@corosync/config/internal";
 import { TOTEM_DEFAULTS } from "@corosync/support/defaults";
 import { advice, type Cause, editFile, problem } from "./cause.ts";
 import type { DaemonAnswers, Evidence, NodeReport } from "./evidence.ts";
@@ -11,9 +11,11 @@ const TOKEN_MS_PER_NODE = 100;
 const ESSENTIAL = [
   /^totem\.token$/,
   /^quorum\./,
-  /^totem\.(consensus|failure_timeout|netmtu|knet_mtu|link_mode|cluster_name)$/,
+  /^totem\.(consensus|failure_timeout|trust_port_unreachable|netmtu|knet_mtu|link_mode|cluster_name)$/,
   /mcastaddr$|compression_model$/,
 ];
+/** The keys of corosync-qdevice, which the catalogue lacks. The commands of its heuristics may differ between hosts. */
+const OF_QDEVICE = /^quorum\.device\.(?!heuristics\.exec_)[^.]+\./;
 const LINES_MAX = 6;
 
 /** A setting in which the nodes differ. */
@@ -118,14 +120,30 @@ function settingsMismatch(evidence: Evidence, daemon: DaemonAnswers): readonly C
     return index === -1 ? ESSENTIAL.length : index;
   };
   const keys = reports
-    .flatMap(({ settings }) => Object.keys(settings))
+    .flatMap(({ settings, effectiveSettings }) => Object.keys({ ...settings, ...effectiveSettings }))
     .filter((key) => key !== "totem.cluster_name" || withOtherName(daemon).length === 0);
   const found = distinct(keys)
-    .flatMap((key) => difference(reports, key, ({ settings }) => settings[key] ?? "not set"))
+    .flatMap((key) => settingDifference(reports, key))
     .toSorted((a, b) => rank(a) - rank(b));
   if (found.length === 0) return [];
   const cause = mismatch(evidence, "settings-mismatch", "The nodes run with different settings", found);
   return [rank(found[0]!) < ESSENTIAL.length ? cause : { ...cause, severity: "advice" }];
+}
+
+/** Compares one setting. A node that does not report it, as one of another version may not, is left out. */
+function settingDifference(reports: readonly NodeReport[], key: string): readonly Difference[] {
+  const compare = (value: (report: NodeReport) => string | undefined) =>
+    difference(reports, key, (report) => {
+      const found = value(report);
+      return found && shownValue(key, found);
+    });
+  if (OF_QDEVICE.test(key)) return compare(({ settings }) => settings[key] ?? "not set");
+  const entry = catalogueKey(filePath(key));
+  const effective = compare(({ effectiveSettings }) => effectiveSettings?.[key]);
+  const isOfEarlierVersion = reports.some((one) => !one.effectiveSettings && key in one.settings);
+  if (effective.length > 0 || !isOfEarlierVersion || entry === undefined) return effective;
+  // An earlier version reports a written value even if it has no effect, so it is compared with written values first.
+  return compare(({ settings, effectiveSettings }) => settings[key] ?? effectiveSettings?.[key]);
 }
 
 /** This is only advice, since knet adapts to the path. Large packets that are lost are measured. */

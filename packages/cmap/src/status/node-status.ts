@@ -117,7 +117,7 @@ const schema = v.object({
   isC: flag,
   clusterName: text,
   transport: text,
-  /** The settings that should be the same on all nodes, by key. Those with a default value are left out. */
+  /** The ring's timers and the main written settings, by key, as the map of any daemon shows them. */
   settings: v.record(text, text),
   tokenMs: number,
   /** Null if the quorum service was not asked, as in a survey. */
@@ -145,6 +145,8 @@ const schema = v.object({
   quarantines: v.optional(v.array(QUARANTINE_REPORT)),
 
   // The maps do not have the rest. It is null or empty, unless our daemon has made the status itself.
+  /** The effective values of all settings that should be the same on all nodes, by key. Earlier versions lack it. */
+  effectiveSettings: v.optional(v.record(text, text)),
   uptimeMs: v.nullable(number),
   /** How long the node has waited for a CPU. */
   cpuWaitMs: number,

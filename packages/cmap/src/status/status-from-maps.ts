@@ -48,8 +48,11 @@ export const STATUS_KEYS = {
 
 const CS_OK = 1;
 
-/** The keys that should be the same on all nodes, with the values that mean the same as their absence. */
-const SHARED_KEYS: readonly (readonly [RegExp, ...string[]])[] = [
+/**
+ * The keys of `settings`, with the values that are left out. Do not add to this list: the doctor of an earlier version
+ * takes a key that only some nodes report for a difference. New keys reach `effectiveSettings` through the catalogue.
+ */
+const SETTINGS_KEYS: readonly (readonly [RegExp, ...string[]])[] = [
   [/^runtime\.config\.totem\./, ""],
   [/^quorum\.(?!cancel_wait_for_all$|votes$)/, "0"],
   [/^totem\.failure_timeout$/, "0"],
@@ -67,7 +70,7 @@ export function statusFromMaps(nodeId: number, values: MapValues, now: number): 
   const number = (key: string) => Number(values.get(key)) || 0;
   const text = (key: string) => values.get(key)?.toString();
   const shared = [...values].filter(([key, value]) =>
-    SHARED_KEYS.some(([pattern, ...absent]) => pattern.test(key) && !absent.includes(`${value}`)),
+    SETTINGS_KEYS.some(([pattern, ...absent]) => pattern.test(key) && !absent.includes(`${value}`)),
   );
   const links = linksOf(values).filter((one) => one.nodeId !== nodeId);
   const stalledPath = text("runtime.state_dir.stalled_path");

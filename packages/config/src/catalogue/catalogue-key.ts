@@ -27,11 +27,17 @@ export interface CatalogueKey {
   readonly maximum?: number;
   /** The release of C Corosync that introduced the key, if it is later than 3.1.7. */
   readonly since?: string;
+  /**
+   * Why corosync-doctor does not compare the key between nodes: its value is a `secret`, it may differ `perNode`, or a
+   * difference is found `indirectly`, by another check or in the values that follow from it.
+   */
+  readonly notCompared?: "secret" | "perNode" | "indirectly";
   readonly use: KeyUse;
 }
 
 /** A key within its section. Without `fallback` it has no default, and without `use` it has that of the section. */
-interface SectionKey extends Pick<CatalogueKey, "type" | "meaning" | "choices" | "maximum" | "since"> {
+interface SectionKey
+  extends Pick<CatalogueKey, "type" | "meaning" | "choices" | "maximum" | "since" | "notCompared"> {
   readonly name: string;
   readonly fallback?: string | number;
   readonly use?: KeyUse;

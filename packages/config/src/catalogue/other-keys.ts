@@ -235,6 +235,7 @@ const QUORUM = section("quorum", [
   {
     name: "votes",
     type: "u32",
+    notCompared: "perNode",
     fallback: QUORUM_DEFAULTS.votes,
     meaning: "votes of this node without nodelist",
   },

@@ -12,7 +12,12 @@ import { type CatalogueKey, section, YES_NO } from "./catalogue-key.ts";
 const MAX_I32 = 0x7fff_ffff;
 
 const CLUSTER = section("totem", [
-  { name: "version", type: "u32", meaning: "version of this file's format, always 2" },
+  {
+    name: "version",
+    type: "u32",
+    notCompared: "indirectly",
+    meaning: "version of this file's format, always 2",
+  },
   {
     name: "cluster_name",
     type: "str",
@@ -21,12 +26,14 @@ const CLUSTER = section("totem", [
   {
     name: "config_version",
     type: "u64",
+    notCompared: "indirectly",
     fallback: "0",
     meaning: "a node with a lower version than the others exits; 0 disables the check",
   },
   {
     name: "transport",
     type: "str",
+    notCompared: "indirectly",
     fallback: TOTEM_DEFAULTS.transport,
     meaning: "network transport",
     choices: ["knet", "udpu", "udp"],
@@ -34,6 +41,7 @@ const CLUSTER = section("totem", [
   {
     name: "ip_version",
     type: "str",
+    notCompared: "perNode",
     fallback: `${TOTEM_DEFAULTS.ip_version}; ipv4 for udp`,
     meaning: "families that names are resolved to, and which comes first",
     choices: ["ipv4", "ipv6", "ipv4-6", "ipv6-4"],
@@ -41,6 +49,7 @@ const CLUSTER = section("totem", [
   {
     name: "ip_dscp",
     type: "u8",
+    notCompared: "perNode",
     fallback: "0",
     meaning: "differentiated services code point of the packets; 0 sets none",
     maximum: 63,
@@ -49,6 +58,7 @@ const CLUSTER = section("totem", [
   {
     name: "clear_node_high_bit",
     type: "str",
+    notCompared: "indirectly",
     fallback: "no",
     meaning: "clears the highest bit of automatic node ids",
     choices: YES_NO,
@@ -79,6 +89,7 @@ const CRYPTO = section("totem", [
   {
     name: "secauth",
     type: "str",
+    notCompared: "indirectly",
     fallback: "off; on in a file without nodelist",
     meaning: "on: aes256 and sha256, in a file without nodelist aes256 and sha1",
     choices: ["on", "off"],
@@ -86,6 +97,7 @@ const CRYPTO = section("totem", [
   {
     name: "crypto_model",
     type: "str",
+    notCompared: "perNode",
     fallback: TOTEM_DEFAULTS.crypto_model,
     meaning: "encryption library of C nodes; see system.crypto_library",
     choices: ["nss", "openssl"],
@@ -93,6 +105,7 @@ const CRYPTO = section("totem", [
   {
     name: "crypto_cipher",
     type: "str",
+    notCompared: "indirectly",
     fallback: "none",
     meaning: "encryption; 3des with udp and udpu only",
     choices: ["none", "aes256", "aes192", "aes128", "3des"],
@@ -100,6 +113,7 @@ const CRYPTO = section("totem", [
   {
     name: "crypto_hash",
     type: "str",
+    notCompared: "indirectly",
     fallback: "none",
     meaning: "authentication",
     choices: ["none", "md5", "sha1", "sha256", "sha384", "sha512"],
@@ -107,10 +121,16 @@ const CRYPTO = section("totem", [
   {
     name: "keyfile",
     type: "str",
+    notCompared: "perNode",
     fallback: DEFAULT_PATHS.keyFile,
     meaning: "file of the key, at least 128 bytes",
   },
-  { name: "key", type: "str", meaning: "the key itself, at least 127 characters; used without keyfile" },
+  {
+    name: "key",
+    type: "str",
+    notCompared: "secret",
+    meaning: "the key itself, at least 127 characters; used without keyfile",
+  },
 ]);
 
 const TIMERS = section("totem", [
@@ -146,6 +166,7 @@ const TIMERS = section("totem", [
   {
     name: "token_coefficient",
     type: "u32",
+    notCompared: "indirectly",
     fallback: TOTEM_DEFAULTS.token_coefficient,
     meaning: "milliseconds added to token for each node beyond the second",
   },
@@ -282,7 +303,13 @@ const DROPPED = section(
   "totem",
   [
     { name: "threads", type: "u32", fallback: "0", meaning: "threads for encryption", use: "stored" },
-    { name: "nodeid", type: "u32", meaning: "node id; in a file without nodelist only", use: "used" },
+    {
+      name: "nodeid",
+      type: "u32",
+      notCompared: "perNode",
+      meaning: "node id; in a file without nodelist only",
+      use: "used",
+    },
     {
       name: "rrp_mode",
       type: "str",
@@ -306,10 +333,16 @@ const INTERFACE = section("totem.interface", [
   {
     name: "linknumber",
     type: "u8",
+    notCompared: "indirectly",
     fallback: "0",
     meaning: `the link that the section is about, 0 to ${MAX_LINKS - 1}`,
   },
-  { name: "bindnetaddr", type: "str", meaning: "network or address to bind; a nodelist wins" },
+  {
+    name: "bindnetaddr",
+    type: "str",
+    notCompared: "perNode",
+    meaning: "network or address to bind; a nodelist wins",
+  },
   { name: "mcastaddr", type: "str", fallback: "from cluster_name", meaning: "multicast address (udp)" },
   {
     name: "broadcast",
@@ -321,6 +354,7 @@ const INTERFACE = section("totem.interface", [
   {
     name: "mcastport",
     type: "u16",
+    notCompared: "indirectly",
     fallback: `${LINK_DEFAULTS.mcastport} + link`,
     meaning: "UDP port, with udp also the one before it",
   },
@@ -374,12 +408,14 @@ const INTERFACE = section("totem.interface", [
   {
     name: "ringnumber",
     type: "str",
+    notCompared: "indirectly",
     fallback: "0",
     meaning: "ring of 2.x, replaced by linknumber; in a file without nodelist only",
   },
   {
     name: "member.memberaddr",
     type: "str",
+    notCompared: "perNode",
     meaning: "address of a member (udpu); in a file without nodelist only",
   },
 ]);

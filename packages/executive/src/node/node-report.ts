@@ -1,6 +1,8 @@
 import type { NodeStatus, StatisticsMap } from "@corosync/cmap/internal";
+import { sharedSettings } from "@corosync/config/internal";
 import type { IcmapValue } from "@corosync/icmap";
 import { numberValue, stringValue } from "@corosync/icmap/internal";
+import type { TotemConfig } from "@corosync/totem";
 import type { HistoryRecorder } from "./history-recorder.ts";
 import { encodeStatus, keysOf, ownStatus, type StatusSources } from "./own-status.ts";
 import type { HostObserver, NodePlatform } from "./platform.ts";
@@ -24,6 +26,7 @@ function printableValue(report: Uint8Array): IcmapValue {
 
 /** The parts of a node that its report describes. */
 interface ReportedNode extends StatusSources {
+  readonly ringConfig: TotemConfig;
   readonly crypto: RingCrypto | null;
   readonly host: HostObserver | null;
   readonly history: HistoryRecorder;
@@ -55,6 +58,8 @@ export function serveReports(
       cancelTimeout();
       const nowMs = loop.now();
       const status = ownStatus(nodeId, node, statistics, { nowMs, time: platform.time() });
+      const pending = reloader ? { started: reloader.started.cmap, keys: reloader.restartKeys } : undefined;
+      status.effectiveSettings = sharedSettings({ map, totem: node.ringConfig, file: node.file, pending });
       done(encodeStatus({ ...status, ...ofHost, uptimeMs: Math.round(nowMs - startedMs) }, REPORT_BYTES_MAX));
     };
     const addresses = ring.members.find((member) => member.nodeId === nodeId)?.addresses ?? [];
