@@ -1,4 +1,4 @@
-import { setRunningTimeout } from "@corosync/support/system";
+import { setDeadline } from "./deadline.ts";
 
 /** Checks whether a program is healthy, and gives up when the signal aborts. Rejecting counts as unhealthy. */
 export type HealthProbe = (signal: AbortSignal) => Promise<boolean>;
@@ -46,7 +46,7 @@ export class HealthProbes {
     // Probes run one at a time and with a timeout, so that they do not pile up when the program hangs.
     const abort = new AbortController();
     this.#abort = abort;
-    const cancelTimeout = setRunningTimeout(() => abort.abort(), this.#intervalMs);
+    const cancelTimeout = setDeadline(() => abort.abort(), this.#intervalMs);
     let healthy = false;
     let thrown = null;
     try {

@@ -2,6 +2,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { constants } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { processExists } from "@corosync/support/system";
+import { setDeadline } from "./deadline.ts";
 
 const { SIGCONT, SIGKILL, SIGTERM } = constants.signals;
 /** The members are not children of this process, so no event reports their exit. */
@@ -63,9 +64,13 @@ export class ProcessGroup {
     await this.#waitForExit(EXIT_AFTER_KILL_MS);
   }
 
-  /** Counts polls instead of reading a clock, to leave out the time after Ctrl-Z. */
   async #waitForExit(limitMs: number): Promise<void> {
-    for (let leftMs = limitMs; leftMs > 0 && this.#running; leftMs -= POLL_MS) await sleep(POLL_MS);
+    let expired = false;
+    const cancel = setDeadline(() => {
+      expired = true;
+    }, limitMs);
+    while (!expired && this.#running) await sleep(POLL_MS);
+    cancel();
   }
 
   #members(): Member[] {

@@ -1,8 +1,5 @@
-import { setRunningTimeout } from "@corosync/support/system";
 import type { SupervisionTimer } from "../supervision/supervision-environment.ts";
-
-/** A pause costs a deadline at most one tick. More ticks would keep an idle supervisor awake, and delay a busy one. */
-const TICKS_PER_DEADLINE = 20;
+import { setDeadline } from "./deadline.ts";
 
 /**
  * The timers of a supervision. An instance's deadlines leave out the time in which the supervisor did not run, because
@@ -32,11 +29,7 @@ export class SupervisionTimers {
   }
 }
 
-function setDeadline(expired: () => void, delayMs: number): () => void {
-  return setRunningTimeout(expired, delayMs, delayMs / TICKS_PER_DEADLINE);
-}
-
-/** Unlike a running timeout, this keeps the supervisor alive between two instances. */
+/** Unlike a deadline, this keeps the supervisor alive between two instances. */
 function setOrdinaryTimeout(expired: () => void, delayMs: number): () => void {
   const handle = setTimeout(expired, delayMs);
   return () => clearTimeout(handle);
