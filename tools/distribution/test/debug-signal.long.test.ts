@@ -42,6 +42,13 @@ it("--inspect still starts the debugger, from the command line and from NODE_OPT
   expect(await stateAtExit(daemon, "--inspect=0")).toContain("debugger: true");
 });
 
+it("the example of shared state takes SIGUSR1, which SAM passes on, from the debugger", async () => {
+  // Only the instance prints a line. It exits there, before it looks for a daemon.
+  const exitAtFirstLine = preload("console.log = () => process.exit();");
+  const example = join(root, "examples/shared-state/dist/main.js");
+  expect(await stateAtExit([exitAtFirstLine, example])).toBe("debugger: false listeners: 1");
+});
+
 it("the libraries leave the signal to their caller", async () => {
   const libraries = ["embedded", "replica", "service", "sam"].map((name) =>
     join(root, "packages", name, "dist/index.js"),
