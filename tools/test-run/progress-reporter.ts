@@ -15,6 +15,10 @@ export default class ProgressReporter extends DefaultReporter {
   protected override printTestModule(file: TestModule): void {
     // The failures follow in full at the end.
     if (!file.ok()) this.log(`failed: ${file.relativeModuleId}`);
+    for (const test of file.children.allTests()) {
+      const result = test.result();
+      if (result.state === "skipped" && result.note) this.log(`skipped: ${test.fullName}: ${result.note}`);
+    }
     this.#done++;
     // On a terminal, vitest keeps its own counters up to date.
     if (!this.isTTY && this.#done % Math.ceil(this.#files / PROGRESS_LINES) === 0)

@@ -1,9 +1,8 @@
 // @module-tag slow
 import { createSocket } from "node:dgram";
-import { networkInterfaces } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
 import { createEnvelope, fillSystemRandom, generateAuthkey } from "@corosync/crypto";
-import { waitFor } from "@corosync/lab-process";
+import { skipWithoutIpv6, waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
 import { afterEach, describe, expect, it } from "vitest";
 import { type Knet, type KnetNetwork, type KnetOptions, openKnet } from "../src/index.ts";
@@ -162,19 +161,17 @@ describe("a link", () => {
     other.close();
   });
 
-  it.runIf(networkInterfaces()["lo"]?.some(({ address }) => address === "::1"))(
-    "works over IPv6",
-    async () => {
-      const { ports } = await freePorts(1);
-      const hosts = [
-        { hostId: 1, addresses: ["0:0::1"] },
-        { hostId: 2, addresses: ["fd00::2"] },
-      ];
-      const { log, knet } = await open(1, { hosts, links: [{ port: ports[0]! }] });
-      expect(log).toEqual([]);
-      expect(knet.core.hosts.get(2)!.links[0]!.address).toBe("fd00::2");
-    },
-  );
+  it("works over IPv6", async ({ skip }) => {
+    skipWithoutIpv6(skip);
+    const { ports } = await freePorts(1);
+    const hosts = [
+      { hostId: 1, addresses: ["0:0::1"] },
+      { hostId: 2, addresses: ["fd00::2"] },
+    ];
+    const { log, knet } = await open(1, { hosts, links: [{ port: ports[0]! }] });
+    expect(log).toEqual([]);
+    expect(knet.core.hosts.get(2)!.links[0]!.address).toBe("fd00::2");
+  });
 });
 
 it("reports invalid hosts and links", async () => {

@@ -1,6 +1,6 @@
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { waitFor } from "@corosync/lab-process";
+import { skipWithoutIpv6, waitFor } from "@corosync/lab-process";
 import { afterEach, describe, expect, it } from "vitest";
 import type { DatagramSocket, PacketSlices } from "../src/datagrams/datagram-socket.ts";
 import { loadNative } from "../src/index.ts";
@@ -106,7 +106,8 @@ describe.runIf(open !== null)("a datagram socket", () => {
     IPv4: ["127.8.1.1", "127.8.1.2", "127.8.1.3"],
     IPv6: ["::1", "::1", "::1"],
   })) {
-    it(`sends runs of packets to all destinations, ${family}`, async () => {
+    it(`sends runs of packets to all destinations, ${family}`, async ({ skip }) => {
+      if (family === "IPv6") skipWithoutIpv6(skip);
       const port = await freePort(addresses[0]!);
       const [sender, ...receivers] = addresses.map((address, i) =>
         // With IPv6, all destinations share one address, and one socket receives everything.

@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { waitFor } from "@corosync/lab-process";
+import { skipWithoutIpv6, waitFor } from "@corosync/lab-process";
 import { describe, expect, it, onTestFinished } from "vitest";
 import { openTotem, RingIdFile, totemConfig, udpu } from "../src/index.ts";
 import { envelope, freePort, MULTICAST_GROUP, openNodes, openTransport, TRANSPORTS } from "./socket-ring.ts";
@@ -116,7 +116,8 @@ describe("openTotem", () => {
     expect(nodes[0]!.logs.filter((line) => line.includes(`${network}.77`)).length).toBe(1);
   });
 
-  it("forms an encrypted ring of one on an IPv6 address", async () => {
+  it("forms an encrypted ring of one on an IPv6 address", async ({ skip }) => {
+    skipWithoutIpv6(skip);
     const directory = mkdtempSync(join(tmpdir(), "totem-"));
     onTestFinished(() => rmSync(directory, { recursive: true }));
     const driver = await openTotem({
