@@ -5,11 +5,12 @@ import { GC_OPTIONS } from "./tools/test-run/commands.mjs";
 import { FROM_BUILD } from "./tools/test-run/from-build.ts";
 
 const PARENTS = ["packages", "apps", "tools"];
-const ALL = `{${PARENTS}}/*/**/*.test.ts`;
+export const ALL = `{${PARENTS}}/*/**/*.test.ts`;
 /** These replace modules with `vi.mock` or `vi.doMock`, which other files must not see. */
 const MOCKING = "**/{openssl-lacking,datagram-watch,cluster-setup.long}.test.ts";
 /** These run in virtual time and only compute, so CI gives them the processor time that other tests leave. */
-const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
+export const SIMULATIONS = "packages/simulator/test/*.long.test.ts";
+export const SIMULATION_TIMEOUT_MS = 600_000;
 
 /** Mocks and the watch mode need the sources. */
 const FROM_SOURCES = { ssr: { resolve: { conditions: ["@corosync/source"] } } };
@@ -18,7 +19,12 @@ const FROM_SOURCES = { ssr: { resolve: { conditions: ["@corosync/source"] } } };
 const leftOut = process.env["TESTS_LEFT_OUT"]?.split(" ") ?? [];
 const areAllShort = leftOut.includes("**/*.long.test.ts");
 
-function project(name: string, include: string, exclude: string[] = []): TestProjectInlineConfiguration {
+/** The settings that all runs of unit tests share. */
+export function project(
+  name: string,
+  include: string,
+  exclude: string[] = [],
+): TestProjectInlineConfiguration {
   const simulates = name === "simulations" || name === "simulator";
   return mergeConfig(name === "shared" || simulates ? FROM_BUILD : FROM_SOURCES, {
     test: {
@@ -33,7 +39,7 @@ function project(name: string, include: string, exclude: string[] = []): TestPro
       setupFiles: ["tools/test-run/setup.ts", "tools/test-run/failure-report.ts"],
       // Generous, because the only thing that a slow machine should change is how long it takes. Simulations may
       // have to wait for a processor, too.
-      testTimeout: simulates ? 600_000 : 60_000,
+      testTimeout: simulates ? SIMULATION_TIMEOUT_MS : 60_000,
       hookTimeout: 60_000,
     },
   } satisfies TestProjectInlineConfiguration);

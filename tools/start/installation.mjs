@@ -24,14 +24,15 @@ export function installPackages(root) {
  * @param {string} root
  * @param {string} command
  * @param {string[]} args
+ * @param {NodeJS.ProcessEnv} [env] its environment variables
  */
-export function runSilently(root, command, args) {
+export function runSilently(root, command, args, env = process.env) {
   const step = spawnSync(command, args, {
     cwd: root,
     encoding: "utf8",
     stdio: ["ignore", "pipe", "pipe"],
     maxBuffer: 64 << 20,
-    env: { ...process.env, TURBO_TELEMETRY_DISABLED: "1" },
+    env: { ...env, TURBO_TELEMETRY_DISABLED: "1" },
   });
   if (step.status === 0) return;
   process.stderr.write(`${step.stdout ?? ""}${step.stderr ?? ""}`);
