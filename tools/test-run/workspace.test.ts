@@ -1,4 +1,4 @@
-import { spawnSync } from "node:child_process";
+import { execFileSync, spawnSync } from "node:child_process";
 import {
   cpSync,
   existsSync,
@@ -20,9 +20,9 @@ function readJson(...path: string[]) {
   return JSON.parse(readFileSync(join(root, ...path), "utf8"));
 }
 
-/** The folders that a folder's tsconfig.json refers to, relative to the root. */
-function referencesOf(folder: string): string[] {
-  const { references = [] } = readJson(folder, "tsconfig.json");
+/** The folders that a TypeScript project refers to, relative to the root. */
+function referencesOf(folder: string, file = "tsconfig.json"): string[] {
+  const { references = [] } = readJson(folder, file);
   return references.map(({ path }: { path: string }) => join(folder, path));
 }
 
@@ -41,11 +41,24 @@ describe("every package", () => {
     "%s is compiled after its dependencies",
     (folder) => {
       const { dependencies = {} } = readJson(folder, "package.json");
-      expect(referencesOf(".")).toContain(folder);
+      expect(referencesOf(".", "tsconfig.build.json")).toContain(folder);
       const needed = Object.keys(dependencies).flatMap((name) => folderOf.get(name) ?? []);
       expect(referencesOf(folder).sort()).toEqual(needed.sort());
     },
   );
+});
+
+it("every test belongs to a tsconfig.json in a folder above it, where an editor looks", {
+  tags: "slow",
+}, () => {
+  const outputOf = (program: string, ...args: string[]) =>
+    execFileSync(program, args, { cwd: root, encoding: "utf8" });
+  const included = [".", "apps/tools/page"].flatMap((folder) => {
+    const { files = [] } = JSON.parse(outputOf("node_modules/.bin/tsc", "--showConfig", "-p", folder));
+    return files.map((file: string) => join(folder, file));
+  });
+  const tests = outputOf("git", "ls-files", "*.test.ts", "*.scenarios.ts").trim().split("\n");
+  expect(tests.filter((test) => !included.includes(test))).toEqual([]);
 });
 
 describe("turbo boundaries, with the rules of this repository", () => {
