@@ -1,7 +1,6 @@
 // Runs before each file of `npm run test-file`. The tests import the sources, so most of them need no build, which takes
 // several times as long as a typical file. Processes and threads run compiled code, which must not be out of date.
-import { existsSync } from "node:fs";
-import { join, relative } from "node:path";
+import { relative } from "node:path";
 import { expect } from "vitest";
 import { beforeFirstProgram } from "./before-first-program.ts";
 import { buildWith } from "./build.ts";
@@ -11,10 +10,8 @@ import { root } from "./commands.mjs";
 const BUILDS_FIRST = /\.long\.test\.ts$|^tools\/(distribution|test-run)\//;
 
 const testFile = relative(root, expect.getState().testPath ?? "");
-// Some code looks for a program's file before starting it, so a fresh clone needs a build in any case.
-const wasEverBuilt = existsSync(join(root, "apps/corosync/programs"));
 // A test may have changed PATH by the time it starts a program.
 const env = { ...process.env };
 
-if (BUILDS_FIRST.test(testFile) || !wasEverBuilt) buildWith(env);
+if (BUILDS_FIRST.test(testFile)) buildWith(env);
 else beforeFirstProgram(() => buildWith(env));
