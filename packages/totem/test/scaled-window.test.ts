@@ -24,9 +24,16 @@ describe("a visit with a scaled window (spec totem 10.9)", () => {
     { title: "tolerates a lag of two windows", token: lagging(300), packets: 100, fcc: 34 },
     { title: "is not scaled with a longer lag", token: lagging(301), packets: 17, fcc: 17 },
     { title: "is not scaled while a packet is requested", token: requesting, packets: 17, fcc: 17 },
-    { title: "then keeps to the unscaled window", token: { ...requesting, fcc: 45 }, packets: 5, fcc: 50 },
+    { title: "is not scaled while others wait in vain", token: { backlog: 1 }, packets: 17, fcc: 17 },
+    { title: "is scaled while others send too", token: { backlog: 1, fcc: 1 }, packets: 100, fcc: 35 },
     {
-      title: "then keeps to a lower limit that was given",
+      title: "keeps to the unscaled window during a request",
+      token: { ...requesting, fcc: 45 },
+      packets: 5,
+      fcc: 50,
+    },
+    {
+      title: "keeps to a lower given limit during a request",
       settings: { ...SCALED, maxMessagesPackets: 4 },
       token: requesting,
       packets: 4,
@@ -50,7 +57,7 @@ describe("a visit with a scaled window (spec totem 10.9)", () => {
   });
 });
 
-describe("members that send all they can, 2 ms apart (spec totem 10.9)", () => {
+describe("members that send all they can, 2 ms apart (spec totem 10.9)", { tags: "slow" }, () => {
   /** Returns how many messages of each sender a further, silent member receives in a second. */
   function receivedOf(...senders: TotemSettings[]): number[] {
     const network = new VirtualNetwork();
@@ -137,6 +144,12 @@ describe("createRing", () => {
     expect(packets).toBeGreaterThan(0.95 * row.packets);
   });
 
+  it("tells the transport how many packets a visit can have", async () => {
+    const open = vi.fn(memoryWith(1500));
+    await watchedRing(open);
+    expect(open.mock.lastCall?.[0].config.maxMessagesPackets).toBe(100);
+  });
+
   it("keeps the scale when the member list changes", async () => {
     const { ring, members, load } = await watchedRing(memoryWith(2000));
     await ring.setMemberList(members);
@@ -151,7 +164,7 @@ describe("createRing", () => {
 
   it("sends packets that fit one datagram of knet, unless their length is given", async () => {
     const longestWith = async (settings: TotemSettings) => {
-      const { load } = await watchedRing(knet({ links: [{ port: await freePort() }] }), settings);
+      const { load } = await watchedRing(knet({ links: [{ port: await freePort("0.0.0.0") }] }), settings);
       return (await load()).packetBytes;
     };
     expect(await longestWith({})).toBeLessThanOrEqual(1380);

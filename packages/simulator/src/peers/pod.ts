@@ -12,7 +12,7 @@ import { addressOf, PodTransport } from "./pod-transport.ts";
 /** The code that a pod runs. Another build of the package gives a cluster of mixed versions. */
 export type Release = Pick<
   typeof embedded,
-  "parsePeer" | "PeerDiscovery" | "PeersClient" | "PeerService" | "Problems" | "startNode"
+  "parsePeer" | "PeerDiscovery" | "PeersClient" | "PeerService" | "peerSettings" | "Problems" | "startNode"
 >;
 
 /** The length of a turn of the event loop, and of a message between threads. */

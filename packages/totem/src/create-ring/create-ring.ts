@@ -129,18 +129,20 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   const durable = forExecutive;
   const ringIds =
     ringIdDirectory === undefined ? FROM_THE_CLOCK : new RingIdFile(ringIdDirectory, nodeId, durable);
+  // A transport may size its buffers by this configuration, so its own packet length can only lower the scale.
+  const { netMtuBytes } = ringConfig(members.length, settings);
   const input = {
     nodeId,
-    config: ringConfig(members.length, settings),
+    config: ringConfig(members.length, withScaledWindow(settings, netMtuBytes)),
     members: memberList(nodeId, members),
     log,
   };
   const transport = await open(input);
-  const packetBytes = longestPacketBytes(transport, settings);
+  const packetBytes = Math.max(netMtuBytes, transport.packetBytes);
   const driverOptions: TotemDriverOptions = {
     ...input,
     config: ringConfig(members.length, withScaledWindow(settings, packetBytes)),
-    packetBytes,
+    packetBytes: longestPacketBytes(transport, settings),
     transitions: forExecutive ? "synchronized" : "immediate",
     ringIds,
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),

@@ -220,7 +220,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   }
 
   /**
-   * Replaces the settings while the ring runs. Settings that are not given get Corosync's defaults, except
+   * Replaces the settings while the ring runs. Settings that are not given get the defaults of `createRing`, except
    * `netMtuBytes`, which stays. A running timer keeps its old value until it is set again.
    * @throws RangeError for an invalid setting; RingError when this node has left the ring
    */

@@ -29,15 +29,19 @@ export function repairFlowControl(core: RingCore, token: DataView): void {
 /**
  * Returns how many packets of this visit count as one in `fcc` (spec totem 10.9). The window is not scaled while a member
  * lacks packets: one on a narrow line would lose more in each rotation than it can request, and fall ever further behind.
+ * Nor is it while the others have packets queued but have sent none, because their windows may be very small.
  */
-export function visitScale({ config }: RingCore, token: DataView): number {
+export function visitScale({ config, flow }: RingCore, token: DataView): number {
   const hasRequests = token.getInt32(OrfToken.rtrEntriesAt, true) !== 0;
   const lagLimit = sequenceAfter(
     token.getUint32(OrfToken.aruAt, true),
     LAG_WINDOWS * config.windowSizePackets,
   );
   const lags = sequenceLessThan(lagLimit, token.getUint32(OrfToken.seqAt, true));
-  return hasRequests || lags ? UNSCALED : (config.windowScale ?? UNSCALED);
+  const othersWait =
+    token.getUint32(OrfToken.backlogAt, true) > flow.previousBacklog &&
+    token.getUint32(OrfToken.fccAt, true) === flow.transmitCount;
+  return hasRequests || lags || othersWait ? UNSCALED : (config.windowScale ?? UNSCALED);
 }
 
 /**

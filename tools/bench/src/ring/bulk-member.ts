@@ -23,43 +23,44 @@ export interface BulkMemberOptions {
   readonly settings: TotemSettings;
 }
 
-/** What a ring and a process group have in common. */
-interface Group {
-  on(event: "message", listener: (message: { data: Uint8Array }) => void): unknown;
-  on(event: "membership", listener: (membership: { members: readonly unknown[] }) => void): unknown;
-  multicast(message: Uint8Array): Promise<unknown>;
-}
-
 const PORT = 5405;
 
-async function open(options: BulkMemberOptions): Promise<Group> {
+const options: BulkMemberOptions = JSON.parse(process.argv[2]!);
+let receivedBytes = 0;
+let mostMembers = 0;
+
+function countBytes({ data }: { data: Uint8Array }): void {
+  receivedBytes += data.length;
+}
+
+function countMembers({ members }: { members: readonly unknown[] }): void {
+  if (mostMembers === options.addresses.length) throw new Error("the members changed during the measurement");
+  mostMembers = Math.max(mostMembers, members.length);
+  if (mostMembers === options.addresses.length) console.log("ready");
+}
+
+async function open(): Promise<{ multicast(message: Uint8Array): Promise<unknown> }> {
   const { checkout, kind, nodeId, addresses, secret, stateDirectory, settings } = options;
   const load = (name: string) => import(join(checkout, "packages", name, "dist/index.js"));
   if (kind === "embedded") {
     const { openCluster }: typeof import("@corosync/embedded") = await load("embedded");
     const self = addresses[nodeId - 1]!;
     const cluster = await openCluster({ self, peers: addresses, secret, stateDirectory, settings });
-    return await cluster.cpg.join("bulk");
+    const group = await cluster.cpg.join("bulk");
+    group.on("message", countBytes);
+    group.on("membership", countMembers);
+    return group;
   }
   const { createRing, knet, udpu }: typeof import("@corosync/totem") = await load("totem");
   const members = addresses.map((address, at) => ({ nodeId: at + 1, addresses: [address] }));
   const transport = kind === "knet" ? knet({ links: [{ port: PORT }] }) : udpu({ port: PORT });
-  return await createRing({ nodeId, members, transport, secret, settings });
+  const ring = await createRing({ nodeId, members, transport, secret, settings });
+  ring.on("message", countBytes);
+  ring.on("membership", countMembers);
+  return ring;
 }
 
-const options: BulkMemberOptions = JSON.parse(process.argv[2]!);
-const group = await open(options);
-let receivedBytes = 0;
-let mostMembers = 0;
-group.on("message", ({ data }) => {
-  receivedBytes += data.length;
-});
-group.on("membership", ({ members }) => {
-  if (mostMembers === options.addresses.length) throw new Error("the members changed during the measurement");
-  mostMembers = Math.max(mostMembers, members.length);
-  if (mostMembers === options.addresses.length) console.log("ready");
-});
-
+const group = await open();
 for await (const line of createInterface({ input: process.stdin })) {
   const [command, argument] = line.split(" ");
   if (command === "send") {
