@@ -10,11 +10,14 @@ const causes = (two: object, third: object) =>
 
 const WAITS = { "quorum.wait_for_all": "1" };
 const STARTS = { "quorum.wait_for_all": "0" };
+const PAIR = { "quorum.two_node": "1" };
 const heuristic = (command: string) => ({ "quorum.device.heuristics.exec_ping": command });
 
 it.each([
   ["effective values", current(WAITS), current(STARTS)],
   ["a default, and what an earlier version has written", current(STARTS), earlier(WAITS)],
+  ["a written key, and its absence from the file of an earlier version", current(PAIR, PAIR), earlier({})],
+  ["the files of two nodes of an earlier version", earlier(WAITS), earlier({})],
   ["the keys of corosync-qdevice", current({}), current({}, { "quorum.device.net.algorithm": "lms" })],
 ])("finds a difference between %s", (_, two, third) => {
   expect(causes(two, third)).toMatchObject([{ name: "settings-mismatch", severity: "problem" }]);
@@ -22,7 +25,16 @@ it.each([
 
 it.each([
   ["a default that one node has written out", current(WAITS), current(WAITS, WAITS)],
-  ["a key that an earlier version does not report", current(WAITS, WAITS), earlier({})],
+  [
+    "a key that an earlier version does not report",
+    current({ "totem.trust_port_unreachable": "yes" }),
+    earlier({}),
+  ],
+  [
+    "a key that two_node implies for an earlier version",
+    current(WAITS, { ...PAIR, ...WAITS }),
+    earlier(PAIR),
+  ],
   ["a key that only a later version knows", current({}), current({ "totem.new": "1" })],
   ["an ineffective line in the files of two versions", current(STARTS, WAITS), earlier(WAITS)],
   ["the commands of heuristics", current({}, heuristic("ping a")), earlier(heuristic("ping b"))],

@@ -16,6 +16,9 @@ const ESSENTIAL = [
 ];
 /** The keys of corosync-qdevice, which the catalogue lacks. The commands of its heuristics may differ between hosts. */
 const OF_QDEVICE = /^quorum\.device\.(?!heuristics\.exec_)[^.]+\./;
+/** The keys that an earlier version reports whenever they are written with a value other than their default. */
+const REPORTED_IF_WRITTEN =
+  /^quorum\.|^totem\.(failure_timeout|quarantine_time|link_mode|cluster_name)$|link_priority$/;
 const LINES_MAX = 6;
 
 /** A setting in which the nodes differ. */
@@ -140,10 +143,15 @@ function settingDifference(reports: readonly NodeReport[], key: string): readonl
   if (OF_QDEVICE.test(key)) return compare(({ settings }) => settings[key] ?? "not set");
   const entry = catalogueKey(filePath(key));
   const effective = compare(({ effectiveSettings }) => effectiveSettings?.[key]);
-  const isOfEarlierVersion = reports.some((one) => !one.effectiveSettings && key in one.settings);
-  if (effective.length > 0 || !isOfEarlierVersion || entry === undefined) return effective;
+  if (effective.length > 0 || entry === undefined) return effective;
   // An earlier version reports a written value even if it has no effect, so it is compared with written values first.
-  return compare(({ settings, effectiveSettings }) => settings[key] ?? effectiveSettings?.[key]);
+  const earlier = reports.filter(({ effectiveSettings }) => effectiveSettings === undefined);
+  if (earlier.length > 0 && earlier.every(({ settings }) => key in settings))
+    return compare(({ settings, effectiveSettings }) => settings[key] ?? effectiveSettings?.[key]);
+  const mayBeImplied =
+    key === "quorum.wait_for_all" && earlier.some(({ settings }) => "quorum.two_node" in settings);
+  if (earlier.length === 0 || mayBeImplied) return [];
+  return compare(({ settings }) => settings[key] ?? (REPORTED_IF_WRITTEN.test(key) ? "not set" : undefined));
 }
 
 /** This is only advice, since knet adapts to the path. Large packets that are lost are measured. */
