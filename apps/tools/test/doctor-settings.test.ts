@@ -42,6 +42,13 @@ it.each([
   expect(causes(two, third)).toEqual([]);
 });
 
+it("only advises of trust_port_unreachable, in which an embedded node and a daemon differ by default", () => {
+  const trusting = (value: string) => current({ "totem.trust_port_unreachable": value });
+  expect(causes(trusting("no"), trusting("yes"))).toMatchObject([
+    { name: "settings-mismatch", severity: "advice" },
+  ]);
+});
+
 it("does not print an encryption key that was put into the wrong section", () => {
   const secret = "k".repeat(128);
   const found = causes(current({}), current({}, { "quorum.device.net.key": secret }));

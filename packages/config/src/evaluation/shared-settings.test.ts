@@ -63,8 +63,10 @@ it("reports the old value of a key that waits for a restart", () => {
   expect(sharedSettings({ ...node(PAIR), pending })["quorum.wait_for_all"]).toBe("0");
 });
 
-it("reports the same ring and quorum settings for a node without a file", () => {
+it("reports the same ring and quorum settings for a node without a file, except the packet length", () => {
   const one = node(PAIR);
-  const ofRing = Object.entries(sharedSettings(one)).filter(([key]) => !key.startsWith("totem.interface."));
+  const ofRing = Object.entries(sharedSettings(one)).filter(
+    ([key]) => !/^totem\.(interface\.|netmtu$)/.test(key),
+  );
   expect(sharedSettings({ ...one, file: null })).toEqual(Object.fromEntries(ofRing));
 });

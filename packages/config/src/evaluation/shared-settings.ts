@@ -49,6 +49,8 @@ export function sharedSettings(node: RunningNode): Record<string, string> {
 function comparedKeys(file: Configuration | null): readonly string[] {
   return KEY_CATALOGUE.flatMap(({ path, use, notCompared }) => {
     if (notCompared || EXEMPT_SECTIONS.test(path) || (use !== "used" && use !== "own")) return [];
+    // An embedded node sends shorter packets than a daemon on knet by default, and the two work together.
+    if (path === "totem.netmtu" && file === null) return [];
     // The default address follows the cluster's name, but only a node that multicasts uses it.
     if (path === `${LINK_SECTION}.mcastaddr` && (!file?.multicast || file.multicast.broadcast)) return [];
     if (sectionOf(path) !== LINK_SECTION) return path;
