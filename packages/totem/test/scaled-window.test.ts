@@ -167,7 +167,7 @@ describe("createRing", () => {
       const { load } = await watchedRing(knet({ links: [{ port: await freePort("0.0.0.0") }] }), settings);
       return (await load()).packetBytes;
     };
-    expect(await longestWith({})).toBeLessThanOrEqual(1380);
+    expect(await longestWith({})).toBeLessThanOrEqual(1360);
     expect(await longestWith({ netMtuBytes: 1500 })).toBeGreaterThan(1400);
   });
 });

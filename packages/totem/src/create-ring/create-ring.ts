@@ -26,8 +26,8 @@ import { RingError } from "./ring-error.ts";
 import { isSetting, ringConfig } from "./ring-settings.ts";
 import { withScaledWindow } from "./scaled-window.ts";
 
-/** A packet of this length fits one Ethernet frame, with the headers of IP, UDP and knet and with encryption. */
-const UNFRAGMENTED_BYTES = 1380;
+/** A packet of this length fits one Ethernet frame, with the headers of IPv6, UDP and knet and with encryption. */
+const UNFRAGMENTED_BYTES = 1360;
 
 const FROM_THE_CLOCK = { load: () => Date.now(), store: () => undefined };
 
