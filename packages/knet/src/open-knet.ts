@@ -8,6 +8,7 @@ import {
   defaultPingIntervalMs,
   defaultPingTimeoutMs,
   LINK_DEFAULTS,
+  MAX_LINKS,
   TOTEM_DEFAULTS,
 } from "@corosync/support/defaults";
 import type { LinkPolicy } from "./host.ts";
@@ -358,8 +359,8 @@ async function closeLink(link: LocalLink | undefined): Promise<void> {
 
 /** Validates the hosts, and returns them with their addresses in canonical form. */
 function checkedHosts({ hosts, links }: KnetNetwork, hostId: number): readonly KnetHost[] {
-  if (links.length > 8)
-    throw new RangeError(`knet supports at most 8 links, but ${links.length} are configured`);
+  if (links.length > MAX_LINKS)
+    throw new RangeError(`knet supports at most ${MAX_LINKS} links, but ${links.length} are configured`);
   if (!hosts.some((host) => host.hostId === hostId))
     throw new RangeError(`host ${hostId} is not in the host list`);
   return hosts.map((host) => {

@@ -2,7 +2,9 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { hostname } from "node:os";
+import { dirname } from "node:path";
 import { localAddresses } from "@corosync/host-network";
+import { DEFAULT_PATHS } from "@corosync/support/defaults";
 import { ToolFailure } from "../tool-failure.ts";
 import { type LocalDaemon, localDaemon } from "./local-daemon.ts";
 
@@ -24,7 +26,7 @@ export function thisHost(): Host {
   return {
     name: hostname(),
     addresses: localAddresses().map(({ address }) => address),
-    configDirectory: "/etc/corosync",
+    configDirectory: dirname(DEFAULT_PATHS.configFile),
     daemon: localDaemon(),
   };
 }

@@ -13,6 +13,7 @@ import {
   CRYPTO_LIBRARIES,
   suiteFingerprint,
 } from "@corosync/crypto/internal";
+import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
 
 /** The fingerprint of a suite without a key. */
 export const KEYLESS_FINGERPRINT = 0;
@@ -125,7 +126,7 @@ export class RingCrypto {
 
   #createEnvelope({ cipher, hash, key }: CryptoSuite): PacketEnvelope {
     if (key === null) return BARE_ENVELOPE;
-    const { library = "openssl", ...options } = this.#options;
+    const { library = SYSTEM_DEFAULTS.crypto_library, ...options } = this.#options;
     const createEnvelope = CRYPTO_LIBRARIES[library];
     return createEnvelope({ ...options, cipher, hash, key }) ?? BARE_ENVELOPE;
   }

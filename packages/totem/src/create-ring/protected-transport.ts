@@ -1,6 +1,7 @@
 import { isIP } from "node:net";
 import type { CryptoLibrary } from "@corosync/crypto";
 import { CRYPTO_LIBRARIES, checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
+import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { Member, OpenTransport } from "../transport/transport.ts";
 
 /** Briefer refusals are not reported: during a change of the secret, a member uses the old one until it hears this one. */
@@ -26,7 +27,7 @@ export function protectedTransport(
   options: ProtectionOptions,
   members: () => readonly Member[],
 ): OpenTransport {
-  const { transport: open, secret, insecure, cryptoLibrary = "openssl" } = options;
+  const { transport: open, secret, insecure, cryptoLibrary = SYSTEM_DEFAULTS.crypto_library } = options;
   const undecryptable = wrongSecretWarner(members);
   if (insecure === true) {
     checkSecrets(secret, insecure);
