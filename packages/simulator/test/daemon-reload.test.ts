@@ -76,14 +76,15 @@ it("applies a knet_mtu that is written to the map, until it is deleted", async (
   });
 });
 
-it("passes a reloaded block_unlisted_ips to the transport", async () => {
+it("passes a reloaded block_unlisted_ips and downcheck to the transport", async () => {
   await run(async (cluster) => {
-    const setBlockUnlistedIps = vi.fn();
-    Object.assign(cluster.node(1).daemon.ring.transport, { setBlockUnlistedIps });
+    const [setBlockUnlistedIps, setDowncheckMs] = [vi.fn(), vi.fn()];
+    Object.assign(cluster.node(1).daemon.ring.transport, { setBlockUnlistedIps, setDowncheckMs });
     const text = configurationText(cluster.context.settings);
-    cluster.disk(1).configuration = text.replace("totem {", "totem {\nblock_unlisted_ips: no");
+    cluster.disk(1).configuration = text.replace("totem {", "totem {\nblock_unlisted_ips: no\ndowncheck: 77");
     await reload(cluster);
     expect(setBlockUnlistedIps).toHaveBeenLastCalledWith(false);
+    expect(setDowncheckMs).toHaveBeenLastCalledWith(77);
   });
 });
 

@@ -120,3 +120,15 @@ it("follows a change of block_unlisted_ips while it is open (spec totem 15.1)", 
     expect(receive).toHaveBeenCalledTimes(isBlocking ? 0 : 1);
   }
 });
+
+it("follows a change of downcheck while it waits for its address", async () => {
+  const members = [{ nodeId: 1, addresses: ["192.0.2.1"] }];
+  const config = totemConfig(1, { downcheckMs: 30 });
+  const open = udpu({ port: 5405, waitForAddress: true });
+  const transport = await open({ nodeId: 1, members, config, log: vi.fn() });
+  onTestFinished(() => transport.close());
+  const timers = vi.spyOn(globalThis, "setTimeout");
+  onTestFinished(() => timers.mockRestore());
+  transport.setDowncheckMs?.(77_000);
+  await waitFor(() => expect(timers).toHaveBeenCalledWith(expect.any(Function), 77_000));
+});

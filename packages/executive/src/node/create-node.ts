@@ -127,7 +127,7 @@ class RunningNode implements ClusterNode {
     if (crypto !== undefined) {
       const log = (text: string) => platform.log("TOTEM", "info", text);
       const library = file?.system.cryptoLibrary ?? SYSTEM_DEFAULTS.crypto_library;
-      if (library !== "openssl") log(`crypto library: ${library}`);
+      if (library !== SYSTEM_DEFAULTS.crypto_library) log(`crypto library: ${library}`);
       try {
         this.crypto = new RingCrypto(crypto, { ...platform.crypto, format: crypto.format, library }, log);
       } finally {
@@ -241,6 +241,7 @@ class RunningNode implements ClusterNode {
       this.ringConfig = { ...this.ringConfig, ...config };
       this.ring.totem.reconfigure(this.ringConfig);
       this.ring.transport.setBlockUnlistedIps?.(this.ringConfig.blockUnlistedIps);
+      this.ring.transport.setDowncheckMs?.(this.ringConfig.downcheckMs);
     });
   }
 
@@ -405,6 +406,7 @@ class RunningNode implements ClusterNode {
     followTotemKeys(this.map, {
       memberCount: this.#configuration.members.length,
       knet: isKnet(this.ring.transport),
+      transport: this.ring.transport,
       reconfigure: (config) => this.reconfigureRing(config),
       applyMtu: reloader && (() => reloader.applyMtu()),
       log: (level, text) => platform.log("TOTEM", level, text),

@@ -26,6 +26,7 @@ function start(memberCount = 1, more: Partial<ChangingRing> = {}) {
   followTotemKeys(map, {
     memberCount,
     knet: false,
+    transport: { setBlockUnlistedIps: vi.fn(), setDowncheckMs: vi.fn() },
     reconfigure: (config) => applied.push(config),
     log: (level, text) => log.push(`${level} ${text}`),
     applyMtu: null,
@@ -79,6 +80,8 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
 
   it.each([
     ["block_unlisted_ips str no", "only transport udpu uses it", {}],
+    ["block_unlisted_ips str no", "only transport udpu uses it", { knet: false }],
+    ["downcheck u32 77", "only transports udp and udpu use it", {}],
     ["knet_compression_model str zlib", "change it in corosync.conf", {}],
     ["knet_compression_threshold u32 500", "change it in corosync.conf", {}],
     ["knet_mtu u32 575", "it must be 0 or between 576 and 65535, but is 575", {}],
@@ -87,7 +90,7 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
     ["knet_mtu u32 1200", "it is read only when the node starts", { applyMtu: null }],
   ])("are not shown as effective if they are not: %s, %s", (write, reason, more) => {
     const applyMtu = vi.fn();
-    const { map, log, applied } = start(1, { knet: true, applyMtu, ...more });
+    const { map, log, applied } = start(1, { knet: true, transport: {}, applyMtu, ...more });
     const key = `totem.${write.split(" ")[0]}`;
     act(map, "set totem.token u32 3000");
     const before = map.get(`runtime.config.${key}`);
@@ -97,6 +100,16 @@ describe("keys of totem that are written while the ring runs (spec config 7.2)",
     expect(log).toEqual([expect.stringContaining(`${key} in the map has no effect: ${reason}`)]);
     expect(applyMtu).not.toHaveBeenCalled();
     expect(applied.at(-1)?.tokenTimeoutMs).toBe(4000);
+  });
+
+  it("are shown as effective if the transport uses them", () => {
+    const { map, log } = start();
+    act(map, "set totem.token u32 3000");
+    act(map, "set totem.block_unlisted_ips str no");
+    act(map, "set totem.downcheck u32 77");
+    expect(map.number("runtime.config.totem.block_unlisted_ips", "u32")).toBe(0);
+    expect(map.number("runtime.config.totem.downcheck", "u32")).toBe(77);
+    expect(log).toEqual([]);
   });
 
   it("reach knet if they change the interval of the MTU discovery", () => {

@@ -2,7 +2,7 @@ import type { ReadonlyConfigMap } from "@corosync/config";
 import { storeConfiguration, volatileTotem } from "@corosync/config/internal";
 import type { Icmap } from "@corosync/icmap";
 import { equalValues, NODE_PREFIX } from "@corosync/icmap/internal";
-import type { TotemConfig } from "@corosync/totem";
+import type { TotemConfig, Transport } from "@corosync/totem";
 import { sectionKeys } from "./node-map.ts";
 
 const SECTION = "totem.";
@@ -20,6 +20,8 @@ export interface ChangingRing {
   readonly memberCount: number;
   /** Whether the transport is knet, which allows longer packets. */
   readonly knet: boolean;
+  /** A transport lacks the method for a setting that it does not use. */
+  readonly transport: Pick<Transport, "setBlockUnlistedIps" | "setDowncheckMs">;
   reconfigure(config: TotemConfig): void;
   /** Gives knet the MTU settings under `runtime.config`. Null if a program has configured the transport. */
   readonly applyMtu: (() => void) | null;
@@ -64,10 +66,11 @@ export function followTotemKeys(map: Icmap, ring: ChangingRing): void {
 /** Returns the keys whose written values could not be put into effect, each with the reason. */
 function unusableKeys(
   published: ReadonlyConfigMap,
-  { knet, applyMtu }: ChangingRing,
+  { knet, transport, applyMtu }: ChangingRing,
 ): ReadonlyMap<string, string> {
   const reasons = new Map<string, string>();
-  if (knet) reasons.set("totem.block_unlisted_ips", "only transport udpu uses it");
+  if (!transport.setBlockUnlistedIps) reasons.set("totem.block_unlisted_ips", "only transport udpu uses it");
+  if (!transport.setDowncheckMs) reasons.set("totem.downcheck", "only transports udp and udpu use it");
   if (!knet || applyMtu === null) {
     for (const key of [...MTU_KEYS, ...COMPRESSION_KEYS])
       reasons.set(key, knet ? "it is read only when the node starts" : "only transport knet uses it");

@@ -32,6 +32,8 @@ export interface BindingOptions<Sockets> {
 export class AddressBinding<Sockets extends Closable> {
   /** Null while the address cannot be bound, and after `close`. */
   sockets: Sockets | null = null;
+  /** As in `BindingOptions`. A change applies after the next attempt. */
+  intervalMs: number;
   readonly #options: BindingOptions<Sockets>;
   readonly #needsZone: boolean;
   #boundZone: string | null = null;
@@ -42,6 +44,7 @@ export class AddressBinding<Sockets extends Closable> {
 
   private constructor(options: BindingOptions<Sockets>) {
     this.#options = options;
+    this.intervalMs = options.intervalMs;
     this.#needsZone = options.needsZone === true || isLinkLocal(options.address);
   }
 
@@ -88,7 +91,7 @@ export class AddressBinding<Sockets extends Closable> {
     if (this.#closed || (this.sockets !== null && !this.#needsZone)) return;
     this.#timer = setTimeout(() => {
       this.#check = this.#rebind().then(() => this.#checkLater());
-    }, this.#options.intervalMs);
+    }, this.intervalMs);
   }
 
   async #rebind(): Promise<void> {

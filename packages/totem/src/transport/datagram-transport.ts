@@ -67,6 +67,10 @@ export abstract class DatagramTransport<Sockets extends { close(): Promise<void>
     this.packets.block(nodeIds);
   }
 
+  setDowncheckMs(intervalMs: number): void {
+    if (this.binding !== null) this.binding.intervalMs = intervalMs;
+  }
+
   discardPending(): void {
     this.discard.start();
   }

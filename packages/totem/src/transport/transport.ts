@@ -120,6 +120,8 @@ export interface Transport {
   setMemberList(members: readonly Member[]): Promise<void>;
   /** Changes whether packets from addresses that no member has are dropped, if the transport offers that choice. */
   setBlockUnlistedIps?(isBlocking: boolean): void;
+  /** Changes how often a missing local address is looked for, if the transport takes that from `downcheckMs`. */
+  setDowncheckMs?(intervalMs: number): void;
   /** The error code, such as `EPERM`, if this machine has lately refused to send to a member. Used in log messages. */
   sendError?(nodeId: number): string | null;
   /** The links to a member, by number. A transport with a single, unmonitored link omits this method. */
