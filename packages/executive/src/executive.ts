@@ -146,6 +146,9 @@ class RunningExecutive implements Executive {
     const services: TotemGroup = totem.join(SERVICES_GROUP, {
       deliver: (nodeId, message) => this.#router.deliver(nodeId, message),
       configurationChanged: (change) => this.#configurationChanged(change),
+      ringProposed: (proposal) => {
+        if (this.#closed === null) for (const engine of this.#engines) engine.ringProposed?.(proposal);
+      },
     });
     const callbacks = new Map<number, SyncCallbacks>([[LAST_ROUND_ID, EMPTY_ROUND]]);
     const group = totem.join(SYNC_GROUP, {

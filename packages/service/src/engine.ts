@@ -3,7 +3,7 @@ import type { Formats } from "@corosync/codec/internal";
 import type { Icmap } from "@corosync/icmap";
 import type { RequestOutcome, ServerConnection } from "@corosync/ipc";
 import type { LogLevel } from "@corosync/support";
-import type { ConfigurationChange, RingId } from "@corosync/virtual-synchrony";
+import type { ConfigurationChange, Proposal, RingId } from "@corosync/virtual-synchrony";
 import type { QuorumState } from "./quorum-state.ts";
 import type { ServiceStorage } from "./service-storage.ts";
 
@@ -94,6 +94,8 @@ export interface ServiceEngine {
   connectionOpened?(connection: ServerConnection): void;
   /** A client is gone. */
   connectionClosed?(connection: ServerConnection): void;
+  /** Called while the node tries to form a new ring. A quorum provider needs it to learn that the node is cut off. */
+  ringProposed?(proposal: Proposal): void;
   /** Called when the ring has changed, before the synchronization starts. */
   configurationChanged?(change: ConfigurationChange): void;
   /** The host has logged and dropped a message that is in none of `formats`. `reason` is a sentence. */

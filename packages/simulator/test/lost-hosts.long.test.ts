@@ -75,6 +75,7 @@ it("a drawn rack failure costs each ring of the comparison that rack, and one fa
     allFenced: scenario.suspects.flat(2).length,
     reset: 0,
     downSeconds: expect.closeTo(10, -1),
+    stale: 0,
   };
   expect(await compareRings({ ...scenario, seconds: 20 }, seed)).toEqual({
     C: cost,

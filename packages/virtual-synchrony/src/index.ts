@@ -12,6 +12,7 @@ export type {
   ConfigurationChange,
   GroupReceiver,
   ProcessGroups,
+  Proposal,
   QueueLevel,
   RingId,
   TotemGroup,

@@ -10,6 +10,7 @@ import { byId, seconds } from "./describe-reason.ts";
  * | `addressMissing` | no interface had that address |
  * | `delayed` | round trips to `nodeIds` on a knet `link` took `ms` milliseconds, far longer than usual |
  * | `portClosed` | the hosts of `nodeIds` answered "port unreachable" |
+ * | `quorumExpired` | its candidates for the next ring, `nodeIds`, lacked the votes, and `ms` later no ring had decided on quorum |
  * | `quorumLost` | it lost quorum |
  * | `previousExit` | at its start: the previous daemon had exited with `code`, or had not recorded its exit |
  */
@@ -29,6 +30,7 @@ export type MembershipObservation =
       readonly ms: number;
     }
   | { readonly kind: "portClosed"; readonly nodeIds: readonly number[] }
+  | { readonly kind: "quorumExpired"; readonly nodeIds: readonly number[]; readonly ms: number }
   | { readonly kind: "quorumLost" }
   | { readonly kind: "previousExit"; readonly code: number | null };
 
@@ -48,6 +50,8 @@ export function describeObservation(seen: MembershipObservation, name = byId): s
       return `link ${seen.link} was delayed: round trips to ${seen.nodeIds.map(name).join(", ")} took ${seconds(seen.ms)}`;
     case "portClosed":
       return `the host of ${seen.nodeIds.map(name).join(", ")} answered, but its port was closed`;
+    case "quorumExpired":
+      return `the nodes within reach (${seen.nodeIds.map(name).join(", ")}) lacked the votes for quorum, and no new ring was ready after ${seconds(seen.ms)}`;
     case "quorumLost":
       return "quorum was lost";
     case "previousExit":

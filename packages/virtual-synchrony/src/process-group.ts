@@ -26,6 +26,14 @@ export interface ConfigurationChange {
   readonly reason?: MembershipReason;
 }
 
+/** This node's present proposal for the next ring (spec totem section 6). That ring may never be formed. */
+export interface Proposal {
+  /** The ids of the nodes that it would have, this one included. */
+  readonly candidates: readonly number[];
+  /** The ring's token timeout, in milliseconds. */
+  readonly tokenTimeoutMs: number;
+}
+
 /** How full the queue towards the ring is (spec totem 14.6). */
 export type QueueLevel = "low" | "good" | "high" | "critical";
 
@@ -47,6 +55,8 @@ export interface GroupReceiver {
   deliver(nodeId: number, message: ByteSpan): void;
   /** Called twice when the ring changes: with the transitional configuration, then with the regular one. */
   configurationChanged?(change: ConfigurationChange): void;
+  /** Called when an attempt to form a new ring begins, and whenever its candidates may have changed. */
+  ringProposed?(proposal: Proposal): void;
 }
 
 /** The ring as the service layer uses it: named groups, configuration changes, the two send queues. */

@@ -136,7 +136,11 @@ function accountLines(
   if (side.length === 1 && deaf.length > 1)
     lines.push("it heard the others, but no node heard it, so check this host first");
   const exit = restart && previousExit(restart);
-  if (losses.length === 0) lines.push(quorumLoss(before, time, name) ?? unrecordedLoss(exit?.code ?? null));
+  // A watchdog may have reset the host before it had a new ring.
+  const expiry = before.at(-1)?.observations?.findLast(({ kind }) => kind === "quorumExpired");
+  if (expiry !== undefined) lines.push(describeObservation(expiry, name));
+  else if (losses.length === 0)
+    lines.push(quorumLoss(before, time, name) ?? unrecordedLoss(exit?.code ?? null));
   if (restart !== null)
     lines.push(`started at ${timeText(restart.time, time)}${exit ? `; ${describeObservation(exit)}` : ""}`);
   return lines;

@@ -142,6 +142,7 @@ class RunningNode implements ClusterNode {
     this.votequorum = createVotequorumEngine({
       expectedVotesStore: platform.expectedVotes,
       isQuorate: platform.isQuorate,
+      onQuorumExpired: (reason) => this.history.quorumExpired(reason),
       ...(behaviour && { behaviour: behaviour.votequorum }),
     });
   }

@@ -87,6 +87,13 @@ it("notes the loss of quorum, but not its absence", () => {
   expect(records()[0].observations).toMatchObject([{ kind: "quorumLost" }]);
 });
 
+it("notes why quorum was given up", () => {
+  const { recorder, records } = setUp();
+  const reason = { kind: "quorumExpired", nodeIds: [1], ms: 3000 } as const;
+  recorder.quorumExpired(reason);
+  expect(records()[0].observations).toMatchObject([reason]);
+});
+
 it("does not overwrite a stored history that has not been read yet", () => {
   const save = vi.fn();
   const { form, records } = setUp({}, { earlier: new Promise(() => undefined), save });

@@ -69,6 +69,10 @@ export class HistoryRecorder {
     this.#portClosedMs.set(nodeId, this.#platform.loop.now());
   }
 
+  quorumExpired(reason: MembershipObservation): void {
+    this.#amend([reason]);
+  }
+
   quorumChanged(isQuorate: boolean): void {
     if (this.#isQuorate && !isQuorate) this.#amend([{ kind: "quorumLost" }]);
     this.#isQuorate = isQuorate;

@@ -49,6 +49,7 @@ const OBSERVATION = v.variant("kind", [
   }),
   v.object({ time, kind: v.literal("delayed"), nodeIds: IDS, link: number, ms: number }),
   v.object({ time, kind: v.literal("portClosed"), nodeIds: IDS }),
+  v.object({ time, kind: v.literal("quorumExpired"), nodeIds: IDS, ms: number }),
   v.object({ time, kind: v.literal("quorumLost") }),
   v.object({ time, kind: v.literal("previousExit"), code: v.nullable(number) }),
 ]);

@@ -73,6 +73,7 @@ export class RingLog {
             if (announces) this.checks.changed(change);
             receiver.configurationChanged?.(change);
           },
+          ringProposed: (proposal) => receiver.ringProposed?.(proposal),
         });
         return { multicast: (...message) => this.#multicast(group, ...message) };
       },

@@ -45,7 +45,7 @@ async function main(): Promise<void> {
   const failures: string[] = [];
   let count = 0;
   console.log(
-    "Figures: healthy hosts fenced / all hosts fenced / healthy hosts reset / seconds without service",
+    "Figures: healthy hosts fenced / all hosts fenced / healthy hosts reset / seconds without service / C nodes quorate beyond the bound",
   );
   for (let seed = first; seed < first + seeds; seed++) {
     const scenario = drawnFault(seed);

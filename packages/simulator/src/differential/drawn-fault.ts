@@ -11,6 +11,8 @@ import type { HostCase } from "./lost-hosts.ts";
 const AFTERMATH_MS = 22_000;
 const IP_AND_UDP_BYTES = 28;
 const NODE_COUNTS = [2, 2, 3, 3, 3, 3, 3, 4, 4, 5, 5, 5, 6, 7];
+/** A quorum device answers at once, over a long line, or after its heuristics have run. */
+const DEVICE_DELAYS_MS = [0, 100, 1000, 5000];
 
 type Nodes = readonly number[];
 interface Time {
@@ -117,11 +119,20 @@ const FAULTS = {
     const second = random.pick(draws)(random, [ids.at(-1)!, ...random.shuffled(ids.slice(0, -1))], later);
     return { faults: [...first.faults, ...second.faults], suspects: [...first.suspects, ...second.suspects] };
   },
+  // A failing switch cuts a minority off, and loses so much between its nodes that they may never finish a ring.
+  "lossy-rack"(random, ids, time) {
+    const rack = ids.slice(0, 2 + random.below(((ids.length - 1) >> 1) - 1));
+    const within: Fault = { kind: "cut", from: rack, to: rack, loss: 0.4 + lossUpTo(random, 50), ...time };
+    return blaming(rack, [...cuts(rack, ids.slice(rack.length), time), within]);
+  },
 } satisfies Record<string, Draw>;
 
 function halves(ids: Nodes): [Nodes, Nodes] {
   return [ids.slice(0, ids.length >> 1), ids.slice(ids.length >> 1)];
 }
+
+/** The kinds that need more than two nodes. */
+const LEAST_NODES: Partial<Record<keyof typeof FAULTS, number>> = { trunk: 4, double: 4, "lossy-rack": 5 };
 
 /** Consecutive seeds have these kinds in turn. */
 export const FAULT_KINDS = Object.keys(FAULTS) as (keyof typeof FAULTS)[];
@@ -130,7 +141,7 @@ export const FAULT_KINDS = Object.keys(FAULTS) as (keyof typeof FAULTS)[];
 export function drawnFault(seed: number): HostCase & { readonly kind: keyof typeof FAULTS } {
   const random = new SeededRandom(Math.imul(seed, 0x9e3779b1));
   const kind = FAULT_KINDS[seed % FAULT_KINDS.length]!;
-  const leastNodes = kind === "trunk" || kind === "double" ? 4 : 2;
+  const leastNodes = LEAST_NODES[kind] ?? 2;
   const nodeCount = random.pick(
     kind === "sites" ? [2, 4, 4, 4, 5, 6] : NODE_COUNTS.filter((n) => n >= leastNodes),
   );
@@ -160,5 +171,6 @@ export function drawnFault(seed: number): HostCase & { readonly kind: keyof type
     sendIntervalMs: 1000,
     sendSpreadMs: 10,
     messageBytes: kind === "mtu" ? 2000 : random.pick([200, 1000, 4000]),
+    deviceDelayMs: random.pick(DEVICE_DELAYS_MS),
   };
 }

@@ -12,8 +12,8 @@ const FIGURES = ["fenced", "allFenced", "reset", "downSeconds"] as const;
 const SUM_FACTOR = 1.1;
 /** The share of the cases that may be left out. */
 const LEFT_OUT_SHARE = 0.05;
-/** What C's membership rules violate at times: by a storm of joins, a late merge, or a late loss of quorum. */
-const VIOLATED_BY_C = ["progress", "L5", "F6"];
+/** What C's membership rules violate at times: by a storm of joins, or a late merge. */
+const VIOLATED_BY_C = ["progress", "L5"];
 
 /** The case as it runs on one ring. */
 export function onRing(scenario: HostCase, ring: Ring, seed: number): HostCase {
@@ -60,6 +60,7 @@ export function totalCost(cases: readonly Costs[], ring: Ring): Cost {
     allFenced: sum("allFenced"),
     reset: sum("reset"),
     downSeconds: sum("downSeconds"),
+    stale: sum("stale"),
   };
 }
 

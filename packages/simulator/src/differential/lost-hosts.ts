@@ -20,6 +20,8 @@ export interface Cost {
   readonly reset: number;
   /** The mean time for which a healthy host had no service, that is, no delivery with quorum. */
   readonly downSeconds: number;
+  /** The C nodes that stayed quorate for longer after their exclusion than one of ours may. */
+  readonly stale: number;
 }
 
 function meanOf<T>(list: readonly T[], value: (item: T) => number): number {
@@ -32,7 +34,8 @@ export function costOf(
     lostQuorum,
     withoutServiceMs,
     downtimeMs,
-  }: Pick<ScenarioOutcome, "lostQuorum" | "withoutServiceMs" | "downtimeMs">,
+    staleCNodes,
+  }: Pick<ScenarioOutcome, "lostQuorum" | "withoutServiceMs" | "downtimeMs" | "staleCNodes">,
 ): Cost {
   const fencedShare = (ids: readonly number[]) => meanOf(ids, (id) => Number(lostQuorum.has(id)));
   const downSeconds = (ids: readonly number[]) => meanOf(ids, (id) => downtimeMs.get(id)! / 1000);
@@ -46,5 +49,6 @@ export function costOf(
     allFenced: lostQuorum.size,
     reset: healthy.filter((id) => withoutServiceMs.get(id)! > RESET_MS).length,
     downSeconds: downSeconds(healthy),
+    stale: staleCNodes.length,
   };
 }

@@ -10,10 +10,12 @@ interface Report {
   poll(hasVote: boolean): void;
   /** Null until the arbiter has decided. Meanwhile the node's synchronization waits. */
   hasVote: boolean | null;
+  /** The earliest time at which the device has an answer. */
+  readonly answerMs: number;
 }
 
 /**
- * A model of corosync-qnetd with `ffsplit`, and of a corosync-qdevice on each node. Every running node reaches it at once.
+ * A model of corosync-qnetd with `ffsplit`, and of a corosync-qdevice on each node. Every running node reaches it.
  * It waits until the reports agree, and votes for the largest ring, then for the one that has the vote, then for the one
  * with the lowest id.
  */
@@ -22,7 +24,11 @@ export class QuorumArbiter {
   readonly #reports = new WeakMap<SimulatedNode, Report>();
   #winners: readonly number[] = [];
 
-  constructor(readonly cluster: Cluster) {}
+  /** @param delayMs the least time from a node's report to the answer */
+  constructor(
+    readonly cluster: Cluster,
+    readonly delayMs: number,
+  ) {}
 
   /** Starts the devices of new nodes, and repeats the polls. Call it more often than the devices' timeout. */
   tick(): void {
@@ -43,8 +49,11 @@ export class QuorumArbiter {
           const hasRingEnded = error instanceof CsError && error.code === "CS_ERR_MESSAGE_ERROR";
           if (!hasRingEnded) this.cluster.context.scheduler.fail(error);
         });
-      this.#reports.set(node, { members: event.members, poll, hasVote: null });
+      const { queue } = this.cluster.context.scheduler;
+      const answerMs = queue.nowMs + this.delayMs;
+      this.#reports.set(node, { members: event.members, poll, hasVote: null, answerMs });
       this.#decide();
+      if (this.delayMs > 0) queue.schedule(answerMs, { run: () => this.#decide() });
     }
   }
 
@@ -62,6 +71,8 @@ export class QuorumArbiter {
         rings.sort((a, b) => b.length - a.length || hadVote(b) - hadVote(a) || a[0]! - b[0]!)[0] ?? [];
       for (const [id, report] of reports) report.hasVote = this.#winners.includes(id);
     }
-    for (const { poll, hasVote } of reports.values()) if (hasVote !== null) poll(hasVote);
+    const { nowMs } = this.cluster.context.scheduler;
+    for (const { poll, hasVote, answerMs } of reports.values())
+      if (hasVote !== null && nowMs >= answerMs) poll(hasVote);
   }
 }

@@ -1,3 +1,4 @@
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { Violation } from "../checkers/violation.ts";
 import type { Cluster } from "../cluster.ts";
 import type { Sites } from "../network/sites.ts";
@@ -31,6 +32,8 @@ export interface Scenario {
   readonly sites?: Sites;
   /** With `deviceVotes`, each node has a quorum device that decides like `ffsplit`. */
   readonly quorum?: QuorumSettings;
+  /** How long that device takes to answer after a membership change. Default 0. */
+  readonly deviceDelayMs?: number;
   readonly faults: readonly Fault[];
   /** How long the run goes on after `FAULT_MS`, in seconds. */
   readonly seconds: number;
@@ -73,6 +76,8 @@ export interface ScenarioOutcome {
   readonly hadStarted: boolean;
   /** For how long a running node was quorate although a later quorate ring had excluded it. */
   readonly bothQuorateMs: number;
+  /** The C nodes for which that time exceeded the bound F6. For one of our nodes, that is a violation. */
+  readonly staleCNodes: readonly number[];
   /** The rings that nodes installed, in order. */
   readonly rings: readonly { readonly atMs: number; readonly nodeId: number; readonly members: string }[];
   readonly log: readonly { readonly atMs: number; readonly nodeId: number; readonly text: string }[];
@@ -110,19 +115,10 @@ export async function runScenario(scenario: Scenario, reader?: TraceReader): Pro
     ...(quorum && { quorum }),
     ...(reader && { reader }),
   });
+  // This comes first, because callers excuse some other violations in a ring with C nodes.
+  const staleCNodes = observer.checkStaleQuorum();
   if (violation !== null) throw violation;
-  const { nodeId, ms } = observer.longestExcluded;
-  // A node that hears others but is not heard can lose two commit tokens before its consensus timeout, with C too.
-  const boundMs = Math.max(
-    ...observer.configs.map((config) => 2 * config.tokenTimeoutMs + config.consensusMs),
-  );
-  // With two_node, both sides of a partition are meant to be quorate.
-  if (!quorum?.switches.has("two_node") && ms > BOUND_ALLOWANCE * boundMs)
-    throw new Violation(
-      "F6",
-      `node ${nodeId} is quorate for ${ms} ms after its exclusion, but the bound is ${boundMs} ms`,
-    );
-  return observer.outcome;
+  return { ...observer.outcome, staleCNodes };
 }
 
 /** The program on one incarnation of a node. */
@@ -152,10 +148,10 @@ class Observer implements Workload {
     tokens: 0,
     tokenRetransmissions: 0,
     mergeMs: 0,
-  } satisfies ScenarioOutcome;
-  /** The longest time for which one node was quorate after an exclusion, and that time so far for each such node. */
-  longestExcluded = { nodeId: 0, ms: 0 };
+  } satisfies Omit<ScenarioOutcome, "staleCNodes">;
+  /** For how long each node has been quorate since its exclusion, and the longest such time of each node. */
   #excludedMs = new Map<number, number>();
+  readonly #longestExcludedMs = new Map<number, number>();
   readonly #programs = new Map<number, Program>();
   readonly #delaysMs: number[] = [];
   /** Since when each node that has left the others has had a ring of one. */
@@ -177,8 +173,26 @@ class Observer implements Workload {
     this.#scenario = scenario;
   }
 
-  get configs(): Cluster["ringConfigs"] {
-    return this.#cluster.ringConfigs;
+  /**
+   * Checks the bound on an excluded node's quorum, and returns the C nodes that exceeded it.
+   * @throws Violation if one of our nodes did
+   */
+  checkStaleQuorum(): readonly number[] {
+    const { quorum } = this.#scenario;
+    // With two_node, both sides of a partition are meant to be quorate.
+    if (quorum?.switches.has("two_node") || this.#longestExcludedMs.size === 0) return [];
+    const { ringConfigs, context } = this.#cluster;
+    const deviceMs = quorum?.deviceVotes === undefined ? 0 : QUORUM_DEFAULTS.device.sync_timeout;
+    const boundMs =
+      deviceMs + Math.max(...ringConfigs.map((one) => 2 * one.tokenTimeoutMs + one.consensusMs));
+    const stale = [...this.#longestExcludedMs].filter(([, ms]) => ms > BOUND_ALLOWANCE * boundMs);
+    for (const [nodeId, ms] of stale)
+      if (nodeId > context.profile.cNodes && !context.cTimingIds.includes(nodeId))
+        throw new Violation(
+          "F6",
+          `node ${nodeId} is quorate for ${ms} ms after its exclusion, but the bound is ${boundMs} ms`,
+        );
+    return stale.map(([nodeId]) => nodeId);
   }
 
   engines(): [] {
@@ -209,7 +223,7 @@ class Observer implements Workload {
     }
     for (const nodeId of receivers) every(JOIN_MS, 500, () => this.#clientOf(nodeId));
     if (this.#scenario.quorum?.deviceVotes !== undefined) {
-      const arbiter = new QuorumArbiter(cluster);
+      const arbiter = new QuorumArbiter(cluster, this.#scenario.deviceDelayMs ?? 0);
       every(JOIN_MS, 1000, () => arbiter.tick());
     }
     scheduler.queue.after(FAULT_MS, () => {
@@ -247,7 +261,7 @@ class Observer implements Workload {
       excluded.map(({ nodeId }) => [nodeId, (this.#excludedMs.get(nodeId) ?? 0) + SAMPLE_MS]),
     );
     for (const [nodeId, ms] of this.#excludedMs)
-      if (ms > this.longestExcluded.ms) this.longestExcluded = { nodeId, ms };
+      this.#longestExcludedMs.set(nodeId, Math.max(ms, this.#longestExcludedMs.get(nodeId) ?? 0));
     context.scheduler.queue.after(SAMPLE_MS, () => this.#sampleQuorum());
   }
 

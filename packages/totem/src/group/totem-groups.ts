@@ -4,6 +4,7 @@ import type {
   ConfigurationChange,
   GroupReceiver,
   ProcessGroups,
+  Proposal,
   QueueLevel,
   TotemGroup,
 } from "@corosync/virtual-synchrony";
@@ -339,6 +340,10 @@ export class TotemGroups implements ProcessGroups, UpperLayer {
     }
     for (const { receiver } of this.#joined) receiver.configurationChanged?.(change);
     this.#updateLevel();
+  }
+
+  ringProposed(proposal: Proposal): void {
+    for (const { receiver } of this.#joined) receiver.ringProposed?.(proposal);
   }
 }
 

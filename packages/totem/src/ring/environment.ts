@@ -1,6 +1,6 @@
 import type { ByteSpan } from "@corosync/codec";
 import type { LogLevel } from "@corosync/support";
-import type { ConfigurationChange } from "@corosync/virtual-synchrony";
+import type { ConfigurationChange, Proposal } from "@corosync/virtual-synchrony";
 
 /** Packets that are sent together, as slices of one buffer. A batch is reused, so it is valid only during a call. */
 export class PacketBatch {
@@ -110,6 +110,7 @@ export interface UpperLayer extends PacketSource {
   /** Receives the payload of a mcast, in total order. Returns a description of the fault, or null. */
   receive(nodeId: number, payload: ByteSpan): string | null;
   configurationChanged(change: ConfigurationChange): void;
+  ringProposed?(proposal: Proposal): void;
   /** Those who wait for packets to become safe (spec totem 11.5). */
   readonly safeWaiters?: { readonly isWaiting: boolean; tokenVisited(): void };
 }

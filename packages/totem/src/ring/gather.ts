@@ -59,6 +59,9 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
   core.becomeGather();
   core.counters.gather_entered++;
   if (reason === GatherReason.consensusTimeoutExpired) core.counters.continuous_gather++;
+  // A node that has declared itself failed continues alone.
+  const candidates = gather.failedToReceive ? [core.nodeId] : without(gather.processors, gather.failed);
+  core.upper.ringProposed?.({ candidates: ascending(candidates), tokenTimeoutMs: config.tokenTimeoutMs });
 }
 
 /** Records why and when the ring ends, before the state changes. @param by the node that caused it */

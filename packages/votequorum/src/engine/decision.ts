@@ -1,10 +1,10 @@
 import { invariantViolated } from "@corosync/support";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import type { Notifications } from "./notifications.ts";
-import { winsTie } from "./tie-breaker.ts";
+import { type Split, winsTie } from "./tie-breaker.ts";
 import { calculateQuorum, possibleVotes } from "./vote-calculation.ts";
 import type { VoteState } from "./vote-state.ts";
-import { signedId } from "./voter-record.ts";
+import { signedId, type VoterRecord } from "./voter-record.ts";
 
 /** The options of a recalculation. */
 export interface Recalculation {
@@ -62,6 +62,24 @@ export class Decision {
     this.notifications.notifyQuorum();
   }
 
+  /**
+   * Whether this node would stay quorate if these nodes formed the next ring.
+   * @param deviceCasts whether to count the votes of the quorum device
+   */
+  wouldKeepQuorum(nodeIds: readonly number[], deviceCasts: boolean): boolean {
+    const { state } = this;
+    const members = nodeIds.map((id) => ({
+      votes: state.votesOf(id),
+      expectedVotes: state.us.expectedVotes,
+    }));
+    const { quorum, totalVotes } = calculateQuorum(
+      { ...state.voteCount, members, deviceCasts },
+      { allowDecrease: false, maxExpected: 0 },
+    );
+    const rings = { memberIds: nodeIds, ring: nodeIds, previousRing: state.members };
+    return totalVotes >= (quorum & 0xff) || this.#winsWithoutVotes(totalVotes, rings);
+  }
+
   /** Decides whether this node is quorate by its own count. */
   #count(totalVotes: number): void {
     const { state } = this;
@@ -76,7 +94,11 @@ export class Decision {
     }
     const enough = state.quorum <= totalVotes;
     if (enough) this.#rememberExtremeIds();
-    const quorate = enough || this.#tieBreakerDecides(totalVotes) || this.#masterWins();
+    const { nodes, members, previousMembers } = state;
+    const memberIds = nodes.members().map(({ id }) => id);
+    const quorate =
+      enough ||
+      this.#winsWithoutVotes(totalVotes, { memberIds, ring: members, previousRing: previousMembers });
     state.counted = quorate;
     us.setFlag(NODE_FLAG.quorate, quorate);
     if (options.waitForAll) state.setWaitForAllStatus(!quorate);
@@ -88,35 +110,24 @@ export class Decision {
     this.state.setExtremeIds(Math.min(...ids), Math.max(...ids));
   }
 
-  #tieBreakerDecides(totalVotes: number): boolean {
-    const { options, us, members, previousMembers, quorum, nodes, lowestId, highestId } = this.state;
-    return winsTie(options.tieBreaker, {
-      votes: totalVotes,
-      expectedVotes: us.expectedVotes,
-      quorum,
-      votesGone: this.weighTheOtherHalf ? this.#votesGone() : null,
-      memberIds: nodes.members().map(({ id }) => id),
-      ring: members,
-      previousRing: previousMembers,
-      lowestId,
-      highestId,
-    });
-  }
-
-  /** The votes of the previous ring's members that are not in this ring. */
-  #votesGone(): number {
-    const { nodes, members, previousMembers } = this.state;
-    const gone = previousMembers.filter((id) => !members.includes(id));
-    return gone.reduce((sum, id) => sum + (nodes.find(id)?.votes ?? 0), 0);
-  }
-
-  #masterWins(): boolean {
-    const { deviceMasterWins, nodes } = this.state;
+  /** Whether the tie breaker, or a device with `master_wins`, makes a ring quorate that has too few votes. */
+  #winsWithoutVotes(votes: number, rings: Pick<Split, "memberIds" | "ring" | "previousRing">): boolean {
+    const { options, us, quorum, nodes, lowestId, highestId, deviceMasterWins } = this.state;
+    const gone = rings.previousRing.filter((id) => !rings.ring.includes(id));
+    const votesGone = gone.reduce((sum, id) => sum + (nodes.find(id)?.votes ?? 0), 0);
+    const isMaster = (node: VoterRecord | null) =>
+      node?.has(NODE_FLAG.deviceMasterWins) && node.has(NODE_FLAG.deviceCastsVote);
     return (
-      deviceMasterWins &&
-      nodes
-        .members()
-        .some((node) => node.has(NODE_FLAG.deviceMasterWins) && node.has(NODE_FLAG.deviceCastsVote))
+      winsTie(options.tieBreaker, {
+        ...rings,
+        votes,
+        expectedVotes: us.expectedVotes,
+        quorum,
+        votesGone: this.weighTheOtherHalf ? votesGone : null,
+        lowestId,
+        highestId,
+      }) ||
+      (deviceMasterWins && rings.memberIds.some((id) => isMaster(nodes.find(id))))
     );
   }
 }

@@ -4,6 +4,7 @@ import { DEVICE_OPERATION, NODE_FLAG, NODE_STATE } from "../protocol/message-ids
 import type { Decision } from "./decision.ts";
 import type { Notifications } from "./notifications.ts";
 import type { QuorumDevice } from "./quorum-device.ts";
+import type { QuorumExpiry } from "./quorum-expiry.ts";
 import type { RingSender } from "./ring-sender.ts";
 import { includesSigned, TIE_BREAKER } from "./tie-breaker.ts";
 import type { VoteState } from "./vote-state.ts";
@@ -15,6 +16,7 @@ export interface SynchronizationParts {
   readonly notifications: Notifications;
   readonly sender: RingSender;
   readonly device: QuorumDevice;
+  readonly expiry: QuorumExpiry;
 }
 
 /** Handles changes of membership (spec services-quorum-cmap-cfg 3.7), and last_man_standing (3.8). */
@@ -28,7 +30,7 @@ export class Synchronization implements SyncCallbacks {
   }
 
   init({ members, ringId }: SyncStart): void {
-    const { state, device, sender } = this.#parts;
+    const { state, device, sender, expiry } = this.#parts;
     state.synchronizing = true;
     // The ring may wait long for a quorum device, whose registration must not be held back meanwhile.
     state.forming.begin(members, !state.options.hasDevice);
@@ -41,10 +43,11 @@ export class Synchronization implements SyncCallbacks {
       if (node !== null) node.state = NODE_STATE.dead;
     }
     this.#openWindow(members.length, left.length > 0);
+    device.syncStarted();
+    expiry.review(members);
     state.previousMembers = state.members;
     state.members = members;
     state.ringId = ringId;
-    device.syncStarted();
   }
 
   process(): boolean {
@@ -60,8 +63,9 @@ export class Synchronization implements SyncCallbacks {
   }
 
   activate(): void {
-    const { state, decision } = this.#parts;
+    const { state, decision, expiry } = this.#parts;
     if (!state.synchronizing) invariantViolated(`ring ${state.ringId.sequence} is activated without an init`);
+    expiry.decided();
     state.forming.complete();
     decision.recalculate();
     decision.report();

@@ -1,4 +1,5 @@
 import type { ServiceHost } from "@corosync/service";
+import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
 import { NODE_FLAG } from "../protocol/message-ids.ts";
 import { FormingRing } from "./forming-ring.ts";
 import type { VoteCount } from "./vote-calculation.ts";
@@ -40,6 +41,11 @@ export class VoteState extends VoteSettings {
   find(nodeId: number): VoterRecord | null {
     if (nodeId === this.us.id) return this.us;
     return nodeId === 0 ? this.device : this.nodes.find(nodeId);
+  }
+
+  /** The votes of a node. One that has never been a member has those that the node list gives it, or else one. */
+  votesOf(nodeId: number): number {
+    return this.find(nodeId)?.votes ?? this.listedVotes.get(nodeId) ?? QUORUM_DEFAULTS.votes;
   }
 
   /** Whether clients are told that this node is quorate. */

@@ -1,6 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
-import { QUORUM_DEFAULTS } from "@corosync/support/defaults";
+import type { MembershipObservation, Proposal } from "@corosync/virtual-synchrony";
 import { NODE_FLAG, VOTEQUORUM_SERVICE_ID } from "../protocol/message-ids.ts";
 import { VOTEQUORUM_BEHAVIOUR, type VotequorumBehaviour } from "../votequorum-behaviour.ts";
 import { ClientRequests, respondStatus } from "./client-requests.ts";
@@ -10,6 +10,7 @@ import { Decision } from "./decision.ts";
 import { Deliveries } from "./deliveries.ts";
 import { Notifications } from "./notifications.ts";
 import { QuorumDevice } from "./quorum-device.ts";
+import { QuorumExpiry } from "./quorum-expiry.ts";
 import { RingSender } from "./ring-sender.ts";
 import { Synchronization } from "./synchronization.ts";
 import type { ExpectedVotesStore } from "./vote-settings.ts";
@@ -25,6 +26,8 @@ export interface VotequorumEngineOptions {
   readonly behaviour?: VotequorumBehaviour;
   /** Called for each fault in the settings at the start. If the engine refuses to start, the last one is the reason. */
   readonly onConfigurationFault?: (fault: QuorumConfigurationFault) => void;
+  /** Called with the reason when this node gives up its quorum without a new ring. The reason is also logged. */
+  readonly onQuorumExpired?: (reason: MembershipObservation) => void;
   /**
    * Says whether the ring is quorate, in place of the count of votes. The answer must be the same on all members, and
    * stay so from votequorum's round of the synchronization until the ring changes. With this option, the node list is
@@ -106,7 +109,8 @@ class VotequorumEngine implements VotequorumServiceEngine {
     decision.recalculate();
     const sender = new RingSender(state);
     const device = new QuorumDevice(state, sender, respondStatus);
-    const synchronization = new Synchronization({ state, decision, notifications, sender, device });
+    const expiry = new QuorumExpiry(state, decision, device, this.#options.onQuorumExpired);
+    const synchronization = new Synchronization({ state, decision, notifications, sender, device, expiry });
     this.sync = synchronization;
     this.requests = new ClientRequests({ state, notifications, sender, device }).handlers();
     this.messages = new Deliveries({
@@ -119,7 +123,7 @@ class VotequorumEngine implements VotequorumServiceEngine {
     }).handlers();
     const tracksNodeList = this.#options.isQuorate === undefined;
     const watch = new ConfigurationWatch(state, sender, tracksNodeList);
-    this.#parts = { state, notifications, sender, device, watch };
+    this.#parts = { state, notifications, sender, device, watch, expiry };
     // The first message of the first ring, before any synchronization.
     sender.ownNodeInfo();
   }
@@ -132,9 +136,12 @@ class VotequorumEngine implements VotequorumServiceEngine {
     const isThisRing = nodeIds.length === members.length && members.every((id) => nodeIds.includes(id));
     if (isThisRing && !synchronizing) return quorate;
     const deviceVotes = voteCount.deviceCasts ? voteCount.deviceVotes : 0;
-    const votesOf = (id: number) =>
-      state.find(id)?.votes ?? state.listedVotes.get(id) ?? QUORUM_DEFAULTS.votes;
-    return nodeIds.reduce((sum, id) => sum + votesOf(id), deviceVotes) >= quorum;
+    return nodeIds.reduce((sum, id) => sum + state.votesOf(id), deviceVotes) >= quorum;
+  }
+
+  ringProposed(proposal: Proposal): void {
+    const { expireQuorum } = this.#options.behaviour ?? VOTEQUORUM_BEHAVIOUR;
+    if (expireQuorum) this.#parts?.expiry.proposed(proposal);
   }
 
   readNodeList(): void {
@@ -168,4 +175,5 @@ interface Parts {
   readonly sender: RingSender;
   readonly device: QuorumDevice;
   readonly watch: ConfigurationWatch;
+  readonly expiry: QuorumExpiry;
 }

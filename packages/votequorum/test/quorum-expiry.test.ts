@@ -1,0 +1,178 @@
+import { encodeRequest } from "@corosync/service";
+import { C_VOTEQUORUM_BEHAVIOUR, protocol } from "@corosync/votequorum/internal";
+import { describe, expect, it } from "vitest";
+import { VoteCluster } from "./vote-cluster.ts";
+import type { QuorumKeys } from "./vote-node.ts";
+
+const { REQUEST_ID } = protocol;
+const TOKEN_MS = 3000;
+const SYNC_TIMEOUT_MS = 4000;
+const LONG_MS = 100_000;
+
+/** Node 1 of a complete, quorate ring. */
+function member(size: number, keys: QuorumKeys = {}, behaviour?: typeof C_VOTEQUORUM_BEHAVIOUR) {
+  const reasons: unknown[] = [];
+  const cluster = new VoteCluster(size, keys, () => ({
+    onQuorumExpired: (reason) => reasons.push(reason),
+    ...(behaviour && { behaviour }),
+  }));
+  const all = Array.from({ length: size }, (_, i) => i + 1);
+  cluster.boot(...all);
+  cluster.form(all);
+  const node = cluster.nodes.get(1)!;
+  const propose = (...candidates: number[]) =>
+    node.engine.ringProposed!({ candidates, tokenTimeoutMs: TOKEN_MS });
+  const isQuorateAfter = (ms: number) => {
+    node.pass(ms);
+    return node.quorum.quorate;
+  };
+  return { cluster, node, reasons, propose, isQuorateAfter };
+}
+
+describe("a node whose candidates lack the votes (spec services-quorum-cmap-cfg 3.14)", () => {
+  it("gives up its quorum after the token timeout, and says why", () => {
+    const { node, reasons, propose, isQuorateAfter } = member(5);
+    propose(1, 2);
+    expect(isQuorateAfter(TOKEN_MS - 1)).toBe(true);
+    expect(isQuorateAfter(1)).toBe(false);
+    expect(reasons).toEqual([{ kind: "quorumExpired", nodeIds: [1, 2], ms: TOKEN_MS }]);
+    expect(node.log.at(-1)).toMatch(/^warning This node gives up its quorum: .*\(node 1, node 2\).* 3.0 s/);
+  });
+
+  it("tells votequorum's clients, and changes no count", () => {
+    const { node, propose } = member(5);
+    const client = node.client();
+    const before = client.info();
+    propose(1, 2);
+    node.pass(TOKEN_MS);
+    expect(client.info()).toEqual({ ...before, flags: before.flags & ~protocol.INFO_FLAG.quorate });
+    expect(client.info()).not.toEqual(before);
+  });
+
+  it("gets no more time by proposing other nodes", () => {
+    const { propose, isQuorateAfter } = member(5);
+    propose(1, 2);
+    expect(isQuorateAfter(TOKEN_MS - 1)).toBe(true);
+    propose(1);
+    propose(1, 2, 3, 4, 5);
+    expect(isQuorateAfter(1)).toBe(false);
+  });
+
+  it("keeps its quorum if a quorate ring is completed in time", () => {
+    const { cluster, reasons, propose, isQuorateAfter } = member(5);
+    propose(1, 2);
+    propose(1);
+    cluster.form([1, 2, 3]);
+    expect(isQuorateAfter(LONG_MS)).toBe(true);
+    expect(reasons).toEqual([]);
+  });
+
+  it("regains it in the next ring without waiting for all, and can lose it again", () => {
+    const { cluster, propose, isQuorateAfter } = member(5, { wait_for_all: 1 });
+    propose(1, 2);
+    expect(isQuorateAfter(TOKEN_MS)).toBe(false);
+    cluster.form([1, 2, 3]);
+    expect(isQuorateAfter(LONG_MS)).toBe(true);
+    propose(1, 2);
+    expect(isQuorateAfter(TOKEN_MS)).toBe(false);
+  });
+
+  it("reports nothing if it has no quorum anyway", () => {
+    const { cluster, node, reasons, propose } = member(5);
+    propose(1, 2);
+    node.quorum.suspend();
+    node.pass(LONG_MS);
+    cluster.form([1, 2]);
+    propose(1);
+    node.pass(LONG_MS);
+    expect(reasons).toEqual([]);
+  });
+
+  it("stays quorate if it behaves like C", () => {
+    const { propose, isQuorateAfter } = member(5, {}, C_VOTEQUORUM_BEHAVIOUR);
+    propose(1, 2);
+    expect(isQuorateAfter(LONG_MS)).toBe(true);
+  });
+});
+
+it.each([
+  ["a majority", 5, {}, [1, 2, 3], true],
+  ["a half", 4, {}, [1, 2], false],
+  ["one node with two_node", 2, { two_node: 1 }, [1], true],
+  ["the half with the tie breaker", 4, { auto_tie_breaker: 1 }, [1, 2], true],
+  ["less than a half with the tie breaker", 4, { auto_tie_breaker: 1 }, [1], false],
+  ["the half without it", 4, { auto_tie_breaker: 1, auto_tie_breaker_node: "highest" }, [1, 2], false],
+  [
+    "the half with the first listed node",
+    4,
+    { auto_tie_breaker: 1, auto_tie_breaker_node: "2 3" },
+    [1, 2],
+    true,
+  ],
+  ["the half with the second", 4, { auto_tie_breaker: 1, auto_tie_breaker_node: "3 2" }, [1, 2], false],
+])(
+  "while %s forms a ring, quorum ends only if that ring will lack it",
+  (_, size, keys, candidates, keeps) => {
+    const { cluster, propose, isQuorateAfter } = member(size, keys);
+    propose(...candidates);
+    expect(isQuorateAfter(LONG_MS)).toBe(keeps);
+    cluster.form(candidates);
+    expect(cluster.says(1)).toEqual([keeps]);
+  },
+);
+
+describe("a half with a quorum device (spec services-quorum-cmap-cfg 3.14)", () => {
+  function withDevice(castVote: number) {
+    const keys = { "device.model": "net", "device.votes": 1, "device.sync_timeout": SYNC_TIMEOUT_MS };
+    const parts = member(4, { ...keys, "device.timeout": 2 * LONG_MS });
+    const client = parts.node.client();
+    const name = "QD";
+    const poll = (castVote: number, { sequence } = parts.node.quorum.ringId) => {
+      const fields = { name, castVote, ringNodeId: 1, ringSequence: BigInt(sequence) };
+      expect(client.request(encodeRequest(REQUEST_ID.devicePoll, protocol.devicePollRequest, fields))).toBe(
+        1,
+      );
+      parts.cluster.settle();
+    };
+    client.request(encodeRequest(REQUEST_ID.deviceRegister, protocol.deviceNameRequest, { name }));
+    parts.cluster.settle();
+    poll(castVote);
+    return { ...parts, poll };
+  }
+
+  it("keeps its quorum while the device votes for it", () => {
+    const { propose, isQuorateAfter } = withDevice(1);
+    propose(1, 2);
+    expect(isQuorateAfter(LONG_MS)).toBe(true);
+  });
+
+  it("otherwise also waits for sync_timeout", () => {
+    const { propose, isQuorateAfter } = withDevice(0);
+    propose(1, 2);
+    expect(isQuorateAfter(TOKEN_MS + SYNC_TIMEOUT_MS - 1)).toBe(true);
+    expect(isQuorateAfter(1)).toBe(false);
+  });
+
+  it("does not rely on a vote from an earlier ring, however often its wait for the device restarts", () => {
+    const { cluster, node, propose, isQuorateAfter } = withDevice(1);
+    propose(1, 2);
+    for (const ms of [TOKEN_MS, SYNC_TIMEOUT_MS - 1]) {
+      expect(cluster.form([1, 2])).toEqual([1]);
+      expect(isQuorateAfter(ms)).toBe(true);
+    }
+    expect(node.engine.view!.quorate).toBe(true);
+    expect(isQuorateAfter(1)).toBe(false);
+  });
+
+  it("keeps its quorum if the device answers at the last moment", () => {
+    const { cluster, node, reasons, propose, poll, isQuorateAfter } = withDevice(1);
+    propose(1, 2);
+    node.pass(LONG_MS);
+    cluster.form([1, 2]);
+    node.pass(SYNC_TIMEOUT_MS - 1);
+    poll(1, { representative: 1, sequence: node.quorum.ringId.sequence + 4 });
+    cluster.activate();
+    expect(isQuorateAfter(LONG_MS)).toBe(true);
+    expect(reasons).toEqual([]);
+  });
+});
