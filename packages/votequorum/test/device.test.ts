@@ -65,6 +65,11 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(one.engine.wouldBeQuorate([1])).toBe(false);
   });
 
+  it("may vote for a ring without this node, even if this node's device has not registered", () => {
+    const { one } = pair();
+    expect([[2], [1]].map((nodeIds) => one.engine.wouldBeQuorate(nodeIds))).toEqual([true, false]);
+  });
+
   it("answers in the order of requests while it registers, and registers one at a time", () => {
     const { cluster, one } = pair();
     const client = one.client();

@@ -56,8 +56,8 @@ export interface VotequorumServiceEngine extends ServiceEngine {
   readNodeList(): void;
   /**
    * Whether these nodes have enough votes for the present quorum, or undefined if the engine does not run. The quorum
-   * device counts while it votes for this node. A node that has never been a member has the votes that the node list
-   * gives it, or else one.
+   * device counts while it votes for this node, and always for nodes that do not include this one. A node that has never
+   * been a member has the votes that the node list gives it, or else one.
    */
   wouldBeQuorate(nodeIds: readonly number[]): boolean | undefined;
 }
@@ -135,7 +135,9 @@ class VotequorumEngine implements VotequorumServiceEngine {
     // Only the actual decision reflects options such as wait_for_all and auto_tie_breaker.
     const isThisRing = nodeIds.length === members.length && members.every((id) => nodeIds.includes(id));
     if (isThisRing && !synchronizing) return quorate;
-    const deviceVotes = voteCount.deviceCasts ? voteCount.deviceVotes : 0;
+    // The device does not vote for an excluded node, and that says nothing about the other side.
+    const mayCast = voteCount.deviceCasts || !nodeIds.includes(state.us.id);
+    const deviceVotes = mayCast ? voteCount.deviceVotes : 0;
     return nodeIds.reduce((sum, id) => sum + state.votesOf(id), deviceVotes) >= quorum;
   }
 
