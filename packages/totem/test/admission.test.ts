@@ -137,6 +137,12 @@ describe("hellos", () => {
     expect(hellosIn(node.deliver(CONSENSUS_MS), 2 * HELLO_MS)).toEqual([]);
   });
 
+  it("wait until all members have installed the ring, which its token shows", () => {
+    const node = withoutNode3({ behaviour: { ...WITH_C_NODES, awaitInstallation: true } });
+    expect(hellosIn(node, HELLO_MS)).toEqual([]);
+    expect(hellosIn(node.token(), NEWS_MS)).toEqual(["unheard"]);
+  });
+
   it("are sent while another member keeps a node out, but not in GATHER, or as C", () => {
     const countAfter = (node: ProbedRing, status: PeerStatus) =>
       hellosIn(hello(node, 2, { 4: status }), 0).length;

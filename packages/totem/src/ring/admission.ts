@@ -196,6 +196,12 @@ export function scheduleHello(core: RingCore): void {
 /** Sends a hello if it is due or has news, so that a path that has come back is known within a few round trips. */
 export function helloTimerExpired(core: RingCore): void {
   const { reachability, hello, nowMs } = core;
+  // A C node answers with a join, which would end the ring for members that have not installed it yet.
+  if (core.members.length > 1 && isBeingInstalled(core)) {
+    hello.checkedMs = nowMs;
+    scheduleHello(core);
+    return;
+  }
   const now = situation(core);
   reachability.expire(now);
   const report = reachability.hello(now);
