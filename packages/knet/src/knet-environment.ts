@@ -48,6 +48,8 @@ export interface HostEvents {
    * ("refused"), or a new process has replaced it ("restarted"). A firewall can cause the former.
    */
   suspect?(hostId: number, evidence: "refused" | "restarted"): void;
+  /** Called when a host proves that this machine was restored from a snapshot, and so has forgotten what it received. */
+  restored?(): void;
   /** Called for each ping, probe or answer from a host, unless it has restarted and has not sent a message since. */
   heard?(hostId: number): void;
   /** Called when messages to a host take other links from now on. Those that were just sent may have been lost. */

@@ -120,8 +120,10 @@ export class LinkMonitor {
     const isPong = frame.type === FrameType.Pong;
     if (isPong) this.#takeProof(frame, host, nowMs);
     const hasReceipt = frame.type === FrameType.Ping && frame.length >= PING_BYTES + RECEIPT_BYTES;
-    if (hasReceipt && guard.takeReceipt(frame.label, frame.view, PING_BYTES) === "restored")
+    if (hasReceipt && guard.takeReceipt(frame.label, frame.view, PING_BYTES) === "restored") {
       this.#replays.restored(host.id);
+      this.#environment.restored?.();
+    }
     const verdict = guard.judge(frame.label, host.id, lane);
     // The challenge goes before the pong, so that its answer arrives before the MTU probe that the pong causes.
     if (verdict === "unproven") this.challenge(link, nowMs);

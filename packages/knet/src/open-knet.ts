@@ -152,6 +152,7 @@ export class Knet implements AsyncDisposable {
       reachable: (hostId, reachable) => this.#notifyReachable(hostId, reachable),
       oneWay: options.oneWay ?? (() => {}),
       suspect: (hostId, evidence) => options.suspect?.(hostId, evidence),
+      restored: () => options.restored?.(),
       heard: (hostId) => options.heard?.(hostId),
       pathChanged: (hostId) => options.pathChanged?.(hostId),
       unlisted: (address) => options.unlisted?.(address),

@@ -46,7 +46,7 @@ export class ReplayReport {
   restored(nodeId: number): void {
     this.#log(
       "warning",
-      `Node ${nodeId} has received later packets than this process has sent. This machine was probably restored from a snapshot; it continues as if it had restarted.`,
+      `Node ${nodeId} has received later packets than this process has sent. This machine was probably restored from a snapshot; what it has received since then is lost.`,
     );
   }
 }

@@ -239,6 +239,11 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.totem.suspect(nodeId, evidence);
   }
 
+  /** Deferred, because the transport is still handling the packet that proves it. */
+  restored(): void {
+    this.#loop.schedule(() => this.totem.restored());
+  }
+
   heard(nodeId: number): void {
     this.totem.heard(nodeId);
   }

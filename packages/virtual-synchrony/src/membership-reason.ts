@@ -33,6 +33,7 @@ export interface NodesReason<Kind extends string> extends Reason<Kind> {
  * | `foreignNode` | a node was detected outside the ring | that node | |
  * | `joinReceived` | a member sent a join to start a membership change | that member | since the last token |
  * | `failedToReceive` | this node failed to receive a message that the others had | | |
+ * | `restored` | this machine was restored from a snapshot of its memory | | |
  * | `messageLost` | no member could retransmit a missing message | | |
  * | `interfaceChanged` | the network interface went down or came up | | |
  * | `forced` | a new ring was requested, or members were removed from the nodelist | the removed members | |
@@ -47,6 +48,7 @@ export type CauseKind =
   | "foreignNode"
   | "joinReceived"
   | "failedToReceive"
+  | "restored"
   | "messageLost"
   | "interfaceChanged"
   | "forced"
@@ -65,8 +67,8 @@ export type CauseKind =
  * | `partialPartition` | it was heard, but it and another member do not hear each other | that member, if it is known | |
  * | `unlisted` | the nodelist of this node does not have it any more | | |
  * | `otherRing` | it comes from another ring: it went on without this node, or has restarted | | |
- * | `failedToReceive` | it failed to receive a message that the others had, and gave up | | |
- * | `leftBehind` | this node failed to receive, and continues alone | | |
+ * | `failedToReceive` | it failed to receive a message that the others had, and gave up; or it was restored from a snapshot | | |
+ * | `leftBehind` | this node failed to receive or was restored, and continues alone | | |
  * | `quarantined` | the majority keeps it out until it is stable | | the quarantine time |
  * | `thisNodeQuarantined` | this node is kept out, or keeps itself out, until it is stable | | the quarantine time |
  * | `unreliablePath` | the ring stalled, the path to it loses packets, and no majority could decide | | |

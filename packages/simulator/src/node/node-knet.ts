@@ -76,6 +76,7 @@ export class NodeKnet implements Transport, KnetControl {
       },
       oneWay: () => undefined,
       suspect: (hostId, evidence) => this.#receiver?.suspect(hostId, evidence),
+      restored: () => this.#receiver?.restored?.(),
       heard: (hostId) => this.#receiver?.heard(hostId),
       pathChanged: (hostId) => this.#receiver?.pathChanged(hostId),
       log,

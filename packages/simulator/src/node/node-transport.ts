@@ -59,6 +59,7 @@ export class NodeTransport implements Transport {
         },
         sendsToAll: false,
         restarted: (nodeId) => this.#receiver?.suspect(nodeId, "restarted"),
+        restored: () => this.#receiver?.restored?.(),
       });
     this.#opener = this.#filter && new PacketReceiver([], this.#filter);
     this.nodeReceiver = new NodeReceiver(

@@ -170,8 +170,9 @@ export function excludeCandidates(core: RingCore): boolean {
     const isNews = core.reachability.judgeUnlisted(id, now);
     if (isNews && !core.members.includes(id)) core.admissionLog.notListed(id);
   }
-  const excluded = [...core.quarantine.exclusions(now), ...core.reachability.exclusions(now)];
-  return addAll(core.gather.failed, excluded);
+  // A node that has declared itself failed continues alone once the others repeat its lists, so it has no choice to make.
+  const unreachable = core.gather.failedToReceive ? [] : core.reachability.exclusions(now);
+  return addAll(core.gather.failed, [...core.quarantine.exclusions(now), ...unreachable]);
 }
 
 /** Returns the lists to append to a join that is being sent, and records them as the reasons of its failed list. */

@@ -289,6 +289,13 @@ export function abandonRecovery(core: RingCore): void {
   core.counters.recovery_token_lost++;
 }
 
+/** Makes the others form a ring without this node, which forms its own and then merges with them (spec totem 13.2). */
+export function excludeThisNode(core: RingCore): void {
+  core.gather.failedToReceive = true;
+  addAll(core.gather.failed, [core.nodeId]);
+  core.transitions.gather(GatherReason.failedToReceive);
+}
+
 /** Enters GATHER to find the reachable nodes, after the interface went down or came up (spec totem 4.2). */
 export function interfaceChanged(core: RingCore): void {
   core.transitions.gather(GatherReason.interfaceChange);

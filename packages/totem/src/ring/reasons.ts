@@ -59,6 +59,9 @@ export function separationCause({ members, quarantine }: RingCore): Reason<Cause
 /** The cause when a new ring was explicitly requested. */
 export const FORCED = cause("forced");
 
+/** The cause when this machine was restored from a snapshot. */
+export const RESTORED = cause("restored");
+
 /** The cause when members have been removed from the member list. */
 export function unlistedCause(ids: readonly number[]): Reason<CauseKind> {
   return cause("forced", ascending(ids));
@@ -153,7 +156,7 @@ function whyLeft(core: RingCore, id: number): Finding<LeftKind> {
   if (core.environment.isOneWay?.(id) === true) return because("oneWayLink");
   const peer = core.reachability.observe(id);
   if (peer.attempt.join?.failed.includes(id)) return because("failedToReceive");
-  if (gather.cause?.kind === "failedToReceive") return because("leftBehind");
+  if (gather.cause?.kind === "failedToReceive" || gather.cause === RESTORED) return because("leftBehind");
   // A token shows that all members were alive; a join or similar packet shows it for its sender only.
   const heardMs = Math.max(gather.lastTokenMs, peer.heardMs);
   // Count only from the start of GATHER, because nobody sends joins in COMMIT or RECOVERY.

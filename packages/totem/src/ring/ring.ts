@@ -26,6 +26,7 @@ import type { Evidence } from "./failure-detector.ts";
 import {
   dropUnlisted,
   enterGather,
+  excludeThisNode,
   foreignTraffic,
   interfaceChanged,
   receiveJoin,
@@ -34,7 +35,7 @@ import {
 import { receiveProbe, suspect } from "./liveness.ts";
 import { enterOperational } from "./operational.ts";
 import type { Separation } from "./reachability/quarantine.ts";
-import { FORCED } from "./reasons.ts";
+import { FORCED, RESTORED } from "./reasons.ts";
 import { enterRecovery } from "./recovery.ts";
 import { GatherReason, type MembershipState, RingCore } from "./ring-core.ts";
 import { type RingObservation, RingView } from "./ring-observation.ts";
@@ -201,6 +202,18 @@ export class Ring {
     if (!core.started) return;
     core.nowMs = core.environment.now();
     dropUnlisted(core);
+  }
+
+  /**
+   * Reports that this machine was restored from a snapshot. The node leaves and joins again, because it may have
+   * forgotten messages that the others count as delivered (spec totem 13.2).
+   */
+  restored(): void {
+    const { core } = this;
+    if (!core.started) return;
+    core.nowMs = core.environment.now();
+    core.gather.cause = RESTORED;
+    excludeThisNode(core);
   }
 
   /** Sends a leave message and stops, so that the others need not wait for a timeout (spec totem 13.1). */

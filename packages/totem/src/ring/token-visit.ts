@@ -12,9 +12,8 @@ import {
   updateFlowControl,
   visitScale,
 } from "./flow-control.ts";
-import { abandonRecovery } from "./gather.ts";
+import { abandonRecovery, excludeThisNode } from "./gather.ts";
 import { multicastNew, multicastRecovered } from "./multicast.ts";
-import { addAll } from "./node-set.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { dropRecovered, recoveryTokenVisit } from "./recovery.ts";
 import { answerRequests, requestMissing, trackUnansweredRequest } from "./retransmission.ts";
@@ -105,7 +104,8 @@ function visit(core: RingCore, token: DataView): void {
   updateAru(core, token, lastAru);
   const lacking = token.getUint32(OrfToken.aruAddrAt, true);
   if (rotation.aruCount > core.config.failRecvConst && lacking === core.nodeId) {
-    declareFailedToReceive(core);
+    core.log("error", "A message is still missing after fail_recv_const rotations");
+    excludeThisNode(core);
     return;
   }
   if (rotation.aruCount >= LOSS_ROTATIONS && lacking !== core.nodeId && core.behaviour.repairEarly)
@@ -211,15 +211,6 @@ function updateAru(core: RingCore, token: DataView, lastAru: number): void {
     token.getUint32(OrfToken.aruAt, true) === lastAru &&
     token.getUint32(OrfToken.aruAddrAt, true) !== NO_NODE;
   rotation.aruCount = stuck ? rotation.aruCount + 1 : 0;
-}
-
-/** Makes this node leave the ring, because its own aru has not moved for too long (spec totem 13.2). */
-function declareFailedToReceive(core: RingCore): void {
-  const { gather } = core;
-  core.log("error", "A message is still missing after fail_recv_const rotations");
-  gather.failedToReceive = true;
-  addAll(gather.failed, [core.nodeId]);
-  core.transitions.gather(GatherReason.failedToReceive);
 }
 
 /** Forms a new ring with the same members, to get past messages that no node has. */

@@ -42,6 +42,7 @@ export abstract class DatagramTransport<Sockets extends { close(): Promise<void>
         send: (peerId, sealed) => this.sendForFilter(peerId, sealed),
         sendError: (peerId) => this.sendError(peerId),
         restarted: (peerId) => this.packets.receiver?.suspect(peerId, "restarted"),
+        restored: () => this.packets.receiver?.restored?.(),
       });
     this.replays = this.filter?.report;
     this.packets = new PacketReceiver(this.peers, this.filter, blocksRemoved, options.onRefused);

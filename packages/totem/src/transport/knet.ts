@@ -125,6 +125,7 @@ export class KnetTransport implements Transport {
         if (transport !== null) transport.#logOneWay(nodeId, link, isOneWay);
       },
       suspect: (nodeId, evidence) => receiver()?.suspect(nodeId, evidence),
+      restored: () => receiver()?.restored?.(),
       heard: (nodeId) => receiver()?.heard(nodeId),
       pathChanged: (nodeId) => receiver()?.pathChanged(nodeId),
       unlisted: (address) => receiver()?.unlisted?.(address),

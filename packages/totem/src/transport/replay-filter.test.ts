@@ -51,6 +51,7 @@ class Network {
         if (this.filters.has(at)) this.inTransit.push({ from: nodeId, to: at, sealed });
       },
       restarted: (other) => this.events.push(`${other} has restarted`),
+      restored: () => this.events.push(`${nodeId} was restored`),
       log: (_level, text) => this.events.push(text),
     });
     this.filters.set(nodeId, filter);
@@ -182,6 +183,7 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
     network.send(PacketType.mergeDetect);
     expect(network.run()).toEqual([1]);
     expect(network.events).toContain("1 has restarted");
+    expect(network.events).toContain("1 was restored");
   });
 
   it("says why it keeps out an unlabelled process that has replaced a labelled one", () => {

@@ -55,6 +55,8 @@ interface FilterHost {
   readonly sendsToAll: boolean;
   /** Called when a new process has replaced that of a node. */
   restarted(nodeId: number): void;
+  /** Called when a node proves that this machine was restored from a snapshot. */
+  restored(): void;
   log(level: LogLevel, text: string): void;
 }
 
@@ -169,7 +171,10 @@ export class ReplayFilter {
   ): void {
     const nowMs = this.#host.now();
     const receipt = this.guard.takeReceipt(label, challenge.view, challenge.offset + RECEIPT_AT);
-    if (receipt === "restored") this.report.restored(sender);
+    if (receipt === "restored") {
+      this.report.restored(sender);
+      this.#host.restored();
+    }
     if (verdict !== "fresh" && !this.guard.takeAnswerAllowance(label, sender, MESSAGE_LANE, nowMs)) return;
     this.#sendControl(sender, from, "answer", nonce);
     // The challenger has refused the join, and a node that is alone would send its next packet only after `merge`.

@@ -65,6 +65,8 @@ export interface TransportReceiver {
    * ("refused"), or a new daemon has replaced it ("restarted"). A transport need not report any.
    */
   suspect(nodeId: number, evidence: "refused" | "restarted"): void;
+  /** Reports proof that this machine was restored from a snapshot. A transport need not detect that. */
+  restored?(): void;
   /** Reports a packet from a node that is not for the ring, such as a ping. It shows that the node is alive. */
   heard(nodeId: number): void;
   /** Reports that packets to a node take another link from now on. */

@@ -36,6 +36,36 @@ describe("leave (spec totem 13.1)", () => {
   });
 });
 
+describe("a node that was restored from a snapshot (spec totem 13.2)", () => {
+  it.each(["operational", "gather", "commit", "recovery"] as const)(
+    "declares itself failed in %s, and forms a ring of one",
+    (state) => {
+      const ring = ringIn("operational", { nodeId: 3 });
+      if (state !== "operational") ring.ring.requestRing();
+      if (state === "commit" || state === "recovery") ring.agree([1, 2, 3]).commit();
+      if (state === "recovery") ring.recover();
+      expect(ring.ring.state).toBe(state);
+      ring.forget().ring.restored();
+      const lists = { processors: [1, 2, 3], failed: [3], ringSequence: ring.ring.ringId.sequence };
+      expect(joinsOf(ring)).toEqual([encoded({ from: 3, ...lists })]);
+      for (const from of [1, 2]) ring.receive(join({ from, ...lists }));
+      ring.forget().agree([3]);
+      ring.recover(() => ({ ringId: { representative: 1, sequence: 5 } })).install();
+      expect(ring.changes[0]).toMatchObject({ members: [3], left: [1, 2] });
+      expect(ring.reason).toMatchObject({ cause: { kind: "restored" }, left: [{ kind: "leftBehind" }] });
+    },
+  );
+
+  it("does not wait for a timeout if it hears the others only after they have formed their ring", () => {
+    const ring = ringIn("operational", { nodeId: 3 });
+    ring.ring.restored();
+    ring.pass(1000);
+    for (const from of [1, 2])
+      ring.receive(join({ from, processors: [1, 2, 3], failed: [3], ringSequence: 9 }));
+    expect([ring.ring.state, ring.ring.ringId]).toEqual(["commit", { representative: 3, sequence: 13 }]);
+  });
+});
+
 describe("failed to receive (spec totem 13.2)", () => {
   /** Returns node 3 after it has requested message 1 without success. */
   const stuck = (visits: number, aruAddr = 3): ScriptedRing => {

@@ -61,6 +61,7 @@ const sealed: Entry = (node, packet, flags) => {
     send: () => undefined,
     sendsToAll: false,
     restarted: () => undefined,
+    restored: () => undefined,
     log: () => undefined,
   });
   const packets = new PacketReceiver([], filter);
