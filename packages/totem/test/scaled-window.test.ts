@@ -57,6 +57,17 @@ describe("a visit with a scaled window (spec totem 10.9)", () => {
   });
 });
 
+it("a slow start with a scaled window begins with the bytes of an unscaled visit (spec totem 10.9)", () => {
+  const packetsOfFirstVisit = (settings: TotemSettings) => {
+    const ring = ringIn("operational", { settings: { ...settings, failureTimeoutMs: 800 } });
+    ring.ring.acknowledgeTransition();
+    ring.waiting.push(...Array<string>(100).fill("x".repeat(1400)));
+    return ring.forget().token().mcasts.length;
+  };
+  expect(packetsOfFirstVisit({})).toBe(17);
+  expect(packetsOfFirstVisit(SCALED)).toBe(15);
+});
+
 describe("members that send all they can, 2 ms apart (spec totem 10.9)", { tags: "slow" }, () => {
   /** Returns how many messages of each sender a further, silent member receives in a second. */
   function receivedOf(...senders: TotemSettings[]): number[] {

@@ -1,5 +1,7 @@
 /** The window with which a slow start begins. It is the size of knet's largest packet. */
 const INITIAL_BYTES = 65_536;
+/** The same with a scaled window (spec totem 10.9). It is about what the 17 short packets of an unscaled visit carry. */
+const SCALED_INITIAL_BYTES = 22_000;
 /** The smallest window, and the least room that is worth a new packet. */
 export const LEAST_BYTES = 4096;
 /** The part of the timeout by which packets may prolong a rotation, in the network's queues and in the members. */
@@ -13,6 +15,8 @@ const QUEUE_PART = 1 / 4;
  * random loss. A failure timeout is so short that the window has to begin with a slow start (RFC 9002, section 7.3).
  */
 export class CongestionWindow {
+  /** Whether the node has a window scale. */
+  isScaled = false;
   #bytes = INITIAL_BYTES;
   /** The bytes of the last visit. */
   #sentBytes = 0;
@@ -28,14 +32,18 @@ export class CongestionWindow {
    * short queue, and the next ring would have to wait for the recovery of all that was lost.
    */
   restart(nowMs: number): void {
-    this.#bytes = Math.min(this.#bytes, INITIAL_BYTES);
+    this.#bytes = Math.min(this.#bytes, this.#initialBytes);
     this.#usedMs = nowMs;
+  }
+
+  get #initialBytes(): number {
+    return this.isScaled ? SCALED_INITIAL_BYTES : INITIAL_BYTES;
   }
 
   /** Begins a visit, and returns the window in bytes. */
   open(startsSlowly: boolean, timeoutMs: number, nowMs: number): number {
     // A window that is not in use says nothing about the path as it is now.
-    if (nowMs - this.#usedMs >= timeoutMs) this.#bytes = startsSlowly ? INITIAL_BYTES : Infinity;
+    if (nowMs - this.#usedMs >= timeoutMs) this.#bytes = startsSlowly ? this.#initialBytes : Infinity;
     this.#sentBytes = 0;
     this.#othersBytes = 0;
     return this.#bytes;

@@ -28,7 +28,7 @@ import {
 import { RttEstimator } from "./rtt-estimator.ts";
 import { TimeoutWarnings } from "./timeout-warnings.ts";
 import { TokenHold } from "./token-hold.ts";
-import { NO_FAILURE_TIMEOUT, NO_QUARANTINE, type TotemConfig } from "./totem-config.ts";
+import { NO_FAILURE_TIMEOUT, NO_QUARANTINE, type TotemConfig, UNSCALED } from "./totem-config.ts";
 
 /** The state of a node in the membership protocol (spec totem section 4). */
 export type MembershipState = "operational" | "gather" | "commit" | "recovery";
@@ -148,6 +148,7 @@ export class RingCore {
     this.admissionLog = new AdmissionLog(nodeId, this.reachability, environment);
     this.detector = new FailureDetector(config.failureTimeoutMs);
     this.batch = packetBatch(config);
+    this.congestion.isScaled = isScaled(config);
     this.deadlines = new Deadlines((deadlineMs) => environment.wakeAt(deadlineMs));
   }
 
@@ -242,6 +243,7 @@ export class RingCore {
     this.detector.reconfigure(config.failureTimeoutMs, this.nowMs);
     if (this.started) this.armProbe();
     this.batch = packetBatch(config);
+    this.congestion.isScaled = isScaled(config);
     if (config.quarantineMs !== NO_QUARANTINE) return;
     this.quarantine = this.#newQuarantine();
     this.stall = new StallState();
@@ -316,6 +318,10 @@ export class RingCore {
     this.hold.released();
     return this.environment.sendToken(target, bytes, length);
   }
+}
+
+function isScaled({ windowScale = UNSCALED }: TotemConfig): boolean {
+  return windowScale > UNSCALED;
 }
 
 function packetBatch({ maxMessagesPackets }: TotemConfig): PacketBatch {
