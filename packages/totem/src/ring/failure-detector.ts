@@ -476,8 +476,9 @@ export class FailureDetector {
     this.#applyRotation();
     const report = new Map<number, number>();
     if (this.#isPollLate(nowMs)) return report;
+    const watched = new Set(this.#watched);
     for (const record of this.#records.values()) {
-      const hasFailed = !this.#watched.includes(record);
+      const hasFailed = !watched.has(record);
       if (hasFailed) report.set(record.nodeId, NEVER);
       else if (this.#isUnresponsive(record, nowMs) || this.#isSilent(record, WHOLE_TIMEOUT, nowMs))
         report.set(record.nodeId, nowMs - record.heardMs);

@@ -1,7 +1,8 @@
-/** Sets of up to 384 node ids, stored as lists that keep their order. */
+/** Sets of up to 384 node ids, stored as lists that keep their order. Each operation takes linear time. */
 
 export function isSubset(inner: readonly number[], outer: readonly number[]): boolean {
-  return inner.every((id) => outer.includes(id));
+  const known = new Set(outer);
+  return inner.every((id) => known.has(id));
 }
 
 /** Compares in both directions, because a list from a peer may contain duplicates. */
@@ -10,14 +11,15 @@ export function sameNodes(a: readonly number[], b: readonly number[]): boolean {
 }
 
 export function without(list: readonly number[], removed: readonly number[]): number[] {
-  return list.filter((id) => !removed.includes(id));
+  const unwanted = new Set(removed);
+  return list.filter((id) => !unwanted.has(id));
 }
 
 /** Appends the missing nodes, and returns whether there were any. */
 export function addAll(list: number[], added: readonly number[]): boolean {
-  const before = list.length;
-  for (const id of added) if (!list.includes(id)) list.push(id);
-  return list.length !== before;
+  const missing = new Set(without(added, list));
+  list.push(...missing);
+  return missing.size > 0;
 }
 
 export function ascending(list: readonly number[]): number[] {

@@ -133,7 +133,8 @@ class VotequorumEngine implements VotequorumServiceEngine {
     const { state } = this.#parts;
     const { members, quorate, synchronizing, voteCount, quorum } = state;
     // Only the actual decision reflects options such as wait_for_all and auto_tie_breaker.
-    const isThisRing = nodeIds.length === members.length && members.every((id) => nodeIds.includes(id));
+    const asked = new Set(nodeIds);
+    const isThisRing = asked.size === members.length && members.every((id) => asked.has(id));
     if (isThisRing && !synchronizing) return quorate;
     // The device does not vote for an excluded node, and that says nothing about the other side.
     const mayCast = voteCount.deviceCasts || !nodeIds.includes(state.us.id);

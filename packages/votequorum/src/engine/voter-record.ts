@@ -49,9 +49,11 @@ const MAX_NODES = 385;
  */
 export class NodeList implements Iterable<VoterRecord> {
   readonly #nodes: VoterRecord[];
+  readonly #byId: Map<number, VoterRecord>;
 
   constructor(own: VoterRecord) {
     this.#nodes = [own];
+    this.#byId = new Map([[own.id, own]]);
   }
 
   get length(): number {
@@ -63,7 +65,7 @@ export class NodeList implements Iterable<VoterRecord> {
   }
 
   find(nodeId: number): VoterRecord | null {
-    return this.#nodes.find(({ id }) => id === nodeId) ?? null;
+    return this.#byId.get(nodeId) ?? null;
   }
 
   /** Adds a node. Returns null when the list is full and has no dead node to replace. */
@@ -72,6 +74,7 @@ export class NodeList implements Iterable<VoterRecord> {
     const node = new VoterRecord(nodeId);
     const larger = this.#nodes.findIndex(({ id }) => signedId(nodeId) < signedId(id));
     this.#nodes.splice(larger === -1 ? Math.max(0, this.#nodes.length - 1) : larger, 0, node);
+    this.#byId.set(nodeId, node);
     return node;
   }
 
@@ -82,7 +85,7 @@ export class NodeList implements Iterable<VoterRecord> {
 
   #removeDead(): boolean {
     const dead = this.#nodes.findIndex(({ state }) => state === NODE_STATE.dead);
-    if (dead !== -1) this.#nodes.splice(dead, 1);
+    if (dead !== -1) this.#byId.delete(this.#nodes.splice(dead, 1)[0]!.id);
     return dead !== -1;
   }
 }

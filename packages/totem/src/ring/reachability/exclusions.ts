@@ -51,7 +51,7 @@ function falseAccusers(candidates: readonly number[], evidence: Evidence): reado
 function isFalseAccuser(author: number, evidence: Evidence): boolean {
   const { observe, instabilityOf, isAnswering, gather, joinsSinceMs } = evidence;
   const { join, hasLeftRing } = observe(author).attempt;
-  if (join === null || join.leave || join.failed.length === 0) return false;
+  if (join === null || join.leave || join.failed.every((id) => gather.failed.includes(id))) return false;
   const others = without(gather.processors, [...gather.failed, author]);
   const hasGivenUp = !isMajority(1 + without(others, join.failed).length, evidence);
   // A node that answered until just now may have left cleanly: the join that lists it as failed can arrive before its
@@ -191,12 +191,13 @@ function excludeByRank(
  * list. If the list contains a member of this node's ring, it excludes the author instead.
  */
 function disputed(candidates: readonly number[], evidence: Evidence): readonly number[] {
-  const { nodeId, observe, members } = evidence;
+  const { nodeId, observe, members, gather } = evidence;
   const excluded: number[] = [];
   for (const author of without(candidates, members)) {
     const { kind, attempt } = observe(author);
     const failed = attempt.join?.failed ?? [];
     if (kind !== "ours" || excluded.includes(author) || failed.includes(nodeId)) continue;
+    if (failed.every((id) => gather.failed.includes(id))) continue;
     if (!isResponsive(author, evidence)) continue;
     const named = without(candidates, excluded).filter(
       (id) => failed.includes(id) && !isSilentMember(id, evidence),

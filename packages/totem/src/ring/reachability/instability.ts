@@ -1,5 +1,4 @@
 import type { Opinions } from "../../wire/stability-probe.ts";
-import { without } from "../node-set.ts";
 
 /**
  * A node whose mean is at least this fraction of the worst mean gets the same rating as the worst node. Otherwise
@@ -34,15 +33,21 @@ export function rateInstability(
   nodeIds: readonly number[],
   opinions: ReadonlyMap<number, Opinions>,
 ): ReadonlyMap<number, number> {
-  const missesOf = (observer: number, id: number) => opinions.get(observer)?.get(id)?.misses ?? 0;
+  // Only the paths with misses are visited, because they are few.
+  const paths = new Map(nodeIds.map((id) => [id, new Map<number, number>()]));
+  for (const [observer, observed] of opinions)
+    for (const [id, { misses }] of observed) {
+      if (id === observer || !paths.has(id) || !paths.has(observer)) continue;
+      const most = Math.max(misses, paths.get(id)!.get(observer) ?? 0);
+      paths.get(id)!.set(observer, most);
+      paths.get(observer)!.set(id, most);
+    }
   const ratings = new Map<number, number>();
   for (;;) {
-    const remaining = without(nodeIds, [...ratings.keys()]);
+    const remaining = nodeIds.filter((id) => !ratings.has(id));
     const unstable = remaining.flatMap((id) => {
-      const misses = without(remaining, [id]).reduce(
-        (sum, other) => sum + Math.max(missesOf(id, other), missesOf(other, id)),
-        0,
-      );
+      let misses = 0;
+      for (const [other, count] of paths.get(id)!) if (!ratings.has(other)) misses += count;
       return misses < MISSES_MIN ? [] : { id, mean: misses / (remaining.length - 1) };
     });
     if (unstable.length === 0) return ratings;

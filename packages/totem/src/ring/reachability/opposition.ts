@@ -28,9 +28,15 @@ export function chooseOpposed(
   isQuarantined: (nodeId: number) => boolean,
 ): ReadonlyMap<number, Harm> {
   const complaints = new Map<number, number>();
-  for (const observed of findings.values())
-    for (const [id, finding] of observed)
+  /** For each node, those that it accuses or is accused by. Few nodes have any. */
+  const rivals = new Map([nodeId, ...others].map((id) => [id, [] as number[]]));
+  for (const [observer, observed] of findings)
+    for (const [id, finding] of observed) {
       if (isComplaint(finding)) complaints.set(id, (complaints.get(id) ?? 0) + 1);
+      if (finding.accusation === null) continue;
+      rivals.get(id)?.push(observer);
+      rivals.get(observer)?.push(id);
+    }
   const ranked = others.toSorted(
     (a, b) =>
       Number(isQuarantined(a)) - Number(isQuarantined(b)) ||
@@ -38,12 +44,12 @@ export function chooseOpposed(
       a - b,
   );
   const accusation = (by: number, of: number) => findings.get(by)?.get(of)?.accusation;
-  const kept = [nodeId];
+  const kept = new Set([nodeId]);
   const opposed = new Map<number, Harm>();
   for (const id of ranked) {
-    const [harm] = kept.flatMap((other) => accusation(other, id) ?? accusation(id, other) ?? []);
-    if (harm === undefined) kept.push(id);
-    else opposed.set(id, harm);
+    if (!rivals.get(id)!.some((other) => kept.has(other))) kept.add(id);
+    else
+      opposed.set(id, [...kept].flatMap((other) => accusation(other, id) ?? accusation(id, other) ?? [])[0]!);
   }
   return opposed;
 }

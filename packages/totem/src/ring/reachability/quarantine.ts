@@ -160,8 +160,9 @@ export class Quarantine {
 
   /** Decides whom to ignore, and returns whether the others have to be told at once. */
   decide(now: Situation): boolean {
+    const peers = new Set(now.peers);
     for (const [id, { atMs }] of this.#received)
-      if (now.nowMs - atMs >= now.failoverMs || !now.peers.includes(id)) this.#received.delete(id);
+      if (now.nowMs - atMs >= now.failoverMs || !peers.has(id)) this.#received.delete(id);
     this.#inquorateSinceMs = now.wouldBeQuorate(now.members) ? null : (this.#inquorateSinceMs ?? now.nowMs);
 
     const findings = this.#findings(now);
@@ -245,10 +246,11 @@ export class Quarantine {
       }),
     );
     const findings = new Map([[this.#nodeId, own]]);
+    const members = new Set(now.members);
     for (const [author, { opinions }] of this.#received) {
       if (isComplaint(own.get(author)!)) continue;
       // A quorate node disregards accusations from outside its ring, so that outsiders cannot break up a working ring.
-      if (this.#inquorateSinceMs === null && !now.members.includes(author)) continue;
+      if (this.#inquorateSinceMs === null && !members.has(author)) continue;
       const relevant = [...opinions].filter(
         ([, opinion]) => this.#inquorateSinceMs !== null || opinion.accusation !== "partition",
       );
@@ -260,7 +262,7 @@ export class Quarantine {
   #quarantined(opposed: ReadonlyMap<number, Harm>, now: Situation): ReadonlyMap<number, Harm> {
     const remaining = without(now.peers, [...opposed.keys(), ...now.gather.failed]);
     // A C member proposes every node that it hears, and cannot be told to ignore one.
-    if (remaining.some((id) => now.members.includes(id) && this.#observe(id).kind === "c")) return new Map();
+    if (remaining.some((id) => this.#observe(id).kind === "c" && now.members.includes(id))) return new Map();
     // Outside OPERATIONAL, an opponent that is down is about to be excluded. Stop counting it now, so that a
     // quarantined node that is needed in its place can be a candidate for the same ring.
     const present = remaining.filter((id) => now.state === "operational" || !this.blame.probesOf(id).isDown);
