@@ -25,7 +25,9 @@ export const AREAS = {
   delivery: ringArea("delivery"),
   "reachability-adapters": {
     files: ["packages/totem/src/ring/{admission,stability}.ts"],
-    tests: ["packages/totem/test/{admission,stability,protocol/installation,protocol/timers}.test.ts"],
+    tests: [
+      "packages/totem/test/{admission,stability,slow-nodes,protocol/installation,protocol/timers}.test.ts",
+    ],
   },
   driver: {
     // The file that is left out only passes calls on to Node.
@@ -44,7 +46,7 @@ export const AREAS = {
     files: ["packages/votequorum/src/engine/{decision,tie-breaker,vote-calculation}.ts"],
     tests: [
       "packages/votequorum/src/engine/*.test.ts",
-      "packages/votequorum/test/{scenarios,comparison,counting,last-man-standing,device,requests,would-be-quorate}.test.ts",
+      "packages/votequorum/test/{scenarios,comparison,counting,last-man-standing,device,requests,would-be-quorate,quorum-expiry}.test.ts",
     ],
   },
   leases: {

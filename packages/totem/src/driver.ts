@@ -93,6 +93,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   readonly #loop: EventLoop;
   readonly #errorLimiter = new LogLimiter({ backsOff: true });
   #listed: readonly Member[];
+  /** The ids of the other listed nodes, which the ring asks for at each join. */
+  #peerIds: ReadonlySet<number>;
   #wakeAtMs = Number.POSITIVE_INFINITY;
   #cancelWake: () => void = () => undefined;
   #toSelf: Uint8Array[] = [];
@@ -110,6 +112,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     const { nodeId, config, loop = SYSTEM_LOOP, transitions, behaviour } = options;
     this.#loop = loop;
     this.#listed = options.members;
+    this.#peerIds = peerIds(nodeId, this.#listed);
     const packetBytes = Math.min(options.packetBytes ?? Infinity, transport.packetBytes, FRAME_BYTES_MAX);
     this.totem = new Totem(nodeId, config, this, { packetBytes, transitions, behaviour });
     this.#outdated = new OutdatedPackets(this.totem, transport);
@@ -140,7 +143,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       now: () => loop.now(),
       setTimer: (delayMs, task) => loop.setTimer(delayMs, task),
       random: (limit) => loop.random(limit),
-      isPeer: (id) => id !== nodeId && this.#listed.some((member) => member.nodeId === id),
+      isPeer: (id) => this.#peerIds.has(id),
       send: (to, datagram) => {
         const packet = encodeOutOfBand(nodeId, withStamp(datagram));
         if (to === null) transport.multicastControl(packet);
@@ -173,6 +176,7 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   async setMemberList(members: readonly Member[]): Promise<void> {
     const before = this.#listed;
     this.#listed = memberList(this.#options.nodeId, members);
+    this.#peerIds = peerIds(this.#options.nodeId, this.#listed);
     // Deferred, because a reload changes the list during a delivery.
     if (before.some(({ nodeId }) => !this.isListed(nodeId)))
       this.#loop.schedule(() => this.totem.memberListChanged());
@@ -244,6 +248,10 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
     this.#loop.schedule(() => this.totem.restored());
   }
 
+  isOverloaded(): boolean {
+    return this.totem.isOverloaded;
+  }
+
   heard(nodeId: number): void {
     this.totem.heard(nodeId);
   }
@@ -276,11 +284,12 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
   }
 
   isListed(nodeId: number): boolean {
-    return this.#options.discoverMembers === true || this.#listed.some((member) => member.nodeId === nodeId);
+    const { discoverMembers = false, nodeId: ownId } = this.#options;
+    return discoverMembers || nodeId === ownId || this.#peerIds.has(nodeId);
   }
 
   peers(): readonly number[] {
-    return this.#listed.map(({ nodeId }) => nodeId).filter((id) => id !== this.#options.nodeId);
+    return [...this.#peerIds];
   }
 
   wouldBeQuorate(nodeIds: readonly number[]): boolean | undefined {
@@ -404,4 +413,8 @@ export class TotemDriver implements RingEnvironment, TransportReceiver {
       this.log("error", `Could not add the discovered member: ${error.message}`),
     );
   }
+}
+
+function peerIds(ownId: number, members: readonly Member[]): ReadonlySet<number> {
+  return new Set(members.map(({ nodeId }) => nodeId).filter((id) => id !== ownId));
 }

@@ -5,7 +5,7 @@ import { ChangingEnvelope } from "@corosync/crypto/internal";
 import { waitFor } from "@corosync/lab-process";
 import { loadNative } from "@corosync/native";
 import { assert, describe, expect, it, onTestFinished, vi } from "vitest";
-import { knet, openTotem, type TotemDriver, totemConfig } from "../src/index.ts";
+import { knet, openTotem, TotemDriver, totemConfig } from "../src/index.ts";
 import type { KnetTransport } from "../src/transport/knet.ts";
 import { HEADER_BYTES, NO_NODE, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../src/wire/header.ts";
 import { freePort } from "./socket-ring.ts";
@@ -134,6 +134,23 @@ describe("a ring over knet", () => {
     const warning = () => node!.logs.find((line) => line.includes("does not receive our packets"));
     await waitFor(() => warning() !== undefined);
     expect(warning()).toMatch(/packets\. A change of key .* and reload\.$/);
+  });
+
+  it("does not advise opening a port while this node is overloaded", async () => {
+    // Node 2 hears node 1, but answers with a key that node 1 lacks.
+    const [unheard, other] = [envelopeOf(8), envelopeOf(7)];
+    unheard.seal = other.seal.bind(other);
+    const overloaded = vi.spyOn(TotemDriver.prototype, "isOverloaded").mockReturnValue(true);
+    onTestFinished(() => overloaded.mockRestore());
+    const [, node] = await openNodes({
+      count: 2,
+      links: 1,
+      envelope: (nodeId) => (nodeId === 1 ? envelopeOf(8) : unheard),
+      pingIntervalMs: 50,
+    });
+    const warning = () => node!.logs.find((line) => line.includes("does not receive our packets"));
+    await waitFor(() => warning() !== undefined);
+    expect(warning()).toMatch(/packets\. This node is short of processor time/);
   });
 
   it("stays together when a link dies, and reports it", async () => {

@@ -23,6 +23,8 @@ export function situation(facts: Facts = {}): Situation {
     lifetimeMs: LIFETIME_MS,
     joinsSinceMs: nowMs - JOINS_LOST_MS,
     isGatherNew: false,
+    defersJudgement: false,
+    isOverloaded: false,
     isListed: () => true,
     wouldBeQuorate: (ids) => 2 * ids.length > peers.length + 1,
     instabilityOf: () => 0,

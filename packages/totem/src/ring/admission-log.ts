@@ -9,7 +9,7 @@ import type { RingEnvironment } from "./environment.ts";
 import type { Separation } from "./reachability/quarantine.ts";
 import type { Reachability } from "./reachability/reachability.ts";
 import { isMajority, type Situation } from "./reachability/situation.ts";
-import { sendRefusalText, UNHEARD_ADVICE } from "./send-refusal.ts";
+import { OVERLOAD_ADVICE, sendRefusalText, UNHEARD_ADVICE } from "./send-refusal.ts";
 import { NO_QUARANTINE } from "./totem-config.ts";
 
 /** A warning about a node that is kept out. It is logged once, when it has been true for its delay. */
@@ -121,7 +121,8 @@ export class AdmissionLog {
       if (refusal !== null) return { kind: "oneWay", text: refusal, delayMs };
       const number = this.#environment.portOf?.(id);
       const port = number === undefined ? "its UDP port" : `UDP port ${number}`;
-      const advice = this.#isUnheard(now) ? UNHEARD_ADVICE : `Check that ${port} is open there.`;
+      const pathAdvice = this.#isUnheard(now) ? UNHEARD_ADVICE : `Check that ${port} is open there.`;
+      const advice = now.isOverloaded ? OVERLOAD_ADVICE : pathAdvice;
       const text = `Node ${id} reaches this node but does not receive our packets. ${advice}`;
       const doubt = " It is a C node and gives no reason, so it may instead be cut off from another member.";
       return { kind: "oneWay", text: peer.kind === "c" ? text + doubt : text, delayMs };
@@ -136,7 +137,10 @@ export class AdmissionLog {
       return { kind: "probation", text, delayMs: now.lifetimeMs };
     }
     if (peer.report.get(this.#nodeId) !== "refused") return null;
-    const text = `Node ${id} keeps this node out of its ring, because a member cannot reach this node reliably. Check the paths to all members, and that all of them list this node.`;
+    const advice = now.isOverloaded
+      ? OVERLOAD_ADVICE
+      : "Check the paths to all members, and that all of them list this node.";
+    const text = `Node ${id} keeps this node out of its ring, because a member cannot reach this node reliably. ${advice}`;
     return { kind: "refused", text, delayMs: now.lifetimeMs };
   }
 

@@ -50,6 +50,8 @@ export function situation(core: RingCore): Situation {
     joinsSinceMs: nowMs - lostJoinsMs(joinSpacingMs(core)),
     // The first join of a GATHER goes to all without spacing.
     isGatherNew: nowMs - gather.enteredMs < lostJoinsMs(0),
+    defersJudgement: core.health.defersJudgement(nowMs),
+    isOverloaded: core.health.isOverloaded(nowMs),
     isListed: (nodeId) => isListed(core, nodeId),
     peers,
     wouldBeQuorate: (nodeIds) =>

@@ -55,6 +55,11 @@ export class Deadlines {
     this.#at.fill(NEVER);
   }
 
+  /** The earliest deadline, which is infinite if no timer is armed. */
+  get nextMs(): number {
+    return this.#at[this.#earliest()]!;
+  }
+
   /** Runs `expired` for every timer that is due, earliest first, and asks for the next wake-up. */
   wake(nowMs: number, expired: (timer: TimerId) => void): void {
     this.#wakeAtMs = NEVER;
@@ -62,7 +67,7 @@ export class Deadlines {
       this.cancel(timer);
       expired(timer);
     }
-    const next = this.#at[this.#earliest()]!;
+    const next = this.nextMs;
     if (next < this.#wakeAtMs) {
       this.#wakeAtMs = next;
       this.#requestWake(next);

@@ -105,20 +105,13 @@ export function joinTimerExpired(core: RingCore): void {
   core.deadlines.arm(Timer.join, nextJoinMs(core));
 }
 
-/** Whether every node that has not failed wants the same ring as this one. */
-function agreed(core: RingCore): boolean {
-  const { gather } = core;
-  const candidates = without(gather.processors, gather.failed);
-  return candidates.every((id) => gather.consensus.has(id));
-}
-
 /** Handles the consensus timeout. Also the first step of a token timeout in GATHER (spec totem 6.4). */
 export function consensusExpired(core: RingCore): void {
   const { gather } = core;
   core.counters.consensus_timeouts++;
   // A node that lost its ring sequence counts from the start again, and must not be ignored forever.
   gather.heardSequences.clear();
-  if (agreed(core)) {
+  if (gather.isAgreed) {
     // Another node has to create the commit token, so wait one token timeout for it.
     gather.consensus.clear();
     gather.consensus.add(core.nodeId);
@@ -136,7 +129,7 @@ export function consensusExpired(core: RingCore): void {
     return;
   }
   addAll(gather.failed, silent);
-  noteTimedOut(core, silent);
+  if (!core.health.defersJudgement(core.nowMs)) noteTimedOut(core, silent);
   core.transitions.gather(GatherReason.consensusTimeout);
 }
 
@@ -269,7 +262,7 @@ function fits(list: readonly number[], added: readonly number[]): boolean {
 /** Makes the commit token if all agree and this node has the lowest id (spec totem 6.3, 7.1). */
 function formRingIfAgreed(core: RingCore): void {
   const { gather } = core;
-  if (!agreed(core)) return;
+  if (!gather.isAgreed) return;
   if (gather.failedToReceive) {
     // This node declared itself failed (spec totem 13.2). Now that all know, it continues alone.
     gather.failedToReceive = false;

@@ -18,14 +18,23 @@ const UNPACED_NODES_MAX = 6;
 const SPACING_PER_NODE_MS = 20;
 /** A node counts as failed if none of its joins arrives within a timeout, so this many spacings must fit into one. */
 const SPACINGS_PER_TIMEOUT = 12;
+/** The same for a node that is behind (spec totem 6.9). */
+const SPARSE_SPACINGS_PER_TIMEOUT = 4;
 /** How many joins in a row tell all nodes of an exclusion. */
 const EXCLUSION_JOINS = 4;
 
 /** For how long after a join to all the next ones go only to the representative. */
 export function joinSpacingMs(core: RingCore): number {
   if (!core.behaviour.paceJoins) return 0;
-  const furtherNodes = Math.max(0, core.gather.processors.length - UNPACED_NODES_MAX);
-  const timeoutMs = Math.min(core.consensusMs, core.config.tokenTimeoutMs);
+  const { gather, config, health, nowMs } = core;
+  const furtherNodes = Math.max(0, gather.processors.length - UNPACED_NODES_MAX);
+  const timeoutMs = Math.min(core.consensusMs, config.tokenTimeoutMs);
+  if (furtherNodes > 0 && health.defersJudgement(nowMs)) {
+    const sparseMs = timeoutMs / SPARSE_SPACINGS_PER_TIMEOUT;
+    // If the timeout may come, all its second half has the usual spacing, or a few lost joins would cost a healthy host.
+    const isEarly = gather.joinToAllMs + sparseMs <= gather.changedMs + timeoutMs / 2;
+    if (isEarly || gather.isAgreed) return sparseMs;
+  }
   return Math.min(SPACING_PER_NODE_MS * furtherNodes, timeoutMs / SPACINGS_PER_TIMEOUT);
 }
 

@@ -25,7 +25,8 @@ export function enterOperational(core: RingCore): void {
   messages.highSeqReceived = core.oldRing.highSeqReceived;
   deliverReceived(core);
 
-  noteTimedOut(core, without(core.gather.processors, core.newMembers));
+  if (!core.health.defersJudgement(core.nowMs))
+    noteTimedOut(core, without(core.gather.processors, core.newMembers));
   const left = without(core.members, core.recovery.transitionalMembers);
   const joined = without(core.newMembers, core.recovery.transitionalMembers);
   const transitional = core.recovery.transitionalMembers;

@@ -10,6 +10,7 @@ import { newRingCounters, TokenTimes } from "./counters.ts";
 import { Deadlines, Timer } from "./deadlines.ts";
 import { PacketBatch, type RingEnvironment, type UpperLayer } from "./environment.ts";
 import { FailureDetector } from "./failure-detector.ts";
+import { LocalHealth } from "./local-health.ts";
 import { SORT_QUEUE_SLOTS } from "./packet-store.ts";
 import { Quarantine } from "./reachability/quarantine.ts";
 import { Reachability } from "./reachability/reachability.ts";
@@ -113,6 +114,7 @@ export class RingCore {
   readonly detector: FailureDetector;
   /** When this process last showed that it runs, and the length and end time of its latest pause (spec totem 13.3). */
   readonly pause = { checkedMs: 0, ms: 0, endMs: 0 };
+  readonly health = new LocalHealth();
   /** A request may stay in the token for thousands of rotations. */
   readonly requestLog = new LogLimiter();
   readonly timeoutWarnings = new TimeoutWarnings();

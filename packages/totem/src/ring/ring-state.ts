@@ -4,6 +4,7 @@ import { NO_NODE } from "../wire/header.ts";
 import type { Report } from "../wire/merge-detect.ts";
 import { ORF_TOKEN_BYTES_MAX } from "../wire/orf-token.ts";
 import { NO_RING } from "../wire/ring-id-field.ts";
+import { without } from "./node-set.ts";
 import { PacketStore } from "./packet-store.ts";
 import { sequenceAfter, sequenceBefore } from "./sequence.ts";
 
@@ -40,6 +41,11 @@ export class GatherState {
 
   constructor(members: readonly number[]) {
     this.processors = [...members];
+  }
+
+  /** Whether every node that has not failed wants the same ring as this one. */
+  get isAgreed(): boolean {
+    return without(this.processors, this.failed).every((id) => this.consensus.has(id));
   }
 }
 

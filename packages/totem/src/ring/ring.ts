@@ -46,6 +46,8 @@ import { expectReleasedToken, pathChanged, requestToken, tokenMissed } from "./t
 import { receiveOrfToken, releaseToken } from "./token-visit.ts";
 import type { TotemConfig } from "./totem-config.ts";
 
+const DELAY_LOG_INTERVAL_MS = 60_000;
+
 /**
  * The Totem single-ring protocol as a state machine. Its inputs are packets, time and timers. Its outputs are packets,
  * deliveries and configuration changes, through `RingEnvironment` and `UpperLayer`. It follows Amir, Moser,
@@ -54,6 +56,7 @@ import type { TotemConfig } from "./totem-config.ts";
  */
 export class Ring {
   readonly #discardLimiter = new LogLimiter();
+  readonly #delayLimiter = new LogLimiter({ intervalMs: DELAY_LOG_INTERVAL_MS, backsOff: true });
   protected readonly core: RingCore;
 
   /** @param packetBytes longest packet that the transport takes; by default the configured netmtu */
@@ -126,6 +129,11 @@ export class Ring {
   /** How long this node may be silent before the others start to exclude it, in milliseconds. */
   get silenceLimitMs(): number {
     return this.core.silenceLimitMs;
+  }
+
+  /** Whether this node's timers have been running late for a while (spec totem 6.9). */
+  get isOverloaded(): boolean {
+    return this.core.health.isOverloaded(this.core.environment.now());
   }
 
   /** Largest totempg packet, in bytes. */
@@ -410,6 +418,15 @@ export class Ring {
     const { core } = this;
     if (!core.started) return;
     core.nowMs = core.environment.now();
+    const delayMs = core.nowMs - core.deadlines.nextMs;
+    const isLate = core.health.timersRan(delayMs, core.nowMs);
+    if (isLate && this.isOverloaded) this.#warnOfDelay(delayMs);
     core.deadlines.wake(core.nowMs, (timer) => timerExpired(core, timer));
+  }
+
+  #warnOfDelay(delayMs: number): void {
+    const text = `This node is short of processor time, or is paused again and again: its timers keep running late, now by ${Math.round(delayMs)} ms. Check the load of this host and of its hypervisor.`;
+    const line = this.#delayLimiter.admit("timers", text, this.core.nowMs);
+    if (line !== null) this.core.log("warning", line);
   }
 }

@@ -17,3 +17,6 @@ export function sendRefusalText(nodeId: number, code: string | null | undefined,
 /** The advice when several nodes reach this one and none hears it. One fault here is likelier than one on each of them. */
 export const UNHEARD_ADVICE =
   "No node hears this one, so check this host first: its network card, its switch port and its firewall.";
+
+/** The advice that replaces any about the network while this node is overloaded, and so answers and reads late. */
+export const OVERLOAD_ADVICE = "This node is short of processor time, so check the load of this host first.";

@@ -62,6 +62,10 @@ export function stabilityTimerExpired(core: RingCore): void {
   if (!isEnabled(core)) return;
   const now = situation(core);
   const { probing } = stall;
+  if (defersProbes(core)) {
+    stopProbing(core, nowMs + intervalMs(core, now));
+    return;
+  }
   if (probing === null) {
     startProbing(core, now);
     decide(core);
@@ -93,11 +97,21 @@ export function stabilityTimerExpired(core: RingCore): void {
     sendProbes(core, now);
     return;
   }
-  stall.probing = null;
-  stall.measuredBy.clear();
-  quarantine.blame.forgetProbes();
+  stopProbing(core, stall.sinceMs + stallLimitMs(core));
+}
+
+/** Whether this node is too far behind to measure others. It continues if only probes can end a penalty or a separation. */
+function defersProbes({ health, quarantine, nowMs }: RingCore): boolean {
+  return health.defersJudgement(nowMs) && quarantine.blame.isClear && quarantine.separations.size === 0;
+}
+
+/** @param nextCheckMs when to look for a stall again */
+function stopProbing(core: RingCore, nextCheckMs: number): void {
+  core.stall.probing = null;
+  core.stall.measuredBy.clear();
+  core.quarantine.blame.forgetProbes();
   decide(core);
-  core.deadlines.arm(Timer.stability, stall.sinceMs + stallLimitMs(core));
+  core.deadlines.arm(Timer.stability, nextCheckMs);
 }
 
 function intervalMs(core: RingCore, { peers }: Situation): number {
@@ -189,7 +203,7 @@ export function decide(core: RingCore, now = situation(core)): void {
   if (quarantine.decide(now)) answer(core, now.peers, Number.POSITIVE_INFINITY);
   core.admissionLog.separationsChanged(quarantine.separations, now);
   for (const id of quarantine.separations.keys()) core.gather.consensus.delete(id);
-  if (stall.probing === null && quarantine.needsProbes(now)) startProbing(core, now);
+  if (stall.probing === null && quarantine.needsProbes(now) && !defersProbes(core)) startProbing(core, now);
 }
 
 /** Makes candidates of the nodes that are kept out but needed after a failure, so that no ring lacks quorum meanwhile. */

@@ -181,6 +181,8 @@ export class VirtualNode implements RingEnvironment {
   /** Acknowledges each regular configuration at once, as a service layer without services would. */
   acknowledge = true;
   alive = true;
+  /** How late its timers run. */
+  timerDelayMs = 0;
   #wakeAtMs = Number.POSITIVE_INFINITY;
   readonly #group;
 
@@ -282,7 +284,7 @@ export class VirtualNode implements RingEnvironment {
   wakeAt(deadlineMs: number): void {
     if (deadlineMs >= this.#wakeAtMs) return;
     this.#wakeAtMs = deadlineMs;
-    this.network.schedule(deadlineMs, () => {
+    this.network.schedule(deadlineMs + this.timerDelayMs, () => {
       if (this.alive && this.#wakeAtMs === deadlineMs) this.wake();
     });
   }

@@ -41,6 +41,7 @@ export abstract class DatagramTransport<Sockets extends { close(): Promise<void>
         peers: () => this.peers,
         send: (peerId, sealed) => this.sendForFilter(peerId, sealed),
         sendError: (peerId) => this.sendError(peerId),
+        isOverloaded: () => this.packets.receiver?.isOverloaded?.(),
         restarted: (peerId) => this.packets.receiver?.suspect(peerId, "restarted"),
         restored: () => this.packets.receiver?.restored?.(),
       });

@@ -14,7 +14,7 @@ import {
   STRING,
 } from "@corosync/support";
 import type { PacketBatch } from "../ring/environment.ts";
-import { sendRefusalText, UNHEARD_ADVICE } from "../ring/send-refusal.ts";
+import { OVERLOAD_ADVICE, sendRefusalText, UNHEARD_ADVICE } from "../ring/send-refusal.ts";
 import { HEADER_BYTES, PacketType, TARGET_NODE_ID_AT, TYPE_AT } from "../wire/header.ts";
 import { PendingDiscard } from "./packet-receiver.ts";
 import type { LinkStatus, Member, Transport, TransportInput, TransportReceiver } from "./transport.ts";
@@ -191,13 +191,12 @@ export class KnetTransport implements Transport {
     const { links } = this.#links;
     const linkCount = links.filter((one) => one !== null).length;
     const where = linkCount > 1 ? ` on link ${link}` : "";
-    const pathAdvice = this.knet.core.isUnheard(link)
-      ? UNHEARD_ADVICE
-      : `Check that UDP port ${links[link]?.port} is open there.`;
-    const advice =
-      this.#envelope instanceof ChangingEnvelope && this.#envelope.isChanging
-        ? "A change of key is under way, and that node may have only the other key. Install the same key on all nodes, and reload."
-        : pathAdvice;
+    let advice = `Check that UDP port ${links[link]?.port} is open there.`;
+    if (this.#envelope instanceof ChangingEnvelope && this.#envelope.isChanging)
+      advice =
+        "A change of key is under way, and that node may have only the other key. Install the same key on all nodes, and reload.";
+    else if (this.#receiver?.isOverloaded?.()) advice = OVERLOAD_ADVICE;
+    else if (this.knet.core.isUnheard(link)) advice = UNHEARD_ADVICE;
     const error = this.knet.core.hosts.get(nodeId)?.links[link]?.counters.pingError;
     if (!isOneWay) this.#log("notice", `Node ${nodeId} receives our packets again${where}.`);
     else

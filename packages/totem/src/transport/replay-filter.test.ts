@@ -34,6 +34,7 @@ class Network {
   peers = PEERS;
   readonly addressed: number[] = [];
   readonly deaf = new Set<number>();
+  isOverloaded = false;
 
   /** @param index the first random number, which is the index */
   start(nodeId: number, index?: number): void {
@@ -50,6 +51,7 @@ class Network {
         const at = this.peers.findIndex((peer) => peer.nodeId === to) + 1;
         if (this.filters.has(at)) this.inTransit.push({ from: nodeId, to: at, sealed });
       },
+      isOverloaded: () => this.isOverloaded,
       restarted: (other) => this.events.push(`${other} has restarted`),
       restored: () => this.events.push(`${nodeId} was restored`),
       log: (_level, text) => this.events.push(text),
@@ -252,6 +254,20 @@ describe("replay protection on udpu and udp (spec replay 5)", () => {
     expect(network.events.filter((line) => line.startsWith("Node 1"))).toEqual([
       expect.stringContaining("does not receive our packets. Check that UDP port 5405 is open"),
       "Node 1 receives our packets again.",
+    ]);
+  });
+
+  it("does not advise opening a port while this node is overloaded", () => {
+    const network = new Network();
+    for (const nodeId of [1, 2]) network.start(nodeId);
+    network.deaf.add(1);
+    network.isOverloaded = true;
+    for (let i = 0; i < 25; i++) {
+      network.send(PacketType.mergeDetect);
+      network.run();
+    }
+    expect(network.events.filter((line) => line.startsWith("Node 1"))).toEqual([
+      expect.stringMatching(/our packets\. This node is short of processor time/),
     ]);
   });
 });

@@ -9,7 +9,7 @@ import {
 } from "@corosync/crypto/internal";
 import { ReplayReport } from "@corosync/knet/internal";
 import type { LogLevel } from "@corosync/support";
-import { sendRefusalText, UNHEARD_ADVICE } from "../ring/send-refusal.ts";
+import { OVERLOAD_ADVICE, sendRefusalText, UNHEARD_ADVICE } from "../ring/send-refusal.ts";
 import {
   type ChallengeKind,
   decodeChallenge,
@@ -51,6 +51,8 @@ interface FilterHost {
   send(nodeId: number, sealed: Uint8Array): void;
   /** As `Transport.sendError`. */
   sendError?(nodeId: number): string | null;
+  /** As `TransportReceiver.isOverloaded`. */
+  isOverloaded?(): boolean | undefined;
   /** Whether `send` reaches all nodes. */
   readonly sendsToAll: boolean;
   /** Called when a new process has replaced that of a node. */
@@ -200,10 +202,10 @@ export class ReplayFilter {
     this.#unanswered.set(nodeId, { count, lastMs: nowMs });
     if (count !== ONE_WAY_CHALLENGES) return;
     const others = this.#host.peers().filter((peer) => peer.nodeId !== this.#host.nodeId);
-    const advice =
-      others.length > 1 && others.every((peer) => this.#unanswered.has(peer.nodeId))
-        ? `${UNHEARD_ADVICE} Then check that the others list this node.`
-        : `Check that UDP port ${port} is open there, and that it lists this node.`;
+    let advice = `Check that UDP port ${port} is open there, and that it lists this node.`;
+    if (this.#host.isOverloaded?.()) advice = OVERLOAD_ADVICE;
+    else if (others.length > 1 && others.every((peer) => this.#unanswered.has(peer.nodeId)))
+      advice = `${UNHEARD_ADVICE} Then check that the others list this node.`;
     this.#host.log(
       "warning",
       label.kind === "labelled"

@@ -67,6 +67,8 @@ export interface TransportReceiver {
   suspect(nodeId: number, evidence: "refused" | "restarted"): void;
   /** Reports proof that this machine was restored from a snapshot. A transport need not detect that. */
   restored?(): void;
+  /** Whether this node is short of processor time, so that a missing answer may only be late. Used in log messages. */
+  isOverloaded?(): boolean;
   /** Reports a packet from a node that is not for the ring, such as a ping. It shows that the node is alive. */
   heard(nodeId: number): void;
   /** Reports that packets to a node take another link from now on. */

@@ -214,8 +214,8 @@ export class Reachability {
     for (const id of without(now.gather.failed, [this.#nodeId, ...now.gather.leavers])) {
       const peer = this.#record(id, now);
       // This includes entries that were adopted from a member, so that the others learn whether anyone hears the node.
-      if (peer.state.name !== "reachable" || peer.heardMs < listeningSinceMs(now))
-        peer.attempt.isReportedUnheard = true;
+      const isUnheard = peer.heardMs < listeningSinceMs(now) && !now.defersJudgement;
+      if (peer.state.name !== "reachable" || isUnheard) peer.attempt.isReportedUnheard = true;
     }
   }
 

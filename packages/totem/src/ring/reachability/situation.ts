@@ -23,6 +23,10 @@ export interface Situation {
   readonly joinsSinceMs: number;
   /** Whether GATHER has only just begun, so that a member may not have sent a join yet. */
   readonly isGatherNew: boolean;
+  /** Whether this node is so far behind that a peer's silence is no evidence (spec totem 6.9). */
+  readonly defersJudgement: boolean;
+  /** Whether this node has been behind for so long that the log says so. */
+  readonly isOverloaded: boolean;
   /** Whether a node is in the node list. */
   isListed(nodeId: number): boolean;
   /** The other nodes of the node list. */
