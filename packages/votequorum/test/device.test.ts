@@ -65,9 +65,19 @@ describe("a quorum device (spec services-quorum-cmap-cfg 3.11)", () => {
     expect(one.engine.wouldBeQuorate([1])).toBe(false);
   });
 
-  it("may vote for a ring without this node, even if this node's device has not registered", () => {
-    const { one } = pair();
-    expect([[2], [1]].map((nodeIds) => one.engine.wouldBeQuorate(nodeIds))).toEqual([true, false]);
+  it("is assumed to vote for other nodes that this one has not met", () => {
+    const cluster = new VoteCluster(2, { "device.model": "net", "device.votes": 1 });
+    cluster.boot(1);
+    const { engine } = cluster.nodes.get(1)!;
+    expect([[2], [1]].map((nodeIds) => engine.wouldBeQuorate(nodeIds))).toEqual([true, false]);
+  });
+
+  it("counts for a ring without this node unless it was known not to vote there", () => {
+    const { cluster, two, client } = registered();
+    expect(two.engine.wouldBeQuorate([1])).toBe(false);
+    poll(client, "QD", 1, RING);
+    cluster.settle();
+    expect([[1], [2]].map((nodeIds) => two.engine.wouldBeQuorate(nodeIds))).toEqual([true, false]);
   });
 
   it("answers in the order of requests while it registers, and registers one at a time", () => {

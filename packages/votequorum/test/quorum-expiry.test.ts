@@ -77,6 +77,20 @@ describe("a node whose candidates lack the votes (spec services-quorum-cmap-cfg 
     expect(isQuorateAfter(TOKEN_MS)).toBe(false);
   });
 
+  it.each([
+    ["before", TOKEN_MS - 1],
+    ["after", TOKEN_MS],
+  ])("gains nothing from the last barrier of its old ring, if that is recovered %s the expiry", (_, ms) => {
+    const { node, propose, isQuorateAfter } = member(5);
+    const members = [1, 2, 3, 4, 5];
+    const ringId = { representative: 1, sequence: node.quorum.ringId.sequence + 4 };
+    node.engine.sync!.init({ transitional: members, members, ringId });
+    propose(1, 2);
+    node.pass(ms);
+    node.engine.sync!.activate();
+    expect(isQuorateAfter(TOKEN_MS - ms)).toBe(false);
+  });
+
   it("reports nothing if it has no quorum anyway", () => {
     const { cluster, node, reasons, propose } = member(5);
     propose(1, 2);
@@ -137,13 +151,24 @@ describe("a half with a quorum device (spec services-quorum-cmap-cfg 3.14)", () 
     client.request(encodeRequest(REQUEST_ID.deviceRegister, protocol.deviceNameRequest, { name }));
     parts.cluster.settle();
     poll(castVote);
-    return { ...parts, poll };
+    const allowMasterWins = () =>
+      client.request(
+        encodeRequest(REQUEST_ID.deviceMasterWins, protocol.deviceMasterWinsRequest, { name, allow: 1 }),
+      );
+    return { ...parts, poll, allowMasterWins };
   }
 
   it("keeps its quorum while the device votes for it", () => {
     const { propose, isQuorateAfter } = withDevice(1);
     propose(1, 2);
     expect(isQuorateAfter(LONG_MS)).toBe(true);
+  });
+
+  it.each([1, 0])("relies on master_wins only while it has the vote itself: %i", (castVote) => {
+    const { propose, allowMasterWins, isQuorateAfter } = withDevice(castVote);
+    allowMasterWins();
+    propose(1);
+    expect(isQuorateAfter(LONG_MS)).toBe(castVote === 1);
   });
 
   it("otherwise also waits for sync_timeout", () => {

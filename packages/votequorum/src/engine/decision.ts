@@ -4,7 +4,7 @@ import type { Notifications } from "./notifications.ts";
 import { type Split, winsTie } from "./tie-breaker.ts";
 import { calculateQuorum, possibleVotes } from "./vote-calculation.ts";
 import type { VoteState } from "./vote-state.ts";
-import { signedId, type VoterRecord } from "./voter-record.ts";
+import { signedId } from "./voter-record.ts";
 
 /** The options of a recalculation. */
 export interface Recalculation {
@@ -77,7 +77,9 @@ export class Decision {
       { allowDecrease: false, maxExpected: 0 },
     );
     const rings = { memberIds: nodeIds, ring: nodeIds, previousRing: state.members };
-    return totalVotes >= (quorum & 0xff) || this.#winsWithoutVotes(totalVotes, rings);
+    // What another node has said about its device cannot be corrected without a ring, so only this node's counts.
+    const isMaster = deviceCasts && state.deviceMasterWins;
+    return totalVotes >= (quorum & 0xff) || this.#tieBreakerDecides(totalVotes, rings) || isMaster;
   }
 
   /** Decides whether this node is quorate by its own count. */
@@ -96,9 +98,8 @@ export class Decision {
     if (enough) this.#rememberExtremeIds();
     const { nodes, members, previousMembers } = state;
     const memberIds = nodes.members().map(({ id }) => id);
-    const quorate =
-      enough ||
-      this.#winsWithoutVotes(totalVotes, { memberIds, ring: members, previousRing: previousMembers });
+    const rings = { memberIds, ring: members, previousRing: previousMembers };
+    const quorate = enough || this.#tieBreakerDecides(totalVotes, rings) || this.#masterWins();
     state.counted = quorate;
     us.setFlag(NODE_FLAG.quorate, quorate);
     if (options.waitForAll) state.setWaitForAllStatus(!quorate);
@@ -110,24 +111,28 @@ export class Decision {
     this.state.setExtremeIds(Math.min(...ids), Math.max(...ids));
   }
 
-  /** Whether the tie breaker, or a device with `master_wins`, makes a ring quorate that has too few votes. */
-  #winsWithoutVotes(votes: number, rings: Pick<Split, "memberIds" | "ring" | "previousRing">): boolean {
-    const { options, us, quorum, nodes, lowestId, highestId, deviceMasterWins } = this.state;
+  #tieBreakerDecides(votes: number, rings: Pick<Split, "memberIds" | "ring" | "previousRing">): boolean {
+    const { options, us, quorum, nodes, lowestId, highestId } = this.state;
     const gone = rings.previousRing.filter((id) => !rings.ring.includes(id));
     const votesGone = gone.reduce((sum, id) => sum + (nodes.find(id)?.votes ?? 0), 0);
-    const isMaster = (node: VoterRecord | null) =>
-      node?.has(NODE_FLAG.deviceMasterWins) && node.has(NODE_FLAG.deviceCastsVote);
+    return winsTie(options.tieBreaker, {
+      ...rings,
+      votes,
+      expectedVotes: us.expectedVotes,
+      quorum,
+      votesGone: this.weighTheOtherHalf ? votesGone : null,
+      lowestId,
+      highestId,
+    });
+  }
+
+  #masterWins(): boolean {
+    const { deviceMasterWins, nodes } = this.state;
     return (
-      winsTie(options.tieBreaker, {
-        ...rings,
-        votes,
-        expectedVotes: us.expectedVotes,
-        quorum,
-        votesGone: this.weighTheOtherHalf ? votesGone : null,
-        lowestId,
-        highestId,
-      }) ||
-      (deviceMasterWins && rings.memberIds.some((id) => isMaster(nodes.find(id))))
+      deviceMasterWins &&
+      nodes
+        .members()
+        .some((node) => node.has(NODE_FLAG.deviceMasterWins) && node.has(NODE_FLAG.deviceCastsVote))
     );
   }
 }

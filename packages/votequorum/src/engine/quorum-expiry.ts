@@ -12,6 +12,8 @@ export class QuorumExpiry {
   /** The token timeout, or null before the first proposal. */
   #tokenTimeoutMs: number | null = null;
   #cancelTimer: (() => void) | null = null;
+  /** Whether the latest installed ring has ended. Its last messages may still be delivered much later. */
+  hasRingEnded = false;
 
   /** @param onExpired called with the reason, just before the quorum ends */
   constructor(
@@ -23,14 +25,20 @@ export class QuorumExpiry {
 
   proposed({ candidates, tokenTimeoutMs }: Proposal): void {
     this.#tokenTimeoutMs = tokenTimeoutMs;
-    this.review(candidates);
+    this.hasRingEnded = true;
+    this.#review(candidates);
+  }
+
+  installed(members: readonly number[]): void {
+    this.hasRingEnded = false;
+    this.#review(members);
   }
 
   /**
    * Starts the timer if these nodes lack the votes. Better candidates do not stop it, because an excluded node may
    * propose the others again and again.
    */
-  review(nodeIds: readonly number[]): void {
+  #review(nodeIds: readonly number[]): void {
     const { host, options, voteCount } = this.state;
     if (this.#tokenTimeoutMs === null || this.#cancelTimer !== null || !host.quorum.quorate) return;
     // Until the device has answered for the latest ring, it may have given its votes to the other side.
@@ -46,8 +54,9 @@ export class QuorumExpiry {
     });
   }
 
-  /** Stops the timer, because a new ring has counted its votes. */
+  /** Stops the timer, because the latest ring has counted its votes, unless that ring has ended meanwhile. */
   decided(): void {
+    if (this.hasRingEnded) return;
     this.#cancelTimer?.();
     this.#cancelTimer = null;
   }

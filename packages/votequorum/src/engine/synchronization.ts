@@ -44,7 +44,7 @@ export class Synchronization implements SyncCallbacks {
     }
     this.#openWindow(members.length, left.length > 0);
     device.syncStarted();
-    expiry.review(members);
+    expiry.installed(members);
     state.previousMembers = state.members;
     state.members = members;
     state.ringId = ringId;
@@ -68,6 +68,8 @@ export class Synchronization implements SyncCallbacks {
     expiry.decided();
     state.forming.complete();
     decision.recalculate();
+    // A barrier that is recovered from a ring that has ended must not bring back a quorum that has expired since.
+    if (expiry.hasRingEnded && state.host.quorum.suspended) return;
     decision.report();
     state.synchronizing = false;
   }

@@ -56,8 +56,8 @@ export interface VotequorumServiceEngine extends ServiceEngine {
   readNodeList(): void;
   /**
    * Whether these nodes have enough votes for the present quorum, or undefined if the engine does not run. The quorum
-   * device counts while it votes for this node, and always for nodes that do not include this one. A node that has never
-   * been a member has the votes that the node list gives it, or else one.
+   * device counts while it votes for this node, and for other nodes unless all are known to have lacked its vote. A node
+   * that has never been a member has the votes that the node list gives it, or else one.
    */
   wouldBeQuorate(nodeIds: readonly number[]): boolean | undefined;
 }
@@ -137,7 +137,8 @@ class VotequorumEngine implements VotequorumServiceEngine {
     const isThisRing = asked.size === members.length && members.every((id) => asked.has(id));
     if (isThisRing && !synchronizing) return quorate;
     // The device does not vote for an excluded node, and that says nothing about the other side.
-    const mayCast = voteCount.deviceCasts || !nodeIds.includes(state.us.id);
+    const mayHaveVote = (id: number) => state.find(id)?.has(NODE_FLAG.deviceCastsVote) ?? true;
+    const mayCast = voteCount.deviceCasts || (!asked.has(state.us.id) && nodeIds.some(mayHaveVote));
     const deviceVotes = mayCast ? voteCount.deviceVotes : 0;
     return nodeIds.reduce((sum, id) => sum + state.votesOf(id), deviceVotes) >= quorum;
   }
