@@ -56,6 +56,18 @@ describe("nodes that are behind (spec totem 6.9)", () => {
     expect(nodes[0]!.totem.members).toHaveLength(2);
   });
 
+  it("defer again when a host boots late", () => {
+    const network = new VirtualNetwork(1);
+    const first = network.add(1, [1, 2], TIMEOUTS);
+    first.timerDelayMs = LATE_MS;
+    first.start();
+    network.run(40_000);
+    network.filter = ({ from, to }) => from === 2 || to === 1;
+    network.add(2, [1, 2], TIMEOUTS).start();
+    network.run(2 * FAILOVER_MS);
+    expect([first.totem.counters.consensus_timeouts > 0, first.totem.excluded.size]).toEqual([true, 0]);
+  });
+
   it("continue to probe if a peer has a penalty, which only probes can end", () => {
     const { nodes, sentIn } = ringOf(3, 0);
     const isolates3 = ({ from, to }: SentPacket) => from !== 3 && to !== 3;
@@ -72,6 +84,14 @@ describe("nodes that are behind (spec totem 6.9)", () => {
       expect.stringMatching(/short of processor time.* late, now by 160 ms\. Check the load/),
       "warning Node 3 reaches this node but does not receive our packets. This node is short of processor time, so check the load of this host first.",
     ]);
+  });
+
+  it("do not advise checking the firewall if no ring can form", { tags: "slow" }, () => {
+    const { nodes, sentIn } = ringOf(3);
+    nodes[0]!.totem.requestRing();
+    sentIn(60_000, ({ bytes }) => bytes[TYPE_AT] !== PacketType.commitToken);
+    const lines = nodes.flatMap(({ logs }) => logs).filter((line) => line.includes("No ring can form"));
+    expect(lines.at(-1)).toMatch(/members\. This node is short of processor time/);
   });
 
   describe("in a ring of 16", { tags: "slow" }, () => {

@@ -40,6 +40,7 @@ export function enterGather(core: RingCore, reason: GatherReason, by: number): v
     gather.joinToAllMs = Number.NEGATIVE_INFINITY;
   }
   gather.changedMs = nowMs;
+  core.health.proposed(gather.processors.length, nowMs);
   if (core.state === "operational") endRing(core, reason, by);
   proposeNeeded(core);
   if (excludeCandidates(core)) proposeNeeded(core);

@@ -38,6 +38,15 @@ describe("a node is behind (spec totem 6.9)", () => {
     expect(lateAt(0, 1, 40, 41).defersJudgement(41_000)).toBe(true);
   });
 
+  it("or when it meets more nodes than ever before", () => {
+    const health = lateAt(...everySecond(100));
+    health.proposed(3, 0);
+    health.proposed(3, 90_000);
+    expect(health.defersJudgement(100_000)).toBe(false);
+    health.proposed(4, 90_000);
+    expect(health.defersJudgement(100_000)).toBe(true);
+  });
+
   it("and counts as overloaded from 5 s on, until it has caught up", () => {
     expect(lateAt(...everySecond(5)).isOverloaded(7000)).toBe(false);
     expect([6000, 16_000].map((ms) => lateAt(...everySecond(6)).isOverloaded(ms))).toEqual([true, false]);

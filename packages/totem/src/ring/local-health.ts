@@ -20,6 +20,9 @@ export class LocalHealth {
   /** When the node fell behind, and when a timer last showed that it still is. Short breaks count as being behind. */
   #sinceMs = LONG_AGO;
   #confirmedMs = LONG_AGO;
+  /** The most nodes that this one has proposed at once, and when it first did. */
+  #mostProposed = 0;
+  #grownMs = LONG_AGO;
 
   /** Records that the timers run, the first of them `delayMs` after its deadline. Returns whether that is late. */
   timersRan(delayMs: number, nowMs: number): boolean {
@@ -34,12 +37,19 @@ export class LocalHealth {
     return true;
   }
 
+  /** Records a proposal. A larger one than ever restarts the deferral, because hosts do not all boot at the same time. */
+  proposed(nodeCount: number, nowMs: number): void {
+    if (nodeCount <= this.#mostProposed) return;
+    this.#mostProposed = nodeCount;
+    this.#grownMs = nowMs;
+  }
+
   /**
    * Whether the node is behind, and therefore concludes nothing about others and sends less. That has a limit, because
    * a node that is always behind must get rid of a broken path too.
    */
   defersJudgement(nowMs: number): boolean {
-    return this.#isBehind(nowMs) && nowMs - this.#sinceMs < DEFERRAL_MS;
+    return this.#isBehind(nowMs) && nowMs - Math.max(this.#sinceMs, this.#grownMs) < DEFERRAL_MS;
   }
 
   /** Whether the node is behind, and has been for so long that the log should say so. */

@@ -1,6 +1,7 @@
 import { newRingCounters } from "./counters.ts";
 import { Timer } from "./deadlines.ts";
 import type { RingCore } from "./ring-core.ts";
+import { OVERLOAD_ADVICE } from "./send-refusal.ts";
 
 /** How often the means are computed (spec totem section 18). */
 export const STATISTICS_INTERVAL_MS = 1500;
@@ -16,10 +17,11 @@ export function statisticsTimerExpired(core: RingCore): void {
   counters.firewall_enabled_or_nic_failure = gathering || failing ? 1 : 0;
   if (gathering || failing) {
     const reason = gathering ? "the nodes do not agree on the members" : "sending multicasts keeps failing";
-    core.log(
-      "warning",
-      `No ring can form: ${reason}. Check this host's firewall and network, or run corosync-doctor.`,
-    );
+    const advice =
+      !failing && core.health.isOverloaded(core.nowMs)
+        ? OVERLOAD_ADVICE
+        : "Check this host's firewall and network, or run corosync-doctor.";
+    core.log("warning", `No ring can form: ${reason}. ${advice}`);
   }
   core.deadlines.arm(Timer.statistics, core.nowMs + STATISTICS_INTERVAL_MS);
 }
