@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeJoin } from "../src/wire/join.ts";
-import { isStabilityProbe } from "../src/wire/stability-probe.ts";
+import { decodeStabilityProbe, isStabilityProbe } from "../src/wire/stability-probe.ts";
 
 const TIMEOUTS = { tokenTimeoutMs: 4000, consensusMs: 4800 };
 const FAILOVER_MS = 8800;
@@ -29,8 +29,11 @@ function ringOf(count: number, timerDelayMs = LATE_MS) {
 }
 
 const isJoin = ({ bytes }: SentPacket) => bytes[TYPE_AT] === PacketType.join;
-const isProbe = ({ bytes }: SentPacket) =>
-  bytes[TYPE_AT] === PacketType.holdCancel && isStabilityProbe(new ByteSpan(bytes));
+function isProbe({ bytes }: SentPacket): boolean {
+  const packet = new ByteSpan(bytes);
+  const isProbeOrAnswer = bytes[TYPE_AT] === PacketType.holdCancel && isStabilityProbe(packet);
+  return isProbeOrAnswer && !decodeStabilityProbe(packet).isAnswer;
+}
 const avoidsPath = ({ from, to }: SentPacket) => from === 1 || to === 1;
 
 describe("nodes that are behind (spec totem 6.9)", () => {
