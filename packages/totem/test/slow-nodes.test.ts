@@ -1,9 +1,12 @@
 import { ByteSpan } from "@corosync/codec";
 import { describe, expect, it } from "vitest";
 import { type SentPacket, VirtualNetwork } from "../src/testing/virtual-network.ts";
+import { TOTEM_BEHAVIOUR } from "../src/totem-behaviour.ts";
 import { PacketType, TYPE_AT } from "../src/wire/header.ts";
 import { decodeJoin } from "../src/wire/join.ts";
 import { decodeStabilityProbe, isStabilityProbe } from "../src/wire/stability-probe.ts";
+import { join } from "./protocol/scripted-packets.ts";
+import { ScriptedRing } from "./protocol/scripted-ring.ts";
 
 const TIMEOUTS = { tokenTimeoutMs: 4000, consensusMs: 4800 };
 const FAILOVER_MS = 8800;
@@ -35,6 +38,21 @@ function isProbe({ bytes }: SentPacket): boolean {
   return isProbeOrAnswer && !decodeStabilityProbe(packet).isAnswer;
 }
 const avoidsPath = ({ from, to }: SentPacket) => from === 1 || to === 1;
+
+it("a node that keeps ending up alone is not behind, although its probes were due long ago (spec totem 6.9)", () => {
+  const node = new ScriptedRing({ behaviour: TOTEM_BEHAVIOUR, settings: { failureTimeoutMs: 800 } }).start();
+  for (let attempt = 0; attempt < 6; attempt++) {
+    node.forget().ring.requestRing();
+    node.pass(50).agree([1]).recover().install().ring.acknowledgeTransition();
+    expect([node.ring.state, node.ring.members]).toEqual(["operational", [1]]);
+    node.pass(500);
+    const processors = [1, 10 + attempt];
+    node
+      .receive(join({ from: 10 + attempt, processors, ringSequence: node.ring.ringId.sequence }))
+      .pass(1000);
+    expect(node.ring["core"].health.defersJudgement(node.nowMs)).toBe(false);
+  }
+});
 
 describe("nodes that are behind (spec totem 6.9)", () => {
   it.each([

@@ -311,7 +311,10 @@ export class RingCore {
   }
 
   armProbe(): void {
-    this.deadlines.arm(Timer.probe, this.detector.schedulePoll(this.nowMs));
+    const { deadlines, detector, nowMs } = this;
+    const dueMs = detector.schedulePoll(nowMs);
+    // A poll that fell due while no node was watched must not pass for a late timer (spec totem 6.9).
+    deadlines.arm(Timer.probe, deadlines.isArmed(Timer.probe) ? dueMs : Math.max(dueMs, nowMs));
   }
 
   /** Sends the saved token to the successor; false when that is not a configured member. */
