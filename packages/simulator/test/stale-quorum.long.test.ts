@@ -31,3 +31,23 @@ describe("two of five nodes are cut off, and lose 90 % between them (spec servic
     expect(new Set(stale)).toEqual(new Set([4]));
   });
 });
+
+it("on knet, our node gives up its quorum next to a C node whose tokens it never gets", async () => {
+  const time = { atMs: FAULT_MS, forMs: 35_000 };
+  const { lostQuorum, log } = await runScenario({
+    nodeCount: 5,
+    profile: { links: 1 },
+    cTimingIds: [5],
+    faults: [
+      { kind: "partition", sides: [[1, 2, 3]], ...time },
+      // Pings and joins pass, so the two agree on a ring again and again.
+      { kind: "cut", from: [5], to: [4], passesBytes: 300, ...time },
+    ],
+    seconds: 35,
+    senders: [],
+  });
+  expect(lostQuorum).toContain(4);
+  expect(log.map(({ text }) => text)).toContainEqual(
+    expect.stringContaining("This node gives up its quorum"),
+  );
+});
