@@ -178,6 +178,13 @@ describe("a half with a quorum device (spec services-quorum-cmap-cfg 3.14)", () 
     expect(isQuorateAfter(1)).toBe(false);
   });
 
+  it("keeps its quorum if the device begins to vote for it meanwhile", () => {
+    const { propose, poll, isQuorateAfter } = withDevice(0);
+    propose(1, 2);
+    poll(1);
+    expect(isQuorateAfter(LONG_MS)).toBe(true);
+  });
+
   it("does not rely on a vote from an earlier ring, however often its wait for the device restarts", () => {
     const { cluster, node, propose, isQuorateAfter } = withDevice(1);
     propose(1, 2);
@@ -187,6 +194,29 @@ describe("a half with a quorum device (spec services-quorum-cmap-cfg 3.14)", () 
     }
     expect(node.engine.view!.quorate).toBe(true);
     expect(isQuorateAfter(1)).toBe(false);
+  });
+
+  it.each([1, 0])(
+    "relies on the device's answer for a ring that ends before it has decided: %i",
+    (castVote) => {
+      const { cluster, node, propose, poll, isQuorateAfter } = withDevice(1);
+      propose(1, 2);
+      cluster.form([1, 2]);
+      node.pass(SYNC_TIMEOUT_MS - 1);
+      poll(castVote, { representative: 1, sequence: node.quorum.ringId.sequence + 4 });
+      expect(isQuorateAfter(TOKEN_MS + 1)).toBe(castVote === 1);
+      propose(1, 2);
+      expect(isQuorateAfter(LONG_MS)).toBe(castVote === 1);
+    },
+  );
+
+  it("is not saved by the device's answer if its candidates lack the votes even so", () => {
+    const { cluster, node, propose, poll, isQuorateAfter } = withDevice(1);
+    propose(1, 2);
+    cluster.form([1, 2]);
+    propose(1);
+    poll(1, { representative: 1, sequence: node.quorum.ringId.sequence + 4 });
+    expect(isQuorateAfter(TOKEN_MS + SYNC_TIMEOUT_MS)).toBe(false);
   });
 
   it("keeps its quorum if the device answers at the last moment", () => {

@@ -14,10 +14,12 @@ export class QuorumDevice {
   /** Whether a synchronization is waiting for the device to poll. */
   awaitsPoll = false;
 
+  /** @param onVote called for each poll that casts a vote for the latest installed ring */
   constructor(
     readonly state: VoteState,
     readonly sender: RingSender,
     readonly answer: Answer,
+    readonly onVote: () => void,
   ) {}
 
   get registered(): boolean {
@@ -109,6 +111,7 @@ export class QuorumDevice {
     if (us.flags !== before) this.sender.ownNodeInfo();
     this.#startTimer(options.deviceTimeoutMs);
     this.awaitsPoll = false;
+    if (castsVote) this.onVote();
     return null;
   }
 

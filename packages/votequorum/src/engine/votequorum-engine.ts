@@ -108,8 +108,8 @@ class VotequorumEngine implements VotequorumServiceEngine {
     readConfiguration(state, "start", this.#options.onConfigurationFault);
     decision.recalculate();
     const sender = new RingSender(state);
-    const device = new QuorumDevice(state, sender, respondStatus);
-    const expiry = new QuorumExpiry(state, decision, device, this.#options.onQuorumExpired);
+    const device = new QuorumDevice(state, sender, respondStatus, () => expiry.deviceVoted());
+    const expiry: QuorumExpiry = new QuorumExpiry(state, decision, device, this.#options.onQuorumExpired);
     const synchronization = new Synchronization({ state, decision, notifications, sender, device, expiry });
     this.sync = synchronization;
     this.requests = new ClientRequests({ state, notifications, sender, device }).handlers();
