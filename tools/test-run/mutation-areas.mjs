@@ -46,7 +46,7 @@ export const AREAS = {
     files: ["packages/votequorum/src/engine/{decision,tie-breaker,vote-calculation}.ts"],
     tests: [
       "packages/votequorum/src/engine/*.test.ts",
-      "packages/votequorum/test/{scenarios,comparison,counting,last-man-standing,device,requests,would-be-quorate,quorum-expiry}.test.ts",
+      "packages/votequorum/test/{scenarios,comparison,counting,last-man-standing,device,requests,would-be-quorate,quorum-expiry,restored-machine}.test.ts",
     ],
   },
   leases: {

@@ -62,6 +62,15 @@ export class Decision {
     this.notifications.notifyQuorum();
   }
 
+  /** Makes `wait_for_all`, if it is set, withhold the quorum from the next count on, as after a start. */
+  restartWait(): void {
+    const { state } = this;
+    if (!state.options.waitForAll) return;
+    state.counted = false;
+    state.us.setFlag(NODE_FLAG.quorate, false);
+    state.setWaitForAllStatus(true);
+  }
+
   /**
    * Whether this node would stay quorate if these nodes formed the next ring.
    * @param deviceCasts whether to count the votes of the quorum device

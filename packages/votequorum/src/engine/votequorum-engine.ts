@@ -1,6 +1,6 @@
 import type { ServerConnection } from "@corosync/ipc";
 import type { MessageHandler, RequestHandler, ServiceEngine, ServiceHost } from "@corosync/service";
-import type { MembershipObservation, Proposal } from "@corosync/virtual-synchrony";
+import type { ConfigurationChange, MembershipObservation, Proposal } from "@corosync/virtual-synchrony";
 import { NODE_FLAG, VOTEQUORUM_SERVICE_ID } from "../protocol/message-ids.ts";
 import { VOTEQUORUM_BEHAVIOUR, type VotequorumBehaviour } from "../votequorum-behaviour.ts";
 import { ClientRequests, respondStatus } from "./client-requests.ts";
@@ -123,7 +123,7 @@ class VotequorumEngine implements VotequorumServiceEngine {
     }).handlers();
     const tracksNodeList = this.#options.isQuorate === undefined;
     const watch = new ConfigurationWatch(state, sender, tracksNodeList);
-    this.#parts = { state, notifications, sender, device, watch, expiry };
+    this.#parts = { state, decision, notifications, sender, device, watch, expiry };
     // The first message of the first ring, before any synchronization.
     sender.ownNodeInfo();
   }
@@ -162,9 +162,11 @@ class VotequorumEngine implements VotequorumServiceEngine {
     sender.ownNodeInfo();
   }
 
-  /** Messages of the old ring may still be delivered before the synchronization begins. */
-  configurationChanged(): void {
+  configurationChanged({ reason }: ConfigurationChange): void {
+    // Messages of the old ring may still be delivered before the synchronization begins.
     this.#parts?.sender.ringChanged();
+    // A restored machine continues alone at first. With `two_node` it would be quorate with its outdated state.
+    if (reason?.cause.kind === "restored") this.#parts?.decision.restartWait();
   }
 
   connectionClosed(connection: ServerConnection): void {
@@ -175,6 +177,7 @@ class VotequorumEngine implements VotequorumServiceEngine {
 
 interface Parts {
   readonly state: VoteState;
+  readonly decision: Decision;
   readonly notifications: Notifications;
   readonly sender: RingSender;
   readonly device: QuorumDevice;
