@@ -23,7 +23,7 @@ const SLOW_SHARE = 0.02;
 const HARD_LIMIT_FACTOR = 2;
 /** The exception: a mixed ring may fail to merge, or end in a storm of joins, as a ring of only C does at times. */
 const UNMERGED = ["L5", "progress"];
-/** The share of the cases that may do so. About 0.4 % do. */
+/** The share of the cases that may do so. One of the first 1,000 does. */
 const UNMERGED_SHARE = 0.01;
 
 it("a sweep of unstable minorities does not stop the majority (spec totem 6.8)", {
