@@ -24,6 +24,7 @@ it.each<[CauseKind, QuorumKeys, boolean]>([
     });
     cluster.form([2]);
     expect(node.quorum.quorate).toBe(isQuorate);
+    expect(node.engine.view!.waitForAllStatus).toBe(!isQuorate);
 
     cluster.form([1, 2]);
     cluster.form([2]);
