@@ -1,7 +1,19 @@
 import type { CauseKind } from "@corosync/virtual-synchrony";
 import { expect, it } from "vitest";
 import { VoteCluster } from "./vote-cluster.ts";
-import type { QuorumKeys } from "./vote-node.ts";
+import { configuration, type QuorumKeys, type VoteNode } from "./vote-node.ts";
+
+/** Tells node 2 why it has left its ring with node 1. */
+function endRing(node: VoteNode, kind: CauseKind): void {
+  node.engine.configurationChanged!({
+    kind: "transitional",
+    members: [2],
+    left: [1],
+    joined: [],
+    ringId: node.quorum.ringId,
+    reason: { cause: { kind, by: [], ms: 0, text: "" }, left: [], joined: [] },
+  });
+}
 
 it.each<[CauseKind, QuorumKeys, boolean]>([
   ["restored", { two_node: 1 }, false],
@@ -14,14 +26,7 @@ it.each<[CauseKind, QuorumKeys, boolean]>([
     cluster.boot(1, 2);
     cluster.form([1, 2]);
     const node = cluster.nodes.get(2)!;
-    node.engine.configurationChanged!({
-      kind: "transitional",
-      members: [2],
-      left: [1],
-      joined: [],
-      ringId: node.quorum.ringId,
-      reason: { cause: { kind, by: [], ms: 0, text: "" }, left: [], joined: [] },
-    });
+    endRing(node, kind);
     cluster.form([2]);
     expect(node.quorum.quorate).toBe(isQuorate);
     expect(node.engine.view!.waitForAllStatus).toBe(!isQuorate);
@@ -31,3 +36,13 @@ it.each<[CauseKind, QuorumKeys, boolean]>([
     expect(node.quorum.quorate).toBe(true);
   },
 );
+
+it("a waiting node does not adopt the outdated expected votes of a restored one", () => {
+  const cluster = new VoteCluster(2, { wait_for_all: 1 });
+  cluster.boot(1, 2);
+  cluster.form([1, 2]);
+  const added = cluster.start(3, configuration([1, 1, 1, 1], { wait_for_all: 1 }));
+  endRing(cluster.nodes.get(2)!, "restored");
+  cluster.form([2, 3]);
+  expect(added.engine.view!.expectedVotes).toBe(4);
+});
