@@ -245,6 +245,45 @@ describe("nothing is lost silently", () => {
     expect(group.start(node(1)).application.items).toEqual([lost]);
   });
 
+  it("stops only the member whose directory comes from another cluster, although that has later terms", async () => {
+    group = new SimulatedGroup(3, 1, "disk");
+    group.reload([3]);
+    for (let restarts = 0; restarts < 10; restarts++) {
+      expect(await writes(group.start(node(3)))).toBe(true);
+      group.kill(on(3));
+    }
+    const moved = node(3).disk;
+    await begin(3, [1, 2], "disk");
+    group.isStrict = false;
+    await writes(on(1));
+    node(3).disk = moved;
+    group.start(node(3));
+    await group.run(2000);
+    expect(group.failed).toMatchObject([{ node: { nodeId: 3 }, error: { code: "CS_ERR_EXIST" } }]);
+    expect(await writes(on(2))).toBe(true);
+    expectAllWrites(on(1), on(2));
+    expect(group.start(node(3)).application.items).toHaveLength(10);
+  });
+
+  it("keeps the writes of a lone member that has recovered, when the former majority returns", async () => {
+    await begin(3, [1, 2, 3], "disk");
+    await writes(on(1));
+    for (const nodeId of [2, 3]) group.kill(on(nodeId));
+    group.reload([1]);
+    on(1).replica.recovers = true;
+    await group.run(5000);
+    expect(await writes(on(1))).toBe(true);
+    form([1], [2, 3]);
+    group.isStrict = false;
+    group.reload([1, 2, 3]);
+    for (const nodeId of [2, 3]) group.start(node(nodeId));
+    await group.run(2000);
+    form([1, 2, 3]);
+    expect(await writes(on(2))).toBe(true);
+    expect(group.failed).toEqual([]);
+    expectAllWrites(...group.programs);
+  });
+
   it.each(["memory", "disk"] as const)(
     "reports a lost majority in %s, and continues only on request",
     async (mode) => {

@@ -50,7 +50,7 @@ export function elect(input: ElectionInput): Plan | Blocked {
     // A state that nobody has written must not displace one that was written, even if that one has no quorum.
     if (best.hasWrites && !base.hasWrites && base.lastTerm!.epoch !== best.lastTerm!.epoch) continue;
     const electors = electorsOf(base, reports);
-    if (electors !== null) return continueEpoch(input, base, electors);
+    if (electors !== null && !isForeign(base, reports)) return continueEpoch(input, base, electors);
   }
   if (!isComplete || !input.isForced) return lackOfQuorum(input, best);
   return beginEpoch(input, best, best.lastTerm!.mode);
@@ -66,6 +66,24 @@ function byPreference(a: Status, b: Status): number {
 
 function termOf({ lastTerm }: Status): number {
   return lastTerm?.term ?? 0;
+}
+
+/**
+ * Whether a log gives way to one that it does not descend from, and that more nodes have. The host of a cluster of one
+ * brings its own quorum when it moves to another cluster, and the terms of two clusters cannot be compared.
+ */
+function isForeign(log: Report, reports: readonly Report[]): boolean {
+  const nodeCount = ({ lastTerm }: Report) =>
+    new Set(reports.filter((each) => each.lastTerm?.epoch === lastTerm?.epoch).map(({ nodeId }) => nodeId))
+      .size;
+  return reports.some(
+    (other) =>
+      other.hasWrites &&
+      other.lastTerm !== null &&
+      log.epochs?.includes(other.lastTerm.epoch) === false &&
+      nodeCount(other) > nodeCount(log) &&
+      electorsOf(other, reports) !== null,
+  );
 }
 
 /** Returns the members whose statuses prove that `base` has every committed entry, or null if none do. */

@@ -109,6 +109,11 @@ export class Log {
     return this.#terms.at(-1) ?? null;
   }
 
+  /** The epochs of the terms that are remembered, the oldest first. */
+  get epochs(): number[] {
+    return [...new Set(this.#terms.map(({ epoch }) => epoch))];
+  }
+
   /** The digests from `certainIndex` to `lastIndex`. */
   get lastDigests(): number[] {
     return this.#digests.slice(this.#certainIndex - this.#startIndex);

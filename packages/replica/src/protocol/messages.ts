@@ -58,6 +58,8 @@ const STATUS = v.object({
   timeMs: COUNT,
   hasSharedTime: FLAG,
   lastTerm: v.nullable<v.GenericSchema<unknown, TermEntry>>(TERM),
+  /** The epochs of the terms that the log remembers. Earlier builds do not send them. */
+  epochs: v.optional(v.pipe(v.array(COUNT), v.readonly())),
   /** Whether a quorum is known to have `lastTerm`. */
   isEstablished: FLAG,
   hasWrites: FLAG,

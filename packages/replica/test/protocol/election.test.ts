@@ -77,6 +77,24 @@ describe("the base", () => {
     );
   });
 
+  it("is not of another cluster, if a quorum with writes is on more nodes", () => {
+    const alone = term(9, { epoch: 8, voters: voters({ 3: "x" }) });
+    const moved = (changes?: Partial<Report>) =>
+      holder("x", log("tx"), alone, { nodeId: 3, hasWrites: true, epochs: [8], ...changes });
+    const local = (changes?: Partial<Report>) =>
+      [..."ab"].map((id) => holder(id, log("u"), term(5), { hasWrites: true, epochs: [7], ...changes }));
+    const baseOf = (...reports: Report[]) => planOf(reports).base.id;
+    expect(baseOf(...local(), moved())).toBe("a");
+    expect(baseOf(report("y", { hasWrites: true }), ...local(), moved())).toBe("a");
+    expect(baseOf(...local(), moved({ epochs: [7, 8] }))).toBe("x");
+    expect(baseOf(...local(), moved({ epochs: undefined }))).toBe("x");
+    expect(baseOf(...local({ hasWrites: false }), moved())).toBe("x");
+    expect(baseOf(...local({ nodeId: 1 }), moved())).toBe("x");
+    expect(
+      baseOf(...local({ lastTerm: term(5, { voters: voters({ 1: "a", 3: "c", 4: "d" }) }) }), moved()),
+    ).toBe("x");
+  });
+
   it("has writes if a member reports writes of another epoch", () => {
     const written = (last: TermEntry) => holder("x", log("tx"), last, { hasWrites: true });
     const others = (hasWrites: boolean) =>
