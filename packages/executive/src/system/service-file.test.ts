@@ -5,6 +5,22 @@ import { expect, it, onTestFinished } from "vitest";
 import { serviceFile } from "./service-file.ts";
 import type { StateDirectory } from "./state-directory.ts";
 
+it("finds the other nodes that have files of the service in the directory", () => {
+  const path = mkdtempSync(join(tmpdir(), "service-file-"));
+  onTestFinished(() => rmSync(path, { recursive: true }));
+  const names = [
+    "jobs_1",
+    "jobs_2",
+    "jobs_2.snapshot",
+    "jobs_30.snapshot",
+    "jobs_4.snapshot.unused-1",
+    "jobs_5_6",
+    "mail_7",
+  ];
+  for (const name of names) writeFileSync(join(path, `service_${name}`), "");
+  expect(serviceFile({ path } as StateDirectory, "jobs", 1).inspect().otherNodeIds).toEqual([2, 30]);
+});
+
 it("loads all lines of a file that does not begin with its identity", () => {
   const path = mkdtempSync(join(tmpdir(), "service-file-"));
   onTestFinished(() => rmSync(path, { recursive: true }));

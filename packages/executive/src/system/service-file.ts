@@ -1,5 +1,5 @@
 import { randomBytes } from "node:crypto";
-import { readFileSync, statSync } from "node:fs";
+import { readdirSync, readFileSync, statSync } from "node:fs";
 import { type FileHandle, rename } from "node:fs/promises";
 import { join } from "node:path";
 import type { ServiceStorage } from "@corosync/service";
@@ -14,7 +14,8 @@ const FILE_MODE = 0o600;
  * The first begins with a line that holds its own inode and birth time.
  */
 export function serviceFile(directory: StateDirectory, service: string, nodeId: number): ServiceStorage {
-  const path = join(directory.path, `service_${encodeURIComponent(service)}_${nodeId}`);
+  const prefix = `service_${encodeURIComponent(service)}_`;
+  const path = join(directory.path, `${prefix}${nodeId}`);
   const snapshotPath = `${path}.snapshot`;
   let lastWrite: Promise<unknown> = Promise.resolve();
   const inOrder = <Result>(write: () => Promise<Result>): Promise<Result> => {
@@ -38,6 +39,7 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
     inspect: () => ({
       isCopied: unlessMissing(isCopied) ?? false,
       snapshotHeader: unlessMissing(() => readSnapshotHeader(snapshotPath)),
+      otherNodeIds: nodeIdsWithFiles(directory.path, prefix).filter((other) => other !== nodeId),
     }),
     save(text, done) {
       const write = () => replaceFile(path, withIdentity(text), FILE_MODE);
@@ -51,6 +53,13 @@ export function serviceFile(directory: StateDirectory, service: string, nodeId: 
     },
     readSnapshot: () => readSnapshotFile(snapshotPath),
   };
+}
+
+function nodeIdsWithFiles(directory: string, prefix: string): number[] {
+  const names = unlessMissing(() => readdirSync(directory)) ?? [];
+  const suffixes = names.filter((name) => name.startsWith(prefix)).map((name) => name.slice(prefix.length));
+  const nodeIds = suffixes.flatMap((suffix) => suffix.match(/^\d+(?=(\.snapshot)?$)/)?.[0] ?? []).map(Number);
+  return [...new Set(nodeIds)];
 }
 
 function unlessMissing<Result>(read: () => Result): Result | null {

@@ -44,9 +44,11 @@ export class LocalReplica {
   /** Describes the state as it will be when all pending tasks are done. Null if this node has none. */
   copy: Copy | null = null;
   record: EpochRecord | null;
-  /** Describes the copy on the disk. Undefined if there is none, or its header is damaged. */
+  /** Describes the copy on the disk. Undefined if there is none, its header is damaged, or it is another cluster's. */
   savedHeader: Announcement["saved"];
   savedUse: SavedUse = "ordinary";
+  /** Whether the state directory had the service's files under another node id at the start. */
+  hasFilesOfOtherNodes = false;
   /** The entries of the copy's round that the state machine has completed before any interruption. */
   completedEntries = 0;
   /** By node, how far its last state machine had got when it ended. */
@@ -166,10 +168,11 @@ export class LocalReplica {
   }
 
   saveRecord(copy: Copy, lists: readonly Voters[], done: (error: Error | null) => void): void {
-    const { epoch, release, members } = copy;
+    const { origin, epoch, release, members } = copy;
     if (copy !== this.copy) invariantViolated(`the epoch ${epoch.id} is recorded without its state`);
     this.record = {
       format: SERVICE_FORMATS.oldest,
+      origin,
       epoch,
       release,
       members,

@@ -21,8 +21,12 @@ const release = v.object({ version: u32, operations: v.array(v.string()) });
 /** The nodes of the cluster. One whose id is not known is listed as `UNKNOWN_NODE` of voters.ts. */
 const voters = v.array(v.object({ nodeId: u32, votes: u32 }));
 
+/** Tells which cluster a state belongs to; see origin.ts. */
+const origin = v.optional(v.string());
+
 export const recordSchema = v.object({
   format: u32,
+  origin,
   epoch,
   release,
   /** The next round needs a majority of each. There are several only while a change of the nodelist takes effect. */
@@ -40,6 +44,7 @@ const history = v.array(v.object({ epochId: v.string(), commands: count, nodeIds
 const lostCopies = v.array(v.object({ epochId: v.string(), otherNodeIds: v.array(u32) }));
 
 const copy = v.object({
+  origin,
   /** The last round in which the node accepted this state. */
   epoch,
   /** The number of entries of that round that have been applied. */
@@ -83,6 +88,8 @@ const announcement = v.object({
   copy: v.nullable(copy),
   record: v.nullable(recordSchema),
   saved: v.optional(savedHeaderSchema),
+  /** Set if this node has no record, and its state directory has the service's files under another node id. */
+  mayBeRenumbered: v.optional(v.literal(true)),
   /** Its own, and what it has heard in withdrawals. */
   finalProgress: v.array(progress),
   /** The agreed time by this node's clock, or its time of day if it has no copy. */

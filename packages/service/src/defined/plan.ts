@@ -18,7 +18,7 @@
  *    is. If the ring does not order the withdrawal, the copy counts as interrupted after its last entry, and 5 holds.
  *
  * Epochs grow with the ring's sequence, which a node saves before it joins a ring. So a round that was given up cannot
- * outrank a later one.
+ * outrank a later one. All this holds within one cluster; origin.ts keeps the files of others out.
  */
 import { invariantViolated } from "@corosync/support";
 import { startTimeMs } from "./agreed-time.ts";
@@ -35,7 +35,8 @@ import {
   type Release,
   type Voters,
 } from "./messages.ts";
-import { describeNodes, isMajority } from "./voters.ts";
+import { judgeOrigins } from "./origin.ts";
+import { describeNodes, isMajority, namesAllNodes } from "./voters.ts";
 
 /** An administrator writes to this key, followed by a service's name, to make it go on without the absent nodes. */
 export const FORCE_PREFIX = "runtime.force_service.";
@@ -87,7 +88,9 @@ export interface Plan {
 export type Decision =
   | Plan
   | { readonly type: "wait"; readonly reason: string; readonly isInactive: boolean }
-  | { readonly type: "exclude"; readonly nodeIds: readonly number[]; readonly reason: string };
+  | { readonly type: "exclude"; readonly nodeIds: readonly number[]; readonly reason: string }
+  /** These members have the files of another cluster. They put them aside, and ask for another round. */
+  | { readonly type: "foreign"; readonly nodeIds: readonly number[] };
 
 interface Holder extends Announced {
   readonly copy: Copy;
@@ -101,6 +104,8 @@ export function stateIdOf({ applied, baseId, epoch, interruption }: Copy): strin
 
 export function decide(announced: RoundFacts): Decision {
   const { outline } = announced;
+  const origins = judgeOrigins(outline, announced.members);
+  if (origins.type !== "agreed") return origins;
   // With one history an outdated copy loses by its epoch. In a merge it would bring back what has been deleted since.
   const members = announced.members.map((member) => {
     const usesSaved = member.copy === null && (outline.requireQuorum || isSavedCopyCurrent(member));
@@ -149,10 +154,13 @@ export function decide(announced: RoundFacts): Decision {
   const served = outline.requireQuorum ? chosen : [...chosen, ...holders.filter(hasCommands)];
   const result = resultOf(facts, chosen, releaseOf(members, chosen, isComplete), loss);
   const isRestored = !isComplete && chosen.length > 0 && chosen.every(({ copy }) => copy.isRestored);
+  const isClustersOwn =
+    (isComplete && namesAllNodes(voters)) || (outline.requireQuorum && chosen.length === 0);
+  const origin = origins.origin ?? (isClustersOwn ? result.epoch.id : undefined);
   return {
     type: "serve",
     parts: [first, ...others],
-    copy: { ...result, lostCopies, isRestored, isProvisional },
+    copy: { ...result, origin, lostCopies, isRestored, isProvisional },
     nowMs: startTimeMs(members, served, voters),
     voters,
     formerVoters,
@@ -310,7 +318,12 @@ function judgeHistory(
   const isForced = members.some((member) => member.isForced);
   const remainder = describeRemainder(newest !== null);
   const command = forceCommand(outline);
+  const renumbered = idsOf(members.filter(({ mayBeRenumbered }) => mayBeRenumbered));
   const lost = (cause: string) => {
+    if (!isForced && renumbered.length > 0)
+      return {
+        reason: `It waits for an administrator, because the files service_${outline.name}_* in the state directory of ${describeNodes(renumbered)} have another node id. To use them, stop each such node, put its present id in their names, and start it again. To continue with ${remainder}, run: ${command}`,
+      };
     if (isForced || !members.some(({ waitsAfterLoss }) => waitsAfterLoss))
       return { loss: `${LOSS_NOTICE}: ${cause}. It continues with ${remainder}.` };
     return {
@@ -336,6 +349,7 @@ function judgeHistory(
   const copied = idsOf(members.filter(({ record }) => record?.isCopied));
   if (copied.length > 0)
     return lost(`the state directory of ${describeNodes(copied)} is a copy, such as a backup`);
+  if (newest === null && renumbered.length > 0) return lost("its files have other node ids");
   const empty = members.filter(({ record, copy, isSaved }) => record === null && (copy === null || isSaved));
   const forgetful = idsOf(empty).filter((nodeId) => newest?.members.includes(nodeId));
   // A first round can end before all have accepted the initial state, and so before any has written its file.

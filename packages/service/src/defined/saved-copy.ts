@@ -8,17 +8,53 @@ import { type Copy, type Piece, savedHeaderSchema } from "./messages.ts";
 import { compareEpochs, historyOf, isAhead } from "./plan.ts";
 import type { ServiceParts } from "./round.ts";
 import { LAST_PIECE } from "./snapshot.ts";
+import { votersOf } from "./voters.ts";
 
 /** Tells the replica what is on the disk. @throws Error if that cannot be read */
 export function inspectStorage(parts: ServiceParts): void {
   const { replica, host } = parts;
-  const { isCopied, snapshotHeader } = host.storage.inspect();
+  const { isCopied, snapshotHeader, otherNodeIds = [] } = host.storage.inspect();
+  noteOtherNodes(parts, otherNodeIds);
   if (isCopied && replica.record !== null) replica.record.isCopied = true;
   if (snapshotHeader === null) return;
   const header = v.safeParse(v.pipe(v.string(), v.parseJson(), savedHeaderSchema), snapshotHeader);
   if (isCopied || replica.record === null) replica.savedUse = "backup";
-  if (header.success) replica.savedHeader = header.output;
-  else ignoreSavedCopy(parts, "Its header is damaged.");
+  if (!header.success) ignoreSavedCopy(parts, "Its header is damaged.");
+  else if (areForeign(header.output.copy.origin, replica.record?.origin)) ignoreForeignCopy(parts);
+  else replica.savedHeader = header.output;
+}
+
+function areForeign(origin: string | undefined, other: string | undefined): boolean {
+  return origin !== undefined && other !== undefined && origin !== other;
+}
+
+/** The files are never taken over, because the nodes of one machine may share a directory. */
+function noteOtherNodes({ replica, host, status, outline }: ServiceParts, nodeIds: readonly number[]): void {
+  const listed = votersOf(host.map, []).map(({ nodeId }) => nodeId);
+  replica.hasFilesOfOtherNodes = nodeIds.length > 0;
+  for (const nodeId of nodeIds) {
+    const text = `It does not use the files service_${outline.name}_${nodeId}* in the state directory, because this is node ${host.nodeId}. If the service lacks their data, restore them as a backup under the present id. Otherwise move them out of the directory, unless another node uses it.`;
+    if (!listed.includes(nodeId)) status.reportIncident("files", text);
+    else if (replica.record === null) status.log("warning", text);
+  }
+}
+
+/** Continues like a node with an empty state directory. Its record is replaced when it serves. */
+export function leaveFormerCluster(parts: ServiceParts): void {
+  const { replica, status } = parts;
+  replica.copy = null;
+  replica.record = null;
+  status.log("warning", "Its files come from another cluster. This node takes the state of the present one.");
+  if (replica.savedHeader !== undefined) ignoreForeignCopy(parts);
+}
+
+function ignoreForeignCopy(parts: ServiceParts): void {
+  const { replica, outline, host } = parts;
+  replica.savedHeader = undefined;
+  ignoreSavedCopy(
+    parts,
+    `It belongs to another cluster. The file service_${outline.name}_${host.nodeId}.snapshot stays in the state directory, and is renamed at the next clean stop.`,
+  );
 }
 
 /** The file stays, because the next start may be able to use it. @param reason a sentence */

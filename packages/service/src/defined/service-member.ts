@@ -19,7 +19,7 @@ import { type Announced, decide, NO_QUORUM, type Plan } from "./plan.ts";
 import { decodeText, MAX_BYTES, REQUEST } from "./protocol.ts";
 import { low32Bits, RingView } from "./ring-view.ts";
 import type { Round, ServiceParts } from "./round.ts";
-import { inspectStorage, saveCopy } from "./saved-copy.ts";
+import { inspectStorage, leaveFormerCluster, saveCopy } from "./saved-copy.ts";
 import { type Availability, ServiceStatus } from "./service-status.ts";
 import { Serving } from "./serving.ts";
 import { StateExchange } from "./state-exchange.ts";
@@ -387,6 +387,7 @@ export class ServiceMember {
         copy: replica.copy,
         record: replica.record,
         saved: replica.saved,
+        ...(replica.record === null && replica.hasFilesOfOtherNodes && { mayBeRenumbered: true }),
         finalProgress: [...replica.finalProgress.values()],
         nowMs: replica.nowMs,
         timeOfDayMs: Math.max(0, Math.floor(host.timeOfDayMs())),
@@ -410,16 +411,20 @@ export class ServiceMember {
       epoch: { sequence, round: number, id },
     });
     if (decision.type === "serve") {
-      this.#ring.versionConflict = null;
+      this.#ring.exclusionReason = null;
       this.#exchange(round, decision);
     } else if (decision.type === "wait") {
       // Excluded nodes count as absent, but the advice for absent nodes would not help.
-      const reason = this.#ring.versionConflict ?? decision.reason;
+      const reason = this.#ring.exclusionReason ?? decision.reason;
       status.log(reason === NO_QUORUM ? "info" : "warning", reason);
       this.#enter({ name: "waiting", round, reason, isInactive: decision.isInactive });
       this.#abandonCalls(reason);
+    } else if (decision.type === "foreign") {
+      if (!decision.nodeIds.includes(self.nodeId)) return;
+      leaveFormerCluster(round);
+      round.send({ type: "nextRound" });
     } else {
-      this.#ring.versionConflict ??= decision.reason;
+      this.#ring.exclusionReason ??= decision.reason;
       if (decision.nodeIds.includes(self.nodeId)) this.#withdraw(decision.reason);
     }
   }

@@ -24,6 +24,7 @@ const INCIDENT_MS = {
   lag: HOUR_MS,
   interruption: HOUR_MS,
   snapshot: HOUR_MS,
+  files: HOUR_MS,
 };
 type IncidentKind = keyof typeof INCIDENT_MS;
 

@@ -1,0 +1,311 @@
+import { describe, expect, it } from "vitest";
+import type { ServiceStorage } from "../src/index.ts";
+import { memoryStorage } from "../src/internal.ts";
+import { concatenate, JournalRing, journal } from "./journal-ring.ts";
+import { force, startAgain } from "./recovery-steps.ts";
+
+type Service = ReturnType<typeof journal>;
+const KINDS = [
+  { kind: "with requireQuorum", service: journal({ onLoss: "wait" }) },
+  { kind: "without requireQuorum", service: journal({ merge: concatenate }) },
+];
+const FOREIGN = "Its saved copy is not used. It belongs to another cluster.";
+const RETRY_MS = 120_000;
+
+/** A cluster that has stopped cleanly. It has formed many rings, so its epochs are the higher ones. */
+async function staging(service: Service, nodeIds: number[]): Promise<JournalRing> {
+  const ring = new JournalRing(service, nodeIds);
+  for (let rings = 0; rings < 20; rings++) ring.form(...nodeIds);
+  // Its origin must not be that of a cluster with the same nodes.
+  for (const nodeId of nodeIds) ring.start(nodeId, { hasLostDisk: true });
+  ring.form(...nodeIds);
+  await ring.on(nodeIds[0]!).add("staging");
+  await ring.stop(...nodeIds);
+  return ring;
+}
+
+/** A cluster of `founders` that has served, and whose nodelist then grows to `nodeIds`. */
+async function production(service: Service, founders: number[], nodeIds: number[]): Promise<JournalRing> {
+  const ring = new JournalRing(service, nodeIds);
+  for (const nodeId of founders) ring.setNodelist(nodeId, founders);
+  ring.isQuorate = () => true;
+  ring.form(...founders);
+  await ring.on(founders[0]!).add("production");
+  for (const nodeId of founders) ring.setNodelist(nodeId, nodeIds);
+  ring.isQuorate = (members) => 2 * members.length > nodeIds.length;
+  return ring;
+}
+
+/** Starts hosts with the disks that they had in another cluster. Like daemons, each is alone at first. */
+async function moveIn(ring: JournalRing, from: JournalRing): Promise<void> {
+  for (const nodeId of from.nodeIds) {
+    ring.node(nodeId).storage = from.node(nodeId).storage;
+    ring.start(nodeId);
+    await ring.formWithDisks(nodeId);
+  }
+}
+
+async function textsOf(storage: ServiceStorage): Promise<string[]> {
+  const texts: string[] = [];
+  for await (const text of storage.readSnapshot()) texts.push(text);
+  return texts;
+}
+
+const linesOf = (ring: JournalRing) => Promise.all(ring.nodeIds.map((nodeId) => ring.on(nodeId).all()));
+const onAll = (ring: JournalRing, ...lines: string[]) => ring.nodeIds.map(() => lines);
+
+describe.each(KINDS)("$kind, a host from another cluster", ({ service }) => {
+  async function joined(): Promise<JournalRing> {
+    const ring = await production(service, [1, 2], [1, 2, 3]);
+    await moveIn(ring, await staging(service, [3]));
+    await ring.formWithDisks(1, 2, 3);
+    return ring;
+  }
+
+  it("takes the state of the majority, and reports that alone", async () => {
+    const ring = await joined();
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+    expect(ring.status(3, "problem")).toContain(`${FOREIGN} The file service_journal_3.snapshot stays`);
+    expect([ring.errors(1), ring.errors(2), ring.errors(3).length]).toEqual([[], [], 1]);
+  });
+
+  it("keeps its saved copy beside the next one", async () => {
+    const ring = await joined();
+    const before = await textsOf(ring.node(3).storage("journal"));
+    await ring.stop(1, 2, 3);
+    const [, keptAs = ""] = /is kept as (\S+)\./.exec(ring.node(3).log.join()) ?? [];
+    expect(await textsOf(ring.node(3).storage(keptAs))).toEqual(before);
+    await startAgain(ring, [1, 2, 3]);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+  });
+
+  it("does not return to its saved copy after a power cut", async () => {
+    const ring = await joined();
+    for (const nodeId of ring.nodeIds) ring.start(nodeId);
+    await ring.formWithDisks(1, 2, 3);
+    expect(ring.status(3, "problem")).toContain(FOREIGN);
+    force(ring, 1);
+    await ring.settleWithDisks();
+    expect(await linesOf(ring)).toEqual(onAll(ring));
+  });
+
+  it("is outvoted by nodes that have only their files", async () => {
+    const ring = await production(service, [1, 2], [1, 2, 3]);
+    await ring.stop(1, 2);
+    await moveIn(ring, await staging(service, [3]));
+    await startAgain(ring, [1, 2, 3]);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+  });
+
+  it("causes no report of a loss if it has only a record", async () => {
+    const ring = await production(service, [1, 2], [1, 2, 3]);
+    const other = await staging(service, [3]);
+    const storage = memoryStorage();
+    storage("journal").save(other.node(3).storage("journal").load()!, () => undefined);
+    other.node(3).storage = storage;
+    await moveIn(ring, other);
+    await ring.formWithDisks(1, 2, 3);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+    expect([ring.errors(1), ring.status(3, "problem") ?? ""]).toEqual([
+      [],
+      expect.not.stringContaining(FOREIGN),
+    ]);
+  });
+
+  it("makes the service wait until a majority is there to decide", async () => {
+    const ring = await production(service, [1, 2], [1, 2, 3]);
+    await moveIn(ring, await staging(service, [3]));
+    await ring.formWithDisks(1, 3);
+    force(ring, 1);
+    for (const nodeId of [1, 3])
+      expect(ring.status(nodeId, "reason")).toContain("different clusters: node 1; node 3.");
+    await ring.formWithDisks(1, 2, 3);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+  });
+
+  it("does not win a tie by its lower id, and the advice ends the wait", async () => {
+    const ring = await production(service, [2], [1, 2]);
+    await moveIn(ring, await staging(service, [1]));
+    await ring.formWithDisks(1, 2);
+    expect(ring.states).toEqual(["waiting", "waiting"]);
+    ring.start(1, { hasLostDisk: true });
+    await ring.formWithDisks(1, 2);
+    force(ring, 1);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+  });
+
+  it("does not displace a state in use together with others", async () => {
+    const ring = await production(service, [1], [1, 2, 3]);
+    await moveIn(ring, await staging(service, [2, 3]));
+    await ring.formWithDisks(1, 2, 3);
+    expect([ring.states, ring.linesOf(1)]).toEqual([["waiting", "waiting", "waiting"], ["production"]]);
+  });
+});
+
+describe("a node with unsaved commands of another cluster", () => {
+  it("keeps them, and stays out while the majority serves", async () => {
+    const { service } = KINDS[1]!;
+    const ring = await production(service, [1, 2], [1, 2, 3]);
+    await moveIn(ring, await staging(service, [3]));
+    await ring.on(3).add("unsaved");
+    await ring.formWithDisks(1, 2, 3);
+    ring.pass(RETRY_MS);
+    expect(ring.states).toEqual(["serving", "serving", "stopped"]);
+    expect(ring.status(3, "reason")).toContain(
+      "on node 3 belongs to another cluster than that on nodes 1, 2",
+    );
+    expect([await ring.on(1).all(), ring.linesOf(3)]).toEqual([["production"], ["staging", "unsaved"]]);
+  });
+});
+
+describe("without requireQuorum", () => {
+  const { service } = KINDS[1]!;
+
+  it.each([
+    ["list each other", [1, 2, 3]],
+    ["have no nodelist", []],
+  ])("nodes that %s are merged after they have started apart and restarted", async (_, listed) => {
+    const ring = new JournalRing(service);
+    for (const nodeId of ring.nodeIds) {
+      ring.setNodelist(nodeId, listed);
+      ring.form(nodeId);
+      await ring.on(nodeId).add(nodeId);
+    }
+    await ring.stop(1, 2, 3);
+    await startAgain(ring, [1, 2, 3]);
+    expect((await ring.on(1).all()).sort()).toEqual([1, 2, 3]);
+  });
+
+  it("a state is merged with that of a majority which has lost its disks and begun anew", async () => {
+    const ring = JournalRing.formed(service);
+    await ring.on(1).add("old");
+    await ring.stop(1);
+    for (const nodeId of [2, 3]) ring.start(nodeId, { hasLostDisk: true });
+    ring.form(2, 3);
+    await ring.on(2).add("new");
+    ring.start(1);
+    await ring.formWithDisks(1, 2, 3);
+    expect((await ring.on(1).all()).sort()).toEqual(["new", "old"]);
+  });
+
+  it("running clusters are merged when their nodelists are joined", async () => {
+    const ring = await production(service, [1], [1, 2]);
+    ring.setNodelist(2, [2]);
+    ring.form(2);
+    await ring.on(2).add("other");
+    ring.setNodelist(2, [1, 2]);
+    ring.form(1, 2);
+    expect((await ring.on(1).all()).sort()).toEqual(["other", "production"]);
+  });
+
+  it("a node that has taken the state of a moved host does not bring it in", async () => {
+    const ring = await production(service, [1, 2, 3], [1, 2, 3, 4, 5]);
+    await moveIn(ring, await staging(service, [5]));
+    await ring.formWithDisks(4, 5);
+    await ring.formWithDisks(1, 2, 3, 4, 5);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+  });
+});
+
+it("a cluster whose first start was forced keeps its state when the missing host comes from another", async () => {
+  const ring = new JournalRing();
+  ring.form(1, 2);
+  force(ring, 1);
+  await ring.on(1).add("production");
+  await moveIn(ring, await staging(journal(), [3]));
+  await ring.formWithDisks(1, 2, 3);
+  expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+});
+
+describe.each(KINDS)("$kind, files without an origin", ({ service }) => {
+  const withoutOrigin = (text: string) =>
+    text.replace(/"origin":"[^"]*",?|,"origin":"[^"]*"/, "").replace(",}", "}");
+
+  async function removeOrigin(storage: ServiceStorage): Promise<void> {
+    const texts = await textsOf(storage);
+    storage.save(withoutOrigin(storage.load()!), () => undefined);
+    await storage.writeSnapshot(
+      (async function* () {
+        yield* texts.map(withoutOrigin);
+      })(),
+    );
+  }
+
+  it("are used as any others, and get one when all nodes have met", async () => {
+    const ring = JournalRing.formed(service);
+    await ring.on(1).add("production");
+    await ring.stop(1, 2, 3);
+    for (const nodeId of ring.nodeIds) await removeOrigin(ring.node(nodeId).storage("journal"));
+    await startAgain(ring, [1, 2]);
+    expect(ring.node(1).storage("journal").load()).not.toContain("origin");
+    ring.start(3);
+    await ring.formWithDisks(1, 2, 3);
+    await moveIn(ring, await staging(service, [3]));
+    await ring.formWithDisks(1, 2, 3);
+    expect(await linesOf(ring)).toEqual(onAll(ring, "production"));
+    expect(ring.errors(1)).toEqual([]);
+  });
+});
+
+describe("a state directory with the files of another node id", () => {
+  const UNUSED =
+    "It does not use the files service_journal_7* in the state directory, because this is node 1.";
+
+  function startWithFilesOf(ring: JournalRing, nodeId: number, otherNodeId: number, isEmpty = true): void {
+    const real = isEmpty ? memoryStorage()("journal") : ring.node(nodeId).storage("journal");
+    ring.node(nodeId).storage = () => ({
+      ...real,
+      inspect: () => ({ ...real.inspect(), otherNodeIds: [otherNodeId] }),
+    });
+    ring.start(nodeId);
+  }
+
+  it.each(KINDS)("is a problem $kind if that node is not in the nodelist", ({ service }) => {
+    const ring = JournalRing.formed(service);
+    startWithFilesOf(ring, 1, 7, false);
+    ring.form(1, 2, 3);
+    expect([ring.status(1, "state"), ring.status(1, "problem")]).toEqual([
+      "serving",
+      expect.stringContaining(UNUSED),
+    ]);
+  });
+
+  it("makes a service with requireQuorum wait instead of starting anew", async () => {
+    const ring = new JournalRing();
+    startWithFilesOf(ring, 1, 2);
+    startWithFilesOf(ring, 2, 1);
+    ring.form(1, 2, 3);
+    expect(ring.status(3, "reason")).toContain(
+      "service_journal_* in the state directory of nodes 1, 2 have another node id",
+    );
+    force(ring, 3);
+    expect(await ring.on(1).all()).toEqual([]);
+    expect(ring.status(1, "problem")).toContain("may be lost: its files have other node ids");
+  });
+
+  it("makes it wait instead of returning to an older state", async () => {
+    const ring = JournalRing.formed();
+    await ring.stop(1, 2, 3);
+    ring.start(1);
+    startWithFilesOf(ring, 2, 3);
+    startWithFilesOf(ring, 3, 2);
+    await ring.formWithDisks(1, 2, 3);
+    expect(ring.status(1, "reason")).toContain("of nodes 2, 3 have another node id");
+  });
+
+  it("is only logged on clones of a node, which take its state", async () => {
+    const ring = await production(journal(), [1], [1, 2, 3]);
+    for (const nodeId of [2, 3]) startWithFilesOf(ring, nodeId, 1);
+    ring.form(1, 2, 3);
+    expect([await ring.on(3).all(), ring.errors(3)]).toEqual([["production"], []]);
+    expect(ring.node(3).log.join()).toContain("It does not use the files service_journal_1*");
+  });
+
+  it("changes nothing once the nodes that share it have their own", async () => {
+    const ring = JournalRing.formed();
+    for (const nodeId of ring.nodeIds) startWithFilesOf(ring, nodeId, (nodeId % 3) + 1, false);
+    ring.form(1, 2, 3);
+    expect(ring.states).toEqual(["serving", "serving", "serving"]);
+    expect(ring.node(1).log.join()).not.toContain("does not use");
+  });
+});
