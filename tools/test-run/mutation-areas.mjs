@@ -18,7 +18,7 @@ const ringArea = (file, ...more) => ({
  * @type {Record<string, { files: string[], tests: string[], maxTurns?: number }>}
  */
 export const AREAS = {
-  gather: ringArea("gather", "membership-reason"),
+  gather: ringArea("gather", "membership-reason", "slow-nodes"),
   commit: ringArea("commit"),
   recovery: ringArea("recovery"),
   "token-visit": ringArea("token-visit"),

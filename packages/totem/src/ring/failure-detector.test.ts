@@ -423,6 +423,14 @@ describe("a silent node (spec totem 13.6)", () => {
     expect(detector.isSilent(UNWATCHED_NODE, 600)).toBe(false);
   });
 
+  it("counts as answering until a probe is overdue, and again after a rotation", () => {
+    const detector = probing(TIMEOUT_MS);
+    expect([199, 200].map((nowMs) => detector.isAnswering(2, nowMs))).toEqual([true, false]);
+    expect(detector.isAnswering(UNWATCHED_NODE, 199)).toBe(false);
+    detector.tokenReturned(200, 210);
+    expect(detector.isAnswering(2, 210)).toBe(true);
+  });
+
   it("never counts as silent without a failure timeout", () => {
     expect(probing().isSilent(2, 9000)).toBe(false);
   });

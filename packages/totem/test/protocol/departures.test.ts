@@ -83,6 +83,7 @@ describe("failed to receive (spec totem 13.2)", () => {
       encoded({ from: 3, processors: [1, 2, 3], failed: [3], ringSequence: 5 }),
     ]);
     expect(ring.tokens).toHaveLength(10);
+    expect(ring.proposal?.candidates).toEqual([3]);
   });
 
   it("is not declared for another node's aru", () => {

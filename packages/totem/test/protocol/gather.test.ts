@@ -136,6 +136,12 @@ describe("every reason for GATHER, with its number (spec totem 4.3)", () => {
 });
 
 describe("entering GATHER (spec totem 6.1)", () => {
+  it("tells the upper layer the nodes that have not failed", () => {
+    const ring = ringIn("operational", { nodeId: 3 });
+    ring.receive(join({ from: 1, processors: [1, 2, 3], failed: [2], ringSequence: 5 }));
+    expect(ring.proposal).toEqual({ candidates: [1, 3], tokenTimeoutMs: TOKEN_MS });
+  });
+
   it("resets the consensus, which must be reached again", () => {
     const ring = ringIn("gather", { nodeId: 2 });
     ring.receive(join({ from: 1, processors: [1, 2, 3], ringSequence: 1 }));

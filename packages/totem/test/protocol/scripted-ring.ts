@@ -1,5 +1,5 @@
 import { ByteSpan } from "@corosync/codec";
-import type { ConfigurationChange, MembershipReason, RingId } from "@corosync/virtual-synchrony";
+import type { ConfigurationChange, MembershipReason, Proposal, RingId } from "@corosync/virtual-synchrony";
 import type { PacketSource, RingEnvironment, UpperLayer } from "../../src/ring/environment.ts";
 import { Ring } from "../../src/ring/ring.ts";
 import { GatherReason } from "../../src/ring/ring-core.ts";
@@ -70,6 +70,8 @@ export class ScriptedRing implements PacketSource {
   /** The ring's actions, in order: "persist 5", "commit_token", "mcast", "deliver x", "transitional 1,2". */
   readonly trace: string[] = [];
   readonly changes: ConfigurationChange[] = [];
+  /** The ring that the node has last tried to form. */
+  proposal: Proposal | null = null;
   /** The reason for the latest change. */
   reason: MembershipReason | null = null;
   readonly logs: string[] = [];
@@ -144,6 +146,9 @@ export class ScriptedRing implements PacketSource {
       receive: (from, payload) => {
         this.trace.push(`deliver ${Buffer.from(payload.copy()).toString("latin1")} from ${from}`);
         return this.payloadFault;
+      },
+      ringProposed: (proposal) => {
+        this.proposal = proposal;
       },
       configurationChanged: ({ reason, ...change }) => {
         this.changes.push(change);
