@@ -73,8 +73,8 @@ it("createRing warns of a quarantine on both sides, and reconfigure ends it", { 
   await advanceUntil(() => rings.every((ring) => ring.members.length < 3));
   expect(warnings).toEqual(expect.arrayContaining([OF_THIRD, OF_ITSELF]));
 
-  for (const ring of rings) ring.reconfigure({ ...settings, quarantineMs: 0 });
-  for (const ring of rings) ring.reconfigure(settings);
+  for (const quarantineMs of [0, settings.quarantineMs])
+    for (const ring of rings) ring.reconfigure({ quarantineMs });
   await advanceUntil(isWhole);
 });
 

@@ -6,6 +6,7 @@ export { type CreateRingOptions, createRing } from "./create-ring/create-ring.ts
 export type { RingEvent, RingEvents, RingMembership, RingMessage } from "./create-ring/event-queue.ts";
 export { JoinedRing } from "./create-ring/joined-ring.ts";
 export { RingError, type RingErrorCode } from "./create-ring/ring-error.ts";
+export type { SettingChanges } from "./create-ring/ring-settings.ts";
 export type { EventLoop } from "./driver/event-loop.ts";
 export type { RingIdStore } from "./driver/ring-id-pause.ts";
 export { type OpenTotemOptions, openTotem, TotemDriver, type TotemDriverOptions } from "./driver.ts";

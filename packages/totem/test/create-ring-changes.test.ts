@@ -6,10 +6,12 @@ import {
   createRing,
   type JoinedRing,
   type OpenTransport,
+  type SettingChanges,
   type TotemSettings,
   udp,
   udpu,
 } from "../src/index.ts";
+import { Totem } from "../src/totem.ts";
 import { PROCESSOR_COUNT_MAX } from "../src/wire/join.ts";
 import { freePort, LONG_TIMEOUTS, loopbackNetwork, SHORT_TIMEOUTS } from "./socket-ring.ts";
 
@@ -115,6 +117,56 @@ describe("live changes to a ring from createRing", () => {
     await ring.leave();
     await expect(ring.setMemberList([member(1)])).rejects.toThrow("CS_ERR_BAD_HANDLE");
     expect(() => ring.reconfigure(LONG_TIMEOUTS)).toThrow("CS_ERR_BAD_HANDLE");
+  });
+});
+
+describe("reconfigure", () => {
+  /** Opens node 1 alone. `applied` resolves with the configuration that its protocol got last. */
+  async function openWith(settings: TotemSettings, listed = [1]) {
+    const spy = vi.spyOn(Totem.prototype, "reconfigure");
+    onTestFinished(() => spy.mockRestore());
+    const ring = await open(1, listed, createMemoryNetwork().transport, { settings });
+    return { ring, applied: () => Promise.resolve().then(() => spy.mock.lastCall?.[0]) };
+  }
+
+  it("changes only the given settings, and the defaults that derive from them", async () => {
+    const { ring, applied } = await openWith({ failureTimeoutMs: 800 });
+    ring.reconfigure({ windowScale: 10 });
+    ring.reconfigure({ tokenTimeoutMs: 1000 });
+    const expected = {
+      failureTimeoutMs: 800,
+      windowSizePackets: 500,
+      tokenTimeoutMs: 1000,
+      consensusMs: 1200,
+    };
+    expect(await applied()).toMatchObject(expected);
+    await ring.setMemberList([1, 2, 3].map((id) => member(id)));
+    expect(await applied()).toMatchObject(expected);
+  });
+
+  it("returns a setting to its default for undefined", async () => {
+    const { ring, applied } = await openWith({ failureTimeoutMs: 5000, windowScale: 10, joinMs: 60 });
+    ring.reconfigure({ failureTimeoutMs: undefined, windowScale: undefined });
+    const expected = { failureTimeoutMs: 0, tokenTimeoutMs: 3000, windowScale: 3, joinMs: 60 };
+    expect(await applied()).toMatchObject(expected);
+    await ring.setMemberList([1, 2, 3].map((id) => member(id)));
+    expect(await applied()).toMatchObject({ ...expected, tokenTimeoutMs: 3650 });
+  });
+
+  it("keeps nothing of a refused call, or of later changes to the caller's object", async () => {
+    const settings = { joinMs: 60 };
+    const { ring, applied } = await openWith(settings);
+    settings.joinMs = 70;
+    expect(() => ring.reconfigure({ quarantineMs: 0, consensusMs: 55 })).toThrow("at least joinMs (60)");
+    expect(() => ring.reconfigure({ tokn: undefined } as SettingChanges)).toThrow('unknown setting "tokn"');
+    ring.reconfigure({});
+    expect(await applied()).toMatchObject({ joinMs: 60, quarantineMs: 5000, consensusMs: 3600 });
+  });
+
+  it("keeps the member list if the settings do not suit the new one", async () => {
+    const { ring } = await openWith({ tokenRetransmitMs: 3200 }, [1, 2, 3]);
+    await expect(ring.setMemberList([member(1)])).rejects.toThrow("less than tokenTimeoutMs (3000)");
+    await expect(ring.waitForMembers(4)).rejects.toThrow("between 1 and 3");
   });
 });
 

@@ -23,7 +23,7 @@ import type { RingEvent, RingEvents } from "./event-queue.ts";
 import { MulticastQueue } from "./multicast-queue.ts";
 import { MEMBERS, NODE_IDS } from "./option-schemas.ts";
 import { RingError } from "./ring-error.ts";
-import { ringConfig } from "./ring-settings.ts";
+import { changedSettings, ringConfig, type SettingChanges } from "./ring-settings.ts";
 import { withScaledWindow } from "./scaled-window.ts";
 
 const DEFAULT_QUEUED_BYTES = 64 * 1024 * 1024;
@@ -76,7 +76,7 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     this.nodeId = groups.nodeId;
     this.#running = running;
     this.#onMemberList = options.onMemberList;
-    this.#settings = settings;
+    this.#settings = { ...settings };
     this.#packetBytes = options.packetBytes;
     this.#config = this.#configOf(settings);
     this.#dispatcher = new EventDispatcher(maxQueuedBytes, () => {
@@ -206,27 +206,33 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
   /**
    * Replaces the member list while the ring runs. Do this on all members at about the same time. Nodes that
    * are no longer listed are cut off; if one of them is in the ring, the ring re-forms without it. New
-   * nodes can join. Resolves when messages can be sent to the new members.
-   * @throws RangeError for an invalid list, or one in which this node is missing or has moved; RingError when
-   *   this node has left the ring; the transport's error when a new member cannot be sent to
+   * nodes can join. Resolves when messages can be sent to the new members. Let a member `leave` before you remove it,
+   * or the ring waits for it as for one that has died. The settings stay; default timeouts follow the list's length.
+   * @throws RangeError for an invalid list, one in which this node is missing or has moved, or one whose default
+   *   timeouts conflict with the settings; RingError when this node has left the ring; the transport's error when a
+   *   new member cannot be sent to
    */
   async setMemberList(members: readonly Member[]): Promise<void> {
     if (this.#ended !== null) throw wasClosed();
     checkArgument("members", members, MEMBERS);
     requireDistinctAddresses(members);
+    // The settings must suit the new length, and a refusal must come before any change.
+    this.#configOf(this.#settings, members.length);
     // The ring has the new list even if the transport then fails.
     await this.#running.setMemberList(members).finally(this.#onMemberList);
-    this.reconfigure(this.#settings);
+    this.reconfigure({});
   }
 
   /**
-   * Replaces the settings while the ring runs. Settings that are not given get the defaults of `createRing`, except
-   * `netMtuBytes`, which stays. A running timer keeps its old value until it is set again.
-   * @throws RangeError for an invalid setting; RingError when this node has left the ring
+   * Changes the given settings of this node while the ring runs, and keeps the others. The value undefined returns a
+   * setting to the default of `createRing`. Defaults that derive from a changed setting follow it, as `consensusMs`
+   * follows `tokenTimeoutMs`. `netMtuBytes` never changes. A running timer keeps its old value until it is set again.
+   * @throws RangeError for an invalid setting, and then nothing is changed; RingError when this node has left the ring
    */
-  reconfigure(settings: TotemSettings): void {
+  reconfigure(changes: SettingChanges): void {
     if (this.#ended !== null) throw wasClosed();
-    checkArgument("settings", settings, OBJECT);
+    checkArgument("settings", changes, OBJECT);
+    const settings = changedSettings(this.#settings, changes);
     const config = this.#configOf(settings);
     this.#settings = settings;
     this.#config = config;
@@ -234,8 +240,8 @@ export class JoinedRing implements AsyncIterable<RingEvent>, AsyncDisposable {
     queueMicrotask(() => this.#running.totem.reconfigure(config));
   }
 
-  #configOf(settings: TotemSettings): TotemConfig {
-    return ringConfig(this.#running.members.length, withScaledWindow(settings, this.#packetBytes));
+  #configOf(settings: TotemSettings, memberCount = this.#running.members.length): TotemConfig {
+    return ringConfig(memberCount, withScaledWindow(settings, this.#packetBytes));
   }
 
   /** Drops packets from and to these nodes, to test partitions. Each call replaces the previous list. */

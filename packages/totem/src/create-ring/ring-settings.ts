@@ -64,6 +64,15 @@ export function isSetting(name: string): boolean {
   return [LIMITS, OPTIONAL_LIMITS, SWITCHES].some((names) => Object.hasOwn(names, name));
 }
 
+/** New values for some settings. The value undefined stands for the default. */
+export type SettingChanges = { readonly [Name in keyof TotemConfig]?: TotemConfig[Name] | undefined };
+
+/** Returns the settings with the changes applied. Unknown names are kept even if undefined, for `ringConfig` to refuse. */
+export function changedSettings(settings: TotemSettings, changes: SettingChanges): TotemSettings {
+  const entries = Object.entries({ ...settings, ...changes });
+  return Object.fromEntries(entries.filter(([name, value]) => value !== undefined || !isSetting(name)));
+}
+
 /**
  * The configuration of a ring with `memberCount` members.
  * @throws RangeError for an unknown setting, or one that is out of Corosync's limits, given or derived
