@@ -10,6 +10,7 @@ import {
   whenAborted,
 } from "@corosync/service";
 import { Listeners, pause } from "@corosync/service/internal";
+import { Waiters } from "@corosync/support";
 import { BackOff, type ReconnectOptions } from "./back-off.ts";
 import { isTransient, ReconnectingSession, type SessionEnvironment } from "./reconnecting-session.ts";
 
@@ -46,6 +47,12 @@ export class Connections implements SessionEnvironment {
   #reachable = true;
   /** Whether `disconnected` has been emitted, and the loss has not ended yet. */
   #lost = false;
+  /**
+   * The requests that were made since a connection was lost, or null if none is held. Connections notice the end of the
+   * executive one by one, and a request on one that has not yet would fail instead of waiting. They are held only until
+   * the first attempt to reconnect has ended, so that a service that stays away does not block the others.
+   */
+  #held: Waiters | null = null;
 
   constructor(options: ConnectionsOptions) {
     this.#options = options;
@@ -73,6 +80,8 @@ export class Connections implements SessionEnvironment {
   #sharedConnection(service: string, signal: AbortSignal | undefined): Promise<ClientConnection> {
     if (this.#isClosed) return Promise.reject(closedError(service));
     let shared = this.#shared.get(service);
+    if (shared !== undefined && this.#held !== null)
+      return this.#held.wait(signal).then(() => this.#sharedConnection(service, signal));
     if (shared === undefined) {
       shared = new SharedConnection(this.of(service));
       this.#shared.set(service, shared);
@@ -89,7 +98,7 @@ export class Connections implements SessionEnvironment {
   }
 
   /** Opens a connection to the service. With `waitUntilReady`, it retries until the service accepts clients. */
-  async open(service: string, signal: AbortSignal): Promise<ClientConnection> {
+  async #open(service: string, signal: AbortSignal): Promise<ClientConnection> {
     for (;;) {
       signal.throwIfAborted();
       try {
@@ -104,11 +113,24 @@ export class Connections implements SessionEnvironment {
     }
   }
 
+  async reopen(service: string, signal: AbortSignal): Promise<ClientConnection> {
+    try {
+      return await this.#open(service, signal);
+    } finally {
+      this.#releaseRequests();
+    }
+  }
+
+  #releaseRequests(): void {
+    this.#held?.resolve();
+    this.#held = null;
+  }
+
   async openFirst(service: string, signal: AbortSignal): Promise<ClientConnection> {
     const backOff = this.reconnect === null ? null : new BackOff(this.reconnect);
     for (;;) {
       try {
-        return await this.open(service, signal);
+        return await this.#open(service, signal);
       } catch (error) {
         if (backOff === null || this.#reachable || signal.aborted || !isTransient(error)) throw error;
       }
@@ -129,7 +151,10 @@ export class Connections implements SessionEnvironment {
 
   sessionLost(session: ReconnectingSession, error: CsError): void {
     this.#reachable = false;
-    if (this.reconnect !== null) this.#reconnecting.add(session);
+    if (this.reconnect !== null) {
+      this.#reconnecting.add(session);
+      this.#held ??= new Waiters();
+    }
     if (this.#lost) return;
     this.#lost = true;
     this.listeners.emit({ type: "disconnected", error });
@@ -138,6 +163,7 @@ export class Connections implements SessionEnvironment {
   sessionRestored(session: ReconnectingSession): void {
     const wasReconnecting = this.#reconnecting.delete(session);
     if (!wasReconnecting || this.#reconnecting.size > 0) return;
+    this.#releaseRequests();
     if (!this.#lost || this.#isClosed) return;
     this.#lost = false;
     this.listeners.emit({ type: "reconnected" });

@@ -13,8 +13,9 @@ import { BackOff, type ReconnectOptions } from "./back-off.ts";
 /** What a session needs from the cluster's connections. */
 export interface SessionEnvironment {
   readonly reconnect: ReconnectOptions | null;
-  open(service: string, signal: AbortSignal): Promise<ClientConnection>;
-  /** Opens the first connection of a session. Unlike `open`, it waits for a lost executive to return. */
+  /** Makes one attempt to replace a lost connection. */
+  reopen(service: string, signal: AbortSignal): Promise<ClientConnection>;
+  /** Opens the first connection of a session. Unlike `reopen`, it waits for a lost executive to return. */
   openFirst(service: string, signal: AbortSignal): Promise<ClientConnection>;
   /** Waits that many ms, or until any connection to the executive opens. @throws the signal's reason */
   waitForRetry(ms: number, signal: AbortSignal): Promise<void>;
@@ -90,7 +91,7 @@ export class ReconnectingSession implements Session {
     const isReconnect = kind === "reconnect";
     const environment = this.#environment;
     const connection = await (isReconnect
-      ? environment.open(this.#service, signal)
+      ? environment.reopen(this.#service, signal)
       : environment.openFirst(this.#service, signal));
     this.#connection = connection;
     try {

@@ -62,9 +62,9 @@ export class FakeExecutive implements ConnectionHandler {
       });
   }
 
-  /** Disconnects every client but keeps running. */
-  drop(): void {
-    for (const connection of [...this.#connections]) connection.close("the test wants it");
+  /** Disconnects every client, or the newest `count`, but keeps running. */
+  drop(count = Infinity): void {
+    for (const connection of [...this.#connections].slice(-count)) connection.close("the test wants it");
   }
 
   sendEvent(number: number): void {

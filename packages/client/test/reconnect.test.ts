@@ -88,6 +88,43 @@ describe("a cluster that reconnects", () => {
     expect(await waiting).toBe(2);
   });
 
+  it("holds a request that is made at `disconnected`, when its own connection has not noticed the loss", async () => {
+    const executive = new FakeExecutive();
+    const cluster = await connected(executive, { reconnect: true });
+    await cluster.cpg.localNodeId();
+    await using _subscription = await cluster.service(numbers);
+    const answer = new Promise((resolve) =>
+      cluster.on("disconnected", () => resolve(cluster.cpg.localNodeId())),
+    );
+    await executive.stop();
+    await executive.attempts(2);
+    executive.start();
+    expect(await answer).toBe(2);
+  });
+
+  it.each([
+    ["its service stays away", FAST, () => undefined],
+    [
+      "it is closed",
+      { initialMs: 3_600_000, maxMs: 3_600_000 },
+      (lost: AsyncDisposable) => lost[Symbol.asyncDispose](),
+    ],
+  ])(
+    "answers requests on other connections after a subscription is lost and %s",
+    async (_name, reconnect, act) => {
+      const executive = new FakeExecutive(["cpg", "numbers"]);
+      const cluster = await connect({ open: executive.open, reconnect });
+      clusters.push(cluster);
+      await cluster.cpg.localNodeId();
+      const subscription = await cluster.service(numbers);
+      executive.names = ["cpg"];
+      await Promise.all([nextEvent(cluster, "disconnected"), executive.drop(1)]);
+      const answer = cluster.cpg.localNodeId();
+      await act(subscription);
+      expect(await answer).toBe(1);
+    },
+  );
+
   it("resumes a subscription and marks the gap with events", async () => {
     const executive = new FakeExecutive();
     const cluster = await connected(executive, { reconnect: true });
