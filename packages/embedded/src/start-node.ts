@@ -26,7 +26,12 @@ import {
   type TotemConfig,
   type TotemSettings,
 } from "@corosync/totem";
-import { ringConfig, subsystemLogs, USUAL_FAILURE_TIMEOUT_MS } from "@corosync/totem/internal";
+import {
+  ringConfig,
+  subsystemLogs,
+  USUAL_FAILURE_TIMEOUT_MS,
+  warningOfUnlisted,
+} from "@corosync/totem/internal";
 import { checkServices, loadServices, notLoaded, type ServiceOption } from "./load-services.ts";
 import { socketListener } from "./socket-directory.ts";
 
@@ -168,7 +173,7 @@ export async function startNode(
     { nodeId, members, totem, map },
     {
       ...systemPlatform(nodeId, options.ringIdDirectory, subsystemLogs(options.logger)),
-      openRing: (ring) => openTotem({ ...ring, transport }),
+      openRing: (ring) => openTotem({ ...ring, transport: warningOfUnlisted(transport, warn) }),
       services: (builtIn) => loadServices(services, engines, builtIn, failed.signal),
       listen: (service, handler) => {
         const memory = memoryTransport(handler, { service, ...(loop && { loop }) });

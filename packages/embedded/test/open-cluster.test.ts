@@ -146,3 +146,20 @@ it("keeps the other settings when a key of totem is written", async () => {
   const values = ["join", "token", "window_size"].map((key) => cmap.get(`runtime.config.totem.${key}`));
   expect(await Promise.all(values)).toMatchObject([{ value: 60 }, { value: 700 }, { value: 80 }]);
 });
+
+it("warns of a node that is not among its members", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  const now = vi.spyOn(performance, "now");
+  onTestFinished(() => void vi.restoreAllMocks());
+  const transport = vi.fn(ring.options.transport);
+  await ring.open(1, { transport });
+  const startMs = performance.now();
+  for (let seconds = 0; seconds <= 11; seconds++) {
+    now.mockReturnValueOnce(startMs + 1000 * seconds);
+    transport.mock.lastCall?.[0].unlistedSender?.("node 3");
+  }
+  expect(warn).toHaveBeenCalledWith(
+    expect.stringMatching(/^members: node 1 .* from node 3,/),
+    "ClusterWarning",
+  );
+});

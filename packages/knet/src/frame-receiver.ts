@@ -75,6 +75,7 @@ export class FrameReceiver {
     }
     const host = this.#table.hosts.get(frame.hostId);
     if (host === undefined) {
+      this.#environment.unknownHost?.(frame.hostId);
       this.#refuse(from, `The sender, host ${frame.hostId}, is unknown`);
     } else if (frame.type === FrameType.Data) {
       if (this.#envelope.overheadBytes > 0) {

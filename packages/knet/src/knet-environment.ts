@@ -56,6 +56,8 @@ export interface HostEvents {
   pathChanged?(hostId: number): void;
   /** Called for each datagram, which is dropped unread, from a numeric address that no host has. */
   unlisted?(address: string): void;
+  /** Called for each frame, which is dropped, that comes from the address of a host but has an id that no host has. */
+  unknownHost?(hostId: number): void;
   /** Called for each datagram from the address of a host that the envelope cannot open. */
   undecryptable?(address: string): void;
 }

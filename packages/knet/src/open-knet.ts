@@ -156,6 +156,7 @@ export class Knet implements AsyncDisposable {
       heard: (hostId) => options.heard?.(hostId),
       pathChanged: (hostId) => options.pathChanged?.(hostId),
       unlisted: (address) => options.unlisted?.(address),
+      unknownHost: (hostId) => options.unknownHost?.(hostId),
       undecryptable: (address) => options.undecryptable?.(address),
       log: this.#log,
     });

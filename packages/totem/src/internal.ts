@@ -4,6 +4,7 @@ export { takeUnstartedRing } from "./create-ring/create-ring.ts";
 export { LOGGER } from "./create-ring/option-schemas.ts";
 export { ringConfig } from "./create-ring/ring-settings.ts";
 export { withScaledWindow } from "./create-ring/scaled-window.ts";
+export { warningOfUnlisted } from "./create-ring/sender-warnings.ts";
 export { SYSTEM_LOOP } from "./driver/event-loop.ts";
 export type { GroupCounters } from "./group/totem-groups.ts";
 export { TotemGroups } from "./group/totem-groups.ts";

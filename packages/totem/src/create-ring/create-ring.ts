@@ -25,6 +25,7 @@ import { protectedTransport } from "./protected-transport.ts";
 import { RingError } from "./ring-error.ts";
 import { isSetting, ringConfig } from "./ring-settings.ts";
 import { withScaledWindow } from "./scaled-window.ts";
+import { warningOfUnlisted } from "./sender-warnings.ts";
 
 /** A packet of this length fits one Ethernet frame, with the headers of IPv6, UDP and knet and with encryption. */
 const UNFRAGMENTED_BYTES = 1360;
@@ -48,7 +49,10 @@ const UNSTARTED_RINGS = new WeakMap<JoinedRing, UnstartedRing>();
 export interface CreateRingOptions {
   /** The id of this node: 1 to 2^32 - 1, unique in the cluster. */
   readonly nodeId: number;
-  /** All nodes that may be in the ring, this one included: at most 384, each with a numeric IP address of its own. */
+  /**
+   * All nodes that may be in the ring, this one included: at most 384, each with a numeric IP address of its own. Any
+   * other node that keeps sending to this one causes a process warning of the type "ClusterWarning".
+   */
   readonly members: readonly Member[];
   readonly transport: OpenTransport;
   /**
@@ -122,7 +126,11 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
   if (options.maxQueuedBytes !== undefined) checkQueuedBytes(options.maxQueuedBytes);
   requireDistinctAddresses(members);
   let listed = () => members;
-  const open = protectedTransport(options, () => listed());
+  const warn = (text: string) => process.emitWarning(text, "ClusterWarning");
+  const open = warningOfUnlisted(
+    protectedTransport(options, () => listed()),
+    warn,
+  );
   const logs = subsystemLogs(options.logger);
   const log = (level: LogLevel, text: string) => logs("TOTEM", level, text);
   // A service may derive fencing tokens from the ring sequence, which must then survive a power cut.
@@ -148,7 +156,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     onFatal: (error) => ring.fail(new RingError("CS_ERR_LIBRARY", error.message, { cause: error })),
     onStalled: () => handover.onStalled(),
     onQuarantine: (event) => {
-      if (event.event === "began") process.emitWarning(describeQuarantine(event), "ClusterWarning");
+      if (event.event === "began") warn(describeQuarantine(event));
     },
   };
   const driver = new TotemDriver(driverOptions, transport);

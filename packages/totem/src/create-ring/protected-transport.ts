@@ -3,11 +3,7 @@ import type { CryptoLibrary } from "@corosync/crypto";
 import { CRYPTO_LIBRARIES, checkSecrets, secretEnvelope } from "@corosync/crypto/internal";
 import { SYSTEM_DEFAULTS } from "@corosync/support/defaults";
 import type { Member, OpenTransport } from "../transport/transport.ts";
-
-/** Briefer refusals are not reported: during a change of the secret, a member uses the old one until it hears this one. */
-const WARN_AFTER_MS = 500;
-/** Refusals that are further apart than this have separate causes. */
-const FORGET_MS = 5000;
+import { wrongSecretWarner } from "./sender-warnings.ts";
 
 /** The options of `createRing` that decide how packets are protected. */
 interface ProtectionOptions {
@@ -64,23 +60,4 @@ function checkUnprotected(addresses: readonly (string | null)[]): void {
   throw new TypeError(
     `secret: is missing, so anyone who can reach ${exposed} could read and forge messages. Make one with "openssl rand -hex 32", and give all members the same. To run without one, pass insecure: true.`,
   );
-}
-
-/** Returns a function that takes the addresses of packets that cannot be opened, and warns once about each member. */
-function wrongSecretWarner(members: () => readonly Member[]): (address: string) => void {
-  const refusals = new Map<string, { readonly firstMs: number; lastMs: number; hasWarned: boolean }>();
-  return (address) => {
-    if (!members().some(({ addresses }) => addresses.includes(address))) return;
-    const nowMs = performance.now();
-    for (const [other, { lastMs }] of refusals) if (nowMs - lastMs >= FORGET_MS) refusals.delete(other);
-    const refusal = refusals.get(address) ?? { firstMs: nowMs, lastMs: nowMs, hasWarned: false };
-    refusals.set(address, refusal);
-    refusal.lastMs = nowMs;
-    if (refusal.hasWarned || nowMs - refusal.firstMs < WARN_AFTER_MS) return;
-    refusal.hasWarned = true;
-    process.emitWarning(
-      `secret: the member at ${address} has a different secret from this one, or none, so its packets are ignored. Give all members the same.`,
-      "ClusterWarning",
-    );
-  };
 }

@@ -46,7 +46,7 @@ export abstract class DatagramTransport<Sockets extends { close(): Promise<void>
         restored: () => this.packets.receiver?.restored?.(),
       });
     this.replays = this.filter?.report;
-    this.packets = new PacketReceiver(this.peers, this.filter, blocksRemoved, options.onRefused);
+    this.packets = new PacketReceiver(this.peers, this.filter, blocksRemoved, options);
     this.seal = packetSeal(this.filter?.guard ?? null, options.batchPackets, options.packetBytes);
   }
 

@@ -128,7 +128,11 @@ export class KnetTransport implements Transport {
       restored: () => receiver()?.restored?.(),
       heard: (nodeId) => receiver()?.heard(nodeId),
       pathChanged: (nodeId) => receiver()?.pathChanged(nodeId),
-      unlisted: (address) => receiver()?.unlisted?.(address),
+      unlisted: (address) => {
+        receiver()?.unlisted?.(address);
+        input.unlistedSender?.(address);
+      },
+      unknownHost: (nodeId) => input.unlistedSender?.(`node ${nodeId}`),
       undecryptable: (address) => input.undecryptable?.(address),
     });
     transport = new KnetTransport(settings, input, opened);

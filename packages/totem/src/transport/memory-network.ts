@@ -35,14 +35,16 @@ class MemoryEnd implements Transport {
   #scheduled = false;
   #blocked: readonly number[] = [];
   #members: readonly Member[];
+  readonly #unlistedSender: TransportInput["unlistedSender"];
 
   constructor(
-    { nodeId, members, config }: TransportInput,
+    { nodeId, members, config, unlistedSender }: TransportInput,
     readonly ends: Map<number, MemoryEnd>,
   ) {
     this.nodeId = nodeId;
     this.packetBytes = config.netMtuBytes;
     this.#members = members;
+    this.#unlistedSender = unlistedSender;
     ends.set(nodeId, this);
   }
 
@@ -61,7 +63,7 @@ class MemoryEnd implements Transport {
   }
 
   sendToken(nodeId: number, token: Uint8Array, length: number): boolean {
-    if (!this.#members.some((member) => member.nodeId === nodeId)) return false;
+    if (!this.#lists(nodeId)) return false;
     const end = this.ends.get(nodeId);
     if (end) this.#send(end, token.slice(0, length));
     return true;
@@ -90,6 +92,7 @@ class MemoryEnd implements Transport {
   }
 
   #arrive(packet: Uint8Array, from: number): void {
+    if (!this.#lists(from)) this.#unlistedSender?.(`node ${from}`);
     if (!this.#reaches(from) || this.#waiting.length >= WAITING_MAX) return;
     this.#waiting.push({ packet, from });
     if (this.#scheduled) return;
@@ -98,7 +101,11 @@ class MemoryEnd implements Transport {
   }
 
   #reaches(nodeId: number): boolean {
-    return !this.#blocked.includes(nodeId) && this.#members.some((member) => member.nodeId === nodeId);
+    return !this.#blocked.includes(nodeId) && this.#lists(nodeId);
+  }
+
+  #lists(nodeId: number): boolean {
+    return this.#members.some((member) => member.nodeId === nodeId);
   }
 
   #deliver(): void {

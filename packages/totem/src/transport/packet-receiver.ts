@@ -1,11 +1,12 @@
 import { ByteSpan } from "@corosync/codec";
 import { isOpenFailure, openFailureReason, ReceivedLabel } from "@corosync/crypto/internal";
-import { HEADER_BYTES, NODE_ID_AT } from "../wire/header.ts";
+import { HEADER_BYTES, introduces, NODE_ID_AT } from "../wire/header.ts";
+import { LEAVE_NODE_ID } from "../wire/join.ts";
 import { FRAME_BYTES_MAX } from "../wire/mcast.ts";
 import { decodeOutOfBand } from "../wire/out-of-band.ts";
 import type { ReplayFilter } from "./replay-filter.ts";
 import type { TransportReceiver } from "./transport.ts";
-import type { Peer } from "./udp-options.ts";
+import type { Peer, UdpOptions } from "./udp-options.ts";
 
 /** The most former members, and addresses of them, that are remembered. */
 const REMOVED_MAX = 1024;
@@ -34,18 +35,20 @@ export class PacketReceiver {
   readonly #filter: ReplayFilter | null;
   readonly #blocksRemoved;
   readonly #onRefused: ((from: string, reason: string) => void) | undefined;
+  readonly #unlistedSender: UdpOptions["unlistedSender"];
 
   /** @param filter null if packets are not sealed */
   constructor(
     peers: readonly Peer[],
     filter: ReplayFilter | null,
     blocksRemoved = true,
-    onRefused?: (from: string, reason: string) => void,
+    { onRefused, unlistedSender }: Partial<Pick<UdpOptions, "onRefused" | "unlistedSender">> = {},
   ) {
     this.#peers = peers;
     this.#filter = filter;
     this.#blocksRemoved = blocksRemoved;
     this.#onRefused = onRefused;
+    this.#unlistedSender = unlistedSender;
     this.#opened = filter ? new ByteSpan(new Uint8Array(FRAME_BYTES_MAX)) : null;
   }
 
@@ -106,7 +109,10 @@ export class PacketReceiver {
     if (length === 0) return;
     const { receiver } = this;
     if (receiver === null || this.#closed) return;
-    if (this.#unheard.size > 0 && this.#unheard.has(from)) return;
+    if (this.#unheard.size > 0 && this.#unheard.has(from)) {
+      if (this.#removed.has(from)) this.#unlistedSender?.(from);
+      return;
+    }
     if (this.#filter === null || this.#opened === null) {
       const isSameBuffer = bytes === this.#span.bytes;
       const view = isSameBuffer
@@ -128,10 +134,19 @@ export class PacketReceiver {
   }
 
   #pass(receiver: TransportReceiver, packet: ByteSpan, from: string, reachesRing: boolean): void {
+    this.#reportIfUnlisted(packet);
     const mayBeUnheard = this.#unheardNodes.size > 0 && packet.length >= HEADER_BYTES;
     if (mayBeUnheard && this.#unheardNodes.get(packet.u32(NODE_ID_AT)) === from) return;
     if (this.#filter?.judge(packet, this.#label, from) === "drop") return;
     if (reachesRing || decodeOutOfBand(packet) !== null) receiver.receive(packet, from);
+  }
+
+  /** Only its id gives away an unlisted node that shares a member's address, or sends to the multicast group. */
+  #reportIfUnlisted(packet: ByteSpan): void {
+    if (this.#unlistedSender === undefined || packet.length < HEADER_BYTES) return;
+    const sender = packet.u32(NODE_ID_AT);
+    if (!introduces(packet, sender) || sender === LEAVE_NODE_ID) return;
+    if (!this.#peers.some(({ nodeId }) => nodeId === sender)) this.#unlistedSender(`node ${sender}`);
   }
 }
 

@@ -44,6 +44,11 @@ export interface TransportInput {
   readonly checkUnprotected?: (addresses: readonly (string | null)[]) => void;
   /** The transport calls it with the source address of each packet that its envelope cannot open. */
   readonly undecryptable?: (address: string) => void;
+  /**
+   * The transport calls it for packets that cannot join their sender to the ring, because the member list lacks it.
+   * `sender` is the source address, or "node 4" if only the id is unlisted. Either may be forged.
+   */
+  readonly unlistedSender?: (sender: string) => void;
 }
 
 /**

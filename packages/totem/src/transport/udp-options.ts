@@ -70,6 +70,7 @@ export interface UdpOptions {
   readonly log: (level: LogLevel, text: string) => void;
   /** Called for each packet that the envelope refuses. */
   readonly onRefused: ((address: string, reason: string) => void) | undefined;
+  readonly unlistedSender: TransportInput["unlistedSender"];
 }
 
 /**
@@ -161,6 +162,7 @@ export function udpOptions(settings: SocketSettings, input: TransportInput): Udp
     packetBytes: config.netMtuBytes - lostBytes,
     log,
     onRefused: input.undecryptable,
+    unlistedSender: input.unlistedSender,
   };
 }
 

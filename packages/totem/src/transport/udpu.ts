@@ -75,6 +75,8 @@ export function udpu(settings: UdpuSettings): OpenTransport {
       members: input.members,
       blockUnlistedIps: input.config.blockUnlistedIps,
       hearsAll: settings.hearsAll ?? false,
+      // The owner of such a transport finds its members among the unlisted senders.
+      ...(settings.hearsAll && { unlistedSender: undefined }),
       onRefused: (address, reason) => {
         settings.onRefused?.(address, reason);
         input.undecryptable?.(address);
@@ -247,6 +249,7 @@ class UdpuTransport extends DatagramTransport<PeerSocket> implements Transport {
     if (!isListed) this.packets.receiver?.unlisted?.(from);
     if (isListed || this.#options.hearsAll) this.packets.take(bytes, offset, length, from, isListed);
     else if (!this.#blockUnlistedIps) this.packets.take(bytes, offset, length, from);
+    else this.#options.unlistedSender?.(from);
   };
 }
 

@@ -1,0 +1,76 @@
+import type { Member, OpenTransport } from "../transport/transport.ts";
+
+/** Briefer refusals are not reported: during a change of the secret, a member uses the old one until it hears this one. */
+const WRONG_SECRET_MS = 500;
+/** Refusals that are further apart than this have separate causes. */
+const GAP_MS = 5000;
+/** Anyone can send from an unlisted address. These two limit the warnings that this causes to 16 an hour. */
+const UNLISTED_MAX = 16;
+const UNLISTED_REMEMBERED_MS = 3_600_000;
+
+interface FaultLimits {
+  /** How long a sender's packets must keep arriving. */
+  readonly lastsMs: number;
+  /** The silence after which that time starts again. */
+  readonly gapMs: number;
+  /** The silence after which a sender that was reported may be reported again. */
+  readonly rememberedMs: number;
+  /** The most senders that are remembered. Further ones are ignored until one is forgotten. */
+  readonly sendersMax: number;
+}
+
+/** Returns a function that takes the sender of each refused packet, and reports a sender once if its fault lasts. */
+function onceItLasts(limits: FaultLimits, report: (sender: string) => void): (sender: string) => void {
+  const faults = new Map<string, { readonly firstMs: number; lastMs: number; isReported: boolean }>();
+  return (sender) => {
+    const nowMs = performance.now();
+    for (const [other, { lastMs, isReported }] of faults)
+      if (nowMs - lastMs >= (isReported ? limits.rememberedMs : limits.gapMs)) faults.delete(other);
+    if (!faults.has(sender) && faults.size >= limits.sendersMax) return;
+    const fault = faults.get(sender) ?? { firstMs: nowMs, lastMs: nowMs, isReported: false };
+    faults.set(sender, fault);
+    fault.lastMs = nowMs;
+    if (fault.isReported || nowMs - fault.firstMs < limits.lastsMs) return;
+    fault.isReported = true;
+    report(sender);
+  };
+}
+
+/** Returns a function that takes the addresses of packets that cannot be opened, and warns once about each member. */
+export function wrongSecretWarner(members: () => readonly Member[]): (address: string) => void {
+  const limits = { lastsMs: WRONG_SECRET_MS, gapMs: GAP_MS, rememberedMs: GAP_MS, sendersMax: Infinity };
+  const refused = onceItLasts(limits, (address) =>
+    process.emitWarning(
+      `secret: the member at ${address} has a different secret from this one, or none, so its packets are ignored. Give all members the same.`,
+      "ClusterWarning",
+    ),
+  );
+  return (address) => {
+    if (members().some(({ addresses }) => addresses.includes(address))) refused(address);
+  };
+}
+
+/**
+ * Makes a transport warn of a sender that is not in the member list and keeps sending: for 10 s with default timeouts,
+ * so that members can get a new list one after another. Only this side can warn. The unlisted node gets no answer, just
+ * as if the others were down.
+ */
+export function warningOfUnlisted(open: OpenTransport, warn: (text: string) => void): OpenTransport {
+  return (input) => {
+    // An idle ring is heard only once in `holdMs` plus `mergeMs`, and that packet may be lost.
+    const gapMs = Math.max(GAP_MS, 2 * (input.config.holdMs + input.config.mergeMs));
+    const limits = {
+      lastsMs: 2 * gapMs,
+      gapMs,
+      rememberedMs: UNLISTED_REMEMBERED_MS,
+      sendersMax: UNLISTED_MAX,
+    };
+    // The packets may be forged, so the text does not advise adding their sender.
+    const unlistedSender = onceItLasts(limits, (sender) =>
+      warn(
+        `members: node ${input.nodeId} keeps getting packets from ${sender}, which is not in its member list, so the two cannot be in one ring. If that is one of your members, give all members the same list. If you have removed it, stop it.`,
+      ),
+    );
+    return open({ ...input, unlistedSender });
+  };
+}
