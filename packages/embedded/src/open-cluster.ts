@@ -216,6 +216,7 @@ async function openInThisThread(
 ): Promise<EmbeddedCluster> {
   // Imported on demand, so that a program whose node has its own thread does not load the engine in both threads.
   const { startNode } = await import("./start-node.ts");
+  const { warnWhileAlone } = await import("@corosync/totem/internal");
   const { node, leave, open } = await startNode(options, overrides);
   const { signal } = options;
   const { failureTimeoutMs, tokenTimeoutMs } = node.ringConfig;
@@ -223,8 +224,10 @@ async function openInThisThread(
   const recordBlock = (blockedMs: number) => node.scheduleMisses.add(Date.now(), blockedMs);
   // The event loop is not watched in a cluster of one, where no other node could exclude this one.
   const unwatch = options.members.length === 1 ? undefined : watchLoop(silenceLimitMs, recordBlock);
+  const stopWarning = warnWhileAlone(node.ring, (text) => process.emitWarning(text, "ClusterWarning"));
   const end = async () => {
     unwatch?.();
+    stopWarning();
     return await leave().finally(stateDirectory?.unlock);
   };
   return await connectNode(

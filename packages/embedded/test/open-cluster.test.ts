@@ -163,3 +163,15 @@ it("warns of a node that is not among its members", async () => {
     "ClusterWarning",
   );
 });
+
+it("warns when it stays alone, until it is closed", async () => {
+  const warn = vi.spyOn(process, "emitWarning").mockReturnValue();
+  vi.useFakeTimers({ toFake: ["setInterval", "clearInterval"] });
+  onTestFinished(() => void vi.useRealTimers().restoreAllMocks());
+  const cluster = await ring.open(1);
+  await cluster.cpg.join("needs a ring");
+  vi.advanceTimersByTime(30_000);
+  expect(warn).toHaveBeenCalledWith(expect.stringContaining("node 1 has been alone"), "ClusterWarning");
+  await cluster.close();
+  expect(vi.getTimerCount()).toBe(0);
+});

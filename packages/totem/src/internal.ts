@@ -1,5 +1,6 @@
 // For the other packages of this project. Any release may change these.
 export type { ConfigurationChange, ProcessGroups, TotemGroup } from "@corosync/virtual-synchrony";
+export { warnWhileAlone } from "./create-ring/alone-warning.ts";
 export { takeUnstartedRing } from "./create-ring/create-ring.ts";
 export { LOGGER } from "./create-ring/option-schemas.ts";
 export { ringConfig } from "./create-ring/ring-settings.ts";

@@ -56,6 +56,26 @@ describe("createRing", () => {
     expect(process.emitWarning).toHaveBeenCalledWith(expect.any(String), "ClusterWarning");
   });
 
+  it("warns a member that the others do not list, once each time", { tags: "slow" }, async () => {
+    const { transport } = createMemoryNetwork();
+    const one = await start(transport, 1, [1]);
+    const two = await start(transport, 2, [1, 2]);
+    const alone = () => warnings.filter((text) => text.includes("has been alone"));
+    await vi.advanceTimersByTimeAsync(25_000);
+    expect(alone()).toEqual([]);
+    await vi.advanceTimersByTimeAsync(45_000);
+    expect(alone()).toEqual([expect.stringContaining("node 2 has been alone for about 30 s")]);
+    await one.setMemberList([1, 2].map((id) => member(id)));
+    await vi.advanceTimersByTimeAsync(40_000);
+    expect([two.members, alone().length]).toEqual([[1, 2], 1]);
+    await one.leave();
+    await vi.advanceTimersByTimeAsync(35_000);
+    expect(alone()).toHaveLength(2);
+    await two.leave();
+    await vi.advanceTimersByTimeAsync(100);
+    expect(vi.getTimerCount()).toBe(0);
+  });
+
   it("does not warn of late starts, a list that arrives late, a member that is down, or one that has left", {
     tags: "slow",
   }, async () => {

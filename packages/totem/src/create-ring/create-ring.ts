@@ -18,6 +18,7 @@ import type { TotemSettings } from "../ring/totem-config.ts";
 import { RingIdFile } from "../ring-id-file.ts";
 import { KnetTransport } from "../transport/knet.ts";
 import type { Member, OpenTransport, Transport } from "../transport/transport.ts";
+import { warnWhileAlone } from "./alone-warning.ts";
 import { checkQueuedBytes } from "./event-queue.ts";
 import { JoinedRing } from "./joined-ring.ts";
 import { LOGGER, MEMBERS, TRANSPORT } from "./option-schemas.ts";
@@ -168,6 +169,7 @@ export async function createRing(options: CreateRingOptions): Promise<JoinedRing
     forExecutive,
     onMemberList: () => handover.onMemberList(),
   });
+  void ring.closed.then(warnWhileAlone(driver, warn));
   const handover: UnstartedRing = {
     driver,
     directory: ringIdDirectory,

@@ -52,8 +52,7 @@ export function wrongSecretWarner(members: () => readonly Member[]): (address: s
 
 /**
  * Makes a transport warn of a sender that is not in the member list and keeps sending: for 10 s with default timeouts,
- * so that members can get a new list one after another. Only this side can warn. The unlisted node gets no answer, just
- * as if the others were down.
+ * so that members can get a new list one after another. Only this side knows the cause; see `warnWhileAlone`.
  */
 export function warningOfUnlisted(open: OpenTransport, warn: (text: string) => void): OpenTransport {
   return (input) => {

@@ -1,0 +1,24 @@
+import type { TotemDriver } from "../driver.ts";
+
+const CHECK_MS = 5000;
+/** Long enough for members that are started one after another, or for one that restarts. */
+const ALONE_MS = 30_000;
+
+/**
+ * Warns once whenever a node that lists others has been in a ring of its own for a long time. A node that the others do
+ * not list gets no answer, so it cannot tell that from their being down. Returns a function that stops watching.
+ */
+export function warnWhileAlone(ring: TotemDriver, warn: (text: string) => void): () => void {
+  let aloneMs = 0;
+  const timer = setInterval(() => {
+    const [nodeId, ...others] = ring.totem.members;
+    const isAlone = nodeId !== undefined && others.length === 0 && ring.members.length > 1;
+    aloneMs = isAlone ? aloneMs + CHECK_MS : 0;
+    if (aloneMs !== ALONE_MS) return;
+    warn(
+      `members: node ${nodeId} has been alone for about ${ALONE_MS / 1000} s. Check that the other members run and can be reached, and that all have the same member list.`,
+    );
+  }, CHECK_MS);
+  timer.unref();
+  return () => clearInterval(timer);
+}
