@@ -33,6 +33,7 @@ const OPTIONS = [
   "schemas",
   "merge",
   "callerLeft",
+  "membersChanged",
   "upgrades",
 ];
 
@@ -91,7 +92,7 @@ function checkDefinition(definition: ServiceDefinition): void {
   if (typeof commands !== "object" || commands === null)
     throw new TypeError("commands must be an object of functions");
 
-  const { initial, merge, callerLeft, upgrades = {}, timerCommands = {} } = definition;
+  const { initial, merge, callerLeft, membersChanged, upgrades = {}, timerCommands = {} } = definition;
   if (requireQuorum && merge !== undefined)
     throw new TypeError("merge is never called with requireQuorum, because there is one history; remove it");
   if (!requireQuorum && merge === undefined)
@@ -103,6 +104,7 @@ function checkDefinition(definition: ServiceDefinition): void {
   checkSynchronous("initial", initial);
   if (merge !== undefined) checkSynchronous("merge", merge);
   if (callerLeft !== undefined) checkSynchronous("callerLeft", callerLeft);
+  if (membersChanged !== undefined) checkSynchronous("membersChanged", membersChanged);
   for (const [key, upgrade] of Object.entries(upgrades)) checkSynchronous(`upgrades.${key}`, upgrade);
   const withTimerCommands = [...operations, ...Object.entries(timerCommands)];
   for (const [key, operation] of withTimerCommands) checkSynchronous(key, operation);

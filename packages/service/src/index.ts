@@ -37,6 +37,7 @@ export type {
   Caller,
   CommandContext,
   Commands,
+  MembersChange,
   Queries,
   QueryContext,
   Schemas,

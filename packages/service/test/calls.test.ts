@@ -232,6 +232,7 @@ it.each<[options: object, message: string]>([
   [{ queries: { subscribe: () => 1 } }, '"subscribe" cannot name a command or query'],
   [{ timerCommands: { add: () => 1 } }, '"add" cannot name a command or query'],
   [{ timerCommands: { sweep: async () => 1 } }, "sweep must be a synchronous function"],
+  [{ membersChanged: async () => 1 }, "membersChanged must be a synchronous function"],
   [{ schemas: { remove: v.string() } }, "schemas.remove names no command or query"],
   [{ schemas: { add: {} } }, "schemas.add is not a Standard Schema validator"],
   [{ initial: () => 0 }, "initial must return an object"],

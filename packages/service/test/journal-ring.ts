@@ -30,7 +30,7 @@ export interface Journal {
 type JournalOptions = Partial<
   Pick<
     ServiceDefinition<Journal>,
-    "name" | "version" | "initial" | "upgrades" | "merge" | "onLoss" | "timerCommands"
+    "name" | "version" | "initial" | "upgrades" | "merge" | "onLoss" | "timerCommands" | "membersChanged"
   >
 >;
 

@@ -18,5 +18,5 @@ export function nodeOfCaller(caller: Caller): number {
   return Number.parseInt(caller, 10);
 }
 
-/** The caller of the timers that `initial` and `upgrades` set. No node has the id 0. */
+/** The caller of `membersChanged`, and of the timers that `initial` and `upgrades` set. No node has the id 0. */
 export const NO_CALLER: Caller = callerOf({ nodeId: 0, incarnation: 0 }, 0);

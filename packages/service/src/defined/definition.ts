@@ -6,6 +6,12 @@ import type { ServiceSettings } from "../service-package.ts";
 export const FIRST_VERSION = 1;
 
 /**
+ * Stands for `membersChanged` among the operations of a release, so that it takes effect only when all nodes have it.
+ * Because of the space, no command can have this name, and no client can call it.
+ */
+export const MEMBERS_CHANGED = "function membersChanged";
+
+/**
  * Identifies one connection of a program to its node, and is never used again. All clients of one cluster object are one
  * caller; after a reconnect they are a new one. Keep it in the state, and compare it with `===`.
  */
@@ -40,7 +46,7 @@ export interface QueryContext {
   readonly version: number;
 }
 
-/** The third argument of a command and of `callerLeft`. It is the same on all nodes. */
+/** The third argument of a command, of `callerLeft` and of `membersChanged`. It is the same on all nodes. */
 export interface CommandContext<Event, Name extends string = string> extends QueryContext {
   readonly caller: Caller;
   /** The id of the caller's node. */
@@ -55,6 +61,17 @@ export interface CommandContext<Event, Name extends string = string> extends Que
   readonly timers: Timers<Name>;
   /** Sends an event to the subscribers on all nodes. */
   emit(event: Event): void;
+}
+
+/**
+ * The second argument of `membersChanged`. A node that has restarted unnoticed is in both lists, so handle `left` first.
+ * After a merge the lists cover what any part has missed, so they may repeat what another part was told.
+ */
+export interface MembersChange {
+  /** The ids of the nodes that have become members, ascending. In a state's first call, these are all members. */
+  readonly joined: readonly number[];
+  /** The ids of the nodes that have stopped, restarted, withdrawn or been cut off, ascending. */
+  readonly left: readonly number[];
 }
 
 /** The state of nodes that were separated from the others. */
@@ -153,8 +170,8 @@ export interface ServiceDefinition<
   readonly schemas?: S;
   /**
    * Returns one state for those of rings that meet. The part that was quorate last comes first; among equals, the one
-   * with more nodes. A part that has run no command, timer or `callerLeft` since the split is left out, unless
-   * `callerLeft` has removed its callers from another part. This function is not called if one part remains.
+   * with more nodes. A part that has run no command, timer, `callerLeft` or `membersChanged` since the split is left out,
+   * unless `callerLeft` has removed its callers from another part. This function is not called if one part remains.
    */
   merge?(parts: readonly [StatePart<State>, ...StatePart<State>[]]): NoInfer<State>;
   /**
@@ -162,6 +179,16 @@ export interface ServiceDefinition<
    * in the ring. In the last case the caller may come back, and its subscriptions then get `synchronized`.
    */
   callerLeft?(state: State, caller: Caller, context: CommandContext<Event, NoInfer<Name | TimerName>>): void;
+  /**
+   * Runs when the service continues with other members than the state was last told of: after `merge`, and before the
+   * timers that are due and any command. Its `caller` is no program, and its `nodeId` is 0. An exception is logged, and
+   * the call is not repeated. If an upgrade adds this function, it first runs when all nodes are present and have it.
+   */
+  membersChanged?(
+    state: State,
+    change: MembersChange,
+    context: CommandContext<NoInfer<Event>, NoInfer<Name | TimerName>>,
+  ): void;
 }
 
 /**
@@ -192,7 +219,7 @@ export interface ServiceOutline {
   readonly requireQuorum: boolean;
   readonly waitsAfterLoss: boolean;
   readonly hasCallerLeft: boolean;
-  /** The names of the commands, the timers' commands and the queries. */
+  /** The names of the commands, the timers' commands and the queries, and `MEMBERS_CHANGED` if it has that function. */
   readonly operations: readonly string[];
 }
 
@@ -200,6 +227,7 @@ export function outlineOf(definition: ServiceDefinition): ServiceOutline {
   const { name, id, version = FIRST_VERSION, requireQuorum = false, commands, queries } = definition;
   const waitsAfterLoss = definition.onLoss === "wait";
   const operations = Object.keys({ ...commands, ...definition.timerCommands, ...queries });
+  if (definition.membersChanged !== undefined) operations.push(MEMBERS_CHANGED);
   return {
     name,
     id,

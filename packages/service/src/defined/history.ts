@@ -4,6 +4,9 @@
  * counts as a command, except on a restored copy: there it only repeats what a newer state has done or will do, and
  * must not make an outdated copy look like one with news.
  *
+ * The same holds for `membersChanged`. But it also runs on the initial state of a node that has crashed, which must not
+ * be merged or pass for a state that has survived. So it begins a history only when all nodes are present.
+ *
  * A history lists rounds in which commands were applied or states were merged. Its last entry describes the state
  * itself. An earlier one is kept only while an absent node may still hold a state that it describes.
  */

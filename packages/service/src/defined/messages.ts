@@ -60,7 +60,7 @@ const copy = v.object({
   quorateSequence: count,
   history,
   lostCopies,
-  /** Whether a timer has ever been set. The state then has a past even if no command has run on it. */
+  /** Whether a timer has ever been set, or `membersChanged` has run. The state then has a past even if no command has run on it. */
   hasTimers: v.boolean(),
   /** Without `requireQuorum`: the state was begun anew while absent nodes may still have had the old one. */
   isProvisional: v.optional(v.boolean()),

@@ -434,7 +434,7 @@ export class ServiceMember {
       failed: (reason) => this.#withdraw(reason),
       completed: (copy, isSafe) => {
         const serving = new Serving(round, copy, () => this.#beginRound());
-        serving.start(plan.nowMs, isSafe);
+        serving.start(plan, isSafe);
         this.#enter({ name: "serving", round, serving });
         this.#backOff.served();
       },

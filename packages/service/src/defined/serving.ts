@@ -6,10 +6,12 @@ import type { Call, Client, SentCommand } from "./calls.ts";
 import type { Caller } from "./definition.ts";
 import { dropEarlierStates, noteCommand } from "./history.ts";
 import { type CommandMessage, type Copy, encodeCommandHeader, MESSAGE, type Message } from "./messages.ts";
+import type { Plan } from "./plan.ts";
 import { decodeText, REQUEST } from "./protocol.ts";
 import type { Round } from "./round.ts";
 import { StateComparison } from "./state-comparison.ts";
 import type { Effects, Entry } from "./tasks.ts";
+import { namesAllNodes } from "./voters.ts";
 
 /** Points at the text of each command in turn, so that sending one needs no new span. */
 const payload = new ByteSpan(new Uint8Array(0));
@@ -34,6 +36,8 @@ type Ticker =
 export class Serving {
   readonly #comparison: StateComparison;
   #ticker: Ticker;
+  /** Whether every node of the cluster is a member, so that none can have another state. */
+  #hasAllNodes = false;
 
   /** @param copy the replica's description, which this class keeps up to date */
   constructor(
@@ -46,8 +50,9 @@ export class Serving {
     this.#ticker = isLowestMember ? { state: "idle" } : { state: "off" };
   }
 
-  start(nowMs: number, isSafe: boolean): void {
+  start({ nowMs, voters }: Plan, isSafe: boolean): void {
     const { epoch, release } = this.copy;
+    this.#hasAllNodes = namesAllNodes(voters) && voters.every(({ nodeId }) => this.round.members.has(nodeId));
     this.copy.history = dropEarlierStates(this.copy.history, this.copy.members);
     if (isSafe) this.#concludeEarlierCalls();
     const view = {
@@ -173,7 +178,8 @@ export class Serving {
       // Whoever has subscribed meanwhile did so after this command.
       if (canWait) delete effects.events;
       if (entry.type === "command") this.copy.isRestored = false;
-      if (entry.type === "command" || (effects.hasRunCallback && !this.copy.isRestored))
+      if (effects.hasRunMembersChanged) this.copy.hasTimers = true;
+      if (entry.type === "command" || this.#countsAsCommand(effects))
         noteCommand(this.copy.history, this.copy.epoch.id, this.copy.members);
       if (effects.interrupted !== undefined) this.#interrupted(position, effects.interrupted, own);
       if (this.copy.interruption === null) replica.completedEntries = position;
@@ -185,6 +191,13 @@ export class Serving {
       this.#output(effects, isFinal, own?.call);
     };
     replica.run(entry, applied, canWait);
+  }
+
+  /** history.ts gives the reasons. */
+  #countsAsCommand({ hasRunCallback, hasRunMembersChanged }: Effects): boolean {
+    if (this.copy.isRestored) return false;
+    if (hasRunCallback) return true;
+    return hasRunMembersChanged === true && (this.copy.history.length > 0 || this.#hasAllNodes);
   }
 
   /** Whether this node needs the effects of other nodes' commands at once: their events, or the timers that they set. */

@@ -1,5 +1,6 @@
 import { compress, decompress } from "../compression.ts";
 import type { Caller } from "./definition.ts";
+import type { KnownMembers } from "./known-members.ts";
 import type { Piece } from "./messages.ts";
 import { describeThrown } from "./protocol.ts";
 import { SliceReader, writeSlices } from "./state-slices.ts";
@@ -13,6 +14,8 @@ export interface Snapshot {
   /** Those who have called a command, and for whom `callerLeft` has not run since. */
   readonly callers: Set<Caller>;
   readonly timers: TimerQueue;
+  /** Absent until `membersChanged` has run. */
+  knownMembers?: KnownMembers;
 }
 
 /** The maximum length of a piece. Longer slices are split, so that queued pieces do not delay other programs for long. */

@@ -1,5 +1,5 @@
 import { describe, expect, it } from "vitest";
-import { type CommandContext, outlineOf, type ServiceDefinition } from "./definition.ts";
+import { type CommandContext, MEMBERS_CHANGED, outlineOf, type ServiceDefinition } from "./definition.ts";
 import type { Piece } from "./messages.ts";
 import { MAX_BYTES } from "./protocol.ts";
 import { LAST_PIECE } from "./snapshot.ts";
@@ -297,6 +297,78 @@ describe("callerLeft", () => {
     const machine = new Machine(options);
     machine.do(() => undefined);
     expect(leave(machine)).toEqual(effects);
+  });
+});
+
+describe("membersChanged", () => {
+  const startWith = (machine: Machine, nodeIds: number[], nowMs = 0) => {
+    const members = nodeIds.map((nodeId) => ({ nodeId, incarnation: 7 }));
+    return machine.run({ type: "start", view: { ...machine.view, members }, nowMs });
+  };
+
+  it("runs before due timers and callerLeft, at the round's time and without a caller", () => {
+    const machine = new Machine({
+      callerLeft: (lines) => void lines.push("callerLeft"),
+      membersChanged: (lines, change, { nodeId, members, now, emit }) => {
+        lines.push({ ...change, nodeId, members, now });
+        emit({ type: "changed" });
+      },
+    });
+    machine.do((_, { timers }) => timers.set("key", 5, "add", "timer"), TWO);
+    const { events } = startWith(machine, [1, 3], 10);
+    expect((machine.lines as Lines).slice(1)).toEqual([
+      { joined: [3], left: [2], nodeId: 0, members: [1, 3], now: 10 },
+      "timer",
+      "callerLeft",
+    ]);
+    expect(events?.map(deserialize)).toMatchObject([{ type: "synchronized" }, { type: "changed" }]);
+  });
+
+  it.each([
+    [refuse, "membersChanged failed: refused at "],
+    [() => Promise.resolve(), "must be synchronous"],
+  ])("is reported if it fails, and is not repeated (%#)", (membersChanged, text) => {
+    const machine = new Machine({ membersChanged });
+    expect(startWith(machine, [1]).mistakes).toEqual([expect.stringContaining(text)]);
+    expect(startWith(machine, [1]).mistakes).toBeUndefined();
+  });
+
+  it("is guarded, and is not repeated after an interruption", () => {
+    const names: string[] = [];
+    new Machine({ membersChanged: refuse }, (name) => names.push(name)).start();
+    expect(names).toEqual(["membersChanged"]);
+  });
+
+  it.each(["membersChanged", MEMBERS_CHANGED])('cannot be called as "%s"', (name) => {
+    const machine = new Machine({ membersChanged: () => undefined });
+    expect(machine.call(`${name} ${serialize(undefined)}`).reply?.kind).toBe("unsupported");
+  });
+
+  it("adds nothing to the snapshot of a service without it, even in a merge", () => {
+    const machine = new Machine({ merge: ([first]) => first.state });
+    machine.accept([machine.pieces(), machine.pieces()]);
+    startWith(machine, [1]);
+    expect(Object.keys(machine.inner.snapshot)).toEqual(["state", "version", "nowMs", "callers", "timers"]);
+  });
+
+  it("corrects the view of every part, also if the merged state is sent on first", () => {
+    const options: Partial<ServiceDefinition<Lines>> = {
+      membersChanged: (lines, change) => void lines.push(change),
+      merge: () => [],
+    };
+    const parts = [
+      [1, 2, 6],
+      [1, 3, 5, 6],
+    ].map((nodeIds) => {
+      const part = new Machine(options);
+      startWith(part, nodeIds);
+      return part.pieces();
+    });
+    const machine = new Machine(options);
+    machine.accept(parts);
+    machine.accept([machine.pieces()]);
+    startWith(machine, [1, 2, 3, 4]);
+    expect(machine.lines).toEqual([{ joined: [2, 3, 4], left: [5, 6] }]);
   });
 });
 

@@ -6,11 +6,13 @@ import {
   type Caller,
   type CommandContext,
   FIRST_VERSION,
+  MEMBERS_CHANGED,
   type ServiceDefinition,
   type SetupContext,
   type Synchronized,
   type Timers,
 } from "./definition.ts";
+import { changeOf, mergeKnownMembers } from "./known-members.ts";
 import type { Piece } from "./messages.ts";
 import { describeThrown, describeWithStack, MAX_BYTES, operationOf, type Reply } from "./protocol.ts";
 import { cloneSnapshot, LAST_PIECE, PieceReader, type Snapshot, writePieces } from "./snapshot.ts";
@@ -41,7 +43,7 @@ export class StateMachine {
   readonly #allCommands: ServiceDefinition["commands"];
 
   /**
-   * @param guard runs each command and `callerLeft`, of which one task may run many. It may interrupt them.
+   * @param guard runs each command, `callerLeft` and `membersChanged`, of which one task may run many. It may interrupt them.
    * @throws what `initial` and `upgrades` throw; TypeError if their state could never be sent to another node
    */
   constructor(
@@ -111,6 +113,8 @@ export class StateMachine {
       emit(effects, synchronized);
     }
     snapshot.nowMs = Math.max(snapshot.nowMs, entry.nowMs);
+    // This comes first, so that it can cancel the overdue timer of a node that is back.
+    if (entry.type === "start") this.#tellMembers(effects);
     this.#runDueTimers(effects);
 
     if (entry.type === "command") {
@@ -228,11 +232,37 @@ export class StateMachine {
     if (!wasKnown) return;
     if (this.definition.callerLeft !== undefined) effects.hasRunCallback = true;
     const context = this.#context(snapshot, caller, effects);
-    this.guard("callerLeft", () => {
+    this.#runCallback("callerLeft", effects, () =>
+      this.definition.callerLeft?.(snapshot.state, caller, context),
+    );
+  }
+
+  /** While a node lacks the function, the others must leave `knownMembers` alone as that node does. */
+  get #tellsMembers(): boolean {
+    return this.#view.operations.includes(MEMBERS_CHANGED);
+  }
+
+  #tellMembers(effects: Effects): void {
+    if (!this.#tellsMembers) return;
+    const { snapshot } = this;
+    const { members } = this.#view;
+    const change = changeOf(snapshot.knownMembers, members);
+    if (change === null) return;
+    // An interruption begins a new round, in which the same call would be interrupted again.
+    snapshot.knownMembers = { toSomePart: members, toAllParts: members };
+    effects.hasRunMembersChanged = true;
+    const context = this.#context(snapshot, NO_CALLER, effects);
+    this.#runCallback("membersChanged", effects, () =>
+      this.definition.membersChanged?.(snapshot.state, change, context),
+    );
+  }
+
+  #runCallback(name: string, effects: Effects, callback: () => unknown): void {
+    this.guard(name, () => {
       try {
-        requireSynchronous(this.definition.callerLeft?.(snapshot.state, caller, context));
+        requireSynchronous(callback());
       } catch (thrown) {
-        noteMistake(effects, "callerLeft", thrown);
+        noteMistake(effects, name, thrown);
       }
     });
   }
@@ -306,7 +336,8 @@ export class StateMachine {
       this.definition.merge?.([{ state: merged.state, members }, ...otherStates]),
       "merge",
     );
-    for (const { callers, timers, nowMs } of rest) {
+    for (const { callers, timers, nowMs, knownMembers } of rest) {
+      if (this.#tellsMembers) merged.knownMembers = mergeKnownMembers(merged.knownMembers, knownMembers);
       merged.nowMs = Math.max(merged.nowMs, nowMs);
       for (const caller of callers) merged.callers.add(caller);
       for (const timer of timers.inOrder)

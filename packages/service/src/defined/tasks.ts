@@ -12,7 +12,7 @@ export const DEFAULT_COMMAND_TIMEOUT_MS = 10_000;
 export interface RoundView {
   readonly epochId: string;
   readonly members: readonly Member[];
-  /** The commands and queries that all nodes have. */
+  /** The operations that all nodes have; see `ServiceOutline`. */
   readonly operations: readonly string[];
 }
 
@@ -37,6 +37,8 @@ export interface Effects {
   nextTimerMs?: number;
   /** Set if a timer or `callerLeft` has run, and so may have changed the state. */
   hasRunCallback?: true;
+  /** The same for `membersChanged`, which does not always count as a command; see history.ts. */
+  hasRunMembersChanged?: true;
   /** After `start`: the callers that the state knows. */
   callers?: Caller[];
   /** A sentence about a function of this entry that was interrupted. Other nodes may have got further with it, or less far. */

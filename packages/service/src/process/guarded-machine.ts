@@ -30,7 +30,8 @@ function runWithTimeout(timeoutMs: number, work: () => void): boolean {
 
 /**
  * A state machine that interrupts the author's code after `command_timeout`. Each limit starts a thread, which takes
- * about 90 µs, so consecutive calls share one. Timers and `callerLeft`, of which one entry may run many, get one each.
+ * about 90 µs, so consecutive calls share one. Timers, `callerLeft` and `membersChanged`, of which one entry may run
+ * many, get one each.
  */
 export class GuardedMachine {
   readonly #machine: StateMachine;
